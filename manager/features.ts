@@ -1,5 +1,5 @@
 import { ShoalError } from '../src/base/errors.ts'
-import { ACCESS } from './access/feature.ts'
+import { ACCESS } from '../src/features/access/manager/feature.ts'
 import { ALERTS } from '../src/features/alerts/manager/feature.ts'
 import { DASHBOARD_RELAY } from './dashboard-relay.ts'
 import type { ManagerFeature } from './feature/feature.ts'

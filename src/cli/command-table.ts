@@ -1,4 +1,4 @@
-import { ACCESS_ENTRIES } from './commands/access/entries.ts'
+import { ACCESS_ENTRIES } from '../features/access/cli/entries.ts'
 import { ALERT_ENTRIES } from '../features/alerts/cli/entries.ts'
 import { BUILD_ENTRIES } from './commands/build/entries.ts'
 import { COMPOSE_ENTRIES } from './commands/compose/entries.ts'

@@ -2,9 +2,9 @@ import type { ApiSocket } from '../../agent/engine/container/create/bind-sources
 import { createDeferred } from '../../agent/engine/runtime/deferred.ts'
 import type { Logger } from '../base/logger.ts'
 import { TaskGroup } from '../base/async/task-group.ts'
-import { Callers } from './access/callers.ts'
-import { serveIngressVisits } from './access/ingress-visits.ts'
-import type { TeamAccess } from './access/team-access.ts'
+import { Callers } from './api/callers.ts'
+import { serveIngressVisits } from '../features/access/node/ingress-visits.ts'
+import type { TeamAccess } from '../features/access/node/team-access.ts'
 import { warmUp } from './api/warm-up.ts'
 import type { LiveConfig } from './config/live-config.ts'
 import { reloadAttributes } from './config/reload-attributes.ts'
@@ -73,7 +73,7 @@ export class Daemon implements AsyncDisposable {
     listening.link = DockerSocketLink.make(listening.socket?.path, logger)
     const team = { live, server, manager: () => swarm.ownManager?.client, record: host.audit.record, clock, logger }
     if (config.dashboard !== undefined) {
-      const { openTeamAccess } = await import('./access/team-access.ts')
+      const { openTeamAccess } = await import('../features/access/node/team-access.ts')
       listening.team = this.#own(await openTeamAccess(config.dashboard, team))
     }
     await engine.restore({ stopsRunning: !config.liveRestore })

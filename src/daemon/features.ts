@@ -1,4 +1,4 @@
-import { access } from './access/feature.ts'
+import { access } from '../features/access/api/feature.ts'
 import { alerts } from '../features/alerts/api/feature.ts'
 import type { DaemonFeature, FeatureApi, FeatureParts } from './feature.ts'
 import { follows } from '../features/git-sync/api/feature.ts'

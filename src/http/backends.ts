@@ -12,7 +12,7 @@ import type { DescribeImage, DistributionBackend } from './routes/distribution.t
 import type { EventsBackend } from './routes/events.ts'
 import type { ExecsBackend } from './routes/execs.ts'
 import type { ImagesBackend } from './routes/images.ts'
-import type { InvitationsBackend } from './routes/invitations.ts'
+import type { InvitationsBackend } from '../features/access/api/invitation-routes.ts'
 import type { NetworkDoctorBackend } from './routes/network-doctor.ts'
 import type { NetworksBackend } from './routes/networks.ts'
 import type { PluginsBackend } from './routes/plugins.ts'

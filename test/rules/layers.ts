@@ -157,7 +157,7 @@ export const HOMES: readonly (readonly [specifier: RegExp, folders: readonly str
   [/^re2js$/, ['src/base']],
   [/^fastest-levenshtein$/, ['src/base']],
   [/^acme-client$/, ['src/platform/acme']],
-  [/^(jose|openid-client)$/, ['src/daemon/access']],
+  [/^(jose|openid-client)$/, ['src/features/access/node']],
   [/^nodemailer$/, ['src/features/alerts/channels']],
   [/^age-encryption$/, ['src/compose/sops', 'src/features/git-sync/node']],
   [/^semver\//, ['src/api']],

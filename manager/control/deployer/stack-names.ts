@@ -2,7 +2,7 @@ import type { ServiceSpec } from '../../../src/api/generated/specs.ts'
 import { isInScope } from '../../../src/api/swarm/stack-scope.ts'
 import { stackOf } from '../../../src/api/swarm/stack.ts'
 import { ShoalError } from '../../../src/base/errors.ts'
-import { TOKEN, TRUST } from '../../store/access-records.ts'
+import { TOKEN, TRUST } from '../../../src/features/access/manager/kinds.ts'
 import { FOLLOWED } from '../../../src/features/git-sync/manager/records.ts'
 import type { StoreView } from '../../store/object-store.ts'
 

@@ -73,9 +73,9 @@ export const LONG_TESTS: readonly LongTest[] = [
   row('long/dashboard', 220, 'src/dashboard src/api/dashboard src/http/live manager/live'),
   row('long/dashboard-data', 80, 'src/http/terminal src/daemon/load src/daemon/metrics src/compose manager/load'),
   row('long/dashboard-guards', 10, 'src/dashboard'),
-  row('long/dashboard-ingress', 110, 'src/daemon/access src/daemon/http-ingress manager/dashboard- src/dashboard/gate'),
+  row('long/dashboard-ingress', 110, 'src/features/access/node src/daemon/http-ingress manager/dashboard- src/dashboard/gate'),
   row('long/dashboard-views', 140, 'src/dashboard/page src/dashboard/model src/daemon/load'),
-  row('long/deploy-tokens', 90, 'manager/control/deployer manager/access src/http/access src/daemon/access src/client'),
+  row('long/deploy-tokens', 90, 'manager/control/deployer src/features/access/manager src/http/access src/features/access/node src/client'),
   row('long/deployer-builds', 120, 'src/cli/stack/images src/daemon/pushed-images manager/pushed-images agent/build'),
   row('long/differential-builds', 60, 'agent/build agent/dockerfile src/http/routes/build.ts'),
   row(
@@ -175,7 +175,7 @@ export const LONG_TESTS: readonly LongTest[] = [
   row('long/newer-programs', 90, 'agent/engine/runtime agent/kernel agent/network agent/volumes/transfer'),
   row('long/newest-clients', 25, 'src/http src/daemon/api agent/build src/api/engine'),
   row('long/node-end', 75, 'src/daemon src/node agent/agent.ts agent/worker.ts agent/exec'),
-  row('long/oidc', 30, 'manager/access src/daemon/access src/dashboard/gate src/client/token-login.ts'),
+  row('long/oidc', 30, 'src/features/access/manager src/features/access/node src/dashboard/gate src/client/token-login.ts'),
   row('long/old-clients', 20, 'src/http src/daemon/api'),
   row('long/old-programs', 40, 'src/base/host- src/daemon/host-fitness.ts agent/kernel agent/engine/runtime'),
   row('long/one-off-tasks', 95, 'manager/one-offs src/daemon/one-offs src/cli/one-off src/cli/commands/task'),
@@ -241,7 +241,7 @@ export const LONG_TESTS: readonly LongTest[] = [
   row(
     'long/team-access',
     25,
-    'src/dashboard/gate src/http/access src/daemon/access manager/access src/http/routes/audit.ts',
+    'src/dashboard/gate src/http/access src/features/access/node src/features/access/manager src/http/routes/audit.ts',
   ),
   row(
     'long/safer-updates',
@@ -326,7 +326,7 @@ export const LONG_TESTS: readonly LongTest[] = [
     'src/node/manager-process.ts manager/raft manager/store src/platform/storage proto src/api/codec src/node',
   ),
   row('upgrade/shared-layers', 50, 'manager/shared-layers src/daemon/shared-layers manager/dispatcher/next-images.ts'),
-  row('upgrade/team-access', 25, 'manager/access src/daemon/access src/dashboard/gate'),
+  row('upgrade/team-access', 25, 'src/features/access/manager src/features/access/node src/dashboard/gate'),
   row('upgrade/volume-history', 185, 'test/hosts/long/volume-history'),
   row('upgrade/volumes', 40, 'agent/volumes agent/engine/volume manager/volumes'),
   row('upgrade/working-cluster', 70, 'manager/orchestrator src/features/alerts/manager src/features/git-sync/manager src/features/previews/manager proto'),

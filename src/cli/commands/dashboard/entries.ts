@@ -9,6 +9,6 @@ export const DASHBOARD_ENTRIES: readonly Entry[] = [
   {
     names: ['dashboard invite'],
     summary: "Print a link that admits a person to the managers' dashboard, or revoke all such links",
-    load: async () => (await import('./invite.ts')).INVITE,
+    load: async () => (await import('../../../features/access/cli/invite.ts')).INVITE,
   },
 ]

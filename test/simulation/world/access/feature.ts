@@ -1,5 +1,5 @@
 /** Who may do what: tokens and single sign-on, the rights of nodes, and the layers that nodes pass to each other. */
-import { ACCESS as MANAGER_ACCESS } from '../../../../manager/access/feature.ts'
+import { ACCESS as MANAGER_ACCESS } from '../../../../src/features/access/manager/feature.ts'
 import { SHARED_LAYERS } from '../../../../manager/shared-layers/feature.ts'
 import { make } from '../../../../src/api/codec/codec.ts'
 import {

@@ -1,12 +1,12 @@
-import { EXCHANGE_PATH, type ExchangeRequest, type TrustJson } from '../../api/engine/access-json.ts'
-import type { Trust } from '../../api/generated/access.ts'
-import { createId } from '../../base/ids.ts'
-import { ADMIN, admin, ANYONE, ruledRoute, type RuledRoute } from '../../http/access/route-rules.ts'
-import { object, STRING_MAP, STRINGS } from '../../http/json/shape.ts'
-import { empty, json } from '../../http/server/reply.ts'
+import { EXCHANGE_PATH, type ExchangeRequest, type TrustJson } from '../../../api/engine/access-json.ts'
+import type { Trust } from '../../../api/generated/access.ts'
+import { createId } from '../../../base/ids.ts'
+import { ADMIN, admin, ANYONE, ruledRoute, type RuledRoute } from '../../../http/access/route-rules.ts'
+import { object, STRING_MAP, STRINGS } from '../../../http/json/shape.ts'
+import { empty, json } from '../../../http/server/reply.ts'
 import { checkedIssuer, checkedLifetime, checkedName, checkedStacks, noSuch } from './access-values.ts'
-import { checkPatterns } from './claims.ts'
-import { gateOrigin, type OidcParts } from './oidc-parts.ts'
+import { checkPatterns } from '../node/claims.ts'
+import { gateOrigin, type OidcParts } from '../node/oidc-parts.ts'
 
 const TRUST = object({
   ...{ Name: 'string', Issuer: 'string', Audience: 'string' },
@@ -43,7 +43,7 @@ export function trustRoutes({ store, issuers, clock, random }: OidcParts): Ruled
     ruledRoute('POST', EXCHANGE_PATH, { ...ANYONE, action: 'token exchange', isName: () => false }, async request => {
       const origin = gateOrigin(request)
       const { IDToken = '' } = await request.json<Partial<ExchangeRequest>>(EXCHANGE, EXCHANGE_BYTES_MAX)
-      const { exchange } = await import('./exchange.ts')
+      const { exchange } = await import('../node/exchange.ts')
       const asked = { idToken: IDToken.trim(), origin, nowMs: clock.nowMs() }
       return json(await exchange(await issuers(), await store.own(request.signal), asked))
     }),

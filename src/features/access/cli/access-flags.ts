@@ -2,9 +2,9 @@ import type { GateJson } from '../../../api/engine/access-json.ts'
 import type { StackSummary } from '../../../api/engine/stack-json.ts'
 import { isInScope } from '../../../api/swarm/stack-scope.ts'
 import { parseDurationWithDaysNs } from '../../../base/duration.ts'
-import { printError, type CliContext } from '../../cli-context.ts'
-import { texts, type Flag } from '../../command/flag.ts'
-import { badUsage } from '../../command/parse.ts'
+import { printError, type CliContext } from '../../../cli/cli-context.ts'
+import { texts, type Flag } from '../../../cli/command/flag.ts'
+import { badUsage } from '../../../cli/command/parse.ts'
 
 export const STACK_FLAG = { stack: texts("A stack that may be deployed; it may end in *, as 'shop-*' for previews") }
 

@@ -1,8 +1,8 @@
-import { ROOT_BUNDLES, systemRoots } from '../../../agent/engine/registry/system-roots.ts'
-import { proxiesOf } from '../config/proxies.ts'
-import type { FeatureApi, FeatureParts } from '../feature.ts'
-import { createAccessStore } from './access-store.ts'
-import type { Issuers } from './issuers.ts'
+import { ROOT_BUNDLES, systemRoots } from '../../../../agent/engine/registry/system-roots.ts'
+import { proxiesOf } from '../../../daemon/config/proxies.ts'
+import type { FeatureApi, FeatureParts } from '../../../daemon/feature.ts'
+import { createAccessStore } from '../node/access-store.ts'
+import type { Issuers } from '../node/issuers.ts'
 import { signOnRoutes } from './sign-on-routes.ts'
 import { tokenRoutes } from './token-routes.ts'
 import { trustRoutes } from './trust-routes.ts'
@@ -17,7 +17,7 @@ export function access(
     roots: () => systemRoots([process.env['SSL_CERT_FILE'] ?? '', ...ROOT_BUNDLES]),
   }
   let loaded: Promise<Issuers> | undefined
-  const issuers = () => (loaded ??= import('./issuers.ts').then(({ Issuers }) => new Issuers(network, clock)))
+  const issuers = () => (loaded ??= import('../node/issuers.ts').then(({ Issuers }) => new Issuers(network, clock)))
   const oidc = { store: createAccessStore(parts), issuers, clock, random }
   return { routes: [...tokenRoutes(oidc.store, parts), ...trustRoutes(oidc), ...signOnRoutes(oidc)] }
 }

@@ -1,4 +1,4 @@
-import { badSetting } from './access-values.ts'
+import { badSetting } from '../api/access-values.ts'
 
 export type Claims = Readonly<Record<string, unknown>>
 type Patterns = Readonly<Record<string, string>>

@@ -1,8 +1,8 @@
-import { ROLES, type Invitation, type InvitationRequest, type Role } from '../../api/dashboard/access.ts'
-import { ShoalError } from '../../base/errors.ts'
-import { INVITATION } from '../json/swarm-shapes.ts'
-import { empty, json } from '../server/reply.ts'
-import { route, type Route } from '../server/route.ts'
+import { ROLES, type Invitation, type InvitationRequest, type Role } from '../../../api/dashboard/access.ts'
+import { ShoalError } from '../../../base/errors.ts'
+import { INVITATION } from '../../../http/json/swarm-shapes.ts'
+import { empty, json } from '../../../http/server/reply.ts'
+import { route, type Route } from '../../../http/server/route.ts'
 
 const NAME = /^[\p{L}\p{N}][\p{L}\p{N}_.@+-]{0,63}$/u
 const SECONDS_MAX = 366 * 86_400

@@ -1,6 +1,6 @@
-import { ShoalError } from '../../base/errors.ts'
-import type { ApiRequest } from '../../http/server/api-request.ts'
-import type { FeatureParts } from '../feature.ts'
+import { ShoalError } from '../../../base/errors.ts'
+import type { ApiRequest } from '../../../http/server/api-request.ts'
+import type { FeatureParts } from '../../../daemon/feature.ts'
 import type { AccessStore } from './access-store.ts'
 import type { Issuers } from './issuers.ts'
 

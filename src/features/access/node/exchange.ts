@@ -1,8 +1,8 @@
-import type { ExchangedToken } from '../../api/engine/access-json.ts'
-import type { AccessState, Trust } from '../../api/generated/access.ts'
-import { printableLine } from '../../base/text/printable.ts'
-import { signGrant } from '../../dashboard/gate/grants.ts'
-import { timeText } from '../../http/convert/json-value.ts'
+import type { ExchangedToken } from '../../../api/engine/access-json.ts'
+import type { AccessState, Trust } from '../../../api/generated/access.ts'
+import { printableLine } from '../../../base/text/printable.ts'
+import { signGrant } from '../../../dashboard/gate/grants.ts'
+import { timeText } from '../../../http/convert/json-value.ts'
 import { matchesAll, valuesOf, type Claims } from './claims.ts'
 import { badToken, type Issuers } from './issuers.ts'
 

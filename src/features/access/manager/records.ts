@@ -1,9 +1,9 @@
-import type { AccessState, ChangeAccessRequest } from '../../src/api/generated/access.ts'
-import { servedDashboard } from '../../src/api/swarm/http/ingress-settings.ts'
-import { ShoalError } from '../../src/base/errors.ts'
-import { TOKEN, TRUST } from '../store/access-records.ts'
-import type { StoreTx, StoreView } from '../store/object-store.ts'
-import { resourceKind, type ResourceKind } from '../store/resource-kind.ts'
+import type { AccessState, ChangeAccessRequest } from '../../../api/generated/access.ts'
+import { servedDashboard } from '../../../api/swarm/http/ingress-settings.ts'
+import { ShoalError } from '../../../base/errors.ts'
+import { TOKEN, TRUST } from './kinds.ts'
+import type { StoreTx, StoreView } from '../../../../manager/store/object-store.ts'
+import { resourceKind, type ResourceKind } from '../../../../manager/store/resource-kind.ts'
 
 /** So long an expired token is listed, for whoever looks for the cause of a failed job. */
 const EXPIRED_KEPT_MS = 30 * 86_400_000

@@ -1,9 +1,9 @@
 /** OIDC's authorization code flow. The browser keeps its state, so any manager can finish it. */
 import * as oidc from 'openid-client'
-import { ROLES, type Role } from '../../api/dashboard/access.ts'
-import type { SignOn } from '../../api/generated/access.ts'
-import { messageOf, ShoalError } from '../../base/errors.ts'
-import { printableLine } from '../../base/text/printable.ts'
+import { ROLES, type Role } from '../../../api/dashboard/access.ts'
+import type { SignOn } from '../../../api/generated/access.ts'
+import { messageOf, ShoalError } from '../../../base/errors.ts'
+import { printableLine } from '../../../base/text/printable.ts'
 import { valuesOf, type Claims } from './claims.ts'
 import type { Issuers } from './issuers.ts'
 

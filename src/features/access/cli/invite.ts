@@ -1,8 +1,8 @@
 import type { Invitation } from '../../../api/dashboard/access.ts'
-import { print } from '../../cli-context.ts'
-import { command } from '../../command/command.ts'
-import { duration, text, toggle } from '../../command/flag.ts'
-import { badUsage } from '../../command/parse.ts'
+import { print } from '../../../cli/cli-context.ts'
+import { command } from '../../../cli/command/command.ts'
+import { duration, text, toggle } from '../../../cli/command/flag.ts'
+import { badUsage } from '../../../cli/command/parse.ts'
 
 const PATH = '/shoal/dashboard/invitations'
 const DEFAULT_SECONDS = 8 * 3600

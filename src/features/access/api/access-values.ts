@@ -1,6 +1,6 @@
 /** Checks of what admins give for tokens, trusts and single sign-on. All throw `bad-access-setting`. */
-import { STACK_PATTERN, type StackScope } from '../../api/swarm/stack-scope.ts'
-import { ShoalError } from '../../base/errors.ts'
+import { STACK_PATTERN, type StackScope } from '../../../api/swarm/stack-scope.ts'
+import { ShoalError } from '../../../base/errors.ts'
 
 export const STACKS_MAX = 50
 const NAME = /^[a-zA-Z0-9][a-zA-Z0-9_.-]{0,63}$/

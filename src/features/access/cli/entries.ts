@@ -1,4 +1,4 @@
-import type { Entry } from '../../command/command.ts'
+import type { Entry } from '../../../cli/command/command.ts'
 
 export const ACCESS_ENTRIES: readonly Entry[] = [
   {

@@ -1,4 +1,4 @@
-import { resourceKind } from './resource-kind.ts'
+import { resourceKind } from '../../../../manager/store/resource-kind.ts'
 
 export const TOKENS_MAX = 2_000
 export const TRUSTS_MAX = 500

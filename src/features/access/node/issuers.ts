@@ -1,10 +1,10 @@
 import { createRemoteJWKSet, customFetch, decodeJwt, errors, jwtVerify, type JWTVerifyGetKey } from 'jose'
 import type { ServerMetadata } from 'openid-client'
-import type { Clock } from '../../base/clock.ts'
-import { messageOf, ShoalError } from '../../base/errors.ts'
-import { connectionFailure } from '../outbound/connection-error.ts'
-import { sendRequest } from '../outbound/http-request.ts'
-import { Network, type NetworkSettings } from '../outbound/network.ts'
+import type { Clock } from '../../../base/clock.ts'
+import { messageOf, ShoalError } from '../../../base/errors.ts'
+import { connectionFailure } from '../../../daemon/outbound/connection-error.ts'
+import { sendRequest } from '../../../daemon/outbound/http-request.ts'
+import { Network, type NetworkSettings } from '../../../daemon/outbound/network.ts'
 import type { Claims } from './claims.ts'
 
 const TIMEOUT_MS = 10_000

@@ -1,10 +1,10 @@
-import { ACCESS_RPC } from '../../api/generated/methods.ts'
-import type { AccessState, ChangeAccessRequest } from '../../api/generated/access.ts'
-import { versionNeeded } from '../../api/swarm/capability.ts'
-import { ShoalError } from '../../base/errors.ts'
-import { streamOf } from '../../base/rpc.ts'
-import { managerCaller } from '../api/call-manager.ts'
-import type { FeatureParts } from '../feature.ts'
+import { ACCESS_RPC } from '../../../api/generated/methods.ts'
+import type { AccessState, ChangeAccessRequest } from '../../../api/generated/access.ts'
+import { versionNeeded } from '../../../api/swarm/capability.ts'
+import { ShoalError } from '../../../base/errors.ts'
+import { streamOf } from '../../../base/rpc.ts'
+import { managerCaller } from '../../../daemon/api/call-manager.ts'
+import type { FeatureParts } from '../../../daemon/feature.ts'
 
 /** The managers' records of who has access. */
 export interface AccessStore {

@@ -1,16 +1,16 @@
-import { ROLES, type Role } from '../../api/dashboard/access.ts'
-import { SIGN_ON_PATH, type SignOnJson } from '../../api/engine/access-json.ts'
-import type { AccessState, SignOn } from '../../api/generated/access.ts'
-import { messageOf, ShoalError } from '../../base/errors.ts'
-import { createId } from '../../base/ids.ts'
-import { signGrant } from '../../dashboard/gate/grants.ts'
-import { ADMIN, admin, ANYONE, ruledRoute, type RuledRoute } from '../../http/access/route-rules.ts'
-import { object, STRING_MAP, STRINGS } from '../../http/json/shape.ts'
-import type { ApiRequest } from '../../http/server/api-request.ts'
-import { errorReply } from '../../http/server/http-status.ts'
-import { empty, json, type Reply } from '../../http/server/reply.ts'
+import { ROLES, type Role } from '../../../api/dashboard/access.ts'
+import { SIGN_ON_PATH, type SignOnJson } from '../../../api/engine/access-json.ts'
+import type { AccessState, SignOn } from '../../../api/generated/access.ts'
+import { messageOf, ShoalError } from '../../../base/errors.ts'
+import { createId } from '../../../base/ids.ts'
+import { signGrant } from '../../../dashboard/gate/grants.ts'
+import { ADMIN, admin, ANYONE, ruledRoute, type RuledRoute } from '../../../http/access/route-rules.ts'
+import { object, STRING_MAP, STRINGS } from '../../../http/json/shape.ts'
+import type { ApiRequest } from '../../../http/server/api-request.ts'
+import { errorReply } from '../../../http/server/http-status.ts'
+import { empty, json, type Reply } from '../../../http/server/reply.ts'
 import { badSetting, checkedIssuer, checkedLifetime } from './access-values.ts'
-import { gateOrigin, type OidcParts } from './oidc-parts.ts'
+import { gateOrigin, type OidcParts } from '../node/oidc-parts.ts'
 
 export const SESSION_DAYS_MAX = 30
 const SETTINGS = object({
@@ -52,7 +52,7 @@ export function signOnRoutes(parts: OidcParts): RuledRoute[] {
 async function begin({ store, issuers }: OidcParts, request: ApiRequest): Promise<Reply> {
   const callback = `${gateOrigin(request)}${CALLBACK_PATH}`
   const settings = settingsOf(await store.own(request.signal))
-  const { url, secrets } = await (await import('./sign-on.ts')).beginSignOn(await issuers(), settings, callback)
+  const { url, secrets } = await (await import('../node/sign-on.ts')).beginSignOn(await issuers(), settings, callback)
   return redirect(url, secrets)
 }
 
@@ -63,7 +63,7 @@ async function end({ store, issuers, clock }: OidcParts, request: ApiRequest): P
   const [, secrets = ''] = new RegExp(`(?:^|; *)${COOKIE}=([^;]*)`).exec(request.header('cookie') ?? '') ?? []
   const state = await store.own(request.signal)
   const settings = settingsOf(state)
-  const person = await (await import('./sign-on.ts')).endSignOn(await issuers(), settings, { returned, secrets })
+  const person = await (await import('../node/sign-on.ts')).endSignOn(await issuers(), settings, { returned, secrets })
   const nowMs = clock.nowMs()
   const grant = { ...person, untilMs: nowMs + settings.lifetimeMs, linkUntilMs: nowMs + LINK_MS, ids: [settings.id] }
   return redirect(`/#${signGrant(state.key, 'link', grant)}`, '')

@@ -1,5 +1,5 @@
-import { DASHBOARD_RELAY_RPC } from '../../api/generated/methods.ts'
-import { streamOf } from '../../base/rpc.ts'
+import { DASHBOARD_RELAY_RPC } from '../../../api/generated/methods.ts'
+import { streamOf } from '../../../base/rpc.ts'
 import type { IngressGate } from './ingress-gate.ts'
 import type { TeamAccessParts } from './team-access.ts'
 
