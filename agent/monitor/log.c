@@ -15,7 +15,7 @@
 /* The time and the frame header of a record. */
 #define RECORD_HEAD 16
 /* Logs leave this much of the disk, or 1.5 % of a small one: a manager needs room to take the removal of the service
- * that fills it. It is less than where the node counts as full (src/daemon/disks/disk-watch.ts). */
+ * that fills it. It is less than where the node counts as full (src/daemon/disk-watch.ts). */
 #define RESERVE_BYTES (24ULL << 20)
 /* The free space is read again after this much output. */
 #define MEASURE_BYTES (256 << 10)

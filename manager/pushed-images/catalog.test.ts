@@ -14,7 +14,7 @@ import {
   SUPERSEDED_MAX,
 } from './catalog.ts'
 import { listImages } from './image-service.ts'
-import { neededImages } from './needed-images.ts'
+import { neededImages } from '../../src/features/disk-cleanup/manager/needed-images.ts'
 
 const digest = (version: number): string => `sha256:${String(version).repeat(64)}`
 

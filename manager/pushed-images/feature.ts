@@ -8,7 +8,7 @@ import { BlobServer } from './blob-server.ts'
 import { dropSpareImages, recordImage, removeImage, reportImages, resolveImage } from './catalog.ts'
 import { recordDeployerImage } from './deployer-images.ts'
 import { findNodeAddresses, holdersOf, listImages, watchCatalog } from './image-service.ts'
-import { neededImages } from './needed-images.ts'
+import { neededImages } from '../../src/features/disk-cleanup/manager/needed-images.ts'
 import { STACK_IMAGES } from './stack-images.ts'
 
 /** Images without a registry. Their catalog is stored in the cluster object, and their blobs on each manager's disk. */

@@ -4,7 +4,7 @@ import { make } from '../../src/api/codec/codec.ts'
 import { hasCode } from '../../src/base/errors.ts'
 import { createTestStore } from '../store/test-store.ts'
 import { imagesOf, recordImage, removeImage, resolveImage, spareImages, SUPERSEDED_MAX } from './catalog.ts'
-import { neededImages } from './needed-images.ts'
+import { neededImages } from '../../src/features/disk-cleanup/manager/needed-images.ts'
 import { STACK_IMAGES, UNUSED_MS } from './stack-images.ts'
 
 const digest = (version: number): string => `sha256:${String(version).repeat(64)}`

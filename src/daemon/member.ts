@@ -8,7 +8,7 @@ import type { OwnAgent } from './api/live-backend.ts'
 import { proxiesOf } from './config/proxies.ts'
 import { diskMarksOf } from './config/disk-marks.ts'
 import { MONITOR_PATH } from './create-engine.ts'
-import { DiskKeeper } from './disks/disk-keeper.ts'
+import { DiskKeeper } from '../features/disk-cleanup/node/disk-keeper.ts'
 import type { Host } from './host.ts'
 import { ScheduledBackups } from './recovery/scheduled-backups.ts'
 
@@ -34,7 +34,7 @@ export function createMember(host: Host, onAgentLoaded: () => void): Member {
     dataRoot: config.dataRoot,
     marks: () => diskMarksOf(live.current),
     clean: async (order, signal) => {
-      const { cleanDisk } = await import('./disks/clean-disk.ts')
+      const { cleanDisk } = await import('../features/disk-cleanup/node/clean-disk.ts')
       return cleanDisk({ ...host, swarm, diskKeeper, agent: () => ownAgent }, order, signal)
     },
     clock,

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { readFileSync, rmSync, statfsSync, statSync } from 'node:fs'
 import { join } from 'node:path'
-import { useOf, type DiskUse } from '../../src/daemon/disks/disk-use.ts'
+import { useOf, type DiskUse } from '../../src/features/disk-cleanup/node/disk-use.ts'
 import { run, type Lab } from './lab.ts'
 import { eventually } from './until.ts'
 

@@ -5,7 +5,7 @@ import { abortable } from '../../base/async/abort.ts'
 import type { Clock } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
 import { TaskGroup } from '../../base/async/task-group.ts'
-import type { DiskKeeper } from '../disks/disk-keeper.ts'
+import type { DiskKeeper } from '../../features/disk-cleanup/node/disk-keeper.ts'
 import { ResponseWindow, SAMPLE_MS } from './response-window.ts'
 
 export interface NodeReporterParts {

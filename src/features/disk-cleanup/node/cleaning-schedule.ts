@@ -1,4 +1,4 @@
-import type { DiskMarks } from '../config/disk-marks.ts'
+import type { DiskMarks } from '../../../daemon/config/disk-marks.ts'
 
 /** After a cleaning that fell short of the low mark, the disk must grow by this much before the next. */
 const GROWTH_PERCENT = { min: 1, max: 5 }

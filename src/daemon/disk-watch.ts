@@ -1,7 +1,7 @@
 import { statfs } from 'node:fs/promises'
-import type { Clock } from '../../base/clock.ts'
-import type { Logger } from '../../base/logger.ts'
-import type { DiskFigures } from './disk-use.ts'
+import type { Clock } from '../base/clock.ts'
+import type { Logger } from '../base/logger.ts'
+import type { DiskFigures } from '../features/disk-cleanup/node/disk-use.ts'
 
 const LOOK_MS = 2_000
 /** A container's folders and records need this much; on a small file system, SHARE of it counts. */

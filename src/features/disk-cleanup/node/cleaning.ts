@@ -1,6 +1,6 @@
-import type { CleanedImage, ImageChoice } from '../../../agent/engine/image/image-cleaner.ts'
-import type { NeededImagesResponse } from '../../api/generated/disks.ts'
-import type { Logger } from '../../base/logger.ts'
+import type { CleanedImage, ImageChoice } from '../../../../agent/engine/image/image-cleaner.ts'
+import type { NeededImagesResponse } from '../../../api/generated/disks.ts'
+import type { Logger } from '../../../base/logger.ts'
 import type { CleaningOrder } from './disk-keeper.ts'
 import { bytesAbove } from './disk-use.ts'
 
