@@ -12,7 +12,7 @@ import type { SwarmNode } from '../node/swarm-node.ts'
 import type { OwnAgent } from './api/live-backend.ts'
 import type { LiveConfig } from './config/live-config.ts'
 import type { NodeIngress } from './http-ingress/node-ingress.ts'
-import type { NodeLogs } from './logs/node-logs.ts'
+import type { NodeLogs } from '../features/log-retention/node/node-logs.ts'
 import type { HostBuilds } from './pushed-images/host-builds.ts'
 import type { ImageBlobs } from './pushed-images/image-blobs.ts'
 

@@ -1,4 +1,4 @@
-import type { FoundLine, LogSearchMessage } from '../../api/engine/log-search-json.ts'
+import type { FoundLine, LogSearchMessage } from '../../features/log-retention/model.ts'
 
 export const FOUND_MAX = 500
 /** In seconds; 0: all that is kept. */

@@ -142,7 +142,7 @@ export const LONG_TESTS: readonly LongTest[] = [
   row('long/image-updates-follow', 30, 'src/features/image-updates/manager src/features/git-sync/manager manager/stack/fingerprints.ts'),
   row('long/ipv6-hosts', 15, 'src/node agent/network manager/raft'),
   row('long/ipv6-overlays', 30, 'agent/network manager/allocator'),
-  row('long/kept-logs', 100, 'agent/engine/log src/daemon/logs src/cli/output/search-logs.ts src/base/go-regexp/go-regexp-grep'),
+  row('long/kept-logs', 100, 'agent/engine/log src/features/log-retention/api src/features/log-retention/cli/search-logs.ts src/base/go-regexp/go-regexp-grep'),
   row(
     'long/kill-chaos',
     75,
@@ -301,7 +301,7 @@ export const LONG_TESTS: readonly LongTest[] = [
   ),
   row('upgrade/http-ingress', 65, 'agent/http-ingress agent/monitor/listen.c src/api/swarm/http manager/dispatcher'),
   row('upgrade/ingress-log', 40, 'src/daemon/http-ingress agent/http-ingress agent/monitor'),
-  row('upgrade/log-search', 30, 'src/daemon/logs src/cli/output/search-logs.ts'),
+  row('upgrade/log-search', 30, 'src/features/log-retention/api src/features/log-retention/cli/search-logs.ts'),
   row(
     'upgrade/mixed-cluster',
     120,

@@ -39,7 +39,7 @@ export const SERVICE_ENTRIES: readonly Entry[] = [
   {
     names: ['service purge-logs'],
     summary: 'Delete the logs of services on all nodes, also of removed services',
-    load: async () => (await import('./purge-logs.ts')).SERVICE_PURGE_LOGS,
+    load: async () => (await import('../../../features/log-retention/cli/purge-logs.ts')).SERVICE_PURGE_LOGS,
   },
   {
     names: ['service resume'],

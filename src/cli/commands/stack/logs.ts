@@ -1,6 +1,6 @@
 import { command } from '../../command/command.ts'
 import { text, toggle } from '../../command/flag.ts'
-import { printLogs, SEARCH_FLAGS } from '../../output/search-logs.ts'
+import { printLogs, SEARCH_FLAGS } from '../../../features/log-retention/cli/search-logs.ts'
 import { copyLogs } from '../../output/service-log.ts'
 import { nothingFound, stackServices } from '../../stack/deploy/stack-services.ts'
 

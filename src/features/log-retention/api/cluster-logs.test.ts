@@ -1,15 +1,15 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { make } from '../../api/codec/codec.ts'
-import type { LogSearchMessage } from '../../api/engine/log-search-json.ts'
-import { CAPABILITY } from '../../api/swarm/capability.ts'
-import type { Node } from '../../api/generated/objects.ts'
-import { untilAborted } from '../../base/async/abort.ts'
-import { FakeClock } from '../../platform/clock/fake-clock.ts'
+import { make } from '../../../api/codec/codec.ts'
+import type { LogSearchMessage } from '../model.ts'
+import { CAPABILITY } from '../../../api/swarm/capability.ts'
+import type { Node } from '../../../api/generated/objects.ts'
+import { untilAborted } from '../../../base/async/abort.ts'
+import { FakeClock } from '../../../platform/clock/fake-clock.ts'
 import { beginSearch } from './cluster-logs.ts'
 import { keptAlive } from './kept-alive.ts'
 import { lastLines } from './merge-lines.ts'
-import type { NodeLogs, SearchPart } from './node-logs.ts'
+import type { NodeLogs, SearchPart } from '../node/node-logs.ts'
 
 const SEARCH = { services: ['web'], stack: '', task: '', pattern: '', ignoreCase: false }
 const SIGNAL = new AbortController().signal

@@ -1,7 +1,7 @@
-import type { Clock } from '../../../../src/base/clock.ts'
-import type { KernelProcesses } from '../../../kernel/kernel.ts'
-import type { KeptLogs } from '../kept/kept-logs.ts'
-import { byLineTime, EARLIEST, LATEST, lineTimeOfMs, type LineTime } from '../kept/line-time.ts'
+import type { Clock } from '../../../../base/clock.ts'
+import type { KernelProcesses } from '../../../../../agent/kernel/kernel.ts'
+import type { KeptLogs } from '../../../../../agent/engine/log/kept/kept-logs.ts'
+import { byLineTime, EARLIEST, LATEST, lineTimeOfMs, type LineTime } from '../../../../../agent/engine/log/kept/line-time.ts'
 import { BlockScanner, bytesOfHit, type Hit } from './block-scanner.ts'
 import type { Direction, TimeRange } from './block-source.ts'
 import { ALL_LINES, GrepMatcher, type LineMatcher } from './line-matcher.ts'
@@ -56,7 +56,7 @@ export async function* searchLogs(
 
 async function matcherOf({ pattern, ignoreCase }: LogSearch, parts: SearchParts): Promise<LineMatcher> {
   if (pattern === '') return ALL_LINES
-  const { toGrepPattern } = await import('../../../../src/base/go-regexp/go-regexp-grep.ts')
+  const { toGrepPattern } = await import('../../../../base/go-regexp/go-regexp-grep.ts')
   return new GrepMatcher(toGrepPattern(pattern, ignoreCase), parts.processes, parts.folder)
 }
 

@@ -3,7 +3,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'n
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test, type TestContext } from 'node:test'
-import { KeptLogsFixture, timeAt, type Piece } from '../../../../test/support/kept-logs.ts'
+import { KeptLogsFixture, timeAt, type Piece } from '../../../../../test/support/kept-logs.ts'
 
 async function open(t: TestContext): Promise<KeptLogsFixture> {
   const folder = mkdtempSync(join(tmpdir(), 'shoal-search-'))

@@ -1,7 +1,7 @@
 import type { FileHandle } from 'node:fs/promises'
-import type { Compressor } from '../../../../src/base/compressor.ts'
-import { byLineTime, type LineTime } from '../kept/line-time.ts'
-import { openIfThere } from '../kept/segment-file.ts'
+import type { Compressor } from '../../../../base/compressor.ts'
+import { byLineTime, type LineTime } from '../../../../../agent/engine/log/kept/line-time.ts'
+import { openIfThere } from '../../../../../agent/engine/log/kept/segment-file.ts'
 import {
   BLOCK_PREFIX,
   decodeBlock,
@@ -10,7 +10,7 @@ import {
   measureBlock,
   type BlockFacts,
   type SegmentHeader,
-} from '../kept/segment-format.ts'
+} from '../../../../../agent/engine/log/kept/segment-format.ts'
 import type { BlockSource, Direction, SourceBlock } from './block-source.ts'
 
 /** The blocks of a crash loop are so small that one read has many. */

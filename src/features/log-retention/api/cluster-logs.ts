@@ -1,13 +1,13 @@
-import type { LogSearch } from '../../../agent/engine/log/search/search-logs.ts'
-import type { LogPurge, LogSearchMessage, LogWarning } from '../../api/engine/log-search-json.ts'
-import { supports, versionNeeded } from '../../api/swarm/capability.ts'
-import type { Node } from '../../api/generated/objects.ts'
-import type { Clock } from '../../base/clock.ts'
-import { hasCode, messageOf } from '../../base/errors.ts'
-import { Limiter } from '../../base/async/limiter.ts'
-import { Deadline } from '../http-ingress/deadline.ts'
+import type { LogSearch } from '../node/search/search-logs.ts'
+import type { LogPurge, LogSearchMessage, LogWarning } from '../model.ts'
+import { supports, versionNeeded } from '../../../api/swarm/capability.ts'
+import type { Node } from '../../../api/generated/objects.ts'
+import type { Clock } from '../../../base/clock.ts'
+import { hasCode, messageOf } from '../../../base/errors.ts'
+import { Limiter } from '../../../base/async/limiter.ts'
+import { Deadline } from '../../../daemon/http-ingress/deadline.ts'
 import { mergeByTime } from './merge-lines.ts'
-import type { NodeLogs } from './node-logs.ts'
+import type { NodeLogs } from '../node/node-logs.ts'
 
 const NODES_AT_ONCE = 32
 const NODE_TIMEOUT_MS = 15_000

@@ -1,10 +1,10 @@
-import { deployerControl } from '../../http/access/deployer-control.ts'
-import { admin, ruledRoute, scoped, VIEWER } from '../../http/access/route-rules.ts'
-import { scopeOf } from '../../http/server/caller.ts'
-import type { FeatureApi, FeatureParts } from '../feature.ts'
-import { askNode } from '../task-access/ask-node.ts'
+import { deployerControl } from '../../../http/access/deployer-control.ts'
+import { admin, ruledRoute, scoped, VIEWER } from '../../../http/access/route-rules.ts'
+import { scopeOf } from '../../../http/server/caller.ts'
+import type { FeatureApi, FeatureParts } from '../../../daemon/feature.ts'
+import { askNode } from '../../../daemon/task-access/ask-node.ts'
 import type { LogRouteParts } from './log-routes.ts'
-import type { NodeLogs } from './node-logs.ts'
+import type { NodeLogs } from '../node/node-logs.ts'
 
 /** Searches and purges the logs of services. A search sees only the lines' text, which viewers may read anyway. */
 export function logs(given: Pick<FeatureParts, 'control' | 'clock' | 'taskAccess' | 'ownLogs'>): FeatureApi {

@@ -1,18 +1,18 @@
-import { EARLIEST, LATEST, lineTime, type LineTime } from '../../../agent/engine/log/kept/line-time.ts'
-import { isTrue } from '../../../agent/engine/log/read-option.ts'
-import type { LogSearch } from '../../../agent/engine/log/search/search-logs.ts'
-import type { LogSelection } from '../../../agent/engine/log/search/source-queue.ts'
-import { SEARCH_TAIL_MAX, type LogSearchMessage, type LogWarning } from '../../api/engine/log-search-json.ts'
-import type { Service } from '../../api/generated/objects.ts'
-import type { Driver } from '../../api/generated/specs.ts'
-import { STACK_LABEL } from '../../api/swarm/stack.ts'
-import { ShoalError } from '../../base/errors.ts'
-import { apiTimeMs } from '../../http/convert/api-time.ts'
-import { control, lookup } from '../../http/convert/rpc-error.ts'
-import type { ControlBackend } from '../../http/routes/control-backend.ts'
-import type { ApiRequest } from '../../http/server/api-request.ts'
-import type { Query } from '../../http/server/query.ts'
-import { json, type Reply } from '../../http/server/reply.ts'
+import { EARLIEST, LATEST, lineTime, type LineTime } from '../../../../agent/engine/log/kept/line-time.ts'
+import { isTrue } from '../../../../agent/engine/log/read-option.ts'
+import type { LogSearch } from '../node/search/search-logs.ts'
+import type { LogSelection } from '../node/search/source-queue.ts'
+import { SEARCH_TAIL_MAX, type LogSearchMessage, type LogWarning } from '../model.ts'
+import type { Service } from '../../../api/generated/objects.ts'
+import type { Driver } from '../../../api/generated/specs.ts'
+import { STACK_LABEL } from '../../../api/swarm/stack.ts'
+import { ShoalError } from '../../../base/errors.ts'
+import { apiTimeMs } from '../../../http/convert/api-time.ts'
+import { control, lookup } from '../../../http/convert/rpc-error.ts'
+import type { ControlBackend } from '../../../http/routes/control-backend.ts'
+import type { ApiRequest } from '../../../http/server/api-request.ts'
+import type { Query } from '../../../http/server/query.ts'
+import { json, type Reply } from '../../../http/server/reply.ts'
 import { beginSearch, purgeOnNodes, type ClusterLogParts } from './cluster-logs.ts'
 import { keptAlive } from './kept-alive.ts'
 import { lastLines } from './merge-lines.ts'
@@ -75,7 +75,7 @@ export async function purgeReply({ params, signal }: ApiRequest, parts: LogRoute
 async function filterOf(query: Query): Promise<Omit<LogSearch, keyof LogSelection>> {
   const [pattern, ignoreCase] = [query.text('grep'), query.flag('ignoreCase')]
   // Refuses an invalid pattern before any node is asked.
-  if (pattern !== '') (await import('../../base/go-regexp/go-regexp-grep.ts')).toGrepPattern(pattern, ignoreCase)
+  if (pattern !== '') (await import('../../../base/go-regexp/go-regexp-grep.ts')).toGrepPattern(pattern, ignoreCase)
   const tail = query.text('tail') === 'all' ? undefined : query.integer('tail')
   if (tail !== undefined && (tail < 0 || tail > SEARCH_TAIL_MAX))
     throw badParameter(`invalid value for "tail": ${tail} is not all, or a number up to ${SEARCH_TAIL_MAX}`)

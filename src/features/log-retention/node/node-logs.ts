@@ -1,5 +1,5 @@
-import type { LogSearch } from '../../../agent/engine/log/search/search-logs.ts'
-import type { FoundLine } from '../../api/engine/log-search-json.ts'
+import type { LogSearch } from './search/search-logs.ts'
+import type { FoundLine } from '../model.ts'
 
 export type NodeLine = Omit<FoundLine, 'Node' | 'NodeID'>
 

@@ -1,8 +1,8 @@
 import { closeSync, openSync, unlinkSync, writeFile, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { ShoalError } from '../../../../src/base/errors.ts'
-import type { GrepPattern } from '../../../../src/base/go-regexp/go-regexp-grep.ts'
-import type { KernelProcesses } from '../../../kernel/kernel.ts'
+import { ShoalError } from '../../../../base/errors.ts'
+import type { GrepPattern } from '../../../../base/go-regexp/go-regexp-grep.ts'
+import type { KernelProcesses } from '../../../../../agent/kernel/kernel.ts'
 
 const NEWLINE = 0x0a
 const COLON = 0x3a

@@ -1,7 +1,7 @@
-import type { Hit } from '../../../agent/engine/log/search/block-scanner.ts'
-import type { LogSearch, SearchParts } from '../../../agent/engine/log/search/search-logs.ts'
-import { ShoalError } from '../../base/errors.ts'
-import { keptAlive } from './kept-alive.ts'
+import type { Hit } from './search/block-scanner.ts'
+import type { LogSearch, SearchParts } from './search/search-logs.ts'
+import { ShoalError } from '../../../base/errors.ts'
+import { keptAlive } from '../api/kept-alive.ts'
 import type { NodeLine, NodeLogs, NodePurge, SearchPart } from './node-logs.ts'
 
 const SEARCHES_MAX = 8
@@ -20,7 +20,7 @@ export class OwnLogs implements NodeLogs {
   }
 
   async *search(search: LogSearch, signal: AbortSignal): AsyncIterable<SearchPart> {
-    const { hasLogs } = await import('../../../agent/engine/log/search/source-queue.ts')
+    const { hasLogs } = await import('./search/source-queue.ts')
     const isKnown = hasLogs(this.#parts.kept, search)
     yield { hasLogs: isKnown }
     if (!isKnown) return
@@ -35,14 +35,14 @@ export class OwnLogs implements NodeLogs {
   }
 
   async *purge(service: string): AsyncIterable<NodePurge> {
-    const { hasLogs } = await import('../../../agent/engine/log/search/source-queue.ts')
+    const { hasLogs } = await import('./search/source-queue.ts')
     const { kept } = this.#parts
     const hadLogs = hasLogs(kept, { services: [service], stack: '', task: '' })
     yield { hadLogs, ...(await kept.purge(service)) }
   }
 
   async *#found(search: LogSearch, signal: AbortSignal): AsyncIterable<SearchPart> {
-    const { searchLogs } = await import('../../../agent/engine/log/search/search-logs.ts')
+    const { searchLogs } = await import('./search/search-logs.ts')
     const problems = new Set<string>()
     const onProblem = (problem: string): void => {
       if (problems.size < PROBLEMS_MAX) problems.add(problem)

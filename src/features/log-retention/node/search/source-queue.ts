@@ -1,8 +1,8 @@
-import { messageOf } from '../../../../src/base/errors.ts'
-import type { KeptLogs } from '../kept/kept-logs.ts'
-import { EARLIEST, LATEST, type LineTime } from '../kept/line-time.ts'
-import { readHeader } from '../kept/segment-file.ts'
-import { TaskLogReader, type LoggedTask, type TaskLog } from '../kept/task-log.ts'
+import { messageOf } from '../../../../base/errors.ts'
+import type { KeptLogs } from '../../../../../agent/engine/log/kept/kept-logs.ts'
+import { EARLIEST, LATEST, type LineTime } from '../../../../../agent/engine/log/kept/line-time.ts'
+import { readHeader } from '../../../../../agent/engine/log/kept/segment-file.ts'
+import { TaskLogReader, type LoggedTask, type TaskLog } from '../../../../../agent/engine/log/kept/task-log.ts'
 import {
   ContainerSource,
   overlaps,

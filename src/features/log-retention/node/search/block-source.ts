@@ -1,6 +1,6 @@
-import type { BlockHead } from '../kept/line-block.ts'
-import { EARLIEST, LATEST, type LineTime } from '../kept/line-time.ts'
-import type { LoggedTask, TaskLogReader, WantedPart } from '../kept/task-log.ts'
+import type { BlockHead } from '../../../../../agent/engine/log/kept/line-block.ts'
+import { EARLIEST, LATEST, type LineTime } from '../../../../../agent/engine/log/kept/line-time.ts'
+import type { LoggedTask, TaskLogReader, WantedPart } from '../../../../../agent/engine/log/kept/task-log.ts'
 
 /** Lines from `since` to before `until`. */
 export interface TimeRange {

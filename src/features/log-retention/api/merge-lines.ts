@@ -1,5 +1,5 @@
-import { byLineTime } from '../../../agent/engine/log/kept/line-time.ts'
-import type { FoundLine, LogSearchMessage, LogWarning } from '../../api/engine/log-search-json.ts'
+import { byLineTime } from '../../../../agent/engine/log/kept/line-time.ts'
+import type { FoundLine, LogSearchMessage, LogWarning } from '../model.ts'
 
 const TAIL_BYTES_MAX = 32 * 1024 ** 2
 const MESSAGE_LINES_MAX = 500

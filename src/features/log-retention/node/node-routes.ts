@@ -1,7 +1,7 @@
-import type { LogSearch } from '../../../agent/engine/log/search/search-logs.ts'
-import { object, STRINGS } from '../../http/json/shape.ts'
-import type { Reply } from '../../http/server/reply.ts'
-import { route, type Route } from '../../http/server/route.ts'
+import type { LogSearch } from './search/search-logs.ts'
+import { object, STRINGS } from '../../../http/json/shape.ts'
+import type { Reply } from '../../../http/server/reply.ts'
+import { route, type Route } from '../../../http/server/route.ts'
 import type { NodeLogs } from './node-logs.ts'
 
 const SEARCH = object({

@@ -1,7 +1,7 @@
 import type { VNode } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
-import type { FoundLine } from '../../../api/engine/log-search-json.ts'
-import { levelOf, withoutEscapes } from '../../model/log-lines.ts'
+import type { FoundLine } from './model.ts'
+import { levelOf, withoutEscapes } from '../../dashboard/model/log-lines.ts'
 import {
   FOUND_MAX,
   readFound,
@@ -10,12 +10,12 @@ import {
   searchPath,
   type Found,
   type LogSearch,
-} from '../../model/log-search.ts'
-import { counted, dayAndTime, sentence } from '../../model/words.ts'
-import { useDashboard } from '../dashboard.ts'
-import { Choice, Heading } from '../parts.tsx'
-import { requestText } from '../session.ts'
-import { colourOf, logsLink, searchLink } from './logs.tsx'
+} from '../../dashboard/model/log-search.ts'
+import { counted, dayAndTime, sentence } from '../../dashboard/model/words.ts'
+import { useDashboard } from '../../dashboard/page/dashboard.ts'
+import { Choice, Heading } from '../../dashboard/page/parts.tsx'
+import { requestText } from '../../dashboard/page/session.ts'
+import { colourOf, logsLink, searchLink } from '../../dashboard/page/views/logs.tsx'
 
 const PERIODS = Object.keys(SEARCH_PERIODS) as LogSearch['period'][]
 
