@@ -178,7 +178,7 @@ export const LONG_TESTS: readonly LongTest[] = [
   row('long/oidc', 30, 'src/features/access/manager src/features/access/node src/dashboard/gate src/client/token-login.ts'),
   row('long/old-clients', 20, 'src/http src/daemon/api'),
   row('long/old-programs', 40, 'src/base/host- src/daemon/host-fitness.ts agent/kernel agent/engine/runtime'),
-  row('long/one-off-tasks', 95, 'manager/one-offs src/daemon/one-offs src/cli/one-off src/cli/commands/task'),
+  row('long/one-off-tasks', 95, 'src/features/one-off-tasks/manager src/daemon/one-offs src/features/one-off-tasks/cli src/cli/commands/task'),
   row('long/other-systems', 20, 'src/machine/steps src/machine/scripts src/system/host-family.ts src/base/host-'),
   row('long/otlp-driver', 25, 'agent/engine/log src/api/engine/otlp-logs.ts'),
   row('long/package-cli', 40, 'deploy/package/cli deploy/bin src/cli/installation.ts src/cli/describe'),

@@ -7,7 +7,7 @@ import { count, text, texts, toggle, type FlagValues } from '../../command/flag.
 import { parseInput } from '../../command/parse.ts'
 import { ofStack } from '../../stack/deploy/stack-services.ts'
 import { CONTAINER_EXEC } from '../container/exec.ts'
-import { TASK_RUN } from '../task/run.ts'
+import { TASK_RUN } from '../../../features/one-off-tasks/cli/run.ts'
 import { FOLDER_FLAGS, openFolderStack, servicesNamed } from './folder-stack.ts'
 import { currentTasks } from './ps.ts'
 

@@ -4,17 +4,17 @@ export const TASK_ENTRIES: readonly Entry[] = [
   {
     names: ['task ls', 'task list'],
     summary: 'List one-off tasks',
-    load: async () => (await import('./list.ts')).TASK_LIST,
+    load: async () => (await import('../../../features/one-off-tasks/cli/list.ts')).TASK_LIST,
   },
   {
     names: ['task rm', 'task remove'],
     summary: 'Stop and remove one-off tasks',
-    load: async () => (await import('./remove.ts')).TASK_REMOVE,
+    load: async () => (await import('../../../features/one-off-tasks/cli/remove.ts')).TASK_REMOVE,
   },
   {
     names: ['task run'],
     summary: "Run a one-off command with a service's image, environment, secrets, networks and volumes",
-    load: async () => (await import('./run.ts')).TASK_RUN,
+    load: async () => (await import('../../../features/one-off-tasks/cli/run.ts')).TASK_RUN,
   },
   {
     names: ['task why'],

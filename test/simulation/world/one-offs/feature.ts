@@ -1,5 +1,5 @@
 /** One-off tasks, whose clients stay or vanish. */
-import { ONE_OFFS as MANAGER_ONE_OFFS } from '../../../../manager/one-offs/feature.ts'
+import { ONE_OFFS as MANAGER_ONE_OFFS } from '../../../../src/features/one-off-tasks/manager/feature.ts'
 import { make } from '../../../../src/api/codec/codec.ts'
 import { ONE_OFFS_RPC } from '../../../../src/api/generated/methods.ts'
 import { isOneOff, ONE_OFF_LEASE_MS } from '../../../../src/api/swarm/one-off.ts'

@@ -1,6 +1,6 @@
 import { make } from '../../api/codec/codec.ts'
 import { ONE_OFFS_RPC } from '../../api/generated/methods.ts'
-import type { OneOffJson, OneOffRequestJson } from '../../api/engine/one-off-json.ts'
+import type { OneOffJson, OneOffRequestJson } from './model.ts'
 import { versionNeeded } from '../../api/swarm/capability.ts'
 import type { Task } from '../../api/generated/objects.ts'
 import type { CreateOneOffRequest } from '../../api/generated/one-offs.ts'
@@ -10,8 +10,8 @@ import { ADMIN, admin, ruledRoute } from '../../http/access/route-rules.ts'
 import { list, object, STRINGS } from '../../http/json/shape.ts'
 import { json } from '../../http/server/reply.ts'
 import type { Handler } from '../../http/server/route.ts'
-import { managerCaller } from '../api/call-manager.ts'
-import type { FeatureApi, FeatureParts } from '../feature.ts'
+import { managerCaller } from '../../daemon/api/call-manager.ts'
+import type { FeatureApi, FeatureParts } from '../../daemon/feature.ts'
 
 const REQUEST = object({
   Cmd: STRINGS,

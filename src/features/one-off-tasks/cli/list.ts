@@ -1,10 +1,10 @@
-import type { OneOffJson } from '../../../api/engine/one-off-json.ts'
+import type { OneOffJson } from '../model.ts'
 import type { Node } from '../../../api/engine/swarm-json.ts'
 import { humanDuration } from '../../../base/duration.ts'
-import { print } from '../../cli-context.ts'
-import { command } from '../../command/command.ts'
-import { text, toggle } from '../../command/flag.ts'
-import { FORMAT_HELP, renderList } from '../../output/list.ts'
+import { print } from '../../../cli/cli-context.ts'
+import { command } from '../../../cli/command/command.ts'
+import { text, toggle } from '../../../cli/command/flag.ts'
+import { FORMAT_HELP, renderList } from '../../../cli/output/list.ts'
 
 const COMMAND_SHOWN_MAX = 40
 

@@ -1,5 +1,5 @@
-import { command } from '../../command/command.ts'
-import { forEach } from '../../command/for-each.ts'
+import { command } from '../../../cli/command/command.ts'
+import { forEach } from '../../../cli/command/for-each.ts'
 
 export const TASK_REMOVE = command({
   usage: 'TASK [TASK...]',

@@ -1,10 +1,10 @@
-import { make } from '../../src/api/codec/codec.ts'
-import { networksOf } from '../../src/api/swarm/defaults.ts'
-import type { Service } from '../../src/api/generated/objects.ts'
-import type { CreateOneOffRequest } from '../../src/api/generated/one-offs.ts'
-import { isAboutServices, readConstraint } from '../../src/api/swarm/parse-constraint.ts'
-import type { ContainerSpec, NetworkAttachmentConfig, TaskSpec } from '../../src/api/generated/specs.ts'
-import type { StoreView } from '../store/object-store.ts'
+import { make } from '../../../api/codec/codec.ts'
+import { networksOf } from '../../../api/swarm/defaults.ts'
+import type { Service } from '../../../api/generated/objects.ts'
+import type { CreateOneOffRequest } from '../../../api/generated/one-offs.ts'
+import { isAboutServices, readConstraint } from '../../../api/swarm/parse-constraint.ts'
+import type { ContainerSpec, NetworkAttachmentConfig, TaskSpec } from '../../../api/generated/specs.ts'
+import type { StoreView } from '../../../../manager/store/object-store.ts'
 
 /** Labels by which a proxy that watches containers would send requests to it. */
 const ROUTING_LABEL = /^(traefik|caddy)\b/i

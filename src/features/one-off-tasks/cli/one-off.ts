@@ -1,7 +1,7 @@
-import type { OneOffJson } from '../../api/engine/one-off-json.ts'
-import { messageOf, ShoalError } from '../../base/errors.ts'
-import { poll } from '../../base/async/poll.ts'
-import { printError, type CliContext } from '../cli-context.ts'
+import type { OneOffJson } from '../model.ts'
+import { messageOf, ShoalError } from '../../../base/errors.ts'
+import { poll } from '../../../base/async/poll.ts'
+import { printError, type CliContext } from '../../../cli/cli-context.ts'
 
 /** While something is waited for, and otherwise. */
 const POLL_MS = 100

@@ -1,9 +1,9 @@
-import type { Task } from '../../src/api/generated/objects.ts'
-import { isOneOff, ONE_OFF_LEASE_MS } from '../../src/api/swarm/one-off.ts'
-import { isAtMost, isTaskDesired, stateOf } from '../../src/api/swarm/task-state.ts'
-import type { StoreChange, StoreView } from '../store/object-store.ts'
-import type { Decision, Reconciler } from '../store/reconciler.ts'
-import { volumesOfTask } from '../store/volume-records.ts'
+import type { Task } from '../../../api/generated/objects.ts'
+import { isOneOff, ONE_OFF_LEASE_MS } from '../../../api/swarm/one-off.ts'
+import { isAtMost, isTaskDesired, stateOf } from '../../../api/swarm/task-state.ts'
+import type { StoreChange, StoreView } from '../../../../manager/store/object-store.ts'
+import type { Decision, Reconciler } from '../../../../manager/store/reconciler.ts'
+import { volumesOfTask } from '../../../../manager/store/volume-records.ts'
 
 /**
  * Removes the one-off tasks that have lost their client, unless their command is under way without a terminal (D-864),

@@ -1,12 +1,12 @@
-import type { Service, Task } from '../../src/api/generated/objects.ts'
-import type { CreateOneOffRequest } from '../../src/api/generated/one-offs.ts'
-import { isTaskDesired, isTaskLive, serviceMode } from '../../src/api/swarm/task-state.ts'
-import { isNamedBy, isSticky, plainVolumeMounts } from '../../src/api/swarm/volume/sticky-mounts.ts'
-import { volumeName } from '../../src/api/swarm/volume/volume-labels.ts'
-import { ShoalError } from '../../src/base/errors.ts'
-import { findObject } from '../store/find-object.ts'
-import type { StoreView } from '../store/object-store.ts'
-import { isPrimary } from '../store/volume-records.ts'
+import type { Service, Task } from '../../../api/generated/objects.ts'
+import type { CreateOneOffRequest } from '../../../api/generated/one-offs.ts'
+import { isTaskDesired, isTaskLive, serviceMode } from '../../../api/swarm/task-state.ts'
+import { isNamedBy, isSticky, plainVolumeMounts } from '../../../api/swarm/volume/sticky-mounts.ts'
+import { volumeName } from '../../../api/swarm/volume/volume-labels.ts'
+import { ShoalError } from '../../../base/errors.ts'
+import { findObject } from '../../../../manager/store/find-object.ts'
+import type { StoreView } from '../../../../manager/store/object-store.ts'
+import { isPrimary } from '../../../../manager/store/volume-records.ts'
 
 /** The replica whose data a one-off task gets. */
 export interface Replica {
