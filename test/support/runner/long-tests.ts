@@ -187,7 +187,7 @@ export const LONG_TESTS: readonly LongTest[] = [
   row('long/peer-names', 90, 'agent/network/dns manager/dispatcher/build-network-table.ts'),
   row('long/placement', 20, 'manager/scheduler'),
   row('long/plugin-commands', 25, 'agent/engine/plugin src/cli/commands/plugin src/http/routes/plugins.ts'),
-  row('long/port-forward', 60, 'src/platform/tunnel src/daemon/port-forward src/cli/port-forward'),
+  row('long/port-forward', 60, 'src/platform/tunnel src/features/port-forward/node src/features/port-forward/cli'),
   row('long/previews', 130, 'src/features/previews/manager src/features/previews/cli/compose src/features/previews/cli src/daemon/previews'),
   row('long/project-files', 50, 'src/compose/project src/cli/stack/project src/compose'),
   row('long/prometheus-rules', 5, 'deploy/prometheus'),

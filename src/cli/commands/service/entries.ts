@@ -29,7 +29,7 @@ export const SERVICE_ENTRIES: readonly Entry[] = [
   {
     names: ['service port-forward'],
     summary: 'Forward local ports to TCP ports of a service, which need not be published',
-    load: async () => (await import('./port-forward.ts')).SERVICE_PORT_FORWARD,
+    load: async () => (await import('../../../features/port-forward/cli/port-forward.ts')).SERVICE_PORT_FORWARD,
   },
   {
     names: ['service ps'],

@@ -1,4 +1,4 @@
-import { badUsage } from '../command/parse.ts'
+import { badUsage } from '../../../cli/command/parse.ts'
 
 export interface PortPair {
   /** 0: any free one. */

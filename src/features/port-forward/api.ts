@@ -8,8 +8,8 @@ import { forwardRequest } from '../../http/server/forward-request.ts'
 import { readText } from '../../http/server/json-body.ts'
 import type { Reply } from '../../http/server/reply.ts'
 import { joinStreams } from '../../system/join-streams.ts'
-import type { FeatureApi, FeatureParts } from '../feature.ts'
-import { TUNNEL_PROTOCOL, tunnelReply } from './container-ports.ts'
+import type { FeatureApi, FeatureParts } from '../../daemon/feature.ts'
+import { TUNNEL_PROTOCOL, tunnelReply } from './node/container-ports.ts'
 
 type Parts = Pick<FeatureParts, 'control' | 'taskAccess' | 'engine' | 'sockets' | 'clock'>
 

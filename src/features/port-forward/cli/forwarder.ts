@@ -1,7 +1,7 @@
 import { createServer, type AddressInfo, type Server, type Socket } from 'node:net'
-import { messageOf, ShoalError } from '../../base/errors.ts'
-import { reset, splice, TUNNEL_CONNECTIONS_MAX } from '../../platform/tunnel/tunnel-link.ts'
-import { printError, type CliContext } from '../cli-context.ts'
+import { messageOf, ShoalError } from '../../../base/errors.ts'
+import { reset, splice, TUNNEL_CONNECTIONS_MAX } from '../../../platform/tunnel/tunnel-link.ts'
+import { printError, type CliContext } from '../../../cli/cli-context.ts'
 import type { PortPair } from './port-pair.ts'
 import type { ServiceTunnel } from './service-tunnel.ts'
 

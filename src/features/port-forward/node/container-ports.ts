@@ -1,10 +1,10 @@
 import { Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
-import type { Engine } from '../../../agent/engine/engine.ts'
-import type { NetnsSockets } from '../../../agent/kernel/dns-sockets.ts'
-import type { Clock } from '../../base/clock.ts'
-import { ShoalError } from '../../base/errors.ts'
-import type { Reply } from '../../http/server/reply.ts'
+import type { Engine } from '../../../../agent/engine/engine.ts'
+import type { NetnsSockets } from '../../../../agent/kernel/dns-sockets.ts'
+import type { Clock } from '../../../base/clock.ts'
+import { ShoalError } from '../../../base/errors.ts'
+import type { Reply } from '../../../http/server/reply.ts'
 
 export const TUNNEL_PROTOCOL = 'h2c'
 /** For a program that listens, but whose queue of connections is full. */
@@ -19,7 +19,7 @@ export interface ContainerPortParts {
 /** Turns a request's connection into a tunnel to the ports of a container on this host. */
 export async function tunnelReply(parts: ContainerPortParts, containerId: string): Promise<Reply> {
   await runningContainer(parts, containerId)
-  const { serveTunnel } = await import('../../platform/tunnel/serve-tunnel.ts')
+  const { serveTunnel } = await import('../../../platform/tunnel/serve-tunnel.ts')
   const take = (connection: Duplex): void =>
     serveTunnel(connection, port => connectInside(parts, containerId, port), parts.clock)
   return { kind: 'upgrade', protocol: TUNNEL_PROTOCOL, take }

@@ -1,9 +1,9 @@
 import type { Http2Stream } from 'node:http2'
-import type { Task } from '../../api/engine/swarm-json.ts'
-import { hasCode, messageOf, ShoalError } from '../../base/errors.ts'
-import { poll } from '../../base/async/poll.ts'
-import { Tunnel } from '../../platform/tunnel/tunnel.ts'
-import { printError, type CliContext } from '../cli-context.ts'
+import type { Task } from '../../../api/engine/swarm-json.ts'
+import { hasCode, messageOf, ShoalError } from '../../../base/errors.ts'
+import { poll } from '../../../base/async/poll.ts'
+import { Tunnel } from '../../../platform/tunnel/tunnel.ts'
+import { printError, type CliContext } from '../../../cli/cli-context.ts'
 
 /** How long a new connection waits for a task: one that has crashed is back after some seconds. */
 const TASK_WAIT_MS = 30_000

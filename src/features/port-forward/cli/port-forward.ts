@@ -1,13 +1,13 @@
 import { isIP } from 'node:net'
 import { untilAborted } from '../../../base/async/abort.ts'
-import { print, printError } from '../../cli-context.ts'
-import { command } from '../../command/command.ts'
-import { texts } from '../../command/flag.ts'
-import { badUsage } from '../../command/parse.ts'
-import { Forwarder } from '../../port-forward/forwarder.ts'
-import { parsePortPair } from '../../port-forward/port-pair.ts'
-import { ServiceTunnel } from '../../port-forward/service-tunnel.ts'
-import { getService } from '../../service/service-api.ts'
+import { print, printError } from '../../../cli/cli-context.ts'
+import { command } from '../../../cli/command/command.ts'
+import { texts } from '../../../cli/command/flag.ts'
+import { badUsage } from '../../../cli/command/parse.ts'
+import { Forwarder } from './forwarder.ts'
+import { parsePortPair } from './port-pair.ts'
+import { ServiceTunnel } from './service-tunnel.ts'
+import { getService } from '../../../cli/service/service-api.ts'
 
 const LOOPBACK = /^(localhost|127\..*|::1)$/
 

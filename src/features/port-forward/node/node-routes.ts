@@ -1,5 +1,5 @@
-import { ShoalError } from '../../base/errors.ts'
-import { route, type Route } from '../../http/server/route.ts'
+import { ShoalError } from '../../../base/errors.ts'
+import { route, type Route } from '../../../http/server/route.ts'
 import { tunnelReply, type ContainerPortParts } from './container-ports.ts'
 
 /** The node's end of a tunnel that a manager passes on. */
