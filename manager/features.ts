@@ -9,7 +9,7 @@ import { IMAGE_UPDATES } from '../src/features/image-updates/manager/feature.ts'
 import { ONE_OFFS } from '../src/features/one-off-tasks/manager/feature.ts'
 import { PREVIEWS } from '../src/features/previews/manager/feature.ts'
 import { PUSHED_IMAGES } from './pushed-images/feature.ts'
-import { SHARED_LAYERS } from './shared-layers/feature.ts'
+import { SHARED_LAYERS } from '../src/features/layer-sharing/manager/feature.ts'
 import { UPDATES } from './updates/feature.ts'
 import { VOLUMES } from './volumes/feature.ts'
 

@@ -221,7 +221,7 @@ export const LONG_TESTS: readonly LongTest[] = [
   row(
     'long/shared-layers',
     30,
-    'src/daemon/shared-layers manager/shared-layers agent/node-port agent/exec/pull-image.ts',
+    'src/features/layer-sharing/node src/features/layer-sharing/manager agent/node-port agent/exec/pull-image.ts',
   ),
   row('long/sites', 110, 'src/daemon/doctor src/daemon/api/swarm-info.ts src/node agent/network/encryption'),
   row('long/slow-hosts', 400, 'src/node src/platform/rpc manager/raft manager/dispatcher agent/volumes/transfer'),
@@ -325,7 +325,7 @@ export const LONG_TESTS: readonly LongTest[] = [
     120,
     'src/node/manager-process.ts manager/raft manager/store src/platform/storage proto src/api/codec src/node',
   ),
-  row('upgrade/shared-layers', 50, 'manager/shared-layers src/daemon/shared-layers manager/dispatcher/next-images.ts'),
+  row('upgrade/shared-layers', 50, 'src/features/layer-sharing/manager src/features/layer-sharing/node manager/dispatcher/next-images.ts'),
   row('upgrade/team-access', 25, 'src/features/access/manager src/features/access/node src/dashboard/gate'),
   row('upgrade/volume-history', 185, 'test/hosts/long/volume-history'),
   row('upgrade/volumes', 40, 'agent/volumes agent/engine/volume manager/volumes'),

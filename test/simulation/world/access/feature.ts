@@ -1,6 +1,6 @@
 /** Who may do what: tokens and single sign-on, the rights of nodes, and the layers that nodes pass to each other. */
 import { ACCESS as MANAGER_ACCESS } from '../../../../src/features/access/manager/feature.ts'
-import { SHARED_LAYERS } from '../../../../manager/shared-layers/feature.ts'
+import { SHARED_LAYERS } from '../../../../src/features/layer-sharing/manager/feature.ts'
 import { make } from '../../../../src/api/codec/codec.ts'
 import {
   ACCESS_RPC,
@@ -10,7 +10,7 @@ import {
   SHARED_LAYERS_RPC,
 } from '../../../../src/api/generated/methods.ts'
 import type { ChangeAccessRequest } from '../../../../src/api/generated/access.ts'
-import { OFFER_KEY_BYTES } from '../../../../src/api/swarm/blob-offers.ts'
+import { OFFER_KEY_BYTES } from '../../../../src/features/layer-sharing/model.ts'
 import type { Task } from '../../../../src/api/generated/objects.ts'
 import { streamOf, type RpcClient, type RpcIdentity } from '../../../../src/base/rpc.ts'
 import { expectRefusal, ignoreFailure, oneOf, type Commands } from '../commands.ts'

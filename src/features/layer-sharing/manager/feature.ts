@@ -1,6 +1,6 @@
-import { SHARED_LAYERS_RPC } from '../../src/api/generated/methods.ts'
-import type { FeatureWork, ManagerFeature } from '../feature/feature.ts'
-import { NODE_WRITE, unaryRpc } from '../feature/rpc.ts'
+import { SHARED_LAYERS_RPC } from '../../../api/generated/methods.ts'
+import type { FeatureWork, ManagerFeature } from '../../../../manager/feature/feature.ts'
+import { NODE_WRITE, unaryRpc } from '../../../../manager/feature/rpc.ts'
 import { BlobBoard } from './blob-board.ts'
 import { findBlob } from './find-blob.ts'
 

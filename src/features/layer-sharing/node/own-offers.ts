@@ -1,10 +1,10 @@
-import type { NodePort } from '../../../agent/node-port/node-port.ts'
-import { OFFER_KEY_BYTES, OFFER_MS } from '../../api/swarm/blob-offers.ts'
-import type { BlobOffer } from '../../api/generated/shared-layers.ts'
-import type { Clock } from '../../base/clock.ts'
-import { createHexId } from '../../base/ids.ts'
-import type { Logger } from '../../base/logger.ts'
-import type { Random } from '../../base/random.ts'
+import type { NodePort } from '../../../../agent/node-port/node-port.ts'
+import { OFFER_KEY_BYTES, OFFER_MS } from '../model.ts'
+import type { BlobOffer } from '../../../api/generated/shared-layers.ts'
+import type { Clock } from '../../../base/clock.ts'
+import { createHexId } from '../../../base/ids.ts'
+import type { Logger } from '../../../base/logger.ts'
+import type { Random } from '../../../base/random.ts'
 import { sendBlob, type ReadOffered } from './blob-link.ts'
 
 /** Limits of a node's offers, and of the manifests and configurations that they keep in memory. The newest stay. */

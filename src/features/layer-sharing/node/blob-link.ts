@@ -4,11 +4,11 @@
  */
 import { connect } from 'node:net'
 import type { Duplex } from 'node:stream'
-import { claimOffer } from '../../../agent/node-port/node-port.ts'
-import type { BlobOffer } from '../../api/generated/shared-layers.ts'
-import type { Clock } from '../../base/clock.ts'
-import { afterRunning } from '../../base/async/patient-timer.ts'
-import { frameOf, FrameReader } from '../../platform/rpc/frames.ts'
+import { claimOffer } from '../../../../agent/node-port/node-port.ts'
+import type { BlobOffer } from '../../../api/generated/shared-layers.ts'
+import type { Clock } from '../../../base/clock.ts'
+import { afterRunning } from '../../../base/async/patient-timer.ts'
+import { frameOf, FrameReader } from '../../../platform/rpc/frames.ts'
 
 export const FRAME_BYTES = 128 * 1024
 const REQUEST_BYTES_MAX = 20

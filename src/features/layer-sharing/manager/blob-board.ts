@@ -1,5 +1,5 @@
-import { OFFER_MS } from '../../src/api/swarm/blob-offers.ts'
-import type { BlobOffer } from '../../src/api/generated/shared-layers.ts'
+import { OFFER_MS } from '../model.ts'
+import type { BlobOffer } from '../../../api/generated/shared-layers.ts'
 
 /** Each node passes a blob on to this many, so that its link is not the limit, and the tree stays shallow. */
 const RECEIVERS = 2

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
-import { make, type Draft } from '../../src/api/codec/codec.ts'
-import { OFFER_KEY_BYTES, OFFER_MS } from '../../src/api/swarm/blob-offers.ts'
-import type { FindBlobRequest } from '../../src/api/generated/shared-layers.ts'
-import { createTestStore } from '../store/test-store.ts'
+import { make, type Draft } from '../../../api/codec/codec.ts'
+import { OFFER_KEY_BYTES, OFFER_MS } from '../model.ts'
+import type { FindBlobRequest } from '../../../api/generated/shared-layers.ts'
+import { createTestStore } from '../../../../manager/store/test-store.ts'
 import { BlobBoard, OFFERS_MAX } from './blob-board.ts'
 import { findBlob } from './find-blob.ts'
 

@@ -1,7 +1,7 @@
 /** What a node reads when a neighbour claims an offer. The content may still be arriving. */
 import { open, type FileHandle } from 'node:fs/promises'
-import type { LayerStore } from '../../../agent/engine/image/layer-store.ts'
-import type { Clock } from '../../base/clock.ts'
+import type { LayerStore } from '../../../../agent/engine/image/layer-store.ts'
+import type { Clock } from '../../../base/clock.ts'
 import { FRAME_BYTES, type ReadOffered } from './blob-link.ts'
 
 /** Pause of a reader that has caught up with the download. */

@@ -1,10 +1,10 @@
-import { parseReference } from '../../src/api/engine/image-reference.ts'
-import { OFFER_ID_LENGTH_MAX, OFFER_KEY_BYTES } from '../../src/api/swarm/blob-offers.ts'
-import type { FindBlobRequest, FindBlobResponse } from '../../src/api/generated/shared-layers.ts'
-import { imagesOfTask, loginFor } from '../../src/api/swarm/task-images.ts'
-import { occupiesNode } from '../../src/api/swarm/task-state.ts'
-import { ShoalError } from '../../src/base/errors.ts'
-import type { StoreView } from '../store/object-store.ts'
+import { parseReference } from '../../../api/engine/image-reference.ts'
+import { OFFER_ID_LENGTH_MAX, OFFER_KEY_BYTES } from '../model.ts'
+import type { FindBlobRequest, FindBlobResponse } from '../../../api/generated/shared-layers.ts'
+import { imagesOfTask, loginFor } from '../../../api/swarm/task-images.ts'
+import { occupiesNode } from '../../../api/swarm/task-state.ts'
+import { ShoalError } from '../../../base/errors.ts'
+import type { StoreView } from '../../../../manager/store/object-store.ts'
 import type { BlobBoard } from './blob-board.ts'
 
 const DIGEST = /^sha\d+:[0-9a-f]{64,128}$/

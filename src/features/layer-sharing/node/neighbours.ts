@@ -1,9 +1,9 @@
-import type { Agent } from '../../../agent/agent.ts'
-import { SHARED_LAYERS_RPC } from '../../api/generated/methods.ts'
-import type { BlobNeighbour, BlobOffer } from '../../api/generated/shared-layers.ts'
-import type { Clock } from '../../base/clock.ts'
-import { messageOf } from '../../base/errors.ts'
-import type { Logger } from '../../base/logger.ts'
+import type { Agent } from '../../../../agent/agent.ts'
+import { SHARED_LAYERS_RPC } from '../../../api/generated/methods.ts'
+import type { BlobNeighbour, BlobOffer } from '../../../api/generated/shared-layers.ts'
+import type { Clock } from '../../../base/clock.ts'
+import { messageOf } from '../../../base/errors.ts'
+import type { Logger } from '../../../base/logger.ts'
 import { SlowNeighbour } from './blob-link.ts'
 
 const LEADER_MS = 3_000
