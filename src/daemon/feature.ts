@@ -13,8 +13,8 @@ import type { OwnAgent } from './api/live-backend.ts'
 import type { LiveConfig } from './config/live-config.ts'
 import type { NodeIngress } from './http-ingress/node-ingress.ts'
 import type { NodeLogs } from '../features/log-retention/node/node-logs.ts'
-import type { HostBuilds } from './pushed-images/host-builds.ts'
-import type { ImageBlobs } from './pushed-images/image-blobs.ts'
+import type { HostBuilds } from '../features/cluster-images/node/host-builds.ts'
+import type { ImageBlobs } from '../features/cluster-images/node/image-blobs.ts'
 
 /** What a daemon lends to its features. */
 export interface FeatureParts {

@@ -36,8 +36,8 @@ import type { LoadSampler } from './load/load-sampler.ts'
 import { OwnLogs } from '../features/log-retention/node/own-logs.ts'
 import type { DaemonMetrics } from './metrics/daemon-metrics.ts'
 import { MetricsServer } from './metrics/metrics-server.ts'
-import { HostBuilds } from './pushed-images/host-builds.ts'
-import { ImageBlobs } from './pushed-images/image-blobs.ts'
+import { HostBuilds } from '../features/cluster-images/node/host-builds.ts'
+import { ImageBlobs } from '../features/cluster-images/node/image-blobs.ts'
 
 /** The parts of a daemon that it has with or without a cluster. */
 export interface Host {

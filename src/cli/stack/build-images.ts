@@ -4,8 +4,8 @@ import { hasCode } from '../../base/errors.ts'
 import type { CliContext } from '../cli-context.ts'
 import { storedCredentials } from '../registry/pull-image.ts'
 import type { StackBuild } from './convert-builds.ts'
-import { askCluster } from './images/ask-cluster.ts'
-import { hasHost, type StoredImage } from './images/stored-image.ts'
+import { askCluster } from '../../features/cluster-images/cli/ask-cluster.ts'
+import { hasHost, type StoredImage } from '../../features/cluster-images/cli/stored-image.ts'
 
 /**
  * The builds of `stack deploy --build`. With several nodes, images that have a registry also go there.
@@ -24,8 +24,8 @@ export async function buildImages(
   })
   // A deployment without builds does not load BuildKit's client.
   if (nodes === undefined || nodes.some(({ Outdated, Confined }) => Outdated && Confined !== true))
-    return (await import('./images/build-on-host.ts')).buildOnHost(context, builds)
-  const { buildInCluster } = await import('./images/build-in-cluster.ts')
+    return (await import('../../features/cluster-images/cli/build-on-host.ts')).buildOnHost(context, builds)
+  const { buildInCluster } = await import('../../features/cluster-images/cli/build-in-cluster.ts')
   const push = nodes.length > 1 && (await withRegistry(context, builds))
   return buildInCluster(context, stack, builds, { push, isTagged: true })
 }

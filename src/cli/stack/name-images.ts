@@ -1,7 +1,7 @@
 import { stackImageName } from '../../api/swarm/stack-image-names.ts'
 import type { StackModel } from '../../compose/model.ts'
 import { mapServices } from '../../compose/project/map-services.ts'
-import { keyOf } from './images/build-order.ts'
+import { keyOf } from '../../features/cluster-images/cli/build-order.ts'
 
 /**
  * Gives each service that has `build:` and no `image:` the image STACK_SERVICE. A service that names a built image in

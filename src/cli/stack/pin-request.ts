@@ -8,7 +8,7 @@ import { IMAGE_LABEL } from '../../compose/convert/convert-service.ts'
 import type { ConvertedStack } from '../../compose/convert/convert-stack.ts'
 import { pinImage, withImage, type ResolveImage } from '../../compose/convert/pin-images.ts'
 import { stackServices } from './deploy/stack-services.ts'
-import type { StoredImage } from './images/stored-image.ts'
+import type { StoredImage } from '../../features/cluster-images/cli/stored-image.ts'
 import { hasLeftFile, updatesItself } from './moved-image.ts'
 
 export interface PinOptions {

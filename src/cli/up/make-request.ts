@@ -14,8 +14,8 @@ import type { CliContext } from '../cli-context.ts'
 import { unreplacedEnd } from '../service/service-progress.ts'
 import { convertBuilds } from '../stack/convert-builds.ts'
 import { tasksOf } from '../stack/deploy/watch-stack.ts'
-import type { ClusterBuildOptions } from '../stack/images/build-in-cluster.ts'
-import type { StoredImage } from '../stack/images/stored-image.ts'
+import type { ClusterBuildOptions } from '../../features/cluster-images/cli/build-in-cluster.ts'
+import type { StoredImage } from '../../features/cluster-images/cli/stored-image.ts'
 import { pinRequest } from '../stack/pin-request.ts'
 import { printWarnings } from '../stack/print-warnings.ts'
 import { storeProject } from '../stack/project/store-project.ts'
@@ -101,7 +101,7 @@ async function build(
   const builds = convertBuilds({ stack, model, isShoal: true })
   if (builds.length === 0) return new Map()
   printWarnings(context, await (await import('./baked-secrets.ts')).bakedSecrets(builds, model))
-  return (await import('../stack/images/build-in-cluster.ts')).buildInCluster(context, stack, builds, options)
+  return (await import('../../features/cluster-images/cli/build-in-cluster.ts')).buildInCluster(context, stack, builds, options)
 }
 
 /** Takes the ports that the file does not name from EXPOSE of the built images. */

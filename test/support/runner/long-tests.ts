@@ -54,7 +54,7 @@ export const LONG_TESTS: readonly LongTest[] = [
   row('long/closed-ports', 110, 'agent/network/bridge agent/network/overlay src/api/engine/port-sources.ts'),
   row('long/cloud-add', 23, 'src/machine/order-machines.ts src/machine/create-machines.ts src/cli/commands/machine'),
   row('long/cloud-drivers', 15, 'src/machine/drivers test/contracts/machine-drivers'),
-  row('long/cluster-builds', 100, 'src/cli/stack/images src/daemon/pushed-images manager/pushed-images agent/build'),
+  row('long/cluster-builds', 100, 'src/features/cluster-images/cli src/features/cluster-images/api src/features/cluster-images/manager agent/build'),
   row('long/cluster-volume-faults', 75, 'manager/csi agent/csi agent/engine/plugin'),
   row('long/cluster-volumes', 50, 'manager/csi agent/csi manager/scheduler src/compose src/api/csi'),
   row('long/compose-commands', 130, 'src/cli/commands/compose src/cli/up src/daemon/volumes agent/engine/volume'),
@@ -76,7 +76,7 @@ export const LONG_TESTS: readonly LongTest[] = [
   row('long/dashboard-ingress', 110, 'src/features/access/node src/daemon/http-ingress manager/dashboard- src/dashboard/gate'),
   row('long/dashboard-views', 140, 'src/dashboard/page src/dashboard/model src/daemon/load'),
   row('long/deploy-tokens', 90, 'manager/control/deployer src/features/access/manager src/http/access src/features/access/node src/client'),
-  row('long/deployer-builds', 120, 'src/cli/stack/images src/daemon/pushed-images manager/pushed-images agent/build'),
+  row('long/deployer-builds', 120, 'src/features/cluster-images/cli src/features/cluster-images/api src/features/cluster-images/manager agent/build'),
   row('long/differential-builds', 60, 'agent/build agent/dockerfile src/http/routes/build.ts'),
   row(
     'long/differential-cluster',
@@ -100,7 +100,7 @@ export const LONG_TESTS: readonly LongTest[] = [
   row('long/differential-swarm', 120, 'src/http/convert src/http/routes src/api/swarm manager/control'),
   row('long/differential-traefik', 45, 'agent/http-ingress src/api/swarm/http src/base/go-regexp/go-regexp'),
   row('long/differential-volumes', 45, 'agent/engine/volume agent/engine/local-engine.ts src/http src/daemon/api'),
-  row('long/disk-cleaning', 400, 'src/features/disk-cleanup/node agent/engine/image agent/exec/pull-image.ts manager/pushed-images'),
+  row('long/disk-cleaning', 400, 'src/features/disk-cleanup/node agent/engine/image agent/exec/pull-image.ts src/features/cluster-images/manager'),
   row('long/disk-full', 35, 'agent/engine agent/build agent/disk src/daemon src/system/replace-file.ts'),
   row('long/disk-pressure', 120, 'src/features/disk-cleanup/node manager/scheduler/nearly-full.ts agent/engine/container/create'),
   row('long/dockerd-beside', 30, 'agent/network agent/engine src/daemon'),
@@ -192,7 +192,7 @@ export const LONG_TESTS: readonly LongTest[] = [
   row('long/project-files', 50, 'src/compose/project src/cli/stack/project src/compose'),
   row('long/prometheus-rules', 5, 'deploy/prometheus'),
   row('long/public-registries', 15, 'agent/engine/registry'),
-  row('long/pushed-images', 60, 'src/machine/push src/daemon/pushed-images manager/pushed-images agent/exec'),
+  row('long/pushed-images', 60, 'src/machine/push src/features/cluster-images/api src/features/cluster-images/manager agent/exec'),
   row('long/reachability', 150, 'agent/network/bridge agent/network'),
   row('long/reboot', 45, 'agent/engine agent/network agent/exec src/daemon src/node'),
   row(
@@ -297,7 +297,7 @@ export const LONG_TESTS: readonly LongTest[] = [
   row(
     'upgrade/either-leader',
     60,
-    'src/api/swarm/capability.ts proto manager/feature manager/store manager/volumes manager/pushed-images src/daemon',
+    'src/api/swarm/capability.ts proto manager/feature manager/store manager/volumes src/features/cluster-images/manager src/daemon',
   ),
   row('upgrade/http-ingress', 65, 'agent/http-ingress agent/monitor/listen.c src/api/swarm/http manager/dispatcher'),
   row('upgrade/ingress-log', 40, 'src/daemon/http-ingress agent/http-ingress agent/monitor'),
@@ -319,7 +319,7 @@ export const LONG_TESTS: readonly LongTest[] = [
     55,
     'src/daemon/warn-of-downgrade.ts src/features/previews/manager src/features/previews/cli src/daemon/previews',
   ),
-  row('upgrade/pushed-images', 30, 'manager/pushed-images src/daemon/pushed-images'),
+  row('upgrade/pushed-images', 30, 'src/features/cluster-images/manager src/features/cluster-images/api'),
   row(
     'upgrade/rolling',
     120,

@@ -5,7 +5,7 @@ import type { Project } from '../../../compose/project/adapt-project.ts'
 import { withStoredFolders, type ShippedFolder, type StoredFolder } from '../../../compose/project/ship-mounts.ts'
 import type { CliContext } from '../../cli-context.ts'
 import { stackServices } from '../deploy/stack-services.ts'
-import { storeArchive } from '../images/store-archive.ts'
+import { storeArchive } from '../../../features/cluster-images/cli/store-archive.ts'
 import { contentKey, filesChanged, packFolder } from './pack-folder.ts'
 
 /**

@@ -2,7 +2,7 @@ import type { NeededImagesResponse } from '../../../api/generated/disks.ts'
 import { imagesOfTask } from '../../../api/swarm/task-images.ts'
 import { isTerminal, stateOf } from '../../../api/swarm/task-state.ts'
 import type { StoreView } from '../../../../manager/store/object-store.ts'
-import { imagesOf, reachableSpecs, spareImages } from '../../../../manager/pushed-images/catalog.ts'
+import { imagesOf, reachableSpecs, spareImages } from '../../../../manager/store/image-catalog.ts'
 
 /**
  * The images that a node must not clean away: those of its tasks, of all specs that run or that a rollback can reach,

@@ -5,7 +5,7 @@ import { DISKS_RPC, PUSHED_IMAGES_RPC } from '../../../api/generated/methods.ts'
 import type { NeededImagesResponse } from '../../../api/generated/disks.ts'
 import type { SwarmNode } from '../../../node/swarm-node.ts'
 import type { Host } from '../../../daemon/host.ts'
-import { nameOf } from '../../../daemon/pushed-images/holders.ts'
+import { nameOf } from '../../cluster-images/node/holders.ts'
 import { Cleaning, describeCleaned, type CleaningSources } from './cleaning.ts'
 import type { CleaningOrder, DiskKeeper } from './disk-keeper.ts'
 

@@ -1,7 +1,7 @@
 import type { ServiceRoutes } from '../../../api/swarm/http/service-routes.ts'
 import { previewMarkOf } from '../../../api/swarm/labels/preview.ts'
 import { volumeName } from '../../../api/swarm/volume/volume-labels.ts'
-import { imagesOf, removeImage } from '../../../../manager/pushed-images/catalog.ts'
+import { imagesOf, removeImage } from '../../../../manager/store/image-catalog.ts'
 import type { StoreTx, StoreView } from '../../../../manager/store/object-store.ts'
 import { livePreviews, PREVIEW } from './records.ts'
 

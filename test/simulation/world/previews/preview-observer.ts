@@ -1,4 +1,4 @@
-import { imagesOf } from '../../../../manager/pushed-images/catalog.ts'
+import { imagesOf } from '../../../../manager/store/image-catalog.ts'
 import { livePreviews } from '../../../../src/features/previews/manager/records.ts'
 import { PREVIEWS_RPC } from '../../../../src/api/generated/methods.ts'
 import { withPreviewMark } from '../../../../src/api/swarm/labels/preview.ts'

@@ -1,4 +1,4 @@
-import { imagesOf } from '../../../../manager/pushed-images/catalog.ts'
+import { imagesOf } from '../../../../manager/store/image-catalog.ts'
 import type { StoreView } from '../../../../manager/store/object-store.ts'
 import { DISKS_RPC } from '../../../../src/api/generated/methods.ts'
 import { originOf } from '../../../../src/api/swarm/one-off.ts'

@@ -1,5 +1,5 @@
 /** Images that only the cluster has, and their cleanup. Their blobs are not simulated. */
-import { PUSHED_IMAGES as MANAGER_PUSHED_IMAGES } from '../../../../manager/pushed-images/feature.ts'
+import { PUSHED_IMAGES as MANAGER_PUSHED_IMAGES } from '../../../../src/features/cluster-images/manager/feature.ts'
 import { DISKS_RPC, PUSHED_IMAGES_RPC } from '../../../../src/api/generated/methods.ts'
 import { streamOf } from '../../../../src/base/rpc.ts'
 import { oneOf } from '../commands.ts'
@@ -80,7 +80,7 @@ export const PUSHED_IMAGES: WorldFeature<CatalogObserver> = {
       name: 'cleanup-forgets-revisions',
       what: 'the images of earlier revisions of a stack count as unused',
       invariant: 'CleanupKeepsNeeded',
-      edits: [{ file: 'manager/pushed-images/catalog.ts', from: 'stack => stack.revisions', to: '() => []' }],
+      edits: [{ file: 'manager/store/image-catalog.ts', from: 'stack => stack.revisions', to: '() => []' }],
     },
   ],
 }

@@ -1,0 +1,176 @@
+import { familiarRepository, parseReference, referenceKey } from '../../src/api/engine/image-reference.ts'
+import { reachableSpecsOf } from '../../src/api/swarm/last-good.ts'
+import type { PushedImage } from '../../src/api/generated/objects.ts'
+import { originOf } from '../../src/api/swarm/one-off.ts'
+import type { ServiceSpec } from '../../src/api/generated/specs.ts'
+import { imagesOfTask } from '../../src/api/swarm/task-images.ts'
+import { isTaskDesired } from '../../src/api/swarm/task-state.ts'
+import { ShoalError } from '../../src/base/errors.ts'
+import type { StoreTx, StoreView } from './object-store.ts'
+import { isMeant, tryParse, versionsOf } from './pushed-versions.ts'
+
+/** Limit for all versions together: each change of the catalog rewrites it, at some 250 bytes a version. */
+export const IMAGES_MAX = 1_000
+/** Unused earlier versions that a tag keeps. */
+export const SUPERSEDED_MAX = 5
+const DIGEST_PREFIX = /^(?:sha256:)?([0-9a-f]{12,64})$/
+
+/** All versions, oldest first. */
+export function imagesOf(view: StoreView): readonly PushedImage[] {
+  return view.cluster()?.imageCatalog?.images ?? []
+}
+
+/** The version with the reference's digest; without one, the newest version of its tag. */
+export function resolveImage(view: StoreView, reference: string): PushedImage | undefined {
+  return versionsOf(view, reference)[0]
+}
+
+/**
+ * Makes an image the newest version of its tag, and drops the tag's oldest unused versions.
+ * @throws ShoalError `too-many-pushed-images` (resource-exhausted)
+ */
+export function recordImage(tx: StoreTx, pushed: PushedImage): void {
+  const before = imagesOf(tx)
+  const isOfTag = ({ repository, tag }: PushedImage): boolean => repository === pushed.repository && tag === pushed.tag
+  const same = before.filter(({ digest }) => digest === pushed.digest)
+  const isUsed = usedIn(tx)
+  const known = same.find(isOfTag)
+  // What a user has pushed stays the user's.
+  const owner = known !== undefined && known.owner === undefined ? undefined : pushed.owner
+  if (known?.superseded === false && known.owner === undefined) return
+  // The record of an unused image is written again, which renews its time.
+  if (known?.superseded === false && known.owner?.inputs === owner?.inputs && isUsed(known)) return
+  const others = before
+    .filter(image => !isOfTag(image) || image.digest !== pushed.digest)
+    .map(image => (isOfTag(image) ? { ...image, superseded: true } : image))
+  // The versions of a stack crowd out none that a user has pushed.
+  const isRival = (image: PushedImage): boolean => isOfTag(image) && (owner === undefined || image.owner !== undefined)
+  const expired = others.filter(image => isRival(image) && !isUsed(image)).slice(0, -SUPERSEDED_MAX)
+  const kept = others.filter(image => !expired.includes(image))
+  if (kept.length >= IMAGES_MAX)
+    throw new ShoalError(
+      'resource-exhausted',
+      'too-many-pushed-images',
+      `the swarm has ${IMAGES_MAX} pushed images; remove some with "shoal machine rmi"`,
+    )
+  const holders = [...new Set([...pushed.holders, ...same.flatMap(image => image.holders)])]
+  write(tx, [...kept, { ...pushed, superseded: false, holders, owner }])
+}
+
+/**
+ * Removes all versions of a tag, or one version by its digest.
+ * @throws ShoalError `no-such-pushed-image` (not-found), `pushed-image-in-use` (conflict)
+ */
+export function removeImage(tx: StoreTx, reference: string, force: boolean): readonly PushedImage[] {
+  const removed = imagesOf(tx).filter(selectorOf(reference))
+  if (removed.length === 0)
+    throw new ShoalError(
+      'not-found',
+      'no-such-pushed-image',
+      `no image ${reference} was pushed to this swarm; "shoal machine images" lists them`,
+    )
+  const kept = imagesOf(tx).filter(image => !removed.includes(image))
+  // A service that is pinned to a digest does not need this tag, if another tag of the repository has the digest too.
+  const isLost = (text: string): boolean =>
+    removed.some(image => refersTo(text, image)) && !kept.some(image => refersTo(text, image))
+  const users = new Set(force ? [] : namesOf(serviceSpecs(tx), isLost))
+  if (users.size > 0)
+    throw new ShoalError(
+      'conflict',
+      'pushed-image-in-use',
+      `${reference} is needed to run or roll back these services: ${[...users].join(', ')}; remove them first, or ` +
+        'use --force',
+    )
+  write(tx, kept)
+  return removed
+}
+
+/** Earlier versions of tags that no spec needs, oldest first. */
+export function spareImages(view: StoreView): readonly PushedImage[] {
+  const superseded = imagesOf(view).filter(image => image.superseded)
+  if (superseded.length === 0) return []
+  const isUsed = usedIn(view)
+  return superseded.filter(image => !isUsed(image))
+}
+
+/** Removes spare versions until their layers add up to `bytes`. */
+export function dropSpareImages(tx: StoreTx, bytes: number): readonly PushedImage[] {
+  const removed: PushedImage[] = []
+  let leftBytes = bytes
+  for (const image of spareImages(tx)) {
+    if (leftBytes <= 0) break
+    removed.push(image)
+    leftBytes -= image.sizeBytes
+  }
+  if (removed.length > 0)
+    write(
+      tx,
+      imagesOf(tx).filter(image => !removed.includes(image)),
+    )
+  return removed
+}
+
+/** Notes which images a manager has, and forgets holders that are no longer managers. */
+export function reportImages(
+  tx: StoreTx,
+  nodeId: string,
+  { held, lacking }: { readonly held: readonly string[]; readonly lacking: readonly string[] },
+): void {
+  const before = imagesOf(tx)
+  const after = before.map(image => {
+    const isHeld = held.includes(image.digest)
+    if (isHeld ? image.holders.includes(nodeId) : !lacking.includes(image.digest) || !image.holders.includes(nodeId))
+      return image
+    const others = image.holders.filter(id => id !== nodeId && tx.get('node', id)?.role === 'manager')
+    return { ...image, holders: isHeld ? [...others, nodeId] : others }
+  })
+  if (after.some((image, at) => image !== before[at])) write(tx, after)
+}
+
+function write(tx: StoreTx, images: readonly PushedImage[]): void {
+  const cluster = tx.cluster()
+  if (cluster !== undefined) tx.update('cluster', { ...cluster, imageCatalog: { ...cluster.imageCatalog, images } })
+}
+
+function selectorOf(reference: string): (image: PushedImage) => boolean {
+  const prefix = DIGEST_PREFIX.exec(reference)?.[1]
+  if (prefix !== undefined) return ({ digest }) => digest.startsWith(`sha256:${prefix}`)
+  const parsed = parseReference(reference)
+  return image => isMeant({ ...image, superseded: false }, parsed)
+}
+
+/** The specs that services run or would roll back to. */
+function serviceSpecs(view: StoreView): readonly ServiceSpec[] {
+  return view.list('service').flatMap(reachableSpecsOf)
+}
+
+/** Those, and the specs in the revisions of stacks. */
+export function reachableSpecs(view: StoreView): readonly ServiceSpec[] {
+  const revisions = view.list('stack').flatMap(stack => stack.revisions)
+  return [...serviceSpecs(view), ...revisions.flatMap(({ services }) => services)]
+}
+
+/**
+ * Tells for many images whether one of those specs or a task refers to them, reading the store once. A task may have a
+ * spec that its service has forgotten, after several updates in a row.
+ */
+export function usedIn(view: StoreView): (image: PushedImage) => boolean {
+  const tasks = view
+    .list('task')
+    .filter(task => isTaskDesired(task) && view.get('service', originOf(task)) !== undefined)
+  const specs = new Set([...reachableSpecs(view).map(({ task }) => task), ...tasks.map(({ spec }) => spec)])
+  const texts = new Set([...specs].flatMap(imagesOfTask))
+  const keys = new Set([...texts].flatMap(text => tryParse(text) ?? []).map(referenceKey))
+  return ({ repository, tag, digest, superseded }) =>
+    keys.has(`${repository}@${digest}`) || (!superseded && keys.has(`${repository}:${tag}`))
+}
+
+/** Names of the services that need such an image. */
+function namesOf(specs: readonly ServiceSpec[], isWanted: (reference: string) => boolean): readonly string[] {
+  return specs.flatMap(({ task, annotations }) => (imagesOfTask(task).some(isWanted) ? [annotations?.name ?? ''] : []))
+}
+
+function refersTo(text: string, image: PushedImage): boolean {
+  const parsed = text.includes(familiarRepository(image.repository)) ? tryParse(text) : undefined
+  return parsed !== undefined && isMeant(image, parsed)
+}

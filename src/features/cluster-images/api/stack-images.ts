@@ -1,0 +1,207 @@
+import { parseImageConfig } from '../../../../agent/engine/image/image-config.ts'
+import type { ImageStore } from '../../../../agent/engine/image/image-store.ts'
+import { make } from '../../../api/codec/codec.ts'
+import { PUSHED_IMAGES_RPC } from '../../../api/generated/methods.ts'
+import { parseReference } from '../../../api/engine/image-reference.ts'
+import {
+  BUILDER_LABEL,
+  type BuilderJson,
+  type BuildResultJson,
+  type StoreBuildRequest,
+  type StoredImageJson,
+  type StoreFolderRequest,
+} from '../../../api/engine/pushed-image-json.ts'
+import { versionNeeded } from '../../../api/swarm/capability.ts'
+import type { ListImagesResponse } from '../../../api/generated/images.ts'
+import type { PushedImage } from '../../../api/generated/objects.ts'
+import { outOfScope } from '../../../api/swarm/stack-scope.ts'
+import { ShoalError } from '../../../base/errors.ts'
+import { sha256Digest } from '../../../system/sha256.ts'
+import { managerCaller } from '../../../daemon/api/call-manager.ts'
+import type { BuilderNodes } from './builder-nodes.ts'
+import type { Deployer, DeployerBlobs, WriteBlob } from './deployer-blobs.ts'
+import type { HostBuilds } from '../node/host-builds.ts'
+import { readJsonBlob, type ImageBlobs, type ImageContent } from '../node/image-blobs.ts'
+import { engineBlob } from '../node/node-routes.ts'
+import type { PushedImagesParts } from './pushed-images-backend.ts'
+import { answerOf, NO_ARCHITECTURE } from './stored-answer.ts'
+
+export interface StackImagesParts {
+  readonly swarm: PushedImagesParts['swarm']
+  readonly blobs: ImageBlobs
+  readonly engineImages: ImageStore
+  readonly nodes: BuilderNodes
+  readonly builds: Pick<HostBuilds, 'hasBuilt'>
+  readonly sent: DeployerBlobs
+}
+
+type Name = Pick<PushedImage, 'repository' | 'tag'>
+
+/** Makes the results of builds, and folders, pushed images that go with their stack. */
+export class StackImages {
+  readonly #parts: StackImagesParts
+  readonly #call: ReturnType<typeof managerCaller>
+
+  constructor(parts: StackImagesParts) {
+    this.#parts = parts
+    this.#call = managerCaller(parts.swarm, () => outdated(['the leader']))
+  }
+
+  async builders(signal: AbortSignal): Promise<readonly BuilderJson[]> {
+    return (await this.#list(signal)).nodes.map(node => ({
+      ID: node.nodeId,
+      Hostname: node.hostname,
+      Architecture: node.architecture,
+      Self: this.#isSelf(node.nodeId),
+      Manager: node.manager,
+      Labelled: node.labelled,
+      Available: node.available && node.capable,
+      Outdated: !node.capable,
+    }))
+  }
+
+  /** Labels keep a deployer's builds off the other nodes, whatever its client chooses. @throws `out-of-scope` */
+  async deployerBuilder(nodeId: string, signal: AbortSignal): Promise<BuilderJson> {
+    const all = await this.builders(signal)
+    const labelled = all.filter(({ Labelled, Available }) => Labelled && Available)
+    const candidates = labelled.length > 0 ? labelled : all.filter(({ Self, Available }) => Self || Available)
+    const builder = candidates.find(({ ID }) => ID === nodeId)
+    if (builder !== undefined) return builder
+    const need = labelled.length > 0 ? `the label ${BUILDER_LABEL}` : versionNeeded('cluster-builds')
+    throw outOfScope(`a deployer builds only on nodes that are up and have ${need}`)
+  }
+
+  /** A version that was built from the same inputs stays, since steps that run again give other bytes. */
+  async storeBuild(
+    { Name, Stack, Results, Fresh }: StoreBuildRequest,
+    deployer: Deployer | undefined,
+    signal: AbortSignal,
+  ): Promise<StoredImageJson> {
+    const { blobs, sent } = this.#parts
+    const name = readName(Name)
+    const cluster = await this.#list(signal)
+    if (deployer !== undefined) for (const result of Results) await this.#checkResult(Stack, result, signal)
+    const all = Results.map(({ Inputs }) => Inputs)
+    const owner = { stack: Stack, inputs: all.includes('') ? '' : sha256Digest(all.join()) }
+    const record = (content: ImageContent) => this.#record({ ...content, ...name, owner }, deployer, signal)
+    const earlier = Fresh || owner.inputs === '' ? undefined : await this.#builtFrom(owner.inputs, name, cluster)
+    const how = { verifies: Fresh, write: deployer && sent.writer(deployer, cluster.images), signal }
+    const configs = Results.map(({ Image }) => Image)
+    const [ports, taken] = [new Set<string>(), [...configs]]
+    for (const { Node, Image } of Results) {
+      await this.#take(Node, Image, how)
+      const { config, rootfs } = parseImageConfig(await readJsonBlob(blobs.folder.read(Image)))
+      for (const port of Object.keys(config?.ExposedPorts ?? {})) ports.add(port)
+      const layers = earlier === undefined ? (rootfs?.diff_ids ?? []) : []
+      for (const diffId of layers) await this.#take(Node, diffId, how)
+      taken.push(...layers)
+    }
+    if (earlier !== undefined) await record(earlier).then(() => blobs.release(configs))
+    const content = earlier ?? (await blobs.commit(configs, record))
+    sent.settle(Stack, taken)
+    return { ...answerOf(content, cluster), Ports: [...ports] }
+  }
+
+  /** Undefined while the tar is missing, or a deployer has not sent it itself. */
+  async storeFolder(
+    { Name, Stack, Layer }: StoreFolderRequest,
+    deployer: Deployer | undefined,
+    signal: AbortSignal,
+  ): Promise<StoredImageJson | undefined> {
+    const { blobs, sent } = this.#parts
+    const name = readName(Name)
+    const cluster = await this.#list(signal)
+    if ((deployer !== undefined && !sent.hasSent(Stack, Layer)) || !(await this.#has(Layer))) return undefined
+    const rootfs = { type: 'layers', diff_ids: [Layer] }
+    const config = Buffer.from(JSON.stringify({ architecture: NO_ARCHITECTURE, os: 'linux', config: {}, rootfs }))
+    const digest = sha256Digest(config)
+    if (!(await this.#has(digest))) await blobs.folder.write(digest, [config])
+    const owner = { stack: Stack, inputs: '' }
+    const content = await blobs.commit([digest], each => this.#record({ ...each, ...name, owner }, deployer, signal))
+    sent.settle(Stack, [Layer])
+    return answerOf(content, cluster)
+  }
+
+  /** The builder has the images of all stacks, and the manager their blobs. @throws `out-of-scope` */
+  async #checkResult(stack: string, { Node, Image }: BuildResultJson, signal: AbortSignal): Promise<void> {
+    const { builds, nodes } = this.#parts
+    if (this.#isSelf(Node) ? builds.hasBuilt(stack, Image) : await nodes.hasBuilt(Node, stack, Image, signal)) return
+    throw outOfScope(`the image is no result of a build for ${stack} since its builder started; build it again`)
+  }
+
+  /** A manager of 0.1.0 would drop the owners of images, and the blobs of an index. */
+  async #list(signal: AbortSignal): Promise<ListImagesResponse> {
+    const cluster = await this.#call(PUSHED_IMAGES_RPC.list, {}, signal)
+    if (cluster.nodes.length === 0) throw outdated(['the leader'])
+    const old = cluster.nodes.filter(({ manager, capable }) => manager && !capable)
+    if (old.length > 0) throw outdated(old.map(({ hostname }) => hostname))
+    return cluster
+  }
+
+  /** The newest version with these inputs, unless its blobs are out of reach, as after a restore. */
+  async #builtFrom(inputs: string, name: Name, cluster: ListImagesResponse): Promise<PushedImage | undefined> {
+    const found = cluster.images.findLast(
+      ({ repository, tag, owner }) => repository === name.repository && tag === name.tag && owner?.inputs === inputs,
+    )
+    if (found === undefined || (await this.#parts.blobs.missingOf(found.digest)).length === 0) return found
+    const others = cluster.managers.filter(({ nodeId, ready }) => ready && !this.#isSelf(nodeId))
+    return others.some(({ nodeId }) => found.holders.includes(nodeId)) ? found : undefined
+  }
+
+  /**
+   * Copies a blob that this manager lacks from the engine that has built it.
+   * @param how.verifies reads one that is here, and replaces it if it is damaged
+   * @param how.write for a deployer
+   */
+  async #take(
+    nodeId: string,
+    digest: string,
+    how: { readonly verifies: boolean; readonly write: WriteBlob | undefined; readonly signal: AbortSignal },
+  ): Promise<void> {
+    const { blobs, engineImages, nodes } = this.#parts
+    const { verifies, write, signal } = how
+    signal.throwIfAborted()
+    if ((await this.#has(digest)) && (!verifies || (await blobs.folder.verify(digest)))) return
+    const isHere = this.#isSelf(nodeId)
+    const chunks = isHere ? await engineBlob(engineImages, digest) : nodes.read(nodeId, digest, signal)
+    if (write !== undefined) return write(digest, chunks)
+    return blobs.folder.write(digest, chunks, { isVerified: isHere && engineImages.find(digest) === undefined })
+  }
+
+  /** Also keeps the blob until its image is recorded. */
+  async #has(digest: string): Promise<boolean> {
+    const { blobs } = this.#parts
+    // Checks the digest's form before it is leased.
+    await blobs.folder.sizeOf(digest)
+    blobs.lease(digest)
+    return (await blobs.folder.sizeOf(digest)) !== undefined
+  }
+
+  async #record(
+    image: ImageContent & Name & { readonly owner: { readonly stack: string; readonly inputs: string } },
+    deployer: Deployer | undefined,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const request = { image: make('PushedImage', image), deployer: deployer && { stacks: deployer.scope } }
+    await this.#call(PUSHED_IMAGES_RPC.record, request, signal)
+  }
+
+  #isSelf(nodeId: string): boolean {
+    return nodeId === this.#parts.swarm.ownManager?.nodeId
+  }
+}
+
+function readName(text: string): Name {
+  const { repository, tag = 'latest', digest } = parseReference(text)
+  if (digest === undefined) return { repository, tag }
+  throw new ShoalError('invalid-argument', 'bad-parameter', `cannot store an image as ${text}; give it a tag`)
+}
+
+function outdated(managers: readonly string[]): ShoalError {
+  return new ShoalError(
+    'failed-precondition',
+    'managers-outdated',
+    `builds in the cluster and mounted folders need ${versionNeeded('cluster-builds')} on all managers; ` +
+      `upgrade ${managers.join(', ')} first`,
+  )
+}

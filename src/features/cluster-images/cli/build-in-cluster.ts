@@ -1,0 +1,91 @@
+import { parseReference } from '../../../api/engine/image-reference.ts'
+import type { BuilderJson, StoredImageJson } from '../../../api/engine/pushed-image-json.ts'
+import { ShoalError } from '../../../base/errors.ts'
+import { Limiter } from '../../../base/async/limiter.ts'
+import { printError, type CliContext } from '../../../cli/cli-context.ts'
+import type { StackBuild } from '../../../cli/stack/convert-builds.ts'
+import { askCluster } from './ask-cluster.ts'
+import { keyOf, orderBuilds } from './build-order.ts'
+import { builderWarning } from './choose-builder.ts'
+import { BuildFailed, ClusterBuilds, type ClusterBuildsParts } from './cluster-builds.ts'
+import { StackProgress } from './stack-progress.ts'
+import { hasHost, storedImage, type StoredImage } from './stored-image.ts'
+import { StoredNames } from './stored-names.ts'
+
+const BUILDS_AT_ONCE = 4
+
+export interface ClusterBuildOptions {
+  readonly quiet?: boolean
+  readonly noCache?: boolean
+  readonly pull?: boolean
+  /** Also pushes images to their registries: all whose names have a host, or these. */
+  readonly push?: boolean | readonly string[]
+  /** The builder also knows each image by its name, for `run`. Not for a deployer. */
+  readonly isTagged?: boolean
+}
+
+/**
+ * Builds the images of a stack in the cluster, for its nodes' processors, and makes them pushed images.
+ * @returns them by the names of their builds
+ * @throws ShoalError `build-failed`, `no-builder`, `managers-outdated`
+ */
+export async function buildInCluster(
+  context: CliContext,
+  stack: string,
+  given: readonly StackBuild[],
+  options: ClusterBuildOptions = {},
+): Promise<ReadonlyMap<string, StoredImage>> {
+  if (given.length === 0) return new Map()
+  const nodes = await askCluster<readonly BuilderJson[]>(context, 'GET', '/swarm/builders')
+  const isDeployer = nodes.some(({ Confined }) => Confined)
+  const builds = given.map(build => withOptions(build, isDeployer ? { ...options, isTagged: false } : options))
+  const images = [...new Set(builds.map(({ image }) => image))]
+  const names = new StoredNames(images, isDeployer ? stack : undefined)
+  const warning = builderWarning(nodes)
+  if (warning !== undefined) printError(context, `WARNING: ${warning}`)
+  const answers = await buildAll({ context, stack, nodes, names }, builds, options)
+  const answerOf = (image: string): StoredImageJson => answers.get(keyOf(image) ?? '') as StoredImageJson
+  return new Map(images.map(image => [image, storedImage(context, names.of(image), answerOf(image))]))
+}
+
+/** The first failure stops the other builds. */
+async function buildAll(
+  { context, ...parts }: Omit<ClusterBuildsParts, 'progress'>,
+  builds: readonly StackBuild[],
+  { quiet = false, push = false }: ClusterBuildOptions,
+): Promise<ReadonlyMap<string, StoredImageJson>> {
+  const failed = new AbortController()
+  const signal = AbortSignal.any([context.signal, failed.signal])
+  using progress = new StackProgress(context, quiet)
+  await using cluster = new ClusterBuilds({ ...parts, context: { ...context, signal }, progress })
+  const places = new Limiter(BUILDS_AT_ONCE)
+  const answers = new Map<string, StoredImageJson>()
+  const run = async (build: StackBuild): Promise<void> => {
+    signal.throwIfAborted()
+    const { image } = build
+    answers.set(keyOf(image) ?? '', await cluster.store(build))
+    if (typeof push === 'boolean' ? push && hasHost(image) : push.includes(image)) await cluster.push(build)
+  }
+  const ends = new Map<StackBuild, Promise<void>>()
+  for (const { build, after } of orderBuilds(builds)) {
+    const turn = Promise.all(after.flatMap(other => ends.get(other) ?? []))
+    ends.set(
+      build,
+      turn.then(() => places.run(() => run(build))).catch((error: unknown) => failed.abort(error)),
+    )
+  }
+  await Promise.all(ends.values())
+  const error: unknown = signal.reason
+  if (error instanceof BuildFailed && error.cause !== undefined) progress.fail(error.cause)
+  signal.throwIfAborted()
+  return answers
+}
+
+/** @throws ShoalError `invalid-reference`, before anything is built */
+function withOptions(build: StackBuild, { noCache, pull, isTagged }: ClusterBuildOptions): StackBuild {
+  const { image, flags } = build
+  if (parseReference(image).digest !== undefined)
+    throw new ShoalError('invalid-argument', 'invalid-reference', `cannot build ${image}: give it a tag, not a digest`)
+  const tag = (flags.tag ?? []).filter(name => isTagged === true || name !== image)
+  return { ...build, flags: { ...flags, tag, ...(noCache ? { 'no-cache': true } : {}), ...(pull ? { pull } : {}) } }
+}

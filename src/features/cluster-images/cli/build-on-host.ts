@@ -1,0 +1,46 @@
+import type { ImageInspect } from '../../../api/engine/engine-json.ts'
+import { buildImage } from '../../../cli/build/build-image.ts'
+import { ShoalError } from '../../../base/errors.ts'
+import { print, type CliContext } from '../../../cli/cli-context.ts'
+import { pushImage } from '../../../cli/registry/push-image.ts'
+import type { StackBuild } from '../../../cli/stack/convert-builds.ts'
+import { isAttested, orderOf } from './build-request.ts'
+import { BuildFailed } from './cluster-builds.ts'
+import type { StoredImage } from './stored-image.ts'
+
+/**
+ * For earlier versions: builds on the daemon's host, and with several nodes pushes to the registries.
+ * @returns the images that were not pushed, by their ids
+ * @throws ShoalError `build-failed`, `managers-outdated`
+ */
+export async function buildOnHost(
+  context: CliContext,
+  builds: readonly StackBuild[],
+): Promise<ReadonlyMap<string, StoredImage>> {
+  const hasOtherNodes = (await context.api().get<readonly unknown[]>('/nodes')).length > 1
+  // Such as STACK_SERVICE, which would be offered to the default registry.
+  const unplaced = builds.find(({ image }) => !image.includes('/'))
+  if (hasOtherNodes && unplaced !== undefined)
+    throw new ShoalError(
+      'failed-precondition',
+      'managers-outdated',
+      `this cluster cannot keep built images, and ${unplaced.image} names no registry: ` +
+        'give "image:" one, or upgrade all nodes',
+    )
+  const local = new Map<string, StoredImage>()
+  for (const build of builds) {
+    const { image } = build
+    print(context, `Building image ${image}`)
+    const { path, flags, stdin } = orderOf(build)
+    // The daemon's store has one platform and no attestations, so only the build itself can push those.
+    const isPushedByBuild = hasOtherNodes && (flags.platform.length > 1 || isAttested(flags))
+    const output = [`type=image,"name=${flags.tag.join(',')}"`, `type=registry,name=${image}`]
+    const given = isPushedByBuild ? { ...flags, tag: [], output } : flags
+    if (!(await buildImage(context, path, given, stdin))) throw new BuildFailed(image, 'the manager')
+    if (hasOtherNodes && !isPushedByBuild) await pushImage(context, image)
+    if (hasOtherNodes) continue
+    const { Id = '', Config } = await context.api().get<ImageInspect>(`/images/${image}/json`)
+    local.set(image, { reference: Id, platforms: [], ports: Object.keys(Config?.ExposedPorts ?? {}) })
+  }
+  return local
+}

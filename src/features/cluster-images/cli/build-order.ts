@@ -1,0 +1,72 @@
+import { readFileSync } from 'node:fs'
+import { parseReference, referenceKey } from '../../../api/engine/image-reference.ts'
+import { isAddress } from '../../../cli/build/context-kinds.ts'
+import { defaultDockerfile } from '../../../cli/build/request/inputs.ts'
+import type { StackBuild } from '../../../cli/stack/convert-builds.ts'
+
+const NAMED_IMAGE = /^[ \t]*FROM[ \t]+(?:--\S+[ \t]+)*(\S+)|(?:--|[=,])from=([^\s,]+)/gim
+const ARGUMENT = /^[ \t]*ARG[ \t]+(\w+)=["']?([^\s"']*)/gim
+const IMAGE_CONTEXT = /=docker-image:\/\/(.*)$/
+
+/** A build, with the earlier ones that must be stored before it starts. */
+export interface OrderedBuild {
+  readonly build: StackBuild
+  readonly after: readonly StackBuild[]
+}
+
+/**
+ * Puts each build after those whose images it reads. Builds of one folder also take turns, so that the builder keeps
+ * one copy of it. Of several services that build the same image, the first counts.
+ */
+export function orderBuilds(builds: readonly StackBuild[]): readonly OrderedBuild[] {
+  const byName = new Map(builds.toReversed().map(build => [keyOf(build.image) ?? build.image, build]))
+  const ordered = new Map<StackBuild, readonly StackBuild[]>()
+  const seen = new Set<StackBuild>()
+  const add = (build: StackBuild): void => {
+    if (seen.has(build)) return
+    seen.add(build)
+    const bases = namesIn(build).flatMap(name => byName.get(keyOf(name) ?? '') ?? [])
+    bases.forEach(add)
+    const after = [...ordered.keys()].filter(other => bases.includes(other) || other.context === build.context)
+    ordered.set(build, after)
+  }
+  ;[...byName.values()].sort((a, b) => builds.indexOf(a) - builds.indexOf(b)).forEach(add)
+  return [...ordered].map(([build, after]) => ({ build, after }))
+}
+
+/** Undefined for what is no name of an image. */
+export function keyOf(name: string): string | undefined {
+  try {
+    return referenceKey(parseReference(name))
+  } catch {
+    return undefined
+  }
+}
+
+/** What may be an image in a build's Dockerfile and contexts. One too many only costs time. */
+function namesIn(build: StackBuild): readonly string[] {
+  const text = dockerfileOf(build)
+    .replace(/^\uFEFF/, '')
+    .replace(/\\[ \t]*\r?\n/g, ' ')
+  const values = new Map([...text.matchAll(ARGUMENT)].toReversed().map(([, name = '', value = '']) => [name, value]))
+  for (const [, name = '', value = ''] of (build.flags['build-arg'] ?? []).map(each => /^(\w+)=(.*)/.exec(each) ?? []))
+    values.set(name, value)
+  const expand = (word: string): string =>
+    word.replace(/\$(?:(\w+)|\{(\w+)(?::?-([^}]*))?\})/g, (_, bare?: string, name?: string, other?: string) => {
+      return values.get(bare ?? name ?? '') || (other ?? '')
+    })
+  return [
+    ...[...text.matchAll(NAMED_IMAGE)].map(([, base, source]) => expand(base ?? source ?? '')),
+    ...(build.flags['build-context'] ?? []).flatMap(each => IMAGE_CONTEXT.exec(each)?.[1] ?? []),
+  ]
+}
+
+function dockerfileOf({ dockerfile, context, flags }: StackBuild): string {
+  if (dockerfile !== undefined || isAddress(context)) return dockerfile ?? ''
+  try {
+    return readFileSync(flags.file ?? defaultDockerfile(context), 'utf8')
+  } catch {
+    // The build says what is wrong with the file.
+    return ''
+  }
+}

@@ -1,0 +1,58 @@
+import type { BuildStatus } from '../../../api/generated/buildkit/control.ts'
+import type { Timer } from '../../../base/clock.ts'
+import { openProgress, type Progress } from '../../../cli/build/progress/open-progress.ts'
+import { reportFailure } from '../../../cli/build/progress/report-failure.ts'
+import { failureOf } from '../../../cli/build/solve.ts'
+import type { CliContext } from '../../../cli/cli-context.ts'
+
+/** Builds that take longer are shown although no step has run yet: files travel, or an image is pulled. */
+const SILENT_MS = 1500
+/** "[build 2/5] RUN make" */
+const FILE_STEP = /^\[[^\]]*\d+\/\d+\] (?!FROM )/i
+
+/** One display for all builds of a stack. It stays empty as long as everything is cached. */
+export class StackProgress implements Disposable {
+  readonly #context: CliContext
+  readonly #progress: Progress
+  readonly #timer: Timer
+  /** Undefined once the builds are shown. */
+  #held: BuildStatus[] | undefined = []
+  #hasEnded = false
+
+  constructor(context: CliContext, isQuiet: boolean) {
+    this.#context = context
+    this.#progress = openProgress(context, { progress: isQuiet ? 'none' : undefined, quiet: false })
+    this.#timer = context.clock.after(SILENT_MS, () => this.#reveal())
+  }
+
+  /** @param label tells this build's steps from those of the others */
+  show(label: string, given: BuildStatus): void {
+    const vertexes = given.vertexes.map(vertex => ({
+      ...vertex,
+      name: vertex.name.startsWith('[') ? `[${label} ${vertex.name.slice(1)}` : `[${label}] ${vertex.name}`,
+    }))
+    const hasRun = vertexes.some(({ name, completed, cached }) => completed && !cached && FILE_STEP.test(name))
+    if (hasRun || given.logs.length > 0) this.#reveal()
+    if (this.#held === undefined) this.#progress.show({ ...given, vertexes })
+    else this.#held.push({ ...given, vertexes })
+  }
+
+  /** Ends the display with the last output of the step, and its place in the Dockerfile. */
+  fail(error: unknown): void {
+    this.#reveal()
+    this[Symbol.dispose]()
+    reportFailure(this.#context, failureOf(error), this.#progress.steps)
+  }
+
+  [Symbol.dispose](): void {
+    this.#timer.cancel()
+    if (this.#held === undefined && !this.#hasEnded) this.#progress.end()
+    this.#hasEnded = true
+  }
+
+  #reveal(): void {
+    const held = this.#held ?? []
+    this.#held = undefined
+    for (const status of held) this.#progress.show(status)
+  }
+}

@@ -1,0 +1,50 @@
+import type { Readable } from 'node:stream'
+import type { StoredImageJson, StoreFolderRequest } from '../../../api/engine/pushed-image-json.ts'
+import { hasCode, messageOf, ShoalError } from '../../../base/errors.ts'
+import { createSha256 } from '../../../system/sha256.ts'
+import type { CliContext } from '../../../cli/cli-context.ts'
+import { askCluster } from './ask-cluster.ts'
+import { storedImage } from './stored-image.ts'
+
+export interface Archive {
+  /** The image goes with this stack. */
+  readonly stack: string
+  /** Of the image. */
+  readonly name: string
+  /** An uncompressed tar, with the same bytes for the same content. Opened again if the cluster lacks it. */
+  readonly open: () => Readable
+}
+
+/**
+ * Makes files a pushed image for every processor, which tasks can mount.
+ * @returns its name, pinned by digest
+ * @throws ShoalError `files-changed`, `managers-outdated`
+ */
+export async function storeArchive(context: CliContext, { stack, name, open }: Archive): Promise<string> {
+  const hash = createSha256()
+  for await (const chunk of open() as AsyncIterable<Uint8Array>) {
+    context.signal.throwIfAborted()
+    hash.update(chunk)
+  }
+  const request: StoreFolderRequest = { Name: name, Stack: stack, Layer: `sha256:${hash.digest('hex')}` }
+  const store = () => askCluster<StoredImageJson | undefined>(context, 'POST', '/swarm/folders', request)
+  const stored = (await store()) ?? (await send(context, request, open()).then(store))
+  if (stored === undefined)
+    throw new ShoalError('unavailable', 'push-incomplete', `the manager has lost the files of ${name}; try again`)
+  return storedImage(context, name, stored).reference
+}
+
+async function send(
+  { api, signal }: CliContext,
+  { Name, Stack, Layer }: StoreFolderRequest,
+  tar: Readable,
+): Promise<void> {
+  const { sendBlob } = await import('../../../machine/push/push-image.ts')
+  try {
+    await sendBlob(Layer, tar, { target: api(), signal }, Stack)
+  } catch (cause) {
+    if (!hasCode(cause, 'api-error') || !messageOf(cause).includes('has digest')) throw cause
+    const message = `the files of ${Name} changed while they were sent; try again`
+    throw new ShoalError('conflict', 'files-changed', message, { cause })
+  }
+}

@@ -1,0 +1,55 @@
+import type { BlobChunk, ReadBlobRequest } from '../../../api/generated/images.ts'
+import type { Clock } from '../../../base/clock.ts'
+import { ShoalError } from '../../../base/errors.ts'
+import { createLatch } from '../../../base/async/latch.ts'
+import { Limiter } from '../../../base/async/limiter.ts'
+import type { ReadBlob } from '../../../../manager/feature/feature.ts'
+
+/** Limit on concurrent transfers, each of which buffers about 2 MiB. Further ones wait. */
+const TRANSFERS_MAX = 16
+/** Rate limit for all transfers together, which leaves processor time and bandwidth to Raft. */
+export const BYTES_PER_SECOND_MAX = 80 * 1024 * 1024
+/** How far transfers may run ahead of the rate: timers are too coarse for a pause after each chunk. */
+const BURST_MS = 10
+
+/** Sends blobs of pushed images to nodes. */
+export class BlobServer {
+  readonly #clock: Clock
+  readonly #read: ReadBlob | undefined
+  readonly #transfers = new Limiter(TRANSFERS_MAX)
+  /** When the bytes sent so far are within the rate limit. */
+  #paidUntilMs = 0
+
+  constructor(parts: { readonly clock: Clock; readonly read: ReadBlob | undefined }) {
+    this.#clock = parts.clock
+    this.#read = parts.read
+  }
+
+  async *serve({ digest, offset }: ReadBlobRequest, signal: AbortSignal): AsyncIterable<BlobChunk> {
+    if (this.#read === undefined) throw new ShoalError('not-found', 'no-such-blob', 'this manager stores no images')
+    const [admitted, finished] = [createLatch(), createLatch()]
+    // Also on abort: the transport may abandon this generator while it waits for a reader that has gone.
+    signal.addEventListener('abort', finished.open, { once: true })
+    void this.#transfers.run(async () => {
+      admitted.open()
+      await finished.opened
+    })
+    try {
+      await admitted.opened
+      for await (const data of this.#read(digest, offset)) {
+        signal.throwIfAborted()
+        await this.#pace(data.length, signal)
+        yield { data }
+      }
+    } finally {
+      signal.removeEventListener('abort', finished.open)
+      finished.open()
+    }
+  }
+
+  async #pace(bytes: number, signal: AbortSignal): Promise<void> {
+    const nowMs = this.#clock.monotonicMs()
+    this.#paidUntilMs = Math.max(this.#paidUntilMs, nowMs) + (bytes * 1000) / BYTES_PER_SECOND_MAX
+    if (this.#paidUntilMs - nowMs > BURST_MS) await this.#clock.sleep(this.#paidUntilMs - nowMs, signal)
+  }
+}

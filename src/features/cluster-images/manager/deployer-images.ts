@@ -1,0 +1,58 @@
+import { familiarRepository } from '../../../api/engine/image-reference.ts'
+import type { PushedImage } from '../../../api/generated/objects.ts'
+import { stackOf } from '../../../api/swarm/stack.ts'
+import { isNamedForStack, stackImagePrefix } from '../../../api/swarm/stack-image-names.ts'
+import { checkInScope, isInScope, outOfScope, type StackScope } from '../../../api/swarm/stack-scope.ts'
+import { imagesOfTask } from '../../../api/swarm/task-images.ts'
+import { ShoalError } from '../../../base/errors.ts'
+import { isOfOtherStack } from '../../../../manager/store/image-use.ts'
+import type { StoreTx, StoreView } from '../../../../manager/store/object-store.ts'
+import { tryParse } from '../../../../manager/store/pushed-versions.ts'
+import { IMAGES_MAX, imagesOf, reachableSpecs, recordImage } from '../../../../manager/store/image-catalog.ts'
+
+/** Versions of all stacks of one deployer: with a `*` it can make any number of stacks. */
+export const DEPLOYER_IMAGES_MAX = 300
+/** Places in the catalog that deployers leave to admins. */
+export const ADMIN_IMAGES = 100
+
+/**
+ * Records an image for a deployer. Its name must be one of its stack that nobody else has or uses, since a pushed name
+ * counts for the whole cluster.
+ * @throws ShoalError `out-of-scope` (permission-denied), `too-many-pushed-images` (resource-exhausted)
+ */
+export function recordDeployerImage(tx: StoreTx, scope: StackScope, image: PushedImage): void {
+  const stack = image.owner?.stack
+  checkInScope(scope, stack)
+  checkName(tx, stack, image.repository)
+  const before = imagesOf(tx).length
+  recordImage(tx, image)
+  // Counted afterwards: a new version may have taken the place of an old one.
+  const after = imagesOf(tx)
+  if (after.length <= before) return
+  if (after.filter(({ owner }) => isInScope(scope, owner?.stack)).length > DEPLOYER_IMAGES_MAX)
+    throw tooMany(`the stacks ${scope.join(', ')} have ${DEPLOYER_IMAGES_MAX} pushed images, a deployer's share`)
+  if (after.length > IMAGES_MAX - ADMIN_IMAGES)
+    throw tooMany(`the swarm has ${before} pushed images, and the remaining places are kept for admins`)
+}
+
+function checkName(view: StoreView, stack: string, repository: string): void {
+  const name = familiarRepository(repository)
+  if (!isNamedForStack(repository, stack))
+    throw outOfScope(`a deployer cannot store ${name}: the images of ${stack} are named ${stackImagePrefix(stack)}…`)
+  const usesOfOthers = reachableSpecs(view)
+    .flatMap(({ annotations, task }) => (stackOf(annotations) === stack ? [] : imagesOfTask(task)))
+    .flatMap(text => tryParse(text) ?? [])
+    .filter(used => used.repository === repository)
+  const versions = imagesOf(view).filter(image => image.repository === repository)
+  // An admin may let other stacks run a version of what this one builds, but they must not follow its tags.
+  const isTaken =
+    versions.length > 0
+      ? versions.some(({ owner }) => owner?.stack !== stack) || usesOfOthers.some(({ digest }) => digest === undefined)
+      : usesOfOthers.length > 0 || isOfOtherStack(view, stack, repository)
+  if (isTaken) throw outOfScope(`the name ${name} is taken outside of the stack ${stack}; give the image another`)
+}
+
+function tooMany(what: string): ShoalError {
+  const remedy = 'remove stacks or previews, or ask an admin for "shoal machine rmi"'
+  return new ShoalError('resource-exhausted', 'too-many-pushed-images', `${what}; ${remedy}`)
+}

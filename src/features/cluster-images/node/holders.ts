@@ -1,0 +1,79 @@
+import { PUSHED_IMAGES_RPC } from '../../../api/generated/methods.ts'
+import { familiarRepository } from '../../../api/engine/image-reference.ts'
+import type { ImageHolder } from '../../../api/generated/images.ts'
+import type { PushedImage } from '../../../api/generated/objects.ts'
+import { messageOf, ShoalError } from '../../../base/errors.ts'
+import type { Logger } from '../../../base/logger.ts'
+import type { Random } from '../../../base/random.ts'
+import { streamOf, type RpcDialer } from '../../../base/rpc.ts'
+import type { ImageBlobs } from './image-blobs.ts'
+
+export interface HolderParts {
+  readonly nodeId: string
+  /** Authenticates with this node's certificate. */
+  readonly dialer: RpcDialer
+  readonly blobs: ImageBlobs
+  readonly random: Random
+  readonly logger: Logger
+}
+
+/** Reads a blob of one holder from an offset on. The caller verifies the digest. */
+export type ReadFromHolder = (digest: string, offset: number, signal?: AbortSignal) => AsyncIterable<Uint8Array>
+
+/**
+ * Runs `fetch` with one manager after the other until it succeeds. Each gets a connection of its own, so that
+ * heartbeats do not queue behind a layer.
+ * @throws ShoalError `pushed-image-unavailable` (unavailable), with each manager's failure
+ */
+export async function fetchFromHolders(
+  parts: HolderParts,
+  { image, managers }: { readonly image: PushedImage; readonly managers: readonly ImageHolder[] },
+  fetch: (read: ReadFromHolder) => Promise<void>,
+  signal: AbortSignal,
+): Promise<void> {
+  const failures: string[] = []
+  for (const { nodeId, hostname, addr } of inOrderOfUse(parts, image, managers)) {
+    try {
+      if (nodeId === parts.nodeId) return await fetch((digest, offset) => parts.blobs.folder.read(digest, offset))
+      await using client = parts.dialer.dial(addr)
+      return await fetch(async function* (digest, offset, stop = signal) {
+        const request = streamOf({ digest, offset })
+        for await (const { data } of client.stream(PUSHED_IMAGES_RPC.readBlob, request, { signal: stop })) yield data
+      })
+    } catch (err) {
+      signal.throwIfAborted()
+      parts.logger.debug('a manager did not deliver a pushed image', { image: nameOf(image), manager: hostname, err })
+      failures.push(`${hostname}: ${messageOf(err)}`)
+    }
+  }
+  throw new ShoalError(
+    'unavailable',
+    'pushed-image-unavailable',
+    `no manager can deliver the pushed image ${nameOf(image)}; start a manager that stores it, or push it again ` +
+      `(${failures.join('; ')})`,
+  )
+}
+
+/** "app:1" */
+export function nameOf({ repository, tag }: PushedImage): string {
+  return `${familiarRepository(repository)}:${tag}`
+}
+
+/**
+ * This host if it holds the image, then the holders that are up, in random order to spread the load. The other managers
+ * come last, because the catalog may lag behind their disks.
+ */
+function inOrderOfUse(
+  { nodeId: self, random }: HolderParts,
+  { holders }: PushedImage,
+  managers: readonly ImageHolder[],
+): readonly ImageHolder[] {
+  const rankOf = ({ nodeId, ready }: ImageHolder): number => {
+    if (!holders.includes(nodeId)) return ready ? 2 : 4
+    return nodeId === self ? 0 : ready ? 1 : 3
+  }
+  return managers
+    .map(manager => ({ manager, rank: rankOf(manager) + random.next() }))
+    .sort((a, b) => a.rank - b.rank)
+    .map(({ manager }) => manager)
+}

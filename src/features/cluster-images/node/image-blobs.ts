@@ -1,0 +1,177 @@
+import { parseImageConfig } from '../../../../agent/engine/image/image-config.ts'
+import { digestOf } from '../../../../agent/engine/registry/digest.ts'
+import { MEDIA, parseManifest, type Descriptor, type Manifest } from '../../../../agent/engine/registry/manifest.ts'
+import type { PushedImage } from '../../../api/generated/objects.ts'
+import type { Clock } from '../../../base/clock.ts'
+import { messageOf, ShoalError } from '../../../base/errors.ts'
+import { Mutex } from '../../../base/async/mutex.ts'
+import type { BlobFolder } from '../../../platform/files/blob-folder.ts'
+
+const LAYER_MEDIA_TYPE = 'application/vnd.oci.image.layer.v1.tar'
+/** Limit for manifests and configurations, which are read into memory. */
+const JSON_BYTES_MAX = 8 * 1024 * 1024
+/** How long the blobs of an unfinished push are kept, so that a slow or repeated push finds them. */
+export const LEASE_MS = 6 * 60 * 60_000
+
+/** What the catalog records of an image's content. */
+export type ImageContent = Pick<PushedImage, 'digest' | 'manifestBytes' | 'sizeBytes' | 'platform' | 'platforms'>
+
+/** The image of one platform. */
+interface Written {
+  readonly manifest: Required<Descriptor>
+  readonly layers: readonly Descriptor[]
+}
+
+/**
+ * This manager's copies of pushed images: manifests, configurations and uncompressed layers. They are apart from the
+ * engine's images, so that no prune removes them.
+ */
+export class ImageBlobs {
+  readonly folder: BlobFolder
+  readonly #clock: Clock
+  /** Digests of unfinished pushes, with the end of their lease. */
+  readonly #leases = new Map<string, number>()
+  /** Keeps a sweep from using a list of images that was read before a push ended. */
+  readonly #catalog = new Mutex()
+
+  constructor(folder: BlobFolder, clock: Clock) {
+    this.folder = folder
+    this.#clock = clock
+  }
+
+  /** Protects a blob from sweeps until its image is recorded. */
+  lease(digest: string): void {
+    this.#leases.set(digest, this.#clock.monotonicMs() + LEASE_MS)
+  }
+
+  release(digests: readonly string[]): void {
+    for (const digest of digests) this.#leases.delete(digest)
+  }
+
+  /**
+   * Writes the manifest for each configuration, and an index for several, and lets `record` add the image to the
+   * catalog. These depend on the configurations alone, so an image has the same digest whichever engine it came from.
+   * @throws ShoalError `push-incomplete` (failed-precondition), `malformed-image` (invalid-argument)
+   */
+  async commit(configs: readonly string[], record: (content: ImageContent) => Promise<void>): Promise<ImageContent> {
+    return this.#catalog.run(async () => {
+      const images: Written[] = []
+      for (const config of configs) images.push(await this.#writeManifest(config))
+      const manifests = images.map(({ manifest }) => manifest)
+      const [first, second] = manifests
+      const top = first !== undefined && second === undefined ? first : await this.#write(MEDIA.ociIndex, { manifests })
+      const layers = new Map(images.flatMap(image => image.layers).map(({ digest, size }) => [digest, size]))
+      const platforms = manifests.map(({ platform: { os, architecture } }) => ({ os, architecture }))
+      const content = {
+        digest: top.digest,
+        manifestBytes: top.size,
+        sizeBytes: [...layers.values()].reduce((sum, size) => sum + size, 0),
+        platform: platforms[0],
+        platforms: second === undefined ? [] : platforms,
+      }
+      await record(content)
+      this.release([...[top, ...manifests].map(({ digest }) => digest), ...configs, ...layers.keys()])
+      return content
+    })
+  }
+
+  /** The blobs of an image that this manager lacks, as far as its manifests are here to name them. */
+  async missingOf(digest: string): Promise<readonly string[]> {
+    const { parts, unread } = await this.#partsOf(digest)
+    const missing = new Set(unread)
+    for (const part of parts) if ((await this.folder.sizeOf(part.digest)) !== part.size) missing.add(part.digest)
+    return [...missing]
+  }
+
+  /** What these images take on the disk together. */
+  async bytesOf(images: readonly PushedImage[]): Promise<number> {
+    const sizes = new Map<string, number>()
+    for (const { digest, sizeBytes } of images) {
+      const { parts, unread } = await this.#partsOf(digest)
+      for (const part of unread.length > 0 ? [{ digest, size: sizeBytes }] : parts) sizes.set(part.digest, part.size)
+    }
+    return [...sizes.values()].reduce((sum, size) => sum + size, 0)
+  }
+
+  /** Deletes the blobs that neither an image nor a push needs. @param list reads the leader's catalog */
+  async sweep(list: () => Promise<readonly PushedImage[]>): Promise<void> {
+    await this.#catalog.run(async () => {
+      const needed = new Set<string>()
+      for (const { digest } of await list()) {
+        const { parts, unread } = await this.#partsOf(digest)
+        // Any blob might belong to this image.
+        if (unread.length > 0) return
+        for (const each of [digest, ...parts.map(part => part.digest)]) needed.add(each)
+      }
+      for (const [digest, endMs] of this.#leases) if (endMs < this.#clock.monotonicMs()) this.#leases.delete(digest)
+      await this.folder.keepOnly(digest => needed.has(digest) || this.#leases.has(digest))
+    })
+  }
+
+  /** All that a manifest or index names. `unread`: the manifests that are missing or damaged. */
+  async #partsOf(digest: string): Promise<{ readonly parts: Descriptor[]; readonly unread: string[] }> {
+    if (!(await this.folder.verify(digest))) return { parts: [], unread: [digest] }
+    const manifest = readManifest(await readJsonBlob(this.folder.read(digest)))
+    if (manifest.kind === 'image') return { parts: [manifest.config, ...manifest.layers], unread: [] }
+    const each = await Promise.all(manifest.manifests.map(inner => this.#partsOf(inner.digest)))
+    return {
+      parts: [...manifest.manifests, ...each.flatMap(({ parts }) => parts)],
+      unread: each.flatMap(({ unread }) => unread),
+    }
+  }
+
+  async #writeManifest(configDigest: string): Promise<Written> {
+    const config = await this.#describe(configDigest, MEDIA.ociConfig)
+    const file = parseImageConfig(await readJsonBlob(this.folder.read(configDigest)))
+    const { rootfs, os = 'linux', architecture = '', variant } = file
+    const layers: Descriptor[] = []
+    for (const diffId of rootfs?.diff_ids ?? []) layers.push(await this.#describe(diffId, LAYER_MEDIA_TYPE))
+    const manifest = await this.#write(MEDIA.ociManifest, { config, layers })
+    return { manifest: { ...manifest, platform: { os, architecture, ...(variant ? { variant } : {}) } }, layers }
+  }
+
+  async #write(mediaType: string, members: object): Promise<Descriptor> {
+    const bytes = Buffer.from(JSON.stringify({ schemaVersion: 2, mediaType, ...members }))
+    const digest = digestOf(bytes)
+    this.lease(digest)
+    if (!(await this.folder.verify(digest))) await this.folder.write(digest, [bytes])
+    return { mediaType, digest, size: bytes.length }
+  }
+
+  async #describe(digest: string, mediaType: string): Promise<Descriptor> {
+    const size = await this.folder.sizeOf(digest)
+    if (size === undefined)
+      throw new ShoalError('failed-precondition', 'push-incomplete', `blob ${digest} is missing; push the image again`)
+    return { mediaType, digest, size }
+  }
+}
+
+export function platformsOf({ platform, platforms }: ImageContent): ImageContent['platforms'] {
+  return platforms.length > 0 ? platforms : [platform ?? { os: '', architecture: '' }]
+}
+
+/** Reads a manifest or configuration. @throws ShoalError `malformed-image` (invalid-argument) */
+export async function readJsonBlob(chunks: AsyncIterable<Uint8Array>): Promise<Buffer> {
+  const all: Uint8Array[] = []
+  let bytes = 0
+  for await (const chunk of chunks) {
+    bytes += chunk.length
+    if (bytes > JSON_BYTES_MAX)
+      throw new ShoalError(
+        'invalid-argument',
+        'malformed-image',
+        `a configuration has more than ${JSON_BYTES_MAX} bytes`,
+      )
+    all.push(chunk)
+  }
+  return Buffer.concat(all)
+}
+
+/** @throws ShoalError `malformed-image` (invalid-argument) */
+export function readManifest(bytes: Uint8Array): Manifest {
+  try {
+    return parseManifest(bytes, MEDIA.ociManifest)
+  } catch (cause) {
+    throw new ShoalError('invalid-argument', 'malformed-image', messageOf(cause), { cause })
+  }
+}

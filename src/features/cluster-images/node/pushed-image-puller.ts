@@ -1,0 +1,118 @@
+import { Readable } from 'node:stream'
+import type { Agent } from '../../../../agent/agent.ts'
+import type { FindClusterImage } from '../../../../agent/build/buildkit/control/cluster-build.ts'
+import { choosePlatform, platformText } from '../../../../agent/engine/image/platform.ts'
+import type { LocalEngine } from '../../../../agent/engine/local-engine.ts'
+import { digestOf } from '../../../../agent/engine/registry/digest.ts'
+import { MEDIA } from '../../../../agent/engine/registry/manifest.ts'
+import type { PullSource } from '../../../../agent/engine/registry/pull-image.ts'
+import { PUSHED_IMAGES_RPC } from '../../../api/generated/methods.ts'
+import { parseReference, splitRepository } from '../../../api/engine/image-reference.ts'
+import type { ResolveImageResponse } from '../../../api/generated/images.ts'
+import type { PushedImage } from '../../../api/generated/objects.ts'
+import { abortable } from '../../../base/async/abort.ts'
+import { hasCode, ShoalError } from '../../../base/errors.ts'
+import { fetchFromHolders, type HolderParts, type ReadFromHolder } from './holders.ts'
+import { readJsonBlob, readManifest } from './image-blobs.ts'
+
+/** Time for the managers to resolve a name, if this node has a version of the image, and if it has none. */
+const RESOLVE_MS = { here: 2_000, missing: 30_000 }
+
+export interface PushedImagePullerParts extends HolderParts {
+  readonly call: Agent['call']
+  readonly pullFrom: LocalEngine['pullFrom']
+}
+
+/** Pulls pushed images for tasks from the managers into this node's engine. Disposal aborts the pulls. */
+export class PushedImagePuller implements Disposable {
+  readonly #parts: PushedImagePullerParts
+  readonly #life = new AbortController()
+
+  constructor(parts: PushedImagePullerParts) {
+    this.#parts = parts
+  }
+
+  /** See PullPushedImage. */
+  async pull(name: string, isHere: boolean): Promise<boolean> {
+    const { signal } = this.#life
+    const { image, managers } = await this.#resolve(name, isHere)
+    if (image === undefined) return false
+    const pull = (read: ReadFromHolder): Promise<void> =>
+      this.#parts.pullFrom(sourceOf(image, read), parseReference(name), signal)
+    await fetchFromHolders(this.#parts, { image, managers }, pull, signal)
+    return true
+  }
+
+  /**
+   * Fetches the image of one platform, for a build. It is named by the digest of its own manifest, since that of an
+   * index stands for the image that runs here.
+   * @returns that name; undefined if no image was pushed under `name`
+   * @throws ShoalError `no-matching-manifest` (not-found), `pushed-image-unavailable`, `out-of-scope`
+   */
+  async pullBase(
+    { name, platform, stack }: Parameters<FindClusterImage>[0],
+    cancel: AbortSignal,
+  ): Promise<string | undefined> {
+    const signal = AbortSignal.any([this.#life.signal, cancel])
+    const { image, managers } = await abortable(this.#resolve(name, false, stack), signal)
+    if (image === undefined) return undefined
+    let digest: string | undefined
+    const pull = async (read: ReadFromHolder): Promise<void> => {
+      const source = sourceOf(image, read)
+      const top = readManifest((await source.manifest(image.digest, signal)).bytes)
+      digest = top.kind === 'image' ? image.digest : choosePlatform(top.manifests, platform)?.digest
+      if (digest === undefined) return
+      await this.#parts.pullFrom(source, { repository: image.repository, tag: undefined, digest }, signal)
+    }
+    await fetchFromHolders(this.#parts, { image, managers }, pull, signal)
+    if (digest !== undefined) return `${image.repository}@${digest}`
+    const message = `the pushed image ${name} was not built for ${platformText(platform)}`
+    throw new ShoalError('not-found', 'no-matching-manifest', message)
+  }
+
+  /** Those of the addresses that nodes of the cluster have. */
+  async findNodeAddresses(addresses: readonly string[]): Promise<readonly string[]> {
+    const options = { signal: this.#life.signal, timeoutMs: RESOLVE_MS.missing }
+    return (await this.#parts.call(PUSHED_IMAGES_RPC.findNodeAddresses, { addresses }, options)).addresses
+  }
+
+  [Symbol.dispose](): void {
+    this.#life.abort(new Error('stopped'))
+  }
+
+  async #resolve(reference: string, isHere: boolean, stack?: string): Promise<ResolveImageResponse> {
+    const options = { signal: this.#life.signal, timeoutMs: isHere ? RESOLVE_MS.here : RESOLVE_MS.missing }
+    try {
+      return await this.#parts.call(PUSHED_IMAGES_RPC.resolve, { reference, stack }, options)
+    } catch (error) {
+      this.#life.signal.throwIfAborted()
+      if (hasCode(error, 'out-of-scope')) throw error
+      // Without an answer only a digest may go to a registry, where a tag of that name could be a stranger's image.
+      if (hasCode(error, 'no-such-method') || reference.includes('@')) return { managers: [] }
+      throw error
+    }
+  }
+}
+
+/** One image of one holder, as a repository. The pull verifies the layers. */
+function sourceOf({ repository, digest }: PushedImage, read: ReadFromHolder): PullSource {
+  const readVerified = async (wanted: string, signal?: AbortSignal): Promise<Buffer> => {
+    const bytes = await readJsonBlob(read(wanted, 0, signal))
+    if (digestOf(bytes) !== wanted) throw new ShoalError('internal', 'blob-mismatch', `its blob ${wanted} is damaged`)
+    return bytes
+  }
+  return {
+    path: splitRepository(repository).path,
+    manifestDigest: async () => digest,
+    manifest: async (wanted, signal) => ({
+      bytes: await readVerified(wanted, signal),
+      mediaType: MEDIA.ociManifest,
+      digest: wanted,
+    }),
+    smallBlob: (wanted, _bytesMax, signal) => readVerified(wanted, signal),
+    blob: async (wanted, startByte, signal) => ({
+      startByte,
+      body: Readable.from(read(wanted, startByte, signal), { objectMode: false }),
+    }),
+  }
+}
