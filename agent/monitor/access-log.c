@@ -1,6 +1,6 @@
 /* The access log of the keeper's proxy. Its processes, old and new, send each line as a UDP datagram, so they never
  * wait for the log. Lines go to files FOLDER/access.NUMBER.jsonl, of which the newest are kept.
- * agent/http-ingress/access-log-files.ts reads them. */
+ * src/features/ingress/node/proxy/access-log-files.ts reads them. */
 #define _GNU_SOURCE
 #include "monitor.h"
 #include <arpa/inet.h>
@@ -15,7 +15,7 @@
 #include <sys/uio.h>
 #include <unistd.h>
 
-#define PORT 514                    /* as in agent/http-ingress/access-log.ts */
+#define PORT 514                    /* as in src/features/ingress/node/proxy/access-log.ts */
 #define LINE_BYTES 8192             /* likewise */
 #define FILE_BYTES (2 * 1024 * 1024)
 #define FILES_MAX 8

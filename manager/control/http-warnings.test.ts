@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { proxyFiles } from '../../agent/http-ingress/proxy-config.ts'
+import { proxyFiles } from '../../src/features/ingress/node/proxy/proxy-config.ts'
 import { make } from '../../src/api/codec/codec.ts'
 import { HTTP_INGRESS } from '../../src/api/swarm/http/ingress-settings.ts'
 import { EXPOSED_BY_DEFAULT, isExposedByDefault, keepExposure } from '../../src/api/swarm/http/traefik/exposure.ts'

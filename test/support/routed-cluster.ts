@@ -1,4 +1,4 @@
-import { ingressState, type IngressState } from '../../agent/http-ingress/ingress-state.ts'
+import { ingressState, type IngressState } from '../../src/features/ingress/node/proxy/ingress-state.ts'
 import { createSecret, updateSecret } from '../../manager/control/blob-commands.ts'
 import { checkNewCertificate } from '../../manager/control/check-own-certificates.ts'
 import { updateCluster } from '../../manager/control/cluster-commands.ts'

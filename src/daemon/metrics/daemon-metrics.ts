@@ -1,5 +1,5 @@
 import { collectDefaultMetrics, Counter, Gauge, Histogram, Registry } from 'prom-client'
-import type { ProxyFigures } from '../../../agent/http-ingress/proxy-figures.ts'
+import type { ProxyFigures } from '../../../agent/haproxy/proxy-figures.ts'
 import { ClusterMetrics, type ClusterSources } from './cluster-metrics.ts'
 import { HttpMetrics } from './http-metrics.ts'
 import { NodeMetrics, type NodeSources } from './node-metrics.ts'

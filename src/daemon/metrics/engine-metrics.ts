@@ -1,6 +1,6 @@
 import { release } from 'node:os'
 import type { LocalEngine } from '../../../agent/engine/local-engine.ts'
-import { readProxyFigures } from '../../../agent/http-ingress/proxy-figures.ts'
+import { readProxyFigures } from '../../../agent/haproxy/proxy-figures.ts'
 import type { Kernel } from '../../../agent/kernel/kernel.ts'
 import { machineName, operatingSystem } from '../api/machine-facts.ts'
 import { VERSION } from '../version.ts'

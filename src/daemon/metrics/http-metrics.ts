@@ -1,5 +1,5 @@
 import { Counter, Gauge, type Registry } from 'prom-client'
-import type { ProxyFigures } from '../../../agent/http-ingress/proxy-figures.ts'
+import type { ProxyFigures } from '../../../agent/haproxy/proxy-figures.ts'
 
 /** Figures of this host's HTTP ingress. A reload of its configuration begins them anew, as a restart would. */
 export class HttpMetrics {

@@ -1,4 +1,4 @@
-import { readProxyErrors, readProxyFigures } from '../../../agent/http-ingress/proxy-figures.ts'
+import { readProxyErrors, readProxyFigures } from '../../../agent/haproxy/proxy-figures.ts'
 import type { KernelProcesses } from '../../../agent/kernel/kernel.ts'
 import type { NodeReporter } from '../../../agent/session.ts'
 import { abortable } from '../../base/async/abort.ts'

@@ -1,4 +1,4 @@
-import type { ProxyFigures, ServiceFigures } from '../../../agent/http-ingress/proxy-figures.ts'
+import type { ProxyFigures, ServiceFigures } from '../../../agent/haproxy/proxy-figures.ts'
 import { hasManyErrors, RESPONSE_COUNTS_MAX } from '../../api/swarm/trouble/response-counts.ts'
 import type { ResponseCount } from '../../api/generated/troubles.ts'
 

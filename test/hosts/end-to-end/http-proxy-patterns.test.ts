@@ -1,7 +1,7 @@
 /** Regular expressions of labels do in the real HAProxy what they do in Go, and the largest labels load. */
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
-import type { IngressBackend } from '../../../agent/http-ingress/ingress-state.ts'
+import type { IngressBackend } from '../../../src/features/ingress/node/proxy/ingress-state.ts'
 import { make } from '../../../src/api/codec/codec.ts'
 import { readHttpRoutes } from '../../../src/api/swarm/http/read-http-routes.ts'
 import { readRewrite } from '../../../src/api/swarm/http/step-values.ts'

@@ -5,7 +5,7 @@ import { Agent, createServer, request, type IncomingMessage, type Server } from 
 import type { AddressInfo } from 'node:net'
 import { text } from 'node:stream/consumers'
 import { after, before, test } from 'node:test'
-import type { IngressBackend } from '../../../agent/http-ingress/ingress-state.ts'
+import type { IngressBackend } from '../../../src/features/ingress/node/proxy/ingress-state.ts'
 import type { HttpRoute } from '../../../src/api/swarm/http/http-route.ts'
 import { dispose } from '../../support/dispose.ts'
 import { LoopbackProxy, middlewaresOf, route, stateOf } from '../../support/loopback-proxy.ts'

@@ -1,7 +1,7 @@
 /** HTTPS of the HTTP ingress, with certificates from secrets: by the real HAProxy on the loopback interface. */
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
-import { ingressState, type IngressState } from '../../../agent/http-ingress/ingress-state.ts'
+import { ingressState, type IngressState } from '../../../src/features/ingress/node/proxy/ingress-state.ts'
 import { make } from '../../../src/api/codec/codec.ts'
 import type { Secret } from '../../../src/api/generated/objects.ts'
 import { certificatePair } from '../../support/certificate-pair.ts'

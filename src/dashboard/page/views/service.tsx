@@ -14,7 +14,7 @@ import { OwnProblems } from '../problem-list.tsx'
 import { Edit, Restart, Scale, UpdateActions } from '../service-actions.tsx'
 import { LogLines, logsLink, searchLink } from './logs.tsx'
 import { Rollout } from './rollout.tsx'
-import { useAddresses } from './routes.tsx'
+import { useAddresses } from '../../../features/ingress/page.tsx'
 
 /** Rows of the table; those in trouble come first if there are more. */
 const ROWS_MAX = 100

@@ -7,7 +7,7 @@ import { Find } from '../find.tsx'
 import { Heading, HealthTag, Meter, Panel, Table } from '../parts.tsx'
 import { Scale } from '../service-actions.tsx'
 import { FollowLine, useFollows } from '../../../features/git-sync/page.tsx'
-import { useAddresses } from './routes.tsx'
+import { useAddresses } from '../../../features/ingress/page.tsx'
 
 const COLUMNS = ['Service', 'Tasks', 'Image', 'Address', 'CPU', 'Memory', 'Replicas']
 

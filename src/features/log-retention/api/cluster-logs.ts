@@ -5,7 +5,7 @@ import type { Node } from '../../../api/generated/objects.ts'
 import type { Clock } from '../../../base/clock.ts'
 import { hasCode, messageOf } from '../../../base/errors.ts'
 import { Limiter } from '../../../base/async/limiter.ts'
-import { Deadline } from '../../../daemon/http-ingress/deadline.ts'
+import { Deadline } from '../../../daemon/task-access/deadline.ts'
 import { mergeByTime } from './merge-lines.ts'
 import type { NodeLogs } from '../node/node-logs.ts'
 

@@ -5,7 +5,7 @@ import { humanSize } from '../../../base/human-size.ts'
 import { printError } from '../../../cli/cli-context.ts'
 import { command } from '../../../cli/command/command.ts'
 import { forEach } from '../../../cli/command/for-each.ts'
-import { isUnknownRoute } from '../../../cli/commands/ingress/read-ingress.ts'
+import { isUnknownRoute } from '../../ingress/cli/read-ingress.ts'
 
 const EXIT_INCOMPLETE = 1
 

@@ -1,4 +1,4 @@
-import type { HttpIngress } from '../../../api/engine/ingress-json.ts'
+import type { HttpIngress } from '../../ingress/model/ingress-json.ts'
 import type { PreviewJson, PreviewRequest } from '../model.ts'
 import { versionNeeded } from '../../../api/swarm/capability.ts'
 import { isWildcard } from '../../../api/swarm/http/certificate-names.ts'

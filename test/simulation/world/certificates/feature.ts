@@ -1,6 +1,6 @@
 /** HTTPS on the ingress: certificates from an authority and from secrets, passwords, and the dashboard's host name. */
-import { DASHBOARD_RELAY } from '../../../../manager/dashboard-relay.ts'
-import { HTTP_INGRESS } from '../../../../manager/http-ingress/feature.ts'
+import { DASHBOARD_RELAY } from '../../../../src/features/ingress/manager/dashboard-relay.ts'
+import { HTTP_INGRESS } from '../../../../src/features/ingress/manager/feature.ts'
 import { make } from '../../../../src/api/codec/codec.ts'
 import { DASHBOARD_RELAY_RPC } from '../../../../src/api/generated/methods.ts'
 import { STACK_LABEL } from '../../../../src/api/swarm/stack.ts'

@@ -1,0 +1,218 @@
+import { routesOfHost, type IngressCheck } from '../model/ingress-check-json.ts'
+import type { HttpIngress, IngressProblem, IngressRoute, IngressState } from '../model/ingress-json.ts'
+import { isIngressNode } from '../../../api/swarm/http/ingress-settings.ts'
+import type { Node } from '../../../api/generated/objects.ts'
+import type { Clock } from '../../../base/clock.ts'
+import { hasCode, messageOf } from '../../../base/errors.ts'
+import { Limiter } from '../../../base/async/limiter.ts'
+import type { IngressObjects } from './ingress.ts'
+import { answerProblems, listed, refusesAll, type Finding } from './answer-problems.ts'
+import { Deadline } from '../../../daemon/task-access/deadline.ts'
+import type { Listener } from '../node/node-ingress.ts'
+import type { IngressOf } from './remote-ingress.ts'
+
+/** Of one check. With more routes times nodes, each route is requested through some of the nodes. */
+const CHECK_REQUESTS_MAX = 5_000
+const CHECK_TIMEOUT_MS = 60_000
+const NODES_AT_ONCE = 64
+/** Between two results of a node: a request, and the connections to the route's tasks. */
+const NODE_TIMEOUT_MS = 30_000
+/** How long a list waits to learn of closed ports. */
+const LIST_TIMEOUT_MS = 2_000
+/** Services for which a task's listening ports are looked up. */
+const LOOKUPS_MAX = 64
+const LOOKUP_TIMEOUT_MS = 5_000
+/** Takes the place of a wildcard's star. */
+const ANY_NAME = 'shoal-check'
+const NOT_SERVED: readonly IngressState[] = ['off', 'conflict', 'standby', 'no task']
+
+export interface CheckParts {
+  readonly ingressOf: IngressOf
+  /** This host's id as a node. */
+  readonly selfId: string | undefined
+  readonly clock: Clock
+}
+
+/** Requests the routes of a host name, or all, through the nodes, and adds what that shows. */
+export async function checkRoutes(
+  ingress: HttpIngress,
+  objects: IngressObjects,
+  host: string,
+  parts: CheckParts,
+  signal: AbortSignal,
+): Promise<IngressCheck> {
+  if (!ingress.IsOn) return { ...ingress, Answers: [] }
+  const routes = (host === '' ? ingress.Routes : routesOfHost(ingress.Routes, host)).filter(isServed)
+  const nodes = servingNodes(objects)
+  const shares = shareRoutes(routes, nodes.length)
+  const findings: Finding[] = []
+  const failures = new Map<Node, unknown>()
+  const limiter = new Limiter(NODES_AT_ONCE)
+  using deadline = new Deadline(parts.clock, CHECK_TIMEOUT_MS, signal)
+  await Promise.all(
+    nodes.map((node, turn) =>
+      limiter.run(async () => {
+        const asked = { routes: shares[turn] ?? [], host, turn, connectsOnly: false }
+        try {
+          for await (const finding of findingsOf(node, asked, parts, deadline.signal)) findings.push(finding)
+        } catch (error) {
+          if (!deadline.isOver) failures.set(node, error)
+        }
+      }),
+    ),
+  )
+  signal.throwIfAborted()
+  findings.sort((a, b) => a.answer.URL.localeCompare(b.answer.URL) || a.answer.Node.localeCompare(b.answer.Node))
+  const listeners = await lookUpListeners(findings, parts, signal)
+  const planned = shares.reduce((sum, share) => sum + share.length, 0)
+  return {
+    ...withClosedPorts(ingress, findings),
+    Problems: [
+      ...ingress.Problems,
+      ...nodeProblems(objects, failures),
+      ...answerProblems(findings, { services: objects.services, listeners }),
+      ...gaps({ all: routes.length * nodes.length, planned, made: findings.length, isLate: deadline.isOver }),
+    ],
+    Answers: findings.map(({ answer }) => answer),
+  }
+}
+
+/** Lets one node connect to the tasks of all routes. What it cannot tell in a moment is left to the check. */
+export async function findClosedPorts(
+  ingress: HttpIngress,
+  objects: IngressObjects,
+  parts: CheckParts,
+  signal: AbortSignal,
+): Promise<HttpIngress> {
+  const nodes = servingNodes(objects)
+  const node = nodes.find(({ id }) => id === parts.selfId) ?? nodes[0]
+  const routes = ingress.Routes.filter(isServed).slice(0, CHECK_REQUESTS_MAX)
+  if (node === undefined || routes.length === 0) return ingress
+  const findings: Finding[] = []
+  using deadline = new Deadline(parts.clock, LIST_TIMEOUT_MS, signal)
+  try {
+    for await (const finding of findingsOf(
+      node,
+      { routes, host: '', turn: 0, connectsOnly: true },
+      parts,
+      deadline.signal,
+    ))
+      if (refusesAll(finding)) findings.push(finding)
+  } catch {
+    signal.throwIfAborted()
+  }
+  const problems = answerProblems(findings, { services: objects.services, listeners: new Map() })
+  return { ...withClosedPorts(ingress, findings), Problems: [...ingress.Problems, ...problems] }
+}
+
+/** The routes of each node: all of them if the limit allows, else some, so that every node and route has its turn. */
+export function shareRoutes<T>(routes: readonly T[], nodes: number): readonly (readonly T[])[] {
+  const each = Math.min(routes.length, Math.max(1, Math.floor(CHECK_REQUESTS_MAX / nodes)))
+  return Array.from({ length: nodes }, (_, node) => {
+    const start = (node * each) % Math.max(1, routes.length)
+    const first = routes.slice(start, start + each)
+    return [...first, ...routes.slice(0, each - first.length)]
+  })
+}
+
+async function* findingsOf(
+  node: Node,
+  {
+    routes,
+    host,
+    ...request
+  }: { readonly routes: readonly IngressRoute[]; host: string; turn: number; connectsOnly: boolean },
+  { ingressOf, clock }: CheckParts,
+  signal: AbortSignal,
+): AsyncIterable<Finding> {
+  signal.throwIfAborted()
+  const probed = routes.map(route => ({
+    url: urlOf(route, host),
+    service: route.Service,
+    port: route.Port,
+    protocol: route.Protocol,
+  }))
+  using deadline = new Deadline(clock, NODE_TIMEOUT_MS, signal)
+  for await (const { index, ...result } of ingressOf(node.id).probe({ ...request, routes: probed }, deadline.signal)) {
+    deadline.restart()
+    const [route, URL = ''] = [routes[index], probed[index]?.url]
+    if (route !== undefined) yield { route, answer: { Node: nameOf(node), URL, Service: route.Service, ...result } }
+  }
+}
+
+function urlOf({ Host, Path, TLS, State }: IngressRoute, asked: string): string {
+  const hasCertificate = TLS !== 'off' && ['ready', 'maintenance', 'expired', 'not yet valid', 'closed'].includes(State)
+  const label = /^[a-z0-9_-]+(?=\.)/.exec(asked.toLowerCase())?.[0] ?? ANY_NAME
+  const host = Host.includes(':') && !Host.startsWith('[') ? `[${Host}]` : Host.replace('*', label)
+  return `${hasCertificate ? 'https' : 'http'}://${host}${Path.replace(/[?#]/g, encodeURIComponent)}`
+}
+
+/** Also leaves out the few names that no client could put into a URL. */
+function isServed(route: IngressRoute): boolean {
+  return !NOT_SERVED.includes(route.State) && URL.canParse(urlOf(route, ''))
+}
+
+/** A node that reports a problem is named for that already. */
+function servingNodes({ nodes, cluster }: IngressObjects): readonly Node[] {
+  return nodes.filter(
+    node => isIngressNode(cluster, node) && node.status?.state === 'ready' && !node.description?.httpProblem,
+  )
+}
+
+function withClosedPorts(ingress: HttpIngress, findings: readonly Finding[]): HttpIngress {
+  const closed = new Set(findings.filter(refusesAll).map(({ route }) => route))
+  const marked = (route: IngressRoute): IngressRoute =>
+    closed.has(route) && route.State === 'ready' ? { ...route, State: 'port closed' } : route
+  return { ...ingress, Routes: ingress.Routes.map(marked) }
+}
+
+/** Of one refusing task for each service, by its name. */
+async function lookUpListeners(
+  findings: readonly Finding[],
+  { ingressOf, clock }: CheckParts,
+  signal: AbortSignal,
+): Promise<ReadonlyMap<string, readonly Listener[]>> {
+  const refusing = findings.flatMap(({ answer: { Service, FaultyTasks } }) =>
+    FaultyTasks.filter(({ Fault }) => Fault === 'refuses').map(task => [Service, task] as const),
+  )
+  const found = await Promise.allSettled(
+    [...new Map(refusing)].slice(0, LOOKUPS_MAX).map(async ([service, { NodeID, Name }]) => {
+      using deadline = new Deadline(clock, LOOKUP_TIMEOUT_MS, signal)
+      return [service, await ingressOf(NodeID).listeners(Name, deadline.signal)] as const
+    }),
+  )
+  return new Map(found.flatMap(result => (result.status === 'fulfilled' ? [result.value] : [])))
+}
+
+function nodeProblems({ nodes, cluster }: IngressObjects, failures: ReadonlyMap<Node, unknown>): IngressProblem[] {
+  const down = nodes.filter(node => isIngressNode(cluster, node) && node.status?.state !== 'ready').map(nameOf)
+  const older = [...failures].filter(([, error]) => hasCode(error, 'node-too-old')).map(([node]) => nameOf(node))
+  const silent = [...failures].filter(([, error]) => !hasCode(error, 'node-too-old'))
+  const problem = (names: readonly string[], Level: IngressProblem['Level'], text: string, Remedy: string) =>
+    names.length === 0 ? [] : [{ Level, Message: `no request was made through ${listed(names)}: ${text}`, Remedy }]
+  return [
+    ...problem(down, 'error', 'the node is down', 'start it, or take it out of DNS and remove it: shoal node rm NODE'),
+    ...problem(
+      silent.map(([node]) => nameOf(node)),
+      'error',
+      `the node does not answer (${messageOf(silent[0]?.[1])})`,
+      'check again in some seconds; then see "shoal node ls" and the log of its daemon',
+    ),
+    ...problem(older, 'hint', 'the node runs Shoal 0.1.0', 'upgrade it'),
+  ]
+}
+
+function gaps({ all, planned, made, isLate }: { all: number; planned: number; made: number; isLate: boolean }) {
+  if (!isLate && planned === all) return []
+  const why = isLate ? `in ${CHECK_TIMEOUT_MS / 1000} s` : `(a check makes at most ${CHECK_REQUESTS_MAX})`
+  const problem: IngressProblem = {
+    Level: isLate ? 'error' : 'hint',
+    Message: `only ${made} of ${all} requests, one for each route and node, were made ${why}`,
+    Remedy: 'check single names: shoal ingress check HOST',
+  }
+  return [problem]
+}
+
+function nameOf({ id, description }: Node): string {
+  return description?.hostname || id
+}

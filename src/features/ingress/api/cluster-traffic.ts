@@ -1,0 +1,103 @@
+import type { NodeTraffic } from '../node/proxy/count-requests.ts'
+import { backendNamesOf } from '../node/proxy/route-groups.ts'
+import type { IngressRoute } from '../model/ingress-json.ts'
+import {
+  TRAFFIC_MINUTES,
+  trafficKey,
+  type IngressTraffic,
+  type RouteTraffic,
+} from '../model/ingress-traffic-json.ts'
+import type { Node } from '../../../api/generated/objects.ts'
+import type { Clock } from '../../../base/clock.ts'
+import { Limiter } from '../../../base/async/limiter.ts'
+import { Deadline } from '../../../daemon/task-access/deadline.ts'
+import type { NodeIngress } from '../node/node-ingress.ts'
+
+const NODES_AT_ONCE = 32
+const TIMEOUT_MS = 10_000
+
+export interface TrafficParts {
+  readonly ingressOf: (nodeId: string) => Pick<NodeIngress, 'traffic'>
+  readonly clock: Clock
+}
+
+type Sums = RouteTraffic & Readonly<Record<'Requests' | 'ClientErrors' | 'ServerErrors', number[]>>
+
+/** Adds up the requests of the routes. @param nodes those of the HTTP ingress */
+export async function clusterTraffic(
+  routes: readonly IngressRoute[],
+  nodes: readonly Node[],
+  { ingressOf, clock }: TrafficParts,
+  signal: AbortSignal,
+): Promise<IngressTraffic> {
+  const table = new TrafficTable(routes)
+  const unread: string[] = []
+  let completeForMs = Infinity
+  const limiter = new Limiter(NODES_AT_ONCE)
+  using deadline = new Deadline(clock, TIMEOUT_MS, signal)
+  const read = async ({ id, status, description }: Node): Promise<void> => {
+    const isAsked = status?.state === 'ready' && !deadline.signal.aborted
+    const traffic = isAsked
+      ? await ingressOf(id)
+          .traffic(deadline.signal)
+          .catch(() => undefined)
+      : undefined
+    if (traffic === undefined) return void unread.push(description?.hostname || id)
+    table.add(traffic)
+    completeForMs = Math.min(completeForMs, traffic.completeForMs ?? Infinity)
+  }
+  await Promise.all(nodes.map(node => limiter.run(() => read(node))))
+  signal.throwIfAborted()
+  return {
+    Routes: table.rows(),
+    ...(completeForMs < Infinity && { CompleteSince: new Date(clock.nowMs() - completeForMs).toISOString() }),
+    UnreadNodes: unread.sort(),
+  }
+}
+
+class TrafficTable {
+  /** By the name of a backend. */
+  readonly #routes: ReadonlyMap<string, IngressRoute>
+  readonly #sums = new Map<string, Sums>()
+
+  constructor(routes: readonly IngressRoute[]) {
+    this.#routes = new Map(
+      routes.flatMap(route => {
+        const names = backendNamesOf(route.Service, { host: route.Host, path: route.Path, exact: route.IsExact })
+        return names.map(name => [name, route] as const)
+      }),
+    )
+  }
+
+  add({ backends }: NodeTraffic): void {
+    for (const [name, minutes] of Object.entries(backends)) {
+      const route = this.#routes.get(name)
+      if (route === undefined) continue
+      const { Requests, ClientErrors, ServerErrors } = this.#sumsOf(route)
+      for (const [age, ...counts] of minutes)
+        for (const [column, sums] of [Requests, ClientErrors, ServerErrors].entries()) {
+          const at = TRAFFIC_MINUTES - 1 - age
+          if (at in sums) sums[at] = (sums[at] ?? 0) + (counts[column] ?? 0)
+        }
+    }
+  }
+
+  rows(): readonly RouteTraffic[] {
+    return [...this.#sums.values()]
+  }
+
+  #sumsOf({ Host, Path, IsExact }: IngressRoute): Sums {
+    const key = trafficKey({ Host, Path, IsExact })
+    const zeros = (): number[] => new Array<number>(TRAFFIC_MINUTES).fill(0)
+    const sums = this.#sums.get(key) ?? {
+      Host,
+      Path,
+      IsExact,
+      Requests: zeros(),
+      ClientErrors: zeros(),
+      ServerErrors: zeros(),
+    }
+    this.#sums.set(key, sums)
+    return sums
+  }
+}

@@ -1,0 +1,50 @@
+import { routesOfHost } from '../model/ingress-check-json.ts'
+import type { HttpIngress } from '../model/ingress-json.ts'
+import { wildcardOver } from '../../../api/swarm/http/certificate-names.ts'
+import { closest } from '../../../base/text/closest.ts'
+import { ShoalError } from '../../../base/errors.ts'
+import type { CliContext } from '../../../cli/cli-context.ts'
+import { keepsStacks } from '../../../cli/stack/deploy/stack-services.ts'
+
+/**
+ * @param connect a node also connects to the tasks, to find closed ports
+ * @throws ShoalError `not-supported` for Docker's managers
+ */
+export async function readIngress(context: CliContext, connect = false): Promise<HttpIngress> {
+  if (!(await keepsStacks(context)))
+    throw new ShoalError('not-implemented', 'not-supported', 'only Shoal managers have an HTTP ingress')
+  return context.api().get<HttpIngress>('/shoal/ingress', { connect })
+}
+
+/** The daemon is of a version without this route. */
+export function isUnknownRoute(error: unknown): boolean {
+  return error instanceof ShoalError && error.kind === 'not-found' && error.message.endsWith('page not found')
+}
+
+/** The part of the ingress that serves a host name: its own routes, else those of a wildcard. */
+export function partOf(ingress: HttpIngress, host: string): HttpIngress {
+  const found = routesOfHost(ingress.Routes, host)
+  const served = found[0]?.Host
+  const own = ingress.Certificates.filter(({ Host }) => Host === served)
+  const shared = ingress.Certificates.filter(({ Host }) => Host === wildcardOver(served ?? ''))
+  return {
+    ...ingress,
+    Routes: found,
+    Certificates: own.length > 0 ? own : shared,
+    // Labels that cannot be read may be those of this name.
+    Problems: ingress.Problems.filter(({ Hosts, Service }) =>
+      Hosts === undefined
+        ? Service === undefined || served === undefined
+        : Hosts.includes(served ?? host.toLowerCase()),
+    ),
+  }
+}
+
+export function unknownHost({ Routes }: HttpIngress, host: string): ShoalError {
+  const near = closest(
+    host,
+    Routes.map(({ Host }) => Host),
+  )
+  const hint = near === undefined ? '' : `; did you mean ${near}?`
+  return new ShoalError('not-found', 'no-such-object', `no service has the host name ${host}${hint}`)
+}

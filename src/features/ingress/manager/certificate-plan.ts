@@ -1,0 +1,198 @@
+import { isWildcard, wildcardOver } from '../../../api/swarm/http/certificate-names.ts'
+import {
+  coversNames,
+  fractionOf,
+  isOfAnother,
+  newOrderLimit,
+  renewalTimeMs,
+  retryTimeOf,
+} from '../../../api/swarm/http/certificate-status.ts'
+import type { ServiceRoutes } from '../../../api/swarm/http/service-routes.ts'
+import type { HttpCertificate, Secret } from '../../../api/generated/objects.ts'
+import { delayAfter } from '../../../base/async/backoff.ts'
+import type { RefusalCause, RenewalInfo } from '../../../base/certificate-authority.ts'
+import type { StoreView } from '../../../../manager/store/object-store.ts'
+
+const SECOND_MS = 1_000
+const MINUTE_MS = 60 * SECOND_MS
+const HOUR_MS = 60 * MINUTE_MS
+/** First failures are often names that were only just entered into DNS, or nodes that do not listen yet. */
+const FIRST_PAUSES_MS = [10 * SECOND_MS, 30 * SECOND_MS, MINUTE_MS, 2 * MINUTE_MS]
+/** Let's Encrypt forgives a failure in this time, after five at once. */
+const NEXT_PAUSE_MS = 12 * MINUTE_MS
+const PAUSE_MAX_MS = 12 * HOUR_MS
+/** So many failures take a week. After that, Let's Encrypt wants at most one a day. */
+const FAILURES_OF_A_WEEK = 23
+const LATE_PAUSE_MS = 24 * HOUR_MS
+/** The longest period of a limit of Let's Encrypt. */
+const RETRY_AFTER_MAX_MS = 7 * 24 * HOUR_MS
+/** Between two requests for the renewal window (RFC 9773, 4.3). */
+const INFO_PAUSE = { minMs: MINUTE_MS, defaultMs: 6 * HOUR_MS, maxMs: 24 * HOUR_MS }
+const ERROR_LENGTH_MAX = 1_000
+
+type Objects = Pick<StoreView, 'list' | 'cluster'>
+
+/** An order that is due. */
+export interface DueOrder {
+  readonly host: string
+  /** Absent: the first order. */
+  readonly secret: Secret | undefined
+  /** The host has had a certificate. */
+  readonly isRenewal: boolean
+}
+
+export interface OrderFailure {
+  readonly directory: string
+  readonly error: string
+  readonly nowMs: number
+  readonly cause?: RefusalCause | undefined
+  readonly retryAfterMs?: number | undefined
+  /** See `settingsVersion`. */
+  readonly settings?: string
+}
+
+/** Hosts that need a certificate of their own from the cluster's authority. */
+export function wantedHosts(view: Objects, routes: ServiceRoutes, nowMs: number): ReadonlySet<string> {
+  const routed = routedHosts(view, routes)
+  const known = secretsByHost(view)
+  const isUnderWildcard = (host: string): boolean => {
+    const status = known.get(wildcardOver(host))?.certificate
+    // It also waits for the wildcard's first order.
+    return coversNames(status, nowMs) || (routed.has(wildcardOver(host)) && (status?.failures ?? 0) === 0)
+  }
+  return new Set([...routed].filter(host => isWildcard(host) || !isUnderWildcard(host)))
+}
+
+/**
+ * Certificates that must be ordered now: those that end first, and of new names those that have failed least.
+ * @param directory of the authority; the certificates of another one are replaced
+ * @param settings see `settingsVersion`
+ */
+export function dueOrders(
+  view: Objects,
+  routes: ServiceRoutes,
+  directory: string,
+  nowMs: number,
+  settings?: string,
+): readonly DueOrder[] {
+  const known = secretsByHost(view)
+  const statuses = [...known.values()].flatMap(({ certificate }) => certificate ?? [])
+  const takesNewNames = newOrderLimit(statuses, directory, nowMs) === undefined
+  const due: DueOrder[] = []
+  for (const host of wantedHosts(view, routes, nowMs)) {
+    const secret = known.get(host)
+    const status = secret?.certificate
+    const isRenewal = (status?.notAfterMs ?? 0) > 0
+    if ((isRenewal || takesNewNames) && (status === undefined || isDue(status, directory, nowMs, settings)))
+      due.push({ host, secret, isRenewal })
+  }
+  const of = ({ secret }: DueOrder, key: 'notAfterMs' | 'failures'): number => secret?.certificate?.[key] ?? 0
+  return due.sort((a, b) => of(a, 'notAfterMs') - of(b, 'notAfterMs') || of(a, 'failures') - of(b, 'failures'))
+}
+
+/** Valid certificates in use whose renewal window must be asked for now. */
+export function dueInfos(view: Objects, routes: ServiceRoutes, directory: string, nowMs: number): readonly Secret[] {
+  const due = view.list('secret').filter(({ certificate: status }) => {
+    if (status === undefined || status.failures > 0 || isOfAnother(status, directory)) return false
+    return nowMs >= (status.nextInfoMs ?? 0) && nowMs < renewalTimeMs(status)
+  })
+  if (due.length === 0) return []
+  const wanted = wantedHosts(view, routes, nowMs)
+  return due.filter(({ certificate }) => wanted.has(certificate?.host ?? ''))
+}
+
+/**
+ * Certificates to remove. One without a route stays until it ends, so that a service that comes back finds it. One
+ * under an issued wildcard goes when it is due, since proxies would prefer it to the wildcard even after its end.
+ * @param directory of the authority; a wildcard of another one goes when no route renews it
+ */
+export function endedCertificates(
+  view: Objects,
+  routes: ServiceRoutes,
+  nowMs: number,
+  directory?: string,
+): readonly Secret[] {
+  const known = secretsByHost(view)
+  const isStale = (status: HttpCertificate): boolean => directory !== undefined && isOfAnother(status, directory)
+  const isReplaced = (status: HttpCertificate): boolean =>
+    isWildcard(status.host)
+      ? isStale(status)
+      : coversNames(known.get(wildcardOver(status.host))?.certificate, nowMs) &&
+        (isStale(status) || nowMs >= renewalTimeMs(status))
+  const ended = view
+    .list('secret')
+    .filter(({ certificate: status }) => status !== undefined && (nowMs >= lastUseMs(status) || isReplaced(status)))
+  if (ended.length === 0) return []
+  const wanted = wantedHosts(view, routes, nowMs)
+  return ended.filter(({ certificate }) => !wanted.has(certificate?.host ?? ''))
+}
+
+/** Status after a failed order. Authorities count failures, so the pauses grow. */
+export function afterFailure(
+  host: string,
+  before: HttpCertificate | undefined,
+  failure: OrderFailure,
+): HttpCertificate {
+  const { directory, error, nowMs, retryAfterMs, settings } = failure
+  const isFirst = before === undefined || isOfAnother(before, directory) || hasNewSettings(before, settings)
+  const failures = isFirst ? 1 : before.failures + 1
+  const askedMs = retryAfterMs === undefined ? retryTimeOf(error) : nowMs + retryAfterMs
+  const limitedUntilMs = askedMs === undefined ? undefined : Math.min(askedMs, nowMs + RETRY_AFTER_MAX_MS)
+  const cause = limitedUntilMs === undefined ? failure.cause : 'limit'
+  return {
+    host,
+    notBeforeMs: before?.notBeforeMs ?? 0,
+    notAfterMs: before?.notAfterMs ?? 0,
+    nextTryMs: Math.max(nowMs + pauseAfter(failures), limitedUntilMs ?? 0),
+    failures,
+    error: error.slice(0, ERROR_LENGTH_MAX),
+    directory,
+    ...(cause === undefined ? {} : { cause }),
+    ...(settings === undefined ? {} : { settings }),
+    ...(limitedUntilMs === undefined ? {} : { limitedUntilMs }),
+  }
+}
+
+/** Status after a request for the renewal window. Without a window, the last one stays in force. */
+export function afterInfo(status: HttpCertificate, info: Partial<RenewalInfo>, nowMs: number): HttpCertificate {
+  const { startMs, endMs, retryAfterMs = INFO_PAUSE.defaultMs } = info
+  const nextInfoMs = nowMs + Math.min(Math.max(retryAfterMs, INFO_PAUSE.minMs), INFO_PAUSE.maxMs)
+  if (startMs === undefined || endMs === undefined) return { ...status, nextInfoMs }
+  // The same place for the same window: a new draw at each request would favour its start.
+  const place = fractionOf(`${status.notAfterMs} ${status.host}`)
+  return { ...status, nextInfoMs, renewAtMs: Math.round(startMs + (endMs - startMs) * place) }
+}
+
+function routedHosts(view: Objects, routes: ServiceRoutes): ReadonlySet<string> {
+  const served = routes.allServed(view.list('service'), view.cluster())
+  return new Set(served.flatMap(({ host, tls }) => (tls === 'auto' ? [host] : [])))
+}
+
+function secretsByHost(view: Objects): ReadonlyMap<string, Secret> {
+  const known = new Map<string, Secret>()
+  for (const secret of view.list('secret'))
+    if (secret.certificate !== undefined) known.set(secret.certificate.host, secret)
+  return known
+}
+
+/** The pause after a failure outlasts the route, or removing and creating a service would end it. */
+function lastUseMs({ notAfterMs, nextTryMs }: HttpCertificate): number {
+  return Math.max(notAfterMs, nextTryMs)
+}
+
+function isDue(status: HttpCertificate, directory: string, nowMs: number, settings: string | undefined): boolean {
+  if (isOfAnother(status, directory)) return true
+  if (status.failures === 0) return nowMs >= renewalTimeMs(status)
+  return nowMs >= status.nextTryMs || (status.cause !== 'limit' && hasNewSettings(status, settings))
+}
+
+function hasNewSettings(status: HttpCertificate, settings: string | undefined): boolean {
+  return status.settings !== undefined && settings !== undefined && status.settings !== settings
+}
+
+function pauseAfter(failures: number): number {
+  const first = FIRST_PAUSES_MS[failures - 1]
+  if (first !== undefined) return first
+  if (failures > FAILURES_OF_A_WEEK) return LATE_PAUSE_MS
+  return delayAfter(failures - FIRST_PAUSES_MS.length, { baseMs: NEXT_PAUSE_MS, maxMs: PAUSE_MAX_MS })
+}

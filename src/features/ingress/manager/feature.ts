@@ -1,0 +1,13 @@
+import { createId } from '../../../base/ids.ts'
+import type { ManagerFeature } from '../../../../manager/feature/feature.ts'
+import { CertificateKeeper } from './certificate-keeper.ts'
+
+/** Certificates of the HTTP ingress. They are stored as secrets, and routes are labels of services. */
+export const HTTP_INGRESS: ManagerFeature = {
+  lead: ({ store, clock, random, logger, certificateAuthority: authority }) => ({
+    services:
+      authority === undefined
+        ? []
+        : [new CertificateKeeper({ store, clock, logger, authority, createId: () => createId(random) })],
+  }),
+}

@@ -1,0 +1,165 @@
+import { request, type IncomingMessage } from 'node:http'
+import type { Socket } from 'node:net'
+import { checkServerIdentity, TLSSocket } from 'node:tls'
+import { CHECK_AGENT, TASK_HEADER } from './proxy/access-log.ts'
+import type { FollowedRedirects, ServedCertificate } from '../model/ingress-check-json.ts'
+import { abortable } from '../../../base/async/abort.ts'
+import type { Clock } from '../../../base/clock.ts'
+import { messageOf } from '../../../base/errors.ts'
+import { Deadline } from '../../../daemon/task-access/deadline.ts'
+import { connected, secured, type OpenSocket } from './probe-socket.ts'
+
+export const OWN_ADDRESS = '127.0.0.1'
+const REQUEST_TIMEOUT_MS = 10_000
+/** As in browsers. */
+const REDIRECTS_MAX = 20
+const HEADER_BYTES_MAX = 1024 * 1024
+/** A short body is read to its end, so that neither the task nor the log sees a broken request. */
+const BODY_BYTES_MAX = 1024 * 1024
+const BODY_TIMEOUT_MS = 500
+const TEXT_LENGTH = 200
+
+export interface ProxyProbeParts {
+  readonly open: OpenSocket
+  /** Its ports. */
+  readonly proxy: { readonly http: number; readonly https: number }
+  /** The proxy expects a PROXY protocol header from this host. */
+  readonly expectsHeader: boolean
+  /** Host names to which redirects are followed. */
+  readonly hosts: ReadonlySet<string>
+  readonly clock: Clock
+  readonly signal: AbortSignal
+  readonly timeoutMs?: number | undefined
+}
+
+export interface ProxyAnswer {
+  readonly status: number
+  readonly error: string
+  readonly isTimeout: boolean
+  readonly durationMs: number
+  /** Of the task that has answered. */
+  readonly address?: string | undefined
+  /** The beginning of the body. */
+  readonly text: string
+  readonly certificate?: ServedCertificate | undefined
+  readonly redirects?: FollowedRedirects | undefined
+}
+
+interface Hop extends ProxyAnswer {
+  readonly location?: URL | undefined
+  readonly cookies?: readonly string[] | undefined
+}
+
+/** Sends a GET to this node's proxy, as a client without credentials would. Never rejects. */
+export async function askProxy(url: URL, parts: ProxyProbeParts): Promise<ProxyAnswer> {
+  using deadline = new Deadline(parts.clock, parts.timeoutMs ?? REQUEST_TIMEOUT_MS, parts.signal)
+  const first = await get(url, '', parts, deadline)
+  if (first.location === undefined) return first
+  const URLs: string[] = []
+  // Some applications set a cookie and redirect to the same address.
+  const jars = new Map<string, Map<string, string>>()
+  const jarOf = ({ host }: URL): Map<string, string> => {
+    const jar = jars.get(host) ?? new Map<string, string>()
+    jars.set(host, jar)
+    return jar
+  }
+  const seen = new Set([`${url.href} `])
+  let [at, hop] = [url, first]
+  while (hop.location !== undefined) {
+    for (const [pair = ''] of (hop.cookies ?? []).map(cookie => cookie.split(';')))
+      jarOf(at).set(pair.split('=')[0] ?? '', pair)
+    at = hop.location
+    URLs.push(`${at.protocol}//${at.host}${at.pathname}`.slice(0, TEXT_LENGTH))
+    const cookie = [...jarOf(at).values()].join('; ')
+    const isLoop = seen.has(`${at.href} ${cookie}`) || URLs.length >= REDIRECTS_MAX
+    const isOwn = /^https?:$/.test(at.protocol) && at.port === '' && parts.hosts.has(at.hostname)
+    if (isLoop || !isOwn) return { ...first, redirects: { URLs, Status: 0, IsLoop: isLoop && isOwn } }
+    seen.add(`${at.href} ${cookie}`)
+    hop = await get(at, cookie, parts, deadline)
+  }
+  return { ...first, redirects: { URLs, Status: hop.status, IsLoop: false } }
+}
+
+async function get(url: URL, cookie: string, parts: ProxyProbeParts, deadline: Deadline): Promise<Hop> {
+  const { clock } = parts
+  const startMs = clock.monotonicMs()
+  const took = (): number => Math.round(clock.monotonicMs() - startMs)
+  let socket: Socket | undefined
+  let certificate: ServedCertificate | undefined
+  try {
+    socket = await connectTo(url, parts, deadline.signal)
+    certificate = socket instanceof TLSSocket ? certificateOf(socket, url.hostname) : undefined
+    const response = await abortable(send(socket, url, cookie), deadline.signal)
+    const { statusCode: status = 0, headers } = response
+    const { location = '', 'set-cookie': cookies, [TASK_HEADER]: address } = headers
+    const isRedirect = [301, 302, 303, 307, 308].includes(status) && location !== '' && URL.canParse(location, url.href)
+    return {
+      ...{ status, error: '', isTimeout: false, durationMs: took(), certificate, cookies },
+      address: address?.toString().replace(/:\d+$/, ''),
+      location: isRedirect ? new URL(location, url) : undefined,
+      text: await beginningOf(response, clock),
+    }
+  } catch (error) {
+    const said = (error as { readonly reason?: string }).reason ?? messageOf(error)
+    return {
+      status: 0,
+      error: said.slice(0, TEXT_LENGTH),
+      isTimeout: deadline.isOver,
+      durationMs: took(),
+      text: '',
+      certificate,
+    }
+  } finally {
+    socket?.destroy()
+  }
+}
+
+async function connectTo(
+  url: URL,
+  { open, proxy, expectsHeader }: ProxyProbeParts,
+  signal: AbortSignal,
+): Promise<Socket> {
+  const isSecure = url.protocol === 'https:'
+  const socket = await connected(open(OWN_ADDRESS, isSecure ? proxy.https : proxy.http), signal)
+  if (expectsHeader) await new Promise(resolve => socket.write('PROXY UNKNOWN\r\n', resolve))
+  return isSecure ? secured(socket, url.hostname, ['http/1.1'], signal) : socket
+}
+
+async function send(socket: Socket, { host, pathname, search }: URL, cookie: string): Promise<IncomingMessage> {
+  return new Promise((resolve, reject) => {
+    const headers = { host, 'user-agent': CHECK_AGENT, accept: '*/*', ...(cookie === '' ? {} : { cookie }) }
+    request(
+      { createConnection: () => socket, path: pathname + search, headers, maxHeaderSize: HEADER_BYTES_MAX },
+      resolve,
+    )
+      .on('error', reject)
+      .end()
+  })
+}
+
+async function beginningOf(response: IncomingMessage, clock: Clock): Promise<string> {
+  const timer = clock.after(BODY_TIMEOUT_MS, () => response.destroy())
+  let [text, bytes] = ['', 0]
+  try {
+    for await (const chunk of response as AsyncIterable<Buffer>) {
+      text ||= chunk.toString('utf8', 0, TEXT_LENGTH)
+      if ((bytes += chunk.length) > BODY_BYTES_MAX) break
+    }
+  } catch {
+    // The status has come.
+  }
+  timer.cancel()
+  return text
+}
+
+function certificateOf(socket: TLSSocket, host: string): ServedCertificate {
+  const certificate = socket.getPeerCertificate()
+  const { issuer, valid_to: validTo } = certificate as Partial<typeof certificate>
+  const endMs = Date.parse(validTo ?? '')
+  return {
+    Issuer: [issuer?.O, issuer?.CN].filter(Boolean).join(' ').slice(0, TEXT_LENGTH),
+    NotAfter: Number.isNaN(endMs) ? '' : new Date(endMs).toISOString(),
+    CoversHost: checkServerIdentity(host.replace(/^\[|\]$/g, ''), certificate) === undefined,
+    IsTrusted: socket.authorized,
+  }
+}

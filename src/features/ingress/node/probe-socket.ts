@@ -1,0 +1,46 @@
+import type { Socket } from 'node:net'
+import { connect, type TLSSocket } from 'node:tls'
+import { abortable } from '../../../base/async/abort.ts'
+import { parseIp } from '../../../base/ip-address.ts'
+
+/** Begins a TCP connection in the proxy's network namespace. */
+export type OpenSocket = (address: string, port: number) => Socket
+
+/** Waits for a connection, which lasts until it is closed or the signal aborts. */
+export async function connected(socket: Socket, signal: AbortSignal): Promise<Socket> {
+  const opened = new Promise<Socket>((resolve, reject) => {
+    // A socket that is made of a descriptor has no event for this, but a write waits for the connection.
+    socket.on('error', reject).write('', error => (error ? reject(error) : resolve(socket)))
+  })
+  return whileOpen(socket, opened, signal)
+}
+
+/** Accepts any certificate: the caller wants to see it. */
+export async function secured(
+  socket: Socket,
+  host: string,
+  protocols: readonly string[],
+  signal: AbortSignal,
+): Promise<TLSSocket> {
+  const name = host.startsWith('[') || parseIp(host) !== undefined ? { host } : { servername: host }
+  const secure = connect({ socket, ...name, ALPNProtocols: [...protocols], rejectUnauthorized: false })
+  const opened = new Promise<TLSSocket>((resolve, reject) => {
+    secure.on('error', reject).once('secureConnect', () => resolve(secure))
+  })
+  return whileOpen(secure, opened, signal)
+}
+
+/**
+ * Node crashes if a TLS socket is destroyed while OpenSSL reports the end of the handshake, and promises continue
+ * within that report. So callers go on, and sockets are closed, in a later turn.
+ */
+async function whileOpen<T>(socket: Socket, opened: Promise<T>, signal: AbortSignal): Promise<T> {
+  const close = (): void => void setImmediate(() => socket.destroy())
+  if (signal.aborted) close()
+  signal.addEventListener('abort', close, { once: true })
+  socket.once('close', () => signal.removeEventListener('abort', close))
+  const settled = opened.finally(() => new Promise(resolve => setImmediate(resolve)))
+  // It may fail after the signal has aborted.
+  settled.catch(() => undefined)
+  return abortable(settled, signal)
+}

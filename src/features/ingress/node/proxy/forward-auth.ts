@@ -1,0 +1,136 @@
+import { AUTH_SILENT } from '../../model/ingress-check-json.ts'
+import type { HttpRoute } from '../../../../api/swarm/http/http-route.ts'
+import type { ForwardAuth } from '../../../../api/swarm/http/http-step.ts'
+import { ShoalError } from '../../../../base/errors.ts'
+import { parseIp } from '../../../../base/ip-address.ts'
+import { answer, RETRY_LATER } from './answers.ts'
+import type { IngressBackend, IngressState } from './ingress-state.ts'
+import { search } from './pattern-rules.ts'
+import type { ServerMember } from './proxy-servers.ts'
+import { HEADER_LINES_MAX } from './proxy-settings.ts'
+import { escapedPattern, quoted } from './quote.ts'
+import { NO_REUSE, shortDigest, type Decider, type SharedParts } from './shared-parts.ts'
+import { isSet, type ResponseRule, type StepContext, type StepRules } from './step-rules.ts'
+
+const ANSWER_LIMIT = '30s'
+/** Header lines that Lua's client and the decider's section add to a question. */
+const ADDED_LINES = 16
+const METHOD = 'x-shoal-method'
+const UNDECIDED = '!{ var(txn.passed) -m str yes }'
+
+/**
+ * Asks a service about each request, as Traefik does: an answer from 200 to 299 lets it pass, any other goes to the
+ * client.
+ * @throws `http-decider-unknown`
+ */
+export function forwardAuthRules(auth: ForwardAuth, context: StepContext): StepRules {
+  const { serviceName, state, parts, number } = context
+  const url = new URL(auth.address)
+  const decider = findDecider(url, serviceName, state)
+  parts.deciders.set(decider.name, decider)
+  const target = `http://${url.host}${url.pathname}${url.search}`
+  const options = optionsOf(auth, context)
+  return {
+    request: [
+      'http-request set-var(txn.passed) str(no)',
+      `http-request lua.ask_decider ${parts.socket(decider.name)} ${quoted(target)} ${quoted(options)}`,
+      `http-request set-var(txn.cause) str(auth) if ${UNDECIDED}`,
+      ...answer(503, `${AUTH_SILENT} Try again in a few seconds.`, UNDECIDED, RETRY_LATER),
+    ],
+    response: (auth.cookies ?? []).flatMap((name, at) => cookieRules(name, `txn.cookie${number}_${at + 1}`)),
+  }
+}
+
+/** For `ask_decider` in actions.lua: `NAME=VALUE`, separated by spaces, which no value has. */
+function optionsOf(auth: ForwardAuth, { number, bufferBytes }: StepContext): string {
+  const { origin, pathname } = new URL(auth.address)
+  return Object.entries({
+    step: number,
+    room: bufferBytes,
+    lines: HEADER_LINES_MAX - ADDED_LINES,
+    asked: auth.requestHeaders?.join(',').toLowerCase(),
+    forwarded: auth.forwarded,
+    method: auth.keepsMethod,
+    passed: auth.responseHeaders.join(',').toLowerCase(),
+    pattern: auth.responsePattern === undefined ? undefined : search(auth.responsePattern),
+    cookies: auth.cookies?.join(','),
+    base: auth.resolvesLocation === true ? origin + pathname : undefined,
+    signin: auth.signInUrl,
+    max: auth.answerBytesMax,
+  })
+    .flatMap(([name, value]) => (value === undefined || value === false || value === '' ? [] : [`${name}=${value}`]))
+    .join(' ')
+}
+
+/** The cookie of the deciding service replaces the task's. */
+function cookieRules(name: string, variable: string): readonly ResponseRule[] {
+  const pattern = quoted(`^${escapedPattern(name)}=.*`)
+  return [
+    [`replace-header Set-Cookie ${pattern} %[var(${variable})]`, isSet(variable)],
+    [`add-header Set-Cookie %[var(${variable})]`, `${isSet(variable)} !{ res.fhdr(set-cookie) -m reg ${pattern} }`],
+  ]
+}
+
+/** The sections through which the proxy asks: they know the tasks, and go on to the next when one is away. */
+export function deciderSection({ name }: Decider, parts: SharedParts, threads: string): readonly string[] {
+  return [
+    `listen ${name}`,
+    `bind ${parts.socket(name)} ${threads}`,
+    'no log',
+    NO_REUSE,
+    `timeout server ${ANSWER_LIMIT}`,
+    'http-request set-var(txn.sni) req.hdr(host),host_only',
+    // Lua's client has only some methods.
+    `http-request set-method %[req.hdr(${METHOD})] if { req.hdr(${METHOD}) -m found }`,
+    `http-request del-header ${METHOD}`,
+    // Tells the service's own errors from those of the proxy, to which this rule does not apply.
+    'http-response set-header x-shoal-decided 1 if { status ge 500 }',
+  ]
+}
+
+function findDecider(url: URL, serviceName: string, state: IngressState): Decider {
+  const protocol = url.protocol === 'https:' ? 'https' : 'http'
+  const port = Number(url.port || (protocol === 'https' ? 443 : 80))
+  const host = url.hostname.replace(/^\[|\]$/g, '')
+  const name = `decider-${shortDigest(`${protocol} ${host} ${port} ${serviceName}`)}`
+  if (port === 0) throw unknownDecider(`nothing listens on port 0 of ${host}`)
+  if (parseIp(host) !== undefined) return { name, protocol, members: [{ port, addresses: [host] }] }
+  const addresses = findService(host, serviceName, state)
+  if (addresses !== undefined) return { name, protocol, members: [{ port, addresses }] }
+  const own = findRoute(host, url.pathname, state)
+  if (own !== undefined) return { name, ...routeOf(own.route, own.addresses) }
+  throw unknownDecider(`no service with a route or a published port is called ${host}`)
+}
+
+function unknownDecider(text: string): Error {
+  return new ShoalError('failed-precondition', 'http-decider-unknown', `${text}, which is to decide about requests`)
+}
+
+/** The route that has the path, so that a service with another path of the host does not decide; else the oldest. */
+function findRoute(host: string, path: string, { backends }: IngressState): IngressBackend | undefined {
+  const all = backends.filter(({ route }) => route.host === host)
+  const [longest] = all
+    .filter(({ route }) => (route.exact === true ? path === route.path : path.startsWith(route.path)))
+    .sort((a, b) => b.route.path.length - a.route.path.length)
+  return longest ?? all[0]
+}
+
+/** A public name of this ingress: its tasks are asked directly. */
+function routeOf(
+  { port, protocol }: HttpRoute,
+  addresses: readonly string[],
+): { readonly protocol: HttpRoute['protocol']; readonly members: readonly ServerMember[] } {
+  return { protocol, members: [{ port, addresses }] }
+}
+
+/** By its short name in the stack of the asking service, its full name or alias, or its short name in another stack. */
+function findService(host: string, serviceName: string, { services }: IngressState): readonly string[] | undefined {
+  const isHost = (name: string | undefined): boolean => name?.toLowerCase() === host.toLowerCase()
+  const group = services.find(({ names }) => names.includes(serviceName))?.group
+  const short = services.filter(({ nameInGroup }) => isHost(nameInGroup))
+  const found =
+    short.find(service => service.group === group) ??
+    services.find(({ names }) => names.some(isHost)) ??
+    (short.length === 1 ? short[0] : undefined)
+  return found?.addresses
+}

@@ -1,0 +1,270 @@
+import type { NetworkTable } from '../../../../api/generated/dispatcher.ts'
+import type { Secret } from '../../../../api/generated/objects.ts'
+import type { Clock } from '../../../../base/clock.ts'
+import { messageOf } from '../../../../base/errors.ts'
+import type { Logger } from '../../../../base/logger.ts'
+import { Mutex } from '../../../../base/async/mutex.ts'
+import { poll } from '../../../../base/async/poll.ts'
+import { TaskGroup } from '../../../../base/async/task-group.ts'
+import type { Kernel } from '../../../../../agent/kernel/kernel.ts'
+import type { IngressFiles } from './ingress-files.ts'
+import { IngressCache, ingressState, type IngressState } from './ingress-state.ts'
+import { liveCommands } from './live-changes.ts'
+import { ProxyControl, serverCommands } from '../../../../../agent/haproxy/proxy-control.ts'
+import { ProxyKeeper } from './proxy-keeper.ts'
+import type { ProxyServer } from './proxy-servers.ts'
+import { proxyFailed, ProxyTrials, reasonIn } from './proxy-trials.ts'
+import { ProxyUpdates } from './proxy-updates.ts'
+
+const START_LIMIT_MS = 20_000
+const POLL_MS = 10
+/** Poll interval for HAProxy's supervisor. HAProxy keeps serving if it dies. */
+const WATCH_MS = 1_000
+/** Minimum interval between reloads: each leaves a process until its last connection ends. */
+const RELOAD_MS = 1_000
+/** Commands of one connection: HAProxy reads a line of at most 16 KiB. */
+const COMMANDS_MAX = 50
+const PROBLEM_MAX = 500
+const LOG_LINES = 8
+/** Servers that the proxy has, by backend: a restarted daemon keeps their places. */
+const SERVERS = 'servers.json'
+/** Exists while the proxy may lack what its files have: the next change then reloads it. */
+const UNFINISHED = 'unfinished'
+
+type Servers = readonly (readonly [backend: string, servers: readonly ProxyServer[]])[]
+
+export interface HttpIngressOptions {
+  readonly kernel: Pick<Kernel, 'processes'>
+  readonly files: IngressFiles
+  readonly monitorPath: string
+  /** Namespace in which an overlay network's tasks can be reached. */
+  readonly netnsOf: (networkId: string) => string
+  readonly clock: Clock
+  readonly logger: Logger
+}
+
+/**
+ * The HTTP ingress of this host: HAProxy in the network namespace of the ingress network, where it reaches all tasks.
+ * It outlives the daemon, like containers.
+ */
+export class HttpIngress implements AsyncDisposable {
+  readonly #options: HttpIngressOptions
+  readonly #control: ProxyControl
+  readonly #keeper: ProxyKeeper
+  readonly #trials: ProxyTrials
+  readonly #updates: ProxyUpdates
+  readonly #cache = new IngressCache()
+  readonly #turns = new Mutex()
+  readonly #group: TaskGroup
+  #isWatched = false
+  #isEnding = false
+  #servers: Servers
+  /** What the proxy and its files have; undefined after a failure, and until a restarted daemon has its table. */
+  #served: { readonly state: IngressState; readonly digest: string } | undefined
+  #reloadedMs = -Infinity
+  #problem: string | undefined
+  #faults: readonly string[] = []
+
+  constructor(options: HttpIngressOptions) {
+    const { kernel, files, monitorPath, clock, logger } = options
+    this.#options = options
+    this.#control = new ProxyControl(kernel.processes, files.path('control.sock'))
+    this.#keeper = new ProxyKeeper({ processes: kernel.processes, files, monitorPath, clock })
+    this.#trials = new ProxyTrials(kernel.processes, files)
+    this.#updates = new ProxyUpdates({ processes: kernel.processes, control: this.#control, files, clock, logger })
+    this.#servers = (files.read(SERVERS) as Servers | undefined) ?? []
+    this.#group = new TaskGroup(logger)
+    this.#watch()
+  }
+
+  /** Why the newest routes are not served; undefined when they are. */
+  get problem(): string | undefined {
+    return this.#problem
+  }
+
+  /** Single routes that are not served and an update of HAProxy that is not used, each with its cause. */
+  get faults(): readonly string[] {
+    return [...this.#faults, ...(this.#keeper.netns === undefined ? [] : this.#updates.faults)]
+  }
+
+  /**
+   * Serves the table's routes from now on: when it returns, requests go only to the tasks that it lists.
+   * @throws `http-proxy-missing`, `http-proxy-failed`
+   */
+  async apply(table: NetworkTable, secrets: ReadonlyMap<string, Secret>): Promise<void> {
+    if (this.#isEnding) return
+    try {
+      await this.#turns.run(() => this.#serve(table, secrets))
+      this.#problem = undefined
+    } catch (error) {
+      this.#problem = problemOf(error)
+      throw error
+    }
+  }
+
+  /**
+   * Ends the proxy; requests under way get two seconds.
+   * @param networkId only if it runs in this network
+   */
+  async stop(networkId?: string): Promise<void> {
+    await this.#turns.run(async () => {
+      if (networkId === undefined || this.#keeper.netns === this.#options.netnsOf(networkId)) await this.#stop()
+    })
+  }
+
+  /** Ends the proxy for good, before a shutdown. */
+  async end(): Promise<void> {
+    this.#isEnding = true
+    await this.stop()
+  }
+
+  /** The proxy goes on. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.#group[Symbol.asyncDispose]()
+  }
+
+  async #serve(table: NetworkTable, secrets: ReadonlyMap<string, Secret>): Promise<void> {
+    const { files, netnsOf } = this.#options
+    const netns = netnsOf(table.networkId)
+    this.#served = undefined
+    const state = ingressState(table, secrets, this.#cache)
+    if (this.#keeper.netns !== undefined && this.#keeper.netns !== netns) await this.#stop()
+    await this.#keeper.retireOutdated()
+    const before = new Map(this.#servers)
+    const paths = { folder: files.folder, controlSocket: this.#control.path }
+    const next = await this.#trials.accepted(state, paths, before)
+    this.#report(next.faults)
+    const { digest } = next
+    const present = files.has(UNFINISHED) ? undefined : await this.#control.description()
+    await files.write({ [UNFINISHED]: 'x' })
+    const changed = await files.write(withDescription(next.files, digest))
+    const load = async (served: string | undefined): Promise<void> => {
+      try {
+        await this.#load(netns, digest, served)
+      } catch (error) {
+        // A proxy that ends must find files that it can start with.
+        await files.restore(changed)
+        this.#trials.distrust()
+        throw error
+      }
+    }
+    if (present !== digest || !this.#keeper.isRunning()) await load(present)
+    if (present === digest) {
+      await this.#change(before, next.servers)
+      try {
+        await this.#control.runEach(liveCommands(files.folder, changed, next.files))
+      } catch (err) {
+        this.#options.logger.info('HAProxy needs a reload for a change', { reason: messageOf(err) })
+        await load(undefined)
+      }
+    }
+    this.#servers = [...next.servers]
+    await files.write({ [SERVERS]: JSON.stringify(this.#servers) })
+    await files.removeOne(UNFINISHED)
+    this.#served = { state, digest }
+  }
+
+  /** Reloads an updated HAProxy, if that takes all that the running one serves. */
+  async #takeUpdate(): Promise<void> {
+    const [served, netns] = [this.#served, this.#keeper.netns]
+    if (served === undefined || netns === undefined) return
+    await this.#updates.tend(async () => {
+      await this.#trials.recheck(served.state)
+      await this.#load(netns, served.digest, undefined)
+    })
+  }
+
+  async #stop(): Promise<void> {
+    this.#problem = undefined
+    this.#faults = []
+    this.#servers = []
+    this.#served = undefined
+    await this.#keeper.stop()
+    await this.#options.files.remove()
+  }
+
+  /** Replaces a keeper that was killed and a HAProxy that was updated, until the proxy is stopped. */
+  #watch(): void {
+    if (this.#isWatched || this.#keeper.netns === undefined) return
+    this.#isWatched = true
+    const { clock, logger } = this.#options
+    this.#group.run('keeper of the HTTP ingress', async signal => {
+      try {
+        while (this.#keeper.netns !== undefined) {
+          if (!this.#keeper.isRunning())
+            await this.#turns.run(async () => {
+              const { netns } = this.#keeper
+              if (netns === undefined || this.#keeper.isRunning()) return
+              logger.warn('the keeper of the HTTP ingress has ended, and gets a successor')
+              await this.#keeper.start(netns, (await this.#control.description()) !== undefined)
+            })
+          await this.#turns.run(() => this.#takeUpdate())
+          await clock.sleep(WATCH_MS, signal)
+        }
+      } finally {
+        this.#isWatched = false
+      }
+    })
+  }
+
+  /** Logs what cannot be served, once. */
+  #report(faults: readonly string[]): void {
+    for (const fault of faults) if (!this.#faults.includes(fault)) this.#options.logger.warn(`HTTP ingress: ${fault}`)
+    this.#faults = faults
+  }
+
+  async #change(
+    before: ReadonlyMap<string, readonly ProxyServer[]>,
+    after: ReadonlyMap<string, readonly ProxyServer[]>,
+  ): Promise<void> {
+    const commands = [...after].flatMap(([name, servers]) => serverCommands(name, before.get(name) ?? [], servers))
+    for (let at = 0; at < commands.length; at += COMMANDS_MAX)
+      await this.#control.run(commands.slice(at, at + COMMANDS_MAX))
+  }
+
+  /**
+   * Starts the proxy with the written files, or lets it read them again, and waits until it serves them.
+   * @param present digest of what a proxy serves now; undefined: none runs, or it must be reloaded
+   */
+  async #load(netns: string, digest: string, present: string | undefined): Promise<void> {
+    const { clock, files } = this.#options
+    const program = this.#updates.installed()
+    const earlier = await this.#control.serving()
+    const hasProxy = this.#keeper.isRunning() || earlier !== undefined
+    if (!this.#keeper.isRunning()) {
+      await this.#keeper.start(netns, hasProxy)
+      this.#watch()
+    }
+    if (present === digest) return
+    // A new proxy has read them.
+    if (hasProxy) {
+      await clock.sleep(Math.max(0, this.#reloadedMs + RELOAD_MS - clock.monotonicMs()))
+      this.#reloadedMs = clock.monotonicMs()
+      this.#keeper.reload()
+    }
+    const serves = async (): Promise<boolean> => {
+      const now = await this.#control.serving()
+      return now?.description === digest && now.pid !== earlier?.pid
+    }
+    const outcome = await poll(async () => ((await serves()) ? 'serves' : !this.#keeper.isRunning() && 'ended'), {
+      clock,
+      intervalMs: POLL_MS,
+      timeoutMs: START_LIMIT_MS,
+    })
+    if (outcome !== 'serves') throw proxyFailed(reasonIn(files.lastLines('haproxy.log', LOG_LINES), files.folder))
+    await this.#updates.noteLoaded(program)
+  }
+}
+
+/** Without HAProxy's process ids: a node registers anew when its description changes. */
+function problemOf(error: unknown): string {
+  return messageOf(error)
+    .replaceAll(/ *\(\d+\) */g, ' ')
+    .slice(0, PROBLEM_MAX)
+}
+
+/** The running proxy tells this digest, so that a restarted daemon knows what it serves. */
+function withDescription(files: Readonly<Record<string, string>>, digest: string): Readonly<Record<string, string>> {
+  const config = files['haproxy.cfg'] ?? ''
+  return { ...files, 'haproxy.cfg': config.replace('global\n', `global\n  description ${digest}\n`) }
+}

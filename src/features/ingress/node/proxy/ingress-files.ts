@@ -1,0 +1,127 @@
+import { existsSync, readFileSync, writeFileSync } from 'node:fs'
+import { mkdir, readdir, rm, stat, truncate } from 'node:fs/promises'
+import { join } from 'node:path'
+import { replaceFile } from '../../../../system/replace-file.ts'
+import type { KernelMounts } from '../../../../../agent/kernel/kernel.ts'
+
+const LOG_BYTES_MAX = 1024 * 1024
+const TRIAL = 'trial'
+
+/** The proxy's files, private keys among them: in a tmpfs, so that they never reach a disk. */
+export class IngressFiles {
+  readonly folder: string
+  readonly #mounts: Pick<KernelMounts, 'mount' | 'unmount' | 'under'>
+  readonly #known = new Map<string, string>()
+
+  constructor(folder: string, mounts: Pick<KernelMounts, 'mount' | 'unmount' | 'under'>) {
+    this.folder = folder
+    this.#mounts = mounts
+  }
+
+  path(name: string): string {
+    return join(this.folder, name)
+  }
+
+  /** Undefined if it does not exist or is damaged. */
+  read(name: string): unknown {
+    try {
+      return JSON.parse(readFileSync(this.path(name), 'utf8'))
+    } catch {
+      return undefined
+    }
+  }
+
+  /** Of a log; none if it does not exist. */
+  lastLines(name: string, count: number): readonly string[] {
+    return existsSync(this.path(name)) ? readFileSync(this.path(name), 'utf8').trim().split('\n').slice(-count) : []
+  }
+
+  has(name: string): boolean {
+    return existsSync(this.path(name))
+  }
+
+  async removeOne(name: string): Promise<void> {
+    this.#known.delete(name)
+    await rm(this.path(name), { force: true })
+  }
+
+  /**
+   * Replaces whole files; writes only those that changed.
+   * @returns earlier texts of those that were replaced or removed
+   */
+  async write(files: Readonly<Record<string, string>>): Promise<ReadonlyMap<string, string>> {
+    const before = new Map<string, string>()
+    await this.#mount()
+    for (const [name, text] of Object.entries(files)) {
+      const old = this.#known.get(name) ?? this.#text(name)
+      if (old === text) {
+        this.#known.set(name, text)
+        continue
+      }
+      if (old !== undefined) before.set(name, old)
+      await replaceFile(this.path(name), text, { sync: false })
+      this.#known.set(name, text)
+    }
+    if ('certificates.list' in files) await this.#removeOthers(files, before)
+    await this.#limitLogs()
+    return before
+  }
+
+  /** Takes back a write, given its result. Files that it created stay, and nothing refers to them. */
+  async restore(before: ReadonlyMap<string, string>): Promise<void> {
+    for (const [name, text] of before) {
+      await replaceFile(this.path(name), text, { sync: false })
+      this.#known.set(name, text)
+    }
+  }
+
+  /** Where `withTrial` puts files: no running or restarted proxy reads them. */
+  get trialFolder(): string {
+    return this.path(TRIAL)
+  }
+
+  async withTrial<T>(files: Readonly<Record<string, string>>, use: () => Promise<T>): Promise<T> {
+    await this.#mount()
+    await mkdir(this.trialFolder, { recursive: true })
+    try {
+      for (const [name, text] of Object.entries(files)) writeFileSync(join(this.trialFolder, name), text)
+      return await use()
+    } finally {
+      await rm(this.trialFolder, { recursive: true, force: true })
+    }
+  }
+
+  async remove(): Promise<void> {
+    this.#known.clear()
+    if (!existsSync(this.folder)) return
+    await this.#mounts.unmount(this.folder)
+    await rm(this.folder, { recursive: true, force: true })
+  }
+
+  async #mount(): Promise<void> {
+    if (this.#mounts.under(this.folder).includes(this.folder)) return
+    await mkdir(this.folder, { recursive: true, mode: 0o700 })
+    await this.#mounts.mount('tmpfs', this.folder, 'tmpfs', 'nosuid,nodev,noexec,mode=0700')
+    this.#known.clear()
+  }
+
+  #text(name: string): string | undefined {
+    return this.has(name) ? readFileSync(this.path(name), 'utf8') : undefined
+  }
+
+  /** Certificates and lists have names of their own. */
+  async #removeOthers(files: Readonly<Record<string, string>>, before: Map<string, string>): Promise<void> {
+    for (const name of await readdir(this.folder))
+      if (/\.(?:pem|list)$/.test(name) && !(name in files)) {
+        before.set(name, this.#known.get(name) ?? this.#text(name) ?? '')
+        this.#known.delete(name)
+        await rm(this.path(name), { force: true })
+      }
+  }
+
+  /** HAProxy writes a line for each backend at each reload. It appends, so a log may be emptied meanwhile. */
+  async #limitLogs(): Promise<void> {
+    for (const name of await readdir(this.folder))
+      if (name.endsWith('.log') && (await stat(this.path(name))).size > LOG_BYTES_MAX) await truncate(this.path(name))
+  }
+}

@@ -1,0 +1,89 @@
+import type { HttpStep, Rate, RequestSource, StepOf } from '../../../../api/swarm/http/http-step.ts'
+import { answer } from './answers.ts'
+
+/** HAProxy's longest time. */
+const TIME_MAX_MS = 2 ** 31 - 1
+const CLIENTS_MAX = 100_000
+/** Logins have counter 1. */
+const COUNTERS = [0, 2]
+/** A table stores times in 32 bits. A bucket takes a small part of them, to tell the past from the future. */
+const TICKS_MAX = 2 ** 28
+const TICKS_MASK = 2 ** 32 - 1
+/** How far the clocks of threads may differ. */
+const SKEW_US = 1_000_000
+
+type Limiter = StepOf<'rate' | 'inFlight'>
+
+export function isLimiter(step: HttpStep): step is Limiter {
+  return step.kind === 'rate' || step.kind === 'inFlight'
+}
+
+/** A backend has one table; the key of each entry begins with the number of its counter. */
+export function limiterTable(limiters: readonly Limiter[]): readonly string[] {
+  if (limiters.length === 0) return []
+  const fillsMs = limiters.map(step => (step.kind === 'rate' ? (step.periodMs * step.burst) / step.requests : 0))
+  const expireMs = Math.min(Math.ceil(Math.max(...fillsMs)) + 1_000, TIME_MAX_MS)
+  return [`stick-table type binary len 20 size ${CLIENTS_MAX} expire ${expireMs}ms store gpt0,conn_cur`]
+}
+
+/** @param at its place among the limiters of the route */
+export function limiterRules(step: Limiter, at: number): readonly string[] {
+  const counter = COUNTERS[at]
+  if (counter === undefined) throw new RangeError(`a route has at most ${COUNTERS.length} limits on requests`)
+  return [
+    `http-request set-var-fmt(txn.subject) '${counter} %[${sourceOf(step.per)}]'`,
+    `http-request track-sc${counter} var(txn.subject),sha1`,
+    ...(step.kind === 'rate'
+      ? bucketRules(step, counter)
+      : answer(429, 'Too many requests at once. Try again later.', `{ sc_conn_cur(${counter}) gt ${step.max} }`)),
+  ]
+}
+
+/** A subscriber has a whole /64 of IPv6 addresses. */
+function sourceOf(per: RequestSource = { ipv6Prefix: 64 }): string {
+  return 'header' in per ? `req.fhdr(${per.header},1)` : `src,ipmask(32,${per.ipv6Prefix})`
+}
+
+/**
+ * A token bucket, stored as the time at which it is full again (GCRA). Only requests that pass move that time.
+ * HAProxy's own rates count refused ones too, and would shut out a client for as long as it is somewhat too fast.
+ */
+function bucketRules({ requests, periodMs, burst }: Rate, counter: number): readonly string[] {
+  const intervalUs = Math.min(periodMs / requests, TIME_MAX_MS) * 1_000
+  const fillUs = Math.min(intervalUs * burst, TIME_MAX_MS * 1_000)
+  const tickUs = Math.ceil(fillUs / TICKS_MAX)
+  const ticks = (us: number): number => Math.round(us / tickUs)
+  const interval = Math.max(1, ticks(intervalUs))
+  // Traefik holds back a request that is this much too early. Here it passes at once.
+  const slackUs = Math.min(intervalUs / 2, 500_000)
+  const aheadMax = Math.min(interval * (burst - 1), 2 * TICKS_MAX) + ticks(slackUs)
+  const retryS = Math.min(Math.ceil(intervalUs / 1_000_000), 3_600)
+  return [
+    `http-request set-var(txn.now) date(0,us),div(${tickUs})`,
+    `http-request set-var(txn.ahead) sc_get_gpt0(${counter}),sub(txn.now),and(${TICKS_MASK})`,
+    `http-request set-var(txn.ahead) int(0) if { sc_get_gpt0(${counter}) eq 0 } || ` +
+      `{ var(txn.ahead) -m int gt ${aheadMax + interval + ticks(SKEW_US)} }`,
+    ...answer(
+      429,
+      'Too many requests. Try again later.',
+      `{ var(txn.ahead) -m int gt ${aheadMax} }`,
+      ` hdr Retry-After ${retryS}`,
+    ),
+    `http-request sc-set-gpt0(${counter}) var(txn.now),add(txn.ahead),add(${interval}),and(${TICKS_MASK})`,
+  ]
+}
+
+/** A body without a known length is counted on its way by a filter, and its connection ended at the limit. */
+export function bodyFilter(limits: readonly StepOf<'bodyMax'>[]): readonly string[] {
+  if (limits.length === 0) return []
+  const max = Math.min(...limits.map(({ bytes }) => bytes))
+  return ['filter lua.body_limit', `http-request set-var(txn.body_max) int(${max})`]
+}
+
+export function bodyRules({ bytes }: StepOf<'bodyMax'>, number: number): readonly string[] {
+  return [
+    // The filter's answer passes only the steps before this one.
+    `http-request set-var(txn.body_step) int(${number}) if { var(txn.body_max) -m int eq ${bytes} }`,
+    ...answer(413, 'The request is too large.', `{ req.hdr_val(content-length) gt ${bytes} }`),
+  ]
+}

@@ -1,0 +1,160 @@
+import type { StickyCookie } from '../../../../api/swarm/http/http-route.ts'
+import type { HttpStep, Maintenance, StepOf } from '../../../../api/swarm/http/http-step.ts'
+import { limitsOrDefaults } from '../../../../api/swarm/http/proxy-limits.ts'
+import { CLIENT } from './access-log.ts'
+import { answer, RETRY_LATER } from './answers.ts'
+import { forwardAuthRules } from './forward-auth.ts'
+import { allowedHostRules, corsRules, requestHeaderRules, responseHeaderRules, taskHostRules } from './header-rules.ts'
+import type { IngressState } from './ingress-state.ts'
+import { bodyFilter, bodyRules, isLimiter, limiterRules, limiterTable } from './limit-rules.ts'
+import { loginRules } from './logins.ts'
+import { addRules, replacePathRules, replaceRegexRules, stripRegexRules, stripRules } from './path-rules.ts'
+import { quoted, removeHeader } from './quote.ts'
+import { pathRedirectRules, regexRedirectRules, toHttps, wwwRules } from './redirect-rules.ts'
+import type { RouteGroup } from './route-groups.ts'
+import type { SharedParts } from './shared-parts.ts'
+import type { StepContext, StepRules } from './step-rules.ts'
+
+const CHANGE_PATH: readonly HttpStep['kind'][] = ['strip', 'stripRegex', 'add', 'replacePath', 'replacePathRegex']
+
+/**
+ * The rules of a route's backend. `txn.step` tells how far a request came, and so which steps its response passes.
+ * @throws ShoalError when a rule cannot be made
+ */
+export function middlewareRules(group: RouteGroup, state: IngressState, parts: SharedParts): readonly string[] {
+  const { steps, serviceName } = group
+  const { sticky } = group.route.middlewares
+  const bufferBytes = limitsOrDefaults(state.limits).headerBytes
+  const rules = steps.map((step, at) => {
+    const before = steps.slice(0, at)
+    const path = before.some(({ kind }) => CHANGE_PATH.includes(kind)) ? 'path' : 'var(txn.path)'
+    const context = { number: at + 1, path, serviceName, state, parts, bufferBytes }
+    const made = isLimiter(step) ? limiterRules(step, before.filter(isLimiter).length) : rulesOf(step, context)
+    const { request = [], response = [] } = 'length' in made ? { request: made } : made
+    const isReached = `{ var(txn.step) -m int ge ${context.number} }`
+    return {
+      request: [
+        ...(response.length === 0 ? [] : [`http-request set-var(txn.step) int(${context.number})`]),
+        ...request,
+      ],
+      response: response.map(([action, also = '']) =>
+        `http-after-response ${action} if ${isReached} ${also}`.trimEnd(),
+      ),
+    }
+  })
+  return [
+    ...limiterTable(steps.filter(isLimiter)),
+    ...bodyFilter(steps.filter(step => step.kind === 'bodyMax')),
+    ...compression(steps.filter(step => step.kind === 'compress')),
+    ...(needsNormalPath(steps) ? ['http-request set-path %[var(txn.path)]'] : []),
+    ...rules.flatMap(({ request }) => request),
+    ...rules.toReversed().flatMap(({ response }) => response),
+    ...(sticky === undefined ? [] : cookieRules(sticky, state)),
+  ]
+}
+
+/** Tasks get the path as it was sent, unless a step judges it on its way: then both must see one spelling. */
+function needsNormalPath(steps: readonly HttpStep[]): boolean {
+  const first = steps.findIndex(({ kind }) => CHANGE_PATH.includes(kind))
+  return steps.some(
+    ({ kind }, at) =>
+      ['forwardAuth', 'stripRegex', 'replacePathRegex'].includes(kind) ||
+      (kind === 'redirectRegex' && first !== -1 && first < at),
+  )
+}
+
+function rulesOf(
+  step: Exclude<HttpStep, StepOf<'rate' | 'inFlight'>>,
+  context: StepContext,
+): StepRules | readonly string[] {
+  switch (step.kind) {
+    case 'allow':
+      return answer(step.status ?? 403, 'This address may not enter.', `!${isAmong(step.addresses, context.parts)}`)
+    case 'allowedHosts':
+      return allowedHostRules(step, context)
+    case 'bodyMax':
+      return bodyRules(step, context.number)
+    case 'auth':
+      return authRules(step, context)
+    case 'forwardAuth':
+      return forwardAuthRules(step, context)
+    case 'maintenance':
+      return maintenanceRules(step, context.parts)
+    case 'www':
+      return wwwRules(step)
+    case 'redirectScheme':
+      return toHttps(step.permanent, '{ var(txn.scheme) -m str http }')
+    case 'redirectRegex':
+      return regexRedirectRules(step, context)
+    case 'redirectPaths':
+      return pathRedirectRules(step, context)
+    case 'strip':
+      return stripRules(step, context)
+    case 'stripRegex':
+      return stripRegexRules(step, context)
+    case 'add':
+      return addRules(step)
+    case 'replacePath':
+      return replacePathRules(step)
+    case 'replacePathRegex':
+      return replaceRegexRules(step, context)
+    case 'requestHeaders':
+      return requestHeaderRules(step)
+    case 'responseHeaders':
+      return responseHeaderRules(step, context)
+    case 'taskHost':
+      return taskHostRules(context)
+    case 'cors':
+      return corsRules(step, context)
+    case 'compress':
+      return []
+  }
+}
+
+function isAmong(addresses: readonly string[], parts: SharedParts): string {
+  return `{ ${CLIENT} -f ${parts.list('allow', addresses)} }`
+}
+
+function authRules({ users, realm, userHeader }: StepOf<'auth'>, { state, parts }: StepContext): readonly string[] {
+  return [
+    ...loginRules(users, state, parts, realm),
+    ...(userHeader === undefined
+      ? []
+      : [removeHeader(userHeader), `http-request set-header ${quoted(userHeader)} %[http_auth_user]`]),
+  ]
+}
+
+function maintenanceRules({ text, except }: Maintenance, parts: SharedParts): readonly string[] {
+  const type = quoted(`text/${text.startsWith('<') ? 'html' : 'plain'}; charset=utf-8`)
+  return [
+    `http-request return status 503 content-type ${type} file ${parts.list('page', [text])} ` +
+      'hdr Retry-After 60 hdr Cache-Control no-store ' +
+      (except.length === 0 ? 'if TRUE' : `unless ${isAmong(except, parts)}`),
+  ]
+}
+
+/** HAProxy compresses last, and only the responses of tasks. */
+function compression(steps: readonly StepOf<'compress'>[]): readonly string[] {
+  if (steps.length === 0) return []
+  const types = new Set(steps.flatMap(step => step.types))
+  return ['filter compression', 'compression algo gzip', ...[...types].map(type => `compression type ${quoted(type)}`)]
+}
+
+/** The cookie is a digest of the task's address, so it needs no table. */
+function cookieRules(cookie: StickyCookie, { cookieKey }: IngressState): readonly string[] {
+  const { name, secure, httpOnly, attributes = [] } = cookie
+  const flags = [...(secure ? ['secure'] : []), ...(httpOnly ? ['httponly'] : [])]
+  const options = [...flags, ...attributes.map(attribute => `attr ${quoted(attribute)}`)]
+  return [
+    ['cookie', quoted(name), 'insert indirect nocache dynamic', ...options].join(' '),
+    `dynamic-cookie-key ${quoted(cookieKey)}`,
+  ]
+}
+
+/** Instead of the rules that cannot be made: closed, because one of them may protect the service. */
+export const CLOSED: readonly string[] = answer(
+  503,
+  'This address cannot be served as its settings say.',
+  'TRUE',
+  RETRY_LATER,
+)

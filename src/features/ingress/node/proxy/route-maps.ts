@@ -1,0 +1,85 @@
+import type { HttpRoute } from '../../../../api/swarm/http/http-route.ts'
+import { answer, RETRY_LATER } from './answers.ts'
+import type { IngressState } from './ingress-state.ts'
+import { toHttps } from './redirect-rules.ts'
+import { bareRedirect, type RouteGroup } from './route-groups.ts'
+import { lines } from './shared-parts.ts'
+
+/** Maps of hosts and paths to backends, for plain HTTP, for HTTPS, and for HTTPS that a load balancer has ended. */
+export function routeMaps(
+  groups: readonly RouteGroup[],
+  { certificates, trustedProxies }: IngressState,
+): Readonly<Record<string, string>> {
+  const secured = new Set(certificates.keys())
+  const isSecured = ({ host, tls }: HttpRoute): boolean => tls !== 'off' && hasCertificate(secured, host)
+  const map = (isExact: boolean, targetOf: (group: RouteGroup) => string | undefined): string =>
+    lines(
+      groups
+        .filter(({ route, isPlain }) => isPlain !== true && (route.exact ?? false) === isExact)
+        .flatMap(group => {
+          const target = targetOf(group)
+          return target === undefined ? [] : [`${group.key} ${target}`]
+        })
+        .sort(),
+    )
+  const placeOf = ({ key, route }: RouteGroup): string => `${route.exact === true ? '=' : ''}${key}`
+  const plainNames = new Map(groups.filter(({ isPlain }) => isPlain).map(group => [placeOf(group), group.name]))
+  const plain = (group: RouteGroup): string | undefined => {
+    const { name, route, steps } = group
+    if (route.isHttpsOnly === true) return isSecured(route) ? 'redirect' : 'https-only'
+    // Passwords would be readable on their way.
+    if (route.redirect && !isSecured(route)) return steps.some(({ kind }) => kind === 'auth') ? 'unsecured' : name
+    if (route.plain === undefined) return route.redirect ? 'redirect' : name
+    const bare = bareRedirect(route.plain)
+    return bare === undefined
+      ? plainNames.get(placeOf(group))
+      : `redirect-${bare.permanent ? 'permanent' : 'temporary'}`
+  }
+  const secure = ({ name, route }: RouteGroup): string | undefined => (isSecured(route) ? name : undefined)
+  const any = ({ name, route }: RouteGroup): string => (route.isHttpsOnly === true ? 'https-only' : name)
+  return {
+    'http.map': map(false, plain),
+    'http-exact.map': map(true, plain),
+    'https.map': map(false, secure),
+    'https-exact.map': map(true, secure),
+    ...(trustedProxies.length > 0 && { 'offloaded.map': map(false, any), 'offloaded-exact.map': map(true, any) }),
+  }
+}
+
+export function hasCertificate(hosts: ReadonlySet<string>, host: string): boolean {
+  return hosts.has(host) || hosts.has(host.replace(/^[^.]+/, '*'))
+}
+
+/** For the host, else for its wildcard: the path itself, else its longest prefix. */
+export function lookUp(to: string, path: string, map: string, condition = ''): readonly string[] {
+  return ['txn.host', 'txn.any'].flatMap(host =>
+    [`map_str(${map}-exact.map)`, `map_beg(${map}.map)`].map(
+      (find, at) =>
+        `http-request set-var(${to}) var(${host}),concat(,${path}),${find}` +
+        (host === 'txn.host' && at === 0
+          ? condition === ''
+            ? ''
+            : ` if ${condition}`
+          : ` if !{ var(${to}) -m found } ${condition}`.trimEnd()),
+    ),
+  )
+}
+
+/** Rules for the targets of the maps for plain HTTP that are no backends. */
+export const PLAIN_ANSWERS: readonly string[] = [
+  'http-request redirect code 308 location https://%[var(txn.host)]%[pathq] if { var(txn.to) -m str redirect }',
+  ...toHttps(true, '{ var(txn.to) -m str redirect-permanent }'),
+  ...toHttps(false, '{ var(txn.to) -m str redirect-temporary }'),
+  ...answer(
+    503,
+    'This address asks for passwords, and waits for its certificate.',
+    '{ var(txn.to) -m str unsecured }',
+    RETRY_LATER,
+  ),
+  ...answer(
+    503,
+    'This address is served by HTTPS only. It waits for its certificate, or a load balancer has ended TLS.',
+    '{ var(txn.to) -m str https-only }',
+    RETRY_LATER,
+  ),
+]

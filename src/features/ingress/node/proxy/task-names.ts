@@ -1,0 +1,87 @@
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import type { NetworkTable } from '../../../../api/generated/dispatcher.ts'
+import { groupBy } from '../../../../base/group-by.ts'
+import { replaceFile } from '../../../../system/replace-file.ts'
+
+const FILE = 'task-names.json'
+/** Tasks that are remembered after they have left the table. */
+const FORMER_MAX = 5_000
+
+export interface NamedTask {
+  readonly address: string
+  readonly name: string
+  readonly service: string
+  /** When the proxy learnt of it. */
+  readonly sinceMs: number
+}
+
+/** Which task had an address at some time. The access log has only addresses, and those are used again. */
+export class TaskNames {
+  readonly #path: string
+  /** Oldest first. */
+  #tasks: readonly NamedTask[] = []
+  #byAddress = new Map<string, NamedTask[]>()
+  /** The tasks of the last table, by their service. */
+  #serving: ReadonlyMap<string, readonly NamedTask[]> = new Map()
+  #isSaved = true
+
+  constructor(folder: string) {
+    this.#path = join(folder, FILE)
+    try {
+      this.#keep(JSON.parse(readFileSync(this.#path, 'utf8')) as readonly NamedTask[])
+    } catch {
+      // No proxy has run since the host was started.
+    }
+  }
+
+  find(address: string, atMs: number): NamedTask | undefined {
+    const tasks = this.#byAddress.get(address) ?? []
+    return tasks.findLast(({ sinceMs }) => sinceMs <= atMs) ?? tasks[0]
+  }
+
+  /** The newest of the service's present tasks that the proxy had at that time. */
+  servingAt(service: string, atMs: number): NamedTask | undefined {
+    return this.#serving.get(service)?.find(({ sinceMs }) => sinceMs <= atMs)
+  }
+
+  /** To be called before the proxy gets the table. */
+  note({ services, endpoints }: NetworkTable, nowMs: number): void {
+    const routed = new Map(
+      services.filter(({ httpLabels }) => Object.keys(httpLabels).length > 0).map(each => [each.serviceId, each.name]),
+    )
+    const present = new Set<NamedTask>()
+    const added: NamedTask[] = []
+    for (const { serviceId, taskId, names, address: address4, address6 = '', ready } of endpoints) {
+      const [service, address, name] = [routed.get(serviceId), address4 || address6, names[0] ?? taskId]
+      if (service === undefined || !ready) continue
+      const last = this.#byAddress.get(address)?.at(-1)
+      if (last?.name === name) present.add(last)
+      else added.push({ address, name, service, sinceMs: nowMs })
+    }
+    const newestFirst = [...present, ...added].sort((a, b) => b.sinceMs - a.sinceMs)
+    this.#serving = groupBy(newestFirst, ({ service }) => service)
+    if (added.length === 0) return
+    let excess = this.#tasks.length - present.size - FORMER_MAX
+    this.#keep([...this.#tasks.filter(task => present.has(task) || excess-- <= 0), ...added])
+    this.#isSaved = false
+  }
+
+  /** For the next daemon. To be called while the proxy's folder exists. */
+  async save(): Promise<void> {
+    if (this.#isSaved) return
+    await replaceFile(this.#path, JSON.stringify(this.#tasks), { sync: false })
+    this.#isSaved = true
+  }
+
+  /** The proxy's folder is gone, and the log with it. */
+  clear(): void {
+    this.#keep([])
+  }
+
+  #keep(tasks: readonly NamedTask[]): void {
+    this.#tasks = tasks
+    this.#byAddress = new Map()
+    for (const task of tasks) this.#byAddress.set(task.address, [...(this.#byAddress.get(task.address) ?? []), task])
+  }
+}

@@ -1,0 +1,182 @@
+import type { VNode } from 'preact'
+import { useState } from 'preact/hooks'
+import type { ServiceRow } from '../../api/dashboard/live.ts'
+import type { HttpIngress, IngressCertificate } from './model/ingress-json.ts'
+import type { IngressTraffic, RouteTraffic } from './model/ingress-traffic-json.ts'
+import { isAnswering, routeSummaries, type RouteSummary } from '../../dashboard/model/routes.ts'
+import { counted, timeOfDay } from '../../dashboard/model/words.ts'
+import { useDashboard, useMay } from '../../dashboard/page/dashboard.ts'
+import { Heading, Mark, More, Panel, ServiceLink, Table, Unread, When } from '../../dashboard/page/parts.tsx'
+import { usePoll } from '../../dashboard/page/polling.ts'
+import { CauseAndRemedy, ProblemLine, ProblemList } from '../../dashboard/page/problem-list.tsx'
+
+const POLL_MS = 5_000
+/** Each node reads its access log for it. */
+const TRAFFIC_POLL_MS = 20_000
+const ADDRESSES_POLL_MS = 20_000
+const ROWS_MAX = 200
+const COLUMNS = ['Route', 'Service', 'Certificate', 'Last hour', 'Requests', '4xx', '5xx']
+
+/** Returns the host names and published ports of a service. Only administrators may read the routes. */
+export function useAddresses(): (service: ServiceRow) => readonly string[] {
+  const path = useMay('admin') ? '/shoal/ingress' : undefined
+  const routes = usePoll<HttpIngress>(useDashboard().session, path, ADDRESSES_POLL_MS).value?.Routes ?? []
+  return ({ name, ports }) => [
+    ...routes.filter(({ Service }) => Service === name).map(({ Host, Path }) => (Path === '/' ? Host : Host + Path)),
+    ...ports,
+  ]
+}
+
+/** Which names answer, with which certificate, and how well? */
+export function RoutesView(): VNode {
+  const { session } = useDashboard()
+  const [filter, setFilter] = useState('')
+  const { value: ingress, error } = usePoll<HttpIngress>(session, '/shoal/ingress', POLL_MS)
+  const traffic = usePoll<IngressTraffic>(
+    session,
+    ingress?.IsOn ? '/shoal/ingress/traffic' : undefined,
+    TRAFFIC_POLL_MS,
+  )
+  const matches = (text: string): boolean => text.toLowerCase().includes(filter.trim().toLowerCase())
+  const routes = ingress === undefined ? [] : routeSummaries(ingress, traffic.value)
+  const shown = routes.filter(({ route }) => matches(`${route.Host}${route.Path} ${route.Service}`))
+  const { Problems = [], Certificates = [], Nodes = [] } = ingress ?? {}
+  const text = ingress?.IsOn ? `${counted(routes.length, 'route')} on ${counted(Nodes.length, 'node')}` : undefined
+  return (
+    <>
+      <Heading title="Routes" text={text}>
+        <input
+          aria-label="Filter"
+          placeholder="Filter by name"
+          value={filter}
+          onInput={event => setFilter(event.currentTarget.value)}
+        />
+      </Heading>
+      <Unread what="The routes" error={error} />
+      <Unread what="The requests" error={traffic.error} />
+      <ProblemList
+        lines={Problems.toSorted((a, b) => Number(b.Level === 'error') - Number(a.Level === 'error')).map(
+          ({ Level, Message, Remedy }) => (
+            <ProblemLine key={Message} title={Message} isSevere={Level === 'error' && ingress?.IsOn === true}>
+              <CauseAndRemedy cause="" remedy={Remedy} />
+            </ProblemLine>
+          ),
+        )}
+      />
+      {ingress && (
+        <Panel title="Routes and their requests">
+          {shown.length === 0 ? (
+            <p class="dim">
+              None. A service gets one by the label <code>shoal.http=app.example.com</code>.
+            </p>
+          ) : (
+            <Table isStacked label="Routes" columns={COLUMNS}>
+              {shown.slice(0, ROWS_MAX).map(summary => (
+                <RouteRow summary={summary} isCounted={traffic.value !== undefined} />
+              ))}
+            </Table>
+          )}
+          <More count={shown.length - ROWS_MAX} />
+          {traffic.value && <Gaps traffic={traffic.value} />}
+        </Panel>
+      )}
+      {Certificates.length > 0 && <CertificateTable certificates={Certificates.filter(({ Host }) => matches(Host))} />}
+    </>
+  )
+}
+
+function RouteRow({ summary, isCounted }: { readonly summary: RouteSummary; readonly isCounted: boolean }): VNode {
+  const { route, certificate, traffic, requests, clientErrors, serverErrors } = summary
+  const { Host, Path, Service, State, TLS, RunningTasks, DesiredTasks } = route
+  const count = (value: number): string => (isCounted ? value.toLocaleString('en') : '–')
+  return (
+    <tr>
+      <th scope="row">
+        <span class="slot-link">
+          <Mark phase={isAnswering(route) ? 'running' : State === 'ordering' ? 'starting' : 'failed'} />
+          {Host}
+          {Path === '/' ? '' : Path}
+        </span>
+        {State !== 'ready' && (
+          <span class={isAnswering(route) ? 'tag' : State === 'ordering' ? 'tag change' : 'tag failure'}>{State}</span>
+        )}
+      </th>
+      <td>
+        <ServiceLink name={Service} /> <small>{`${RunningTasks}/${DesiredTasks}`}</small>
+      </td>
+      <td class="dim">
+        {certificate?.NotAfter ? (
+          <Expiry time={certificate.NotAfter} />
+        ) : TLS === 'off' ? (
+          'plain HTTP'
+        ) : TLS === 'auto' ? (
+          'none yet'
+        ) : (
+          TLS.replace(':', ' ')
+        )}
+      </td>
+      <td>{traffic && <Bars traffic={traffic} />}</td>
+      <td>{count(requests)}</td>
+      <td class="dim">{count(clientErrors)}</td>
+      <td class={serverErrors > 0 ? 'failure' : 'dim'}>{count(serverErrors)}</td>
+    </tr>
+  )
+}
+
+function Expiry({ time }: { readonly time: string }): VNode {
+  const hasEnded = Date.parse(time) <= useDashboard().nowMs
+  return (
+    <span class={hasEnded ? 'failure' : ''}>
+      {hasEnded ? 'ended' : 'ends'} <When time={time} />
+    </span>
+  )
+}
+
+/** A bar for each minute; its lower part are the errors of the server. */
+function Bars({ traffic: { Requests, ServerErrors } }: { readonly traffic: RouteTraffic }): VNode {
+  const top = Math.max(1, ...Requests)
+  const path = (counts: readonly number[]): string =>
+    counts.map((count, at) => (count === 0 ? '' : `M${at} 1h1v-${Math.max(0.06, count / top).toFixed(2)}h-1z`)).join('')
+  return (
+    <svg class="bars" viewBox={`0 0 ${Requests.length} 1`} preserveAspectRatio="none" aria-hidden="true">
+      <path d={path(Requests)} />
+      <path class="errors" d={path(ServerErrors)} />
+    </svg>
+  )
+}
+
+function Gaps({ traffic: { CompleteSince, UnreadNodes } }: { readonly traffic: IngressTraffic }): VNode {
+  return (
+    <p class="legend">
+      Of the last hour, from the access logs of the nodes.
+      {CompleteSince && ` A busy node's log lacks requests before ${timeOfDay(Date.parse(CompleteSince))}.`}
+      {UnreadNodes.length > 0 && ` Not counted: ${UnreadNodes.join(', ')}.`}
+    </p>
+  )
+}
+
+function CertificateTable({ certificates }: { readonly certificates: readonly IngressCertificate[] }): VNode {
+  const sorted = certificates.toSorted(
+    (a, b) => b.Failures - a.Failures || (a.NotAfter ?? '').localeCompare(b.NotAfter ?? ''),
+  )
+  return (
+    <Panel title="Certificates" side="of the authority">
+      <Table isStacked label="Certificates" columns={['Host', 'Validity', 'Next order', 'Last order']}>
+        {sorted.slice(0, ROWS_MAX).map(({ Host, NotAfter, RenewAt, NextTry, Failures, Error: failure }) => {
+          const next = RenewAt ?? NextTry
+          return (
+            <tr key={Host}>
+              <th scope="row">{Host}</th>
+              <td>{NotAfter ? <Expiry time={NotAfter} /> : 'none yet'}</td>
+              <td class="dim">{next ? <When time={next} /> : 'now'}</td>
+              <td class={Failures > 0 ? 'failure wrap' : 'dim'}>
+                {Failures > 0 ? `${counted(Failures, 'failure')}: ${failure}` : NotAfter ? 'issued' : '–'}
+              </td>
+            </tr>
+          )
+        })}
+      </Table>
+      <More count={sorted.length - ROWS_MAX} />
+    </Panel>
+  )
+}
