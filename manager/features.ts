@@ -11,7 +11,7 @@ import { PREVIEWS } from '../src/features/previews/manager/feature.ts'
 import { PUSHED_IMAGES } from '../src/features/cluster-images/manager/feature.ts'
 import { SHARED_LAYERS } from '../src/features/layer-sharing/manager/feature.ts'
 import { UPDATES } from './updates/feature.ts'
-import { VOLUMES } from './volumes/feature.ts'
+import { VOLUMES } from '../src/features/volumes/manager/feature.ts'
 
 /** The features of a manager. Their side in the daemon is listed in src/daemon/features.ts. */
 export const FEATURES: readonly ManagerFeature[] = [

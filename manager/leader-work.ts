@@ -27,8 +27,8 @@ import { RootRotation } from './root-rotation.ts'
 import { Scheduler } from './scheduler/scheduler.ts'
 import { StackNoter } from './stack/stack-noter.ts'
 import type { TroubleWatch } from './troubles/trouble-watch.ts'
-import { VOLUMES } from './volumes/feature.ts'
-import type { NodeInventories } from './volumes/node-inventories.ts'
+import { VOLUMES } from '../src/features/volumes/manager/feature.ts'
+import type { NodeInventories } from '../src/features/volumes/manager/node-inventories.ts'
 
 /** Dependencies of the leader's loops and services. */
 export interface LeaderComponents extends FeatureParts {

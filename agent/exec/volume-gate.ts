@@ -2,7 +2,7 @@ import type { Labels } from '../../src/api/swarm/labels/label-values.ts'
 import type { Task } from '../../src/api/generated/objects.ts'
 
 /**
- * Guards the sticky volumes of tasks; see agent/volumes. Both methods throw `volume-not-ready` while the task must
+ * Guards the sticky volumes of tasks; see src/features/volumes/node. Both methods throw `volume-not-ready` while the task must
  * wait, and other errors if it cannot run here.
  */
 export interface VolumeGate {

@@ -10,7 +10,7 @@ import { portForward } from '../features/port-forward/api.ts'
 import { previews } from '../features/previews/api.ts'
 import { pushedImages } from '../features/cluster-images/api/feature.ts'
 import { troubles } from './troubles/feature.ts'
-import { volumes } from './volumes/feature.ts'
+import { volumes } from '../features/volumes/api/feature.ts'
 import { warningOfDowngrade } from './warn-of-downgrade.ts'
 
 /** The features of a daemon. Their side in the manager is listed in manager/features.ts. */

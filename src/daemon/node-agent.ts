@@ -44,7 +44,7 @@ import { reportResponses } from '../features/ingress/node/report-responses.ts'
 import type { LoadSampler } from './load/load-sampler.ts'
 import type { NodeLogs } from '../features/log-retention/node/node-logs.ts'
 import { nodeLogRoutes } from '../features/log-retention/node/node-routes.ts'
-import { nodeVolumeFileRoutes } from './volumes/volume-file-routes.ts'
+import { nodeVolumeFileRoutes } from '../features/volumes/node/volume-file-routes.ts'
 import { createNodeCsi } from './node-csi.ts'
 import { nodePortForwardRoute } from '../features/port-forward/node/node-routes.ts'
 import type { HostBuilds } from '../features/cluster-images/node/host-builds.ts'
@@ -56,7 +56,7 @@ import { PushedImagePuller } from '../features/cluster-images/node/pushed-image-
 import { LayerSharing } from '../features/layer-sharing/node/layer-sharing.ts'
 import { createTaskApi } from './task-access/task-api.ts'
 import { startNodeReporter } from './troubles/node-reporter.ts'
-import { createVolumeKeeper, type VolumeKeeperParts } from './volumes/create-volume-keeper.ts'
+import { createVolumeKeeper, type VolumeKeeperParts } from '../features/volumes/node/create-volume-keeper.ts'
 
 const READY_POLL_MS = 20
 /** Short, because a report of responses is soon outdated. */

@@ -1,4 +1,4 @@
-import type { BackupStatusJson } from '../../api/engine/backup-json.ts'
+import type { BackupStatusJson } from '../../features/volumes/model.ts'
 import type { StickyVolumeJson, StickyVolumeList, VolumeTransferJson } from '../../api/engine/sticky-volume-json.ts'
 import type { TroubleJson } from '../../api/engine/trouble-json.ts'
 import { percent } from './words.ts'

@@ -23,8 +23,8 @@ import { SearchView } from '../../features/log-retention/page.tsx'
 import { ServiceView } from './views/service.tsx'
 import { ServicesView } from './views/services.tsx'
 import { TaskView } from './views/task.tsx'
-import { VolumeView } from './views/volume.tsx'
-import { VolumesView } from './views/volumes.tsx'
+import { VolumeView } from '../../features/volumes/page/volume.tsx'
+import { VolumesView } from '../../features/volumes/page/volumes.tsx'
 
 const TICK_MS = 1_000
 const NOTICE_MS = 12_000

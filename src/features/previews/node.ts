@@ -1,6 +1,6 @@
 import type { Agent } from '../../../agent/agent.ts'
 import type { LocalEngine } from '../../../agent/engine/local-engine.ts'
-import { Alarm } from '../../../agent/volumes/alarm.ts'
+import { Alarm } from '../../base/async/alarm.ts'
 import { PREVIEWS_RPC } from '../../api/generated/methods.ts'
 import { previewMarkOf } from '../../api/swarm/labels/preview.ts'
 import type { Clock } from '../../base/clock.ts'

@@ -25,7 +25,7 @@ const FILES = [
   'agent/engine/image/layer-limits',
   'agent/engine/image/layer-store',
   'agent/engine/registry/incoming-layer',
-  'agent/volumes/transfer/tree-puller',
+  'src/features/volumes/node/transfer/tree-puller',
   ...['monitor', 'engine-containers', 'engine-files', 'http-changes'].map(name => `test/hosts/end-to-end/${name}`),
 ]
 /** AddressSanitizer needs shared libraries, which a container lacks. */

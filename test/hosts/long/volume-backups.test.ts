@@ -4,7 +4,7 @@ import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSy
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { after, afterEach, before, test } from 'node:test'
-import type { BackupStatusJson } from '../../../src/api/engine/backup-json.ts'
+import type { BackupStatusJson } from '../../../src/features/volumes/model.ts'
 import { ApiClient } from '../../../src/client/api-client.ts'
 import { NEWER_RESTIC, unpackNewerRestic } from '../../support/backup-targets.ts'
 import { dispose } from '../../support/dispose.ts'

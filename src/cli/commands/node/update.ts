@@ -3,7 +3,7 @@ import { print } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
 import { text, texts, toggle } from '../../command/flag.ts'
 import { badUsage } from '../../command/parse.ts'
-import { awaitDrain } from '../volume/await-moves.ts'
+import { awaitDrain } from '../../../features/volumes/cli/await-moves.ts'
 import { readNode, updateNode } from './read-node.ts'
 
 export const NODE_UPDATE = command({

@@ -1,4 +1,4 @@
-import { Alarm } from '../../../../agent/volumes/alarm.ts'
+import { Alarm } from '../../../base/async/alarm.ts'
 import { make } from '../../../api/codec/codec.ts'
 import { FOLLOWS_RPC } from '../../../api/generated/methods.ts'
 import type { CheckoutOrder } from '../model/follow-order.ts'

@@ -1,4 +1,4 @@
-import type { OpenRepository } from '../../../../agent/volumes/backup/repository.ts'
+import type { OpenRepository } from '../../../../src/features/volumes/node/backup/repository.ts'
 import type { Backup } from '../../../../src/api/generated/backups.ts'
 import { volumeName } from '../../../../src/api/swarm/volume/volume-labels.ts'
 import { ShoalError } from '../../../../src/base/errors.ts'

@@ -1,5 +1,5 @@
 /** Sticky volumes: shared, read-only and for each slot, with one writer, copies and failover. */
-import { VOLUMES as MANAGER_VOLUMES } from '../../../../manager/volumes/feature.ts'
+import { VOLUMES as MANAGER_VOLUMES } from '../../../../src/features/volumes/manager/feature.ts'
 import type { WorldFeature } from '../feature.ts'
 import type { ServiceFile, StackFile } from '../stack-file.ts'
 import type { Draft } from '../story.ts'

@@ -8,7 +8,7 @@ export const VOLUME_PLANTS: readonly Plant[] = [
     invariant: INVARIANT,
     edits: [
       { file: 'agent/engine/volume/kept-volumes.ts', from: 'isMarked(name) {', to: 'isMarked(name) { return false;' },
-      { file: 'manager/volumes/needed-data.ts', from: 'isMounted(name) || standsIn(name)', to: 'standsIn(name)' },
+      { file: 'src/features/volumes/manager/needed-data.ts', from: 'isMounted(name) || standsIn(name)', to: 'standsIn(name)' },
     ],
   },
   {
@@ -33,6 +33,6 @@ export const VOLUME_PLANTS: readonly Plant[] = [
     name: 'lease-not-enforced',
     what: 'a node that is cut off keeps writing after its copy has taken over',
     invariant: INVARIANT,
-    edits: [{ file: 'agent/volumes/leases.ts', from: 'leaseMs / 1000', to: 'leaseMs' }],
+    edits: [{ file: 'src/features/volumes/node/leases.ts', from: 'leaseMs / 1000', to: 'leaseMs' }],
   },
 ]

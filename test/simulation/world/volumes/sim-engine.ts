@@ -1,7 +1,7 @@
 import { KeptVolumes } from '../../../../agent/engine/volume/kept-volumes.ts'
 import type { VolumeFiles } from '../../../../agent/engine/volume/volume-files.ts'
 import type { VolumeRecord } from '../../../../agent/engine/volume/volume-records.ts'
-import type { VolumeHost } from '../../../../agent/volumes/volume-host.ts'
+import type { VolumeHost } from '../../../../src/features/volumes/node/volume-host.ts'
 import type { ContainerInspectResponse } from '../../../../src/api/engine/engine-json.ts'
 import { ShoalError } from '../../../../src/base/errors.ts'
 import { KeyedMutex } from '../../../../src/base/async/keyed-mutex.ts'

@@ -1,4 +1,4 @@
-import type { Fence } from '../../../../agent/volumes/leases.ts'
+import type { Fence } from '../../../../src/features/volumes/node/leases.ts'
 import type { Timer } from '../../../../src/base/clock.ts'
 import type { Host } from '../host.ts'
 import type { World } from '../world.ts'

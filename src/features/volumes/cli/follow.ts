@@ -1,0 +1,24 @@
+import type { StickyVolumeList } from '../../../api/engine/sticky-volume-json.ts'
+import type { Service } from '../../../api/engine/swarm-json.ts'
+import { FOLLOW_LABEL } from '../../../api/swarm/volume/volume-labels.ts'
+import { command } from '../../../cli/command/command.ts'
+import { toggle } from '../../../cli/command/flag.ts'
+import { forEach } from '../../../cli/command/for-each.ts'
+import { badUsage } from '../../../cli/command/parse.ts'
+
+export const VOLUME_FOLLOW = command({
+  usage: '[OPTIONS] [SERVICE...]',
+  words: [0],
+  flags: { all: toggle('All services that `volume status` warns of', { short: 'a' }) },
+  run: async (context, { words, flags }) => {
+    if (flags.all === words.length > 0) throw badUsage('name services, or give --all')
+    const api = context.api()
+    const loose = flags.all ? (await api.get<StickyVolumeList>('/shoal/volumes')).Loose : []
+    await forEach(context, [...words, ...new Set(loose.map(({ Service }) => Service))], async ref => {
+      const { ID = '', Version, Spec } = await api.get<Service>(`/services/${encodeURIComponent(ref)}`)
+      const spec = { ...Spec, Labels: { ...Spec?.Labels, [FOLLOW_LABEL]: 'always' } }
+      await api.post(`/services/${ID}/update`, spec, { version: Version?.Index })
+      return ref
+    })
+  },
+})

@@ -1,0 +1,38 @@
+import type { MoveVolumeJson, StickyVolumeList } from '../../../api/engine/sticky-volume-json.ts'
+import { print } from '../../../cli/cli-context.ts'
+import { command } from '../../../cli/command/command.ts'
+import { text, toggle } from '../../../cli/command/flag.ts'
+import { badUsage } from '../../../cli/command/parse.ts'
+import { arrivalText, awaitMove } from './await-moves.ts'
+
+const ACTIONS = ['from-copy', 'empty', 'cancel', 'forget'] as const
+
+export const VOLUME_MOVE = command({
+  usage: '[OPTIONS] VOLUME',
+  words: [1, 1],
+  flags: {
+    cancel: toggle('End the move that is under way; the data stays where it was'),
+    detach: toggle('Return when the move has begun', { short: 'd' }),
+    empty: toggle('Give up the data, and continue with an empty volume'),
+    force: toggle('Confirm that the node with the data, which is down, is switched off', { short: 'f' }),
+    forget: toggle("Drop the cluster's record, and leave the data alone: the next task takes the volume that it finds"),
+    from: text('Node that has the volume, if several have one of that name'),
+    'from-copy': toggle('Continue from the newest copy, and lose what was written after it'),
+    to: text('Node to move to; by default the managers choose one'),
+  },
+  run: async (context, { words: [name = ''], flags }) => {
+    const [Action = 'live', other] = ACTIONS.filter(action => flags[action])
+    if (other !== undefined) throw badUsage(`--${Action} and --${other} exclude each other`)
+    if (flags.to !== undefined && (Action === 'cancel' || Action === 'forget'))
+      throw badUsage(`--${Action} takes no --to`)
+    if (flags.force && (Action === 'live' || Action === 'cancel'))
+      throw badUsage('--force needs --from-copy, --empty or --forget')
+    const body: MoveVolumeJson = { From: flags.from, To: flags.to, Action, Force: flags.force }
+    const path = `/shoal/volumes/${encodeURIComponent(name)}/move`
+    const { Volumes } = await context.api().post<StickyVolumeList>(path, body)
+    const isMoving = Volumes.some(({ Move }) => Move !== undefined)
+    if (isMoving && !flags.detach) return awaitMove(context, Volumes)
+    const isArrival = !isMoving && Action !== 'cancel' && Action !== 'forget' && Volumes.length > 0
+    print(context, isArrival ? Volumes.map(arrivalText).join('\n') : name)
+  },
+})

@@ -1,0 +1,65 @@
+import type { RestoreJson, RestorePlanJson } from '../model.ts'
+import { confirm } from '../../../cli/ask.ts'
+import { print, type CliContext } from '../../../cli/cli-context.ts'
+import { command } from '../../../cli/command/command.ts'
+import { text, toggle } from '../../../cli/command/flag.ts'
+import { LiveLines } from '../../../cli/output/live-lines.ts'
+import { timeText } from '../../../cli/output/time-text.ts'
+import { awaitInstalled } from './await-moves.ts'
+import { readRepository, REPOSITORY_FLAGS } from './backup-repository.ts'
+import { followJob, jobFailed, shortBackupId } from './backup-status.ts'
+
+export const VOLUME_RESTORE = command({
+  usage: '[OPTIONS] VOLUME',
+  words: [1, 1],
+  flags: {
+    ...REPOSITORY_FLAGS,
+    backup: text('ID of the backup (default: the newest)'),
+    detach: toggle('Do not wait for the restore', { short: 'd' }),
+    force: toggle("The volume's node, which is down, is known to be off"),
+    node: text('Node for a volume that does not exist (default: this one), or whose node is gone'),
+    only: toggle("Leave the backup's other volumes alone"),
+    source: text('Name of the volume in the backup, if it differs'),
+    yes: toggle('Replace data without asking', { short: 'y' }),
+  },
+  run: async (context, { words: [name = ''], flags }) => {
+    const { backup: Backup, node: Node, source: Source, only: Only, force: Force } = flags
+    let body: RestoreJson = { ...(await readRepository(context, flags)), Backup, Node, Source, Only, Force }
+    const post = async (sent: RestoreJson): Promise<RestorePlanJson> => {
+      const plan = await context.api().post<RestorePlanJson>(`/shoal/volumes/${encodeURIComponent(name)}/restore`, sent)
+      for (const warning of plan.Warnings ?? []) context.stderr.write(`Warning: ${warning}\n`)
+      return plan
+    }
+    if (!flags.yes) {
+      const plan = await post({ ...body, DryRun: true })
+      const question = `Replace the data of ${plan.Replaced.join(', ')} with ${describe(plan)}?`
+      if (plan.Replaced.length > 0 && !(await confirm(context, question)))
+        throw jobFailed('nothing was restored; --yes replaces data without asking')
+      body = { ...body, Backup: plan.Backup.ID }
+    }
+    const plan = await post(body)
+    if (!flags.detach) {
+      await waitForRestore(context, name, plan.JobID)
+      await awaitInstalled(context, ({ Name, Node }) => Node === plan.Node && plan.Volumes.includes(Name))
+    }
+    const verb = flags.detach ? 'Restoring' : 'Restored'
+    print(context, `${verb} ${plan.Volumes.join(', ')} on node ${plan.Node} from ${describe(plan)}`)
+  },
+})
+
+function describe({ Backup: { ID, Time } }: RestorePlanJson): string {
+  return `backup ${shortBackupId(ID)} of ${timeText(Math.floor(Date.parse(Time) / 1000))}`
+}
+
+async function waitForRestore(context: CliContext, name: string, id: string): Promise<void> {
+  const lines = new LiveLines(context, context.stdout.isTTY !== true)
+  await followJob(context, statuses => {
+    const phase = statuses.find(({ Restoring }) => Restoring?.JobID === id)?.Restoring?.Phase
+    lines.show(phase === undefined ? [] : [phase === 'copying' ? 'Reading the backup' : 'Stopping the tasks'])
+    if (phase !== undefined) return undefined
+    if (statuses.some(({ DataJobID }) => DataJobID === id)) return true
+    const failure = statuses.find(({ RestoreFailure }) => RestoreFailure?.JobID === id)?.RestoreFailure
+    const reason = failure?.Message ?? 'the volume was removed or changed meanwhile'
+    throw jobFailed(`the restore of volume ${name} failed, and has replaced nothing: ${reason}`)
+  })
+}

@@ -1,0 +1,40 @@
+import type { StickyVolumeList } from '../../../api/engine/sticky-volume-json.ts'
+import { ShoalError } from '../../../base/errors.ts'
+import { print } from '../../../cli/cli-context.ts'
+import { command } from '../../../cli/command/command.ts'
+import { text, toggle } from '../../../cli/command/flag.ts'
+import { FORMAT_HELP, renderListOf } from '../../../cli/output/list.ts'
+import { listStickyVolumes, unusedData, volumeHistory, volumeProblems } from './sticky-volumes.ts'
+
+/** Exit status when something needs attention, as of `network doctor`. */
+const EXIT_PROBLEMS = 2
+
+export const VOLUME_STATUS = command({
+  usage: '[OPTIONS] [VOLUME...]',
+  words: [0],
+  flags: { format: text(FORMAT_HELP), quiet: toggle('Only show names', { short: 'q' }) },
+  run: async (context, { words, flags }) => {
+    const all = await context.api().get<StickyVolumeList>('/shoal/volumes')
+    const isAsked = ({ Name }: { readonly Name: string }): boolean => words.length === 0 || words.includes(Name)
+    const list = {
+      Volumes: all.Volumes.filter(isAsked),
+      Loose: all.Loose.filter(isAsked),
+      Undecided: (all.Undecided ?? []).filter(isAsked),
+      Unused: (all.Unused ?? []).filter(unused => isAsked(unused) || isAsked({ Name: unused.Of })),
+    }
+    const known = [
+      ...Object.values(list)
+        .flat()
+        .map(({ Name }) => Name),
+      ...list.Unused.map(({ Of }) => Of),
+    ]
+    const unknown = words.find(word => !known.includes(word))
+    if (unknown !== undefined)
+      throw new ShoalError('not-found', 'no-such-volume', `${unknown} is no sticky volume of a service`)
+    print(context, renderListOf(listStickyVolumes(list.Volumes, context.clock.nowMs()), { ...flags, idField: 'Name' }))
+    const problems = volumeProblems(list)
+    const notes = [...volumeHistory(list.Volumes), ...unusedData(list), ...problems]
+    if (notes.length > 0 && flags.format === undefined && !flags.quiet) print(context, `\n${notes.join('\n')}`)
+    if (problems.length > 0) context.setExitCode(EXIT_PROBLEMS)
+  },
+})

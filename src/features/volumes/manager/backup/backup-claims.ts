@@ -1,0 +1,97 @@
+import { make } from '../../../../api/codec/codec.ts'
+import type { ClaimBackupResponse } from '../../../../api/generated/backups.ts'
+import { orReason } from '../../../../api/swarm/labels/label-values.ts'
+import type { Volume } from '../../../../api/generated/objects.ts'
+import { parseBackupSettings } from '../../../../api/swarm/volume/backup-settings.ts'
+import type { TransferProgress } from '../../../../api/generated/volumes.ts'
+import { ShoalError } from '../../../../base/errors.ts'
+import type { StoreView } from '../../../../../manager/store/object-store.ts'
+import { liveTasksOf, nextTasksOf } from '../volume-group.ts'
+import { readSecret } from './repository-settings.ts'
+
+/** What the leader knows of a job besides the store. */
+interface JobMemory {
+  /** Settings that came with the request. They are never stored. */
+  settings?: string
+  /** The repository that the job is writing to. */
+  place?: string
+  progress?: TransferProgress
+}
+
+/** The volumes of a backup or restore that the node has to run. @throws ShoalError `no-such-transfer` (not-found) */
+export function volumesOfJob(view: StoreView, jobId: string, nodeId: string): readonly [Volume, ...Volume[]] {
+  const [first, ...others] = view
+    .list('volume')
+    .filter(({ backups, move, nodeId: owner }) =>
+      move?.id === jobId
+        ? move.restore !== undefined && move.toNodeId === nodeId
+        : backups?.job?.id === jobId && owner === nodeId,
+    )
+  if (first === undefined) throw new ShoalError('not-found', 'no-such-transfer', `job ${jobId} is over`)
+  return [first, ...others]
+}
+
+/** Gives nodes the settings for their jobs, and lets one backup at a time write to a repository. */
+export class BackupClaims {
+  readonly #jobs = new Map<string, JobMemory>()
+  /** Jobs whose transaction is under way, so that the store may not have them yet. */
+  readonly #starting = new Set<string>()
+
+  /** Keeps `settings` for the job that `start` stores. */
+  async withSettings<T>(jobId: string, settings: string, start: () => Promise<T>): Promise<T> {
+    this.#jobs.set(jobId, { settings })
+    this.#starting.add(jobId)
+    try {
+      return await start()
+    } finally {
+      this.#starting.delete(jobId)
+    }
+  }
+
+  claim(view: StoreView, jobId: string, nodeId: string): ClaimBackupResponse {
+    const volumes = volumesOfJob(view, jobId, nodeId)
+    this.forgetEnded(view)
+    const { move, backups } = volumes[0]
+    const restore = move?.id === jobId ? move.restore : undefined
+    const secret = restore?.secret ?? backups?.job?.secret ?? ''
+    const memory = this.#jobs.get(jobId) ?? {}
+    const found = orReason(() => ({ settings: secret === '' ? memory.settings : readSecret(view, secret) }))
+    if (typeof found === 'string') return make('ClaimBackupResponse', { error: found })
+    const { settings } = found
+    if (settings === undefined)
+      return make('ClaimBackupResponse', { error: 'another manager leads now, and lacks the settings; run it again' })
+    if (restore !== undefined) return make('ClaimBackupResponse', { settings })
+
+    // Two at once could both create the repository, with different keys, and would wait for each other's locks.
+    const { repository, place: where } = parseBackupSettings(settings)
+    const isFolder = where.kind === 'folder'
+    const place = `${isFolder ? nodeId : ''} ${repository.replace(/\/+$/, '')}`
+    if ([...this.#jobs].some(([id, other]) => id !== jobId && other.place === place))
+      return make('ClaimBackupResponse', { isBusy: true })
+    this.#jobs.set(jobId, { ...memory, place })
+    const live = liveTasksOf(view, volumes)
+    const tasks = live.length > 0 ? live : nextTasksOf(view, volumes)
+    const last = backups?.job?.mayInit === true ? undefined : backups?.last
+    return make('ClaimBackupResponse', {
+      settings,
+      clusterId: view.list('cluster')[0]?.id ?? '',
+      services: [...new Set(tasks.flatMap(task => task.serviceAnnotations?.name ?? []))],
+      images: [...new Set(tasks.flatMap(task => task.spec?.container?.image ?? []))],
+      expectsRepository: last?.repository === repository && (!isFolder || last.nodeId === nodeId),
+    })
+  }
+
+  noteProgress(jobId: string, progress: TransferProgress): void {
+    this.#jobs.set(jobId, { ...this.#jobs.get(jobId), progress })
+  }
+
+  progressOf(jobId: string): TransferProgress | undefined {
+    return this.#jobs.get(jobId)?.progress
+  }
+
+  forgetEnded(view: StoreView): void {
+    if (this.#jobs.size === 0) return
+    const running = new Set(view.list('volume').flatMap(({ backups, move }) => [backups?.job?.id, move?.id]))
+    for (const id of this.#jobs.keys()) if (!running.has(id) && !this.#starting.has(id)) this.#jobs.delete(id)
+  }
+}

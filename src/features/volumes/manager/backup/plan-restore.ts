@@ -1,0 +1,148 @@
+import type { Backup, RestoreRequest } from '../../../../api/generated/backups.ts'
+import type { Node, Volume } from '../../../../api/generated/objects.ts'
+import { isVolumeName, volumeName } from '../../../../api/swarm/volume/volume-labels.ts'
+import { timeText } from '../../../../api/swarm/volume/volume-state.ts'
+import { ShoalError } from '../../../../base/errors.ts'
+import { findObject } from '../../../../../manager/store/find-object.ts'
+import type { StoreView } from '../../../../../manager/store/object-store.ts'
+import { areVolumesKept, newVolume } from '../../../../../manager/store/volume-records.ts'
+import { hostOf } from '../../../../../manager/scheduler/found-data.ts'
+import { Targets } from '../choose-target.ts'
+import { findNode, lookUpVolume } from '../find-volume.ts'
+import type { MoveContext } from '../move-volume.ts'
+import { fencedAtMs } from '../take-over.ts'
+import { groupOf, liveTasksOf } from '../volume-group.ts'
+
+export interface RestoreTarget {
+  /** Undefined: it does not exist. A plain volume has a record that is not stored yet. */
+  readonly volume: Volume | undefined
+  readonly node: Node
+}
+
+/** The node that gets the data: the volume's own while that is there. @throws ShoalError `restore-refused` */
+export function findTarget(
+  view: StoreView,
+  request: RestoreRequest,
+  callerId: string,
+  context: MoveContext,
+): RestoreTarget {
+  const { name } = request
+  if (!isVolumeName(name)) throw refused(name, 'that is not a valid name for a volume')
+  if (!areVolumesKept(view)) throw refused(name, 'upgrade all managers first: some do not know volumes')
+  const volume = lookUpVolume(view, name, request.from, context)
+  const asked = request.node === '' ? undefined : findNode(view, request.node)
+  if (volume === undefined) {
+    if (request.from !== '') throw refused(name, `node ${request.from} has no such volume; --node creates one`)
+    if (context.inventories.isForeign(name)) throw refused(name, 'it has a driver or options; choose another name')
+    return { volume, node: asked ?? findObject(view, 'node', callerId) }
+  }
+  const group = groupOf(view, volume)
+  if (group.some(({ move }) => move !== undefined))
+    throw refused(name, `it is being moved or restored; \`shoal volume move ${name} --cancel\` ends that`)
+  const own = view.get('node', volume.nodeId)
+  if (own !== undefined && own.status?.state !== 'down') {
+    if (asked !== undefined && asked.id !== own.id)
+      throw refused(
+        name,
+        `it is on node ${hostOf(own)}; restore it there and move it, or restore it under another name`,
+      )
+    return { volume, node: own }
+  }
+  const isFenced = (fencedAtMs(group, own, context.leadsSinceMs) ?? Infinity) <= context.nowMs
+  if (own !== undefined && !isFenced && !request.force && liveTasksOf(view, group).length > 0)
+    throw refused(
+      name,
+      `node ${hostOf(own)} may only be cut off, and still write to it; make sure that it is off, then add --force`,
+    )
+  const targets = new Targets(view)
+  const node = asked === undefined ? targets.choose(group, 'move') : (targets.whyNot(group, asked, 'move') ?? asked)
+  if (typeof node === 'string') throw refused(name, asked === undefined ? node : `node ${hostOf(asked)}: ${node}`)
+  return { volume, node }
+}
+
+/**
+ * The backup to restore: the volume's own newest one, else the newest one of that name if all have one origin.
+ * @param found the backups that match the request, oldest first
+ * @throws ShoalError `no-such-backup` (not-found), `ambiguous-reference` (invalid-argument)
+ */
+export function chooseBackup(found: readonly Backup[], request: RestoreRequest, volume: Volume | undefined): Backup {
+  const name = request.source || request.name
+  const own = found.filter(({ volumeIds }) => volume !== undefined && volumeIds.includes(volume.id))
+  const newest = own.at(-1) ?? found.at(-1)
+  if (newest === undefined)
+    throw new ShoalError(
+      'not-found',
+      'no-such-backup',
+      `the repository has no backup ${request.backupId === '' ? '' : `${request.backupId} `}of volume ${name}; ` +
+        '`shoal volume backups` lists those that it has',
+    )
+  const ambiguous = (why: string): ShoalError =>
+    new ShoalError(
+      'invalid-argument',
+      'ambiguous-reference',
+      `${why}; choose one from \`shoal volume backups ${name}\` with --backup`,
+    )
+  if (request.backupId !== '' && found.length > 1) throw ambiguous(`several backups begin with ${request.backupId}`)
+  if (own.length === 0 && found.some(({ series }) => series !== newest.series))
+    throw ambiguous(`the backups of ${name} are from different clusters, nodes or services`)
+  return newest
+}
+
+/** Names the backups of an earlier volume of that name: the present one may have started empty by mistake. */
+export function restoreWarnings(view: StoreView, found: readonly Backup[], chosen: Backup): readonly string[] {
+  const earlier = found.findLast(
+    ({ series, volumeIds }) => series !== chosen.series && !volumeIds.some(id => view.get('volume', id)),
+  )
+  if (earlier === undefined) return []
+  return [
+    `the repository also has backups of another volume of this name, which no longer exists; ` +
+      `--backup ${earlier.id.slice(0, 8)} restores the newest of them, of ${timeText(earlier.atMs)}`,
+  ]
+}
+
+/**
+ * The volumes to restore: the one asked for, and those of the backup that belong with it.
+ * @throws ShoalError `restore-refused`
+ */
+export function volumesToRestore(
+  view: StoreView,
+  request: RestoreRequest,
+  { volume, node }: RestoreTarget,
+  backup: Backup,
+  context: MoveContext,
+): readonly Volume[] {
+  const isAlone = request.only || (request.source !== '' && request.source !== request.name)
+  const others = isAlone ? [] : backup.volumes.filter(name => name !== request.name)
+  const group = volume === undefined ? [] : groupOf(view, volume)
+  // After a failed restore the services must wait, not start with an empty volume.
+  const create = (name: string): Volume => ({
+    ...newVolume(context.createId(), name, node, false),
+    epoch: 1,
+    missing: 'its restore did not finish',
+  })
+  // Without services there is no group, and the backup says what belongs together.
+  const hasServices = volume?.users.some(({ service }) => view.findByName('service', service)) === true
+  const companions = others.flatMap(name => {
+    if (hasServices) return group.filter(each => volumeName(each) === name)
+    const found = lookUpVolume(view, name, volume?.nodeId ?? node.id, context)
+    if (found === undefined && view.volumesNamed(name).length === 0) return create(name)
+    if (found !== undefined && found.move === undefined && groupOf(view, found).length === 1) return found
+    throw refused(
+      request.name,
+      `its backup also has volume ${name}, which is in use elsewhere; --only leaves that alone`,
+    )
+  })
+  const volumes = [volume ?? create(request.name), ...companions]
+  const left = group.find(({ id, nodeId }) => nodeId !== node.id && !volumes.some(each => each.id === id))
+  if (left !== undefined)
+    throw refused(
+      request.name,
+      `volume ${volumeName(left)} of its service would stay on node ${left.hostname}; ` +
+        `\`shoal volume move ${request.name} --empty\` starts all of them anew, then restore`,
+    )
+  return volumes
+}
+
+function refused(name: string, why: string): ShoalError {
+  return new ShoalError('failed-precondition', 'restore-refused', `cannot restore volume ${name}: ${why}`)
+}

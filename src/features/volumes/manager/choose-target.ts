@@ -1,0 +1,126 @@
+import { supports, versionNeeded } from '../../../api/swarm/capability.ts'
+import { zoneOf } from '../../../api/swarm/labels/node-zone.ts'
+import type { Node, Task } from '../../../api/generated/objects.ts'
+import { volumeName } from '../../../api/swarm/volume/volume-labels.ts'
+import { surroundingsOf } from '../../../../manager/scheduler/filter-input.ts'
+import type { Surroundings } from '../../../../manager/scheduler/filter.ts'
+import { createFilters } from '../../../../manager/scheduler/filters.ts'
+import { NEARLY_FULL_FILTER } from '../../../../manager/scheduler/nearly-full.ts'
+import { hostOf } from '../../../../manager/scheduler/found-data.ts'
+import { loadsOf } from '../../../../manager/scheduler/loads.ts'
+import type { NodeLoad } from '../../../../manager/scheduler/node-load.ts'
+import type { StoreView } from '../../../../manager/store/object-store.ts'
+import { isPrimary } from '../../../../manager/store/volume-records.ts'
+import { isLeftover, namesakeOn, nextTasksOf, type VolumeGroup } from './volume-group.ts'
+
+/** Filters about room, which may be free by the time a copy takes over. */
+const ROOM_FILTERS: readonly string[] = ['resources', 'host-ports', 'max-replicas']
+const REASONS_SHOWN = 3
+
+export type Purpose = 'move' | 'copy'
+
+/** Chooses the nodes for the data of volumes, in one view. */
+export class Targets {
+  readonly #view: StoreView
+  #known: { readonly loads: ReadonlyMap<string, NodeLoad>; readonly surroundings: Surroundings } | undefined
+  /** Transfers that this instance has chosen, which the view does not have yet. */
+  readonly #chosen: string[] = []
+
+  constructor(view: StoreView) {
+    this.#view = view
+  }
+
+  /**
+   * The best node, or why there is none. A move prefers a node with a copy; a copy prefers another zone.
+   * @param among the nodes to choose from
+   */
+  choose(group: VolumeGroup, purpose: Purpose, among = this.#view.list('node')): Node | string {
+    const [first] = group
+    const others = among.filter(({ id }) => id !== first.nodeId)
+    const tasks = nextTasksOf(this.#view, group)
+    const verdicts = others.map(node => ({ node, why: this.whyNot(group, node, purpose, tasks) }))
+    const failedAt = (purpose === 'move' ? first.moveFailure : first.copyFailure)?.nodeId
+    const home = zoneNameOf(this.#view.get('node', first.nodeId))
+    const held = this.#heldCounts()
+    const rank = (node: Node): readonly number[] => [
+      Number(node.id === failedAt),
+      Number(namesakeOn(this.#view, first, node.id) !== undefined),
+      Number(purpose === 'move' ? !first.copies.some(({ nodeId }) => nodeId === node.id) : zoneNameOf(node) === home),
+      held.get(node.id) ?? 0,
+      this.#look().loads.get(node.id)?.tasksTotal ?? 0,
+    ]
+    const [best] = verdicts
+      .filter(({ why }) => why === undefined)
+      .map(({ node }) => ({ node, rank: rank(node) }))
+      .sort((a, b) => a.rank.map((each, at) => each - (b.rank[at] ?? 0)).find(each => each !== 0) ?? 0)
+    if (best !== undefined) {
+      this.#chosen.push(best.node.id)
+      return best.node
+    }
+    if (verdicts.length === 0) return 'there is no other node'
+    const reasons = verdicts.slice(0, REASONS_SHOWN).map(({ node, why = '' }) => `${hostOf(node)}: ${why}`)
+    return `no other node can take it (${reasons.join('; ')}${verdicts.length > REASONS_SHOWN ? '; …' : ''})`
+  }
+
+  /** Why the node cannot take the volumes and their tasks; undefined if it can. */
+  whyNot(group: VolumeGroup, node: Node, purpose: Purpose, tasks = nextTasksOf(this.#view, group)): string | undefined {
+    if (node.status?.state !== 'ready') return `state ${node.status?.state ?? 'unknown'}`
+    if (!supports(node, 'sticky-volumes')) return `it needs ${versionNeeded('sticky-volumes')} to receive volumes`
+    const taken = group.find(volume =>
+      this.#view
+        .volumesNamed(volumeName(volume))
+        .filter(other => other.id !== volume.id && (other.nodeId === node.id || other.move?.toNodeId === node.id))
+        .some(other => !isPrimary(volume) || !isLeftover(this.#view, other)),
+    )
+    if (taken !== undefined) return `it has a volume ${volumeName(taken)} of its own`
+    if (purpose === 'move') return this.#whyUnfit(tasks, node, [])
+    // A copy that is there already may take over on a nearly full disk.
+    const hasCopy = group[0].copies.some(({ nodeId }) => nodeId === node.id)
+    return this.#whyUnfit(tasks, node, hasCopy ? [...ROOM_FILTERS, NEARLY_FULL_FILTER] : ROOM_FILTERS)
+  }
+
+  #whyUnfit(tasks: readonly Task[], node: Node, ignored: readonly string[]): string | undefined {
+    const { loads, surroundings } = this.#look()
+    const load = loads.get(node.id)
+    if (load === undefined) return 'it was removed'
+    const added: Task[] = []
+    try {
+      for (const task of tasks) {
+        const failing = createFilters(task, surroundings).find(
+          filter => !ignored.includes(filter.name) && !filter.isFit(load),
+        )
+        if (failing !== undefined) return failing.lacks(load)[0]?.reason ?? failing.explain(1)
+        load.add(task)
+        added.push(task)
+      }
+      return undefined
+    } finally {
+      for (const task of added) load.remove(task)
+    }
+  }
+
+  /** Volumes and copies by node, including those on their way. */
+  #heldCounts(): ReadonlyMap<string, number> {
+    const counts = new Map<string, number>()
+    const ids = this.#view
+      .list('volume')
+      .flatMap(({ nodeId, copies, move, copying }) => [
+        move?.toNodeId ?? nodeId,
+        ...copies.map(copy => copy.nodeId),
+        copying?.toNodeId ?? '',
+      ])
+    for (const id of [...ids, ...this.#chosen]) counts.set(id, (counts.get(id) ?? 0) + 1)
+    return counts
+  }
+
+  #look(): { readonly loads: ReadonlyMap<string, NodeLoad>; readonly surroundings: Surroundings } {
+    if (this.#known !== undefined) return this.#known
+    const loads = loadsOf(this.#view, this.#view.list('task'), Infinity)
+    return (this.#known = { loads, surroundings: surroundingsOf(this.#view, loads) })
+  }
+}
+
+function zoneNameOf(node: Node | undefined): string | undefined {
+  const labels = { ...node?.description?.engineLabels, ...node?.spec?.annotations?.labels }
+  return zoneOf(labels)?.name
+}

@@ -1,0 +1,73 @@
+import { BACKUP_NODE_RPC, BACKUPS_RPC, STICKY_VOLUMES_RPC, VOLUME_NODE_RPC } from '../../../api/generated/methods.ts'
+import { splitFirst } from '../../../base/rpc.ts'
+import type { FeatureWork, ManagerFeature } from '../../../../manager/feature/feature.ts'
+import { MANAGER_READ, MANAGER_WRITE, NODE_READ, NODE_WRITE, rpc, unaryRpc, type Rpc } from '../../../../manager/feature/rpc.ts'
+import { BackupService, nodeIdOf } from './backup/backup-service.ts'
+import { VolumeService } from './volume-service.ts'
+
+interface VolumeWork extends FeatureWork {
+  readonly volumes: VolumeService
+  readonly backups: BackupService
+}
+
+/** Sticky volumes with their moves, copies and backups. Their records are the kind `volume`. */
+export const VOLUMES: ManagerFeature<VolumeWork> = {
+  rpcs: (_parts, work) => [...volumeRpcs(() => work().volumes), ...backupRpcs(() => work().backups)],
+  lead: parts => {
+    const volumes = new VolumeService(parts)
+    const backups = new BackupService(parts, () => volumes.context())
+    return { volumes, backups, services: [volumes, backups], reconcilers: [volumes.reconciler, backups.reconciler] }
+  },
+}
+
+function volumeRpcs(volumes: () => VolumeService): readonly Rpc[] {
+  const { list, move, use } = STICKY_VOLUMES_RPC
+  const { report, findNeeded, judgeCopy, watch, acquire, renewLease, tunnel } = VOLUME_NODE_RPC
+  return [
+    unaryRpc(list, MANAGER_READ, () => volumes().list()),
+    unaryRpc(move, MANAGER_WRITE, (request, { signal }) => volumes().move(request, signal)),
+    unaryRpc(use, MANAGER_WRITE, (request, { signal }) => volumes().use(request, signal)),
+    unaryRpc(report, NODE_WRITE, async (request, caller) => {
+      await volumes().report(request, caller)
+      return {}
+    }),
+    // A deposed leader must neither let a task start nor renew a lease, and nodes delete trees that it does not name.
+    unaryRpc(findNeeded, NODE_READ, ({ names }) => ({ names: volumes().findNeeded(names) })),
+    unaryRpc(judgeCopy, NODE_READ, (request, caller) => volumes().judgeCopy(request, caller)),
+    unaryRpc(acquire, NODE_READ, (request, caller) => volumes().acquire(request, caller)),
+    unaryRpc(renewLease, NODE_READ, (request, caller) => volumes().renewLease(request, caller)),
+    rpc(watch, NODE_READ, (requests, caller) => volumes().watch(requests, caller)),
+    rpc(tunnel, NODE_READ, (requests, caller) => volumes().tunnel(requests, caller)),
+  ]
+}
+
+function backupRpcs(backups: () => BackupService): readonly Rpc[] {
+  const { status, start, cancel, find, restore } = BACKUPS_RPC
+  const { claim, report, watchSearches, answerSearch } = BACKUP_NODE_RPC
+  return [
+    unaryRpc(status, MANAGER_READ, () => backups().status()),
+    unaryRpc(start, MANAGER_WRITE, (request, caller) => backups().backUp(request, caller)),
+    unaryRpc(cancel, MANAGER_WRITE, async (request, caller) => {
+      await backups().cancel(request, caller)
+      return {}
+    }),
+    rpc(find, MANAGER_WRITE, async function* (requests, caller) {
+      yield await backups().find((await splitFirst(requests)).first, caller)
+    }),
+    rpc(restore, MANAGER_WRITE, async function* (requests, caller) {
+      yield await backups().restore((await splitFirst(requests)).first, caller)
+    }),
+    unaryRpc(claim, NODE_READ, ({ jobId }, caller) => backups().claim(jobId, caller)),
+    unaryRpc(report, NODE_WRITE, async (request, caller) => {
+      await backups().report(request, caller)
+      return {}
+    }),
+    rpc(watchSearches, NODE_WRITE, async function* (_requests, caller) {
+      yield* backups().searches.watch(nodeIdOf(caller), backups().signalOf(caller))
+    }),
+    unaryRpc(answerSearch, NODE_WRITE, (answer, caller) => {
+      backups().searches.answer(nodeIdOf(caller), answer)
+      return {}
+    }),
+  ]
+}

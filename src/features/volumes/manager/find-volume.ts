@@ -1,0 +1,80 @@
+import { versionNeeded } from '../../../api/swarm/capability.ts'
+import type { Node, Volume } from '../../../api/generated/objects.ts'
+import { ShoalError } from '../../../base/errors.ts'
+import type { VolumeInventories } from '../../../../manager/store/volume-inventories.ts'
+import { findObject } from '../../../../manager/store/find-object.ts'
+import type { StoreTx, StoreView } from '../../../../manager/store/object-store.ts'
+import { areVolumesKept, newVolume } from '../../../../manager/store/volume-records.ts'
+import { isLeftover } from './volume-group.ts'
+import { hostOf } from '../../../../manager/scheduler/found-data.ts'
+
+/**
+ * Finds a volume's record. A plain volume that only a node knows gets one.
+ * @param from its node by name or id; '' if only one has it, not counting what former replicas left
+ * @throws ShoalError `no-such-volume` (not-found), `ambiguous-reference` (invalid-argument), `volume-not-movable`
+ */
+export function findVolume(tx: StoreTx, name: string, from: string, lookup: VolumeLookup): Volume {
+  const volume = lookUpVolume(tx, name, from, lookup)
+  if (volume === undefined) {
+    const isForeign = lookup.inventories.isForeign(name)
+    const why = isForeign ? ': it has a driver or options, so its data is not kept by a node' : ''
+    throw new ShoalError(
+      'not-found',
+      'no-such-volume',
+      `${from === '' ? 'no node has a' : `node ${from} has no`} local volume ${name}${why}`,
+    )
+  }
+  if (tx.get('volume', volume.id) !== undefined) return volume
+  // The leader needs a record, which would stop an older manager.
+  if (!areVolumesKept(tx))
+    throw new ShoalError(
+      'failed-precondition',
+      'volume-not-movable',
+      `upgrade all managers first: volumes need ${versionNeeded('sticky-volumes')}`,
+    )
+  tx.create('volume', volume)
+  return tx.get('volume', volume.id) as Volume
+}
+
+interface VolumeLookup {
+  readonly inventories: VolumeInventories
+  readonly createId: () => string
+}
+
+/** As findVolume(), without a write: the record of a plain volume is not stored, and none is no error. */
+export function lookUpVolume(
+  tx: StoreView,
+  name: string,
+  from: string,
+  { inventories, createId }: VolumeLookup,
+): Volume | undefined {
+  const hostnameOf = ({ nodeId, hostname }: Volume): string => tx.get('node', nodeId)?.description?.hostname ?? hostname
+  // A host name counts before a prefix of an id: `--from a` must not find a node whose id begins with "a".
+  const isNamed = (hostname: string): boolean => hostname.toLowerCase() === from.toLowerCase()
+  const isHostname = tx.findByName('node', from) !== undefined || tx.volumesNamed(name).map(hostnameOf).some(isNamed)
+  const isOn = (nodeId: string, hostname: string): boolean =>
+    from === '' || (isHostname ? isNamed(hostname) : nodeId.startsWith(from))
+  const named = tx.volumesNamed(name).filter(volume => isOn(volume.nodeId, hostnameOf(volume)))
+  const current = named.filter(volume => !isLeftover(tx, volume))
+  const known = current.length > 0 ? current : named
+  const found = inventories
+    .holdersOf(name)
+    .flatMap(id => tx.get('node', id) ?? [])
+    .filter(node => isOn(node.id, hostOf(node)))
+  const filled = found.filter(({ id }) => !inventories.isEmpty(name, id))
+  const holders = filled.length > 0 ? filled : found
+  const hosts = known.length > 0 ? known.map(hostnameOf) : holders.map(hostOf)
+  if (hosts.length > 1)
+    throw new ShoalError(
+      'invalid-argument',
+      'ambiguous-reference',
+      `several nodes have a volume ${name} (${hosts.slice(0, 5).join(', ')}); name one with --from`,
+    )
+  return known[0] ?? (holders[0] && newVolume(createId(), name, holders[0], true))
+}
+
+/** A node by id or name. A host that has joined anew shares its name with its former entry, which is not meant. */
+export function findNode(view: StoreView, ref: string): Node {
+  const [ready, other] = view.list('node').filter(node => hostOf(node) === ref && node.status?.state === 'ready')
+  return ready !== undefined && other === undefined ? ready : findObject(view, 'node', ref)
+}

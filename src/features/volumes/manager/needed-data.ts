@@ -1,0 +1,49 @@
+/** The other half of the rule in choose-data.ts: no data and no last copy is deleted unless a user has named it. */
+import type { Volume } from '../../../api/generated/objects.ts'
+import { dataEpoch } from '../../../api/swarm/volume/data-epoch.ts'
+import { originOf } from '../../../api/swarm/volume/set-aside-names.ts'
+import { isNamedBy } from '../../../api/swarm/volume/sticky-mounts.ts'
+import type { CopyFate, JudgeCopyRequest } from '../../../api/generated/volumes.ts'
+import type { StoreView } from '../../../../manager/store/object-store.ts'
+import type { NodeInventories } from './node-inventories.ts'
+
+/** Those of a node's volumes that a service mounts, or that were set aside from data which is not available now. */
+export function findNeeded(view: StoreView, names: readonly string[]): readonly string[] {
+  const isMounted = mountedByServices(view)
+  const standsIn = (name: string): boolean =>
+    originOf(name) !== name && view.volumesNamed(originOf(name)).some(volume => isUnavailable(view, volume))
+  return names.filter(name => isMounted(name) || standsIn(name))
+}
+
+function mountedByServices(view: StoreView): (name: string) => boolean {
+  const mounts = view.list('service').flatMap(({ spec }) => spec?.task?.container?.mounts ?? [])
+  const plain = new Set(mounts.filter(({ type }) => type === 'volume').map(({ source }) => source))
+  const templates = mounts.filter(({ source }) => source.includes('{{'))
+  return name => plain.has(name) || templates.some(mount => isNamedBy(mount, name))
+}
+
+/** Whether the volume's node is down or removed, or lacks the data. */
+export function isUnavailable(view: StoreView, { nodeId, missing }: Volume): boolean {
+  return missing !== undefined || (view.get('node', nodeId)?.status?.state ?? 'down') === 'down'
+}
+
+/**
+ * What becomes of a complete copy on a node that no record names.
+ * @param removedIds the records that were removed under this leader, all on request
+ */
+export function judgeCopy(
+  view: StoreView,
+  nodeId: string,
+  { volumeId, epoch }: JudgeCopyRequest,
+  { inventories, removedIds }: { readonly inventories: NodeInventories; readonly removedIds: ReadonlySet<string> },
+): CopyFate {
+  const volume = view.get('volume', volumeId)
+  if (volume === undefined) return removedIds.has(volumeId) ? 'given-up' : 'last'
+  if (isUnavailable(view, volume)) return 'last'
+  if (epoch < (volume.firstEpoch ?? 0)) return 'given-up'
+  const isSafe = inventories
+    .dataOf(volumeId)
+    .some(held => held.nodeId === volume.nodeId && held.epoch === dataEpoch(volume) && held.epoch >= epoch)
+  // A restored record may name a tree that this one has replaced.
+  return isSafe && !volume.copies.some(copy => copy.nodeId === nodeId) ? 'superseded' : 'undecided'
+}

@@ -1,0 +1,83 @@
+import { originOf } from '../../../api/swarm/volume/set-aside-names.ts'
+import type { VolumeInventory, WatchVolumesRequest } from '../../../api/generated/volumes.ts'
+import type { SetAside, VolumeInventories } from '../../../../manager/store/volume-inventories.ts'
+
+export type NodeReport = Pick<WatchVolumesRequest, 'inventory' | 'held'>
+type Index = 'plain' | 'foreign' | 'empty' | 'origins' | 'held'
+
+/** The last report of each node about its volumes, indexed by name. Only the leader's memory has them. */
+export class NodeInventories implements VolumeInventories {
+  readonly #reports = new Map<string, NodeReport>()
+  /** Node ids by index and name. */
+  readonly #nodes = new Map<string, Set<string>>()
+  readonly #watchers = new Set<() => void>()
+
+  /** @param report undefined: the node was removed */
+  note(nodeId: string, report: NodeReport | undefined): void {
+    for (const key of keysOf(this.#reports.get(nodeId))) {
+      this.#nodes.get(key)?.delete(nodeId)
+      if (this.#nodes.get(key)?.size === 0) this.#nodes.delete(key)
+    }
+    for (const key of keysOf(report)) this.#nodes.set(key, (this.#nodes.get(key) ?? new Set()).add(nodeId))
+    if (report === undefined) this.#reports.delete(nodeId)
+    else this.#reports.set(nodeId, report)
+    for (const watcher of this.#watchers) watcher()
+  }
+
+  watch(callback: () => void): Disposable {
+    this.#watchers.add(callback)
+    return { [Symbol.dispose]: () => void this.#watchers.delete(callback) }
+  }
+
+  hasReported(nodeId: string): boolean {
+    return this.#reports.has(nodeId)
+  }
+
+  holdersOf(name: string): readonly string[] {
+    return this.#find('plain', name)
+  }
+
+  isEmpty(name: string, nodeId: string): boolean {
+    return this.#nodes.get(keyOf('empty', name))?.has(nodeId) === true
+  }
+
+  isForeign(name: string): boolean {
+    return this.#nodes.has(keyOf('foreign', name))
+  }
+
+  setAsideFrom(origin: string): readonly SetAside[] {
+    return this.#find('origins', origin).flatMap(nodeId =>
+      Object.entries(this.of(nodeId)?.setAside ?? {})
+        .filter(([name]) => originOf(name) === origin)
+        .map(([name, expiresAtMs]) => ({ nodeId, name, expiresAtMs })),
+    )
+  }
+
+  /** The nodes that have data of this record, with its epoch. */
+  dataOf(volumeId: string): readonly { readonly nodeId: string; readonly epoch: number }[] {
+    return this.#find('held', volumeId).map(nodeId => ({
+      nodeId,
+      epoch: this.#reports.get(nodeId)?.held[volumeId] ?? 0,
+    }))
+  }
+
+  of(nodeId: string): VolumeInventory | undefined {
+    return this.#reports.get(nodeId)?.inventory
+  }
+
+  #find(index: Index, name: string): readonly string[] {
+    return [...(this.#nodes.get(keyOf(index, name)) ?? [])].sort()
+  }
+}
+
+function keyOf(index: Index, name: string): string {
+  return `${index}/${name}`
+}
+
+function keysOf(report: NodeReport | undefined): readonly string[] {
+  const { plain = [], foreign = [], empty = [], setAside = {} } = report?.inventory ?? {}
+  const origins = Object.keys(setAside).map(originOf)
+  return Object.entries({ plain, foreign, empty, origins, held: Object.keys(report?.held ?? {}) }).flatMap(
+    ([index, names]) => names.map(name => keyOf(index as Index, name)),
+  )
+}

@@ -1,0 +1,106 @@
+import type { Node, Task, Volume, VolumeCopy } from '../../../api/generated/objects.ts'
+import { isAtLeast, isTaskDesired, stateOf } from '../../../api/swarm/task-state.ts'
+import { dataEpoch } from '../../../api/swarm/volume/data-epoch.ts'
+import { volumeName } from '../../../api/swarm/volume/volume-labels.ts'
+import { timeText } from '../../../api/swarm/volume/volume-state.ts'
+import type { StoreView, StoreWrite } from '../../../../manager/store/object-store.ts'
+import { isSameUser, userOf } from '../../../../manager/store/volume-records.ts'
+import { hostOf } from '../../../../manager/scheduler/found-data.ts'
+import { type Targets } from './choose-target.ts'
+import { beginEpoch } from './transfers.ts'
+import { groupOf, liveTasksOf, namesakeOn, type VolumeGroup } from './volume-group.ts'
+
+/** Covers the watchdog's interval, and the time between the last renewal's check and the mark as down. */
+const LEASE_MARGIN_MS = 5_000
+
+/**
+ * From when the group's node has certainly killed its containers; undefined if it holds no lease or is not down.
+ * @param leadsSinceMs an earlier leader's clock may be behind this one's, so its times are not trusted
+ */
+export function fencedAtMs(group: VolumeGroup, node: Node | undefined, leadsSinceMs: number): number | undefined {
+  if (node?.status?.state !== 'down' || group.some(({ leaseMs }) => leaseMs === undefined)) return undefined
+  const leaseMs = Math.max(...group.map(volume => volume.leaseMs ?? 0))
+  return Math.max(node.downSinceMs, leadsSinceMs) + leaseMs + LEASE_MARGIN_MS
+}
+
+/**
+ * Why the volumes' node may still write to them; undefined if it cannot.
+ * @param force the node, if it is down, is known to be off
+ */
+export function whyStillWritten(
+  view: StoreView,
+  volumes: VolumeGroup,
+  { force, nowMs, leadsSinceMs }: Readonly<{ force: boolean; nowMs: number; leadsSinceMs: number }>,
+): string | undefined {
+  const node = view.get('node', volumes[0].nodeId)
+  const writers = liveTasksOf(view, volumes).filter(task => isAtLeast(stateOf(task), 'assigned'))
+  const writer = writers.find(isTaskDesired) ?? writers[0]
+  if (node === undefined || writer === undefined) return undefined
+  if (node.status?.state !== 'down') {
+    const remedy = isTaskDesired(writer) ? 'scale it to 0 first' : 'its task is stopping, so try again in a moment'
+    return `service ${writer.serviceAnnotations?.name ?? ''} uses it on node ${hostOf(node)}; ${remedy}`
+  }
+  if (force || (fencedAtMs(groupOf(view, volumes[0]), node, leadsSinceMs) ?? Infinity) <= nowMs) return undefined
+  return `node ${hostOf(node)} may only be cut off, and still write to it; make sure that it is off, then add --force`
+}
+
+/** The copies that have all volumes of the group from one instant, newest first. */
+export function wholeCopies([first, ...others]: VolumeGroup): readonly VolumeCopy[] {
+  return first.copies
+    .filter(({ treeId }) => others.every(({ copies }) => copies.some(copy => copy.treeId === treeId)))
+    .sort((a, b) => b.atMs - a.atMs)
+}
+
+/** The newest copy whose node can run the tasks, or why there is none. */
+export function chooseCopy(
+  view: StoreView,
+  targets: Targets,
+  group: VolumeGroup,
+  onNodeId?: string,
+): { readonly copy: VolumeCopy; readonly node: Node } | string {
+  const reasons: string[] = []
+  for (const copy of wholeCopies(group)) {
+    const node = view.get('node', copy.nodeId)
+    if (node === undefined || (onNodeId !== undefined && node.id !== onNodeId)) continue
+    const why = targets.whyNot(group, node, 'copy')
+    if (why === undefined) return { copy, node }
+    reasons.push(`${hostOf(node)}: ${why}`)
+  }
+  if (reasons.length > 0) return `no node with a copy can take it (${reasons.join('; ')})`
+  return onNodeId === undefined ? 'it has no copy' : 'that node has no copy of it'
+}
+
+/** Continues the volumes on another node without their present data. @param copy undefined: they start empty */
+export function takeOver(
+  view: StoreView,
+  volumes: readonly Volume[],
+  { node, copy }: { readonly node: Node; readonly copy?: VolumeCopy },
+  nowMs: number,
+): readonly StoreWrite[] {
+  const host = volumes[0]?.hostname ?? ''
+  const origin =
+    copy === undefined
+      ? `started empty on request; the data on node ${host} was given up`
+      : `continued from the copy of ${timeText(copy.atMs)}; what was written on node ${host} after that is lost`
+  const epoch = { node, treeId: copy?.treeId ?? '', origin, keepsCopies: copy !== undefined, nowMs }
+  const note = `volume ${volumes.map(volumeName).join(', ')} ${origin}`
+  // The last task on the old node shows the loss as its error, and the one that waits for the data as its message.
+  const users = volumes.flatMap(volume => volume.users)
+  const waiting = [...view.waitingTasks('pending')].filter(task => users.some(user => isSameUser(user, userOf(task))))
+  const noted = [...liveTasksOf(view, volumes), ...waiting]
+  const leftovers = volumes.flatMap(volume => namesakeOn(view, volume, node.id) ?? [])
+  const next = (volume: Volume): Volume => {
+    const { nodeId, hostname } = volume
+    const failover = { atMs: nowMs, nodeId, hostname, epoch: dataEpoch(volume), copyAtMs: copy?.atMs ?? 0 }
+    return { ...beginEpoch(volume, epoch), ...(volume.hasData && { failover }) }
+  }
+  return [
+    ...leftovers.map(({ id }) => ({ action: 'remove', kind: 'volume', id }) as const),
+    ...volumes.map(volume => ({ action: 'update', kind: 'volume', object: next(volume) }) as const),
+    ...noted.map(task => withNote(task, note)),
+  ]
+}
+
+function withNote(task: Task, note: string): StoreWrite {
+  return { action: 'update', kind: 'task', object: { ...task, volumes: { ids: task.volumes?.ids ?? [], note } } }
+}

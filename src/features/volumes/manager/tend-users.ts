@@ -1,0 +1,119 @@
+import { isDeepStrictEqual } from 'node:util'
+import type { Labels } from '../../../api/swarm/labels/label-values.ts'
+import { hasUnfinishedUpdate } from '../../../api/swarm/checked-update.ts'
+import { withLastGoodSpec } from '../../../api/swarm/last-good.ts'
+import type { Service, Volume, VolumeSpec } from '../../../api/generated/objects.ts'
+import { isOneOff } from '../../../api/swarm/one-off.ts'
+import { stackOf } from '../../../api/swarm/stack.ts'
+import { isTaskDesired, occupiesNode, stateOf } from '../../../api/swarm/task-state.ts'
+import { BACKUP_LABELS } from '../../../api/swarm/volume/backup-labels.ts'
+import { stickyMounts } from '../../../api/swarm/volume/sticky-mounts.ts'
+import {
+  COPY_LABELS,
+  HOOK_LABELS,
+  SINGLE_WRITER_LABEL,
+  storedVolumeSettings,
+  volumeName,
+} from '../../../api/swarm/volume/volume-labels.ts'
+import { bindVolumes } from '../../../../manager/scheduler/bind-volumes.ts'
+import type { VolumeInventories } from '../../../../manager/store/volume-inventories.ts'
+import type { StoreView, StoreWrite } from '../../../../manager/store/object-store.ts'
+import { volumesOfTask } from '../../../../manager/store/volume-records.ts'
+import { liveTasksOf, taskOfSlot, type VolumeGroup } from './volume-group.ts'
+
+/**
+ * Follows changed labels for tasks that are on the node already: binds one whose volumes became sticky, and releases
+ * one whose volumes no longer are. One task for each decision, since the next depends on these writes.
+ */
+export function tendTasks(view: StoreView, nodeId: string, inventories: VolumeInventories): readonly StoreWrite[] {
+  for (const task of view.tasksOfNode(nodeId)) {
+    if (!occupiesNode(task) || !isTaskDesired(task) || isOneOff(task)) continue
+    const wanted = stickyMounts(view.get('service', task.serviceId), task)
+    const bound = volumesOfTask(view, task)
+    if (bound.some(volume => volume.nodeId !== nodeId || volume.move !== undefined)) continue
+    if (wanted.length === 0 && task.volumes !== undefined) {
+      const { volumes: _released, ...object } = task
+      return [{ action: 'update', kind: 'task', object }]
+    }
+    if (wanted.length === bound.length) continue
+    const binding = bindVolumes(view, task, inventories, stateOf(task) === 'running')
+    if (binding !== undefined && !isDeepStrictEqual(binding.task.volumes, task.volumes))
+      return [...binding.writes, { action: 'update', kind: 'task', object: binding.task }]
+  }
+  return []
+}
+
+/** The records with the users and settings that their services have now. Those of removed services stay. */
+export function withSettings(view: StoreView, group: VolumeGroup): VolumeGroup {
+  const [first, ...others] = group.map(volume => withOwnSettings(view, volume)) as [Volume, ...Volume[]]
+  const shared = Object.fromEntries(
+    [first, ...others].flatMap(volume => Object.entries(labelsOf(volume))).filter(([key]) => COPY_LABELS.includes(key)),
+  )
+  const finish = (volume: Volume, at: number): Volume => {
+    const labels = { ...labelsOf(volume), ...shared }
+    const { leaseMs, ...rest } = volume
+    const next = {
+      ...rest,
+      spec: { hookService: '', otherHooks: [], ...volume.spec, annotations: { name: volumeName(volume), labels } },
+      // The node must confirm a lease of another length before a failover counts on it.
+      ...(leaseMs !== undefined && leaseMs === storedVolumeSettings(labels).failoverMs && { leaseMs }),
+    }
+    const old = group[at] ?? volume
+    return isDeepStrictEqual(next, old) ? old : next
+  }
+  return [finish(first, 0), ...others.map((volume, at) => finish(volume, at + 1))]
+}
+
+function withOwnSettings(view: StoreView, volume: Volume): Volume {
+  const name = volumeName(volume)
+  // A task of an earlier spec may still mount it.
+  const live = new Map(liveTasksOf(view, [volume]).map(task => [`${task.serviceId}/${task.slot}`, task]))
+  const asked = new Map<Service, Labels>()
+  const users = volume.users.filter(user => {
+    const service = view.findByName('service', user.service)
+    if (service === undefined) return true
+    // Until an update has finished, the slot may restart with the last good spec, or roll back to it.
+    const good = hasUnfinishedUpdate(service) ? withLastGoodSpec(service) : undefined
+    const templates = [service, good ?? []].flat().map(each => taskOfSlot(each, user.slot))
+    const tasks = [...templates, live.get(`${service.id}/${user.slot}`) ?? []].flat()
+    const mount = tasks.flatMap(task => stickyMounts(service, task)).find(each => each.name === name)
+    asked.set(service, { ...mount?.labels, ...asked.get(service) })
+    return mount !== undefined
+  })
+  return asked.size === 0 ? volume : { ...volume, users, spec: mergeSettings(name, [...asked]) }
+}
+
+/** Hooks and backups stay with the service that has their labels: they use its container, and its stack's secrets. */
+function mergeSettings(name: string, asked: readonly (readonly [Service, Labels])[]): VolumeSpec {
+  const all = asked.map(([{ spec }, labels]) => ({
+    ...storedVolumeSettings(labels),
+    labels,
+    service: spec?.annotations?.name ?? '',
+    stack: stackOf(spec?.annotations),
+  }))
+  const [hooked, ...otherHooks] = all.filter(({ before, after }) => before + after !== '')
+  const backedUp = all.find(({ backup }) => backup.secret !== '')
+  // Of the stacks shop and shop_eu, shop_eu_data is the latter's.
+  const stack = all
+    .flatMap(each => (name.startsWith(`${each.stack}_`) ? (each.stack ?? []) : []))
+    .sort()
+    .at(-1)
+  const ownerOf = (key: string) => {
+    if (HOOK_LABELS.includes(key)) return hooked
+    if (BACKUP_LABELS.includes(key)) return backedUp
+    const isStrict = key === SINGLE_WRITER_LABEL && all.find(({ hasSingleWriter }) => hasSingleWriter === true)
+    return isStrict || all.find(({ labels }) => key in labels)
+  }
+  const labels = all.flatMap(each => Object.entries(each.labels).filter(([key]) => ownerOf(key) === each))
+  return {
+    annotations: { name, labels: Object.fromEntries(labels) },
+    hookService: hooked?.service ?? '',
+    otherHooks: otherHooks.map(({ service, before, after }) => ({ service, before, after })),
+    ...(backedUp?.stack && { backupStack: backedUp.stack }),
+    ...(stack !== undefined && { stack }),
+  }
+}
+
+function labelsOf(volume: Volume): Labels {
+  return volume.spec?.annotations?.labels ?? {}
+}

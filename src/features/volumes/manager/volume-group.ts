@@ -1,0 +1,100 @@
+import { make } from '../../../api/codec/codec.ts'
+import { networksOf } from '../../../api/swarm/defaults.ts'
+import type { Service, Task, Volume } from '../../../api/generated/objects.ts'
+import { isTaskDesired, isTaskLive } from '../../../api/swarm/task-state.ts'
+import { volumeName } from '../../../api/swarm/volume/volume-labels.ts'
+import type { StoreView } from '../../../../manager/store/object-store.ts'
+import { activeSlots, isPrimary, volumesOfTask } from '../../../../manager/store/volume-records.ts'
+
+/** Volumes of one node that move and are copied together, because slots use several of them. Never empty. */
+export type VolumeGroup = readonly [Volume, ...Volume[]]
+
+export function volumesOfNode(view: StoreView, nodeId: string): readonly Volume[] {
+  return view.list('volume').filter(volume => volume.nodeId === nodeId)
+}
+
+/** The nodes that own the volume, have a copy of it, or receive it. */
+export function nodesOf({ nodeId, copies, move, copying }: Volume): readonly string[] {
+  return [nodeId, ...copies.map(copy => copy.nodeId), ...[move, copying].flatMap(each => each?.toNodeId ?? [])]
+}
+
+/** Splits a node's volumes into groups: connected components over the slots of existing services, and over moves. */
+export function groupsOf(view: StoreView, volumes: readonly Volume[]): readonly VolumeGroup[] {
+  const linksOf = ({ users, move }: Volume): readonly string[] => [
+    ...users.flatMap(({ service, slot }) => (view.findByName('service', service) ? `${service}/${slot}` : [])),
+    ...(move === undefined ? [] : [move.id]),
+  ]
+  const linked = new Map<string, Volume[]>()
+  for (const volume of volumes)
+    for (const link of linksOf(volume)) linked.set(link, [...(linked.get(link) ?? []), volume])
+  const seen = new Set<Volume>()
+  const groups: VolumeGroup[] = []
+  for (const first of volumes) {
+    if (seen.has(first)) continue
+    const group = new Set([first])
+    for (const member of group)
+      for (const link of linksOf(member)) for (const other of linked.get(link) ?? []) group.add(other)
+    for (const member of group) seen.add(member)
+    groups.push([first, ...[...group].slice(1)])
+  }
+  return groups
+}
+
+export function groupOf(view: StoreView, volume: Volume): VolumeGroup {
+  const groups = groupsOf(view, volumesOfNode(view, volume.nodeId))
+  return groups.find(group => group.some(({ id }) => id === volume.id)) ?? [volume]
+}
+
+/** The tasks on the volumes' node that mount one of them and have not ended. */
+export function liveTasksOf(view: StoreView, volumes: readonly Volume[]): readonly Task[] {
+  const ids = new Set(volumes.map(({ id }) => id))
+  return view
+    .tasksOfNode(volumes[0]?.nodeId ?? '')
+    .filter(task => isTaskLive(task) && task.volumes?.ids.some(id => ids.has(id)) === true)
+}
+
+/** For each slot that uses the volumes, the task that its service would make now. */
+export function nextTasksOf(view: StoreView, volumes: readonly Volume[]): readonly Task[] {
+  const tasks = new Map<string, Task>()
+  for (const { service: name, slot } of volumes.flatMap(({ users }) => users)) {
+    const service = view.findByName('service', name)
+    if (service !== undefined) tasks.set(`${name}/${slot}`, taskOfSlot(service, slot))
+  }
+  return [...tasks.values()]
+}
+
+/** A task as the slot would get it, with the service's own networks and log driver for the scheduler's filters. */
+export function taskOfSlot({ id, spec, specVersion, endpoint }: Service, slot: number): Task {
+  const networks = networksOf(spec).map(({ target }) => ({ networkId: target }))
+  return {
+    ...make('Task', { id: `${id}-${slot}`, serviceId: id, slot, specVersion, desiredState: 'running', networks }),
+    ...(spec?.task !== undefined && { spec: spec.task }),
+    ...(spec?.task?.logDriver !== undefined && { logDriver: spec.task.logDriver }),
+    ...(spec?.annotations !== undefined && { serviceAnnotations: spec.annotations }),
+    ...(endpoint !== undefined && { endpoint }),
+  }
+}
+
+/** Another record of the volume's name on that node. */
+export function namesakeOn(view: StoreView, volume: Volume, nodeId: string): Volume | undefined {
+  return view.volumesNamed(volumeName(volume)).find(other => other.id !== volume.id && other.nodeId === nodeId)
+}
+
+/** The volume of a replica that is gone gives way to the primary one; its node then sets the data aside. */
+export function isLeftover(view: StoreView, volume: Volume): boolean {
+  return (
+    !isPrimary(volume) &&
+    volume.move === undefined &&
+    liveTasksOf(view, [volume]).length === 0 &&
+    volume.users.every(({ service, slot }) => !activeSlots(view, service).has(slot))
+  )
+}
+
+/** A live task on the node that mounts a volume of this name without being bound to it, as those of global services. */
+export function looseTaskOn(view: StoreView, nodeId: string, name: string): Task | undefined {
+  const isBound = (task: Task): boolean => volumesOfTask(view, task).some(volume => volumeName(volume) === name)
+  const mounts = ({ spec }: Task): boolean => spec?.container?.mounts.some(each => each.source === name) === true
+  return view
+    .tasksOfNode(nodeId)
+    .find(task => isTaskDesired(task) && isTaskLive(task) && mounts(task) && !isBound(task))
+}

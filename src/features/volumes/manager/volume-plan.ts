@@ -1,0 +1,55 @@
+import type { Node, Volume, VolumeTransfer } from '../../../api/generated/objects.ts'
+import type { StoreView, StoreWrite } from '../../../../manager/store/object-store.ts'
+import type { Decision } from '../../../../manager/store/reconciler.ts'
+import { hostOf } from '../../../../manager/scheduler/found-data.ts'
+import { Targets } from './choose-target.ts'
+
+/** The writes of one decision about the volumes of a node. Each group takes at most one step in it. */
+export class VolumePlan {
+  readonly view: StoreView
+  readonly nowMs: number
+  readonly createId: () => string
+  /** Undefined: it was removed. */
+  readonly node: Node | undefined
+  readonly targets: Targets
+  readonly writes: StoreWrite[] = []
+  #wakeAtMs = Infinity
+
+  constructor(view: StoreView, nodeId: string, nowMs: number, createId: () => string) {
+    this.view = view
+    this.nowMs = nowMs
+    this.createId = createId
+    this.node = view.get('node', nodeId)
+    this.targets = new Targets(view)
+  }
+
+  update(volumes: readonly Volume[], change: (volume: Volume) => Volume): void {
+    for (const volume of volumes) this.writes.push({ action: 'update', kind: 'volume', object: change(volume) })
+  }
+
+  /** Schedules another decision for that time, if it is still to come. @returns whether it is */
+  waitsUntil(atMs: number): boolean {
+    if (atMs <= this.nowMs) return false
+    this.#wakeAtMs = Math.min(this.#wakeAtMs, atMs)
+    return true
+  }
+
+  /** Schedules another decision. */
+  wakeAfter(delayMs: number): void {
+    this.waitsUntil(this.nowMs + delayMs)
+  }
+
+  /** Why the transfer cannot finish; undefined while its nodes are there. */
+  whyBroken(volume: Volume, transfer: VolumeTransfer): string | undefined {
+    const ends = transfer.isRestore === true ? [transfer.toNodeId] : [volume.nodeId, transfer.toNodeId]
+    for (const node of ends.map(id => this.view.get('node', id))) {
+      if (node === undefined) return 'one of its nodes was removed'
+      if (node.status?.state === 'down') return `node ${hostOf(node)} is down`
+    }
+    return undefined
+  }
+
+  decision(): Decision {
+    return this.#wakeAtMs === Infinity ? { writes: this.writes } : { writes: this.writes, wakeAtMs: this.#wakeAtMs }
+  }
+}

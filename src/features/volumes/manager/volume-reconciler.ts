@@ -1,0 +1,147 @@
+import { supports } from '../../../api/swarm/capability.ts'
+import { hasUnfinishedUpdate } from '../../../api/swarm/checked-update.ts'
+import type { Node, Task, Volume } from '../../../api/generated/objects.ts'
+import { isTaskLive, stateOf } from '../../../api/swarm/task-state.ts'
+import { plainVolumeMounts } from '../../../api/swarm/volume/sticky-mounts.ts'
+import { volumeName } from '../../../api/swarm/volume/volume-labels.ts'
+import { changesPlacement } from '../../../../manager/scheduler/plan-placements.ts'
+import type { StoreChange, StoreView } from '../../../../manager/store/object-store.ts'
+import { isOrBecomesManager } from '../../../../manager/store/outdated-managers.ts'
+import type { Decision, Reconciler } from '../../../../manager/store/reconciler.ts'
+import type { NodeInventories } from './node-inventories.ts'
+import { reclaimData } from './reclaim-data.ts'
+import { chooseCopy, fencedAtMs, takeOver } from './take-over.ts'
+import { tendCopies } from './tend-copies.ts'
+import { tendDrain, tendMove } from './tend-moves.ts'
+import { tendPrimary } from './tend-primary.ts'
+import { tendTasks, withSettings } from './tend-users.ts'
+import { groupsOf, liveTasksOf, nextTasksOf, nodesOf, volumesOfNode, type VolumeGroup } from './volume-group.ts'
+import { VolumePlan } from './volume-plan.ts'
+
+export interface VolumeReconcilerOptions {
+  readonly createId: () => string
+  readonly inventories: NodeInventories
+  readonly leadsSinceMs: number
+}
+
+/** Drives the moves, copies and failovers of sticky volumes. Key: the id of their node, also a removed one. */
+export class VolumeReconciler implements Reconciler {
+  readonly name = 'volumes'
+  readonly #options: VolumeReconcilerOptions
+
+  constructor(options: VolumeReconcilerOptions) {
+    this.#options = options
+  }
+
+  keys(view: StoreView): Iterable<string> {
+    return new Set([...view.list('node').map(({ id }) => id), ...view.list('volume').map(({ nodeId }) => nodeId)])
+  }
+
+  keysOf(change: StoreChange, view: StoreView): Iterable<string> {
+    switch (change.kind) {
+      case 'volume':
+        // Another volume of the name may succeed one that was removed.
+        return [change.object, ...(change.action === 'remove' ? view.volumesNamed(volumeName(change.object)) : [])].map(
+          ({ nodeId }) => nodeId,
+        )
+      case 'task':
+        return change.action === 'remove' || isNews(change.object, change.old) ? nodeOfSticky(change.object) : []
+      case 'node':
+        // With the upgrade of the last manager, tasks that run already get their records.
+        if (
+          change.old !== undefined &&
+          supports(change.object, 'sticky-volumes') !== supports(change.old, 'sticky-volumes')
+        )
+          return isOrBecomesManager(change.object)
+            ? this.keys(view)
+            : [change.object.id, ...ownersFor(view, change.object.id)]
+        return change.action === 'remove' ||
+          changesPlacement(change.object, change.old) ||
+          change.object.hasUnknownVolumes !== change.old?.hasUnknownVolumes
+          ? ownersFor(view, change.object.id)
+          : []
+      case 'service': {
+        const { object: service, old } = change
+        const specs = [service.spec, old?.spec, old?.lastGood?.spec]
+        const hasVolumes = specs.some(spec => plainVolumeMounts(service, spec?.task).length > 0)
+        const hasUpdateEnded = old !== undefined && hasUnfinishedUpdate(old) && !hasUnfinishedUpdate(service)
+        if (!hasVolumes || (service.spec === old?.spec && !hasUpdateEnded)) return []
+        const name = service.spec?.annotations?.name
+        const used = view.list('volume').filter(({ users }) => users.some(user => user.service === name))
+        return new Set([...used, ...view.tasksOfService(service.id)].flatMap(({ nodeId }) => nodeId || []))
+      }
+      default:
+        return []
+    }
+  }
+
+  decide(view: StoreView, nodeId: string, nowMs: number): Decision {
+    // The empty volumes of a silent node are given up below, so binding them again would never end.
+    const writes = isSilent(view.get('node', nodeId)) ? [] : tendTasks(view, nodeId, this.#options.inventories)
+    if (writes.length > 0) return { writes, wakeAtMs: nowMs }
+    const plan = new VolumePlan(view, nodeId, nowMs, this.#options.createId)
+    for (const group of groupsOf(view, volumesOfNode(view, nodeId))) this.#tend(plan, group)
+    return plan.decision()
+  }
+
+  #tend(plan: VolumePlan, group: VolumeGroup): void {
+    const { view } = plan
+    const current = withSettings(view, group).filter(volume => !group.includes(volume))
+    if (current.length > 0) return plan.update(current, volume => volume)
+    const corrected = group.flatMap(volume => this.#correct(plan, volume))
+    if (corrected.length > 0) return plan.update(corrected, volume => volume)
+    const move = group.find(volume => volume.move !== undefined)?.move
+    if (move !== undefined) return tendMove(plan, group, move)
+    // A volume that no task ever started with binds nothing, so that a node that rejects the task is not its only one.
+    const unused = group.filter(
+      volume =>
+        !volume.hasData && volume.epoch === 0 && (isSilent(plan.node) || liveTasksOf(view, [volume]).length === 0),
+    )
+    for (const { id } of unused) plan.writes.push({ action: 'remove', kind: 'volume', id })
+    if (unused.length > 0) return
+    const isUsed = nextTasksOf(view, group).length > 0
+    if (isUsed && (this.#failOver(plan, group) || tendDrain(plan, group))) return
+    if (isUsed || group.some(({ copying }) => copying !== undefined)) tendCopies(plan, group, this.#options.inventories)
+  }
+
+  /** The records that are wrong about where the volume's data is, or about which volume of its name is primary. */
+  #correct({ view, nowMs }: VolumePlan, volume: Volume): readonly Volume[] {
+    const held = this.#options.inventories.dataOf(volume.id)
+    const [reclaimed] = held.flatMap(data => reclaimData(view, volume, data, nowMs) ?? [])
+    return reclaimed === undefined ? tendPrimary(view, volume) : [reclaimed]
+  }
+
+  /** Continues from a copy once the lease of a node that is down has certainly ended. */
+  #failOver(plan: VolumePlan, group: VolumeGroup): boolean {
+    const atMs = fencedAtMs(group, plan.node, this.#options.leadsSinceMs)
+    if (atMs === undefined || plan.waitsUntil(atMs)) return false
+    const chosen = chooseCopy(plan.view, plan.targets, group)
+    if (typeof chosen === 'string') return false
+    plan.writes.push(...takeOver(plan.view, group, chosen, plan.nowMs))
+    return true
+  }
+}
+
+/** The nodes of the volumes that the node has a part in, or that wait for a suitable node. */
+function ownersFor(view: StoreView, nodeId: string): ReadonlySet<string> {
+  const isWaiting = ({ stuck, copyFailure }: Volume): boolean => stuck !== undefined || copyFailure !== undefined
+  const concerned = view.list('volume').filter(volume => isWaiting(volume) || nodesOf(volume).includes(nodeId))
+  return new Set(concerned.map(volume => volume.nodeId))
+}
+
+function isSilent(node: Node | undefined): boolean {
+  return node === undefined || node.status?.state === 'down'
+}
+
+function isNews(task: Task, old: Task | undefined): boolean {
+  return old !== undefined && (isTaskLive(old) !== isTaskLive(task) || isRunning(old) !== isRunning(task))
+}
+
+function isRunning(task: Task): boolean {
+  return stateOf(task) === 'running'
+}
+
+function nodeOfSticky({ nodeId, volumes, spec }: Task): readonly string[] {
+  const mayBeSticky = volumes !== undefined || spec?.container?.mounts.some(({ type }) => type === 'volume') === true
+  return nodeId !== '' && mayBeSticky ? [nodeId] : []
+}

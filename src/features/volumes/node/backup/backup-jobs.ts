@@ -1,0 +1,164 @@
+import { make } from '../../../../api/codec/codec.ts'
+import { BACKUP_NODE_RPC, VOLUME_NODE_RPC } from '../../../../api/generated/methods.ts'
+import type { ClaimBackupResponse, ReportBackupRequest } from '../../../../api/generated/backups.ts'
+import type { BackupJob, Volume, VolumeTransfer } from '../../../../api/generated/objects.ts'
+import { volumeName } from '../../../../api/swarm/volume/volume-labels.ts'
+import type { TransferStep } from '../../../../api/generated/volumes.ts'
+import type { Clock } from '../../../../base/clock.ts'
+import { messageOf, ShoalError } from '../../../../base/errors.ts'
+import type { RpcCallOptions, RpcMethod } from '../../../../base/rpc.ts'
+import { sha256Hex } from '../../../../system/sha256.ts'
+import type { VolumeWriter } from '../volume-host.ts'
+import type { LatestVolumes, TakeSnapshot, TreeFolders, VolumeJob } from '../volume-job.ts'
+import type { OpenRepository } from './repository.ts'
+import type { BackupSource } from './save-backup.ts'
+
+const ASK_AGAIN_MS = 2_000
+
+export interface BackupJobParts {
+  readonly nodeId: string
+  readonly clock: Clock
+  readonly open: OpenRepository
+  readonly trees: TreeFolders
+  readonly takeSnapshot: TakeSnapshot
+  readonly writersOf: (names: readonly string[]) => Promise<readonly VolumeWriter[]>
+  readonly call: <Req, Res>(method: RpcMethod<Req, Res>, request: Req, options: RpcCallOptions) => Promise<Res>
+}
+
+/** The backups and restores that the volumes ask of this node. */
+export function findBackupJobs(parts: BackupJobParts, volumes: readonly Volume[]): readonly VolumeJob[] {
+  const jobs = new Map<string, VolumeJob>()
+  for (const { nodeId, backups, move } of volumes) {
+    const job = backups?.job
+    if (job !== undefined && nodeId === parts.nodeId) {
+      const members = volumes.filter(volume => volume.backups?.job?.id === job.id)
+      jobs.set(job.id, { id: `backup/${job.id}`, run: signal => backUp(parts, job, members, signal) })
+    }
+    if (move?.restore !== undefined && move.toNodeId === parts.nodeId) {
+      const names = volumes.filter(volume => volume.move?.id === move.id).map(volumeName)
+      const run: VolumeJob['run'] = (signal, latest) => restore(parts, move, names, latest, signal)
+      jobs.set(move.id, { id: `restore/${move.id}`, trees: [move.id], run })
+    }
+  }
+  return [...jobs.values()]
+}
+
+async function backUp(
+  parts: BackupJobParts,
+  job: BackupJob,
+  volumes: readonly Volume[],
+  signal: AbortSignal,
+): Promise<void> {
+  const request = (fields: Partial<ReportBackupRequest>): ReportBackupRequest => ({
+    jobId: job.id,
+    error: '',
+    ...fields,
+  })
+  let isReporting = false
+  const onProgress = (bytes: number, totalBytes: number): void => {
+    if (isReporting) return
+    isReporting = true
+    const done = (): void => {
+      isReporting = false
+    }
+    const progress = make('TransferProgress', { bytes, totalBytes })
+    parts.call(BACKUP_NODE_RPC.report, request({ progress }), { signal }).then(done, done)
+  }
+  const takeSource = async (): Promise<BackupSource> => {
+    const snapshot = await parts.takeSnapshot(volumes, signal)
+    return {
+      volumes: new Map(volumes.map(volume => [volumeName(volume), snapshot.paths.get(volume.id) ?? ''])),
+      atMs: snapshot.atMs,
+      [Symbol.asyncDispose]: async () => snapshot[Symbol.asyncDispose](),
+    }
+  }
+  let outcome: Partial<ReportBackupRequest>
+  try {
+    const { settings, clusterId, services, images, expectsRepository } = await claim(parts, job.id, signal)
+    onProgress(0, 0)
+    const repository = parts.open(settings)
+    const volumeIds = volumes.map(({ id }) => id).sort()
+    const series = sha256Hex(volumeIds.join()).slice(0, 12)
+    const labels = { hostname: volumes[0]?.hostname ?? '', clusterId, series, volumeIds, services, images }
+    const saved = await repository.save({ labels, keep: job.keep, expectsRepository, takeSource, onProgress }, signal)
+    outcome = { result: make('BackupResult', { ...saved, repository: repository.address }) }
+  } catch (error) {
+    signal.throwIfAborted()
+    outcome = { error: messageOf(error) }
+  }
+  await insist(parts, BACKUP_NODE_RPC.report, request(outcome), signal)
+}
+
+async function restore(
+  parts: BackupJobParts,
+  move: VolumeTransfer,
+  names: readonly string[],
+  latest: LatestVolumes,
+  signal: AbortSignal,
+): Promise<void> {
+  const report = (step: TransferStep, error = ''): Promise<unknown> =>
+    insist(parts, VOLUME_NODE_RPC.report, make('ReportTransferRequest', { transferId: move.id, step, error }), signal)
+  try {
+    // In a later phase the daemon has restarted, and the trees are complete.
+    if (move.phase === 'copying') {
+      refuseWriters((await parts.writersOf(names)).filter(({ service }) => service === ''))
+      await fillTrees(parts, move, signal)
+      await report('synced')
+    }
+    await latest.until(all => all.find(each => each.move?.id === move.id && each.move.phase === 'finishing'), signal)
+    refuseWriters(await parts.writersOf(names))
+  } catch (error) {
+    signal.throwIfAborted()
+    await report('failed', messageOf(error))
+    return
+  }
+  await report('complete')
+}
+
+/** The leader stops only the tasks for which the volume is sticky. Other containers would go on with the old data. */
+function refuseWriters([writer]: readonly VolumeWriter[]): void {
+  if (writer === undefined) return
+  const remedy =
+    writer.service === ''
+      ? `container ${writer.name} uses it; stop it`
+      : `service ${writer.service} uses it; scale it to 0`
+  throw new ShoalError('failed-precondition', 'restore-refused', `${remedy} first`)
+}
+
+async function fillTrees(parts: BackupJobParts, move: VolumeTransfer, signal: AbortSignal): Promise<void> {
+  const { backupId = '', names = {} } = move.restore ?? {}
+  const { settings } = await claim(parts, move.id, signal)
+  const repository = parts.open(settings)
+  const [backup] = await repository.find({ volume: '', backupId }, signal)
+  if (backup === undefined || !Object.values(names).every(name => backup.volumes.includes(name)))
+    throw new ShoalError('not-found', 'no-such-backup', `the repository no longer has backup ${backupId.slice(0, 8)}`)
+  const folders = new Map<string, string>()
+  for (const [id, name] of Object.entries(names)) folders.set(name, await parts.trees.open(id, move.id))
+  await repository.restore(backup, folders, signal)
+  for (const id of Object.keys(names)) await parts.trees.complete(id, move.id)
+}
+
+/** Waits for the job's turn at its repository. */
+async function claim(parts: BackupJobParts, jobId: string, signal: AbortSignal): Promise<ClaimBackupResponse> {
+  for (; ; await parts.clock.sleep(ASK_AGAIN_MS, signal)) {
+    const answer = await insist(parts, BACKUP_NODE_RPC.claim, { jobId }, signal)
+    if (answer.error !== '') throw new ShoalError('failed-precondition', 'backup-refused', answer.error)
+    if (!answer.isBusy) return answer
+  }
+}
+
+/** Calls the leader until it answers. A job that is over there is aborted here. */
+async function insist<Req, Res>(
+  { call, clock }: BackupJobParts,
+  method: RpcMethod<Req, Res>,
+  request: Req,
+  signal: AbortSignal,
+): Promise<Res> {
+  for (;;) {
+    try {
+      return await call(method, request, { signal })
+    } catch {
+      await clock.sleep(ASK_AGAIN_MS, signal)
+    }
+  }
+}

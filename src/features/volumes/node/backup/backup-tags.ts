@@ -1,0 +1,103 @@
+import type { Backup } from '../../../../api/generated/backups.ts'
+import type { Restic } from './restic.ts'
+
+/**
+ * restic also saves a snapshot that lacks files, so a backup counts only once this tag has replaced the other
+ * (D-1350).
+ */
+export const COMPLETE = 'complete'
+export const INCOMPLETE = 'incomplete'
+/** Tag of a receipt: an empty snapshot that says that another one is complete, until that can be tagged (D-1352). */
+export const CONFIRMS = 'confirms='
+/** Names in tags become paths and patterns. */
+const VOLUME_NAME = /^[a-zA-Z0-9][\w.-]*$/
+
+/** A snapshot as `restic snapshots --json` prints it. */
+export interface Snapshot {
+  readonly id: string
+  /** Its id before the tags were changed. */
+  readonly original?: string
+  readonly time: string
+  readonly hostname?: string
+  readonly tags?: readonly string[]
+}
+
+export function tagsOf(backup: Omit<Backup, 'id' | 'atMs' | 'hostname'>): readonly string[] {
+  return [
+    'shoal',
+    `cluster=${backup.clusterId}`,
+    `series=${backup.series}`,
+    ...backup.volumes.map(name => `volume=${name}`),
+    ...backup.volumeIds.map(id => `volume-id=${id}`),
+    ...backup.services.map(name => `service=${name}`),
+    ...backup.images.map(name => `image=${name}`),
+    `bytes=${backup.bytes}`,
+    ...(backup.hasHoles ? ['sparse'] : []),
+  ]
+}
+
+export function backupOf({ id, time, hostname = '', tags = [] }: Snapshot): Backup {
+  const values = (key: string): string[] =>
+    tags.filter(tag => tag.startsWith(`${key}=`)).map(tag => tag.slice(key.length + 1))
+  return {
+    id,
+    atMs: Date.parse(time),
+    hostname,
+    clusterId: values('cluster')[0] ?? '',
+    series: values('series')[0] ?? '',
+    volumes: values('volume').filter(name => VOLUME_NAME.test(name)),
+    volumeIds: values('volume-id'),
+    services: values('service'),
+    images: values('image'),
+    bytes: Number(values('bytes').find(text => /^\d{1,15}$/.test(text)) ?? 0),
+    hasHoles: tags.includes('sparse'),
+  }
+}
+
+/** Shoal's snapshots that have all of `tags`, oldest first. Takes no lock, so it works with a full repository. */
+export async function findSnapshots(
+  restic: Restic,
+  tags: readonly string[],
+  signal: AbortSignal,
+): Promise<readonly Snapshot[]> {
+  const args = ['snapshots', '--no-lock', '--json', '--tag', ['shoal', ...tags].join(',')]
+  const { stdout } = await restic.run(args, signal)
+  const snapshots = (JSON.parse(stdout.toString()) as Snapshot[] | null) ?? []
+  return snapshots.sort((a, b) => Date.parse(a.time) - Date.parse(b.time))
+}
+
+/** Snapshots that are complete by a receipt, and not yet by their tag. */
+export function confirmedSnapshots(snapshots: readonly Snapshot[]): readonly Snapshot[] {
+  const ids = snapshots.flatMap(each => confirmedBy(each) ?? [])
+  return snapshots.filter(({ id, tags }) => tags?.includes(INCOMPLETE) && ids.some(short => id.startsWith(short)))
+}
+
+/** Snapshots of failed backups, and receipts that are no longer needed. */
+export function leftoverSnapshots(snapshots: readonly Snapshot[]): readonly Snapshot[] {
+  const confirmed = confirmedSnapshots(snapshots)
+  return snapshots.filter(each => {
+    const target = confirmedBy(each)
+    if (target !== undefined) return !confirmed.some(({ id }) => id.startsWith(target))
+    return each.tags?.includes(INCOMPLETE) && !confirmed.includes(each)
+  })
+}
+
+function confirmedBy({ tags = [] }: Snapshot): string | undefined {
+  return tags.find(tag => tag.startsWith(CONFIRMS))?.slice(CONFIRMS.length) || undefined
+}
+
+/** Complete backups, oldest first. An empty `volume` or `backupId` matches all. */
+export async function findBackups(
+  restic: Restic,
+  { volume, backupId }: { readonly volume: string; readonly backupId: string },
+  signal: AbortSignal,
+): Promise<readonly Backup[]> {
+  const snapshots = await findSnapshots(restic, [], signal)
+  const confirmed = confirmedSnapshots(snapshots)
+  // Somebody may have noted the id that a confirmed snapshot had before it was tagged.
+  return snapshots
+    .filter(each => each.tags?.includes(COMPLETE) || confirmed.includes(each))
+    .filter(({ id, original }) => id.startsWith(backupId) || original?.startsWith(backupId))
+    .map(backupOf)
+    .filter(({ volumes }) => volume === '' || volumes.includes(volume))
+}

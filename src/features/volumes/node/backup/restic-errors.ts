@@ -1,0 +1,124 @@
+import type { BackupSettings } from '../../../../api/swarm/volume/backup-settings.ts'
+import { ShoalError } from '../../../../base/errors.ts'
+import { howToInstall } from '../../../../../agent/kernel/host-programs.ts'
+
+const DETAIL_LENGTH_MAX = 400
+const FULL = anyOf(
+  'no space left on device|quota ?exceeded|insufficient storage|storage backend has reached|cap exceeded',
+  // All that OpenSSH says of a full disk or quota.
+  'Write: sftp: "Failure"',
+)
+const REFUSED = anyOf(
+  'permission denied|read-only file system',
+  'access ?denied|access key|signature (?:we calculated )?does ?not ?match|forbidden',
+)
+const UNREACHABLE = anyOf(
+  'connection (?:refused|reset|lost|closed|timed out)|i/o timeout|broken pipe|\\bEOF\\b',
+  'dial tcp|no route to host|network is unreachable|no such host|could not resolve',
+  'ssh command exited|unable to start the sftp session|not responding',
+)
+/** Not any "does not exist": AWS says that of an unknown access key id too. */
+const NO_CONFIG = /unable to open config file.*(?:no such file or directory|(?:file|key|bucket) does not exist)/i
+/** restic 0.17 and newer retry this for 15 minutes, and only then say that they cannot open the config file. */
+const NO_BUCKET = /^Stat\(<config\/.*(?:bucket does not exist|NoSuchBucket)/i
+/** Lines that explain nothing: Go's stack traces, and restic's answer to a signal. */
+const NOISE = /^\s|^(?:github\.com|golang\.org|main\.|runtime\.)|signal \w+ received|context canceled|^$/
+
+/** Whether restic retries an operation that has no chance. */
+export function isHopeless(line: string, command: string): boolean {
+  // A bucket that `init` has just made may take a moment to appear.
+  return FULL.test(line) || REFUSED.test(line) || (command !== 'init' && NO_BUCKET.test(line))
+}
+
+/** The operation, such as "Save(<data/1a2b>)", if the line says that restic retries it. */
+export function retriedOperation(line: string): string | undefined {
+  return /^(\w+\(.*?\)) returned error, retrying/.exec(line)?.[1]
+}
+
+/** The error for what restic has printed to its standard error. */
+export function resticError(lines: readonly string[], settings: BackupSettings): ShoalError {
+  const telling = lines.flatMap(plainLines).filter(line => !NOISE.test(line))
+  const find = (pattern: RegExp): string | undefined => {
+    const line = telling.find(each => pattern.test(each.replaceAll(settings.repository, '')))
+    return line === undefined ? undefined : detailOf(line, settings)
+  }
+  const where = `repository ${settings.repository}`
+  if (find(/wrong password or no key found/) !== undefined)
+    return new ShoalError('invalid-argument', 'wrong-backup-passphrase', `wrong passphrase for ${where}`)
+  if (find(/exec: .*restic: not found/) !== undefined) return notInstalled('restic')
+  if (find(/exec: ssh: not found/) !== undefined) return notInstalled('ssh')
+  if (find(/Host key verification failed/) !== undefined)
+    return refused(`the host key of ${where} is not in SSH_KNOWN_HOSTS; compare it with what ssh-keyscan prints`)
+  if (find(/Permission denied \(|Load key /) !== undefined)
+    return refused(`the server of ${where} refused SSH_PRIVATE_KEY; the key must be authorized and have no passphrase`)
+  if (find(/x509: /) !== undefined)
+    return refused(`the certificate of ${where} is not trusted (${find(/x509: /)}); set CA_CERTIFICATE`)
+  // Errors of restored files and temporary files concern the node's disk.
+  if (find(/(?:ignoring error for|restic-temp-pack).*no space left on device/) !== undefined)
+    return new ShoalError('resource-exhausted', 'backup-no-room', "no space left on the node's disk; make room there")
+  if (find(FULL) !== undefined)
+    return new ShoalError(
+      'resource-exhausted',
+      'backup-repository-full',
+      `${where} is full; make room there, or keep fewer backups (${find(FULL)})`,
+    )
+  if (find(/repository is already locked/) !== undefined)
+    return new ShoalError(
+      'failed-precondition',
+      'backup-repository-locked',
+      `another restic uses ${where} (${find(/repository is already locked/)}); if it has died, its lock expires ` +
+        'after 30 minutes, or with `restic unlock --remove-all`',
+    )
+  if ((find(NO_CONFIG) ?? find(NO_BUCKET)) !== undefined)
+    return new ShoalError('not-found', 'no-backup-repository', `there is no repository at ${settings.repository}`)
+  if (find(REFUSED) !== undefined) return refused(`${where} refused access: ${find(REFUSED)}`)
+  if (settings.place.kind !== 'folder' && find(UNREACHABLE) !== undefined)
+    return unreachable(settings, find(UNREACHABLE) ?? '')
+  if (find(/internal (?:server )?error/i) !== undefined)
+    return resticFailed(`the server of ${where} reports an internal error; see its log, and whether its disk is full`)
+  const reason = detailOf(telling.slice(-3).join('; '), settings)
+  return resticFailed(`restic failed with ${where}: ${reason === '' ? 'it was ended by a signal' : reason}`)
+}
+
+export function unreachable({ repository }: BackupSettings, detail: string): ShoalError {
+  const message = `no connection to repository ${repository}: ${detail}`
+  return new ShoalError('failed-precondition', 'backup-repository-unreachable', message)
+}
+
+export function resticFailed(message: string): ShoalError {
+  return new ShoalError('failed-precondition', 'restic-failed', message)
+}
+
+function refused(message: string): ShoalError {
+  return new ShoalError('failed-precondition', 'backup-repository-refused', message)
+}
+
+function notInstalled(program: 'restic' | 'ssh'): ShoalError {
+  return resticFailed(`backups need ${program}, which the node lacks: ${howToInstall(program)}`)
+}
+
+/** With `--json`, restic 0.18 prints its errors as JSON too. */
+function plainLines(line: string): readonly string[] {
+  if (!line.startsWith('{')) return [line]
+  try {
+    const { message, error } = JSON.parse(line) as { message?: unknown; error?: { message?: unknown } | null }
+    const text = message ?? error?.message
+    return typeof text === 'string' ? text.split('\n') : [line]
+  } catch {
+    return [line]
+  }
+}
+
+/** The line without restic's prefixes, and without credentials that a server may have echoed. */
+function detailOf(line: string, { environment }: BackupSettings): string {
+  return ['AWS_SECRET_ACCESS_KEY', 'AWS_SESSION_TOKEN', 'HTTPS_PROXY', 'HTTP_PROXY']
+    .flatMap(name => environment[name] || [])
+    .reduce((text, secret) => text.replaceAll(secret, '***'), line)
+    .replace(/^(?:Fatal: |.* returned error, retrying after \S+ )+/, '')
+    .trim()
+    .slice(0, DETAIL_LENGTH_MAX)
+}
+
+function anyOf(...patterns: readonly string[]): RegExp {
+  return new RegExp(patterns.join('|'), 'i')
+}

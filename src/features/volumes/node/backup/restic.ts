@@ -1,0 +1,176 @@
+import { readFileSync } from 'node:fs'
+import { mkdir } from 'node:fs/promises'
+import { Readable } from 'node:stream'
+import type { BackupSettings } from '../../../../api/swarm/volume/backup-settings.ts'
+import type { Clock, Timer } from '../../../../base/clock.ts'
+import { whyTooOld } from '../../../../../agent/kernel/host-programs.ts'
+import type { KernelProcesses } from '../../../../../agent/kernel/kernel.ts'
+import { resticCommand, type ResticFolders, type Stage } from './restic-command.ts'
+import { isHopeless, resticError, resticFailed, retriedOperation, unreachable } from './restic-errors.ts'
+
+const SIGINT = 2
+const SIGKILL = 9
+/** Time for restic to remove its lock after SIGINT. */
+const STOP_GRACE_MS = 3_000
+const OUTPUT_BYTES_MAX = 64 * 2 ** 20
+const ERROR_LINES_MAX = 100
+const LINE_LENGTH_MAX = 64 * 1024
+/** Less than this, in bytes read and in clock ticks, is what an idle restic uses. */
+const IDLE = { bytes: 16 * 1024, ticks: 30 }
+/** A disk may take minutes to flush, without being dead. */
+const FOLDER_STALL_FACTOR = 10
+
+export interface ResticLimits {
+  /** restic is stopped when one operation has failed for this long; it would go on for 1 to 15 minutes. */
+  readonly retryMs: number
+  /** restic is stopped when it has done nothing for this long; TCP would wait for 15 minutes or for ever. */
+  readonly stallMs: number
+  /** Longest wait for the lock of another restic. */
+  readonly lockMs: number
+}
+export const RESTIC_LIMITS: ResticLimits = { retryMs: 20_000, stallMs: 60_000, lockMs: 60_000 }
+
+export interface ResticHost {
+  readonly processes: Pick<KernelProcesses, 'run' | 'kill'>
+  readonly clock: Clock
+  readonly folders: ResticFolders
+  readonly program: string
+  readonly limits: ResticLimits
+}
+
+export interface ResticOptions extends Stage {
+  /** Receives the lines of the standard output, which is not returned then. */
+  readonly onLine?: (line: string) => void
+  readonly onErrorLine?: (line: string) => void
+  /** Status 3, for files that could not be read, is no failure. */
+  readonly allowsIncomplete?: boolean
+}
+
+/** Runs restic with one repository, and stops it early where it would wait for long. */
+export class Restic {
+  readonly host: ResticHost
+  readonly settings: BackupSettings
+  #whyTooOld: Promise<string | undefined> | undefined
+
+  constructor(host: ResticHost, settings: BackupSettings) {
+    this.host = host
+    this.settings = settings
+  }
+
+  /** @throws ShoalError as resticError() */
+  async run(
+    args: readonly string[],
+    signal: AbortSignal,
+    options: ResticOptions = {},
+  ): Promise<{ readonly code: number; readonly stdout: Buffer }> {
+    const { processes, clock, folders, program, limits } = this.host
+    const refusal = await (this.#whyTooOld ??= whyTooOld(processes, 'restic', program))
+    if (refusal !== undefined) throw resticFailed(refusal)
+    for (const folder of [folders.stage, folders.cache]) await mkdir(folder, { recursive: true, mode: 0o700 })
+    signal.throwIfAborted()
+    const { argv, env, input } = resticCommand(program, folders, this.settings, args, options)
+    const watch = new ResticWatch(this.host, this.settings)
+    const errors: string[] = []
+    const output: Uint8Array[] = []
+    const firstFailures = new Map<string, number>()
+    let outputBytes = 0
+    const onErrorLine = (line: string): void => {
+      options.onErrorLine?.(line)
+      if (errors.push(line) > ERROR_LINES_MAX) errors.shift()
+      const operation = retriedOperation(line)
+      if (operation === undefined) return
+      if (firstFailures.size > ERROR_LINES_MAX) firstFailures.clear()
+      const sinceMs = firstFailures.get(operation) ?? clock.monotonicMs()
+      firstFailures.set(operation, sinceMs)
+      if (isHopeless(line, args[0] ?? '') || clock.monotonicMs() - sinceMs >= limits.retryMs)
+        watch.stop(resticError([line], this.settings))
+    }
+    const keepOutput = (chunk: Uint8Array): void => {
+      outputBytes += chunk.length
+      if (outputBytes <= OUTPUT_BYTES_MAX) output.push(chunk)
+      else watch.stop(resticFailed(`restic ${args[0]} printed more than ${OUTPUT_BYTES_MAX / 2 ** 20} MiB`))
+    }
+    const onAbort = (): void => watch.stop(signal.reason as Error)
+    signal.addEventListener('abort', onAbort)
+    try {
+      const { code } = await processes.run(argv, {
+        env,
+        input: Readable.from([input]),
+        onSpawn: pid => watch.start(pid),
+        onStdout: options.onLine === undefined ? keepOutput : splitLines(options.onLine),
+        onStderr: splitLines(onErrorLine),
+      })
+      if (watch.reason !== undefined) throw watch.reason
+      if (code !== 0 && !(code === 3 && options.allowsIncomplete === true)) throw resticError(errors, this.settings)
+      return { code, stdout: Buffer.concat(output) }
+    } finally {
+      signal.removeEventListener('abort', onAbort)
+      watch.end()
+    }
+  }
+}
+
+/** Stops one restic on request, or when it neither reads nor computes. */
+class ResticWatch {
+  reason: Error | undefined
+  readonly #host: ResticHost
+  readonly #settings: BackupSettings
+  #pid: number | undefined
+  #timer: Timer | undefined
+
+  constructor(host: ResticHost, settings: BackupSettings) {
+    this.#host = host
+    this.#settings = settings
+  }
+
+  start(pid: number): void {
+    this.#pid = pid
+    const { clock, limits } = this.#host
+    const stallMs = limits.stallMs * (this.#settings.place.kind === 'folder' ? FOLDER_STALL_FACTOR : 1)
+    const checks = 6
+    const samples = [usageOf(pid)]
+    const check = (): void => {
+      const now = usageOf(pid)
+      const then = samples.push(now) > checks ? samples.shift() : undefined
+      if (now && then && now.bytes - then.bytes < IDLE.bytes && now.ticks - then.ticks < IDLE.ticks)
+        this.stop(unreachable(this.#settings, `it has not answered for ${stallMs / 1000} s`))
+      else this.#timer = clock.after(stallMs / checks, check)
+    }
+    this.#timer = clock.after(stallMs / checks, check)
+  }
+
+  stop(reason: Error): void {
+    const pid = this.#pid
+    if (this.reason !== undefined || pid === undefined) return
+    this.reason = reason
+    this.#timer?.cancel()
+    this.#host.processes.kill(pid, SIGINT)
+    this.#timer = this.#host.clock.after(STOP_GRACE_MS, () => this.#host.processes.kill(pid, SIGKILL))
+  }
+
+  end(): void {
+    this.#timer?.cancel()
+  }
+}
+
+/** Bytes that a process has read from files and sockets, and its processor time; see proc(5). */
+function usageOf(pid: number): { readonly bytes: number; readonly ticks: number } | undefined {
+  try {
+    const stat = readFileSync(`/proc/${pid}/stat`, 'utf8')
+    const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ')
+    const bytes = Number(/^rchar: (\d+)/.exec(readFileSync(`/proc/${pid}/io`, 'utf8'))?.[1])
+    return { bytes, ticks: Number(fields[11]) + Number(fields[12]) }
+  } catch {
+    return undefined // It has ended, or the kernel has no I/O accounting.
+  }
+}
+
+function splitLines(onLine: (line: string) => void): (chunk: Uint8Array) => void {
+  const decoder = new TextDecoder()
+  let rest = ''
+  return chunk => {
+    const lines = (rest + decoder.decode(chunk, { stream: true })).split('\n')
+    rest = (lines.pop() ?? '').slice(0, LINE_LENGTH_MAX)
+    for (const line of lines) onLine(line.replace(/^(?:\r|.\[2K)+|\r$/g, ''))
+  }
+}

@@ -1,0 +1,214 @@
+import type { Backup } from '../../../../api/generated/backups.ts'
+import { keepOptions } from '../../../../api/swarm/volume/backup-labels.ts'
+import { hasCode, messageOf, ShoalError } from '../../../../base/errors.ts'
+import {
+  COMPLETE,
+  confirmedSnapshots,
+  CONFIRMS,
+  findSnapshots,
+  INCOMPLETE,
+  leftoverSnapshots,
+  tagsOf,
+} from './backup-tags.ts'
+import { SPARSE_LIST } from './restic-command.ts'
+import { resticFailed } from './restic-errors.ts'
+import type { Restic } from './restic.ts'
+import { surveyFiles } from './sparse-files.ts'
+
+const LOCK_RETRY_MS = 3_000
+const LOCKED = 'backup-repository-locked'
+
+/** The data of one instant. Disposal frees it. */
+export interface BackupSource extends AsyncDisposable {
+  /** Folders by the name of their volume. */
+  readonly volumes: ReadonlyMap<string, string>
+  readonly atMs: number
+}
+
+export interface BackupOrder {
+  readonly labels: Pick<Backup, 'hostname' | 'clusterId' | 'series' | 'volumeIds' | 'services' | 'images'>
+  readonly keep: string
+  readonly expectsRepository: boolean
+  /** Called once the repository has opened, so that containers are not frozen in vain. */
+  readonly takeSource: () => Promise<BackupSource>
+  readonly onProgress: (bytes: number, totalBytes: number) => void
+}
+
+export interface SavedBackup {
+  readonly id: string
+  readonly atMs: number
+  readonly bytes: number
+  readonly addedBytes: number
+  /** Why old backups were not removed; empty if nothing failed. */
+  readonly warning: string
+}
+
+/** The fields of `restic backup --json` that are used. */
+interface BackupMessage {
+  readonly message_type?: string
+  readonly bytes_done?: number
+  readonly data_added?: number
+  readonly snapshot_id?: string
+  readonly during?: string
+  readonly item?: string
+}
+
+/** Creates the repository if need be, saves a backup, marks it as complete, and applies the retention. */
+export async function saveBackup(restic: Restic, order: BackupOrder, signal: AbortSignal): Promise<SavedBackup> {
+  const series = `series=${order.labels.series}`
+  await openOrCreate(restic, order.expectsRepository, signal)
+  const saved = await saveSnapshot(restic, order, signal).catch(async (error: unknown) => {
+    await cleanUpAfter(error, restic, series, signal)
+    throw error
+  })
+  const isTagged = await tagComplete(restic, [saved.id], signal)
+  if (!isTagged) await saveReceipt(restic, order.labels, saved.id, signal)
+  let snapshots = await findSnapshots(restic, [series], signal)
+  const confirmed = confirmedSnapshots(snapshots).map(each => each.id)
+  // Tagging gives the snapshot a new id, and its failure is only a warning to restic.
+  const id = isTagged
+    ? snapshots.find(each => each.original?.startsWith(saved.id) && each.tags?.includes(COMPLETE))?.id
+    : confirmed.find(each => each.startsWith(saved.id))
+  if (id === undefined) throw resticFailed(`restic could not mark snapshot ${saved.id} as complete`)
+  try {
+    if (isTagged && confirmed.length > 0 && (await tagComplete(restic, confirmed, signal)))
+      snapshots = await findSnapshots(restic, [series], signal)
+    const leftovers = leftoverSnapshots(snapshots).map(each => each.id)
+    if (leftovers.length > 0) await withLock(restic, () => restic.run(['forget', '-q', ...leftovers], signal), signal)
+    const rules = keepOptions(order.keep) ?? []
+    const forget = ['forget', '-q', '--prune', '--tag', `${series},${COMPLETE}`, '--group-by', '', ...rules]
+    if (rules.length > 0) await withLock(restic, () => restic.run(forget, signal), signal)
+    return { ...saved, id, warning: '' }
+  } catch (error) {
+    signal.throwIfAborted()
+    return { ...saved, id, warning: `old backups were not removed: ${messageOf(error)}` }
+  }
+}
+
+async function openOrCreate(restic: Restic, isExpected: boolean, signal: AbortSignal): Promise<void> {
+  try {
+    await restic.run(['cat', 'config', '--no-lock'], signal)
+  } catch (error) {
+    if (!hasCode(error, 'no-backup-repository')) throw error
+    if (isExpected)
+      throw new ShoalError(
+        'not-found',
+        'no-backup-repository',
+        `${messageOf(error)}, though the last backup was stored there; mount its disk, or start a new one with ` +
+          '`shoal volume backup --init`',
+      )
+    await restic.run(['init', '-q'], signal)
+  }
+}
+
+async function saveSnapshot(
+  restic: Restic,
+  { labels, takeSource, onProgress }: BackupOrder,
+  signal: AbortSignal,
+): Promise<Omit<SavedBackup, 'warning'>> {
+  await using source = await takeSource()
+  const { volumes, atMs } = source
+  const { bytes, sparseList } = await surveyFiles(restic.host.processes, volumes, signal)
+  const hasHoles = sparseList.length > 0
+  const names = [...volumes.keys()]
+  const args = [
+    ...['backup', '--json', '--host', labels.hostname],
+    ...['--time', new Date(atMs).toISOString().slice(0, -1).replace('T', ' ')],
+    ...['--tag', [...tagsOf({ ...labels, volumes: names, bytes, hasHoles }), INCOMPLETE].join(',')],
+    ...['--', ...names, ...(hasHoles ? [SPARSE_LIST] : [])],
+  ]
+  let summary: BackupMessage | undefined
+  const unread = { count: 0, first: '' }
+  const onLine = (line: string): void => {
+    const message = parseMessage(line)
+    if (message.message_type === 'summary') summary = message
+    if (message.message_type === 'status') onProgress(message.bytes_done ?? 0, bytes)
+    if (message.message_type === 'error' && message.during !== 'scan' && unread.count++ === 0)
+      unread.first = message.item ?? ''
+  }
+  const options = { volumes, sparseList, onLine, onErrorLine: onLine, allowsIncomplete: true }
+  const { code } = await withLock(restic, () => restic.run(args, signal, options), signal)
+  if (code !== 0) throw incomplete(unread.count, unread.first.replace(`${restic.host.folders.stage}/`, ''))
+  if (summary?.snapshot_id === undefined) throw resticFailed('restic did not report a snapshot')
+  return { id: summary.snapshot_id, atMs, bytes, addedBytes: summary.data_added ?? 0 }
+}
+
+/**
+ * `restic tag` wants an exclusive lock, which somebody's long backup or restore would deny. Their shared lock keeps
+ * prune away just as well, but restic 0.17 and newer ignore `--no-lock` here.
+ * @returns false if a shared lock prevents it
+ */
+async function tagComplete(restic: Restic, ids: readonly string[], signal: AbortSignal): Promise<boolean> {
+  const args = ['tag', '-q', '--remove', INCOMPLETE, '--add', COMPLETE, ...ids]
+  const tag = async (attempt: number): Promise<boolean> => {
+    for (const options of [[], ['--no-lock']]) {
+      try {
+        await restic.run([...args, ...options], signal)
+        return true
+      } catch (error) {
+        // The first attempt may have met the lock of a dead process, which keeps nothing away.
+        if (attempt === 0 || !hasCode(error, LOCKED) || messageOf(error).includes('locked exclusively')) throw error
+      }
+    }
+    return false
+  }
+  return withLock(restic, tag, signal)
+}
+
+/** A backup needs only a shared lock. restic wants a file to save, and the list of sparse files is empty here. */
+async function saveReceipt(
+  restic: Restic,
+  { hostname, series }: BackupOrder['labels'],
+  id: string,
+  signal: AbortSignal,
+): Promise<void> {
+  const args = ['backup', '-q', '--host', hostname, '--tag', `shoal,series=${series},${CONFIRMS}${id}`, SPARSE_LIST]
+  await withLock(restic, () => restic.run(args, signal), signal)
+}
+
+/** Removes what the failed backup has left, if the repository still answers. Its own errors are dropped. */
+async function cleanUpAfter(error: unknown, restic: Restic, series: string, signal: AbortSignal): Promise<void> {
+  try {
+    if (hasCode(error, 'backup-repository-full')) {
+      await restic.run(['unlock', '-q'], signal)
+      await restic.run(['prune', '-q', '--max-repack-size', '0'], signal)
+    } else if (hasCode(error, 'backup-incomplete')) {
+      const ids = leftoverSnapshots(await findSnapshots(restic, [series], signal)).map(({ id }) => id)
+      if (ids.length > 0) await restic.run(['forget', '-q', ...ids], signal)
+    }
+  } catch {
+    signal.throwIfAborted()
+  }
+}
+
+/** Repeats `work` while the repository is locked. `restic unlock` removes only the locks of dead processes. */
+async function withLock<T>(restic: Restic, work: (attempt: number) => Promise<T>, signal: AbortSignal): Promise<T> {
+  const { clock, limits } = restic.host
+  const endMs = clock.monotonicMs() + limits.lockMs
+  for (let attempt = 0; ; attempt++) {
+    try {
+      return await work(attempt)
+    } catch (error) {
+      if (!hasCode(error, LOCKED) || (attempt > 0 && clock.monotonicMs() >= endMs)) throw error
+    }
+    if (attempt > 0) await clock.sleep(LOCK_RETRY_MS, signal)
+    await restic.run(['unlock', '-q'], signal)
+  }
+}
+
+function parseMessage(line: string): BackupMessage {
+  try {
+    return line.startsWith('{') ? (JSON.parse(line) as BackupMessage) : {}
+  } catch {
+    return {}
+  }
+}
+
+function incomplete(count: number, first: string): ShoalError {
+  return new ShoalError(
+    'failed-precondition',
+    'backup-incomplete',
+    `the backup was discarded, because restic could not read ${count === 1 ? 'a file' : `${count} files`}, such as ` +
+      `${JSON.stringify(first.slice(0, 200))}; with shoal.volume.freeze=0 files must not vanish during a backup`,
+  )
+}

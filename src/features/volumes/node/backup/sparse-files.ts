@@ -1,0 +1,90 @@
+import { constants } from 'node:fs'
+import { lstat, open, realpath } from 'node:fs/promises'
+import type { Kernel, KernelProcesses } from '../../../../../agent/kernel/kernel.ts'
+import { resticFailed } from './restic-errors.ts'
+
+/** Sparse files beyond a list of this size are restored without holes. */
+const LIST_BYTES_MAX = 8 * 2 ** 20
+const BLOCK_BYTES = 512
+/** Some file systems store a small file in its inode, where it has no blocks. */
+const HOLE_BYTES_MIN = 4096
+const CAPABILITY = 'security.capability'
+const NS_PER_SECOND = 1_000_000_000n
+
+export type HoleKernel = {
+  readonly processes: Pick<KernelProcesses, 'run'>
+  readonly mounts: Pick<Kernel['mounts'], 'attribute' | 'setAttribute'>
+}
+
+/**
+ * The size of the volumes' files with their holes, and the list of those that have holes.
+ * @param volumes folders by name
+ */
+export async function surveyFiles(
+  processes: Pick<KernelProcesses, 'run'>,
+  volumes: ReadonlyMap<string, string>,
+  signal: AbortSignal,
+): Promise<{ readonly bytes: number; readonly sparseList: Buffer }> {
+  let bytes = 0
+  // File names are bytes, which latin1 keeps.
+  let list = ''
+  for (const [name, folder] of volumes) {
+    let rest = ''
+    const onStdout = (chunk: Uint8Array): void => {
+      const entries = (rest + Buffer.from(chunk).toString('latin1')).split('\0')
+      rest = entries.pop() ?? ''
+      for (const entry of entries) {
+        const [size = 0, blocks = 0, links = 1] = entry.split(' ', 3).map(Number)
+        bytes += size / Math.max(1, links)
+        if (size - blocks * BLOCK_BYTES >= HOLE_BYTES_MIN && list.length < LIST_BYTES_MAX)
+          list += `${name}${entry.slice(entry.indexOf('/'))}\0`
+      }
+    }
+    // restic reports the files that cannot be read.
+    const argv = ['find', folder, '-xdev', '-type', 'f', '-printf', '%s %b %n /%P\\0']
+    await processes.run(argv, { onStdout, onStderr: () => undefined, signal })
+  }
+  return { bytes: Math.round(bytes), sparseList: Buffer.from(list, 'latin1') }
+}
+
+/** Turns the zeros of the listed files into holes again, which restic before 0.15 cannot do. */
+export async function punchHoles(
+  kernel: HoleKernel,
+  volumes: ReadonlyMap<string, string>,
+  sparseList: Buffer,
+  signal: AbortSignal,
+): Promise<void> {
+  const entries = sparseList.toString('latin1').split('\0')
+  for (const [name, folder] of volumes) {
+    const root = await realpath(folder, 'buffer')
+    for (const entry of entries.filter(each => each.startsWith(`${name}/`))) {
+      const path = Buffer.concat([root, Buffer.from(entry.slice(name.length), 'latin1')])
+      // In a live volume the file may have vanished since it was listed, or become a link that leads elsewhere.
+      const real = await realpath(path, 'buffer').catch(() => undefined)
+      if (real?.equals(path) === true && (await lstat(path)).isFile()) await punchFile(kernel, path, signal)
+    }
+  }
+}
+
+async function punchFile({ processes, mounts }: HoleKernel, path: Buffer, signal: AbortSignal): Promise<void> {
+  const file = await open(path, constants.O_RDONLY | constants.O_NOFOLLOW)
+  try {
+    const own = `/proc/self/fd/${file.fd}`
+    // A punched hole counts as a write, which sets the time and drops capabilities.
+    const { mtimeNs } = await file.stat({ bigint: true })
+    const capability = mounts.attribute(own, CAPABILITY)
+    const size = mtimeNs < 0n ? -mtimeNs : mtimeNs
+    const time = `@${mtimeNs < 0n ? '-' : ''}${size / NS_PER_SECOND}.${String(size % NS_PER_SECOND).padStart(9, '0')}`
+    for (const argv of [
+      ['fallocate', '--dig-holes'],
+      ['touch', '-m', '-d', time],
+    ]) {
+      const { code, stderr } = await processes.run([...argv, '/proc/self/fd/3'], { fd: file.fd, signal })
+      if (code !== 0 && !stderr.includes('supported'))
+        throw resticFailed(`cannot make ${path.toString()} sparse: ${stderr.toString().trim()}`)
+    }
+    if (capability !== undefined) mounts.setAttribute(own, CAPABILITY, capability)
+  } finally {
+    await file.close()
+  }
+}

@@ -1,0 +1,91 @@
+import { VOLUME_NODE_RPC } from '../../../api/generated/methods.ts'
+import type { Volume } from '../../../api/generated/objects.ts'
+import { settingsOf, volumeName } from '../../../api/swarm/volume/volume-labels.ts'
+import { writersOf, type VolumeHost } from './volume-host.ts'
+
+export const RENEW_MS = 3_000
+
+/** Kills each container whose lease has ended. It outlives the daemon, as containers do, but not a reboot. */
+export interface Fence extends Disposable {
+  /** The clock of the leases. */
+  uptimeSeconds(): number
+  /** Those with a lease. */
+  containerIds(): readonly string[]
+  has(containerId: string): boolean
+  set(containerId: string, untilSeconds: number): void
+  delete(containerId: string): void
+  /** Makes sure that the leases which were set are enforced. */
+  enforce(): void
+  /** Logs what it has done since the last call. */
+  report(): void
+}
+
+/** Self-fencing for volumes with automatic failover: their containers run only while the leader renews the lease. */
+export class Leases implements Disposable {
+  readonly #host: VolumeHost
+  readonly #fence: Fence
+
+  constructor(host: VolumeHost, fence: Fence) {
+    this.#host = host
+    this.#fence = fence
+  }
+
+  /** Renews the leases of running containers, and ends those that no volume needs. @param owned all of this node */
+  async renewAll(owned: readonly Volume[], signal: AbortSignal): Promise<void> {
+    const leased = owned.filter(volume => settingsOf(volume).failoverMs !== undefined)
+    // First, so that a container which starts meanwhile is seen in one of the two states.
+    const idle: string[] = []
+    for (const id of this.#fence.containerIds()) if (!(await this.#isStarting(id))) idle.push(id)
+    const users = new Map<string, Volume[]>()
+    for (const volume of leased)
+      for (const { id } of await writersOf(this.#host, [volumeName(volume)]))
+        users.set(id, [...(users.get(id) ?? []), volume])
+    for (const id of idle) if (!users.has(id)) this.#fence.delete(id)
+    try {
+      if (leased.length > 0) await this.#renew(leased, users, signal)
+    } finally {
+      this.#fence.report()
+    }
+  }
+
+  /** Gives a container its lease before it starts. @returns false if the leader refuses it */
+  async begin(containerId: string, volumes: readonly Volume[], signal: AbortSignal): Promise<boolean> {
+    const leased = volumes.filter(volume => settingsOf(volume).failoverMs !== undefined)
+    return leased.length === 0 || this.#renew(leased, new Map([[containerId, leased]]), signal)
+  }
+
+  [Symbol.dispose](): void {
+    this.#fence[Symbol.dispose]()
+  }
+
+  async #renew(
+    volumes: readonly Volume[],
+    users: ReadonlyMap<string, readonly Volume[]>,
+    signal: AbortSignal,
+  ): Promise<boolean> {
+    // Counted from before the request, so that the lease ends here before the leader thinks so.
+    const askedAt = this.#fence.uptimeSeconds()
+    // The leader learns of a lease only once it is enforced.
+    for (const [id, used] of users) if (!this.#fence.has(id)) this.#write(id, used, askedAt)
+    if (users.size > 0) this.#fence.enforce()
+    const leases = Object.fromEntries(volumes.map(volume => [volume.id, settingsOf(volume).failoverMs ?? 0]))
+    const { ids } = await this.#host.leader.call(
+      VOLUME_NODE_RPC.renewLease,
+      { leases },
+      { signal, timeoutMs: RENEW_MS },
+    )
+    for (const [id, used] of users) if (used.every(volume => ids.includes(volume.id))) this.#write(id, used, askedAt)
+    if (users.size > 0) this.#fence.enforce()
+    return volumes.every(({ id }) => ids.includes(id))
+  }
+
+  #write(containerId: string, volumes: readonly Volume[], fromSeconds: number): void {
+    const leaseMs = Math.min(...volumes.map(volume => settingsOf(volume).failoverMs ?? 0))
+    this.#fence.set(containerId, Math.floor(fromSeconds + leaseMs / 1000))
+  }
+
+  async #isStarting(containerId: string): Promise<boolean> {
+    const container = await this.#host.engine.containers.inspect(containerId).catch(() => undefined)
+    return container?.State?.Status === 'created'
+  }
+}

@@ -1,0 +1,102 @@
+import { dirname, join } from 'node:path'
+import { MARK_FILE } from '../../../../agent/engine/volume/kept-volumes.ts'
+import { TREES_FOLDER, type VolumeRecord } from '../../../../agent/engine/volume/volume-records.ts'
+import type { VolumeHost } from './volume-host.ts'
+
+/** Says whose data a local volume holds. It lies beside the data, where containers do not see it. */
+export interface OwnerMark {
+  /** Of the cluster's record. */
+  readonly id: string
+  readonly epoch: number
+  /** The volume holds nothing of value: no task has started with it yet, or its data was set aside. */
+  readonly isBlank?: boolean
+  /** A disk was mounted at its data when a task last started. */
+  readonly hasOwnDisk?: boolean
+  /** Its data was set aside, since the volume went on without it. */
+  readonly isRetired?: boolean
+  /** A tree that is being renamed into place. */
+  readonly installing?: string
+  /** Another volume whose data is being renamed into place. */
+  readonly taking?: string
+}
+
+/** The marks of this node's volumes, and the ids of marked volumes that users have removed. */
+export class OwnerMarks {
+  readonly #host: VolumeHost
+  readonly #marks = new Map<string, { readonly mark: OwnerMark; readonly record: VolumeRecord }>()
+  #removed: readonly string[] = []
+
+  constructor(host: VolumeHost) {
+    this.#host = host
+  }
+
+  get removed(): readonly string[] {
+    return this.#removed
+  }
+
+  async open(): Promise<void> {
+    const { engine, files, logger } = this.#host
+    const read = <T>(path: string): Promise<T | undefined> =>
+      files
+        .readJson<T>(path)
+        .catch((err: unknown) => void logger.error('cannot read the state of a volume', { path, err }))
+    this.#removed = (await read<string[]>(this.#removedPath)) ?? []
+    for (const record of engine.volumeIndex.all()) {
+      const mark = record.anonymous ? undefined : await read<OwnerMark>(this.#path(record.name))
+      if (mark !== undefined) this.#marks.set(record.name, { mark, record })
+    }
+  }
+
+  /** Undefined also if the volume's folder has vanished under the engine. */
+  get(name: string): OwnerMark | undefined {
+    const mark = this.#marks.get(name)?.mark
+    return mark !== undefined && this.#host.files.exists(this.#path(name)) ? mark : undefined
+  }
+
+  entries(): readonly (readonly [name: string, mark: OwnerMark])[] {
+    return [...this.#marks.keys()].flatMap(name => {
+      const mark = this.get(name)
+      return mark === undefined ? [] : [[name, mark] as const]
+    })
+  }
+
+  async set(name: string, mark: OwnerMark): Promise<void> {
+    const record = this.#host.engine.volumeIndex.find(name)
+    await this.#host.files.writeJson(this.#path(name), mark)
+    if (record !== undefined) this.#marks.set(name, { mark, record })
+  }
+
+  /** Forgets a mark, so that the removal of its volume does not count as a user's. */
+  drop(name: string): void {
+    this.#marks.delete(name)
+  }
+
+  /** Notes the marked volumes that were removed through the API: that loss was chosen, unlike that of a disk. */
+  async noteRemovals(): Promise<void> {
+    const gone = [...this.#marks].filter(([name, { record }]) => this.#host.engine.volumeIndex.find(name) !== record)
+    if (gone.length === 0) return
+    for (const [name] of gone) this.#marks.delete(name)
+    await this.#saveRemoved([...this.#removed, ...gone.flatMap(([, { mark }]) => (mark.isRetired ? [] : mark.id))])
+  }
+
+  /** Keeps only the removals that the leader has not applied yet. */
+  async retainRemovals(ids: ReadonlySet<string>): Promise<void> {
+    const left = this.#removed.filter(id => ids.has(id))
+    if (left.length < this.#removed.length) await this.#saveRemoved(left)
+  }
+
+  async #saveRemoved(ids: readonly string[]): Promise<void> {
+    // First, so that the leader hears of a removal also while the disk is full.
+    this.#removed = ids
+    await this.#host.files.makeFolder(dirname(this.#removedPath), 0o700)
+    await this.#host.files.writeJson(this.#removedPath, ids)
+  }
+
+  get #removedPath(): string {
+    return join(this.#host.volumesFolder, TREES_FOLDER, 'removed.json')
+  }
+
+  #path(name: string): string {
+    return join(this.#host.volumesFolder, name, MARK_FILE)
+  }
+}

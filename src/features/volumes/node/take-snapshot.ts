@@ -1,0 +1,44 @@
+import { createId } from '../../../base/ids.ts'
+import { LocalSource } from './transfer/local-source.ts'
+import { Replica } from './transfer/replica.ts'
+import { requireRsync } from './transfer/rsync.ts'
+import type { TransferParts } from './transfer/transfer-jobs.ts'
+import type { TakeSnapshot } from './volume-job.ts'
+
+/**
+ * Snapshots of this node's volumes: a clone where the file system has reflinks, else a copy on the same disk, made as
+ * for another node. Without a freeze they are the live folders, and the last hook runs at disposal.
+ */
+export function snapshotTaker({ host, trees, check }: Omit<TransferParts, 'arrivalsOf' | 'carrier'>): TakeSnapshot {
+  return async (volumes, signal) => {
+    for (const volume of volumes) await check(volume)
+    const treeId = createId(host.random)
+    const ids = volumes.map(({ id }) => id)
+    const source = new LocalSource({ host, trees, volumes, purpose: 'copy', signal })
+    const held = trees.hold(treeId, ids)
+    const dispose = async (): Promise<void> => {
+      await source[Symbol.asyncDispose]()
+      await held[Symbol.asyncDispose]()
+    }
+    const snapshot = (folderOf: (id: string) => string, ageMs: number) => ({
+      paths: new Map(ids.map(id => [id, folderOf(id)])),
+      atMs: Math.round(host.clock.nowMs() - ageMs),
+      [Symbol.asyncDispose]: dispose,
+    })
+    try {
+      if (source.freezeMs > 0) await source.describe()
+      if (source.freezeMs === 0 || (await source.canClone())) {
+        await source.before()
+        if (source.freezeMs > 0) await source.hold(host.clock.nowMs())
+        return snapshot(id => source.folderOf(id), source.freezeMs > 0 ? await source.release() : 0)
+      }
+      await requireRsync(host.kernel.processes, host.hostname)
+      const replica = new Replica({ host, trees, source, volumes, treeId, signal })
+      await replica.catchUp()
+      return snapshot(id => trees.dataOf(id, treeId), await replica.finish(false))
+    } catch (error) {
+      await dispose()
+      throw error
+    }
+  }
+}

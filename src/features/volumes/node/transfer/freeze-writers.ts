@@ -1,0 +1,85 @@
+import { createLatch } from '../../../../base/async/latch.ts'
+import { isFrozen, freeze, thaw } from '../../../../../agent/engine/container/run/freezer.ts'
+import type { VolumeHost } from '../volume-host.ts'
+import { watchdogLog } from '../watchdog-log.ts'
+import { TEXT as WATCHDOG } from './thaw-watchdog.sh.js'
+
+/** The daemon's own timer comes first. */
+const WATCHDOG_MARGIN_MS = 1_000
+
+export interface Freeze {
+  /** Thaws the containers; idempotent. @returns whether they were frozen until now */
+  end(): boolean
+}
+
+/** Freezes containers for at most `limitMs`. Those that a user has paused stay so. */
+export async function freezeWriters(
+  host: VolumeHost,
+  containerIds: readonly string[],
+  limitMs: number,
+): Promise<Freeze> {
+  // A copy and a backup take turns: the first to end would thaw the containers under the other.
+  const over = createLatch()
+  for (const id of containerIds.toSorted())
+    await new Promise<void>(
+      onTurn =>
+        void host.freezeTurns.run(id, () => {
+          onTurn()
+          return over.opened
+        }),
+    )
+  try {
+    return await freezeNow(host, containerIds, limitMs, () => over.open())
+  } catch (error) {
+    over.open()
+    throw error
+  }
+}
+
+async function freezeNow(
+  host: VolumeHost,
+  containerIds: readonly string[],
+  limitMs: number,
+  onEnd: () => void,
+): Promise<Freeze> {
+  const { kernel, clock, engine } = host
+  const all = containerIds.flatMap(id => engine.cgroupOf(id) ?? [])
+  const cgroups = all.filter(cgroup => !isFrozen(kernel, cgroup))
+  const [text, file] = kernel.cgroups.version === 1 ? ['THAWED', 'freezer.state'] : ['0', 'cgroup.freeze']
+  const files = cgroups.map(cgroup => kernel.cgroups.filePath(cgroup, 'freezer', file))
+  const seconds = String((limitMs + WATCHDOG_MARGIN_MS) / 1000)
+  const argv = ['/bin/sh', '-c', WATCHDOG, 'shoal-volume-thaw', seconds, text, ...files]
+  const watchdog = kernel.processes.spawnMonitor(argv, { stderrPath: watchdogLog(host) }).control
+  watchdog.on('error', () => undefined).resume()
+  let [isOver, isExpired] = [false, false]
+  const end = (): boolean => {
+    if (isOver) return false
+    isOver = true
+    timer.cancel()
+    const wasFrozen = all.every(cgroup => isFrozen(kernel, cgroup))
+    for (const cgroup of cgroups) thawQuietly(host, cgroup)
+    watchdog.end('x')
+    onEnd()
+    return wasFrozen && !isExpired
+  }
+  const timer = clock.after(limitMs, () => {
+    isExpired = true
+    end()
+  })
+  // All at once, so that the instant is the same for all.
+  const results = await Promise.allSettled(cgroups.map(cgroup => freeze(kernel, cgroup, clock)))
+  // On cgroup v1 freeze() writes the state again and again, also after the limit.
+  if (isOver) for (const cgroup of cgroups) thawQuietly(host, cgroup)
+  const failed = results.find(result => result.status === 'rejected')
+  if (failed === undefined) return { end }
+  end()
+  throw failed.reason
+}
+
+function thawQuietly({ kernel, logger }: VolumeHost, cgroup: string): void {
+  try {
+    thaw(kernel, cgroup)
+  } catch (err) {
+    logger.debug('cannot thaw a container, which may have ended', { cgroup, err })
+  }
+}

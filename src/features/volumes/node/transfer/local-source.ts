@@ -1,0 +1,213 @@
+import { createReadStream, mkdirSync } from 'node:fs'
+import { rm, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import type { Duplex } from 'node:stream'
+import type { Volume } from '../../../../api/generated/objects.ts'
+import { settingsOf, volumeName } from '../../../../api/swarm/volume/volume-labels.ts'
+import { createId } from '../../../../base/ids.ts'
+import { poll } from '../../../../base/async/poll.ts'
+import { dataFolderOf } from '../set-aside.ts'
+import type { TreeStore } from '../tree-store.ts'
+import { writersOf, type VolumeHost } from '../volume-host.ts'
+import { freezeWriters, type Freeze } from './freeze-writers.ts'
+import { Hooks } from './hooks.ts'
+import { serveRsync } from './rsync.ts'
+import { transferFailed, type Source, type SurveyQuery, type VolumeFacts } from './source.ts'
+import { changesSince, measureTree, saveSurvey, survey } from './survey.ts'
+
+/** File times have the resolution of a clock tick, on some file systems of a second or two. */
+const STAMP_MARGIN_MS = 2_000
+/** Time for a container to end whose task the managers already count as stopped. */
+const STOP_WAIT_MS = 60_000
+const STOP_POLL_MS = 50
+/** Cloning takes about 0.1 ms for each file, so with more files sending the difference is the shorter freeze. */
+const CLONE_FILES_MAX = 10_000
+
+export interface LocalSourceOptions {
+  readonly host: VolumeHost
+  readonly trees: TreeStore
+  readonly volumes: readonly Volume[]
+  /** For a move the containers are stopped; for a copy they are frozen. */
+  readonly purpose: 'move' | 'copy'
+  readonly signal: AbortSignal
+}
+
+/** Gives out the data of this node's volumes for one transfer. Disposal thaws, runs the last hook, and cleans up. */
+export class LocalSource implements Source, AsyncDisposable {
+  readonly #options: LocalSourceOptions
+  readonly #id: string
+  readonly #folder: string
+  readonly #hooks: Hooks
+  readonly #clones: AsyncDisposable
+  readonly #connections = new Set<Duplex>()
+  #files = Infinity
+  #served = 0
+  #isCloned = false
+  #hold: { readonly atMs: number; readonly writers: readonly string[]; readonly freeze?: Freeze } | undefined
+
+  constructor(options: LocalSourceOptions) {
+    const { host, trees, volumes } = options
+    this.#options = options
+    this.#id = createId(host.random)
+    this.#folder = join(host.runFolder, 'transfers', this.#id)
+    this.#hooks = new Hooks(host, volumes)
+    this.#clones = trees.hold(
+      this.#id,
+      volumes.map(({ id }) => id),
+    )
+    mkdirSync(this.#folder, { recursive: true, mode: 0o700 })
+  }
+
+  /** The longest freeze; 0 if the data is read while it changes. */
+  get freezeMs(): number {
+    return Math.max(...this.#options.volumes.map(volume => settingsOf(volume).freezeMs))
+  }
+
+  /** The folder with the volume's data: its clone once there is one. */
+  folderOf(volumeId: string): string {
+    const { host, trees, volumes } = this.#options
+    const volume = volumes.find(({ id }) => id === volumeId)
+    if (volume === undefined) throw transferFailed(`volume ${volumeId} is no part of this transfer`)
+    return this.#isCloned ? trees.dataOf(volumeId, this.#id) : dataFolderOf(host, volumeName(volume))
+  }
+
+  async describe(): Promise<Readonly<Record<string, VolumeFacts>>> {
+    const { host, volumes, purpose, signal } = this.#options
+    const plain = (await this.#writers()).find(({ service }) => service === '')
+    if (purpose === 'move' && plain !== undefined)
+      throw transferFailed(
+        `container ${plain.name} on node ${host.hostname} uses it, and belongs to no service: stop it`,
+      )
+    const facts: Record<string, VolumeFacts> = {}
+    for (const volume of volumes) {
+      const labels = host.engine.volumeIndex.find(volumeName(volume))?.labels ?? {}
+      facts[volume.id] = { ...(await measureTree(host, this.folderOf(volume.id), signal)), labels }
+    }
+    this.#files = Object.values(facts).reduce((sum, { files }) => sum + files, 0)
+    return facts
+  }
+
+  async stamp(): Promise<number> {
+    const { clock, kernel, volumesFolder } = this.#options.host
+    const stampMs = clock.nowMs() - STAMP_MARGIN_MS
+    // A write through mmap changes the file's time only if the page was clean.
+    await kernel.mounts.sync(volumesFolder)
+    return stampMs
+  }
+
+  async survey(volumeId: string, query: SurveyQuery): Promise<AsyncIterable<Uint8Array>> {
+    // By way of a file, so that a failed scan is the answer to the call, and no broken connection.
+    if (!this.#isCloned) await this.#scan(volumeId, query)
+    return createReadStream(this.#surveyOf(volumeId))
+  }
+
+  async rsync(volumeId: string, password: string): Promise<Duplex> {
+    const name = String(this.#served++)
+    const settings = { folder: this.folderOf(volumeId), password, configFolder: this.#folder, name }
+    const connection = serveRsync(this.#options.host.kernel.processes, settings)
+    this.#connections.add(connection.once('close', () => this.#connections.delete(connection)))
+    return connection
+  }
+
+  async before(): Promise<boolean> {
+    return this.#options.purpose === 'copy' && this.#hooks.before(this.#options.signal)
+  }
+
+  async hold(sinceMs: number): Promise<void> {
+    const { host, purpose } = this.#options
+    if (purpose === 'move') await this.#untilUnused()
+    const mayClone = await this.canClone()
+    const writers = purpose === 'move' ? [] : (await this.#writers()).map(({ id }) => id)
+    const freezes = purpose === 'copy' && this.freezeMs > 0 && writers.length > 0
+    const freeze = freezes ? { freeze: await freezeWriters(host, writers, this.freezeMs) } : {}
+    this.#hold = { atMs: host.clock.monotonicMs(), writers, ...freeze }
+    if (mayClone) await this.#clone(sinceMs)
+  }
+
+  async release(): Promise<number> {
+    const heldAtMs = this.#hold?.atMs ?? 0
+    if (!this.#isCloned) await this.#endHold()
+    return this.#options.host.clock.monotonicMs() - heldAtMs
+  }
+
+  /** Whether a hold clones the volumes with reflinks (XFS, btrfs), and so ends at once. Valid after describe(). */
+  async canClone(): Promise<boolean> {
+    const { host, trees, volumes, purpose } = this.#options
+    if (purpose === 'move' || this.freezeMs === 0 || this.#files > CLONE_FILES_MAX) return false
+    const probe = `${await trees.open(volumes[0]?.id ?? '', this.#id)}.probe`
+    await writeFile(probe, 'x')
+    return (await host.kernel.processes.run(['cp', '--reflink=always', probe, `${probe}2`])).code === 0
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.#hold?.freeze?.end()
+    for (const connection of this.#connections) connection.destroy()
+    await this.#hooks.after().catch((err: unknown) => this.#options.host.logger.warn('a hook failed', { err }))
+    await this.#clones[Symbol.asyncDispose]()
+    await rm(this.#folder, { recursive: true, force: true })
+  }
+
+  async #clone(sinceMs: number): Promise<void> {
+    const { host, trees, volumes, signal } = this.#options
+    for (const { id } of volumes) {
+      // Clones have new ctimes, so the survey is that of the originals.
+      await this.#scan(id, changesSince(sinceMs))
+      const argv = [
+        'cp',
+        '-a',
+        '--preserve=xattr',
+        '--reflink=always',
+        '-T',
+        this.folderOf(id),
+        await trees.open(id, this.#id),
+      ]
+      const { code, stderr } = await host.kernel.processes.run(argv, { signal })
+      if (code !== 0) throw transferFailed(`cannot clone the volume: ${stderr.toString().split('\n')[0]}`)
+    }
+    await this.#endHold()
+    this.#isCloned = true
+  }
+
+  async #endHold(): Promise<void> {
+    const { host, purpose } = this.#options
+    const hold = this.#hold
+    if (hold === undefined) throw transferFailed('the data was not held')
+    const wasFrozen = hold.freeze?.end() ?? true
+    const started = (await this.#writers()).find(({ id }) => !hold.writers.includes(id))
+    await this.#hooks.after()
+    if (!wasFrozen)
+      throw transferFailed(
+        `the last changes were not copied within the freeze of ${this.freezeMs / 1000} s on node ${host.hostname}; ` +
+          'the label shoal.volume.freeze allows a longer one',
+      )
+    if (started !== undefined && (purpose === 'move' || this.freezeMs > 0))
+      throw transferFailed(`container ${started.name} started during the last pass`)
+  }
+
+  async #untilUnused(): Promise<void> {
+    const { host, signal } = this.#options
+    let user: string | undefined
+    const isSettled = async (): Promise<boolean> => {
+      const [writer] = await this.#writers()
+      user = writer?.name
+      // Nothing will stop a container that belongs to no service.
+      return writer === undefined || writer.service === ''
+    }
+    await poll(isSettled, { clock: host.clock, signal, intervalMs: STOP_POLL_MS, timeoutMs: STOP_WAIT_MS })
+    if (user !== undefined) throw transferFailed(`container ${user} on node ${host.hostname} still uses it`)
+  }
+
+  async #scan(volumeId: string, query: SurveyQuery): Promise<void> {
+    const { host, signal } = this.#options
+    await saveSurvey(survey(host, this.folderOf(volumeId), query, signal), this.#surveyOf(volumeId))
+  }
+
+  #surveyOf(volumeId: string): string {
+    this.folderOf(volumeId)
+    return join(this.#folder, `${volumeId}.survey`)
+  }
+
+  #writers(): ReturnType<typeof writersOf> {
+    return writersOf(this.#options.host, this.#options.volumes.map(volumeName))
+  }
+}

@@ -1,0 +1,145 @@
+import { statfs } from 'node:fs/promises'
+import type { Volume } from '../../../../api/generated/objects.ts'
+import { dataEpoch } from '../../../../api/swarm/volume/data-epoch.ts'
+import { volumeName } from '../../../../api/swarm/volume/volume-labels.ts'
+import type { TransferProgress } from '../../../../api/generated/volumes.ts'
+import { humanSize } from '../../../../base/human-size.ts'
+import type { TreeStore } from '../tree-store.ts'
+import type { VolumeHost } from '../volume-host.ts'
+import { transferFailed, type Source, type VolumeFacts } from './source.ts'
+import { TreePuller } from './tree-puller.ts'
+
+/** Passes repeat until one is this short, or no shorter than the one before: the last one will take about as long. */
+const SHORT_PASS_MS = 2_000
+const PASSES_MAX = 6
+
+export interface ReplicaOptions {
+  readonly host: VolumeHost
+  readonly trees: TreeStore
+  readonly source: Source
+  readonly volumes: readonly Volume[]
+  readonly treeId: string
+  readonly signal: AbortSignal
+}
+
+/** Builds trees of one instant from the volumes of a source: passes while they change, then one while they are held. */
+export class Replica {
+  readonly #options: ReplicaOptions
+  readonly #pullers: TreePuller[] = []
+  #facts: Readonly<Record<string, VolumeFacts>> = {}
+  /** The trees have every change from before this time of the source. */
+  #sinceMs = 0
+  #pass = { number: 0, bytes: 0, startedAtMs: 0 }
+
+  constructor(options: ReplicaOptions) {
+    this.#options = options
+  }
+
+  /** By volume id. */
+  get bytes(): Readonly<Record<string, number>> {
+    return Object.fromEntries(Object.entries(this.#facts).map(([id, { bytes }]) => [id, bytes]))
+  }
+
+  get progress(): TransferProgress {
+    const { number, bytes, startedAtMs } = this.#pass
+    const seconds = Math.max(this.#options.host.clock.monotonicMs() - startedAtMs, 1) / 1000
+    const totalBytes = Object.values(this.bytes).reduce((sum, each) => sum + each, 0)
+    return { pass: number, bytes, totalBytes, bytesPerSecond: Math.round(bytes / seconds) }
+  }
+
+  /** Copies while the tasks run, until little is left. */
+  async catchUp(): Promise<void> {
+    const { source } = this.#options
+    const [facts, stampMs] = await Promise.all([source.describe(), source.stamp()])
+    this.#facts = facts
+    await this.#open()
+    let lastMs = await this.#run(puller => puller.first())
+    this.#sinceMs = stampMs
+    for (let isShorter = true; isShorter && lastMs > SHORT_PASS_MS && this.#pass.number < PASSES_MAX;) {
+      const tookMs = await this.#livePass()
+      isShorter = tookMs < lastMs * 0.8
+      lastMs = tookMs
+    }
+    // A dump that the hook writes is copied before the freeze.
+    if (await source.before()) await this.#livePass()
+  }
+
+  /**
+   * Copies the rest while the source holds the data still.
+   * @param isLive it does not: the volume asks for no freeze
+   * @returns the time since the instant that the trees show
+   */
+  async finish(isLive: boolean): Promise<number> {
+    const { source } = this.#options
+    await source.hold(this.#sinceMs)
+    this.#begin()
+    for (const puller of this.#pullers)
+      await puller.changes(this.#sinceMs, isLive).catch((error: unknown) => this.#fail(error))
+    return source.release()
+  }
+
+  /** Flushes the trees and marks them as complete. */
+  async complete(): Promise<void> {
+    const { host, trees, volumes, treeId } = this.#options
+    for (const volume of volumes)
+      await trees.complete(volume.id, treeId, {
+        copyOf: { name: volumeName(volume), nodeId: host.nodeId },
+        labels: this.#facts[volume.id]?.labels ?? {},
+        source: { epoch: dataEpoch(volume), sinceMs: this.#sinceMs },
+      })
+  }
+
+  /** A freeze that was too short is the better explanation for files that changed in the last pass. */
+  async #fail(error: unknown): Promise<never> {
+    const reason = await this.#options.source.release().then(
+      () => error,
+      (released: unknown) => released,
+    )
+    throw reason instanceof Error && reason.message.includes('freeze') ? reason : error
+  }
+
+  async #open(): Promise<void> {
+    const { host, trees, source, volumes, treeId, signal } = this.#options
+    let neededBytes = 0
+    for (const volume of volumes) {
+      const facts = this.#facts[volume.id]
+      if (facts === undefined) throw transferFailed('the source does not have all volumes of the transfer')
+      const copy = volume.copies.find(({ nodeId }) => nodeId === host.nodeId)
+      const note = copy === undefined ? undefined : await trees.noteOf(volume.id, copy.treeId)
+      // The ctimes of another epoch are those of another node, so all files are compared.
+      const sinceMs = note?.source?.epoch === dataEpoch(volume) ? note.source.sinceMs : 0
+      neededBytes += facts.bytes - (copy !== undefined && note !== undefined ? copy.bytes : 0)
+      await trees.remove(volume.id, treeId)
+      const spareSinceMs = sinceMs > 0 ? await trees.takeSpare(volume.id, dataEpoch(volume), treeId) : undefined
+      const basis = copy && note && { folder: trees.dataOf(volume.id, copy.treeId), sinceMs, spareSinceMs }
+      const into = await trees.open(volume.id, treeId)
+      const onBytes = (count: number): void => void (this.#pass.bytes += count)
+      this.#pullers.push(new TreePuller({ host, source, volumeId: volume.id, facts, into, basis, onBytes, signal }))
+    }
+    const { bfree, bsize } = await statfs(host.volumesFolder)
+    if (bfree * bsize < neededBytes)
+      throw transferFailed(
+        `the disk has ${humanSize(bfree * bsize, 3)} free, and the data needs ${humanSize(neededBytes, 3)}`,
+      )
+  }
+
+  async #livePass(): Promise<number> {
+    const stampMs = await this.#options.source.stamp()
+    const tookMs = await this.#run(puller => puller.changes(this.#sinceMs, true))
+    this.#sinceMs = stampMs
+    return tookMs
+  }
+
+  /** Runs a pass and flushes it, so that the last flush has little to do. @returns its duration */
+  async #run(pull: (puller: TreePuller) => Promise<void>): Promise<number> {
+    const { clock, kernel, volumesFolder } = this.#options.host
+    this.#begin()
+    for (const puller of this.#pullers) await pull(puller)
+    await kernel.mounts.sync(volumesFolder)
+    return clock.monotonicMs() - this.#pass.startedAtMs
+  }
+
+  #begin(): void {
+    this.#pass = { number: this.#pass.number + 1, bytes: 0, startedAtMs: this.#options.host.clock.monotonicMs() }
+  }
+}

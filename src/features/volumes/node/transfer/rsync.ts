@@ -1,0 +1,105 @@
+import { writeFileSync } from 'node:fs'
+import { createServer, type AddressInfo, type Socket } from 'node:net'
+import { join } from 'node:path'
+import type { Duplex } from 'node:stream'
+import type { Clock } from '../../../../base/clock.ts'
+import { streamOf } from '../../../../base/rpc.ts'
+import { howToInstall } from '../../../../../agent/kernel/host-programs.ts'
+import type { KernelProcesses } from '../../../../../agent/kernel/kernel.ts'
+import { splice } from './splice.ts'
+import { transferFailed } from './source.ts'
+
+const MODULE = 'volume'
+const USER = 'shoal'
+/** Owners by number, hard links, ACLs and extended attributes; times compared to the nanosecond. */
+const EXACT = ['--archive', '--hard-links', '--acls', '--xattrs', '--numeric-ids', '--modify-window=-1']
+/** Exit codes for "some files were not transferred" and "some files vanished". */
+const PARTIAL_CODES = [23, 24]
+/** Messages about files that a running service changed during the pass. The next pass has them. */
+const CHANGED =
+  /vanished|No such file or dir|No data available|failed verification|a directory|skipping file deletion|get_acl: /
+const SUMMARY = /^rsync (?:error|warning): /
+
+/** @throws ShoalError `volume-transfer-failed` if rsync is not installed */
+export async function requireRsync(processes: Pick<KernelProcesses, 'run'>, hostname: string): Promise<void> {
+  await processes.run(['rsync', '--version']).catch((cause: unknown) => {
+    throw transferFailed(`node ${hostname} has no rsync: ${howToInstall('rsync')}`, cause)
+  })
+}
+
+/**
+ * Starts an rsync daemon for one connection, as over a remote shell. It can only read, and only below its chroot, so a
+ * container that swaps a folder for a symbolic link gets no file of the host into its volume.
+ */
+export function serveRsync(
+  processes: Pick<KernelProcesses, 'spawnMonitor'>,
+  { folder, password, configFolder, name }: Readonly<Record<'folder' | 'password' | 'configFolder' | 'name', string>>,
+): Duplex {
+  const [config, secrets] = [join(configFolder, `${name}.conf`), join(configFolder, `${name}.secret`)]
+  writeFileSync(secrets, `${USER}:${password.replace(/\W/g, '')}\n`, { mode: 0o600 })
+  const settings = [
+    ...['log file = /dev/null', 'reverse lookup = no', `[${MODULE}]`, `path = ${folder}`, 'read only = yes'],
+    ...['use chroot = yes', 'uid = 0', 'gid = 0', 'numeric ids = yes', 'munge symlinks = no'],
+    ...[`auth users = ${USER}`, `secrets file = ${secrets}`],
+  ]
+  writeFileSync(config, `${settings.join('\n')}\n`, { mode: 0o600 })
+  // Without --server, rsync 3.5 takes no Unix socket for a connection, and listens on port 873 instead.
+  const argv = ['/bin/sh', '-c', 'exec rsync --server --daemon --config="$0" . <&3 >&3 3>&-', config]
+  return processes.spawnMonitor(argv, { stderrPath: '/dev/null' }).control.on('error', () => undefined)
+}
+
+export interface Pull {
+  readonly connection: Duplex
+  readonly clock: Clock
+  readonly password: string
+  readonly options: readonly string[]
+  readonly into: string
+  /** The source's files may change meanwhile. */
+  readonly isLive: boolean
+  readonly onBytes: (count: number) => void
+}
+
+/**
+ * Runs rsync against the daemon behind the connection, which it ends. rsync reaches it by a port on the loopback
+ * interface; the password keeps other users of the host from taking its place.
+ * @throws ShoalError `volume-transfer-failed`
+ */
+export async function pullWithRsync(
+  processes: Pick<KernelProcesses, 'run'>,
+  { connection, clock, password, options, into, isLive, onBytes }: Pull,
+  signal: AbortSignal,
+): Promise<void> {
+  let client: Socket | undefined
+  const server = createServer({ noDelay: true }, socket => {
+    server.close()
+    if (client !== undefined) return void socket.destroy()
+    client = socket
+    splice(socket, connection, clock)
+    connection.on('data', (chunk: Buffer) => onBytes(chunk.length))
+  })
+  try {
+    await new Promise<void>((resolve, reject) => server.once('error', reject).listen(0, '127.0.0.1', resolve))
+    const url = `rsync://${USER}@127.0.0.1:${(server.address() as AddressInfo).port}/${MODULE}/`
+    const argv = ['rsync', ...EXACT, ...options, '--password-file=-', url, `${into}/`]
+    const { code, stderr } = await processes.run(argv, { signal, input: streamOf(Buffer.from(`${password}\n`)) })
+    const lines = stderr
+      .toString()
+      .split('\n')
+      .filter(line => line !== '')
+    const errors = lines.filter(line => !SUMMARY.test(line) && !(isLive && CHANGED.test(line)))
+    if (code === 0 || (isLive && PARTIAL_CODES.includes(code) && errors.length === 0)) return
+    throw transferFailed(explain([...errors, ...lines], code))
+  } finally {
+    server.close()
+    client?.destroy()
+    connection.destroy()
+  }
+}
+
+function explain(lines: readonly string[], code: number): string {
+  const all = lines.join('\n')
+  if (/No space left on device|Disk quota exceeded/.test(all)) return 'the disk is full'
+  if (/connection unexpectedly closed|Connection reset|Broken pipe|did not see server greeting/.test(all))
+    return 'the connection between the nodes broke'
+  return lines[0] ?? `rsync ended with ${code}`
+}

@@ -1,0 +1,141 @@
+import type { Duplex } from 'node:stream'
+import { pipeline } from 'node:stream/promises'
+import type { Clock } from '../../../../base/clock.ts'
+import { messageOf } from '../../../../base/errors.ts'
+import { splice } from './splice.ts'
+import { transferFailed, type Source, type SurveyQuery, type VolumeFacts } from './source.ts'
+
+/**
+ * A Source over connections, one for each call: a line of JSON each way, then a list with a further NUL
+ * as its end, or rsync's protocol.
+ */
+
+const LINE_BYTES_MAX = 2 ** 20
+
+type Call =
+  | { readonly op: 'describe' | 'stamp' | 'before' | 'release' }
+  | { readonly op: 'hold'; readonly sinceMs: number }
+  | { readonly op: 'survey'; readonly volumeId: string; readonly query: SurveyQuery }
+  | { readonly op: 'rsync'; readonly volumeId: string; readonly password: string }
+
+interface Answer {
+  readonly result?: unknown
+  readonly error?: string
+}
+
+/** Answers one call. */
+export async function serveCall(source: Source, connection: Duplex, clock: Clock): Promise<void> {
+  const send = (answer: Answer): boolean => connection.write(`${JSON.stringify(answer)}\n`)
+  try {
+    const call = await readLine<Call>(connection)
+    if (call.op === 'rsync') {
+      const daemon = await source.rsync(call.volumeId, String(call.password))
+      send({})
+      return splice(connection, daemon, clock)
+    }
+    if (call.op === 'survey') {
+      const list = await source.survey(call.volumeId, call.query)
+      send({})
+      return await pipeline(terminated(list), connection.resume()).catch(() => void connection.destroy())
+    }
+    if (call.op === 'hold') await source.hold(Number(call.sinceMs)).then(() => send({}))
+    else if (['describe', 'stamp', 'before', 'release'].includes(call.op)) send({ result: await source[call.op]() })
+    else send({ error: `the source does not know the call ${call.op}: upgrade it` })
+  } catch (error) {
+    send({ error: messageOf(error) })
+  }
+  connection.end().resume()
+}
+
+export class RemoteSource implements Source {
+  readonly #connect: () => Promise<Duplex>
+
+  constructor(connect: () => Promise<Duplex>) {
+    this.#connect = connect
+  }
+
+  describe(): Promise<Readonly<Record<string, VolumeFacts>>> {
+    return this.#ask({ op: 'describe' })
+  }
+  stamp(): Promise<number> {
+    return this.#ask({ op: 'stamp' })
+  }
+  before(): Promise<boolean> {
+    return this.#ask({ op: 'before' })
+  }
+  hold(sinceMs: number): Promise<void> {
+    return this.#ask({ op: 'hold', sinceMs })
+  }
+  release(): Promise<number> {
+    return this.#ask({ op: 'release' })
+  }
+
+  async survey(volumeId: string, query: SurveyQuery): Promise<AsyncIterable<Uint8Array>> {
+    return untilTerminator((await this.#open({ op: 'survey', volumeId, query })).connection)
+  }
+
+  async rsync(volumeId: string, password: string): Promise<Duplex> {
+    return (await this.#open({ op: 'rsync', volumeId, password })).connection
+  }
+
+  async #ask<T>(call: Call): Promise<T> {
+    const { connection, result } = await this.#open(call)
+    connection.destroy()
+    return result as T
+  }
+
+  async #open(call: Call): Promise<{ readonly connection: Duplex; readonly result: unknown }> {
+    const connection = await this.#connect()
+    try {
+      connection.write(`${JSON.stringify(call)}\n`)
+      const { result, error } = await readLine<Answer>(connection)
+      if (error !== undefined) throw transferFailed(error)
+      return { connection, result }
+    } catch (error) {
+      connection.destroy()
+      throw error
+    }
+  }
+}
+
+async function* terminated(list: AsyncIterable<Uint8Array>): AsyncIterable<Uint8Array> {
+  yield* list
+  yield Buffer.of(0)
+}
+
+/** A list that was cut off must not pass for a short one. */
+async function* untilTerminator(connection: Duplex): AsyncIterable<Uint8Array> {
+  let previous = 0
+  for await (const chunk of connection as AsyncIterable<Buffer>) {
+    if (chunk.at(-1) === 0 && (chunk.at(-2) ?? previous) === 0) {
+      yield chunk.subarray(0, -1)
+      return
+    }
+    previous = chunk.at(-1) ?? previous
+    yield chunk
+  }
+  throw broken()
+}
+
+/** Reads a line, and leaves the connection paused with what follows it. */
+function readLine<T>(connection: Duplex): Promise<T> {
+  return new Promise<string>((resolve, reject) => {
+    let bytes = Buffer.alloc(0)
+    const onClose = (): void => reject(broken())
+    const onData = (chunk: Buffer): void => {
+      bytes = Buffer.concat([bytes, chunk])
+      const end = bytes.indexOf('\n')
+      if (end < 0 && bytes.length > LINE_BYTES_MAX) connection.destroy()
+      if (end < 0) return
+      connection.pause().off('data', onData).off('close', onClose).off('end', onClose)
+      if (end + 1 < bytes.length) connection.unshift(bytes.subarray(end + 1))
+      resolve(bytes.toString('utf8', 0, end))
+    }
+    if (connection.destroyed) onClose()
+    connection.on('data', onData).once('close', onClose).once('end', onClose)
+  }).then(line => JSON.parse(line) as T)
+}
+
+function broken(): Error {
+  return transferFailed('the connection between the nodes broke')
+}

@@ -1,0 +1,89 @@
+/** Scans of a volume by `shoal-monitor --survey`; agent/trees/survey.c has the format of the records. */
+import { createWriteStream } from 'node:fs'
+import { pipeline } from 'node:stream/promises'
+import { messageOf } from '../../../../base/errors.ts'
+import type { VolumeHost } from '../volume-host.ts'
+import { transferFailed, type SurveyQuery, type VolumeFacts } from './source.ts'
+
+export type SurveyHost = Pick<VolumeHost, 'kernel' | 'monitorPath'>
+
+export const RECORD = {
+  changed: 'c',
+  changedEarlier: 'e',
+  hardLinked: 'h',
+  large: 'l',
+  folder: 'd',
+  /** Also has an entry, an attribute or an ACL that changed. Comes with `folder`. */
+  changedFolder: 'D',
+  totals: 't',
+} as const
+
+export const DIGEST_LENGTH = 32
+const NEVER_MS = Number.MAX_SAFE_INTEGER
+
+/** A query for records that do not depend on ctimes. */
+export function queryOf(kinds: string): SurveyQuery {
+  return { kinds, earlierMs: NEVER_MS, sinceMs: NEVER_MS }
+}
+
+/** @param earlierMs changes from this time up to `sinceMs` are listed apart */
+export function changesSince(sinceMs: number, earlierMs = sinceMs): SurveyQuery {
+  const kinds = RECORD.changed + RECORD.changedEarlier + RECORD.hardLinked + RECORD.folder
+  return { kinds, earlierMs: Math.min(earlierMs, sinceMs), sinceMs }
+}
+
+export async function* survey(
+  { kernel, monitorPath }: SurveyHost,
+  folder: string,
+  { kinds, earlierMs, sinceMs }: SurveyQuery,
+  signal: AbortSignal,
+): AsyncIterable<Uint8Array> {
+  const times = [earlierMs, sinceMs].map(ms => String(Math.floor(ms)))
+  try {
+    for await (const chunk of kernel.processes.filter([monitorPath, '--survey', folder, kinds, ...times])) {
+      signal.throwIfAborted()
+      yield chunk
+    }
+  } catch (cause) {
+    signal.throwIfAborted()
+    throw transferFailed(`cannot read the volume: ${messageOf(cause)}`, cause)
+  }
+}
+
+export async function saveSurvey(records: AsyncIterable<Uint8Array>, file: string): Promise<void> {
+  await pipeline(records, createWriteStream(file, { mode: 0o600 }))
+}
+
+/** The items of a list in which each ends with a NUL, some at a time. File names are bytes, which latin1 preserves. */
+export async function* itemsOf(list: AsyncIterable<Uint8Array>): AsyncIterable<readonly string[]> {
+  let rest = ''
+  for await (const chunk of list) {
+    const items = (rest + Buffer.from(chunk).toString('latin1')).split('\0')
+    rest = items.pop() ?? ''
+    yield items
+  }
+}
+
+export async function measureTree(
+  host: SurveyHost,
+  folder: string,
+  signal: AbortSignal,
+): Promise<Omit<VolumeFacts, 'labels'>> {
+  let totals = ''
+  for await (const items of itemsOf(survey(host, folder, queryOf(RECORD.totals), signal))) totals += items.join('')
+  const [bytes = 0, files = 0, largeFiles = 0, holeBytes = 0] = totals.slice(1).split(' ').map(Number)
+  return { bytes, files, largeFiles, holeBytes }
+}
+
+/** The digests of all folders of a tree. Equal ones mean the same path, entries, sizes, times, owners and modes. */
+export async function folderDigests(host: SurveyHost, tree: string, signal: AbortSignal): Promise<ReadonlySet<bigint>> {
+  const digests = new Set<bigint>()
+  for await (const records of itemsOf(survey(host, tree, queryOf(RECORD.folder), signal)))
+    for (const record of records) digests.add(digestOf(record))
+  return digests
+}
+
+/** A number, since a slice of a string would keep the whole chunk in memory. */
+export function digestOf(folderRecord: string): bigint {
+  return BigInt(`0x${folderRecord.slice(1, 1 + DIGEST_LENGTH)}`)
+}

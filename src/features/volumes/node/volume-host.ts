@@ -1,0 +1,85 @@
+import type { Duplex } from 'node:stream'
+import type { ContainerInspectResponse } from '../../../api/engine/engine-json.ts'
+import type { Task } from '../../../api/generated/objects.ts'
+import { STACK_LABEL } from '../../../api/swarm/stack.ts'
+import type { Clock } from '../../../base/clock.ts'
+import type { KeyedMutex } from '../../../base/async/keyed-mutex.ts'
+import type { Logger } from '../../../base/logger.ts'
+import type { Random } from '../../../base/random.ts'
+import type { RpcCallOptions, RpcMethod } from '../../../base/rpc.ts'
+import type { LocalEngine } from '../../../../agent/engine/local-engine.ts'
+import type { VolumeFiles } from '../../../../agent/engine/volume/volume-files.ts'
+import type { Kernel } from '../../../../agent/kernel/kernel.ts'
+import type { NodePort } from '../../../../agent/node-port/node-port.ts'
+
+const TASK_LABEL = 'com.docker.swarm.task.id'
+const SERVICE_LABEL = 'com.docker.swarm.service.name'
+
+/** The way to the leader, through the agent's session. */
+export interface VolumeLeader {
+  /** Retries while there is no session, up to the time limit. */
+  call<Req, Res>(method: RpcMethod<Req, Res>, request: Req, options?: RpcCallOptions): Promise<Res>
+  /** Fails at once without a session, and when it ends. */
+  stream<Req, Res>(method: RpcMethod<Req, Res>, request: Req, signal: AbortSignal): AsyncIterable<Res>
+  /** Resolves when the leader has joined this node to the transfer's other one. */
+  tunnel(transferId: string, signal: AbortSignal): Promise<Duplex>
+}
+
+/** What the work on sticky volumes needs of its node. */
+export interface VolumeHost {
+  readonly nodeId: string
+  readonly hostname: string
+  /** The engine's folder of volumes. */
+  readonly volumesFolder: string
+  /** A folder of its own below the exec root, for state that a reboot ends. */
+  readonly runFolder: string
+  readonly engine: Pick<LocalEngine, 'containers' | 'volumes' | 'volumeIndex' | 'keptVolumes' | 'cgroupOf' | 'eventLog'>
+  readonly files: VolumeFiles
+  readonly kernel: Kernel
+  readonly monitorPath: string
+  readonly leader: VolumeLeader
+  readonly port: NodePort
+  /** Runs a shell command in a container. @throws ShoalError `hook-failed` */
+  readonly runHook: (containerId: string, command: string, signal: AbortSignal) => Promise<void>
+  /** Pulls the task's image. @throws if this node could not start it */
+  readonly prepareFor: (task: Task, signal: AbortSignal) => Promise<void>
+  /** By container id. */
+  readonly freezeTurns: KeyedMutex
+  readonly clock: Clock
+  readonly random: Random
+  readonly logger: Logger
+}
+
+export interface VolumeWriter {
+  readonly id: string
+  readonly name: string
+  readonly imageId: string
+  /** Both '' for a container that belongs to no task. */
+  readonly service: string
+  readonly taskId: string
+  readonly stack: string | undefined
+  /** Those of the volumes that it may write. */
+  readonly writes: readonly string[]
+}
+
+/** The containers that have one of the volumes mounted now. */
+export async function writersOf(
+  { engine }: Pick<VolumeHost, 'engine'>,
+  names: readonly string[],
+): Promise<readonly VolumeWriter[]> {
+  const containers = names.length === 0 ? [] : await engine.containers.list({ filters: { volume: [...names] } })
+  return containers.map(({ Id = '', Names, ImageID = '', Labels, Mounts }) => ({
+    id: Id,
+    name: Names?.[0]?.replace(/^\//, '') ?? Id,
+    imageId: ImageID,
+    writes: writable(names, Mounts),
+    taskId: Labels?.[TASK_LABEL] ?? '',
+    stack: Labels?.[STACK_LABEL],
+    service: Labels?.[TASK_LABEL] === undefined ? '' : (Labels[SERVICE_LABEL] ?? ''),
+  }))
+}
+
+/** Those of the volumes that are mounted for writing. */
+export function writable(names: readonly string[], mounts: ContainerInspectResponse['Mounts']): readonly string[] {
+  return names.filter(name => mounts?.some(({ Name, RW }) => Name === name && RW !== false))
+}
