@@ -56,7 +56,7 @@ export interface FeatureWork {
   readonly services?: readonly LeaderService[]
 }
 
-/** All that a manager knows of a feature. manager/features.ts lists them. */
+/** All that a manager knows of a feature. src/features/manager.ts lists them. */
 export interface ManagerFeature<Work extends FeatureWork = FeatureWork> {
   /** The types that it owns in the store. */
   readonly kinds?: readonly Pick<ResourceKind<unknown>, 'type'>[]

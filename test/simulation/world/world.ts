@@ -1,5 +1,5 @@
 import type { ManagerFeature } from '../../../manager/feature/feature.ts'
-import { FEATURES } from '../../../manager/features.ts'
+import { FEATURES } from '../../../src/features/manager.ts'
 import type { ManagerOptions } from '../../../manager/manager.ts'
 import { noLeader } from '../../../manager/raft/not-leader.ts'
 import type { ObjectStore, StoreTx, StoreView } from '../../../manager/store/object-store.ts'
