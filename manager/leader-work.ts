@@ -9,7 +9,6 @@ import { PublicationReconciler } from './csi/publication-reconciler.ts'
 import { Dispatcher } from './dispatcher/dispatcher.ts'
 import { TaskOrphaner } from './dispatcher/orphan-tasks.ts'
 import type { FeatureParts, FeatureWork, LeaderService, ManagerFeature } from './feature/feature.ts'
-import { FEATURES } from '../src/features/manager.ts'
 import { LoadBoard } from './load/load-board.ts'
 import { LogBroker } from './logs/log-broker.ts'
 import { ReconcileLoop } from './loop.ts'
@@ -18,6 +17,7 @@ import { resumeTasks } from './orchestrator/resume-tasks.ts'
 import { ServiceReconciler } from './orchestrator/service-reconciler.ts'
 import { TaskReaper } from './orchestrator/task-reaper.ts'
 import type { Reconciler } from './store/reconciler.ts'
+import { NO_INVENTORIES, type VolumeInventories } from './store/volume-inventories.ts'
 import { TaskAccessBroker } from './task-access/task-access-broker.ts'
 import { VersionReaper } from './orchestrator/version-reaper.ts'
 import { RoleManager, type RoleMembership } from './role-manager.ts'
@@ -27,8 +27,6 @@ import { RootRotation } from './root-rotation.ts'
 import { Scheduler } from './scheduler/scheduler.ts'
 import { StackNoter } from './stack/stack-noter.ts'
 import type { TroubleWatch } from './troubles/trouble-watch.ts'
-import { VOLUMES } from '../src/features/volumes/manager/feature.ts'
-import type { NodeInventories } from '../src/features/volumes/manager/node-inventories.ts'
 
 /** Dependencies of the leader's loops and services. */
 export interface LeaderComponents extends FeatureParts {
@@ -43,8 +41,7 @@ export interface LeaderComponents extends FeatureParts {
   readonly csi?: CsiAccess
   /** For this leadership. Absent: nobody looks for troubles. */
   readonly troubleWatch?: TroubleWatch
-  /** Default FEATURES. */
-  readonly features?: readonly ManagerFeature[]
+  readonly features: readonly ManagerFeature[]
 }
 
 /** The control loops and services that run on the leader only, for one leadership. */
@@ -53,15 +50,18 @@ export class LeaderWork implements AsyncDisposable {
   readonly loadBoard: LoadBoard
   readonly logBroker: LogBroker
   readonly taskAccessBroker: TaskAccessBroker
+  /** The volumes that nodes have reported, which decide about placements. */
+  readonly inventories: VolumeInventories
   readonly #ofFeatures: ReadonlyMap<ManagerFeature, FeatureWork | undefined>
   /** All but the dispatcher, in the order of their start. */
   readonly #services: readonly LeaderService[]
 
   constructor(components: LeaderComponents) {
-    const { store, clock, random, logger, joinToken, csi, features = FEATURES } = components
+    const { store, clock, random, logger, joinToken, csi, features } = components
     this.#ofFeatures = new Map(features.map(feature => [feature, feature.lead?.(components)]))
     components.troubleWatch?.useInventories(() => this.inventories)
     const works = [...this.#ofFeatures.values()]
+    this.inventories = works.find(work => work?.inventories)?.inventories ?? NO_INVENTORIES
     const reconcilers = [...coreReconcilers(components), ...works.flatMap(work => work?.reconcilers ?? [])]
     const rootRotation = new RootRotation({
       store,
@@ -88,11 +88,6 @@ export class LeaderWork implements AsyncDisposable {
     ]
   }
 
-  /** The volumes that nodes have reported, which decide about placements. */
-  get inventories(): NodeInventories {
-    return this.of(VOLUMES).volumes.inventories
-  }
-
   /** What the feature's lead() returned. */
   of<Work extends FeatureWork>(feature: ManagerFeature<Work>): Work {
     const work = this.#ofFeatures.get(feature)
@@ -113,9 +108,9 @@ export class LeaderWork implements AsyncDisposable {
   }
 }
 
-function coreReconcilers({ random }: LeaderComponents): readonly Reconciler[] {
+function coreReconcilers({ random, store }: LeaderComponents): readonly Reconciler[] {
   return [
-    new ServiceReconciler({ createId: () => createId(random) }),
+    new ServiceReconciler({ createId: () => createId(random), hooks: store.hooks }),
     new Allocator(),
     new TaskReaper(),
     new ConstraintEnforcer(),

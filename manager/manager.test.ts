@@ -19,6 +19,7 @@ import { createCertificateRequest } from '../src/ca/certificate-request.ts'
 import { createJoinToken } from '../src/ca/join-token.ts'
 import { readNodeCertificate } from '../src/ca/node-certificate.ts'
 import { createRootCa } from '../src/ca/root-ca.ts'
+import { managerFeatures } from '../src/features/manager.ts'
 import { FakeClock } from '../src/platform/clock/fake-clock.ts'
 import { SeededRandom } from '../src/platform/clock/seeded-random.ts'
 import { MemoryLogger } from '../src/platform/log/memory-logger.ts'
@@ -822,6 +823,7 @@ class World implements AsyncDisposable {
       Object.assign(identity, { nodeId })
     }
     const manager = await Manager.start({
+      features: managerFeatures(),
       clock: this.clock,
       random: new SeededRandom(name.charCodeAt(1)),
       logger: this.lines.with({ node: name }),

@@ -4,7 +4,6 @@ import { CONTROL_RPC, RELAY_RPC, TROUBLES_RPC } from '../src/api/generated/metho
 import type { ManagerStatusResponse, NodeKey, RowsMessage } from '../src/api/generated/control.ts'
 import type { WeightedPeer } from '../src/api/generated/dispatcher.ts'
 import type { Cluster, ManagerStatus } from '../src/api/generated/objects.ts'
-import type { CertificateAuthority } from '../src/base/certificate-authority.ts'
 import { Backoff } from '../src/base/async/backoff.ts'
 import type { Clock } from '../src/base/clock.ts'
 import { hasCode, messageOf, ShoalError } from '../src/base/errors.ts'
@@ -24,10 +23,8 @@ import { createUnlockKey } from '../src/ca/unlock-key.ts'
 import { bootstrapCluster, demoteOtherManagers, type ManagerBootstrap } from './bootstrap-cluster.ts'
 import { CertificateService } from './certificate-service.ts'
 import { ControlService } from './control/control-service.ts'
-import type { LeaderService, ManagerFeature, ManagerParts, ReadBlob } from './feature/feature.ts'
+import { type LeaderService, type ManagerFeature, type ManagerParts, checkKinds } from './feature/feature.ts'
 import { MANAGER_WRITE, type Rpc } from './feature/rpc.ts'
-import type { SendAlert } from '../src/features/alerts/manager/send-alert.ts'
-import { checkKinds, FEATURES } from '../src/features/manager.ts'
 import { adoptRestoredState, type RestoredState } from './restored-cluster.ts'
 import { LeaderGate } from './leader-gate.ts'
 import { LeaderProxy, type GuardedServer } from './leader-proxy.ts'
@@ -113,14 +110,7 @@ export interface ManagerOptions {
   readonly askSecretPlugin?: AskSecretPlugin
   /** Calls this host's CSI plugins. */
   readonly callCsi?: CallCsi
-  /** Orders certificates for the HTTP ingress. */
-  readonly certificateAuthority?: CertificateAuthority
-  /** Reads this host's blobs of pushed images; absent: it serves none. */
-  readonly readBlob?: ReadBlob
-  /** Delivers messages to the channels of alerts. */
-  readonly sendAlert?: SendAlert
-  /** Default FEATURES. */
-  readonly features?: readonly ManagerFeature[]
+  readonly features: readonly ManagerFeature[]
   /** This process's id, for ManagerAdmin.Status. */
   readonly pid: number
   /** Called when ManagerAdmin.Stop asks this process to exit. */
@@ -179,7 +169,7 @@ export class Manager implements AsyncDisposable {
           .cluster()
           ?.removedNodes.some(removed => removed.nodeId === nodeId) ?? false,
     })
-    const { clock, random, features = FEATURES } = options
+    const { clock, random, features } = options
     const summon = this.#proxy.wrap(RELAY_RPC.summon, summonHandler(this.#gate))
     this.#relays = new TaskAccessRelay({ clock, random, summon })
     this.#troubles = this.#createTroubleBoard()
@@ -195,8 +185,12 @@ export class Manager implements AsyncDisposable {
    * @throws the errors of ReplicatedStore.open, RaftNode.open and listen()
    */
   static async start(options: ManagerOptions): Promise<Manager> {
-    checkKinds(options.features ?? FEATURES)
-    const store = await ReplicatedStore.open(options.kv, { pause: () => options.clock.sleep(0), later: options.later })
+    checkKinds(options.features)
+    const store = await ReplicatedStore.open(
+      options.kv,
+      { pause: () => options.clock.sleep(0), later: options.later },
+      options.features,
+    )
     const { clusterId, nodeId, log, dialer, clock, random, logger, forceNewCluster } = options
     const raft = await RaftNode.open({
       clusterId,
@@ -317,10 +311,10 @@ export class Manager implements AsyncDisposable {
   }
 
   #createTroubleBoard(): TroubleBoard {
-    const { nodeId, clock, logger } = this.#options
+    const { nodeId, clock, logger, features } = this.#options
     const { store, membership } = this.#parts
     return new TroubleBoard({
-      ...{ store, nodeId, clock, logger },
+      ...{ store, nodeId, clock, logger, features },
       managers: () =>
         membership
           .members()
@@ -341,9 +335,9 @@ export class Manager implements AsyncDisposable {
   }
 
   #lendParts(): ManagerParts {
-    const { nodeId, clock, random, logger, dialer, kv, certificateAuthority, readBlob, sendAlert } = this.#options
+    const { nodeId, clock, random, logger, dialer, kv } = this.#options
     return {
-      ...{ nodeId, clock, random, logger, dialer, kv, certificateAuthority, readBlob, sendAlert },
+      ...{ nodeId, clock, random, logger, dialer, kv },
       store: this.#parts.store,
       troubles: this.#troubles,
       managers: () => this.#peers(),

@@ -13,7 +13,12 @@ import {
   RESOURCE_ALLOCATOR_RPC,
   STACKS_RPC,
 } from '../src/api/generated/methods.ts'
-import type { ContactAnswer, ManagerStatusResponse, RowsMessage, UseNodeKeysRequest } from '../src/api/generated/control.ts'
+import type {
+  ContactAnswer,
+  ManagerStatusResponse,
+  RowsMessage,
+  UseNodeKeysRequest,
+} from '../src/api/generated/control.ts'
 import type { SummonRequest, SummonResponse } from '../src/api/generated/relay.ts'
 import { createTurnQueue } from '../src/base/async/turn-queue.ts'
 import { cancellationOf, unaryHandler, type RpcContext, type RpcHandler, type RpcServer } from '../src/base/rpc.ts'

@@ -1,6 +1,12 @@
 import { make } from '../../src/api/codec/codec.ts'
 import { OWN_CAPABILITY } from '../../src/api/swarm/capability.ts'
-import type { DiskPressure, NodeDescription, NodeEncryption, NodeLinks, TlsInfo } from '../../src/api/generated/objects.ts'
+import type {
+  DiskPressure,
+  NodeDescription,
+  NodeEncryption,
+  NodeLinks,
+  TlsInfo,
+} from '../../src/api/generated/objects.ts'
 import type { GenericResource } from '../../src/api/generated/specs.ts'
 import type { Drivers } from '../engine/drivers.ts'
 

@@ -2,8 +2,8 @@ import type { Labels } from '../../src/api/swarm/labels/label-values.ts'
 import type { Task } from '../../src/api/generated/objects.ts'
 
 /**
- * Guards the sticky volumes of tasks; see src/features/volumes/node. Both methods throw `volume-not-ready` while the task must
- * wait, and other errors if it cannot run here.
+ * Guards the sticky volumes of tasks; see src/features/volumes/node. Both methods throw `volume-not-ready` while the
+ * task must wait, and other errors if it cannot run here.
  */
 export interface VolumeGate {
   /** Gives the volumes their data. @param labelsOf labels for a volume that does not exist yet */

@@ -1,6 +1,13 @@
 import { ShoalError } from '../../src/base/errors.ts'
 import type { KernelProcesses } from '../kernel/kernel.ts'
-import type { ProxyServer } from '../../src/features/ingress/node/proxy/proxy-servers.ts'
+
+/** A place for a task in a backend. Free ones have no address. */
+export interface ProxyServer {
+  readonly name: string
+  readonly address: string
+  readonly port: number
+  readonly weight: number
+}
 
 /** HAProxy's control socket: one connection for each group of commands. */
 export class ProxyControl {

@@ -1,5 +1,5 @@
 /* `shoal-monitor --survey DIRECTORY KINDS EARLIER_MS SINCE_MS`: one scan of a volume for its transfer
- * (src/features/volumes/node/transfer/survey.ts). Prints the records whose letter is in KINDS, each ended by a zero byte:
+ * (src/features/volumes/node/transfer/survey.ts). Prints the records whose letter is in KINDS, each ended by NUL:
  *   c PATH          no directory, with a ctime of SINCE_MS or later
  *   e PATH          no directory, with a ctime from EARLIER_MS up to SINCE_MS
  *   h PATH          no directory, with several hard links

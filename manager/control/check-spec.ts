@@ -4,16 +4,14 @@ import { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
 import type { Service } from '../../src/api/generated/objects.ts'
 import { portLabelsOf } from '../../src/api/swarm/labels/port-labels.ts'
 import type { ServiceSpec } from '../../src/api/generated/specs.ts'
-import { imagePolicyOf } from '../../src/api/swarm/labels/image-policy.ts'
 import { updateLabelNames } from '../../src/api/swarm/labels/update-labels.ts'
 import { invalidSpec } from '../../src/api/swarm/validate-annotations.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import { refuseWaitingForItself } from '../start-order/dependencies.ts'
-import { refuseMoreWatches } from '../../src/features/image-updates/manager/records.ts'
+import type { AdmissionHooks } from '../store/admission-hooks.ts'
 import type { StoreView } from '../store/object-store.ts'
 import { managersWithout } from '../store/outdated-managers.ts'
 import { checkHttpRoutes, type PlannedServices } from './check-http-routes.ts'
-import { checkPreview } from '../../src/features/previews/manager/check-preview.ts'
 import { checkService } from './check-service.ts'
 import { checkPowers } from './host-settings.ts'
 import { refuseImpossible } from './refuse-impossible.ts'
@@ -23,22 +21,22 @@ import { sharingProblemsOf } from './volume-sharing.ts'
  * Checks a spec that a service is to get, in whatever way, against the cluster.
  * @param before the present version of the service
  * @returns the spec with every network given by id
- * @throws see checkPreview, checkService, refuseImpossible, checkHttpRoutes, checkPowers
+ * @throws see the features' hooks, checkService, refuseImpossible, checkHttpRoutes, checkPowers
  */
 export function checkSpec(
   view: StoreView,
+  hooks: readonly AdmissionHooks[],
   spec: ServiceSpec,
   before: Service | undefined,
   routes: ServiceRoutes,
   planned?: PlannedServices,
 ): ServiceSpec {
-  checkPreview(view, spec, before, routes)
+  for (const each of hooks) each.checkSpec?.(view, spec, before, routes)
   const checked = checkService(view, spec, before?.id ?? '')
   refuseImpossible(checked, before?.spec)
   checkHttpRoutes(view, checked, routes, before, planned)
   checkPowers(view, spec, before?.spec)
   checkLabelVersions(view, spec, before?.spec)
-  if (imagePolicyOf(spec) !== undefined && imagePolicyOf(before?.spec) === undefined) refuseMoreWatches(view)
   return checked
 }
 
@@ -67,6 +65,7 @@ function checkLabelVersions(view: StoreView, spec: ServiceSpec, before: ServiceS
  */
 export function checkRollback(
   view: StoreView,
+  hooks: readonly AdmissionHooks[],
   service: Service,
   earlier: ServiceSpec | undefined,
   routes = new ServiceRoutes(),
@@ -74,7 +73,7 @@ export function checkRollback(
   if (earlier === undefined) return
   const back = { ...service, spec: earlier, previousSpec: service.spec }
   try {
-    checkSpec(view, earlier, { ...service, previousSpec: earlier }, routes)
+    checkSpec(view, hooks, earlier, { ...service, previousSpec: earlier }, routes)
     refuseWaitingForItself(view, back)
     const known = sharingProblemsOf(view, service)
     const problem = sharingProblemsOf(view, back).find(each => !known.includes(each))

@@ -23,6 +23,7 @@ import { ShoalError } from '../../src/base/errors.ts'
 import { createId } from '../../src/base/ids.ts'
 import type { Random } from '../../src/base/random.ts'
 import type { SecurePost } from '../../src/base/secure-post.ts'
+import { adjustedSpec } from '../store/admission-hooks.ts'
 import type { ObjectKind, ObjectStore, StoreTx } from '../store/object-store.ts'
 import { refuseWaitingForItself } from '../start-order/dependencies.ts'
 import { createConfig, createSecret, removeBlob, updateConfig, updateSecret } from './blob-commands.ts'
@@ -35,7 +36,6 @@ import { checkTarget, confine } from './deployer/confine.ts'
 import { filterObjects } from './filter-objects.ts'
 import { findObject } from '../store/find-object.ts'
 import { gatherMessages } from './gather-messages.ts'
-import { withUpdatedImage } from '../../src/features/image-updates/manager/keep-updated-image.ts'
 import { createNetwork, removeNetwork } from './network-commands.ts'
 import { removeNode, updateNode, type ManagerMembership } from './node-commands.ts'
 import { planRoot } from './plan-root.ts'
@@ -108,7 +108,7 @@ export class ControlService {
       warnings:
         object.service === undefined
           ? []
-          : serviceWarnings(store.view(), object.service, this.#deps.clock.nowMs(), this.#routes),
+          : serviceWarnings(store.view(), store.hooks, object.service, this.#deps.clock.nowMs(), this.#routes),
     }
   }
 
@@ -136,7 +136,13 @@ export class ControlService {
       warnings:
         changed === undefined
           ? []
-          : serviceWarnings(this.#deps.store.view(), changed, this.#deps.clock.nowMs(), this.#routes),
+          : serviceWarnings(
+              this.#deps.store.view(),
+              this.#deps.store.hooks,
+              changed,
+              this.#deps.clock.nowMs(),
+              this.#routes,
+            ),
     }
   }
 
@@ -157,7 +163,9 @@ export class ControlService {
           const service = findObject(tx, 'service', request.id)
           const { id } = service
           const known = sharingProblems(tx, id)
-          isWritten = updateService(tx, withUpdatedImage(request, service), nowMs, this.#routes)
+          const asked = request.spec?.service
+          const spec = asked === undefined ? request.spec : { service: adjustedSpec(tx, asked, service) }
+          isWritten = updateService(tx, { ...request, spec }, nowMs, this.#routes)
           refuseWaitingForItself(tx, findObject(tx, 'service', id))
           refuseBadSharing(tx, id, known)
           return request.id

@@ -6,7 +6,6 @@ import { invalidSpec } from '../../src/api/swarm/validate-annotations.ts'
 import { readAffinityLabel } from '../../src/api/swarm/labels/affinity.ts'
 import { readDependsOnLabel } from '../../src/api/swarm/labels/depends-on.ts'
 import { readEarlyNamesLabel } from '../../src/api/swarm/labels/early-names.ts'
-import { readImagePolicy } from '../../src/api/swarm/labels/image-policy.ts'
 import { readReachesLabel } from '../../src/api/swarm/labels/isolation.ts'
 import { orReason } from '../../src/api/swarm/labels/label-values.ts'
 import { portLabelsOf } from '../../src/api/swarm/labels/port-labels.ts'
@@ -15,7 +14,6 @@ import { volumeLabelProblems } from '../../src/api/swarm/volume/check-volumes.ts
 import { tryAutoscaleLabels } from '../autoscale/autoscale-labels.ts'
 import { backupScheduleProblems } from '../schedule/backup-schedules.ts'
 import { tryScheduleLabels } from '../schedule/schedule-labels.ts'
-import { windowOpensMs } from '../../src/features/image-updates/manager/update-window.ts'
 
 /** Also Docker's limit. Each task has a copy, and Linux cannot start a program with 2 MiB of environment variables. */
 const SPEC_BYTES_MAX = 1.5 * 1024 * 1024
@@ -65,7 +63,6 @@ function impossible(spec: ServiceSpec): readonly string[] {
     orReason(() => checkPortLabels(spec, isOnHost)),
     orReason(() => readEarlyNamesLabel(spec.annotations?.labels)),
     orReason(() => readUpdateLabels(spec.annotations?.labels ?? {})),
-    orReason(() => windowOpensMs(readImagePolicy(spec)?.window, 0)),
   ])
     if (typeof settings === 'string') reasons.push(settings)
   return reasons

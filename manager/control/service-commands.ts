@@ -35,7 +35,7 @@ export function createService(
 ): void {
   const spec = withHostSettings(asked)
   validateServiceSpec(spec)
-  const checked = checkSpec(tx, spec, undefined, routes, planned)
+  const checked = checkSpec(tx, tx.hooks, spec, undefined, routes, planned)
   const name = spec.annotations?.name ?? ''
   if (tx.findByName('service', name) !== undefined) {
     throw new ShoalError(
@@ -135,7 +135,7 @@ function checkedSpec(
   const spec = withHostSettings(known, service.spec)
   validateServiceSpec(spec)
   checkUnchangeable(service, spec)
-  return checkSpec(tx, spec, service, routes, planned)
+  return checkSpec(tx, tx.hooks, spec, service, routes, planned)
 }
 
 function withPreviousSpec(service: Service): Service {
@@ -163,7 +163,7 @@ function withGoodSpec(service: Service): Service {
 
 /** @param back the service with the spec that it returns to */
 function rolledBack(tx: StoreTx, service: Service, back: Service, nowMs: number, routes: ServiceRoutes): Service {
-  checkRollback(tx, service, back.spec, routes)
+  checkRollback(tx, tx.hooks, service, back.spec, routes)
   return {
     ...back,
     ...historyAfter(tx, service, back.spec, nowMs),

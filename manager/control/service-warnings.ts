@@ -1,9 +1,6 @@
 import { make } from '../../src/api/codec/codec.ts'
-import { capabilityFor } from '../../src/api/swarm/capability.ts'
 import { replicasOf } from '../../src/api/swarm/defaults.ts'
-import { downgradeWarning } from '../../src/api/swarm/downgrade-warning.ts'
 import { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
-import { imagePolicyOf } from '../../src/api/swarm/labels/image-policy.ts'
 import { orReason } from '../../src/api/swarm/labels/label-values.ts'
 import { misplacedLabels, misplacedText } from '../../src/api/swarm/labels/misplaced-labels.ts'
 import type { Service, Volume } from '../../src/api/generated/objects.ts'
@@ -12,6 +9,7 @@ import { taskContext } from '../../src/api/swarm/task-context.ts'
 import { expandTemplate } from '../../src/api/swarm/template.ts'
 import { isPerSlot } from '../../src/api/swarm/volume/sticky-mounts.ts'
 import { FOLLOW_LABEL, SINGLE_WRITER_LABEL } from '../../src/api/swarm/volume/volume-labels.ts'
+import type { AdmissionHooks } from '../store/admission-hooks.ts'
 import type { StoreView } from '../store/object-store.ts'
 import { compareClaims, hostOfVolume } from '../store/volume-records.ts'
 import { httpWarnings } from './http-warnings.ts'
@@ -20,19 +18,20 @@ import { mayCollide, volumeUses, type VolumeUse } from './volume-sharing.ts'
 /** What a new or changed service will do that its author may not expect, without what its previous spec did too. */
 export function serviceWarnings(
   view: StoreView,
+  hooks: readonly AdmissionHooks[],
   service: Service,
   nowMs: number,
   routes = new ServiceRoutes(),
 ): readonly string[] {
   const { previousSpec } = service
   const before = previousSpec === undefined ? undefined : { ...service, spec: previousSpec }
-  const known = before === undefined ? [] : warningsOf(view, before)
-  const warnings = warningsOf(view, service).filter(warning => !known.includes(warning))
+  const known = before === undefined ? [] : warningsOf(view, hooks, before)
+  const warnings = warningsOf(view, hooks, service).filter(warning => !known.includes(warning))
   const mounts = before === undefined ? [] : changedMounts(view, before, service)
   return [...new Set([...warnings, ...mounts, ...httpWarnings(view, service, routes, nowMs)])]
 }
 
-function warningsOf(view: StoreView, service: Service): readonly string[] {
+function warningsOf(view: StoreView, hooks: readonly AdmissionHooks[], service: Service): readonly string[] {
   const { spec } = service
   const all = volumeUses(view, service)
   const uses = all.filter(([use]) => use.isSticky)
@@ -56,7 +55,7 @@ function warningsOf(view: StoreView, service: Service): readonly string[] {
     ),
     ...all.flatMap(([use]) => looseWarning(view, use)),
     ...misplacedLabels(spec).map(misplacedText),
-    ...imageWatchWarning(view, service),
+    ...hooks.flatMap(each => (spec && each.specWarnings?.(view, spec)) ?? []),
   ]
 }
 
@@ -64,13 +63,6 @@ function warningsOf(view: StoreView, service: Service): readonly string[] {
 function areOfOneProject(...services: readonly Service[]): boolean {
   const all = services.map(({ spec }) => spec?.annotations)
   return all.every(isComposeService) && new Set(all.map(stackOf)).size === 1
-}
-
-/** The leader stores a resource for a watched image moments later, which may be the cluster's first. */
-function imageWatchWarning(view: StoreView, { spec }: Service): readonly string[] {
-  const needed = capabilityFor('resources')
-  const isFirst = imagePolicyOf(spec) !== undefined && (view.cluster()?.managerCapability ?? 0) < needed
-  return isFirst ? [downgradeWarning(needed)] : []
 }
 
 function replicaWarning(uses: readonly (readonly [VolumeUse, readonly VolumeUse[]])[]): readonly string[] {

@@ -1,5 +1,9 @@
 import { make } from '../../src/api/codec/codec.ts'
-import type { PollAssignmentsResponse, Publication, ReportVolumeRequest } from '../../src/api/generated/cluster-volumes.ts'
+import type {
+  PollAssignmentsResponse,
+  Publication,
+  ReportVolumeRequest,
+} from '../../src/api/generated/cluster-volumes.ts'
 import { isTaskDesired, occupiesNode } from '../../src/api/swarm/task-state.ts'
 import { clusterVolumeIdsOf } from '../store/cluster-volume-users.ts'
 import type { StoreTx, StoreView } from '../store/object-store.ts'

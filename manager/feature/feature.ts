@@ -1,20 +1,19 @@
 import type { WeightedPeer } from '../../src/api/generated/dispatcher.ts'
 import type { SubscribeLogsRequest } from '../../src/api/generated/logs.ts'
-import type { CertificateAuthority } from '../../src/base/certificate-authority.ts'
 import type { Clock } from '../../src/base/clock.ts'
+import { ShoalError } from '../../src/base/errors.ts'
 import type { Logger } from '../../src/base/logger.ts'
 import type { Random } from '../../src/base/random.ts'
 import type { RpcDialer } from '../../src/base/rpc.ts'
 import type { KvStore } from '../../src/base/storage.ts'
+import type { AdmissionHooks } from '../store/admission-hooks.ts'
 import type { ObjectStore } from '../store/object-store.ts'
 import type { Reconciler } from '../store/reconciler.ts'
 import type { ResourceKind } from '../store/resource-kind.ts'
+import type { VolumeInventories } from '../store/volume-inventories.ts'
+import type { ProblemHooks } from '../troubles/finding.ts'
 import type { Rpc } from './rpc.ts'
-import type { SendAlert } from '../../src/features/alerts/manager/send-alert.ts'
 import type { TroubleSource } from './trouble-source.ts'
-
-/** Reads a blob from an offset on. @throws ShoalError `no-such-blob` (not-found) */
-export type ReadBlob = (digest: string, offset: number) => AsyncIterable<Uint8Array>
 
 /** What a manager lends to its features. */
 export interface FeatureParts {
@@ -26,12 +25,6 @@ export interface FeatureParts {
   readonly managers: () => readonly WeightedPeer[]
   /** Absent: nobody looks for troubles. */
   readonly troubles?: TroubleSource | undefined
-  /** Absent: the HTTP ingress gets no certificates. */
-  readonly certificateAuthority?: CertificateAuthority | undefined
-  /** Reads this host's blobs of pushed images; absent: it serves none. */
-  readonly readBlob?: ReadBlob | undefined
-  /** Absent: no channel can be reached. */
-  readonly sendAlert?: SendAlert | undefined
   /** On the leader: logs from the nodes, as encoded SubscribeLogsMessages. */
   readonly readLogs?: (request: SubscribeLogsRequest, signal: AbortSignal) => AsyncIterable<Uint8Array>
 }
@@ -54,10 +47,14 @@ export interface LeaderService extends AsyncDisposable {
 export interface FeatureWork {
   readonly reconcilers?: readonly Reconciler[]
   readonly services?: readonly LeaderService[]
+  /** The volumes that nodes have reported, for the scheduler. Only one feature provides them. */
+  readonly inventories?: VolumeInventories
 }
 
 /** All that a manager knows of a feature. src/features/manager.ts lists them. */
-export interface ManagerFeature<Work extends FeatureWork = FeatureWork> {
+export interface ManagerFeature<Work extends FeatureWork = FeatureWork> extends AdmissionHooks, ProblemHooks {
+  /** The name of the feature's folder. */
+  readonly name: string
   /** The types that it owns in the store. */
   readonly kinds?: readonly Pick<ResourceKind<unknown>, 'type'>[]
   /**
@@ -69,4 +66,12 @@ export interface ManagerFeature<Work extends FeatureWork = FeatureWork> {
   lead?(parts: FeatureParts): Work
   /** Called once for each manager. The service runs for its whole life, whoever leads. */
   attend?(parts: ManagerParts): LeaderService
+}
+
+/** @throws ShoalError `unexpected-value` (internal) if two kinds have one type, and so would misread objects */
+export function checkKinds(features: readonly ManagerFeature[]): void {
+  const types = features.flatMap(({ kinds = [] }) => kinds.map(({ type }) => type))
+  const twice = types.find((type, at) => types.indexOf(type) !== at)
+  if (twice !== undefined)
+    throw new ShoalError('internal', 'unexpected-value', `two stored kinds have the type ${twice}`)
 }

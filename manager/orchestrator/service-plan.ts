@@ -3,6 +3,7 @@ import type { Cluster, Node, Service, Task, TaskState } from '../../src/api/gene
 import type { ServiceSpec } from '../../src/api/generated/specs.ts'
 import { compareTaskStates } from '../../src/api/swarm/task-state.ts'
 import { checkRollback } from '../control/check-spec.ts'
+import type { AdmissionHooks } from '../store/admission-hooks.ts'
 import type { StoreView, StoreWrite } from '../store/object-store.ts'
 import type { Decision } from '../store/reconciler.ts'
 import { StartOrder } from '../start-order/start-order.ts'
@@ -31,6 +32,7 @@ export class ServicePlan {
   readonly hasWaiting: boolean
   readonly #plainSpecs: PlainSpecs = new Map()
   readonly #view: StoreView
+  readonly #hooks: readonly AdmissionHooks[]
   readonly #tasks: Map<string, Task>
   readonly #writes = new Map<string, StoreWrite>()
   /** Cached until a task changes. */
@@ -42,11 +44,13 @@ export class ServicePlan {
 
   constructor(options: {
     readonly view: StoreView
+    readonly hooks: readonly AdmissionHooks[]
     readonly service: Service
     readonly nowMs: number
     readonly createId: () => string
   }) {
     this.#view = options.view
+    this.#hooks = options.hooks
     this.#service = options.service
     this.nowMs = options.nowMs
     this.createId = options.createId
@@ -93,7 +97,7 @@ export class ServicePlan {
 
   /** Why the service cannot return to an earlier spec; undefined if it can. */
   rollbackFault(earlier: ServiceSpec | undefined): string | undefined {
-    return orReason(() => checkRollback(this.#view, this.#service, earlier)) ?? undefined
+    return orReason(() => checkRollback(this.#view, this.#hooks, this.#service, earlier)) ?? undefined
   }
 
   isDirty(task: Task): boolean {

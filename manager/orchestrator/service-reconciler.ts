@@ -2,6 +2,7 @@ import { isDeepStrictEqual } from 'node:util'
 import type { Node, Service, Task } from '../../src/api/generated/objects.ts'
 import { hasStopped, isAtLeast, isTerminal, serviceMode, stateOf } from '../../src/api/swarm/task-state.ts'
 import { assertNever } from '../../src/base/errors.ts'
+import type { AdmissionHooks } from '../store/admission-hooks.ts'
 import type { StoreChange, StoreView, StoreWrite } from '../store/object-store.ts'
 import type { Decision, Reconciler } from '../store/reconciler.ts'
 import { Dependents } from '../start-order/dependencies.ts'
@@ -21,10 +22,12 @@ import { ServicePlan, WRITES_PER_DECISION_MAX } from './service-plan.ts'
  */
 export class ServiceReconciler implements Reconciler {
   readonly name = 'orchestrator'
+  readonly #hooks: readonly AdmissionHooks[]
   readonly #createId: () => string
   readonly #dependents = new Dependents()
 
-  constructor(options: { readonly createId: () => string }) {
+  constructor(options: { readonly createId: () => string; readonly hooks?: readonly AdmissionHooks[] }) {
+    this.#hooks = options.hooks ?? []
     this.#createId = options.createId
   }
 
@@ -74,7 +77,7 @@ export class ServiceReconciler implements Reconciler {
   decide(view: StoreView, key: string, nowMs: number): Decision {
     const service = view.get('service', key)
     if (service === undefined) return retireTasks(view.tasksOfService(key))
-    const plan = new ServicePlan({ view, service, nowMs, createId: this.#createId })
+    const plan = new ServicePlan({ view, service, nowMs, createId: this.#createId, hooks: this.#hooks })
     followUpdates(plan)
     reconcile(plan)
     markWaiting(plan)

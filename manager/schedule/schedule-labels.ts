@@ -1,4 +1,10 @@
-import { countLabel, durationLabelMs, flagLabel, orReason, type Labels } from '../../src/api/swarm/labels/label-values.ts'
+import {
+  countLabel,
+  durationLabelMs,
+  flagLabel,
+  orReason,
+  type Labels,
+} from '../../src/api/swarm/labels/label-values.ts'
 import { invalidSpec } from '../../src/api/swarm/validate-annotations.ts'
 import { parseSchedule, type Schedule } from './cron-schedule.ts'
 

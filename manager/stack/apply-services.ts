@@ -61,7 +61,7 @@ export function applyServices(
       refuseWaitingForItself(tx, service)
       refuseBadSharing(tx, service.id, known, leftBehind)
     })
-    return { ...change, problems: [...change.problems, ...serviceWarnings(tx, service, nowMs, routes)] }
+    return { ...change, problems: [...change.problems, ...serviceWarnings(tx, tx.hooks, service, nowMs, routes)] }
   })
 }
 

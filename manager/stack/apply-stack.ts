@@ -5,7 +5,7 @@ import { invalidSpec } from '../../src/api/swarm/validate-annotations.ts'
 import { AFTER_FAILURE, NOTED_MESSAGE, STACK_LABEL } from '../../src/api/swarm/stack.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import { checkNewCertificate } from '../control/check-own-certificates.ts'
-import { keepUpdatedImage } from '../../src/features/image-updates/manager/keep-updated-image.ts'
+import { adjustedSpec } from '../store/admission-hooks.ts'
 import type { Blob, BlobKind } from '../store/blob-versions.ts'
 import type { StoreTx, StoreView } from '../store/object-store.ts'
 import { applyBlob } from './apply-blobs.ts'
@@ -13,7 +13,6 @@ import { applyClusterVolume } from './apply-cluster-volumes.ts'
 import { applyNetwork } from './apply-networks.ts'
 import { applyServices } from './apply-services.ts'
 import { withHeldReplicas, withoutRerun } from './restored-jobs.ts'
-import { confinePreview } from '../../src/features/previews/manager/confine-preview.ts'
 import { findRevision } from './revisions.ts'
 import { about, stackChange } from './stack-change.ts'
 import { askedSpec, nameOf, stackObjects } from '../store/stack-objects.ts'
@@ -47,7 +46,9 @@ export function applyStack(
   const revision =
     request.content === undefined ? findRevision(tx.get('stack', name), name, request.revision) : undefined
   const content =
-    revision === undefined ? confinePreview(tx, name, labelled(request.content, name)) : contentOf(tx, name, revision)
+    revision === undefined
+      ? tx.hooks.reduce((asked, each) => each.adjustStack?.(tx, name, asked) ?? asked, labelled(request.content, name))
+      : contentOf(tx, name, revision)
   if (content.file.length > FILE_BYTES_MAX)
     throw invalidSpec(`the stack file is larger than ${FILE_BYTES_MAX} bytes; put large data into files of configs`)
   refuseTwins(content)
@@ -69,7 +70,7 @@ export function applyStack(
   for (const spec of content.clusterVolumes) changes.push(applyClusterVolume(tx, spec, nextId()))
   const kept = (spec: ServiceSpec): ServiceSpec => {
     const present = tx.findByName('service', nameOf({ spec }))
-    return withHeldReplicas(keepUpdatedImage(spec, present), present)
+    return withHeldReplicas(adjustedSpec(tx, spec, present), present)
   }
   const restored = (spec: ServiceSpec): ServiceSpec =>
     revision === undefined ? spec : withoutRerun(tx, revision, keepScaling(tx, request, spec))

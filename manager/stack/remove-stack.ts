@@ -1,29 +1,18 @@
-import { isOneOff } from '../../src/api/swarm/one-off.ts'
-import { stackOf } from '../../src/api/swarm/stack.ts'
 import type { StackChange } from '../../src/api/generated/stacks.ts'
 import { removeBlob } from '../control/blob-commands.ts'
 import { removeNetwork } from '../control/network-commands.ts'
 import type { ObjectKind, StoreTx } from '../store/object-store.ts'
-import { hostsOfPreview, PREVIEW, previewOfStack } from '../../src/features/previews/manager/records.ts'
 import { about, stackChange } from './stack-change.ts'
 import { nameOf, stackObjects } from '../store/stack-objects.ts'
 
 /**
- * Removes all objects with the stack's label, and its revisions. What else a preview has follows its record.
+ * Removes all objects with the stack's label, and its revisions.
  * @throws ShoalError `in-use`, `network-in-use` naming other users of an object; then nothing is removed
  */
 export function removeStack(tx: StoreTx, name: string): readonly StackChange[] {
   const { services, networks, secrets, configs } = stackObjects(tx, name)
   const removed: StackChange[] = []
-  const preview = previewOfStack(tx, name)
-  if (preview?.value.stack === name) {
-    const hosts = hostsOfPreview(tx, preview)
-    PREVIEW.put(tx, preview.name, { ...preview.value, hosts, isRemoved: true, expiresAtMs: 0 })
-    // A forgotten console must not keep a preview.
-    for (const task of tx.list('task'))
-      if (isOneOff(task) && stackOf(task.serviceAnnotations) === name)
-        tx.update('task', { ...task, desiredState: 'remove' })
-  }
+  for (const each of tx.hooks) each.onStackRemove?.(tx, name)
   const removeAll = (
     kind: Exclude<ObjectKind, 'stack' | 'resource'>,
     objects: readonly ({ readonly id: string } & Parameters<typeof nameOf>[0])[],

@@ -1,4 +1,11 @@
-import type { Service, Stack, StackBlob, StackCommit, StackOrigin, StackRevision } from '../../src/api/generated/objects.ts'
+import type {
+  Service,
+  Stack,
+  StackBlob,
+  StackCommit,
+  StackOrigin,
+  StackRevision,
+} from '../../src/api/generated/objects.ts'
 import { plainServiceSpec } from '../../src/api/swarm/plain-task-spec.ts'
 import { NOTED_MESSAGE } from '../../src/api/swarm/stack.ts'
 import { serviceMode } from '../../src/api/swarm/task-state.ts'

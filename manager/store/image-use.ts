@@ -1,10 +1,9 @@
 import { parseReference } from '../../src/api/engine/image-reference.ts'
-import { previewMarkOf } from '../../src/api/swarm/labels/preview.ts'
 import { stackOf } from '../../src/api/swarm/stack.ts'
 import { isNamedForStack, stackImagePrefix } from '../../src/api/swarm/stack-image-names.ts'
 import { outOfScope } from '../../src/api/swarm/stack-scope.ts'
+import type { AdmissionHooks } from './admission-hooks.ts'
 import type { StoreView } from './object-store.ts'
-import { previewOfStack } from '../../src/features/previews/manager/records.ts'
 import { versionsOf } from './pushed-versions.ts'
 
 /** A node takes it for the id of any of its images, or for the beginning of one. */
@@ -15,23 +14,33 @@ const IMAGE_ID = /^(sha256:)?[0-9a-f]{1,64}$/
  * stack's own pushed images, those without a stack, and names that the cluster leaves to registries.
  * @throws ShoalError `out-of-scope` (permission-denied), `invalid-reference`
  */
-export function checkImageUse(view: StoreView, stack: string, reference: string): void {
+export function checkImageUse(
+  view: StoreView,
+  hooks: readonly AdmissionHooks[],
+  stack: string,
+  reference: string,
+): void {
   if (IMAGE_ID.test(reference))
     throw outOfScope(`${reference} may be the id of any image on a node; a deployer names images as NAME:TAG`)
   const { repository } = parseReference(reference)
   const versions = versionsOf(view, reference)
   if (versions.some(({ owner }) => owner === undefined || owner.stack === stack)) return
   // Nodes keep images that the catalog has dropped, and those that were built there.
-  if (versions.length > 0 || isOfOtherStack(view, stack, repository))
+  if (versions.length > 0 || isOfOtherStack(view, hooks, stack, repository))
     throw outOfScope(
       `the image ${reference} belongs to another stack than ${stack}; an admin can share one with "shoal machine push"`,
     )
 }
 
 /** By its name alone. Of the stacks `shop` and `shop_eu`, the second has `shop_eu_web`. */
-export function isOfOtherStack(view: StoreView, stack: string, repository: string): boolean {
-  const mark = previewMarkOf(repository)
-  if (mark !== undefined) return previewOfStack(view, stack)?.name !== mark
+export function isOfOtherStack(
+  view: StoreView,
+  hooks: readonly AdmissionHooks[],
+  stack: string,
+  repository: string,
+): boolean {
+  const [isOwn] = hooks.flatMap(each => each.ownsImage?.(view, stack, repository) ?? [])
+  if (isOwn !== undefined) return !isOwn
   const fitOf = (name: string): number => (isNamedForStack(repository, name) ? stackImagePrefix(name).length : 0)
   const stacks = [
     ...view.list('stack').map(({ id }) => id),

@@ -12,6 +12,7 @@ import type {
   Volume,
 } from '../../src/api/generated/objects.ts'
 import type { Cancellation } from '../../src/base/async/abort.ts'
+import type { AdmissionHooks } from './admission-hooks.ts'
 
 /**
  * The kinds of object the store holds. Names are unique per kind in lower case (services, networks, secrets, configs).
@@ -78,6 +79,7 @@ export type StoreWrite = {
 
 /** A view that is being changed. Reads see the transaction's own writes. */
 export interface StoreTx extends StoreView {
+  readonly hooks: readonly AdmissionHooks[]
   /**
    * @throws ShoalError `exists` (already-exists) on a taken id, `name-conflict` (already-exists) on a taken name,
    * `managers-outdated` (failed-precondition) for a resource
@@ -126,6 +128,7 @@ export interface StoreChanges {
 
 /** The replicated store as every manager component sees it. */
 export interface ObjectStore {
+  readonly hooks: readonly AdmissionHooks[]
   view(): StoreView
   /**
    * Runs `change` on the newest state and commits what it wrote through consensus: all of it or nothing. Resolves after

@@ -4,6 +4,7 @@ import type { Cancellation } from '../../src/base/async/abort.ts'
 import { channelUntil, type Channel } from '../../src/base/async/channel.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import type { KvStore } from '../../src/base/storage.ts'
+import type { AdmissionHooks } from './admission-hooks.ts'
 import { applyProposal } from './apply-proposal.ts'
 import { ChangeHistory } from './change-history.ts'
 import type { ObjectKind, ObjectStore, StoreChanges, StoreCommit, StoreTx, StoreView } from './object-store.ts'
@@ -45,6 +46,7 @@ export interface SnapshotMembers {
  * disposes it after the store.
  */
 export class ReplicatedStore implements ObjectStore, AsyncDisposable {
+  readonly hooks: readonly AdmissionHooks[]
   #state: StoreState
   #requests: RecentRequests
   readonly #assembler = new ProposalAssembler()
@@ -63,14 +65,17 @@ export class ReplicatedStore implements ObjectStore, AsyncDisposable {
     state: StoreState,
     requests: readonly string[],
     persister: StatePersister | undefined,
+    hooks: readonly AdmissionHooks[],
     later: StoreTurns['later'] = work => work(),
   ) {
+    this.hooks = hooks
     this.#later = later
     this.#state = state
     this.#requests = new RecentRequests(REQUESTS_MAX, requests)
     this.#persister = persister
     this.#history = new ChangeHistory(state.version)
     this.#updates = new UpdateQueue({
+      hooks,
       state: () => this.#state,
       resultOf: id => this.#requests.resultOf(id),
       newRequestId: () => this.#proposer?.newRequestId() ?? '',
@@ -79,17 +84,21 @@ export class ReplicatedStore implements ObjectStore, AsyncDisposable {
   }
 
   /** An empty store without a disk. */
-  static inMemory(): ReplicatedStore {
-    return new ReplicatedStore(StoreState.empty(), [], undefined)
+  static inMemory(hooks: readonly AdmissionHooks[] = []): ReplicatedStore {
+    return new ReplicatedStore(StoreState.empty(), [], undefined, hooks)
   }
 
   /**
    * Loads the stored state.
    * @throws ShoalError `state-damaged` (internal) when it is incomplete
    */
-  static async open(kv: KvStore, { pause = async () => {}, later }: StoreTurns = {}): Promise<ReplicatedStore> {
+  static async open(
+    kv: KvStore,
+    { pause = async () => {}, later }: StoreTurns = {},
+    hooks: readonly AdmissionHooks[] = [],
+  ): Promise<ReplicatedStore> {
     const { persister, state, requests } = await StatePersister.open({ kv, pause, requestsMax: REQUESTS_MAX })
-    return new ReplicatedStore(state, requests, persister, later)
+    return new ReplicatedStore(state, requests, persister, hooks, later)
   }
 
   /** Sets the proposer. Once, before the first update. */
@@ -108,7 +117,7 @@ export class ReplicatedStore implements ObjectStore, AsyncDisposable {
 
   rehearse<T>(change: (tx: StoreTx) => T): T {
     const context = { pendingVersion: -1, committedVersion: (version: number) => version, resultOf: () => undefined }
-    return change(new StoreTransaction(this.#state, context))
+    return change(new StoreTransaction(this.#state, { ...context, hooks: this.hooks }))
   }
 
   watch(signal: AbortSignal): AsyncIterable<StoreCommit> {

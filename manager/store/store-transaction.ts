@@ -1,6 +1,7 @@
 import type { Cluster, Resource, Task, Volume } from '../../src/api/generated/objects.ts'
 import type { StoreAction } from '../../src/api/generated/raft.ts'
 import { ShoalError } from '../../src/base/errors.ts'
+import type { AdmissionHooks } from './admission-hooks.ts'
 import type { ObjectKind, ObjectTypes, StoreTx, TaskTrait, WaitingState } from './object-store.ts'
 import { requireOfManagers } from './outdated-managers.ts'
 import { NAMED_KINDS, nameOf, toStoreObject, versionOf, withMeta, type AnyObject } from './store-object.ts'
@@ -19,6 +20,7 @@ export interface PendingWrite {
 
 /** Input of a transaction. */
 export interface TransactionContext {
+  readonly hooks: readonly AdmissionHooks[]
   readonly pendingVersion: number
   /** The committed version for a pending one; other versions, and those still pending, are returned unchanged. */
   readonly committedVersion: (version: number) => number
@@ -45,6 +47,9 @@ export class StoreTransaction implements StoreTx {
   /** The state with this transaction's writes. */
   get state(): StoreState {
     return this.#state
+  }
+  get hooks(): readonly AdmissionHooks[] {
+    return this.#context.hooks
   }
   get writes(): ReadonlyMap<string, PendingWrite> {
     return this.#writes

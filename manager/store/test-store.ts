@@ -1,5 +1,6 @@
 import { make, type Draft } from '../../src/api/codec/codec.ts'
 import type { StoreObject } from '../../src/api/generated/objects.ts'
+import type { AdmissionHooks } from './admission-hooks.ts'
 import { MemoryProposer } from './memory-proposer.ts'
 import { ReplicatedStore } from './replicated-store.ts'
 import { fromStoreObject } from './store-object.ts'
@@ -19,9 +20,13 @@ export interface TestStore {
  * @param options.nowMs the leader's clock; a constant by default
  */
 export async function createTestStore(
-  options: { readonly objects?: readonly Draft<StoreObject>[]; readonly nowMs?: () => number } = {},
+  options: {
+    readonly objects?: readonly Draft<StoreObject>[]
+    readonly nowMs?: () => number
+    readonly hooks?: readonly AdmissionHooks[]
+  } = {},
 ): Promise<TestStore> {
-  const store = ReplicatedStore.inMemory()
+  const store = ReplicatedStore.inMemory(options.hooks)
   const proposer = new MemoryProposer(store, options.nowMs ?? (() => TEST_START_MS))
   store.attach(proposer)
   await store.update(tx => {

@@ -7,6 +7,7 @@ import { UpdateQueue } from './update-queue.ts'
 test('an update queued at any moment around the end of another one is done', async () => {
   for (let turns = 0; turns < 12; turns++) {
     const queue = new UpdateQueue({
+      hooks: [],
       state: () => StoreState.empty(),
       resultOf: () => undefined,
       newRequestId: () => 'id',
@@ -33,6 +34,7 @@ test('a cancelled update rejects at once: a waiting one is dropped, one under wa
   let finish = (): void => {}
   const made: string[] = []
   const queue = new UpdateQueue({
+    hooks: [],
     state: () => StoreState.empty(),
     resultOf: () => undefined,
     newRequestId: () => 'id',

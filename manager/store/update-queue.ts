@@ -1,6 +1,7 @@
 import type { ClientRequest } from '../../src/api/generated/raft.ts'
 import type { Cancellation } from '../../src/base/async/abort.ts'
 import { hasCode, ShoalError } from '../../src/base/errors.ts'
+import type { AdmissionHooks } from './admission-hooks.ts'
 import type { StoreTx } from './object-store.ts'
 import type { ProposalDraft } from './proposer.ts'
 import type { StoreState } from './store-state.ts'
@@ -54,6 +55,7 @@ interface Presumed {
 
 /** Dependencies of UpdateQueue. */
 export interface UpdateQueueOptions {
+  readonly hooks: readonly AdmissionHooks[]
   /** The newest applied state. */
   readonly state: () => StoreState
   /** The result of a request in the applied state. */
@@ -180,6 +182,7 @@ export class UpdateQueue {
   #transaction(presumed: Presumed): StoreTransaction {
     this.#pendingVersion -= 1
     return new StoreTransaction(presumed.state, {
+      hooks: this.#options.hooks,
       pendingVersion: this.#pendingVersion,
       committedVersion: version => presumed.versions.get(version) ?? version,
       resultOf: id => presumed.results.get(id) ?? this.#options.resultOf(id),

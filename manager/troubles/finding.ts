@@ -1,5 +1,6 @@
 import { nodeName } from '../../src/api/dashboard/rows.ts'
 import type { Node, Service } from '../../src/api/generated/objects.ts'
+import type { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
 import { titleWithoutFigure, type TroubleDraft } from '../../src/api/swarm/trouble/new-trouble.ts'
 import type { Trouble, TroubleSubject } from '../../src/api/generated/troubles.ts'
 import type { StoreView } from '../store/object-store.ts'
@@ -34,6 +35,14 @@ export interface Scene {
   readonly nowMs: number
   /** The troubles that are listed or explained now, by id. */
   readonly open: ReadonlyMap<string, Trouble>
+}
+
+/** How a feature takes part in the leader's search for problems. The hooks run in list order. */
+export interface ProblemHooks {
+  /** The feature's own problems, for `shoal status`, the dashboard and alerts. */
+  findProblems?(scene: Scene): readonly Finding[]
+  /** Rewrites or drops the problems that the core and all features have found. */
+  adjustProblems?(scene: Scene, findings: readonly Finding[], routes: ServiceRoutes): readonly Finding[]
 }
 
 /** An open trouble goes on unchanged, because it cannot be judged now. */

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { make } from '../../src/api/codec/codec.ts'
+import { managerFeatures } from '../../src/features/manager.ts'
 import { FakeClock } from '../../src/platform/clock/fake-clock.ts'
 import { MemoryLogger } from '../../src/platform/log/memory-logger.ts'
 import { createTestStore } from '../store/test-store.ts'
@@ -11,6 +12,7 @@ test('without a leader, the copied list lacks the troubles of services that were
   const { store } = await createTestStore({ objects: [{ service: { id: 'kept' } }] })
   const troubles = ['kept', 'removed'].map(id => ({ id, subject: { type: 'service' as const, id } }))
   const board = new TroubleBoard({
+    features: managerFeatures(),
     ...{ store, clock, logger: new MemoryLogger(), nodeId: 'a', managers: () => [] },
     leaderless: () => ({ ms: 60_000, reason: 'Two managers are missing.' }),
     askLeader: async () => make('ListTroublesResponse', { list: { troubles } }),

@@ -7,7 +7,7 @@ import type { Logger } from '../../src/base/logger.ts'
 import { MANAGER_WRITE, unaryRpc, type Rpc } from '../feature/rpc.ts'
 import type { TroubleSource } from '../feature/trouble-source.ts'
 import type { ObjectStore } from '../store/object-store.ts'
-import { MINUTE_MS, SECOND_MS } from './finding.ts'
+import { MINUTE_MS, SECOND_MS, type ProblemHooks } from './finding.ts'
 import type { ManagerReach } from './node-findings.ts'
 import { TroubleWatch } from './trouble-watch.ts'
 
@@ -23,6 +23,7 @@ export interface TroubleBoardParts {
   readonly clock: Clock
   readonly logger: Logger
   readonly nodeId: string
+  readonly features: readonly ProblemHooks[]
   /** The voters. */
   readonly managers: () => readonly ManagerReach[]
   /** The time without a leader, and why there is none; undefined while there is one. */

@@ -8,12 +8,9 @@ import type { ClusterCounts } from '../../src/api/generated/troubles.ts'
 import type { StoreCommit, StoreView } from '../store/object-store.ts'
 import type { VolumeInventories } from '../store/volume-inventories.ts'
 import { CertificateFinder } from './certificate-findings.ts'
-import { channelFindings } from '../../src/features/alerts/manager/problems.ts'
 import { CrashRecords, endedMs, isCrash, newest } from './crash-records.ts'
 import { dataFindings } from './data-findings.ts'
-import type { Finding, Scene } from './finding.ts'
-import { followFindings } from '../../src/features/git-sync/manager/problems.ts'
-import { imageFindings } from '../../src/features/image-updates/manager/problems.ts'
+import type { Finding, Scene, ProblemHooks } from './finding.ts'
 import { nodeFindings, type ManagerReach } from './node-findings.ts'
 import { replicaFindings } from './replica-findings.ts'
 import type { ReportBoard } from './report-board.ts'
@@ -23,7 +20,6 @@ import { digestService, type ServiceDigest } from './service-digest.ts'
 import { taskFindings } from './task-findings.ts'
 import { updateFindings } from './update-findings.ts'
 import { volumeFindings } from './volume-findings.ts'
-import { withoutPreviews } from '../../src/features/previews/manager/without-previews.ts'
 
 /** Finds all that is wrong. It follows the commits, and reads only the tasks of services that have changed. */
 export class TroubleFinder {
@@ -31,6 +27,11 @@ export class TroubleFinder {
   readonly #digests = new Map<string, ServiceDigest>()
   readonly #routes = new ServiceRoutes()
   readonly #certificates = new CertificateFinder(this.#routes)
+  readonly #features: readonly ProblemHooks[]
+
+  constructor(features: readonly ProblemHooks[]) {
+    this.#features = features
+  }
 
   /** Whether time alone can bring a finding soon: a task waits for its restart delay, or crashes are counted. */
   get isWaiting(): boolean {
@@ -66,7 +67,7 @@ export class TroubleFinder {
     const { responses, reports } = board.read(heartbeatPeriodMsOf(scene.view.cluster()), failing)
     this.#crashes.forgetOld(scene.nowMs)
     const digests = this.#digestsOf(scene.view)
-    return withoutPreviews(scene.view, this.#routes, [
+    const found: readonly Finding[] = [
       ...nodeFindings(scene, managers, reports),
       ...dataFindings(scene, inventories, reports),
       ...updateFindings(scene, digests, (serviceId, sinceMs) => this.#lastFailure(serviceId, sinceMs)),
@@ -75,11 +76,10 @@ export class TroubleFinder {
       ...routeFindings(scene, digests, this.#routes),
       ...responseFindings(scene, responses, this.#routes),
       ...this.#certificates.find(scene),
-      ...followFindings(scene),
       ...volumeFindings(scene),
-      ...imageFindings(scene),
-      ...channelFindings(scene),
-    ])
+      ...this.#features.flatMap(feature => feature.findProblems?.(scene) ?? []),
+    ]
+    return this.#features.reduce((all, feature) => feature.adjustProblems?.(scene, all, this.#routes) ?? all, found)
   }
 
   count(view: StoreView, managers: readonly ManagerReach[], leaderId: string): ClusterCounts {

@@ -5,6 +5,7 @@ import { make, type Draft } from '../../src/api/codec/codec.ts'
 import type { Node, StoreObject, Volume } from '../../src/api/generated/objects.ts'
 import { PATCH_LABEL, patchLabel } from '../../src/api/swarm/labels/patch-label.ts'
 import type { Trouble } from '../../src/api/generated/troubles.ts'
+import { managerFeatures } from '../../src/features/manager.ts'
 import { FakeClock } from '../../src/platform/clock/fake-clock.ts'
 import { MemoryLogger } from '../../src/platform/log/memory-logger.ts'
 import { certificatePair } from '../../test/support/certificate-pair.ts'
@@ -57,6 +58,7 @@ async function watching(
   const { store } = await createTestStore({ objects: [{ cluster }, ...objects, ...tasks], nowMs: () => clock.nowMs() })
   const state = { managers: [] as ManagerReach[], list: make('TroubleList', {}), looks: 0 }
   const watch = new TroubleWatch({
+    features: managerFeatures(),
     ...{ store, clock, logger, inherited },
     nodeId: 'a',
     managers: () => state.managers,

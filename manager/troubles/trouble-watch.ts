@@ -6,7 +6,7 @@ import type { LeaderService } from '../feature/feature.ts'
 import { followStore } from '../store/follow-store.ts'
 import type { ObjectStore, StoreCommit, StoreView } from '../store/object-store.ts'
 import { NO_INVENTORIES, type VolumeInventories } from '../store/volume-inventories.ts'
-import { MINUTE_MS, SECOND_MS } from './finding.ts'
+import { MINUTE_MS, SECOND_MS, type ProblemHooks } from './finding.ts'
 import type { ManagerReach } from './node-findings.ts'
 import { ReportBoard } from './report-board.ts'
 import { TroubleFinder } from './trouble-finder.ts'
@@ -24,6 +24,7 @@ export interface TroubleWatchParts {
   readonly clock: Clock
   readonly logger: Logger
   readonly nodeId: string
+  readonly features: readonly ProblemHooks[]
   readonly managers: () => readonly ManagerReach[]
   /** The last list of the previous leader. */
   readonly inherited: readonly Trouble[]
@@ -42,7 +43,7 @@ export class TroubleWatch implements LeaderService {
   readonly reports: ReportBoard
   readonly #parts: TroubleWatchParts
   readonly #group: TaskGroup
-  readonly #finder = new TroubleFinder()
+  readonly #finder: TroubleFinder
   readonly #tracker: TroubleTracker
   readonly #startedMs: number
   readonly #startedWallMs: number
@@ -52,6 +53,7 @@ export class TroubleWatch implements LeaderService {
 
   constructor(parts: TroubleWatchParts) {
     this.#parts = parts
+    this.#finder = new TroubleFinder(parts.features)
     this.#group = new TaskGroup(parts.logger)
     this.reports = new ReportBoard(parts.clock)
     this.#tracker = new TroubleTracker(parts.inherited, parts.clock.nowMs())

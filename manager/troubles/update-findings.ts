@@ -6,7 +6,6 @@ import { httpErrorsIn, stallIn } from '../../src/api/swarm/update-messages.ts'
 import { groupBy } from '../../src/base/group-by.ts'
 import { endedMs, hasFailed } from './crash-records.ts'
 import { EVENT_MS, MINUTE_MS, SECOND_MS, serviceSubject, unchanged, type Finding, type Scene } from './finding.ts'
-import { skippedImage } from '../../src/features/image-updates/manager/problems.ts'
 import { countReplicas } from './replica-count.ts'
 import type { ServiceDigest } from './service-digest.ts'
 import { explainFailure, taskDetails, type Explanation } from './task-failure.ts'
@@ -145,7 +144,6 @@ function rollback(scene: Scene, service: Service, lastFailure: LastFailure): rea
   return [
     {
       ...why,
-      cause: why.cause + skippedImage(scene, service, startedMs(service)),
       kind: 'rolled-back',
       key: `${service.id}@${startedMs(service)}`,
       subject,

@@ -5,6 +5,7 @@ import { ResponseJudge } from './response-judge.ts'
 
 /** Judges the new tasks of rolling updates by their responses. The orchestrator acts on the verdicts. */
 export const UPDATES: ManagerFeature<FeatureWork & { readonly judge: ResponseJudge }> = {
+  name: 'updates',
   rpcs: (_parts, work) => [
     unaryRpc(UPDATES_RPC.reportResponses, NODE_WRITE, ({ tasks }, { identity }) => {
       work().judge.take(identity?.nodeId ?? '', tasks)

@@ -1,12 +1,10 @@
-import { ACCESS_ENTRIES } from '../features/access/cli/entries.ts'
-import { ALERT_ENTRIES } from '../features/alerts/cli/entries.ts'
+import { FEATURE_ENTRIES, FEATURE_GROUPS } from '../features/cli.ts'
 import { BUILD_ENTRIES } from './commands/build/entries.ts'
 import { COMPOSE_ENTRIES } from './commands/compose/entries.ts'
 import { CONTAINER_ENTRIES } from './commands/container/entries.ts'
 import { CONTEXT_ENTRIES } from './commands/context/entries.ts'
 import { DASHBOARD_ENTRIES } from './commands/dashboard/entries.ts'
 import { IMAGE_ENTRIES } from './commands/image/entries.ts'
-import { INGRESS_ENTRIES } from '../features/ingress/cli/entries.ts'
 import { MACHINE_ENTRIES } from './commands/machine/entries.ts'
 import { MACHINE_IMAGE_ENTRIES } from './commands/machine/image-entries.ts'
 import { NETWORK_ENTRIES } from './commands/network/entries.ts'
@@ -39,15 +37,12 @@ export const GLOBAL_FLAGS = {
 
 /** All commands. */
 export const ENTRIES: readonly Entry[] = [
-  ...ACCESS_ENTRIES,
-  ...ALERT_ENTRIES,
   ...BUILD_ENTRIES,
   ...COMPOSE_ENTRIES,
   ...CONTAINER_ENTRIES,
   ...CONTEXT_ENTRIES,
   ...DASHBOARD_ENTRIES,
   ...IMAGE_ENTRIES,
-  ...INGRESS_ENTRIES,
   ...MACHINE_ENTRIES,
   ...MACHINE_IMAGE_ENTRIES,
   ...NETWORK_ENTRIES,
@@ -63,19 +58,18 @@ export const ENTRIES: readonly Entry[] = [
   ...TASK_ENTRIES,
   ...UP_ENTRIES,
   ...VOLUME_ENTRIES,
+  ...FEATURE_ENTRIES,
 ]
 
 /** Summaries of command groups. */
 export const GROUPS: Readonly<Record<string, string>> = {
   '': 'Run containers on one host or on a swarm of hosts',
-  alert: 'Get a message when something needs a person',
   builder: 'Build images and manage the build cache',
   compose: "Manage this folder's stack with the commands of Compose",
   container: 'Manage containers',
   context: 'Manage contexts: named addresses of daemons',
   dashboard: 'Open the dashboard, and invite people to it',
   image: 'Manage images',
-  ingress: 'Inspect the HTTP ingress: host names, certificates and problems',
   machine: 'Set up and manage the hosts of a cluster over SSH',
   network: 'Manage networks',
   node: 'Manage the nodes of the swarm',
@@ -85,12 +79,10 @@ export const GROUPS: Readonly<Record<string, string>> = {
   volume: 'Manage volumes',
   secret: 'Manage secrets',
   config: 'Manage configs',
-  sso: 'Set up single sign-on to the dashboard',
-  token: 'Manage tokens for CI jobs and other programs',
-  trust: 'Let CI jobs deploy with their OIDC tokens, without a stored secret',
   swarm: 'Create, join and manage a swarm',
   system: 'Manage the daemon and its disk usage',
   task: 'Run one-off tasks, and inspect tasks of services',
+  ...FEATURE_GROUPS,
 }
 
 /** The commands that a new user needs first. */
@@ -112,11 +104,7 @@ const TOPICS: Table['topics'] = [
     'Others',
     [
       'network',
-      'ingress',
-      'alert',
-      'token',
-      'trust',
-      'sso',
+      ...Object.keys(FEATURE_GROUPS),
       'volume',
       'plugin',
       'secret',

@@ -291,3 +291,8 @@ export function apiError(status: number, text: string, from: Endpoint, path: str
       : `Error response from daemon: ${message || `HTTP status ${status}`}`,
   )
 }
+
+/** The daemon is of a version without this route. */
+export function isUnknownRoute(error: unknown): boolean {
+  return error instanceof ShoalError && error.kind === 'not-found' && error.message.endsWith('page not found')
+}

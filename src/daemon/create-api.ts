@@ -8,7 +8,6 @@ import type { ControlBackend } from '../http/routes/control-backend.ts'
 import type { SystemBackend } from '../http/routes/system.ts'
 import type { HttpServer } from '../http/server/http-server.ts'
 import type { TaskAccessBackend } from '../http/task-access/task-access-backend.ts'
-import { createInvitationsBackend } from '../features/access/api/invitations-backend.ts'
 import { createControlBackend } from './api/control-client.ts'
 import { createLiveBackend } from './api/live-backend.ts'
 import { withLocalLogs } from './api/local-logs.ts'
@@ -18,7 +17,8 @@ import { createSystemBackend } from './api/system-backend.ts'
 import { deviceFolders } from './config/device-folders.ts'
 import { otherUsage } from './api/other-usage.ts'
 import { createDoctorBackend } from './doctor/doctor-backend.ts'
-import { createFeatures } from '../features/api.ts'
+import { API_FEATURES } from '../features/api.ts'
+import { createFeatures } from './feature.ts'
 import { createHostWarnings } from './host-fitness.ts'
 import type { Host } from './host.ts'
 import { createLoadBackend } from './load/create-load.ts'
@@ -68,7 +68,7 @@ export function createApi(host: Host, member: Member, parts: ApiParts): HttpServ
     manager: () => swarm.ownManager?.client,
     untilManagerAnswers: () => swarm.untilManagerAnswers(),
   })
-  const { routes, describeImage } = createFeatures({ ...host, ...member, ...parts, control, taskAccess })
+  const { routes, describeImage } = createFeatures(API_FEATURES, { ...host, ...member, ...parts, control, taskAccess })
   return createApiServer({
     logger,
     clock,
@@ -81,7 +81,7 @@ export function createApi(host: Host, member: Member, parts: ApiParts): HttpServ
     backends: {
       system: parts.system,
       ...engineBackends(host),
-      ...clusterBackends(host, member, { control: withLocalLogs(control, engine.containers), taskAccess }, parts),
+      ...clusterBackends(host, member, { control: withLocalLogs(control, engine.containers), taskAccess }),
       describeClusterImage: describeImage,
       stackFiles: createStackFilesBackend(
         control,
@@ -139,7 +139,6 @@ function clusterBackends(
   host: Host,
   { swarm, agent }: Member,
   { control, taskAccess }: { readonly control: ControlBackend; readonly taskAccess: TaskAccessBackend },
-  parts: ApiParts,
 ) {
   const { engine, sampler, clock } = host
   return {
@@ -157,13 +156,6 @@ function clusterBackends(
       clock,
     }),
     load: createLoadBackend(swarm, taskAccess, { sampler, control, clock }),
-    invitations: createInvitationsBackend({
-      manager: () => swarm.manager(),
-      untilManagerAnswers: () => swarm.untilManagerAnswers(),
-      origin: parts.dashboardOrigin,
-      random: host.random,
-      clock,
-    }),
     swarm: createSwarmBackend(swarm, host.live.current),
     recovery: createRecoveryBackend(swarm, clock),
     doctor: createDoctorBackend({ control, taskAccess, networks: engine.networks, hostname: hostname(), clock }),

@@ -2,17 +2,15 @@ import type { ApiSocket } from '../../agent/engine/container/create/bind-sources
 import { createDeferred } from '../../agent/engine/runtime/deferred.ts'
 import type { Logger } from '../base/logger.ts'
 import { TaskGroup } from '../base/async/task-group.ts'
+import { NODE_FEATURES } from '../features/node.ts'
 import { Callers } from './api/callers.ts'
-import { serveIngressVisits } from '../features/access/node/ingress-visits.ts'
 import type { TeamAccess } from '../features/access/node/team-access.ts'
 import { warmUp } from './api/warm-up.ts'
 import type { LiveConfig } from './config/live-config.ts'
 import { reloadAttributes } from './config/reload-attributes.ts'
 import { createApi, createSystem } from './create-api.ts'
 import { DockerSocketLink } from './docker-socket.ts'
-import { followStacks } from '../features/git-sync/node/follow-stacks.ts'
 import { openHost, type Host } from './host.ts'
-import { answerQuestions, askingAt } from '../features/image-updates/node/answer-questions.ts'
 import { listenOnHosts } from './listen.ts'
 import { createMember, type Member } from './member.ts'
 
@@ -71,19 +69,17 @@ export class Daemon implements AsyncDisposable {
     const callers = new Callers(() => live.current.apiRoles)
     listening.socket = await listenOnHosts({ server, callers }, config, process.env, logger)
     listening.link = DockerSocketLink.make(listening.socket?.path, logger)
-    const team = { live, server, manager: () => swarm.ownManager?.client, record: host.audit.record, clock, logger }
+    const deps = { ...host, swarm, server, manager: () => swarm.ownManager?.client }
     if (config.dashboard !== undefined) {
       const { openTeamAccess } = await import('../features/access/node/team-access.ts')
-      listening.team = this.#own(await openTeamAccess(config.dashboard, team))
+      listening.team = this.#own(await openTeamAccess(config.dashboard, { ...deps, record: host.audit.record }))
     }
     await engine.restore({ stopsRunning: !config.liveRestore })
     work.run('sample the load', signal => host.sampler.run(signal))
     await member.diskKeeper.resume()
     await swarm.restore()
-    this.#own(new TaskGroup(logger)).run('serve the dashboard', signal => serveIngressVisits(team, signal))
-    this.#own(new TaskGroup(logger)).run('follow repositories', signal => followStacks(team, signal))
-    const asking = { manager: () => swarm.ownManager, ask: askingAt(engine.buildParts.registry), clock, logger }
-    this.#own(new TaskGroup(logger)).run('ask registries', signal => answerQuestions(asking, signal))
+    for (const feature of NODE_FEATURES)
+      this.#own(new TaskGroup(logger)).run('run a feature', async signal => feature.withDaemon?.(deps, signal))
     member.backups.start()
     member.moves.start()
     // Only now does it know whether there is a cluster to ask.

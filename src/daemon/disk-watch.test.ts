@@ -3,8 +3,7 @@ import { test } from 'node:test'
 import { TaskGroup } from '../base/async/task-group.ts'
 import { FakeClock } from '../platform/clock/fake-clock.ts'
 import { MemoryLogger } from '../platform/log/memory-logger.ts'
-import type { DiskFigures } from '../features/disk-cleanup/node/disk-use.ts'
-import { DiskWatch } from './disk-watch.ts'
+import { DiskWatch, type DiskFigures } from './disk-watch.ts'
 
 const LARGE: DiskFigures = {
   bsize: 2 ** 20,

@@ -1,7 +1,16 @@
 import { statfs } from 'node:fs/promises'
 import type { Clock } from '../base/clock.ts'
 import type { Logger } from '../base/logger.ts'
-import type { DiskFigures } from '../features/disk-cleanup/node/disk-use.ts'
+
+/** The figures of statfs(2). */
+export interface DiskFigures {
+  readonly bsize: number
+  readonly blocks: number
+  readonly bfree: number
+  readonly bavail: number
+  readonly files: number
+  readonly ffree: number
+}
 
 const LOOK_MS = 2_000
 /** A container's folders and records need this much; on a small file system, SHARE of it counts. */

@@ -51,3 +51,18 @@ export interface FeatureApi {
 
 /** Creates a feature's backend, and returns its routes. Called once, before the API listens. */
 export type DaemonFeature = (parts: FeatureParts) => FeatureApi
+
+/** All features as one. */
+export function createFeatures(features: readonly DaemonFeature[], parts: FeatureParts): Required<FeatureApi> {
+  const all = features.map(feature => feature(parts))
+  return {
+    routes: all.flatMap(({ routes }) => routes),
+    describeImage: async (name, signal, scope) => {
+      for (const { describeImage } of all) {
+        const found = await describeImage?.(name, signal, scope)
+        if (found !== undefined) return found
+      }
+      return undefined
+    },
+  }
+}

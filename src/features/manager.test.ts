@@ -22,9 +22,9 @@ import { MemoryNetwork } from '../platform/rpc/memory-rpc.ts'
 import { LevelStore } from '../platform/storage/level-store.ts'
 import { ThreadedLog } from '../platform/storage/threaded-log.ts'
 import { eventually } from '../../test/support/until.ts'
-import type { ManagerFeature } from '../../manager/feature/feature.ts'
+import { type ManagerFeature, checkKinds } from '../../manager/feature/feature.ts'
 import { MANAGER_READ, MANAGER_WRITE, unaryRpc } from '../../manager/feature/rpc.ts'
-import { checkKinds, FEATURES } from './manager.ts'
+import { managerFeatures } from './manager.ts'
 import { Manager, type ManagerOptions } from '../../manager/manager.ts'
 import { resourceKind } from '../../manager/store/resource-kind.ts'
 
@@ -36,6 +36,7 @@ const LIST = rpcMethod<StringList, StringList>('test.Notes/List', 'unary', 'Stri
 
 /** Its loop marks each new note as seen. */
 const NOTE_FEATURE: ManagerFeature = {
+  name: 'notes',
   kinds: [NOTES],
   rpcs: ({ store }) => [
     unaryRpc(PUT, MANAGER_WRITE, async note => {
@@ -60,7 +61,7 @@ const NOTE_FEATURE: ManagerFeature = {
     ],
   }),
 }
-const WITH_NOTES = { features: [...FEATURES, NOTE_FEATURE] }
+const WITH_NOTES = { features: [...managerFeatures(), NOTE_FEATURE] }
 
 test('objects of a feature survive a restart, and a backup and a snapshot of a manager that lacks it', async () => {
   await using cluster = await Cluster.found()
@@ -134,7 +135,10 @@ test('once an object is stored, a node of 0.1.0 is neither promoted nor admitted
 })
 
 test('two kinds cannot have one type', () => {
-  assert.throws(() => checkKinds([NOTE_FEATURE, { kinds: [{ type: 'note' }] }]), /two stored kinds have the type note/)
+  assert.throws(
+    () => checkKinds([NOTE_FEATURE, { name: 'twin', kinds: [{ type: 'note' }] }]),
+    /two stored kinds have the type note/,
+  )
 })
 
 class Cluster implements AsyncDisposable {
@@ -165,6 +169,7 @@ class Cluster implements AsyncDisposable {
     const kv = await LevelStore.open(join(folder, 'state'))
     const log = await ThreadedLog.open(join(folder, 'raft'), { owner: { clusterId: CLUSTER_ID, nodeId } })
     const manager = await Manager.start({
+      features: managerFeatures(),
       ...{ clock: this.#clock, random: this.#random, logger: new MemoryLogger(), kv, log },
       ...{ nodeId, clusterId: CLUSTER_ID, pid: 1, onStop: () => {} },
       dialer: this.#network.createDialer({ identity: { nodeId, role: 'manager', clusterId: CLUSTER_ID } }),

@@ -1,38 +1,48 @@
-import { ShoalError } from '../base/errors.ts'
+import type { CertificateAuthority } from '../base/certificate-authority.ts'
+import type { Clock } from '../base/clock.ts'
+import type { NetworkSettings } from '../daemon/outbound/network.ts'
 import { ACCESS } from './access/manager/feature.ts'
-import { ALERTS } from './alerts/manager/feature.ts'
+import { lazySender } from './alerts/channels/lazy-sender.ts'
+import { alerts } from './alerts/manager/feature.ts'
+import type { SendAlert } from './alerts/manager/send-alert.ts'
+import type { ReadBlob } from './cluster-images/manager/blob-server.ts'
+import { DISK_CLEANUP } from './disk-cleanup/manager/needed-images.ts'
 import { DASHBOARD_RELAY } from './ingress/manager/dashboard-relay.ts'
 import type { ManagerFeature } from '../../manager/feature/feature.ts'
 import { FOLLOW } from './git-sync/manager/feature.ts'
-import { HTTP_INGRESS } from './ingress/manager/feature.ts'
+import { ingress } from './ingress/manager/feature.ts'
 import { IMAGE_UPDATES } from './image-updates/manager/feature.ts'
 import { ONE_OFFS } from './one-off-tasks/manager/feature.ts'
 import { PREVIEWS } from './previews/manager/feature.ts'
-import { PUSHED_IMAGES } from './cluster-images/manager/feature.ts'
+import { clusterImages } from './cluster-images/manager/feature.ts'
 import { SHARED_LAYERS } from './layer-sharing/manager/feature.ts'
 import { UPDATES } from '../../manager/updates/feature.ts'
 import { VOLUMES } from './volumes/manager/feature.ts'
 
-/** The features of a manager. Their side in the daemon is listed in src/features/api.ts. */
-export const FEATURES: readonly ManagerFeature[] = [
-  ACCESS,
-  ALERTS,
-  DASHBOARD_RELAY,
-  FOLLOW,
-  HTTP_INGRESS,
-  IMAGE_UPDATES,
-  ONE_OFFS,
-  PREVIEWS,
-  PUSHED_IMAGES,
-  SHARED_LAYERS,
-  UPDATES,
-  VOLUMES,
-]
+/** What features need from outside the manager. Simulations leave some out, and replace others. */
+export interface ManagerIo {
+  /** Proxies and root certificates for outgoing connections. */
+  readonly network?: NetworkSettings & { readonly clock: Clock }
+  readonly sendAlert?: SendAlert
+  readonly certificateAuthority?: CertificateAuthority
+  readonly readBlob?: ReadBlob
+}
 
-/** @throws ShoalError `unexpected-value` (internal) if two kinds have one type, and so would misread objects */
-export function checkKinds(features: readonly ManagerFeature[]): void {
-  const types = features.flatMap(({ kinds = [] }) => kinds.map(({ type }) => type))
-  const twice = types.find((type, at) => types.indexOf(type) !== at)
-  if (twice !== undefined)
-    throw new ShoalError('internal', 'unexpected-value', `two stored kinds have the type ${twice}`)
+/** The features that run in the manager process. Their hooks run in this order. */
+export function managerFeatures(io: ManagerIo = {}): readonly ManagerFeature[] {
+  return [
+    ACCESS,
+    alerts(io.network === undefined ? io.sendAlert : lazySender(io.network, io.network.clock)),
+    DASHBOARD_RELAY,
+    DISK_CLEANUP,
+    FOLLOW,
+    ingress(io.certificateAuthority),
+    IMAGE_UPDATES,
+    ONE_OFFS,
+    PREVIEWS,
+    clusterImages(io.readBlob),
+    SHARED_LAYERS,
+    UPDATES,
+    VOLUMES,
+  ]
 }

@@ -24,7 +24,6 @@ import { eventRoutes } from './routes/events.ts'
 import { execRoutes } from './routes/execs.ts'
 import { imageRoutes } from './routes/images.ts'
 import { loadRoutes } from './routes/load.ts'
-import { invitationRoutes } from '../features/access/api/invitation-routes.ts'
 import { networkDoctorRoutes } from './routes/network-doctor.ts'
 import { LoggedTasks } from './routes/logged-tasks.ts'
 import { networkRoutes } from './routes/networks.ts'
@@ -117,7 +116,6 @@ function routesOf({ backends, clock, random }: ApiServerParts, swarmEvents: Swar
       backends.audit?.events,
     ),
     ...(backends.audit === undefined ? [] : auditRoutes(backends.audit, taskAccess && { taskAccess, control, clock })),
-    ...(backends.invitations === undefined ? [] : invitationRoutes(backends.invitations)),
     ...diskUsageRoutes({ containers, images, volumes, builder, otherUsage: backends.otherUsage }),
     ...(taskAccess === undefined ? ofContainers : forwardingRoutes(ofContainers, taskAccess)),
     ...terminalRoutes({ ...backends, clock }),

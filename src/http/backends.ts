@@ -12,7 +12,6 @@ import type { DescribeImage, DistributionBackend } from './routes/distribution.t
 import type { EventsBackend } from './routes/events.ts'
 import type { ExecsBackend } from './routes/execs.ts'
 import type { ImagesBackend } from './routes/images.ts'
-import type { InvitationsBackend } from '../features/access/api/invitation-routes.ts'
 import type { NetworkDoctorBackend } from './routes/network-doctor.ts'
 import type { NetworksBackend } from './routes/networks.ts'
 import type { PluginsBackend } from './routes/plugins.ts'
@@ -44,8 +43,6 @@ export interface Backends {
   readonly taskAccess?: TaskAccessBackend
   /** Absent: nothing is recorded, and no such endpoint. */
   readonly audit?: AuditBackend
-  /** Invitations to the dashboard; absent: no such endpoints. */
-  readonly invitations?: InvitationsBackend
   /** This node's membership in a swarm. */
   readonly swarm: SwarmBackend
   /** Backup and restore of the swarm; absent: no such endpoints. */

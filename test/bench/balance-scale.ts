@@ -7,6 +7,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { make } from '../../src/api/codec/codec.ts'
 import type { NetworkTable } from '../../src/api/generated/dispatcher.ts'
 import { createId } from '../../src/base/ids.ts'
+import { managerFeatures } from '../../src/features/manager.ts'
 import { SeededRandom } from '../../src/platform/clock/seeded-random.ts'
 import { SystemClock } from '../../src/platform/clock/system-clock.ts'
 import { MemoryLogger } from '../../src/platform/log/memory-logger.ts'
@@ -66,6 +67,7 @@ await store.update(tx => {
   tx.create('service', make('Service', { id: 'web', spec: web(0) }))
 })
 const work = new LeaderWork({
+  features: managerFeatures(),
   store,
   clock,
   random,

@@ -7,6 +7,7 @@
 import { make } from '../../src/api/codec/codec.ts'
 import { stateOf } from '../../src/api/swarm/task-state.ts'
 import { createId } from '../../src/base/ids.ts'
+import { managerFeatures } from '../../src/features/manager.ts'
 import { SeededRandom } from '../../src/platform/clock/seeded-random.ts'
 import { SystemClock } from '../../src/platform/clock/system-clock.ts'
 import { MemoryLogger } from '../../src/platform/log/memory-logger.ts'
@@ -157,6 +158,7 @@ async function loseNode(agents: Map<string, ScaleAgent>): Promise<void> {
 
 await createCluster()
 const work = new LeaderWork({
+  features: managerFeatures(),
   store,
   clock,
   random,

@@ -1,6 +1,7 @@
 /** `npm run bench -- troubles [nodes] [services] [tasks of each]`: the time of the leader's look for troubles. */
 import type { Draft } from '../../src/api/codec/codec.ts'
 import type { StoreObject } from '../../src/api/generated/objects.ts'
+import { managerFeatures } from '../../src/features/manager.ts'
 import { FakeClock } from '../../src/platform/clock/fake-clock.ts'
 import type { StoreCommit } from '../../manager/store/object-store.ts'
 import { createTestStore } from '../../manager/store/test-store.ts'
@@ -27,7 +28,11 @@ const objects: Draft<StoreObject>[] = [
 ]
 const view = (await createTestStore({ objects })).store.view()
 const clock = new FakeClock()
-const [finder, reports, tracker] = [new TroubleFinder(), new ReportBoard(clock), new TroubleTracker([], 0)]
+const [finder, reports, tracker] = [
+  new TroubleFinder(managerFeatures()),
+  new ReportBoard(clock),
+  new TroubleTracker([], 0),
+]
 
 function measure(what: string, changes: StoreCommit['changes']): void {
   const all = times(ROUNDS, round => {

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
-import { FEATURES } from '../../src/features/manager.ts'
+import { managerFeatures } from '../../src/features/manager.ts'
 import { WORLD_FEATURES } from '../simulation/world/features.ts'
 
 test('each guarantee names an invariant that has a planted bug, and no other invariant has one', () => {
@@ -22,6 +22,6 @@ test('the text that each planted bug replaces is in the compiled product once', 
 
 test('each feature of the manager has its workload in the simulated world', () => {
   const covered = WORLD_FEATURES.flatMap(({ covers = [] }) => covers)
-  const missing = FEATURES.flatMap((feature, at) => (covered.includes(feature) ? [] : `entry ${at + 1}`))
+  const missing = managerFeatures().flatMap(({ name }) => (covered.includes(name) ? [] : name))
   assert.deepEqual(missing, [], 'these entries of src/features/manager.ts need a folder in test/simulation/world')
 })

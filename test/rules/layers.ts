@@ -31,20 +31,10 @@ export const LAYERS: readonly (readonly [folder: string, mayImport: readonly str
   ['manager/dispatcher', ['src/base', 'src/api', 'manager/store']],
   ['manager/schedule', ['src/base', 'src/api', 'manager/store']],
   ['manager/autoscale', ['src/base', 'src/api', 'manager/store']],
-  ['manager/feature', ['src/base', 'src/api', 'manager/store']],
-  ['src/features/cluster-images/manager', ['src/base', 'src/api', 'manager/store', 'manager/feature']],
+  ['manager/feature', ['src/base', 'src/api', 'manager/store', 'manager/troubles/finding.ts']],
   [
     'manager/control',
-    [
-      'src/base',
-      'src/api',
-      'src/ca',
-      'manager/store',
-      'manager/schedule',
-      'manager/autoscale',
-      'manager/start-order',
-      'src/features/cluster-images/manager',
-    ],
+    ['src/base', 'src/api', 'src/ca', 'manager/store', 'manager/schedule', 'manager/autoscale', 'manager/start-order'],
   ],
   ['manager/orchestrator', ['src/base', 'src/api', 'manager/store', 'manager/start-order', 'manager/control']],
   [
@@ -61,37 +51,7 @@ export const LAYERS: readonly (readonly [folder: string, mayImport: readonly str
       'manager/autoscale',
     ],
   ],
-  [
-    'src/features/volumes/manager',
-    ['src/base', 'src/api', 'manager/store', 'manager/feature', 'manager/scheduler', 'manager/schedule'],
-  ],
   ['manager/updates', ['src/base', 'src/api', 'manager/store', 'manager/feature', 'manager/orchestrator']],
-  [
-    'src/features/previews/manager',
-    [
-      'src/base',
-      'src/api',
-      'manager/store',
-      'manager/feature',
-      'manager/control',
-      'manager/stack',
-      'src/features/cluster-images/manager',
-    ],
-  ],
-  ['src/features/git-sync/manager', ['src/base', 'src/api', 'manager/store', 'manager/feature', 'manager/stack']],
-  [
-    'src/features/image-updates/manager',
-    [
-      'src/base',
-      'src/api',
-      'manager/store',
-      'manager/feature',
-      'manager/control',
-      'manager/stack',
-      'manager/schedule',
-      'src/features/cluster-images/manager',
-    ],
-  ],
   ['manager/troubles', ['src/base', 'src/api', 'src/ca', 'manager/store', 'manager/feature']],
   ['manager/live', ['src/base', 'src/api', 'manager/store', 'manager/orchestrator', 'manager/troubles']],
   ['manager/*', ['src/base', 'src/api', 'manager/store', 'manager/feature']],
@@ -109,6 +69,7 @@ export const LAYERS: readonly (readonly [folder: string, mayImport: readonly str
       'src/base',
       'src/api/engine',
       'src/api/generated/buildkit',
+      'src/api/generated/message-types.ts',
       'src/api/codec',
       'agent/kernel',
       'agent/disk',
@@ -116,9 +77,8 @@ export const LAYERS: readonly (readonly [folder: string, mayImport: readonly str
       'agent/engine',
     ],
   ],
-  ['src/features/ingress/node/proxy', ['src/base', 'src/api', 'agent/kernel', 'agent/disk']],
+  ['agent/haproxy', ['src/base', 'agent/kernel']],
   ['agent/node-port', ['src/base', 'src/api/engine']],
-  ['src/features/volumes/node', ['src/base', 'src/api', 'agent/kernel', 'agent/disk', 'agent/engine', 'agent/node-port']],
   ['agent/exec', ['src/base', 'src/api', 'agent/network', 'agent/engine']],
   ['agent/csi', ['src/base', 'src/api', 'agent/kernel', 'agent/engine', 'agent/exec']],
   ['agent', ['src/base', 'src/api', 'agent/exec']],
@@ -126,6 +86,37 @@ export const LAYERS: readonly (readonly [folder: string, mayImport: readonly str
   ['src/node', ['src/base', 'src/api', 'src/ca', 'src/platform']],
   ['src/daemon', ['src', 'manager', 'agent']],
   ['test', ['src', 'manager', 'agent', 'test']],
+]
+/**
+ * The sides of a feature in src/features. Each may import the folders and packages that this folder of the core may.
+ * So `manager` sides run in the simulator, and `model` runs everywhere.
+ */
+export const SIDES: Readonly<Record<string, string>> = {
+  model: 'src/api',
+  manager: 'manager',
+  node: 'src/daemon',
+  api: 'src/daemon',
+  // The network code of alerts, which the manager process loads on demand and the simulator replaces.
+  channels: 'src/daemon',
+  cli: 'src/cli',
+  page: 'src/dashboard/page',
+}
+/** The core imports no feature, except these paths below src/features. */
+export const FEATURE_USERS: readonly (readonly [core: RegExp, feature: RegExp])[] = [
+  // Each program takes its list.
+  [/^src\/daemon\/manager\/manager-main\.ts$/, /^manager\.ts$/],
+  [/^src\/daemon\/(daemon|node-agent)\.ts$/, /^node\.ts$/],
+  [/^src\/daemon\/create-api\.ts$/, /^api\.ts$/],
+  [/^src\/cli\/command-table\.ts$/, /^cli\.ts$/],
+  [/^src\/dashboard\/page\/app\.tsx$/, /^page\.ts$/],
+  // A command or view that shows a feature, such as `up --preview`.
+  [/^src\/cli\//, /^[\w-]+\/(cli|model)\b/],
+  [/^src\/dashboard\/(page|model)\//, /^[\w-]+\/(page|model)\b/],
+  // The files that assemble a daemon create what tasks wait for, and what the API shares with the node side.
+  [
+    /^src\/daemon\/(daemon|host|member|node-agent|feature|stop-leftovers)\.ts$/,
+    /^(access|cluster-images|disk-cleanup|ingress|layer-sharing|log-retention|volumes)\/node\b/,
+  ],
 ]
 /** Folders that hold implementations of the outside world. Only these callers may name them. */
 export const IMPLEMENTATIONS: readonly (readonly [folder: string, callers: readonly string[]])[] = [
@@ -142,7 +133,7 @@ export const SYSTEM_USERS: Readonly<Record<string, readonly string[]>> = {
   'src/system/tar.ts': [...HOST_SIDE, 'agent/engine', 'agent/build'],
   'src/system/replace-file.ts': [
     ...HOST_SIDE,
-    ...['disk', 'network', 'engine', 'build', 'csi', 'http-ingress', 'volumes'].map(name => `agent/${name}`),
+    ...['disk', 'network', 'engine', 'build', 'csi'].map(name => `agent/${name}`),
   ],
 }
 /**
@@ -159,7 +150,7 @@ export const HOMES: readonly (readonly [specifier: RegExp, folders: readonly str
   [/^acme-client$/, ['src/platform/acme']],
   [/^(jose|openid-client)$/, ['src/features/access/node']],
   [/^nodemailer$/, ['src/features/alerts/channels']],
-  [/^age-encryption$/, ['src/compose/sops', 'src/features/git-sync/node']],
+  [/^age-encryption$/, ['src/compose/sops', 'src/features/git-sync/api']],
   [/^semver\//, ['src/api']],
   [/^croner$/, ['manager/schedule']],
   [/^prom-client$/, ['src/daemon/metrics']],
@@ -183,6 +174,7 @@ export const HOMES: readonly (readonly [specifier: RegExp, folders: readonly str
     ['src/system', 'src/ca', 'src/platform', 'agent', 'manager/stack', 'src/machine', 'src/compose/sops'],
   ],
   [/^node:(crypto|fs|fs\/promises|http|https|net|path|stream|zlib)$/, ['src/dashboard/gate']],
+  [/^node:crypto$/, ['src/features/ingress/node/proxy']],
   [/^node:buffer$/, ['agent/engine/log']],
   [/^node:tls$/, ['src/ca']],
   [/^node:sea$/, ['src/cli/dashboard']],
@@ -207,9 +199,8 @@ export const HOMES: readonly (readonly [specifier: RegExp, folders: readonly str
       'agent/engine',
       'agent/build',
       'agent/csi',
-      'src/features/ingress/node/proxy',
+      'agent/haproxy',
       'agent/node-port',
-      'src/features/volumes/node',
     ],
   ],
   [
@@ -229,7 +220,6 @@ export const HOMES: readonly (readonly [specifier: RegExp, folders: readonly str
       'agent/engine/volume',
       'agent/engine/log',
       'agent/node-port',
-      'src/features/volumes/node',
       'agent/kernel/linux',
     ],
   ],

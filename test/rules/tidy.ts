@@ -5,7 +5,7 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { dirname, join, normalize } from 'node:path'
 import ts from 'typescript'
-import { HOMES, IMPLEMENTATIONS, LAYERS, SYSTEM_USERS } from './layers.ts'
+import { FEATURE_USERS, HOMES, IMPLEMENTATIONS, LAYERS, SIDES, SYSTEM_USERS } from './layers.ts'
 
 const AMBIENT_PARTS = [
   /Date\.now|performance\.now|AbortSignal\.timeout|setTimeout|setInterval|setImmediate/,
@@ -16,6 +16,9 @@ const AMBIENT = new RegExp(`^(${AMBIENT_PARTS.map(({ source }) => source).join('
 const AMBIENT_ALLOWED =
   /^(src\/platform|src\/node|src\/daemon|src\/cli|src\/dashboard\/page|agent\/kernel\/linux|test)\//
 const FOLDERS = ['src', 'manager', 'agent', 'test', 'deploy', 'proto']
+const FEATURES = 'src/features/'
+/** Matches the names of a feature and of its side. */
+const FEATURE_FILE = /^src\/features\/([\w-]+)\/(\w+)/
 const CODE = /\.(tsx?|mjs|sh|c|h)$/
 const DOCUMENT = /\.md$/
 /** Ways to turn text into markup or code: users' text must stay text. */
@@ -63,14 +66,15 @@ function checkImports(tree: ts.SourceFile, path: string, isTest: boolean, report
     const specifier = statement.moduleSpecifier
     if (specifier === undefined || !ts.isStringLiteral(specifier)) continue
     if (!specifier.text.startsWith('.')) {
-      if (!isTest && !isHome(specifier.text, path))
+      if (!isTest && ![path, inCore(path)].some(each => isHome(specifier.text, each)))
         report(statement, `${specifier.text} has no home in ${dirname(path)}`)
       continue
     }
     const target = normalize(join(dirname(path), specifier.text))
     const typeOnly = ts.isImportDeclaration(statement) && statement.importClause?.isTypeOnly === true
     if (!typeOnly) targets.push(target)
-    if (!isTest && !mayImport(path, target)) report(statement, `${folderOf(path)} may not import ${target}`)
+    if (!isTest && !isAllowed(path, target))
+      report(statement, `${folderOf(path) || dirname(path)} may not import ${target}`)
   }
   return targets
 }
@@ -87,6 +91,21 @@ function folderOf(path: string): string {
   for (const [folder] of LAYERS) if (path.startsWith(`${folder}/`) && folder.length > best.length) best = folder
   const [below, ...rest] = path.slice(best.length + 1).split('/')
   return rest.length > 0 && LAYERS.some(([folder]) => folder === `${best}/*`) ? `${best}/${below}` : best
+}
+
+/** A path in the core with the same rights as this file of a feature. Other paths are returned unchanged. */
+function inCore(path: string): string {
+  const folder = SIDES[FEATURE_FILE.exec(path)?.[2] ?? '']
+  return folder === undefined ? path : `${folder}/feature.ts`
+}
+
+function isAllowed(from: string, to: string): boolean {
+  if (`${dirname(from)}/` === FEATURES) return true
+  if (!to.startsWith(FEATURES)) return mayImport(inCore(from), to)
+  if (!from.startsWith(FEATURES))
+    return FEATURE_USERS.some(([core, feature]) => core.test(from) && feature.test(to.slice(FEATURES.length)))
+  const [, feature, side] = FEATURE_FILE.exec(to) ?? []
+  return side === 'model' || (feature === FEATURE_FILE.exec(from)?.[1] && mayImport(inCore(from), inCore(to)))
 }
 
 function mayImport(from: string, to: string): boolean {
@@ -119,7 +138,7 @@ function checkModuleState(tree: ts.SourceFile, report: Report): void {
 
 function checkBodies(tree: ts.SourceFile, path: string, report: Report): void {
   const visit = (node: ts.Node): void => {
-    if (!AMBIENT_ALLOWED.test(path)) {
+    if (!AMBIENT_ALLOWED.test(inCore(path))) {
       if (ts.isPropertyAccessExpression(node) && AMBIENT.test(node.getText()))
         report(node, `${node.getText()}: take it as an injected interface`)
       if (ts.isCallExpression(node) && ts.isIdentifier(node.expression) && AMBIENT.test(node.expression.text))

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { make } from '../../src/api/codec/codec.ts'
 import { ALERTS_RPC } from '../../src/api/generated/methods.ts'
 import type { AlertMessage } from '../../src/api/generated/alerts.ts'
+import { managerFeatures } from '../../src/features/manager.ts'
 import { MemorySwarm } from './memory-swarm.ts'
 
 export interface Sent {
@@ -24,11 +25,13 @@ export class AlertSwarm implements AsyncDisposable {
       ...{ managers, workers, hasManagerAgents: true },
       managerOptions: by => ({
         raftTickMs,
-        sendAlert: async (_channel, message) => {
-          if (world.offline.has(by)) return { error: 'no route' }
-          world.sent.push({ by, atMs: world.swarm.clock.nowMs(), message })
-          return undefined
-        },
+        features: managerFeatures({
+          sendAlert: async (_channel, message) => {
+            if (world.offline.has(by)) return { error: 'no route' }
+            world.sent.push({ by, atMs: world.swarm.clock.nowMs(), message })
+            return undefined
+          },
+        }),
       }),
     })
     const channel = make('PutChannelRequest', { name: 'ops', kind: 'ntfy', address: 'ntfy://ops' })

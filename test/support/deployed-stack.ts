@@ -5,6 +5,7 @@ import type { StackDeployRequest } from '../../src/api/engine/stack-json.ts'
 import { convertStack } from '../../src/compose/convert/convert-stack.ts'
 import type { StackModel } from '../../src/compose/model.ts'
 import { readStackFile, writeStackFile, type StackFileSources } from '../../src/daemon/stack-files/stack-files.ts'
+import { managerFeatures } from '../../src/features/manager.ts'
 import { stackChangeToJson, stackContentFromJson } from '../../src/http/convert/stack.ts'
 import { API_VERSION_MAX } from '../../src/http/server/api-version.ts'
 import { FakeClock } from '../../src/platform/clock/fake-clock.ts'
@@ -19,6 +20,7 @@ export async function deployed(model: StackModel, { isShoal = true, edit = (json
     Object.values(section).flatMap(({ name = '', external }) => (external ? [{ name }] : []))
   const data = Buffer.from('x')
   const { store } = await createTestStore({
+    hooks: managerFeatures(),
     objects: [
       {
         cluster: {

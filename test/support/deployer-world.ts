@@ -11,6 +11,7 @@ import { STACK_LABEL } from '../../src/api/swarm/stack.ts'
 import type { ChangeStackRequest, StackContent } from '../../src/api/generated/stacks.ts'
 import { messageOf } from '../../src/base/errors.ts'
 import { unreachablePost } from '../../src/base/secure-post.ts'
+import { managerFeatures } from '../../src/features/manager.ts'
 import { FakeClock } from '../../src/platform/clock/fake-clock.ts'
 import { SeededRandom } from '../../src/platform/clock/seeded-random.ts'
 
@@ -34,6 +35,7 @@ export function serviceSpec(
 
 export async function createDeployerWorld(...objects: readonly Draft<StoreObject>[]) {
   const { store } = await createTestStore({
+    hooks: managerFeatures(),
     objects: [
       { cluster: { id: 'c', spec: { annotations: { name: 'default', labels: CLUSTER_LABELS } } } },
       { node: { id: 'n', role: 'manager', description: { capability: CAPABILITY } } },

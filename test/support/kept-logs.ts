@@ -5,7 +5,11 @@ import { KeptLogs } from '../../agent/engine/log/kept/kept-logs.ts'
 import { lineTime } from '../../agent/engine/log/kept/line-time.ts'
 import { movedTo, type TaskLog } from '../../agent/engine/log/kept/task-log.ts'
 import type { Hit } from '../../src/features/log-retention/node/search/block-scanner.ts'
-import { searchLogs, type LogSearch, type SearchParts } from '../../src/features/log-retention/node/search/search-logs.ts'
+import {
+  searchLogs,
+  type LogSearch,
+  type SearchParts,
+} from '../../src/features/log-retention/node/search/search-logs.ts'
 import { createLinuxKernel } from '../../agent/kernel/linux/linux-kernel.ts'
 import type { Compressor } from '../../src/base/compressor.ts'
 import { TaskGroup } from '../../src/base/async/task-group.ts'

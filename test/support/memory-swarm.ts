@@ -13,6 +13,7 @@ import type { RpcClient, RpcIdentity } from '../../src/base/rpc.ts'
 import { createCertificateRequest } from '../../src/ca/certificate-request.ts'
 import { createJoinToken } from '../../src/ca/join-token.ts'
 import { createRootCa } from '../../src/ca/root-ca.ts'
+import { managerFeatures } from '../../src/features/manager.ts'
 import { FakeClock } from '../../src/platform/clock/fake-clock.ts'
 import { SeededRandom } from '../../src/platform/clock/seeded-random.ts'
 import { MemoryLogger } from '../../src/platform/log/memory-logger.ts'
@@ -217,6 +218,7 @@ export class MemorySwarm implements AsyncDisposable {
     const identity: RpcIdentity = { nodeId, role: 'manager', clusterId: CLUSTER_ID }
     const manager = await this.during(() =>
       Manager.start({
+        features: managerFeatures(),
         clock: this.clock,
         random: new SeededRandom(this.#seed * 1_000 + name.charCodeAt(1) + 1e6 * this.#restarts(name)),
         logger: this.logger.with({ node: name }),

@@ -9,6 +9,7 @@ import type { RpcClient } from '../../src/base/rpc.ts'
 import { createCertificateRequest } from '../../src/ca/certificate-request.ts'
 import { createJoinToken } from '../../src/ca/join-token.ts'
 import { createRootCa } from '../../src/ca/root-ca.ts'
+import { managerFeatures } from '../../src/features/manager.ts'
 import { FakeClock } from '../../src/platform/clock/fake-clock.ts'
 import { SeededRandom } from '../../src/platform/clock/seeded-random.ts'
 import { MemoryLogger } from '../../src/platform/log/memory-logger.ts'
@@ -372,6 +373,7 @@ export class RoleWorld implements AsyncDisposable {
     host.disk ??= { kv: new MemoryStore(), log: createMemoryLog() }
     const random = new SeededRandom(this.#seed * 1_000 + this.#starts++)
     host.manager = await Manager.start({
+      features: managerFeatures(),
       clock: this.clock,
       random,
       logger: this.#logger.with({ node: host.name }),

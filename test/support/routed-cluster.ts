@@ -60,7 +60,7 @@ export class RoutedCluster {
   /** @returns the warnings, as do `update` and `rollBack` */
   async add(name: string, labels: Labels, more: Draft<ServiceSpec> = {}): Promise<readonly string[]> {
     await this.write((tx, nowMs) => createService(tx, this.#id(), routedSpec(name, labels, more), nowMs))
-    return serviceWarnings(this.store.view(), this.service(name), this.#clock.nowMs)
+    return serviceWarnings(this.store.view(), this.store.hooks, this.service(name), this.#clock.nowMs)
   }
 
   /** Stores a service without any check. */
@@ -130,7 +130,7 @@ export class RoutedCluster {
     const { id, meta } = this.service(name)
     const request = make('UpdateObjectRequest', { kind: 'service', id, version: meta?.version ?? 0, ...change })
     await this.write((tx, nowMs) => updateService(tx, request, nowMs))
-    return serviceWarnings(this.store.view(), this.service(name), this.#clock.nowMs)
+    return serviceWarnings(this.store.view(), this.store.hooks, this.service(name), this.#clock.nowMs)
   }
 
   #id(): string {

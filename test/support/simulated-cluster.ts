@@ -8,6 +8,7 @@ import { unreachablePost } from '../../src/base/secure-post.ts'
 import { createControlBackend } from '../../src/daemon/api/control-client.ts'
 import { createLiveBackend } from '../../src/daemon/api/live-backend.ts'
 import { Staleness } from '../../src/daemon/api/staleness.ts'
+import { managerFeatures } from '../../src/features/manager.ts'
 import { createApiServer } from '../../src/http/api-server.ts'
 import type { Backends } from '../../src/http/backends.ts'
 import { SeededRandom } from '../../src/platform/clock/seeded-random.ts'
@@ -138,6 +139,7 @@ export class SimulatedCluster implements AsyncDisposable {
       }
     })
     const work = new LeaderWork({
+      features: managerFeatures(),
       store,
       clock: this.#clock,
       random: this.#random,

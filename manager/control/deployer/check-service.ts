@@ -139,7 +139,7 @@ export function isBackupSecret(view: StoreView, name: string): boolean {
 function imageFault(owner: Ownership, image: string, { spec, before, logins }: ServiceChange): string | undefined {
   if (imagesOfTask(before?.task).includes(image)) return undefined
   try {
-    checkImageUse(owner.view, owner.stack, image)
+    checkImageUse(owner.view, owner.view.hooks, owner.stack, image)
   } catch (error) {
     return messageOf(error)
   }

@@ -87,7 +87,7 @@ function watched(tx: StoreTx, note: (kind: ObjectKind, id: string) => void): Sto
 }
 
 function faultsOf(
-  view: StoreView,
+  view: StoreTx,
   scope: StackScope,
   { kind, id, before }: Written,
   logins: ReadonlySet<string>,

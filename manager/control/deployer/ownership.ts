@@ -3,7 +3,7 @@ import type { Service } from '../../../src/api/generated/objects.ts'
 import type { Annotations } from '../../../src/api/generated/specs.ts'
 import { isInScope, scopeIn, SHARED_WITH, type StackScope } from '../../../src/api/swarm/stack-scope.ts'
 import { stackOf } from '../../../src/api/swarm/stack.ts'
-import type { StoreView } from '../../store/object-store.ts'
+import type { StoreTx } from '../../store/object-store.ts'
 
 export interface Labelled {
   readonly spec?: { readonly annotations?: Annotations } | undefined
@@ -11,12 +11,12 @@ export interface Labelled {
 
 /** What belongs to a deployer, for the objects of one of its stacks. */
 export class Ownership {
-  readonly view: StoreView
+  readonly view: StoreTx
   readonly stack: string
   readonly routes = new ServiceRoutes()
   readonly #scope: StackScope
 
-  constructor(view: StoreView, scope: StackScope, stack: string) {
+  constructor(view: StoreTx, scope: StackScope, stack: string) {
     this.view = view
     this.stack = stack
     this.#scope = scope

@@ -1,4 +1,8 @@
-import type { ClientReturnRequest, ClientSolveRequest, ClientSolveResponse } from '../../api/generated/buildkit/client.ts'
+import type {
+  ClientReturnRequest,
+  ClientSolveRequest,
+  ClientSolveResponse,
+} from '../../api/generated/buildkit/client.ts'
 import type { BuildStatus, ControlSolveRequest } from '../../api/generated/buildkit/control.ts'
 import type { BuildError, FrontendPongResponse } from '../../api/generated/buildkit/gateway.ts'
 import { CONTROL_RPC, LLBBRIDGE_RPC } from '../../api/generated/buildkit/methods.ts'

@@ -101,7 +101,12 @@ async function build(
   const builds = convertBuilds({ stack, model, isShoal: true })
   if (builds.length === 0) return new Map()
   printWarnings(context, await (await import('./baked-secrets.ts')).bakedSecrets(builds, model))
-  return (await import('../../features/cluster-images/cli/build-in-cluster.ts')).buildInCluster(context, stack, builds, options)
+  return (await import('../../features/cluster-images/cli/build-in-cluster.ts')).buildInCluster(
+    context,
+    stack,
+    builds,
+    options,
+  )
 }
 
 /** Takes the ports that the file does not name from EXPOSE of the built images. */

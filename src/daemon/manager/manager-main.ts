@@ -9,6 +9,7 @@ import { Manager } from '../../../manager/manager.ts'
 import type { RestoredState } from '../../../manager/restored-cluster.ts'
 import { warmCodecs } from '../../api/codec/warm-codecs.ts'
 import { hasCode, messageOf } from '../../base/errors.ts'
+import { managerFeatures } from '../../features/manager.ts'
 import { AcmeAuthority } from '../../platform/acme/acme-authority.ts'
 import { BLOB_FOLDER, BlobFolder } from '../../platform/files/blob-folder.ts'
 import { openBackup } from '../../platform/backup/open-backup.ts'
@@ -32,7 +33,6 @@ import { KeyRing } from '../../platform/storage/key-ring.ts'
 import { LevelStore } from '../../platform/storage/level-store.ts'
 import { ThreadedLog } from '../../platform/storage/threaded-log.ts'
 import { ManagerFailureFile } from '../../node/manager-failure-file.ts'
-import { lazySender } from '../../features/alerts/channels/lazy-sender.ts'
 import { readProxies } from '../config/proxy-file.ts'
 import { FolderWatcher } from './folder-watcher.ts'
 import { withDiskUsage } from './disk-full-reason.ts'
@@ -99,8 +99,11 @@ async function main(config: ManagerConfig, orders: ManagerOrders): Promise<void>
     post: createSecurePost(credentials),
     queryMetric: queryPrometheus,
     callCsi,
-    certificateAuthority: new AcmeAuthority(roots),
-    sendAlert: lazySender({ roots, proxies: () => readProxies(dirname(CONFIG_PATH)) }, clock),
+    features: managerFeatures({
+      network: { roots, proxies: () => readProxies(dirname(CONFIG_PATH)), clock },
+      certificateAuthority: new AcmeAuthority(roots),
+      readBlob: (digest, offset) => blobs.read(digest, offset),
+    }),
     askSecretPlugin: (plugin, question) => secretPlugins.ask(plugin, question),
     ...(orders.bootstrap === undefined ? {} : { bootstrap: orders.bootstrap }),
     ...(orders.forceNewCluster === undefined ? {} : { forceNewCluster: orders.forceNewCluster }),
@@ -108,7 +111,6 @@ async function main(config: ManagerConfig, orders: ManagerOrders): Promise<void>
     ...(config.contacts === undefined ? {} : { contacts: config.contacts }),
     ...(orders.restore === undefined ? {} : { restore: restoredState(orders.restore) }),
     ...(config.raftTickMs === undefined ? {} : { raftTickMs: config.raftTickMs }),
-    readBlob: (digest, offset) => blobs.read(digest, offset),
     pid: process.pid,
     onStop: () => {
       process.kill(process.pid, 'SIGTERM')

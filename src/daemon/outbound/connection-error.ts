@@ -1,5 +1,4 @@
 import { messageOf } from '../../base/errors.ts'
-import type { Failure } from '../../features/alerts/channels/service.ts'
 
 const UNKNOWN_AUTHORITY =
   'has a certificate from an unknown authority: add that to the trusted ones of every manager (update-ca-certificates)'
@@ -28,6 +27,21 @@ const REASONS: Readonly<Record<string, string>> = {
   CERT_HAS_EXPIRED: 'has a certificate that has expired',
   CERT_NOT_YET_VALID: "has a certificate that is not valid yet: check the manager's clock",
   ERR_TLS_CERT_ALTNAME_INVALID: 'has a certificate for another name',
+}
+
+/** Why an outgoing request failed. */
+export interface Failure {
+  /** Shoal's own description, without any part of the address. */
+  readonly error: string
+  /** The server's own words, which may quote the address. */
+  readonly said?: string
+  readonly remedy?: string | undefined
+  /** The delay that the server asks for. */
+  readonly retryAfterMs?: number
+  /** The server understood the request and refused it, so a quick retry would fail too. */
+  readonly isRefusal?: boolean
+  /** The server refused the body, so another body may succeed. */
+  readonly isAboutContent?: boolean
 }
 
 /** The proxy is at fault, not the server behind it. */

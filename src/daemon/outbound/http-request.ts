@@ -5,10 +5,8 @@ import { proxyFor } from '../../../agent/engine/registry/proxy-rules.ts'
 import { abortable } from '../../base/async/abort.ts'
 import { VERSION } from '../../base/version.ts'
 import { retryAfterMsOf } from '../../base/retry-after.ts'
-import { decoded } from '../../features/alerts/channels/address-text.ts'
-import type { Delivery, Failure } from '../../features/alerts/channels/service.ts'
-import { ProxyError } from './connection-error.ts'
-import { isLoopback } from './network.ts'
+import { ProxyError, type Failure } from './connection-error.ts'
+import { isLoopback, decoded, type Network } from './network.ts'
 
 /** The rest of an answer is not read. */
 const ANSWER_BYTES_MAX = 64 * 1024
@@ -28,17 +26,21 @@ interface Content {
   readonly body?: string
   readonly headers?: Readonly<Record<string, string>>
 }
-type Way = Pick<Delivery, 'network' | 'signal'>
+
+interface RequestContext {
+  readonly network: Network
+  readonly signal: AbortSignal
+}
 
 export function isPlainUrl({ protocol, hostname }: URL): boolean {
   return protocol === 'http:' && !isLoopback(hostname)
 }
 
 /** Follows no redirect, which would lead a secret elsewhere. A login in the URL becomes basic authentication. */
-export async function sendRequest(way: Way, url: URL, { body, headers }: Content = {}): Promise<Answer> {
-  const proxy = proxyUrl(proxyFor(url, await way.network.proxies()))
+export async function sendRequest(context: RequestContext, url: URL, { body, headers }: Content = {}): Promise<Answer> {
+  const proxy = proxyUrl(proxyFor(url, await context.network.proxies()))
   const isRelayed = proxy !== undefined && url.protocol === 'http:'
-  const socket = await (proxy === undefined ? open(way, url) : throughProxy(way, proxy, url))
+  const socket = await (proxy === undefined ? open(context, url) : throughProxy(context, proxy, url))
   const options = {
     method: body === undefined ? 'GET' : 'POST',
     path: `${isRelayed ? url.origin : ''}${url.pathname}${url.search}`,
@@ -51,7 +53,7 @@ export async function sendRequest(way: Way, url: URL, { body, headers }: Content
       ...headers,
     },
   }
-  const response = await exchange(socket, options, way.signal, body)
+  const response = await exchange(socket, options, context.signal, body)
   const text = await textOf(response)
   return { status: response.statusCode ?? 0, headers: response.headers, text, json: objectIn(text) }
 }
@@ -91,22 +93,22 @@ function proxyUrl(text: string | undefined): URL | undefined {
   throw new ProxyError("the manager's proxy is no http:// or https:// URL")
 }
 
-async function open({ network, signal }: Way, url: URL): Promise<Socket> {
+async function open({ network, signal }: RequestContext, url: URL): Promise<Socket> {
   const socket = await network.connect(hostOf(url), portOf(url), signal)
   return url.protocol === 'https:' ? network.secure(socket, hostOf(url), signal) : socket
 }
 
-async function throughProxy(way: Way, proxy: URL, url: URL): Promise<Socket> {
+async function throughProxy(context: RequestContext, proxy: URL, url: URL): Promise<Socket> {
   const blame = (cause: unknown): never => {
     throw new ProxyError('the proxy fails', { cause })
   }
-  const socket = await open(way, proxy).catch(blame)
+  const socket = await open(context, proxy).catch(blame)
   if (url.protocol === 'http:') return socket
   const path = `${url.hostname}:${portOf(url)}`
   const headers = { host: path, connection: 'keep-alive', ...loginOf(proxy, 'proxy-authorization') }
-  const { statusCode = 0 } = await exchange(socket, { method: 'CONNECT', path, headers }, way.signal).catch(blame)
+  const { statusCode = 0 } = await exchange(socket, { method: 'CONNECT', path, headers }, context.signal).catch(blame)
   if (statusCode !== 200) throw new ProxyError(`the proxy answers ${statusCode} ${STATUS_CODES[statusCode] ?? ''}`)
-  return way.network.secure(socket, hostOf(url), way.signal)
+  return context.network.secure(socket, hostOf(url), context.signal)
 }
 
 function exchange(

@@ -1,11 +1,11 @@
 import { readProxyErrors, readProxyFigures } from '../../../agent/haproxy/proxy-figures.ts'
 import type { KernelProcesses } from '../../../agent/kernel/kernel.ts'
 import type { NodeReporter } from '../../../agent/session.ts'
+import type { NodeReport } from '../../api/generated/troubles.ts'
 import { abortable } from '../../base/async/abort.ts'
 import type { Clock } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
 import { TaskGroup } from '../../base/async/task-group.ts'
-import type { DiskKeeper } from '../../features/disk-cleanup/node/disk-keeper.ts'
 import { ResponseWindow, SAMPLE_MS } from './response-window.ts'
 
 export interface NodeReporterParts {
@@ -14,7 +14,7 @@ export interface NodeReporterParts {
   readonly hasIngress: () => boolean
   /** Why the last scheduled backup of the cluster failed; empty if it did not. */
   readonly backupFailure: () => string
-  readonly diskKeeper: Pick<DiskKeeper, 'usage' | 'deleted'>
+  readonly diskKeeper: { readonly usage: NodeReport['disk']; readonly deleted: NodeReport['deleted'] }
   readonly clock: Clock
   readonly logger: Logger
 }

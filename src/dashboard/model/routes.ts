@@ -1,5 +1,9 @@
 import type { HttpIngress, IngressCertificate, IngressRoute } from '../../features/ingress/model/ingress-json.ts'
-import { trafficKey, type IngressTraffic, type RouteTraffic } from '../../features/ingress/model/ingress-traffic-json.ts'
+import {
+  trafficKey,
+  type IngressTraffic,
+  type RouteTraffic,
+} from '../../features/ingress/model/ingress-traffic-json.ts'
 
 export interface RouteSummary {
   readonly route: IngressRoute

@@ -4,48 +4,39 @@ import type { Session } from '../../api/dashboard/access.ts'
 import type { LoadRange } from '../../api/dashboard/load-ranges.ts'
 import { SIGN_ON_PATH } from '../../api/engine/access-json.ts'
 import type { TroublesJson } from '../../api/engine/trouble-json.ts'
+import { FEATURE_VIEWS } from '../../features/page.ts'
 import { overviewOf } from '../model/overview.ts'
 import { outageHeadline, problemsOf } from '../model/problems.ts'
 import { duration, sentence } from '../model/words.ts'
-import { DashboardContext, linkTo, useDashboard, useMay } from './dashboard.ts'
+import { DashboardContext, linkTo, useDashboard, useMay, type Views } from './dashboard.ts'
 import type { LiveFeed } from './live-feed.ts'
 import { Heading, Icon, Mark, Missing, type IconName } from './parts.tsx'
 import { usePoll } from './polling.ts'
 import { request } from './session.ts'
-import { AlertsView } from '../../features/alerts/page.tsx'
 import { ClusterView } from './views/cluster.tsx'
 import { EventsView } from './views/events.tsx'
 import { FilesView } from './views/files.tsx'
 import { LogsView } from './views/logs.tsx'
 import { NodeView } from './views/node.tsx'
-import { RoutesView } from '../../features/ingress/page.tsx'
-import { SearchView } from '../../features/log-retention/page.tsx'
 import { ServiceView } from './views/service.tsx'
 import { ServicesView } from './views/services.tsx'
 import { TaskView } from './views/task.tsx'
-import { VolumeView } from '../../features/volumes/page/volume.tsx'
-import { VolumesView } from '../../features/volumes/page/volumes.tsx'
 
 const TICK_MS = 1_000
 const NOTICE_MS = 12_000
 const TROUBLES_POLL_MS = 2_000
 /** Entries of the menu whose data only administrators get, and only from a manager. */
 const FOR_ADMINS = ['volumes', 'routes']
-/** Each view, and the entry of the menu that it belongs to. */
-const VIEWS: Readonly<Record<string, readonly [(props: { readonly name: string }) => VNode, string]>> = {
+const VIEWS: Views = {
   '': [ClusterView, ''],
   node: [NodeView, ''],
   services: [ServicesView, 'services'],
   service: [ServiceView, 'services'],
   task: [TaskView, 'services'],
-  volumes: [VolumesView, 'volumes'],
-  volume: [VolumeView, 'volumes'],
-  routes: [RoutesView, 'routes'],
   logs: [LogsView, 'logs'],
-  search: [SearchView, 'logs'],
-  alerts: [AlertsView, 'alerts'],
   files: [FilesView, 'files'],
   events: [EventsView, 'events'],
+  ...FEATURE_VIEWS,
 }
 const MENU: readonly (readonly [view: string, text: string, icon: IconName])[] = [
   ['', 'Cluster', 'cluster'],

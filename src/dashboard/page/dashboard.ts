@@ -1,4 +1,4 @@
-import { createContext, type ComponentChild } from 'preact'
+import { createContext, type ComponentChild, type VNode } from 'preact'
 import { useContext, useEffect, useState } from 'preact/hooks'
 import { ROLES, type Role, type Session } from '../../api/dashboard/access.ts'
 import type { LoadKey, LogLine } from '../../api/dashboard/live.ts'
@@ -121,3 +121,6 @@ export function useGet<T>(
 export function linkTo(view: string, name?: string): string {
   return `#/${view}${name === undefined ? '' : `/${encodeURIComponent(name)}`}`
 }
+
+/** Views by their name in the URL, each with the menu entry that it belongs to. */
+export type Views = Readonly<Record<string, readonly [(props: { readonly name: string }) => VNode, string]>>

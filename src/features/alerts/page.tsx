@@ -1,13 +1,6 @@
 import type { VNode } from 'preact'
 import { useState } from 'preact/hooks'
-import type {
-  AlertJson,
-  AlertsJson,
-  ChannelJson,
-  MuteJson,
-  SentAlertJson,
-  TestChannelResponse,
-} from './model.ts'
+import type { AlertJson, AlertsJson, ChannelJson, MuteJson, SentAlertJson, TestChannelResponse } from './model.ts'
 import type { TroubleJson } from '../../api/engine/trouble-json.ts'
 import { parseDurationWithDaysNs } from '../../base/duration.ts'
 import { counted, dayAndTime } from '../../dashboard/model/words.ts'

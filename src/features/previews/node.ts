@@ -7,6 +7,10 @@ import type { Clock } from '../../base/clock.ts'
 import { hasCode } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
 import { TaskGroup } from '../../base/async/task-group.ts'
+import type { NodeFeature } from '../../daemon/node-feature.ts'
+
+/** Deletes the volumes and images of removed previews. */
+export const PREVIEWS_NODE: NodeFeature = { withAgent: deps => new PreviewSweeper(deps) }
 
 /** For previews that have no container here any more. */
 const LOOK_MS = 60_000

@@ -62,8 +62,6 @@ export const ROUTE_RULES: Readonly<Record<string, RouteRule>> = {
   'GET /shoal/live': VIEWER,
   'GET /shoal/load': VIEWER,
   'GET /shoal/audit': viewer(views.auditEntry),
-  'POST /shoal/dashboard/invitations': admin('dashboard invite'),
-  'DELETE /shoal/dashboard/invitations': admin('dashboard revoke-all'),
 
   'GET /services': scoped(list(views.SERVICE)),
   'GET /services/{id}': scoped(viewer(views.SERVICE)),

@@ -19,7 +19,14 @@ import type {
   Task,
   Volume,
 } from '../../api/generated/objects.ts'
-import type { ClusterSpec, ConfigSpec, NetworkSpec, NodeSpec, SecretSpec, ServiceSpec } from '../../api/generated/specs.ts'
+import type {
+  ClusterSpec,
+  ConfigSpec,
+  NetworkSpec,
+  NodeSpec,
+  SecretSpec,
+  ServiceSpec,
+} from '../../api/generated/specs.ts'
 import type {
   ChangeStackRequest,
   ChangeStackResponse,

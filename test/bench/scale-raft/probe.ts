@@ -2,7 +2,6 @@ import { writeFileSync } from 'node:fs'
 import { Session } from 'node:inspector/promises'
 import { getHeapStatistics } from 'node:v8'
 import type { LeaderService, ManagerParts } from '../../../manager/feature/feature.ts'
-import { FEATURES } from '../../../src/features/manager.ts'
 import { Manager } from '../../../manager/manager.ts'
 import { followStore } from '../../../manager/store/follow-store.ts'
 import type { StoreCommit } from '../../../manager/store/object-store.ts'
@@ -29,7 +28,7 @@ export function installProbe(): void {
       start: () => answerProbes(parts, () => manager, add),
       [Symbol.asyncDispose]: async () => {},
     })
-    const manager: Manager = await start({ ...options, features: [...FEATURES, { attend }] })
+    const manager: Manager = await start({ ...options, features: [...options.features, { name: 'probe', attend }] })
     serveTrunks(`${options.localAddress.slice('unix:'.length)}.trunk`, options.clusterId, handlers)
     return manager
   }

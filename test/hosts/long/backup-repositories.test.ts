@@ -17,7 +17,11 @@ import { after, before, describe, test } from 'node:test'
 import { findBackups, findSnapshots } from '../../../src/features/volumes/node/backup/backup-tags.ts'
 import { Restic, type ResticHost } from '../../../src/features/volumes/node/backup/restic.ts'
 import { restoreBackup } from '../../../src/features/volumes/node/backup/restore-backup.ts'
-import { saveBackup, type BackupOrder, type SavedBackup } from '../../../src/features/volumes/node/backup/save-backup.ts'
+import {
+  saveBackup,
+  type BackupOrder,
+  type SavedBackup,
+} from '../../../src/features/volumes/node/backup/save-backup.ts'
 import { createLinuxKernel } from '../../../agent/kernel/linux/linux-kernel.ts'
 import { formatVariables, parseBackupSettings, type Variables } from '../../../src/api/swarm/volume/backup-settings.ts'
 import type { Timer } from '../../../src/base/clock.ts'

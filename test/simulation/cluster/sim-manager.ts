@@ -3,6 +3,7 @@ import type { ManagerBootstrap } from '../../../manager/bootstrap-cluster.ts'
 import { RaftLogStore } from '../../../manager/raft/raft-log-store.ts'
 import type { RaftStop } from '../../../manager/raft/raft-stop.ts'
 import { messageOf, ShoalError } from '../../../src/base/errors.ts'
+import { managerFeatures } from '../../../src/features/manager.ts'
 import { MemoryLogger } from '../../../src/platform/log/memory-logger.ts'
 import { CrashDisk } from '../../../src/platform/storage/crash-disk.ts'
 import { SafetyViolation } from '../core/core-invariants.ts'
@@ -175,6 +176,7 @@ export class SimManager {
     this.#joinAddress = via()
     try {
       const manager = await Manager.start({
+        features: managerFeatures(),
         clock,
         random,
         dialer,

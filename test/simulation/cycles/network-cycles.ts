@@ -6,6 +6,7 @@ import { createTestStore } from '../../../manager/store/test-store.ts'
 import { make } from '../../../src/api/codec/codec.ts'
 import { stateOf } from '../../../src/api/swarm/task-state.ts'
 import { createId } from '../../../src/base/ids.ts'
+import { managerFeatures } from '../../../src/features/manager.ts'
 import { FakeClock } from '../../../src/platform/clock/fake-clock.ts'
 import { SeededRandom } from '../../../src/platform/clock/seeded-random.ts'
 import { MemoryLogger } from '../../../src/platform/log/memory-logger.ts'
@@ -39,6 +40,7 @@ export class NetworkCycles implements AsyncDisposable {
     this.#random = new SeededRandom(seed)
     const clock = this.#clock
     this.#work = new LeaderWork({
+      features: managerFeatures(),
       store,
       clock,
       random: this.#random,

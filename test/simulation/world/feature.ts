@@ -2,10 +2,10 @@
 import type { AgentOptions } from '../../../agent/agent.ts'
 import type { Controller } from '../../../agent/exec/controller.ts'
 import type { Dependency } from '../../../agent/exec/executor.ts'
-import type { ManagerFeature } from '../../../manager/feature/feature.ts'
 import type { ManagerOptions } from '../../../manager/manager.ts'
 import type { StoreChange, StoreView } from '../../../manager/store/object-store.ts'
 import type { NodeDescription, Task } from '../../../src/api/generated/objects.ts'
+import type { ManagerIo } from '../../../src/features/manager.ts'
 import type { Container, ContainerEvent } from './container.ts'
 import type { Daemon, Host } from './host.ts'
 import type { ServiceFile, StackFile } from './stack-file.ts'
@@ -21,7 +21,7 @@ export interface WorldFeature<Watcher extends Observer = Observer> {
   /** Its seeds mostly have three managers, and others mostly one, which takes half the time. */
   readonly wantsManagers?: true
   /** The features of the manager that it exercises. */
-  readonly covers?: readonly ManagerFeature[]
+  readonly covers?: readonly string[]
   readonly actions?: readonly ActionType[]
   /** Adds this feature's keys to a service that is being drawn for `stack`. */
   decorate?(service: ServiceFile, stack: StackFile, draft: Draft): ServiceFile
@@ -57,6 +57,8 @@ export interface Commit {
 /** Watches one run, and reports with World.violate(). It may also model what lies outside Shoal. */
 export interface Observer {
   managerOptions?(host: Host): Partial<ManagerOptions>
+  /** Stand-ins for what the manager's features need from outside. */
+  managerIo?(host: Host): ManagerIo
   agentOptions?(host: Host): Partial<AgentOptions>
   /** Adds to what a node tells the managers about itself. */
   describe?(host: Host, description: NodeDescription): NodeDescription

@@ -1,5 +1,5 @@
 import type { ManagerFeature } from '../../../manager/feature/feature.ts'
-import { FEATURES } from '../../../src/features/manager.ts'
+import { managerFeatures, type ManagerIo } from '../../../src/features/manager.ts'
 import type { ManagerOptions } from '../../../manager/manager.ts'
 import { noLeader } from '../../../manager/raft/not-leader.ts'
 import type { ObjectStore, StoreTx, StoreView } from '../../../manager/store/object-store.ts'
@@ -205,14 +205,16 @@ export class World {
 
   managerOptions(host: Host): Partial<ManagerOptions> {
     const probe: ManagerFeature = {
+      name: 'probe',
       attend: ({ store }) => {
         this.#stores.set(host, store)
         return this.#commits.follow(store)
       },
     }
+    const io = this.observers.reduce<ManagerIo>((all, observer) => ({ ...all, ...observer.managerIo?.(host) }), {})
     return this.observers.reduce<Partial<ManagerOptions>>(
       (options, observer) => ({ ...options, ...observer.managerOptions?.(host) }),
-      { features: [...FEATURES, probe], raftTickMs: RAFT_TICK_MS },
+      { features: [...managerFeatures(io), probe], raftTickMs: RAFT_TICK_MS },
     )
   }
 

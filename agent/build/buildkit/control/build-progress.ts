@@ -1,4 +1,9 @@
-import type { BuildStatus, BuildTime, BuildVertex, BuildWarning } from '../../../../src/api/generated/buildkit/control.ts'
+import type {
+  BuildStatus,
+  BuildTime,
+  BuildVertex,
+  BuildWarning,
+} from '../../../../src/api/generated/buildkit/control.ts'
 import { make } from '../../../../src/api/codec/codec.ts'
 import type { Clock } from '../../../../src/base/clock.ts'
 import { sha256Digest } from '../../../../src/system/sha256.ts'

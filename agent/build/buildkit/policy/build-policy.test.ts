@@ -1,6 +1,10 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { CheckPolicyRequest, CheckPolicyResponse, SourceRule } from '../../../../src/api/generated/buildkit/policy.ts'
+import type {
+  CheckPolicyRequest,
+  CheckPolicyResponse,
+  SourceRule,
+} from '../../../../src/api/generated/buildkit/policy.ts'
 import { make, type Draft } from '../../../../src/api/codec/codec.ts'
 import { BuildPolicy, type PolicyParts } from './build-policy.ts'
 

@@ -2,7 +2,13 @@ import { createWriteStream, lstatSync, mkdirSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { pipeline } from 'node:stream/promises'
 import type { BytesMessage, CredentialsResponse } from '../../../api/generated/buildkit/filesync.ts'
-import { AUTH_RPC, FILE_SEND_RPC, HEALTH_RPC, SECRETS_RPC, UPLOAD_RPC } from '../../../api/generated/buildkit/methods.ts'
+import {
+  AUTH_RPC,
+  FILE_SEND_RPC,
+  HEALTH_RPC,
+  SECRETS_RPC,
+  UPLOAD_RPC,
+} from '../../../api/generated/buildkit/methods.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import type { RpcMethod } from '../../../base/rpc.ts'
 import { loadExtendedAttributes } from '../../../platform/files/extended-attributes.ts'

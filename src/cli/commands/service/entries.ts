@@ -27,19 +27,9 @@ export const SERVICE_ENTRIES: readonly Entry[] = [
     load: async () => (await import('./pause.ts')).SERVICE_PAUSE,
   },
   {
-    names: ['service port-forward'],
-    summary: 'Forward local ports to TCP ports of a service, which need not be published',
-    load: async () => (await import('../../../features/port-forward/cli/port-forward.ts')).SERVICE_PORT_FORWARD,
-  },
-  {
     names: ['service ps'],
     summary: 'List the tasks of services',
     load: async () => (await import('./tasks.ts')).SERVICE_PS,
-  },
-  {
-    names: ['service purge-logs'],
-    summary: 'Delete the logs of services on all nodes, also of removed services',
-    load: async () => (await import('../../../features/log-retention/cli/purge-logs.ts')).SERVICE_PURGE_LOGS,
   },
   {
     names: ['service resume'],
@@ -70,10 +60,5 @@ export const SERVICE_ENTRIES: readonly Entry[] = [
     names: ['service update'],
     summary: 'Update a service',
     load: async () => (await import('./update.ts')).SERVICE_UPDATE,
-  },
-  {
-    names: ['service updates'],
-    summary: 'List the services with the label shoal.update, and their newer images',
-    load: async () => (await import('../../../features/image-updates/cli/updates.ts')).SERVICE_UPDATES,
   },
 ]

@@ -22,11 +22,6 @@ export const STACK_ENTRIES: readonly Entry[] = [
     load: async () => (await import('./events.ts')).STACK_EVENTS,
   },
   {
-    names: ['stack follow'],
-    summary: 'Deploy each new commit of a branch of a git repository',
-    load: async () => (await import('../../../features/git-sync/cli/follow.ts')).STACK_FOLLOW,
-  },
-  {
     names: ['stack history'],
     summary: 'List the revisions of a stack',
     load: async () => (await import('./history.ts')).STACK_HISTORY,
@@ -65,20 +60,5 @@ export const STACK_ENTRIES: readonly Entry[] = [
     names: ['stack services'],
     summary: 'List the services of a stack',
     load: async () => (await import('./services.ts')).STACK_SERVICES,
-  },
-  {
-    names: ['stack status'],
-    summary: 'Show the commits of stacks that follow a repository, and what keeps them from the last one',
-    load: async () => (await import('../../../features/git-sync/cli/status.ts')).STACK_STATUS,
-  },
-  {
-    names: ['stack sync'],
-    summary: 'Deploy the last commit of a followed stack now, which also ends drift and a rollback',
-    load: async () => (await import('../../../features/git-sync/cli/sync.ts')).STACK_SYNC,
-  },
-  {
-    names: ['stack unfollow'],
-    summary: 'Stop following a repository, and delete the keys for it',
-    load: async () => (await import('../../../features/git-sync/cli/follow.ts')).STACK_UNFOLLOW,
   },
 ]

@@ -51,4 +51,9 @@ export const ACCESS_ENTRIES: readonly Entry[] = [
     summary: 'Turn single sign-on off, and end its sessions',
     load: async () => (await import('./sso.ts')).SSO_REMOVE,
   },
+  {
+    names: ['dashboard invite'],
+    summary: "Print a link that admits a person to the managers' dashboard, or revoke all such links",
+    load: async () => (await import('./invite.ts')).INVITE,
+  },
 ]

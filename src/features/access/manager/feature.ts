@@ -10,6 +10,7 @@ import type { FeatureParts, ManagerFeature } from '../../../../manager/feature/f
 import { MANAGER_READ, MANAGER_WRITE, OWN_HOST, rpc, unaryRpc } from '../../../../manager/feature/rpc.ts'
 import { followStore } from '../../../../manager/store/follow-store.ts'
 import type { StoreCommit, StoreTx } from '../../../../manager/store/object-store.ts'
+import { TOKEN, TRUST } from './kinds.ts'
 import { ACCESS_KINDS, accessOf, changeAccess, removeInvitations } from './records.ts'
 
 const KEY_BYTES = 32
@@ -18,6 +19,11 @@ const QUEUE_MAX = 64
 
 /** Tokens, trusted issuers, single sign-on, and the key that signs links and sessions. */
 export const ACCESS: ManagerFeature = {
+  name: 'access',
+  deployers: view => [
+    ...TOKEN.list(view).map(({ value }) => ({ who: `the token ${value.name}`, stacks: value.stacks })),
+    ...TRUST.list(view).map(({ value }) => ({ who: `the trust ${value.name}`, stacks: value.stacks })),
+  ],
   kinds: ACCESS_KINDS,
   rpcs: parts => [
     unaryRpc(ACCESS_RPC.get, MANAGER_READ, () => accessOf(parts.store.view())),

@@ -1,7 +1,13 @@
 import { DASHBOARD_RELAY_RPC } from '../../../api/generated/methods.ts'
 import { streamOf } from '../../../base/rpc.ts'
+import type { NodeFeature } from '../../../daemon/node-feature.ts'
 import type { IngressGate } from './ingress-gate.ts'
 import type { TeamAccessParts } from './team-access.ts'
+
+/** Serves the dashboard to visitors that arrive through the HTTP ingress. */
+export const ACCESS_NODE: NodeFeature = {
+  withDaemon: (deps, signal) => serveIngressVisits({ ...deps, record: deps.audit.record }, signal),
+}
 
 /** Interval for checking whether this host has become a manager, and for reconnecting to its manager. */
 const RECONNECT_MS = 2_000

@@ -1,5 +1,6 @@
 /** The text of a channel's address. It is a secret, so no error quotes it. */
 import { ShoalError } from '../../../base/errors.ts'
+import { decoded } from '../../../daemon/outbound/network.ts'
 
 const ADDRESS_LENGTH_MAX = 2_000
 /** Pieces of an address that are shorter tell nothing, and are in many other words. */
@@ -53,15 +54,6 @@ function withoutScheme(text: string): string {
   if (/^(mailto:)?[^\s@/]+@[^\s@/]+$/i.test(text))
     return 'mail needs a server to send it: smtp://USER:PASSWORD@SERVER?to=RECIPIENT'
   return 'an address begins with a scheme, such as https://, ntfy://, tgram:// or smtp://'
-}
-
-/** People write passwords with and without percent-encoding. */
-export function decoded(text: string): string {
-  try {
-    return decodeURIComponent(text)
-  } catch {
-    return text
-  }
 }
 
 /** @throws ShoalError `bad-channel` for an option that would have no effect */

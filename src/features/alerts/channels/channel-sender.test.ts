@@ -10,6 +10,7 @@ import { until } from '../../../../test/support/until.ts'
 import { make } from '../../../api/codec/codec.ts'
 import { FakeClock } from '../../../platform/clock/fake-clock.ts'
 import { createChannelSender } from './channel-sender.ts'
+import { lazySender } from './lazy-sender.ts'
 
 const LOCAL = certificatePair('localhost')
 const REMOTE = certificatePair('hooks.example.test')
@@ -128,4 +129,14 @@ test('a mail server that refuses is quoted without the password, which never goe
   for (const [error = '', expected] of errors) assert.match(error, expected)
   assert.equal(plain.mails.length, 0)
   assert.equal(await send(at('me:pa55word', 'to=b@a.test&mode=insecure', plain)), undefined)
+})
+
+test("the manager's sender drops a message that became outdated while it connected", async () => {
+  await using server = new WebReceiver(await listener(), LOCAL)
+  const clock = new FakeClock()
+  const sendAlert = lazySender({ roots: async () => LOCAL, proxies: async () => ({}) }, clock)
+  const channel = make('AlertChannel', { address: `https://localhost:${server.number}/` })
+  const outdated = { channel, message: MESSAGE, isOutdated: async () => true }
+  assert.ok(await attempt({ clock, sendAlert }, outdated, new AbortController().signal))
+  assert.equal(server.received.length, 0)
 })

@@ -6,8 +6,7 @@ import { plainOutput } from '../../../base/text/printable.ts'
 import { withoutAddress, type Address } from './address-text.ts'
 import { briefly } from './message-text.ts'
 import { openChannel } from './open-channel.ts'
-import type { Failure } from './service.ts'
-import { connectionFailure } from '../../../daemon/outbound/connection-error.ts'
+import { connectionFailure, type Failure } from '../../../daemon/outbound/connection-error.ts'
 import { Network, type NetworkSettings } from '../../../daemon/outbound/network.ts'
 
 const QUOTE_LENGTH_MAX = 200

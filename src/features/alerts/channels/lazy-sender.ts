@@ -5,8 +5,8 @@ import type { NetworkSettings } from '../../../daemon/outbound/network.ts'
 /** Loads the code of the channels with the first message. */
 export function lazySender(settings: NetworkSettings, clock: Clock): SendAlert {
   let sender: Promise<SendAlert> | undefined
-  return async (channel, message, signal) => {
+  return async (...call) => {
     sender ??= import('./channel-sender.ts').then(({ createChannelSender }) => createChannelSender(settings, clock))
-    return (await sender)(channel, message, signal)
+    return (await sender)(...call)
   }
 }

@@ -1,4 +1,4 @@
-import type { SendFailure } from '../manager/send-alert.ts'
+import type { Failure } from '../../../daemon/outbound/connection-error.ts'
 import type { AlertMessage } from '../../../api/generated/alerts.ts'
 import type { Address } from './address-text.ts'
 import type { Network } from '../../../daemon/outbound/network.ts'
@@ -10,14 +10,6 @@ export interface Delivery {
   readonly nowMs: number
   readonly network: Network
   readonly signal: AbortSignal
-}
-
-/** Its `error` is in our own words. `said` is the other side's, and may quote the address. */
-export interface Failure extends SendFailure {
-  readonly said?: string
-  readonly remedy?: string | undefined
-  /** Another text may pass. */
-  readonly isAboutContent?: boolean
 }
 
 /** Where a valid address leads. */

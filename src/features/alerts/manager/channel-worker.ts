@@ -7,7 +7,7 @@ import { CHANNEL, takesMessages } from './records.ts'
 import type { Stored } from '../../../../manager/store/resource-kind.ts'
 import { recordDelivered } from './history.ts'
 import { createMessage, messageChannels, nextFor, trimOutbox } from './outbox.ts'
-import { attempt } from './sender.ts'
+import { attempt, type SenderParts } from './sender.ts'
 
 /** Slack and Telegram take one message a second. */
 export const PACE_MS = 1_000
@@ -29,7 +29,7 @@ export function pauseAfter(failures: number, { isRefusal, retryAfterMs = 0 }: Se
 export class ChannelWorker {
   /** Of a heartbeat, which would otherwise write to the store every minute. */
   sentAtMs = 0
-  readonly #parts: FeatureParts
+  readonly #parts: FeatureParts & SenderParts
   readonly #name: string
   readonly #wakeup: Wakeup
   /** May be ahead of the store, while that takes no writes. */
@@ -37,7 +37,7 @@ export class ChannelWorker {
   #failures = 0
   #dueMs = 0
 
-  constructor(parts: FeatureParts, name: string) {
+  constructor(parts: FeatureParts & SenderParts, name: string) {
     this.#parts = parts
     this.#name = name
     this.#wakeup = new Wakeup(parts.clock)

@@ -3,18 +3,19 @@ import type { FeatureParts, LeaderService } from '../../../../manager/feature/fe
 import { CHANNEL } from './records.ts'
 import { LOOK_MS } from './alert-keeper.ts'
 import { ChannelWorker } from './channel-worker.ts'
+import type { SenderParts } from './sender.ts'
 
 /** Managers first report what they have sent while there was no leader. */
 const START_AFTER_MS = LOOK_MS + 1_000
 
 /** Keeps one worker for each channel, so that none waits for another. */
 export class Deliveries implements LeaderService {
-  readonly #parts: FeatureParts
+  readonly #parts: FeatureParts & SenderParts
   readonly #group: TaskGroup
   readonly #running = new Map<string, { readonly worker: ChannelWorker; readonly stop: AbortController }>()
   #isStarted = false
 
-  constructor(parts: FeatureParts) {
+  constructor(parts: FeatureParts & SenderParts) {
     this.#parts = parts
     this.#group = new TaskGroup(parts.logger)
   }

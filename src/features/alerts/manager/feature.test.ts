@@ -14,11 +14,12 @@ import type { SendFailure } from './send-alert.ts'
 import { failingChannels, MESSAGE, MESSAGES_MAX } from './records.ts'
 import { createTestStore } from '../../../../manager/store/test-store.ts'
 import { putChannel, removeChannel } from './channels.ts'
-import { ALERTS } from './feature.ts'
+import { alerts } from './feature.ts'
 import { HISTORY_MAX } from './history.ts'
 import { listAlerts } from './list-alerts.ts'
 import { putMute } from './mutes.ts'
 import { enqueue } from './outbox.ts'
+import type { SenderParts } from './sender.ts'
 
 const MINUTE_MS = 60_000
 const OBJECTS = [
@@ -60,7 +61,7 @@ async function createWorld(...channels: readonly string[]) {
     },
     elect: async () => {
       await world[Symbol.asyncDispose]()
-      services = ALERTS.lead?.(parts).services ?? []
+      services = alerts(parts.sendAlert).lead?.(parts).services ?? []
       for (const service of services) service.start()
     },
     state: () => listAlerts(parts, () => 0),
@@ -68,7 +69,7 @@ async function createWorld(...channels: readonly string[]) {
       for (const service of services) await service[Symbol.asyncDispose]()
     },
   }
-  const parts: FeatureParts = {
+  const parts: FeatureParts & SenderParts = {
     ...{ nodeId: 'n1', store, clock, random: new SeededRandom(1), logger: new MemoryLogger(), managers: () => [] },
     troubles: {
       list: () => world.list,

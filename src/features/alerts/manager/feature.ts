@@ -2,6 +2,7 @@ import { ALERTS_RPC } from '../../../api/generated/methods.ts'
 import { createId } from '../../../base/ids.ts'
 import type { FeatureWork, ManagerFeature, ManagerParts } from '../../../../manager/feature/feature.ts'
 import { MANAGER_READ, MANAGER_WRITE, unaryRpc, type Rpc } from '../../../../manager/feature/rpc.ts'
+import { channelFindings } from './problems.ts'
 import { CHANNEL, MESSAGE } from './records.ts'
 import { AlertKeeper } from './alert-keeper.ts'
 import { channelNamed, putChannel, removeChannel } from './channels.ts'
@@ -13,7 +14,8 @@ import { OutageWatcher } from './outage-watcher.ts'
 import { endOutage, readNote } from './outage.ts'
 import { createMessage, originOf } from './outbox.ts'
 import { ALERT } from './review-alerts.ts'
-import { attempt } from './sender.ts'
+import type { SendAlert } from './send-alert.ts'
+import { attempt, type SenderParts } from './sender.ts'
 
 const SIGNING_KEY_BYTES = 32
 /** Less than a call to the leader may take. */
@@ -24,32 +26,36 @@ interface AlertWork extends FeatureWork {
 }
 
 /** Messages about troubles, and the channels that take them. */
-export const ALERTS: ManagerFeature<AlertWork> = {
-  kinds: [ALERT, CHANNEL, HISTORY, MESSAGE, MUTE],
-  lead: parts => {
-    const deliveries = new Deliveries(parts)
-    return { deliveries, services: [deliveries, new AlertKeeper(parts, () => deliveries.refresh())] }
-  },
-  attend: parts => new OutageWatcher(parts),
-  rpcs: (parts, work) => [
-    unaryRpc(ALERTS_RPC.list, { ...MANAGER_READ, withoutLeader: 'stale' }, () =>
-      listAlerts(parts, name => (parts.hasLeader() ? work().deliveries.workerOf(name).sentAtMs : 0)),
-    ),
-    unaryRpc(ALERTS_RPC.mute, MANAGER_WRITE, async ({ match, durationMs }, { signal }) => {
-      const [name, nowMs] = [createId(parts.random), parts.clock.nowMs()]
-      const untilMs = nowMs + durationMs
-      await parts.store.update(
-        tx => (durationMs === 0 ? removeMute(tx, match, nowMs) : putMute(tx, name, { match, untilMs }, nowMs)),
-        signal,
-      )
-      return { untilMs }
-    }),
-    ...channelRpcs(parts, () => work().deliveries),
-    ...outageRpcs(parts, () => work().deliveries),
-  ],
+export function alerts(sendAlert: SendAlert | undefined): ManagerFeature<AlertWork> {
+  return {
+    name: 'alerts',
+    findProblems: channelFindings,
+    kinds: [ALERT, CHANNEL, HISTORY, MESSAGE, MUTE],
+    lead: parts => {
+      const deliveries = new Deliveries({ ...parts, sendAlert })
+      return { deliveries, services: [deliveries, new AlertKeeper(parts, () => deliveries.refresh())] }
+    },
+    attend: parts => new OutageWatcher({ ...parts, sendAlert }),
+    rpcs: (parts, work) => [
+      unaryRpc(ALERTS_RPC.list, { ...MANAGER_READ, withoutLeader: 'stale' }, () =>
+        listAlerts(parts, name => (parts.hasLeader() ? work().deliveries.workerOf(name).sentAtMs : 0)),
+      ),
+      unaryRpc(ALERTS_RPC.mute, MANAGER_WRITE, async ({ match, durationMs }, { signal }) => {
+        const [name, nowMs] = [createId(parts.random), parts.clock.nowMs()]
+        const untilMs = nowMs + durationMs
+        await parts.store.update(
+          tx => (durationMs === 0 ? removeMute(tx, match, nowMs) : putMute(tx, name, { match, untilMs }, nowMs)),
+          signal,
+        )
+        return { untilMs }
+      }),
+      ...channelRpcs({ ...parts, sendAlert }, () => work().deliveries),
+      ...outageRpcs(parts, () => work().deliveries),
+    ],
+  }
 }
 
-function channelRpcs(parts: ManagerParts, deliveries: () => Deliveries): readonly Rpc[] {
+function channelRpcs(parts: ManagerParts & SenderParts, deliveries: () => Deliveries): readonly Rpc[] {
   const { store, clock, random, nodeId } = parts
   return [
     unaryRpc(ALERTS_RPC.putChannel, MANAGER_WRITE, async (request, { signal }) => {

@@ -12,7 +12,7 @@ import { isMuted, mutesAt } from './mutes.ts'
 import { isOver, mergeNotes, readNote, writeNote } from './outage.ts'
 import { createMessage, messageChannels, nextFor, originOf } from './outbox.ts'
 import { isDue } from './review-alerts.ts'
-import { attempt, SEND_TIMEOUT_MS } from './sender.ts'
+import { attempt, SEND_TIMEOUT_MS, type SenderParts } from './sender.ts'
 
 const ANSWER_TIMEOUT_MS = 2_000
 /** Each survivor leaves those before it this long to write the message. */
@@ -25,7 +25,7 @@ const HELP_AFTER_MS = SEND_TIMEOUT_MS + LOOK_MS
  * notes, so that one message goes out. When there is a leader again, it gets the note and tells the end.
  */
 export class OutageWatcher implements LeaderService {
-  readonly #parts: ManagerParts
+  readonly #parts: ManagerParts & SenderParts
   readonly #group: TaskGroup
   /** Channels with a sender at work, or in its pause. */
   readonly #busy = new Set<string>()
@@ -34,7 +34,7 @@ export class OutageWatcher implements LeaderService {
   /** From then on this manager sends the note's message itself. Unknown for a note that it has not written. */
   #turnMs: number | undefined
 
-  constructor(parts: ManagerParts) {
+  constructor(parts: ManagerParts & SenderParts) {
     this.#parts = parts
     this.#group = new TaskGroup(parts.logger)
   }

@@ -1,14 +1,7 @@
 /** One queue of messages for all channels. Each channel has its place in it, and goes at its own pace. */
 import { encode, make } from '../../../api/codec/codec.ts'
 import type { AlertChannel, AlertMessage, AlertNews } from '../../../api/generated/alerts.ts'
-import {
-  CHANNEL,
-  MESSAGE,
-  MESSAGE_BYTES_MAX,
-  MESSAGES_MAX,
-  sequencesAfter,
-  takesMessages,
-} from './records.ts'
+import { CHANNEL, MESSAGE, MESSAGE_BYTES_MAX, MESSAGES_MAX, sequencesAfter, takesMessages } from './records.ts'
 import type { StoreTx, StoreView } from '../../../../manager/store/object-store.ts'
 import type { Stored } from '../../../../manager/store/resource-kind.ts'
 import { isForChannel, recordQueued } from './history.ts'

@@ -7,7 +7,7 @@ export const SEND_TIMEOUT_MS = 30_000
 
 export interface SenderParts {
   readonly clock: Clock
-  readonly sendAlert?: SendAlert | undefined
+  readonly sendAlert: SendAlert | undefined
 }
 
 /** One attempt, with a time limit. @returns undefined if the channel took the message */

@@ -70,7 +70,8 @@ export class ClusterBuilds implements AsyncDisposable {
   /** Has a builder push what it has just built, from its cache, with the attestations that the file asks for. */
   async push(build: StackBuild): Promise<void> {
     const { context, nodes } = this.#parts
-    if (this.#isClassic(build)) return (await import('../../../cli/registry/push-image.ts')).pushImage(context, build.image)
+    if (this.#isClassic(build))
+      return (await import('../../../cli/registry/push-image.ts')).pushImage(context, build.image)
     const platform = this.#platformsOf(build)
     const output = [`type=registry,name=${build.image},store=false`]
     const { provenance = 'false' } = build.flags

@@ -3,7 +3,9 @@ import type { Clock } from '../../../base/clock.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import { createLatch } from '../../../base/async/latch.ts'
 import { Limiter } from '../../../base/async/limiter.ts'
-import type { ReadBlob } from '../../../../manager/feature/feature.ts'
+
+/** Reads a blob from an offset on. @throws ShoalError `no-such-blob` (not-found) */
+export type ReadBlob = (digest: string, offset: number) => AsyncIterable<Uint8Array>
 
 /** Limit on concurrent transfers, each of which buffers about 2 MiB. Further ones wait. */
 const TRANSFERS_MAX = 16

@@ -5,6 +5,7 @@ import { parseReference } from '../../../api/engine/image-reference.ts'
 import type { PushedImage } from '../../../api/generated/objects.ts'
 import { STACK_LABEL } from '../../../api/swarm/stack.ts'
 import { checkImageUse } from '../../../../manager/store/image-use.ts'
+import { managerFeatures } from '../../manager.ts'
 import { PREVIEW } from '../../previews/manager/records.ts'
 import { createTestStore } from '../../../../manager/store/test-store.ts'
 import { IMAGES_MAX, imagesOf, recordImage } from '../../../../manager/store/image-catalog.ts'
@@ -24,6 +25,7 @@ async function cluster(images: readonly PushedImage[] = []) {
   const annotations = { name: 'bank_web', labels: { [STACK_LABEL]: 'bank' } }
   const spec = { annotations, task: { container: { image: 'shop_tool:2' } } }
   const { store } = await createTestStore({
+    hooks: managerFeatures(),
     objects: [
       { cluster: { id: 'c', imageCatalog: { images } } },
       { service: { id: 's', spec } },
@@ -39,7 +41,7 @@ async function cluster(images: readonly PushedImage[] = []) {
 test('a stack may use its own images, shared ones and those of registries', async () => {
   const { store } = await cluster([imageOf('shop_web', 'shop'), imageOf('base', undefined), imageOf('nginx', 'bank')])
   for (const name of ['shop_web', `shop_web:latest@${digest(1)}`, 'shop_new', 'base', 'nginx:1', 'db:1', 'a.io/bank_x'])
-    assert.doesNotThrow(() => checkImageUse(store.view(), 'shop', name), name)
+    assert.doesNotThrow(() => checkImageUse(store.view(), store.hooks, 'shop', name), name)
 })
 
 test('a stack may use no image of another, in any spelling, and no id', async () => {
@@ -50,7 +52,7 @@ test('a stack may use no image of another, in any spelling, and no id', async ()
     ...[`nginx:1@${digest(2)}`, 'bank_web:old', 'bank_local', 'shop_eu_web', 'shop_web-shoal-preview-0123456789'],
     ...[digest(1), digest(1).slice(7), 'sha256:0', 'ab'],
   ])
-    assert.throws(() => checkImageUse(store.view(), 'shop', name), REFUSED, name)
+    assert.throws(() => checkImageUse(store.view(), store.hooks, 'shop', name), REFUSED, name)
 })
 
 test('a deployer records only names of its stack that nobody else has or runs', async () => {

@@ -6,7 +6,7 @@ import { checkInScope, isInScope, outOfScope, type StackScope } from '../../../a
 import { imagesOfTask } from '../../../api/swarm/task-images.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import { isOfOtherStack } from '../../../../manager/store/image-use.ts'
-import type { StoreTx, StoreView } from '../../../../manager/store/object-store.ts'
+import type { StoreTx } from '../../../../manager/store/object-store.ts'
 import { tryParse } from '../../../../manager/store/pushed-versions.ts'
 import { IMAGES_MAX, imagesOf, reachableSpecs, recordImage } from '../../../../manager/store/image-catalog.ts'
 
@@ -35,7 +35,7 @@ export function recordDeployerImage(tx: StoreTx, scope: StackScope, image: Pushe
     throw tooMany(`the swarm has ${before} pushed images, and the remaining places are kept for admins`)
 }
 
-function checkName(view: StoreView, stack: string, repository: string): void {
+function checkName(view: StoreTx, stack: string, repository: string): void {
   const name = familiarRepository(repository)
   if (!isNamedForStack(repository, stack))
     throw outOfScope(`a deployer cannot store ${name}: the images of ${stack} are named ${stackImagePrefix(stack)}…`)
@@ -48,7 +48,7 @@ function checkName(view: StoreView, stack: string, repository: string): void {
   const isTaken =
     versions.length > 0
       ? versions.some(({ owner }) => owner?.stack !== stack) || usesOfOthers.some(({ digest }) => digest === undefined)
-      : usesOfOthers.length > 0 || isOfOtherStack(view, stack, repository)
+      : usesOfOthers.length > 0 || isOfOtherStack(view, view.hooks, stack, repository)
   if (isTaken) throw outOfScope(`the name ${name} is taken outside of the stack ${stack}; give the image another`)
 }
 

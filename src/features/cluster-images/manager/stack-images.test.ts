@@ -3,7 +3,14 @@ import test from 'node:test'
 import { make } from '../../../api/codec/codec.ts'
 import { hasCode } from '../../../base/errors.ts'
 import { createTestStore } from '../../../../manager/store/test-store.ts'
-import { imagesOf, recordImage, removeImage, resolveImage, spareImages, SUPERSEDED_MAX } from '../../../../manager/store/image-catalog.ts'
+import {
+  imagesOf,
+  recordImage,
+  removeImage,
+  resolveImage,
+  spareImages,
+  SUPERSEDED_MAX,
+} from '../../../../manager/store/image-catalog.ts'
 import { neededImages } from '../../disk-cleanup/manager/needed-images.ts'
 import { STACK_IMAGES, UNUSED_MS } from './stack-images.ts'
 

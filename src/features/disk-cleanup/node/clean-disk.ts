@@ -1,11 +1,11 @@
 import { statfs } from 'node:fs/promises'
 import { hostname } from 'node:os'
 import type { Agent } from '../../../../agent/agent.ts'
+import { familiarRepository } from '../../../api/engine/image-reference.ts'
 import { DISKS_RPC, PUSHED_IMAGES_RPC } from '../../../api/generated/methods.ts'
 import type { NeededImagesResponse } from '../../../api/generated/disks.ts'
 import type { SwarmNode } from '../../../node/swarm-node.ts'
 import type { Host } from '../../../daemon/host.ts'
-import { nameOf } from '../../cluster-images/node/holders.ts'
 import { Cleaning, describeCleaned, type CleaningSources } from './cleaning.ts'
 import type { CleaningOrder, DiskKeeper } from './disk-keeper.ts'
 
@@ -78,5 +78,5 @@ async function freePushedImages(parts: CleanDiskParts, bytes: number, signal: Ab
   await parts.imageBlobs
     .sweep(async () => (await client.unary(PUSHED_IMAGES_RPC.list, {}, options)).images)
     .catch((err: unknown) => parts.logger.debug('the blobs of pushed images are deleted later', { err }))
-  return removed.map(image => `${nameOf(image)}@${image.digest.slice(0, 19)}`)
+  return removed.map(image => `${familiarRepository(image.repository)}:${image.tag}@${image.digest.slice(0, 19)}`)
 }

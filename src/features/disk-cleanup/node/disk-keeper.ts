@@ -5,8 +5,9 @@ import type { Clock } from '../../../base/clock.ts'
 import type { Logger } from '../../../base/logger.ts'
 import { Mutex } from '../../../base/async/mutex.ts'
 import type { DiskMarks } from '../../../daemon/config/disk-marks.ts'
+import type { DiskFigures } from '../../../daemon/disk-watch.ts'
 import { CleaningSchedule, type Pass } from './cleaning-schedule.ts'
-import { useOf, type DiskFigures, type DiskUse } from './disk-use.ts'
+import { useOf, type DiskUse } from './disk-use.ts'
 
 const LOOK_MS = 2_000
 /** A state ends this far below its mark, because each change is a write to the managers' log. */

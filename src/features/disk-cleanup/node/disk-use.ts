@@ -1,13 +1,4 @@
-/** The figures of statfs(2). */
-export interface DiskFigures {
-  readonly bsize: number
-  readonly blocks: number
-  readonly bfree: number
-  readonly bavail: number
-  readonly files: number
-  readonly ffree: number
-}
-
+import type { DiskFigures } from '../../../daemon/disk-watch.ts'
 /** How much of a disk is used, as df counts it: blocks that are reserved for root are no part of the disk. */
 export interface DiskUse {
   readonly totalBytes: number

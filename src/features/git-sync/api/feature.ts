@@ -1,12 +1,7 @@
 import { make } from '../../../api/codec/codec.ts'
 import { FOLLOWS_RPC } from '../../../api/generated/methods.ts'
 import { PUBLIC_PATH } from '../../../api/dashboard/access.ts'
-import {
-  FOLLOWS_PATH,
-  type FollowRequest,
-  type FollowResponse,
-  type SyncRequest,
-} from '../model/json.ts'
+import { FOLLOWS_PATH, type FollowRequest, type FollowResponse, type SyncRequest } from '../model/json.ts'
 import { versionNeeded } from '../../../api/swarm/capability.ts'
 import { readGitSource } from '../model/git-source.ts'
 import { checkInScope, isInScope } from '../../../api/swarm/stack-scope.ts'

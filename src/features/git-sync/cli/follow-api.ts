@@ -1,8 +1,8 @@
+import { isUnknownRoute } from '../../../client/api-client.ts'
 import { FOLLOWS_PATH, type FollowJson } from '../model/json.ts'
 import { versionNeeded } from '../../../api/swarm/capability.ts'
 import { hasCode, ShoalError } from '../../../base/errors.ts'
 import { printError, type CliContext } from '../../../cli/cli-context.ts'
-import { isUnknownRoute } from '../../ingress/cli/read-ingress.ts'
 import { keepsStacks } from '../../../cli/stack/deploy/stack-services.ts'
 
 /** Calls a route of followed stacks. @throws ShoalError `managers-outdated` where there is none */

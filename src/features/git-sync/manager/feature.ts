@@ -4,6 +4,7 @@ import { ShoalError } from '../../../base/errors.ts'
 import { cancellationOf } from '../../../base/rpc.ts'
 import type { FeatureWork, ManagerFeature, ManagerParts } from '../../../../manager/feature/feature.ts'
 import { MANAGER_READ, MANAGER_WRITE, OWN_HOST, rpc, unaryRpc, type Rpc } from '../../../../manager/feature/rpc.ts'
+import { followFindings } from './problems.ts'
 import { FOLLOWED } from './records.ts'
 import { DriftNoter } from './drift.ts'
 import { FollowBoard, watchJobs } from './follow-board.ts'
@@ -16,6 +17,13 @@ interface FollowWork extends FeatureWork {
 
 /** Stacks that follow a git repository. The leader's daemon fetches and deploys them: src/features/git-sync/node. */
 export const FOLLOW: ManagerFeature<FollowWork> = {
+  name: 'git-sync',
+  findProblems: followFindings,
+  deployers: view =>
+    FOLLOWED.list(view).map(({ name, value }) => ({
+      who: 'a followed repository',
+      stacks: value.source?.isTrusted ? [] : [name],
+    })),
   kinds: [FOLLOWED],
   lead: parts => {
     const board = new FollowBoard(parts)

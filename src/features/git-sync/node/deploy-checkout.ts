@@ -103,7 +103,7 @@ async function serveAs(
 
 /** The command line of this daemon's build, from `dist` or `bundle`. */
 function commandLine(): { readonly main: string; readonly mounts: readonly Mount[] } {
-  const build = fileURLToPath(new URL('../../..', import.meta.url)).replace(/\/$/, '')
+  const build = fileURLToPath(new URL('../../../..', import.meta.url)).replace(/\/$/, '')
   const top = dirname(build)
   const starter = join(top, 'deploy/bin/cli.cjs')
   // npm may have put the packages above ours.

@@ -4,17 +4,20 @@ import { FOLLOWS_RPC } from '../../../api/generated/methods.ts'
 import type { FollowJob, FollowJobs } from '../../../api/generated/follow.ts'
 import { Limiter } from '../../../base/async/limiter.ts'
 import { streamOf, type RpcClient } from '../../../base/rpc.ts'
-import type { TeamAccessParts } from '../../access/node/team-access.ts'
+import type { NodeFeature, DaemonDeps } from '../../../daemon/node-feature.ts'
 import type { DaemonConfig } from '../../../daemon/config/daemon-config.ts'
 import { proxiesOf } from '../../../daemon/config/proxies.ts'
 import type { Follower, FollowerParts } from './follower.ts'
+
+/** Fetches and deploys followed repositories on the leader's host. */
+export const GIT_SYNC_NODE: NodeFeature = { withDaemon: followStacks }
 
 /** Interval for checking whether this host has become a manager, and for reconnecting to its manager. */
 const RECONNECT_MS = 2_000
 const FETCHES_AT_ONCE = 8
 const DEPLOYMENTS_AT_ONCE = 4
 
-type Parts = Pick<TeamAccessParts, 'live' | 'server' | 'manager' | 'clock' | 'logger'>
+type Parts = Pick<DaemonDeps, 'live' | 'server' | 'manager' | 'clock' | 'logger'>
 
 export interface JobParts extends Pick<Parts, 'manager' | 'clock' | 'logger'> {
   readonly follow: (job: FollowJob, parts: FollowerParts) => Promise<Follower>

@@ -4,6 +4,8 @@ import type { ImageUpdateStatus } from '../../../api/generated/image-updates.ts'
 import { untilAborted } from '../../../base/async/abort.ts'
 import type { FeatureWork, ManagerFeature } from '../../../../manager/feature/feature.ts'
 import { MANAGER_READ, MANAGER_WRITE, rpc, streamHandler, unaryRpc } from '../../../../manager/feature/rpc.ts'
+import { checkImagePolicy, keepUpdatedImage, warnOfFirstWatch } from './keep-updated-image.ts'
+import { imageFindings, withSkippedImages } from './problems.ts'
 import { IMAGE_WATCH, watchOf } from './records.ts'
 import type { StoreView } from '../../../../manager/store/object-store.ts'
 import { dueOf } from './apply-update.ts'
@@ -17,6 +19,12 @@ interface Work extends FeatureWork {
 
 /** Newer images for the services with the label `shoal.update`. */
 export const IMAGE_UPDATES: ManagerFeature<Work> = {
+  name: 'image-updates',
+  checkSpec: checkImagePolicy,
+  specWarnings: warnOfFirstWatch,
+  adjustSpec: keepUpdatedImage,
+  findProblems: imageFindings,
+  adjustProblems: withSkippedImages,
   kinds: [IMAGE_WATCH],
   lead: parts => {
     const relay = new RegistryRelay(parts.clock)

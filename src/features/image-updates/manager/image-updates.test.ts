@@ -8,6 +8,7 @@ import { FakeClock } from '../../../platform/clock/fake-clock.ts'
 import { SeededRandom } from '../../../platform/clock/seeded-random.ts'
 import { MemoryLogger } from '../../../platform/log/memory-logger.ts'
 import { StackService } from '../../../../manager/stack/stack-service.ts'
+import { managerFeatures } from '../../manager.ts'
 import { IMAGE_WATCH } from './records.ts'
 import { createTestStore } from '../../../../manager/store/test-store.ts'
 import { imageFindings } from './problems.ts'
@@ -24,7 +25,11 @@ async function createWorld() {
   const clock = new FakeClock(Date.UTC(2026, 0, 5))
   const description = { hostname: 'alpha', capability: CAPABILITY, platform: { architecture: 'x86_64' } }
   const objects = [{ cluster: { id: 'c' } }, { node: { id: 'n1', role: 'manager', description } }] as const
-  const { store } = await createTestStore({ nowMs: () => clock.nowMs(), objects })
+  const { store } = await createTestStore({
+    hooks: managerFeatures(),
+    nowMs: () => clock.nowMs(),
+    objects,
+  })
   const stacks = new StackService({ store, clock, random: new SeededRandom(1) })
   const registry = {
     tags: { '1': 1, '1.4.0': 1 } as Record<string, number>,

@@ -1,11 +1,16 @@
+import type { StoreView } from '../../../../manager/store/object-store.ts'
 import { parseReference } from '../../../api/engine/image-reference.ts'
-import type { UpdateObjectRequest } from '../../../api/generated/control.ts'
-import { imageOf, imagePolicyOf, withImage } from '../../../api/swarm/labels/image-policy.ts'
+import { capabilityFor } from '../../../api/swarm/capability.ts'
+import { downgradeWarning } from '../../../api/swarm/downgrade-warning.ts'
+import { imageOf, imagePolicyOf, withImage, readImagePolicy } from '../../../api/swarm/labels/image-policy.ts'
 import { orReason } from '../../../api/swarm/labels/label-values.ts'
 import type { Service } from '../../../api/generated/objects.ts'
 import type { ServiceSpec } from '../../../api/generated/specs.ts'
 import { STACK_IMAGE_LABEL } from '../../../api/swarm/stack.ts'
 import { isInRange } from '../../../api/swarm/labels/version-range.ts'
+import { invalidSpec } from '../../../api/swarm/validate-annotations.ts'
+import { refuseMoreWatches } from './records.ts'
+import { windowOpensMs } from './update-window.ts'
 
 /**
  * For a service that updates its image, the image in its stack file is only where it starts. So a deployment of that
@@ -26,8 +31,21 @@ export function keepUpdatedImage(asked: ServiceSpec, service: Service | undefine
   return isStepBack ? withImage(asked, imageOf(service.spec)) : asked
 }
 
-/** The same for the update of one service, by which `docker stack deploy` works. */
-export function withUpdatedImage(request: UpdateObjectRequest, service: Service): UpdateObjectRequest {
-  const asked = request.spec?.service
-  return asked === undefined ? request : { ...request, spec: { service: keepUpdatedImage(asked, service) } }
+/**
+ * Validates the labels of image updates. A mistake that the service already has stays allowed.
+ * @throws ShoalError `invalid-spec`; see refuseMoreWatches
+ */
+export function checkImagePolicy(view: StoreView, spec: ServiceSpec, current: Service | undefined): void {
+  const [problem, known] = [spec, current?.spec].map(each =>
+    orReason(() => windowOpensMs(readImagePolicy(each)?.window, 0)),
+  )
+  if (typeof problem === 'string' && problem !== known) throw invalidSpec(problem)
+  if (imagePolicyOf(spec) !== undefined && imagePolicyOf(current?.spec) === undefined) refuseMoreWatches(view)
+}
+
+/** Warns that managers can no longer be downgraded, if the record for this image will be the first resource. */
+export function warnOfFirstWatch(view: StoreView, spec: ServiceSpec): readonly string[] {
+  const needed = capabilityFor('resources')
+  const isFirst = imagePolicyOf(spec) !== undefined && (view.cluster()?.managerCapability ?? 0) < needed
+  return isFirst ? [downgradeWarning(needed)] : []
 }

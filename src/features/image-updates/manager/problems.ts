@@ -11,6 +11,7 @@ import { HOUR_MS, MINUTE_MS, serviceSubject, type Finding, type Scene } from '..
 const EXPECTED_MS = 48 * HOUR_MS
 /** Times the least age. */
 const STARVED_AFTER = 3
+const SKIPPED = 'is skipped from now on.'
 
 interface Watched {
   readonly service: Service
@@ -33,13 +34,23 @@ export function imageFindings({ view, nowMs }: Scene): readonly Finding[] {
   })
 }
 
-/** For the cause of a rollback that has begun at this time: the image that it has left. */
-export function skippedImage({ view, nowMs }: Scene, service: Service, startedMs: number): string {
+/** Adds to the report of a rollback that the failed image is skipped from now on. */
+export function withSkippedImages(scene: Scene, findings: readonly Finding[]): readonly Finding[] {
+  return findings.map(finding => {
+    const { kind, subject, cause, sinceMs = 0 } = finding
+    const service =
+      kind === 'rolled-back' && !cause.includes(SKIPPED) ? scene.view.get('service', subject.id) : undefined
+    return service === undefined ? finding : { ...finding, cause: cause + skippedImage(scene, service, sinceMs) }
+  })
+}
+
+/** The sentence on the image that a rollback, started at this time, has left; empty if it has left none. */
+function skippedImage({ view, nowMs }: Scene, service: Service, startedMs: number): string {
   const policy = imagePolicyOf(service.spec)
   const watch = policy?.updates === true ? watchOf(view, service, policy, nowMs) : undefined
   const [left] = watch?.skipped ?? []
   if (watch === undefined || left?.wasRolledBack !== true || left.sinceMs < startedMs) return ''
-  return ` The image ${shortReference(watch, left)} is skipped from now on.`
+  return ` The image ${shortReference(watch, left)} ${SKIPPED}`
 }
 
 function available({ service, policy, watch }: Watched, nowMs: number): readonly Finding[] {

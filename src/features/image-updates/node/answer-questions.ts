@@ -8,6 +8,16 @@ import { Limiter } from '../../../base/async/limiter.ts'
 import type { Logger } from '../../../base/logger.ts'
 import { streamOf, type RpcClient } from '../../../base/rpc.ts'
 import { TaskGroup } from '../../../base/async/task-group.ts'
+import type { NodeFeature } from '../../../daemon/node-feature.ts'
+
+/** Queries registries for the leader, with this host's mirrors, proxies and certificates. */
+export const IMAGE_UPDATES_NODE: NodeFeature = {
+  withDaemon: ({ swarm, engine, clock, logger }, signal) =>
+    answerQuestions(
+      { manager: () => swarm.ownManager, ask: askingAt(engine.buildParts.registry), clock, logger },
+      signal,
+    ),
+}
 
 /** Interval for checking whether this host has become a manager, and for reconnecting to the leader. */
 const RECONNECT_MS = 2_000

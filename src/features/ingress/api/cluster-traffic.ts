@@ -1,12 +1,7 @@
 import type { NodeTraffic } from '../node/proxy/count-requests.ts'
 import { backendNamesOf } from '../node/proxy/route-groups.ts'
 import type { IngressRoute } from '../model/ingress-json.ts'
-import {
-  TRAFFIC_MINUTES,
-  trafficKey,
-  type IngressTraffic,
-  type RouteTraffic,
-} from '../model/ingress-traffic-json.ts'
+import { TRAFFIC_MINUTES, trafficKey, type IngressTraffic, type RouteTraffic } from '../model/ingress-traffic-json.ts'
 import type { Node } from '../../../api/generated/objects.ts'
 import type { Clock } from '../../../base/clock.ts'
 import { Limiter } from '../../../base/async/limiter.ts'

@@ -1,4 +1,5 @@
 import { promises as dns } from 'node:dns'
+import { isUnknownRoute } from '../../../client/api-client.ts'
 import type { IngressCheck } from '../model/ingress-check-json.ts'
 import type { HttpIngress, IngressProblem } from '../model/ingress-json.ts'
 import { print, type CliContext } from '../../../cli/cli-context.ts'
@@ -7,7 +8,7 @@ import { text } from '../../../cli/command/flag.ts'
 import { INSPECT_FORMAT, renderObject } from '../../../cli/output/format.ts'
 import { answerTable } from './answer-table.ts'
 import { dnsHints, type LookUp } from './dns-hints.ts'
-import { isUnknownRoute, partOf, readIngress, unknownHost } from './read-ingress.ts'
+import { partOf, readIngress, unknownHost } from './read-ingress.ts'
 
 const DNS_TIMEOUT_MS = 2_000
 const EXIT_WRONG = 1

@@ -1,9 +1,5 @@
-import {
-  isStatusPattern,
-  LOG_TAIL_MAX,
-  type AccessLogEntry,
-  type AccessLogMessage,
-} from '../model/ingress-log-json.ts'
+import { isUnknownRoute } from '../../../client/api-client.ts'
+import { isStatusPattern, LOG_TAIL_MAX, type AccessLogEntry, type AccessLogMessage } from '../model/ingress-log-json.ts'
 import { routesOfHost } from '../model/ingress-check-json.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import { valueOfJson } from '../../../base/go-template/value.ts'
@@ -15,7 +11,7 @@ import { text, texts, toggle, type Flag } from '../../../cli/command/flag.ts'
 import { momentQuery } from '../../../cli/command/moment.ts'
 import { Format, INSPECT_FORMAT } from '../../../cli/output/format.ts'
 import { writeOutput } from '../../../cli/output/write-output.ts'
-import { isUnknownRoute, readIngress } from './read-ingress.ts'
+import { readIngress } from './read-ingress.ts'
 
 const TAIL_DEFAULT = '100'
 const EXIT_INCOMPLETE = 1

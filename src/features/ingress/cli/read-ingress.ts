@@ -16,11 +16,6 @@ export async function readIngress(context: CliContext, connect = false): Promise
   return context.api().get<HttpIngress>('/shoal/ingress', { connect })
 }
 
-/** The daemon is of a version without this route. */
-export function isUnknownRoute(error: unknown): boolean {
-  return error instanceof ShoalError && error.kind === 'not-found' && error.message.endsWith('page not found')
-}
-
 /** The part of the ingress that serves a host name: its own routes, else those of a wildcard. */
 export function partOf(ingress: HttpIngress, host: string): HttpIngress {
   const found = routesOfHost(ingress.Routes, host)

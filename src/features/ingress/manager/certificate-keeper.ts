@@ -4,11 +4,7 @@ import { hasHttpIngress } from '../../../api/swarm/http/ingress-settings.ts'
 import { ServiceRoutes } from '../../../api/swarm/http/service-routes.ts'
 import type { HttpCertificate, Secret } from '../../../api/generated/objects.ts'
 import { delayAfter } from '../../../base/async/backoff.ts'
-import {
-  CertificateRefusal,
-  type CertificateAuthority,
-  type RenewalInfo,
-} from '../../../base/certificate-authority.ts'
+import { CertificateRefusal, type CertificateAuthority, type RenewalInfo } from '../../../base/certificate-authority.ts'
 import type { Clock } from '../../../base/clock.ts'
 import type { Logger } from '../../../base/logger.ts'
 import { TaskGroup } from '../../../base/async/task-group.ts'

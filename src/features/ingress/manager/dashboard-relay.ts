@@ -19,6 +19,7 @@ const OWN_DAEMON = { nodeId: 'own daemon', role: 'manager', clusterId: '' } as c
 
 /** Joins connections from nodes of the HTTP ingress to this host's daemon, which serves the dashboard on them. */
 export const DASHBOARD_RELAY: ManagerFeature = {
+  name: 'dashboard-relay',
   rpcs: ({ store, clock, random }) => {
     let daemon: Channel<DashboardVisit> | undefined
     const summon = async ({ relayId }: SummonRequest, context: RpcContext): Promise<SummonResponse> => {

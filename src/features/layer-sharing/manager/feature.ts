@@ -6,6 +6,7 @@ import { findBlob } from './find-blob.ts'
 
 /** Sends nodes to each other for the blobs of images. A new leader starts empty, which costs one more download. */
 export const SHARED_LAYERS: ManagerFeature<FeatureWork & { readonly board: BlobBoard }> = {
+  name: 'layer-sharing',
   lead: () => ({ board: new BlobBoard() }),
   rpcs: ({ store, clock }, work) => [
     unaryRpc(SHARED_LAYERS_RPC.find, NODE_WRITE, (request, { identity }) =>

@@ -1,8 +1,12 @@
+import type { NodeFeature } from '../../../daemon/node-feature.ts'
 import type { LogSearch } from './search/search-logs.ts'
 import { object, STRINGS } from '../../../http/json/shape.ts'
 import type { Reply } from '../../../http/server/reply.ts'
 import { route, type Route } from '../../../http/server/route.ts'
 import type { NodeLogs } from './node-logs.ts'
+
+/** Searches and purges the logs that this node has kept. */
+export const LOG_RETENTION_NODE: NodeFeature = { routes: ({ ownLogs }) => nodeLogRoutes(ownLogs) }
 
 const SEARCH = object({
   services: STRINGS,

@@ -17,6 +17,7 @@ interface OneOffWork extends FeatureWork {
 
 /** Tasks that run another command with a service's spec, once. */
 export const ONE_OFFS: ManagerFeature<OneOffWork> = {
+  name: 'one-off-tasks',
   lead: () => {
     const reaper = new OneOffReaper()
     return { reaper, reconcilers: [reaper] }

@@ -1,6 +1,12 @@
 import { ShoalError } from '../../../base/errors.ts'
+import type { NodeFeature } from '../../../daemon/node-feature.ts'
 import { route, type Route } from '../../../http/server/route.ts'
 import { tunnelReply, type ContainerPortParts } from './container-ports.ts'
+
+/** Connects tunnels to the ports of this node's tasks. */
+export const PORT_FORWARD_NODE: NodeFeature = {
+  routes: (deps, guard) => [nodePortForwardRoute(deps, { guard, isOfTask: deps.isOfTask })],
+}
 
 /** The node's end of a tunnel that a manager passes on. */
 export function nodePortForwardRoute(

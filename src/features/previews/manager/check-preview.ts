@@ -1,12 +1,13 @@
 import { isWildcard, wildcardOver } from '../../../api/swarm/http/certificate-names.ts'
 import type { ServiceRoutes } from '../../../api/swarm/http/service-routes.ts'
 import type { Service } from '../../../api/generated/objects.ts'
-import { PREVIEW_LABEL, previewIdOf } from '../../../api/swarm/labels/preview.ts'
+import { PREVIEW_LABEL, previewIdOf, previewMarkOf } from '../../../api/swarm/labels/preview.ts'
 import type { ServiceSpec } from '../../../api/generated/specs.ts'
+import { isOneOff } from '../../../api/swarm/one-off.ts'
 import { stackOf } from '../../../api/swarm/stack.ts'
 import { ShoalError } from '../../../base/errors.ts'
-import type { StoreView } from '../../../../manager/store/object-store.ts'
-import { previewOfStack } from './records.ts'
+import type { StoreView, StoreTx } from '../../../../manager/store/object-store.ts'
+import { previewOfStack, hostsOfPreview, PREVIEW } from './records.ts'
 
 /**
  * Keeps previews and ordinary stacks apart, whichever client deploys them.
@@ -59,4 +60,22 @@ function refuseTakenHosts(
 
 export function previewConflict(message: string): ShoalError {
   return new ShoalError('conflict', 'preview-conflict', message)
+}
+
+/** Marks the preview of a removed stack, so that its volumes, images and certificates are deleted. */
+export function markRemoved(tx: StoreTx, stack: string): void {
+  const preview = previewOfStack(tx, stack)
+  if (preview?.value.stack !== stack) return
+  const hosts = hostsOfPreview(tx, preview)
+  PREVIEW.put(tx, preview.name, { ...preview.value, hosts, isRemoved: true, expiresAtMs: 0 })
+  // A one-off task, such as a forgotten console, must not block the removal.
+  for (const task of tx.list('task'))
+    if (isOneOff(task) && stackOf(task.serviceAnnotations) === stack)
+      tx.update('task', { ...task, desiredState: 'remove' })
+}
+
+/** An image with a preview's id in its name belongs to that preview's stack alone. */
+export function ownsImage(view: StoreView, stack: string, repository: string): boolean | undefined {
+  const id = previewMarkOf(repository)
+  return id === undefined ? undefined : previewOfStack(view, stack)?.name === id
 }

@@ -4,13 +4,22 @@ import { createId } from '../../../base/ids.ts'
 import { cancellationOf } from '../../../base/rpc.ts'
 import type { ManagerFeature } from '../../../../manager/feature/feature.ts'
 import { MANAGER_READ, MANAGER_WRITE, NODE_READ, unaryRpc } from '../../../../manager/feature/rpc.ts'
+import { checkPreview, markRemoved, ownsImage } from './check-preview.ts'
+import { confinePreview } from './confine-preview.ts'
 import { livePreviews, PREVIEW } from './records.ts'
 import { leftoverTest } from './leftovers.ts'
 import { PreviewReaper } from './preview-reaper.ts'
 import { reservePreview } from './reserve-preview.ts'
+import { withoutPreviews } from './without-previews.ts'
 
 /** Stacks that expire. They are deployed and removed like others, by manager/stack. */
 export const PREVIEWS: ManagerFeature = {
+  name: 'previews',
+  checkSpec: checkPreview,
+  adjustStack: confinePreview,
+  onStackRemove: markRemoved,
+  ownsImage,
+  adjustProblems: ({ view }, findings, routes) => withoutPreviews(view, routes, findings),
   kinds: [PREVIEW],
   lead: parts => ({ services: [new PreviewReaper(parts)] }),
   rpcs: ({ store, clock, random }) => [

@@ -11,6 +11,7 @@ import { MemoryLogger } from '../../../platform/log/memory-logger.ts'
 import { until } from '../../../../test/support/until.ts'
 import { imagesOf, recordImage } from '../../../../manager/store/image-catalog.ts'
 import { StackService } from '../../../../manager/stack/stack-service.ts'
+import { managerFeatures } from '../../manager.ts'
 import { PREVIEW } from './records.ts'
 import { createTestStore } from '../../../../manager/store/test-store.ts'
 import { leftoverTest } from './leftovers.ts'
@@ -23,6 +24,7 @@ const { signal } = new AbortController()
 async function createWorld() {
   const clock = new FakeClock()
   const { store } = await createTestStore({
+    hooks: managerFeatures(),
     nowMs: () => clock.nowMs(),
     objects: [
       { cluster: { id: 'c', spec: { annotations: { name: 'default', labels: { 'shoal.http.ingress': 'true' } } } } },

@@ -1,11 +1,5 @@
 import { make } from '../../../api/codec/codec.ts'
-import type {
-  FindBackupsJson,
-  RepositoryJson,
-  RestoreJson,
-  RestorePlanJson,
-  StartBackupJson,
-} from '../model.ts'
+import type { FindBackupsJson, RepositoryJson, RestoreJson, RestorePlanJson, StartBackupJson } from '../model.ts'
 import type {
   BackupStatusResponse,
   CancelBackupRequest,

@@ -1,7 +1,15 @@
 import { BACKUP_NODE_RPC, BACKUPS_RPC, STICKY_VOLUMES_RPC, VOLUME_NODE_RPC } from '../../../api/generated/methods.ts'
 import { splitFirst } from '../../../base/rpc.ts'
 import type { FeatureWork, ManagerFeature } from '../../../../manager/feature/feature.ts'
-import { MANAGER_READ, MANAGER_WRITE, NODE_READ, NODE_WRITE, rpc, unaryRpc, type Rpc } from '../../../../manager/feature/rpc.ts'
+import {
+  MANAGER_READ,
+  MANAGER_WRITE,
+  NODE_READ,
+  NODE_WRITE,
+  rpc,
+  unaryRpc,
+  type Rpc,
+} from '../../../../manager/feature/rpc.ts'
 import { BackupService, nodeIdOf } from './backup/backup-service.ts'
 import { VolumeService } from './volume-service.ts'
 
@@ -12,11 +20,18 @@ interface VolumeWork extends FeatureWork {
 
 /** Sticky volumes with their moves, copies and backups. Their records are the kind `volume`. */
 export const VOLUMES: ManagerFeature<VolumeWork> = {
+  name: 'volumes',
   rpcs: (_parts, work) => [...volumeRpcs(() => work().volumes), ...backupRpcs(() => work().backups)],
   lead: parts => {
     const volumes = new VolumeService(parts)
     const backups = new BackupService(parts, () => volumes.context())
-    return { volumes, backups, services: [volumes, backups], reconcilers: [volumes.reconciler, backups.reconciler] }
+    return {
+      volumes,
+      backups,
+      inventories: volumes.inventories,
+      services: [volumes, backups],
+      reconcilers: [volumes.reconciler, backups.reconciler],
+    }
   },
 }
 

@@ -3,6 +3,7 @@ import type { LocalEngine } from '../../../../agent/engine/local-engine.ts'
 import { DATA_FOLDER_LABEL, STACK_LABEL } from '../../../api/swarm/stack.ts'
 import { volumeName } from '../../../api/swarm/volume/volume-labels.ts'
 import { ShoalError } from '../../../base/errors.ts'
+import type { NodeFeature } from '../../../daemon/node-feature.ts'
 import { admin, ruledRoute, type RuledRoute } from '../../../http/access/route-rules.ts'
 import { statHeader } from '../../../http/routes/container-files.ts'
 import type { ApiRequest } from '../../../http/server/api-request.ts'
@@ -12,6 +13,9 @@ import { empty, json, type Reply } from '../../../http/server/reply.ts'
 import { route, type Route } from '../../../http/server/route.ts'
 import type { FeatureParts } from '../../../daemon/feature.ts'
 import type { StickyVolumesBackend } from '../api/sticky-volume-routes.ts'
+
+/** Copies files into and out of this node's volumes. */
+export const VOLUMES_NODE: NodeFeature = { routes: ({ engine }, guard) => nodeVolumeFileRoutes(engine, guard) }
 
 type Engine = Pick<LocalEngine, 'volumeArchives' | 'volumes'>
 type Parts = Pick<FeatureParts, 'control' | 'taskAccess'> & { readonly engine: Engine }

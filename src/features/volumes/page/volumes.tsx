@@ -7,7 +7,13 @@ import { counted, firstSentence, percent } from '../../../dashboard/model/words.
 import { linkTo, useDashboard } from '../../../dashboard/page/dashboard.ts'
 import { Heading, Mark, More, Panel, ServiceLink, Table, Unread, When } from '../../../dashboard/page/parts.tsx'
 import { usePoll } from '../../../dashboard/page/polling.ts'
-import { CauseAndRemedy, ProblemDetails, ProblemLine, ProblemList, Prose } from '../../../dashboard/page/problem-list.tsx'
+import {
+  CauseAndRemedy,
+  ProblemDetails,
+  ProblemLine,
+  ProblemList,
+  Prose,
+} from '../../../dashboard/page/problem-list.tsx'
 
 const POLL_MS = 3_000
 const ROWS_MAX = 200

@@ -1,6 +1,4 @@
 /** Who may do what: tokens and single sign-on, the rights of nodes, and the layers that nodes pass to each other. */
-import { ACCESS as MANAGER_ACCESS } from '../../../../src/features/access/manager/feature.ts'
-import { SHARED_LAYERS } from '../../../../src/features/layer-sharing/manager/feature.ts'
 import { make } from '../../../../src/api/codec/codec.ts'
 import {
   ACCESS_RPC,
@@ -73,7 +71,7 @@ const TRESPASSES: Commands = {
 export const ACCESS: WorldFeature = {
   name: 'access',
   share: 0.1,
-  covers: [MANAGER_ACCESS, SHARED_LAYERS],
+  covers: ['access', 'layer-sharing'],
   actions: [oneOf('credential', 8, CREDENTIALS), oneOf('trespass', 4, TRESPASSES)],
   observe: observer,
 }

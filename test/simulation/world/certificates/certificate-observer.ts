@@ -1,4 +1,3 @@
-import type { ManagerOptions } from '../../../../manager/manager.ts'
 import { TROUBLES_RPC } from '../../../../src/api/generated/methods.ts'
 import { ACME_DIRECTORY, hasHttpIngress } from '../../../../src/api/swarm/http/ingress-settings.ts'
 import {
@@ -7,6 +6,7 @@ import {
   type IssuedCertificate,
   type RefusalCause,
 } from '../../../../src/base/certificate-authority.ts'
+import type { ManagerIo } from '../../../../src/features/manager.ts'
 import { ProcessClock } from '../../cluster/sim-clock.ts'
 import type { Observer } from '../feature.ts'
 import type { Host } from '../host.ts'
@@ -42,10 +42,10 @@ export class CertificateObserver implements Observer {
     this.#refusals.delete(refusal)
   }
 
-  managerOptions({ manager }: Host): Partial<ManagerOptions> {
+  managerIo({ manager }: Host): ManagerIo {
     if (!this.#isUsed) return {}
     const clock = new ProcessClock(this.#world.sim.clock, manager.time)
-    const certificateAuthority: ManagerOptions['certificateAuthority'] = {
+    const certificateAuthority: ManagerIo['certificateAuthority'] = {
       createKey: async () => ({ keyPem: 'the key of the account', thumbprint: 'thumbprint' }),
       order: async ({ directory }, order, signal) => {
         await (order.presentDns ?? order.presentTlsAlpn)?.('the answer')

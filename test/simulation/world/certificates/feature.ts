@@ -1,6 +1,4 @@
 /** HTTPS on the ingress: certificates from an authority and from secrets, passwords, and the dashboard's host name. */
-import { DASHBOARD_RELAY } from '../../../../src/features/ingress/manager/dashboard-relay.ts'
-import { HTTP_INGRESS } from '../../../../src/features/ingress/manager/feature.ts'
 import { make } from '../../../../src/api/codec/codec.ts'
 import { DASHBOARD_RELAY_RPC } from '../../../../src/api/generated/methods.ts'
 import { STACK_LABEL } from '../../../../src/api/swarm/stack.ts'
@@ -87,7 +85,7 @@ const SETTINGS: Commands = {
 export const CERTIFICATES: WorldFeature<CertificateObserver> = {
   name: 'certificates',
   share: 0.12,
-  covers: [HTTP_INGRESS, DASHBOARD_RELAY],
+  covers: ['ingress', 'dashboard-relay'],
   decorate: (service, { name: stack }, draft) => (draft.dice.chance(0.8) ? withRoute(service, stack, draft) : service),
   actions: [
     oneOf('ingress setting', 8, SETTINGS),

@@ -1,5 +1,4 @@
 /** Stacks that follow a git repository, and `shoal up`. The commands of the other features are the manual changes. */
-import { FOLLOW as MANAGER_FOLLOW } from '../../../../src/features/git-sync/manager/feature.ts'
 import { FOLLOWED } from '../../../../src/features/git-sync/manager/records.ts'
 import { make } from '../../../../src/api/codec/codec.ts'
 import { FOLLOWS_RPC } from '../../../../src/api/generated/methods.ts'
@@ -32,7 +31,7 @@ interface Push {
 export const FOLLOW: WorldFeature<FollowObserver> = {
   name: 'follow',
   share: 0.35,
-  covers: [MANAGER_FOLLOW],
+  covers: ['git-sync'],
   actions: [
     pushOf('git push', 24, drawFile),
     pushOf('git push of a policy for images', 16, drawOtherPolicy),

@@ -1,5 +1,4 @@
 /** Image updates: their labels, and what happens in the registry. */
-import { IMAGE_UPDATES as MANAGER_IMAGE_UPDATES } from '../../../../src/features/image-updates/manager/feature.ts'
 import { action, type WorldFeature } from '../feature.ts'
 import { runsOnce } from '../stacks/edit-file.ts'
 import { ALERTS } from '../status/feature.ts'
@@ -10,7 +9,7 @@ import { partsOf, type BuildKind } from './registry.ts'
 export const IMAGE_UPDATES: WorldFeature<ImageObserver> = {
   name: 'image updates',
   share: 0.35,
-  covers: [MANAGER_IMAGE_UPDATES],
+  covers: ['image-updates'],
   decorate: (service, _stack, draft) =>
     runsOnce(service) || draft.dice.chance(0.3)
       ? service
@@ -55,7 +54,13 @@ export const IMAGE_UPDATES: WorldFeature<ImageObserver> = {
       name: 'failed-image-returns',
       what: 'an image that was rolled back is not skipped, so image updates deploy it again',
       invariant: 'KeepsServing',
-      edits: [{ file: 'src/features/image-updates/manager/find-offers.ts', from: '[present, ...known.skipped]', to: '[present]' }],
+      edits: [
+        {
+          file: 'src/features/image-updates/manager/find-offers.ts',
+          from: '[present, ...known.skipped]',
+          to: '[present]',
+        },
+      ],
     },
   ],
 }

@@ -1,5 +1,4 @@
 /** One-off tasks, whose clients stay or vanish. */
-import { ONE_OFFS as MANAGER_ONE_OFFS } from '../../../../src/features/one-off-tasks/manager/feature.ts'
 import { make } from '../../../../src/api/codec/codec.ts'
 import { ONE_OFFS_RPC } from '../../../../src/api/generated/methods.ts'
 import { isOneOff, ONE_OFF_LEASE_MS } from '../../../../src/api/swarm/one-off.ts'
@@ -24,7 +23,7 @@ interface Run {
 export const ONE_OFFS: WorldFeature = {
   name: 'one-off tasks',
   share: 0.2,
-  covers: [MANAGER_ONE_OFFS],
+  covers: ['one-off-tasks'],
   actions: [
     action<Run>({
       kind: 'service run',

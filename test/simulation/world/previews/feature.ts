@@ -1,5 +1,4 @@
 /** Previews: copies of a stack that expire. */
-import { PREVIEWS as MANAGER_PREVIEWS } from '../../../../src/features/previews/manager/feature.ts'
 import { PREVIEWS_RPC } from '../../../../src/api/generated/methods.ts'
 import { PREVIEW_LABEL, previewStack, withPreviewMark } from '../../../../src/api/swarm/labels/preview.ts'
 import { action, type WorldFeature } from '../feature.ts'
@@ -26,7 +25,7 @@ interface Up {
 export const PREVIEWS: WorldFeature<PreviewObserver> = {
   name: 'previews',
   share: 0.2,
-  covers: [MANAGER_PREVIEWS],
+  covers: ['previews'],
   actions: [
     action<Up>({
       kind: 'up --preview',
@@ -60,7 +59,9 @@ export const PREVIEWS: WorldFeature<PreviewObserver> = {
       name: 'preview-keeps-images',
       what: 'the images that were built for a preview stay if it expires before its deployment',
       invariant: 'FollowsGit',
-      edits: [{ file: 'src/features/previews/manager/leftovers.ts', from: 'removeImage(tx, reference, true);', to: ';' }],
+      edits: [
+        { file: 'src/features/previews/manager/leftovers.ts', from: 'removeImage(tx, reference, true);', to: ';' },
+      ],
     },
   ],
 }

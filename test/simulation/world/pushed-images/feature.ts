@@ -1,5 +1,4 @@
 /** Images that only the cluster has, and their cleanup. Their blobs are not simulated. */
-import { PUSHED_IMAGES as MANAGER_PUSHED_IMAGES } from '../../../../src/features/cluster-images/manager/feature.ts'
 import { DISKS_RPC, PUSHED_IMAGES_RPC } from '../../../../src/api/generated/methods.ts'
 import { streamOf } from '../../../../src/base/rpc.ts'
 import { oneOf } from '../commands.ts'
@@ -17,7 +16,7 @@ type Maker = 'a user' | 'a build' | "a deployer's build"
 export const PUSHED_IMAGES: WorldFeature<CatalogObserver> = {
   name: 'pushed images',
   share: 0.2,
-  covers: [MANAGER_PUSHED_IMAGES],
+  covers: ['cluster-images', 'disk-cleanup'],
   actions: [
     action<{ readonly service: string; readonly version: number; readonly by: Maker; readonly isBad: boolean }>({
       kind: 'machine push',

@@ -1,10 +1,10 @@
-import type { ManagerOptions } from '../../../../manager/manager.ts'
 import { make } from '../../../../src/api/codec/codec.ts'
 import { ALERTS_RPC } from '../../../../src/api/generated/methods.ts'
 import type { AlertMessage } from '../../../../src/api/generated/alerts.ts'
 import type { Service, Task } from '../../../../src/api/generated/objects.ts'
 import { isTaskDesired, isTaskLive, stateOf } from '../../../../src/api/swarm/task-state.ts'
 import type { Trouble } from '../../../../src/api/generated/troubles.ts'
+import type { ManagerIo } from '../../../../src/features/manager.ts'
 import { behaviourOf, isGoodImage } from '../behaviour.ts'
 import type { Commit, Observer } from '../feature.ts'
 import { alwaysRestarts, describeTasks, isServer, nameOf, taskImageOf } from '../services.ts'
@@ -44,7 +44,7 @@ export class AlertObserver implements Observer {
     this.#outages--
   }
 
-  managerOptions(): Partial<ManagerOptions> {
+  managerIo(): ManagerIo {
     return {
       sendAlert: async ({ address }, message) => {
         if (address.includes('refuses')) return { error: 'forbidden', isRefusal: true }

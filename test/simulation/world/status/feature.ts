@@ -1,5 +1,4 @@
 /** What the cluster says about itself: the state of updates, `shoal status`, and alerts. */
-import { ALERTS as MANAGER_ALERTS } from '../../../../src/features/alerts/manager/feature.ts'
 import { action, type WorldFeature } from '../feature.ts'
 import { AlertObserver } from './alert-observer.ts'
 import { StatusObserver } from './status-observer.ts'
@@ -29,7 +28,7 @@ export const STATUS: WorldFeature<StatusObserver> = {
 export const ALERTS: WorldFeature<AlertObserver> = {
   name: 'alerts',
   share: 0.3,
-  covers: [MANAGER_ALERTS],
+  covers: ['alerts'],
   actions: [
     action<{ readonly forMs: number }>({
       kind: 'channel outage',

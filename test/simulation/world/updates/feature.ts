@@ -1,5 +1,4 @@
 /** Rolling updates: their settings, bad versions, and the commands on single services. */
-import { UPDATES as MANAGER_UPDATES } from '../../../../manager/updates/feature.ts'
 import type { UpdateCall } from '../../../../src/http/routes/control-backend.ts'
 import { action, type ActionType, type WorldFeature } from '../feature.ts'
 import { updateService, withImage } from '../services.ts'
@@ -31,7 +30,7 @@ function command(text: string, weight: number, call: Partial<UpdateCall<'service
 export const UPDATES: WorldFeature = {
   name: 'updates',
   share: 0.9,
-  covers: [MANAGER_UPDATES],
+  covers: ['updates'],
   decorate: (service, _stack, { dice }) => ({
     ...withAnyExtra(service, ATTEMPTS, dice, 0.05),
     ...(dice.chance(0.5) && { order: 'start-first' }),

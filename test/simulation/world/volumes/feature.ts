@@ -1,5 +1,4 @@
 /** Sticky volumes: shared, read-only and for each slot, with one writer, copies and failover. */
-import { VOLUMES as MANAGER_VOLUMES } from '../../../../src/features/volumes/manager/feature.ts'
 import type { WorldFeature } from '../feature.ts'
 import type { ServiceFile, StackFile } from '../stack-file.ts'
 import type { Draft } from '../story.ts'
@@ -12,7 +11,7 @@ import { VolumeObserver } from './volume-observer.ts'
 export const VOLUMES: WorldFeature<VolumeObserver> = {
   name: 'volumes',
   share: 0.4,
-  covers: [MANAGER_VOLUMES],
+  covers: ['volumes'],
   decorate: (service, stack, draft) => {
     // The volumes of global services are not sticky.
     if (service.mode?.startsWith('global') === true || draft.dice.chance(0.25)) return service

@@ -8,7 +8,11 @@ export const VOLUME_PLANTS: readonly Plant[] = [
     invariant: INVARIANT,
     edits: [
       { file: 'agent/engine/volume/kept-volumes.ts', from: 'isMarked(name) {', to: 'isMarked(name) { return false;' },
-      { file: 'src/features/volumes/manager/needed-data.ts', from: 'isMounted(name) || standsIn(name)', to: 'standsIn(name)' },
+      {
+        file: 'src/features/volumes/manager/needed-data.ts',
+        from: 'isMounted(name) || standsIn(name)',
+        to: 'standsIn(name)',
+      },
     ],
   },
   {

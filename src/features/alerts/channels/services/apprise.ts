@@ -1,9 +1,10 @@
 /** All other services, through the program apprise. */
+import type { Failure } from '../../../../daemon/outbound/connection-error.ts'
 import { isStartError, runProgram } from '../../../../system/run-program.ts'
 import { badAddress, isWeb, withoutAddress, type Address } from '../address-text.ts'
 import { composeText, toneOf } from '../message-text.ts'
 import { proxyEnvironment } from '../../../../daemon/config/proxy-file.ts'
-import type { Failure, Service } from '../service.ts'
+import type { Service } from '../service.ts'
 
 /** Short enough for most services; apprise cuts for the others. */
 const TEXT_LENGTH_MAX = 2_000

@@ -1,5 +1,5 @@
-import { allowOptions, badAddress, decoded, type Address } from '../address-text.ts'
-import { isLoopback } from '../../../../daemon/outbound/network.ts'
+import { allowOptions, badAddress, type Address } from '../address-text.ts'
+import { isLoopback, decoded } from '../../../../daemon/outbound/network.ts'
 
 const RECIPIENTS_MAX = 20
 const MAILBOX = /^[^\s@<>,;"]+@[^\s@<>,;"]+$/

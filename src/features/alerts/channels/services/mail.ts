@@ -1,6 +1,7 @@
 import type { SMTPTransportOptions } from 'nodemailer'
+import type { Failure } from '../../../../daemon/outbound/connection-error.ts'
 import { composeText } from '../message-text.ts'
-import type { Delivery, Failure, Service } from '../service.ts'
+import type { Delivery, Service } from '../service.ts'
 import { isLoopback } from '../../../../daemon/outbound/network.ts'
 import { readMailAddress, type MailSettings } from './mail-address.ts'
 

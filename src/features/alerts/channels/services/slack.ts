@@ -1,4 +1,5 @@
-import { allowOptions, badAddress, decoded, isWeb, webUrl, type Address } from '../address-text.ts'
+import { decoded } from '../../../../daemon/outbound/network.ts'
+import { allowOptions, badAddress, isWeb, webUrl, type Address } from '../address-text.ts'
 import { composeText, type MessageText } from '../message-text.ts'
 import type { Destination, Service } from '../service.ts'
 import { httpFailure, isPlainUrl, sendRequest } from '../../../../daemon/outbound/http-request.ts'

@@ -1,7 +1,14 @@
-import { allowOptions, badAddress, decoded, isWeb, webUrl, type Address } from '../address-text.ts'
+import { decoded } from '../../../../daemon/outbound/network.ts'
+import { allowOptions, badAddress, isWeb, webUrl, type Address } from '../address-text.ts'
 import { composeText, type MessageText } from '../message-text.ts'
 import type { Service } from '../service.ts'
-import { httpFailure, isPlainUrl, sendRequest, withPause, type Answer } from '../../../../daemon/outbound/http-request.ts'
+import {
+  httpFailure,
+  isPlainUrl,
+  sendRequest,
+  withPause,
+  type Answer,
+} from '../../../../daemon/outbound/http-request.ts'
 
 const TEXT_LENGTH_MAX = 4_096
 /** Telegram drops further ones. */

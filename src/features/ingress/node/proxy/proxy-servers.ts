@@ -1,12 +1,5 @@
+import type { ProxyServer } from '../../../../../agent/haproxy/proxy-control.ts'
 import { sha256Hex } from '../../../../system/sha256.ts'
-
-/** A place for a task in a backend. Free ones have no address. */
-export interface ProxyServer {
-  readonly name: string
-  readonly address: string
-  readonly port: number
-  readonly weight: number
-}
 
 /** What the servers of a backend are made of. */
 export interface ServerGroup {

@@ -1,10 +1,10 @@
 import { availableParallelism } from 'node:os'
+import type { ProxyServer } from '../../../../../agent/haproxy/proxy-control.ts'
 import type { HttpLimits } from '../../../../api/generated/dispatcher.ts'
 import type { HttpRoute } from '../../../../api/swarm/http/http-route.ts'
 import { addedHeaderBytes } from '../../../../api/swarm/http/route-parts.ts'
 import { accessLog, type OwnAddresses } from './access-log.ts'
 import { NO_TASK_ANSWER } from './answers.ts'
-import type { ProxyServer } from './proxy-servers.ts'
 import { ACCEPT_UTF8 } from './request-syntax.ts'
 import type { RouteGroup } from './route-groups.ts'
 

@@ -1,10 +1,10 @@
+import type { ProxyServer } from '../../../../../agent/haproxy/proxy-control.ts'
 import { ShoalError } from '../../../../base/errors.ts'
 import { howToInstall, whyTooOld } from '../../../../../agent/kernel/host-programs.ts'
 import type { KernelProcesses } from '../../../../../agent/kernel/kernel.ts'
 import type { IngressFiles } from './ingress-files.ts'
 import type { IngressState } from './ingress-state.ts'
 import { proxyFiles, type ProxyFiles, type ProxyPaths } from './proxy-config.ts'
-import type { ProxyServer } from './proxy-servers.ts'
 
 /** A check binds nothing, but has none of the keeper's sockets. */
 const UNBOUND = { http: '127.0.0.1:80', https: '127.0.0.1:443' }

@@ -1,10 +1,10 @@
+import type { ProxyServer } from '../../../../../agent/haproxy/proxy-control.ts'
 import type { HttpLimits } from '../../../../api/generated/dispatcher.ts'
 import type { HttpRoute } from '../../../../api/swarm/http/http-route.ts'
 import { TIMEOUT_MAX_MS } from '../../../../api/swarm/http/own-transport.ts'
 import { NAME_TASK } from './access-log.ts'
 import { DETECT_BROWSER } from './answers.ts'
 import { protocolOptions } from './proxy-settings.ts'
-import type { ProxyServer } from './proxy-servers.ts'
 import { lines, NO_REUSE, type SharedParts } from './shared-parts.ts'
 
 /** Name of the relay among a route's servers. */

@@ -1,7 +1,13 @@
 import type { Clock } from '../../../../base/clock.ts'
 import type { KernelProcesses } from '../../../../../agent/kernel/kernel.ts'
 import type { KeptLogs } from '../../../../../agent/engine/log/kept/kept-logs.ts'
-import { byLineTime, EARLIEST, LATEST, lineTimeOfMs, type LineTime } from '../../../../../agent/engine/log/kept/line-time.ts'
+import {
+  byLineTime,
+  EARLIEST,
+  LATEST,
+  lineTimeOfMs,
+  type LineTime,
+} from '../../../../../agent/engine/log/kept/line-time.ts'
 import { BlockScanner, bytesOfHit, type Hit } from './block-scanner.ts'
 import type { Direction, TimeRange } from './block-source.ts'
 import { ALL_LINES, GrepMatcher, type LineMatcher } from './line-matcher.ts'

@@ -1,0 +1,32 @@
+import type { Entry } from '../cli/command/command.ts'
+import { ACCESS_ENTRIES } from './access/cli/entries.ts'
+import { ALERT_ENTRIES } from './alerts/cli/entries.ts'
+import { GIT_SYNC_ENTRIES } from './git-sync/cli/entries.ts'
+import { IMAGE_UPDATE_ENTRIES } from './image-updates/cli/entries.ts'
+import { INGRESS_ENTRIES } from './ingress/cli/entries.ts'
+import { LOG_RETENTION_ENTRIES } from './log-retention/cli/entries.ts'
+import { ONE_OFF_TASK_ENTRIES } from './one-off-tasks/cli/entries.ts'
+import { PORT_FORWARD_ENTRIES } from './port-forward/cli/entries.ts'
+import { VOLUME_DATA_ENTRIES } from './volumes/cli/entries.ts'
+
+/** The features' commands. Each entry loads its code when the command runs. */
+export const FEATURE_ENTRIES: readonly Entry[] = [
+  ...ACCESS_ENTRIES,
+  ...ALERT_ENTRIES,
+  ...GIT_SYNC_ENTRIES,
+  ...IMAGE_UPDATE_ENTRIES,
+  ...INGRESS_ENTRIES,
+  ...LOG_RETENTION_ENTRIES,
+  ...ONE_OFF_TASK_ENTRIES,
+  ...PORT_FORWARD_ENTRIES,
+  ...VOLUME_DATA_ENTRIES,
+]
+
+/** Summaries of the command groups that features add, in the order of the top help page. */
+export const FEATURE_GROUPS: Readonly<Record<string, string>> = {
+  ingress: 'Inspect the HTTP ingress: host names, certificates and problems',
+  alert: 'Get a message when something needs a person',
+  token: 'Manage tokens for CI jobs and other programs',
+  trust: 'Let CI jobs deploy with their OIDC tokens, without a stored secret',
+  sso: 'Set up single sign-on to the dashboard',
+}

@@ -1,0 +1,9 @@
+import type { NodeFeature } from '../../../daemon/node-feature.ts'
+import { ImageReplicator } from './image-replicator.ts'
+import { nodeBuildRoutes } from './node-routes.ts'
+
+/** Replicates images between managers, and lets managers build on this node. */
+export const CLUSTER_IMAGES_NODE: NodeFeature = {
+  withAgent: deps => new ImageReplicator({ ...deps, blobs: deps.imageBlobs, manager: deps.ownManager }),
+  routes: ({ builds, engine }, guard) => nodeBuildRoutes(builds, engine.imageStore, guard),
+}

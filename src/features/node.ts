@@ -1,0 +1,23 @@
+import type { NodeFeature } from '../daemon/node-feature.ts'
+import { ACCESS_NODE } from './access/node/ingress-visits.ts'
+import { CLUSTER_IMAGES_NODE } from './cluster-images/node/feature.ts'
+import { GIT_SYNC_NODE } from './git-sync/node/follow-stacks.ts'
+import { IMAGE_UPDATES_NODE } from './image-updates/node/answer-questions.ts'
+import { INGRESS_NODE } from './ingress/node/feature.ts'
+import { LOG_RETENTION_NODE } from './log-retention/node/node-routes.ts'
+import { PORT_FORWARD_NODE } from './port-forward/node/node-routes.ts'
+import { PREVIEWS_NODE } from './previews/node.ts'
+import { VOLUMES_NODE } from './volumes/node/volume-file-routes.ts'
+
+/** The features that work on each node. */
+export const NODE_FEATURES: readonly NodeFeature[] = [
+  ACCESS_NODE,
+  CLUSTER_IMAGES_NODE,
+  GIT_SYNC_NODE,
+  IMAGE_UPDATES_NODE,
+  INGRESS_NODE,
+  LOG_RETENTION_NODE,
+  PORT_FORWARD_NODE,
+  PREVIEWS_NODE,
+  VOLUMES_NODE,
+]
