@@ -24,6 +24,8 @@ export class AlertObserver implements Observer {
   readonly #open = new Map<string, Trouble>()
   /** Every trouble that was told, also those that only report an event. */
   readonly told: Trouble[] = []
+  /** The ids of troubles that have come back. A channel that was down may have missed their first alert. */
+  readonly #flapping = new Set<string>()
   #outages = 0
   /** Whether anything has happened that is more than routine. */
   #hadCause = false
@@ -84,7 +86,8 @@ export class AlertObserver implements Observer {
 
   /** The end of a trouble that has come back is told after ten minutes or more, so only the others must have ended. */
   leftover(): string | undefined {
-    const isFirst = ({ id }: Trouble): boolean => this.told.filter(each => each.id === id).length === 1
+    const isFirst = ({ id }: Trouble): boolean =>
+      !this.#flapping.has(id) && this.told.filter(each => each.id === id).length === 1
     const open = [...this.#open.values()].find(trouble => trouble.subject?.type === 'service' && isFirst(trouble))
     return open && `the alert "${open.title}" is not resolved`
   }
@@ -93,7 +96,7 @@ export class AlertObserver implements Observer {
     // After a crash a message may come twice, with the same id.
     if (this.#messageIds.has(id)) return
     this.#messageIds.add(id)
-    for (const { change, trouble } of news) {
+    for (const { change, trouble, isFlapping } of news) {
       if (trouble === undefined) continue
       this.#world.log(`  alert, ${change}: ${trouble.title}`)
       this.#world.count(`alert: ${change} ${trouble.kind}`)
@@ -106,6 +109,7 @@ export class AlertObserver implements Observer {
       if (change === 'resolved') this.#open.delete(trouble.id)
       else if (!trouble.isEvent) this.#open.set(trouble.id, trouble)
       if (change === 'firing') this.told.push(trouble)
+      if (isFlapping) this.#flapping.add(trouble.id)
     }
   }
 
