@@ -5,7 +5,7 @@ import { loadZstd } from './zstd.ts'
 const FRAMES = 2000
 const TEXT = Buffer.from('a line of a log\n'.repeat(1000))
 
-// Matters with the packages' Node.js, which has a Zstandard of its own; long/package-deb runs it there.
+// Matters with the packages' Node.js, which has a Zstandard of its own; long/installation/package-deb runs it there.
 test('frames decompress to their bytes, and leave no native memory behind', async () => {
   const zstd = loadZstd()
   const into = Buffer.alloc(TEXT.length)

@@ -5,7 +5,7 @@
 import { spawn } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { words } from '../../hosts/long/cases/case.ts'
+import { words } from '../../hosts/long/compatibility/cases/case.ts'
 import { RecordingApi } from './recording-api.ts'
 import { FILES, THING_LINES } from './thing-lines.ts'
 

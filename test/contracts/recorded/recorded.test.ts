@@ -8,7 +8,7 @@ import { findCommand } from '../../../src/cli/command/find-command.ts'
 import { parseInput } from '../../../src/cli/command/parse.ts'
 import { ENTRIES } from '../../../src/cli/command-table.ts'
 import { SystemClock } from '../../../src/platform/clock/system-clock.ts'
-import { words } from '../../hosts/long/cases/case.ts'
+import { words } from '../../hosts/long/compatibility/cases/case.ts'
 import { RecordingApi, type Sent } from './recording-api.ts'
 import { FILES } from './thing-lines.ts'
 

@@ -1,4 +1,4 @@
-/** The thin path of sticky volumes; long/volume-moves and long/volume-failures have the rest. */
+/** The thin path of sticky volumes; long/volumes/volume-moves and long/volumes/volume-failures have the rest. */
 import assert from 'node:assert/strict'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'

@@ -1,6 +1,6 @@
 /**
  * `shoal swarm adopt` over SSH on a Docker swarm of three machines: to Shoal, back, to Shoal again, and finished.
- * Refusals, killed runs and failing stacks are in test/hosts/long/adopt.
+ * Refusals, killed runs and failing stacks are in test/hosts/long/installation/adopt.
  */
 import assert from 'node:assert/strict'
 import { after, before, test, type TestContext } from 'node:test'

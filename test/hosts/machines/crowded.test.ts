@@ -1,6 +1,6 @@
 /**
  * Shoal's containers have names and a network on a machine that also runs Debian's dockerd, systemd-resolved, ufw or
- * firewalld, after reloads and a reboot. Restarts beside dockerd are in test/hosts/long/dockerd-beside, where a daemon
+ * firewalld, after reloads and a reboot. Restarts beside dockerd are in long/daemon/dockerd-beside, where a daemon
  * starts in a second.
  */
 import assert from 'node:assert/strict'

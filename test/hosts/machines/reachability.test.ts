@@ -10,10 +10,10 @@ import { CURRENT_DOCKER, unpackCurrentDocker } from '../../support/current-docke
 import { dispose } from '../../support/dispose.ts'
 import { Lab, run } from '../../support/lab.ts'
 import { eventually } from '../../support/until.ts'
-import { assertSameReach, buildBoth, chooseSeeds, type Built } from '../long/reachability/compare.ts'
-import { lanAddress, subnetOf, type Layout } from '../long/reachability/layout.ts'
-import { makeCluster } from '../long/reachability/make-layout.ts'
-import { listProbes, networkOf, type Target } from '../long/reachability/prober.ts'
+import { assertSameReach, buildBoth, chooseSeeds, type Built } from '../long/networks/reachability/compare.ts'
+import { lanAddress, subnetOf, type Layout } from '../long/networks/reachability/layout.ts'
+import { makeCluster } from '../long/networks/reachability/make-layout.ts'
+import { listProbes, networkOf, type Target } from '../long/networks/reachability/prober.ts'
 import {
   BRIDGE,
   buildLayout,
@@ -27,7 +27,7 @@ import {
   WAIT_MS,
   type Host,
   type Site,
-} from '../long/reachability/site.ts'
+} from '../long/networks/reachability/site.ts'
 import { Machines, TEST_MS, whyNoMachines } from './machines.ts'
 
 const HOSTS = [1, 2]

@@ -1,10 +1,10 @@
 /** A check that finds no fault proves nothing: the histories of volumes must notice those of a released build. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { Hosts, WORKERS } from '../long/volume-history/hosts.ts'
-import { atRandom } from '../long/volume-history/orders.ts'
-import { playHistory } from '../long/volume-history/steps.ts'
-import { Violation } from '../long/volume-history/team.ts'
+import { Hosts, WORKERS } from '../long/volumes/volume-history/hosts.ts'
+import { atRandom } from '../long/volumes/volume-history/orders.ts'
+import { playHistory } from '../long/volumes/volume-history/steps.ts'
+import { Violation } from '../long/volumes/volume-history/team.ts'
 import { releasedBuild, STICKY_VOLUMES } from './released-build.ts'
 
 for (const seed of [1, 3, 4])

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
-import { SWITCHES } from '../../hosts/long/switched-off/switches.ts'
+import { SWITCHES } from '../../hosts/long/compatibility/switched-off/switches.ts'
 import { namedTests } from './named-tests.ts'
 import { readTable, type CapabilityRow } from './table.ts'
 
@@ -24,7 +24,7 @@ test('each capability has one test with real containers, which is there', () => 
 test('what is switched off is a function of today, and its capability is told as a story', () => {
   for (const { capability, module, member } of SWITCHES) {
     const proof = rows.find(row => row.capability === capability)?.proof ?? ''
-    assert.ok(proof.startsWith('test/hosts/long/differential-cluster.test.ts: '), capability)
+    assert.ok(proof.startsWith('test/hosts/long/compatibility/differential-cluster.test.ts: '), capability)
     assert.match(readFileSync(`${module}.ts`, 'utf8'), new RegExp(`^(export )?(async )?function\\*? ${member}\\(`, 'm'))
   }
   assert.ok(SWITCHES.length >= SWITCHES_MIN)

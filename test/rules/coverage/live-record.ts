@@ -1,5 +1,5 @@
-import { words } from '../../hosts/long/cases/case.ts'
-import type { Compared } from '../../hosts/long/differential/run-scenario.ts'
+import { words } from '../../hosts/long/compatibility/cases/case.ts'
+import type { Compared } from '../../hosts/long/compatibility/differential/run-scenario.ts'
 import { CommandLineReader } from './command-line.ts'
 import { isRequestOf } from './proofs.ts'
 import { readTable, writeTable, type CommandRow, type FlagRow, type OperationRow } from './table.ts'

@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { SWARM_CASES } from '../../hosts/long/cases/swarm-cases.ts'
-import { CLUSTER_SCENARIOS } from '../../hosts/long/cluster-cases/all-cases.ts'
+import { SWARM_CASES } from '../../hosts/long/compatibility/cases/swarm-cases.ts'
+import { CLUSTER_SCENARIOS } from '../../hosts/long/compatibility/cluster-cases/all-cases.ts'
 
 const FOLDERS = ['agent', 'manager', 'src', 'test']
 const STRING = /'(?:\\.|[^'\\])*'|"(?:\\.|[^"\\])*"|`(?:\\.|[^`\\])*`/g
@@ -17,9 +17,11 @@ export function namedTests(): ReadonlySet<string> {
       titlesIn(readFileSync(file, 'utf8')).map(title => `${file}: ${title}`),
     ),
     ...Object.entries(CLUSTER_SCENARIOS).flatMap(([area, scenarios]) =>
-      scenarios.map(({ name }) => `test/hosts/long/differential-cluster.test.ts: ${area}: ${name}`),
+      scenarios.map(({ name }) => `test/hosts/long/compatibility/differential-cluster.test.ts: ${area}: ${name}`),
     ),
-    ...SWARM_CASES.map(({ args }) => `test/hosts/long/differential-swarm.test.ts: docker ${args.join(' ')}`),
+    ...SWARM_CASES.map(
+      ({ args }) => `test/hosts/long/compatibility/differential-swarm.test.ts: docker ${args.join(' ')}`,
+    ),
   ])
 }
 

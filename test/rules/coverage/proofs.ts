@@ -1,8 +1,8 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { words } from '../../hosts/long/cases/case.ts'
-import { SCENARIOS, SUBJECTS, testFileOf } from '../../hosts/long/cases/all-cases.ts'
-import { SWARM_CASES } from '../../hosts/long/cases/swarm-cases.ts'
+import { words } from '../../hosts/long/compatibility/cases/case.ts'
+import { SCENARIOS, SUBJECTS, testFileOf } from '../../hosts/long/compatibility/cases/all-cases.ts'
+import { SWARM_CASES } from '../../hosts/long/compatibility/cases/swarm-cases.ts'
 import type { CommandLineReader } from './command-line.ts'
 import { commandLinesIn } from './source-lines.ts'
 
@@ -42,7 +42,7 @@ export function allProofs(): readonly Proof[] {
     }),
     { name: SWARM_STORY, commandLines: SWARM_CASES.map(({ args }) => args), requests: [], text: '' },
     ...TEST_FOLDERS.flatMap(folder =>
-      readdirSync(folder)
+      readdirSync(folder, { recursive: true, encoding: 'utf8' })
         .filter(name => name.endsWith('.test.ts'))
         .flatMap((name): readonly Proof[] => {
           const text = readFileSync(join(folder, name), 'utf8')

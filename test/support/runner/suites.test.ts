@@ -19,7 +19,7 @@ test('a test file belongs to the suite of its folder', () => {
     'test/simulation/history/check.test.ts': 'unit',
     'test/simulation/core/core.test.ts': 'simulation',
     'test/hosts/end-to-end/build.test.ts': 'end-to-end',
-    'test/hosts/long/stacks.test.ts': 'long',
+    'test/hosts/long/compose/stacks.test.ts': 'long',
     'test/hosts/machines/cluster.test.ts': 'machines',
     'test/hosts/upgrade/rolling.test.ts': 'upgrade',
   }

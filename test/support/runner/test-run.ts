@@ -101,7 +101,7 @@ export class TestRun {
 
   async #completeSwitchedOff(): Promise<void> {
     const title = 'tests notice a missing capability (npm run test:switched-off)'
-    const program = 'dist/test/hosts/long/switched-off/main.js'
+    const program = 'dist/test/hosts/long/compatibility/switched-off/main.js'
     this.#reportCheck(await check(title, this.#checkOptions, 'node', program))
   }
 

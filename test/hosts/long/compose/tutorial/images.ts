@@ -1,0 +1,38 @@
+/** Debian's Python and PostgreSQL as images that behave like the official ones, as far as the tutorial uses them. */
+import assert from 'node:assert/strict'
+import { homedir } from 'node:os'
+import { join } from 'node:path'
+import { unpackDebianPackages } from '../../../../support/debian-suite.ts'
+import { run, type Lab } from '../../../../support/lab.ts'
+
+const PYTHON = join(homedir(), '.cache/shoal/python-bookworm')
+const PYTHON_PACKAGES = ['python3.11-minimal', 'libpython3.11-minimal', 'libpython3.11-stdlib', 'python3-psycopg2']
+const SCRIPTS = 'test/hosts/long/compose/tutorial'
+
+interface Names {
+  readonly python: string
+  readonly postgres: string
+}
+
+/** Gives the hosts both images under these names. */
+export async function importImages(lab: Lab, hosts: readonly number[], names: Names): Promise<void> {
+  const images = await makeImages(lab.folder, names)
+  for (const host of hosts) for (const words of images) await lab.ok(host, 'import', ...words)
+}
+
+/** Writes both root file systems into a folder. @returns the arguments of `import` for each */
+export async function makeImages(folder: string, names: Names): Promise<readonly (readonly string[])[]> {
+  await unpackDebianPackages(PYTHON, 'bookworm', PYTHON_PACKAGES)
+  const made = await run('bash', [join(SCRIPTS, 'make-images.sh'), PYTHON, folder])
+  assert.equal(made.status, 0, made.stderr)
+  const postgres = [
+    'CMD ["/entrypoint"]',
+    'STOPSIGNAL SIGINT',
+    'VOLUME /var/lib/postgresql/data',
+    'ENV PGDATA=/var/lib/postgresql/data PATH=/bin:/usr/lib/postgresql/15/bin',
+  ].flatMap(change => ['-c', change])
+  return [
+    [join(folder, 'python.tar'), names.python],
+    [...postgres, join(folder, 'postgres.tar'), names.postgres],
+  ]
+}
