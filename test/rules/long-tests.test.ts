@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict'
-import { readdirSync } from 'node:fs'
+import { existsSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { testsOfPath } from '../support/runner/choose-long-tests.ts'
+import { chooseLongTests, foldersOfPath } from '../support/runner/choose-long-tests.ts'
+import { LANDING_BUDGET } from '../support/runner/ci.ts'
 import { KNOWN_FLAKY } from '../support/runner/exceptions.ts'
-import { LONG_TESTS } from '../support/runner/long-tests.ts'
+import { LONG_TESTS, TEST_FOLDERS } from '../support/runner/long-tests.ts'
 import { listTestFiles } from '../support/runner/test-files.ts'
 
 const TABLE = 'test/support/runner/long-tests.ts'
@@ -15,18 +16,35 @@ const pathsBelow = (...folders: readonly string[]): readonly string[] =>
     .flatMap(folder => readdirSync(folder, { recursive: true, encoding: 'utf8' }).map(name => join(folder, name)))
     .filter(path => !/\/(dist|node_modules)\//.test(path))
 
-test('every long test, and no other, has one row in the table', () => {
+const chosenFor = (changed: readonly string[]): readonly string[] =>
+  chooseLongTests(TEST_FOLDERS, { source: '', changed, rotation: 0 }, LANDING_BUDGET).covering.map(({ file }) => file)
+
+test('every long test, and no other, is in the table once, with its seconds', () => {
   const files = listTestFiles().filter(file => /^test\/hosts\/(long|machines|upgrade)\//.test(file))
-  assert.deepEqual(LONG_TESTS.map(({ file }) => file).sort(), files, `add a row to ${TABLE}, or remove one`)
+  assert.deepEqual(LONG_TESTS.map(({ file }) => file).sort(), files, `update the folder's row in ${TABLE}`)
+  assert.ok(LONG_TESTS.every(({ seconds }) => seconds > 0))
 })
 
 test('the table of long tests names paths that exist', () => {
-  const paths = [...readdirSync('.'), ...pathsBelow('src', 'agent', 'manager', 'proto', 'deploy', 'test', 'docs')]
-  const prefixes = new Set(LONG_TESTS.flatMap(({ covers }) => covers))
+  const paths = TEST_FOLDERS.flatMap(({ covers, related }) => [...covers, ...related])
   assert.deepEqual(
-    [...prefixes].filter(prefix => !paths.some(path => path.startsWith(prefix))),
+    paths.filter(path => !existsSync(path.replace(/\*$/, ''))),
     [],
   )
+})
+
+test('a change to a feature runs the folder of its name and its related tests', () => {
+  for (const name of readdirSync('src/features').filter(each => !each.includes('.'))) {
+    const folder = TEST_FOLDERS.find(({ path }) => path === `test/hosts/long/${name}`)
+    assert.ok(folder !== undefined, `${name} has no row in ${TABLE}`)
+    const expected = [...folder.tests.map(({ file }) => file), ...folder.related]
+    assert.deepEqual(new Set(chosenFor([`src/features/${name}/model.ts`])), new Set(expected))
+  }
+})
+
+test('a landing that changes everything has time for the first test of each folder', () => {
+  const chosen = chosenFor(pathsBelow('src', 'agent', 'manager', 'proto', 'deploy')).slice(0, TEST_FOLDERS.length)
+  assert.deepEqual(new Set(chosen), new Set(TEST_FOLDERS.map(({ tests }) => tests[0]?.file)))
 })
 
 test('a change to any source file makes a landing run a long test', () => {
@@ -34,7 +52,7 @@ test('a change to any source file makes a landing run a long test', () => {
     /(?<!\.test)\.(tsx?|c|h|proto|lua|sh)$/.test(path),
   )
   assert.deepEqual(
-    sources.filter(path => testsOfPath(LONG_TESTS, path).length === 0),
+    sources.filter(path => foldersOfPath(TEST_FOLDERS, path).covering.length === 0),
     [],
     `name these in a row of ${TABLE}`,
   )

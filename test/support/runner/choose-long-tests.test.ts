@@ -1,63 +1,56 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { chooseLongTests, describeChoice, nameOf } from './choose-long-tests.ts'
-import type { LongTest } from './long-tests.ts'
+import { row } from './long-tests.ts'
 
-const row = (name: string, covers: string, seconds = 10): LongTest => ({
-  file: `test/hosts/long/${name}.test.ts`,
-  seconds,
-  covers: covers.split(' '),
-})
-const TESTS = [
-  row('a', 'agent manager/raft'),
-  row('b', 'manager/raft', 30),
-  row('c', 'manager/raft', 20),
-  row('d', 'agent/network'),
-  row('e', 'src docs/guide/tutorial.md'),
+const FOLDERS = [
+  row('long/raft', { covers: 'manager/raft', tests: 'a:10 b:30', related: 'upgrade/f' }),
+  row('long/services', { covers: 'manager agent/*', tests: 'c:20 d:10' }),
+  row('upgrade', { covers: 'proto docs/guide/upgrade.md', tests: 'e:10 f:10' }),
 ]
 
 /** The names of the covering tests, of those left out, and of the rotation. */
 function choose(changed: readonly string[], { seconds = 100, rotationSeconds = 100, rotation = 0 } = {}): string {
-  const choice = chooseLongTests(TESTS, { source: '', changed, rotation }, { seconds, rotationSeconds })
+  const choice = chooseLongTests(FOLDERS, { source: '', changed, rotation }, { seconds, rotationSeconds })
   return [choice.covering, choice.leftOut, choice.rotating]
-    .map(tests => tests.map(({ file }) => nameOf(file)).join(''))
+    .map(tests => tests.map(({ file }) => nameOf(file).at(-1)).join(''))
     .join('|')
 }
 
-test('tests whose main subject has changed come first, then others that cover it, then the rotation', () => {
-  assert.equal(choose(['manager/raft/vote.ts']), 'cba||de')
-  assert.equal(choose(['agent/network/dns.ts']), 'da||bce')
+test('the closest folder and its related tests come before the rest of a wider folder', () => {
+  assert.equal(choose(['manager/raft/vote.ts']), 'acfbd||e')
+  assert.equal(choose(['manager/raft-ts/vote.ts']), 'cd||aebf')
 })
 
-test('each changed file gets a test before any gets a second', () => {
-  assert.equal(choose(['manager/raft/vote.ts', 'src/a.ts'], { seconds: 40, rotationSeconds: 0 }), 'cea|b|')
+test('each folder gets a test before any gets a second', () => {
+  assert.equal(choose(['manager/raft/vote.ts', 'proto/a.proto'], { seconds: 40 }), 'aec|fbd|')
 })
 
-test('the test that is closest to most files comes first, and edited tests follow the closest ones', () => {
-  const changed = ['test/hosts/long/b.test.ts', 'src/a.ts', 'agent/network/dns.ts', 'agent/network/routes.ts']
-  assert.equal(choose(changed), 'deba||c')
+test('the folder that is closest to most files comes first, and edited tests follow the first round', () => {
+  assert.equal(choose(['test/hosts/long/raft/b.test.ts', 'proto/a.proto', 'agent/a.ts', 'agent/b.ts']), 'cebdf||a')
 })
 
 test('a changed long test runs, and unit tests and pages choose none unless a row names them', () => {
   const covering = (path: string): string | undefined => choose([path]).split('|')[0]
-  assert.equal(covering('test/hosts/long/b.test.ts'), 'b')
-  assert.equal(covering('test/hosts/long/b/cases.ts'), 'b')
+  assert.equal(covering('test/hosts/long/raft/b.test.ts'), 'b')
+  assert.equal(covering('test/hosts/long/raft/b/cases.ts'), 'abf')
   assert.equal(covering('manager/raft/vote.test.ts'), '')
   assert.equal(covering('manager/raft/README.md'), '')
-  assert.equal(covering('docs/guide/tutorial.md'), 'e')
+  assert.equal(covering('agent/network/dns.ts'), '')
+  assert.equal(covering('docs/guide/upgrade.md'), 'ef')
 })
 
 test('the rotation has the time that covering tests leave, and reaches every test', () => {
-  assert.equal(choose(['src/a.ts'], { rotationSeconds: 20, rotation: 3 }), 'e||d')
-  const ran = [5, 6, 7, 8, 9].map(rotation => choose([], { rotationSeconds: 30, rotation }).charAt(2))
-  assert.deepEqual(ran, ['a', 'b', 'c', 'd', 'e'])
+  assert.equal(choose(['proto/a.proto'], { rotationSeconds: 30, rotation: 3 }), 'ef||d')
+  const ran = [6, 7, 8, 9, 10, 11].map(rotation => choose([], { rotationSeconds: 30, rotation }).charAt(2))
+  assert.equal(ran.join(''), 'acebdf')
 })
 
 test('the log names covering tests that did not fit', () => {
-  const landing = { source: 'since main', changed: ['manager/raft/vote.ts'], rotation: 0 }
-  assert.deepEqual(describeChoice(landing, chooseLongTests(TESTS, landing, { seconds: 30, rotationSeconds: 0 })), [
+  const landing = { source: 'since main', changed: ['manager/loop.ts'], rotation: 0 }
+  assert.deepEqual(describeChoice(landing, chooseLongTests(FOLDERS, landing, { seconds: 20, rotationSeconds: 0 })), [
     'changed files: 1, since main',
-    'tests that cover them (30 s): c a',
-    'tests that cover them too, but do not fit (30 s): b',
+    'tests that cover them (20 s): services/c',
+    'tests that cover them too, but do not fit (10 s): services/d',
   ])
 })

@@ -1,5 +1,6 @@
+import { dirname } from 'node:path'
 import type { Landing } from './landing.ts'
-import type { LongTest } from './long-tests.ts'
+import type { LongTest, TestFolder } from './long-tests.ts'
 
 export interface Choice {
   /** Tests of the change that there is time for, the most telling first. */
@@ -16,8 +17,13 @@ export interface Budget {
 }
 
 /** The long tests of one landing: first those that cover the change, then the others in rotation. */
-export function chooseLongTests(tests: readonly LongTest[], { changed, rotation }: Landing, budget: Budget): Choice {
-  const touched = rankCovering(tests, changed)
+export function chooseLongTests(
+  folders: readonly TestFolder[],
+  { changed, rotation }: Landing,
+  budget: Budget,
+): Choice {
+  const tests = interleave(folders.map(folder => folder.tests))
+  const touched = rankCovering(folders, changed)
   const covering = fit(touched, budget.seconds)
   const start = rotation % tests.length
   const others = [...tests.slice(start), ...tests.slice(0, start)].filter(test => !touched.includes(test))
@@ -29,36 +35,54 @@ export function chooseLongTests(tests: readonly LongTest[], { changed, rotation 
 }
 
 /**
- * Each changed file gets its closest test before any gets a second, so that a large change leaves no part out. Tests
- * that were edited themselves follow the closest ones.
+ * Orders the tests that cover a change. Each folder gets one test before any gets a second, so that a large change
+ * leaves no part out. Edited tests follow, then the rest of the folders that are closest to a changed file, then the
+ * rest of the other folders.
  */
-function rankCovering(tests: readonly LongTest[], changed: readonly string[]): readonly LongTest[] {
-  const lists = changed.map(path => testsOfPath(tests, path))
-  const [closest = [], ...further] = tests.map((_, round) => mostWanted(lists.flatMap(list => list[round] ?? [])))
-  const edited = tests.filter(({ file }) =>
+function rankCovering(folders: readonly TestFolder[], changed: readonly string[]): readonly LongTest[] {
+  const all = folders.flatMap(({ tests }) => tests)
+  const queueOf = ({ tests, related }: TestFolder): readonly LongTest[] => [
+    ...tests.slice(0, 1),
+    ...related.flatMap(name => all.filter(({ file }) => file === name)),
+    ...tests.slice(1),
+  ]
+  const matches = changed.map(path => foldersOfPath(folders, path))
+  const closest = byFrequency(matches.flatMap(match => match.closest)).map(queueOf)
+  const covering = byFrequency(matches.flatMap(match => match.covering)).map(queueOf)
+  const first = [...closest, ...covering].flatMap(queue => queue.slice(0, 1))
+  const edited = all.filter(({ file }) =>
     changed.some(path => path === file || path.startsWith(file.replace(/\.test\.ts$/, '/'))),
   )
-  return [...new Set([...closest, ...edited, ...further.flat()])]
+  return [...new Set([...first, ...edited, ...interleave(closest), ...interleave(covering)])]
+}
+
+/** The test folders that cover a path. The closest are those that name the deepest folder above it. */
+export function foldersOfPath(
+  folders: readonly TestFolder[],
+  path: string,
+): { readonly covering: readonly TestFolder[]; readonly closest: readonly TestFolder[] } {
+  // A unit test or a page changes nothing that runs on hosts, unless a row names it.
+  const isCode = !/\.test\.ts$|\.md$/.test(path)
+  const matches = (name: string): boolean =>
+    name === path || (isCode && (path.startsWith(`${name}/`) || name === `${dirname(path)}/*`))
+  const depthOf = (folder: TestFolder): number =>
+    Math.max(0, ...[folder.path, ...folder.covers].filter(matches).map(name => name.split('/').length))
+  const covering = folders.filter(folder => depthOf(folder) > 0)
+  const deepest = Math.max(...covering.map(depthOf))
+  return { covering, closest: covering.filter(folder => depthOf(folder) === deepest) }
 }
 
 /** Without repeats, the most frequent first. */
-function mostWanted(tests: readonly LongTest[]): readonly LongTest[] {
-  const counts = new Map<LongTest, number>()
-  for (const test of tests) counts.set(test, (counts.get(test) ?? 0) + 1)
-  return [...counts].sort(([, a], [, b]) => b - a).map(([test]) => test)
+function byFrequency(folders: readonly TestFolder[]): readonly TestFolder[] {
+  const counts = new Map<TestFolder, number>()
+  for (const folder of folders) counts.set(folder, (counts.get(folder) ?? 0) + 1)
+  return [...counts].sort(([, a], [, b]) => b - a).map(([folder]) => folder)
 }
 
-/** The tests that cover a path: those whose main subject it is first, then by the deeper prefix, then the shorter. */
-export function testsOfPath(tests: readonly LongTest[], path: string): readonly LongTest[] {
-  // A unit test or a page changes nothing that runs on hosts, unless a row names it.
-  const isCode = !/\.test\.ts$|\.md$/.test(path)
-  return tests
-    .flatMap(test => {
-      const place = test.covers.findIndex(prefix => (isCode ? path.startsWith(prefix) : path === prefix))
-      return place < 0 ? [] : [{ test, isMain: place === 0, depth: test.covers[place]?.split('/').length ?? 0 }]
-    })
-    .sort((a, b) => Number(b.isMain) - Number(a.isMain) || b.depth - a.depth || a.test.seconds - b.test.seconds)
-    .map(({ test }) => test)
+/** The first test of each list, then the second of each, and so on. */
+function interleave(lists: readonly (readonly LongTest[])[]): readonly LongTest[] {
+  const length = Math.max(0, ...lists.map(list => list.length))
+  return Array.from({ length }, (_, round) => lists.flatMap(list => list[round] ?? [])).flat()
 }
 
 function fit(tests: readonly LongTest[], seconds: number): readonly LongTest[] {

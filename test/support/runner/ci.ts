@@ -1,29 +1,31 @@
 /** The time that continuous integration has, and the long tests that it spends it on. */
 import { execFileSync } from 'node:child_process'
-import { chooseLongTests, describeChoice } from './choose-long-tests.ts'
+import { chooseLongTests, describeChoice, type Budget } from './choose-long-tests.ts'
 import { readLanding, type Landing } from './landing.ts'
-import { LONG_TESTS, type LongTest } from './long-tests.ts'
+import { TEST_FOLDERS, type LongTest } from './long-tests.ts'
 
 /** With up to four minutes of installation before it, a run ends within 70. */
 export const CI_MINUTES_MAX = 66
 /** A long test starts only if it should end by then. The rest is room for a slow machine. */
-export const LONG_TESTS_END_SECONDS = 56 * 60
+export const LONG_TESTS_END_SECONDS = 60 * 60
 
 /** About five minutes of the simulated world on two cores. */
 const FRESH_SEEDS = 400
 
-/** npm test, and the fresh seeds. */
-const BEFORE_LONG_TESTS_SECONDS = (8 + 5) * 60
+/** npm test and the fresh seeds, on the CI machine. */
+const BEFORE_LONG_TESTS_SECONDS = (17 + 5) * 60
 /** Tests that the change does not touch are worth a shorter wait. */
-const ROTATION_END_SECONDS = 40 * 60
+const ROTATION_END_SECONDS = 45 * 60
+
+export const LANDING_BUDGET: Budget = {
+  seconds: LONG_TESTS_END_SECONDS - BEFORE_LONG_TESTS_SECONDS,
+  rotationSeconds: ROTATION_END_SECONDS - BEFORE_LONG_TESTS_SECONDS,
+}
 
 /** The choice depends on the commit alone, not on how fast this machine is. */
 export function planLanding(): { readonly tests: readonly LongTest[]; readonly lines: readonly string[] } {
   const landing = presentLanding()
-  const choice = chooseLongTests(LONG_TESTS, landing, {
-    seconds: LONG_TESTS_END_SECONDS - BEFORE_LONG_TESTS_SECONDS,
-    rotationSeconds: ROTATION_END_SECONDS - BEFORE_LONG_TESTS_SECONDS,
-  })
+  const choice = chooseLongTests(TEST_FOLDERS, landing, LANDING_BUDGET)
   const seeds = `fresh seeds: npm run sim:world -- ${freshSeeds().join(' ')}`
   return { tests: [...choice.covering, ...choice.rotating], lines: [...describeChoice(landing, choice), seeds] }
 }

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test, type TestContext } from 'node:test'
@@ -46,6 +46,23 @@ test('the change is what CI_BASE lacks, else what main lacks, else the last hour
   writeFileSync(join(folder, 'old'), 'not committed')
   assert.deepEqual(changed(), ['old', 'second', 'first'])
   assert.throws(() => changed('nothing'), /CI_BASE is "nothing", which is no commit/)
+})
+
+test('a test on hosts that was only moved is no change, though its imports were rewritten', t => {
+  const { git, commit, folder } = repository(t)
+  const write = (name: string, up: string, body: string): void =>
+    writeFileSync(join(folder, `test/hosts/${name}.test.ts`), `import { run } from '${up}lab.ts'\n${body.repeat(5)}`)
+  git('init', '-b', 'main')
+  mkdirSync(join(folder, 'test/hosts/sub'), { recursive: true })
+  write('moved', '../', 'run(1)\n')
+  write('edited', '../', 'run(2)\n')
+  commit('other', 0)
+  git('mv', 'test/hosts/moved.test.ts', 'test/hosts/edited.test.ts', 'test/hosts/sub')
+  write('sub/moved', '../../', 'run(1)\n')
+  write('sub/edited', '../../', 'run(2)\nrun(3)\n')
+  assert.deepEqual(readLanding(git, 'HEAD', 0).changed, ['test/hosts/sub/edited.test.ts'])
+  commit('other', 0)
+  assert.deepEqual(readLanding(git, 'HEAD~1', 0).changed, ['test/hosts/sub/edited.test.ts'])
 })
 
 test('without a history nothing counts as changed, and the clock turns the rotation', t => {

@@ -2,7 +2,7 @@
 export interface Landing {
   /** How the change was found, for the log. */
   readonly source: string
-  /** Paths from the repository's root, the most recently changed first. */
+  /** Paths from the repository's root, the most recently changed first. Without host tests that only moved. */
   readonly changed: readonly string[]
   /** Where the rotation starts. The same for each run of one commit, so that a red run can be repeated. */
   readonly rotation: number
@@ -14,6 +14,11 @@ export type Git = (...args: readonly string[]) => string
 /** How far back a change reaches when no base is known: a day's work on one thing. */
 const RECENT_HOURS = 6
 const MAIN_BRANCHES = ['origin/main', 'main']
+const HOST_TESTS = 'test/hosts/'
+/** Options of git. The threshold for renames is low, because a short test is mostly imports, which a move rewrites. */
+const HOST_TESTS_PATCH = ['-U0', '-M20%', '-l0', '--no-prefix', '--no-color', '--no-ext-diff', '--', HOST_TESTS]
+/** The text that a move changes: paths, and the formatter's layout around them. */
+const PATHS_AND_LAYOUT = /from '[^']*'|\.\.\/|\blong\/[\w./-]*|[\s,]/g
 
 /**
  * @param base the last commit that has landed, if the CI service knows it
@@ -25,16 +30,25 @@ export function readLanding(git: Git, base: string | undefined, nowSeconds: numb
     return { source: 'there is no git history', changed: [], rotation: Math.floor(nowSeconds / 3600) }
   const { source, commits } = findCommits(git, base, head)
   const names = ['--name-only', '--no-renames', '-z']
-  const paths = [
-    git('diff', ...names, 'HEAD'),
-    git('ls-files', '--others', '--exclude-standard', '-z'),
-    git('log', ...names, '--format=', ...commits, '--'),
-  ].join('')
+  const untracked = git('ls-files', '--others', '--exclude-standard', '-z')
+  const paths = git('diff', ...names, 'HEAD') + untracked + git('log', ...names, '--format=', ...commits, '--')
+  const patch = git('diff', 'HEAD', ...HOST_TESTS_PATCH) + git('log', '--format=', ...commits, ...HOST_TESTS_PATCH)
+  const edited = new Set([...untracked.split('\0'), ...editedFiles(patch)])
+  const counts = (path: string): boolean => (path.startsWith(HOST_TESTS) ? edited.has(path) : path !== '')
   return {
     source,
-    changed: [...new Set(paths.split('\0').filter(path => path !== ''))],
+    changed: [...new Set(paths.split('\0').filter(counts))],
     rotation: Number.parseInt((head ?? '').slice(0, 8), 16),
   }
+}
+
+/** The files in which a patch changes more than a move would. */
+function editedFiles(patch: string): readonly string[] {
+  return patch.split(/^diff --git /m).flatMap(section => {
+    const [, path, hunks = ''] = /^\+\+\+ ([^\t\n]+)([^]*)/m.exec(section) ?? []
+    const textOf = (lines: RegExp): string => (hunks.match(lines) ?? []).join('\n').replace(PATHS_AND_LAYOUT, '')
+    return path === undefined || textOf(/(?<=^-).*/gm) === textOf(/(?<=^\+).*/gm) ? [] : [path]
+  })
 }
 
 function findCommits(

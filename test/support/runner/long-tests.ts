@@ -1,536 +1,209 @@
-/** Every test that `npm test` leaves out, with what it covers. A landing chooses from these (choose-long-tests.ts). */
+/** Every test that `npm test` leaves out, by folder. A landing chooses from these (choose-long-tests.ts). */
 export interface LongTest {
   /** From the repository's root. */
   readonly file: string
   /** On two quiet cores. A run prints what is far off. */
   readonly seconds: number
-  /** Prefixes of the paths whose faults the test may notice, its main subject first. */
-  readonly covers: readonly string[]
 }
 
-const row = (name: string, seconds: number, covers: string): LongTest => ({
-  file: `test/hosts/${name}.test.ts`,
-  seconds,
-  covers: covers.split(' '),
-})
+export interface TestFolder {
+  /** From the repository's root. */
+  readonly path: string
+  /** The folders and files whose faults the tests may notice. A final `*` means a folder without its subfolders. */
+  readonly covers: readonly string[]
+  /** The most telling first. The first test stands for the folder in a large change, so it must not be very long. */
+  readonly tests: readonly LongTest[]
+  /** Test files of other folders that have the same subject, such as a feature's upgrade test. */
+  readonly related: readonly string[]
+}
+
+/** Lists of words. Tests are written NAME:SECONDS, and related tests by their path below test/hosts. */
+interface Row {
+  readonly covers: string
+  readonly tests: string
+  readonly related?: string
+}
+
+export function row(folder: string, { covers, tests, related = '' }: Row): TestFolder {
+  const words = (text: string): readonly string[] => text.match(/\S+/g) ?? []
+  const path = `test/hosts/${folder}`
+  return {
+    path,
+    covers: words(covers),
+    tests: words(tests).map(word => {
+      const [name = '', seconds] = word.split(':')
+      return { file: `${path}/${name}.test.ts`, seconds: Number(seconds) }
+    }),
+    related: words(related).map(name => `test/hosts/${name}.test.ts`),
+  }
+}
 
 /** Seconds that are off by more than this are reported. */
 const SECONDS_OFF = 30
 
-export const LONG_TESTS: readonly LongTest[] = [
-  row('long/installation/adopt', 165, 'src/machine/adopt agent/network agent/engine/volume'),
-  row(
-    'long/alerts/alert-channels',
-    210,
-    'src/features/alerts/channels src/features/alerts/cli src/features/alerts/manager',
-  ),
-  row('long/alerts/alert-night', 410, 'src/features/alerts/manager manager/troubles src/features/alerts/channels'),
-  row('long/alerts/alert-simulation', 320, 'src/features/alerts/manager manager/troubles'),
-  row('long/compose/apps', 40, 'src/compose src/cli/stack manager/stack'),
-  row(
-    'long/networks/attachable',
-    40,
-    'manager/network-attacher.ts agent/network manager/allocator agent/engine/container',
-  ),
-  row('long/services/automation', 40, 'manager/autoscale manager/schedule'),
-  row('long/volumes/backup-repositories', 200, 'src/api/swarm/volume agent/volumes/backup'),
-  row(
-    'long/services/bad-versions',
-    400,
-    'manager/orchestrator/fallback.ts manager/orchestrator/retire manager/control/replace-spec.ts',
-  ),
-  row('long/builds/build-cache', 40, 'agent/build'),
-  row('long/builds/build-contexts', 35, 'agent/build/contexts agent/build src/api/generated/buildkit'),
-  row('long/builds/build-copies', 35, 'agent/build/copy agent/build agent/trees'),
-  row('long/builds/build-history', 20, 'agent/build/buildkit src/api/generated/buildkit'),
-  row('long/builds/build-limits', 35, 'agent/engine/step agent/build/run'),
-  row(
-    'long/builds/build-outputs',
-    45,
-    'agent/build/export agent/build/buildkit agent/build src/api/generated/buildkit',
-  ),
-  row('long/builds/build-platforms', 25, 'agent/build'),
-  row('long/builds/build-session', 30, 'agent/build/buildkit agent/build src/api/generated/buildkit'),
-  row('long/builds/build-steps', 30, 'agent/engine/step agent/build/run'),
-  row('long/builds/build-transfers', 50, 'agent/build/contexts agent/build/buildkit src/platform/rpc/socket-client.ts'),
-  row('long/engine/bursts', 25, 'agent/engine agent/exec agent/worker.ts'),
-  row('long/hardening/c-fuzz', 40, 'agent/trees agent/monitor'),
-  row('long/compose/changed-secrets', 25, 'manager/stack src/compose'),
-  row(
-    'long/services/chaos',
-    200,
-    'agent/exec manager/orchestrator manager/dispatcher agent/worker.ts agent/session.ts src/node',
-  ),
-  row('long/networks/client-address', 30, 'agent/network manager/dispatcher'),
-  row('long/clients/client-habits', 12, 'src/http/routes src/daemon/api agent/network/dns src/cli/commands/swarm'),
-  row('long/networks/closed-ports', 110, 'agent/network/bridge agent/network/overlay src/api/engine/port-sources.ts'),
-  row(
-    'long/installation/cloud-add',
-    23,
-    'src/machine/order-machines.ts src/machine/create-machines.ts src/cli/commands/machine',
-  ),
-  row('long/installation/cloud-drivers', 15, 'src/machine/drivers test/contracts/machine-drivers'),
-  row(
-    'long/cluster-images/cluster-builds',
-    100,
-    'src/features/cluster-images/cli src/features/cluster-images/api src/features/cluster-images/manager agent/build',
-  ),
-  row('long/plugins/cluster-volume-faults', 75, 'manager/csi agent/csi agent/engine/plugin'),
-  row('long/plugins/cluster-volumes', 50, 'manager/csi agent/csi manager/scheduler src/compose src/api/csi'),
-  row(
-    'long/compose/compose-commands',
-    130,
-    'src/cli/commands/compose src/cli/up src/features/volumes/api agent/engine/volume',
-  ),
-  row('long/compose/compose-files', 10, 'src/compose'),
-  row('long/clients/compose-projects', 30, 'src/http src/daemon/api agent/engine'),
-  row(
-    'long/clients/containers-on-any-node',
-    15,
-    'agent/task-access.ts manager/task-access src/daemon/task-access src/http',
-  ),
-  row(
-    'long/engine/crash-containers',
-    40,
-    'agent/engine/container agent/engine agent/disk agent/network src/system test/support/crash-',
-  ),
-  row('long/clients/current-clients', 30, 'src/http src/daemon/api agent/build'),
-  row('long/daemon/daemon-service', 35, 'src/daemon src/http/server src/client deploy src/system/run-program.ts'),
-  row('long/managers/damaged-log', 40, 'src/platform/storage manager/raft src/platform/log src/node'),
-  row('long/engine/damaged-records', 35, 'agent/disk agent/engine agent/network src/system test/support/crash-'),
-  row('long/dashboard/dashboard', 220, 'src/dashboard src/api/dashboard src/http/live manager/live'),
-  row(
-    'long/dashboard/dashboard-data',
-    80,
-    'src/http/terminal src/daemon/load src/daemon/metrics src/compose manager/load',
-  ),
-  row('long/dashboard/dashboard-guards', 10, 'src/dashboard'),
-  row(
-    'long/access/dashboard-ingress',
-    110,
-    'src/features/access/node src/features/ingress/node manager/dashboard- src/dashboard/gate',
-  ),
-  row('long/dashboard/dashboard-views', 140, 'src/dashboard/page src/dashboard/model src/daemon/load'),
-  row(
-    'long/access/deploy-tokens',
-    90,
-    'manager/control/deployer src/features/access/manager src/http/access src/features/access/node src/client',
-  ),
-  row(
-    'long/cluster-images/deployer-builds',
-    120,
-    'src/features/cluster-images/cli src/features/cluster-images/api src/features/cluster-images/manager agent/build',
-  ),
-  row('long/compatibility/differential-builds', 60, 'agent/build agent/dockerfile src/http/routes/build.ts'),
-  row(
-    'long/compatibility/differential-cluster',
-    120,
-    'manager/control src/http/convert src/daemon/api manager/allocator manager/stack',
-  ),
-  row(
-    'long/compatibility/differential-containers',
-    70,
-    'agent/engine/container src/http src/daemon/api src/api/engine src/base',
-  ),
-  row(
-    'long/compatibility/differential-create',
-    60,
-    'agent/engine/container/create agent/engine/runtime src/http/json src/base',
-  ),
-  row(
-    'long/compatibility/differential-exec',
-    90,
-    'agent/engine/container agent/engine/log agent/engine/files agent/monitor src/http',
-  ),
-  row(
-    'long/compatibility/differential-images',
-    45,
-    'agent/engine/image agent/engine/registry agent/engine/snapshot src/http/routes',
-  ),
-  row('long/compatibility/differential-networks', 70, 'agent/network src/http/routes'),
-  row(
-    'long/compatibility/differential-services',
-    120,
-    'manager/orchestrator manager/scheduler manager/control agent/exec src/http/convert',
-  ),
-  row('long/compatibility/differential-swarm', 120, 'src/http/convert src/http/routes src/api/swarm manager/control'),
-  row(
-    'long/ingress/differential-traefik',
-    45,
-    'src/features/ingress/node/proxy src/api/swarm/http src/base/go-regexp/go-regexp',
-  ),
-  row(
-    'long/compatibility/differential-volumes',
-    45,
-    'agent/engine/volume agent/engine/local-engine.ts src/http src/daemon/api',
-  ),
-  row(
-    'long/disk-cleanup/disk-cleaning',
-    400,
-    'src/features/disk-cleanup/node agent/engine/image agent/exec/pull-image.ts src/features/cluster-images/manager',
-  ),
-  row('long/daemon/disk-full', 35, 'agent/engine agent/build agent/disk src/daemon src/system/replace-file.ts'),
-  row(
-    'long/disk-cleanup/disk-pressure',
-    120,
-    'src/features/disk-cleanup/node manager/scheduler/nearly-full.ts agent/engine/container/create',
-  ),
-  row('long/daemon/dockerd-beside', 30, 'agent/network agent/engine src/daemon'),
-  row('long/builds/dockerfiles', 100, 'agent/build agent/dockerfile src/api/generated/buildkit'),
-  row('long/services/early-pulls', 65, 'manager/orchestrator manager/dispatcher/next-images.ts agent/exec'),
-  row('long/managers/failed-joins', 60, 'src/node manager/raft manager/dispatcher'),
-  row('long/networks/firewalld', 60, 'agent/network/bridge agent/kernel'),
-  row(
-    'long/git-sync/follow',
-    220,
-    'src/features/git-sync/manager src/features/git-sync/node src/features/git-sync/cli src/features/git-sync/page.tsx',
-  ),
-  row(
-    'long/git-sync/follow-faults',
-    150,
-    'src/features/git-sync/manager src/features/git-sync/node src/features/git-sync/cli',
-  ),
-  row('long/git-sync/follow-guards', 190, 'src/features/git-sync/node src/features/git-sync/cli/deploy-checkout.ts'),
-  row(
-    'long/git-sync/follow-unattended',
-    130,
-    'src/features/git-sync/manager src/features/git-sync/node src/features/git-sync/cli manager/control/deployer',
-  ),
-  row('long/daemon/full-node', 40, 'agent src/daemon src/platform/storage src/node'),
-  row('long/hardening/fuzz', 80, 'src/http src/base src/daemon/api agent/engine'),
-  row('long/builds/generated-builds', 120, 'agent/build agent/dockerfile src/api/generated/buildkit'),
-  row(
-    'long/services/guarantees',
-    180,
-    'manager/orchestrator manager/stack src/features/volumes/manager manager/troubles src/features/volumes/node',
-  ),
-  row('long/networks/hand-over', 40, 'agent/network agent/exec manager/orchestrator manager/dispatcher'),
-  row('long/networks/host-firewall', 35, 'agent/network'),
-  row('long/networks/host-network', 40, 'agent/network/dns agent/network agent/kernel'),
-  row('long/hardening/hostile', 50, 'src/http src/platform src/node agent/engine'),
-  row('long/ingress/http-access-log', 25, 'src/features/ingress/node/proxy agent/monitor'),
-  row(
-    'long/ingress/http-any-labels',
-    45,
-    'src/features/ingress/node/proxy src/api/swarm/http manager/control/check-http-routes.ts',
-  ),
-  row('long/ingress/http-authority', 20, 'src/features/ingress/manager src/platform/acme'),
-  row(
-    'long/ingress/http-applications',
-    60,
-    'src/features/ingress/node/proxy src/api/swarm/http agent/monitor/listen.c',
-  ),
-  row('long/ingress/http-certificates', 100, 'src/features/ingress/manager src/platform/acme src/api/swarm/http'),
-  row(
-    'long/ingress/http-check',
-    40,
-    'src/features/ingress/node src/features/ingress/cli src/features/ingress/node/proxy agent/monitor',
-  ),
-  row(
-    'long/ingress/http-handover',
-    150,
-    'src/features/ingress/node/proxy agent/monitor agent/exec manager/dispatcher src/api/swarm/http src/features/ingress/manager',
-  ),
-  row('long/ingress/http-leftovers', 60, 'src/features/ingress/node/proxy agent/monitor agent/exec src/daemon'),
-  row('long/ingress/http-probes', 10, 'src/features/ingress/node src/features/ingress/node/proxy'),
-  row(
-    'long/ingress/http-routes',
-    65,
-    'src/features/ingress/node/proxy src/api/swarm/http/settle-routes.ts manager/dispatcher',
-  ),
-  row('long/ingress/http-wildcards', 80, 'src/features/ingress/manager src/platform/acme agent/network/dns'),
-  row('long/ingress/http-proxy-updates', 75, 'src/features/ingress/node/proxy agent/monitor/listen.c'),
-  row(
-    'long/ingress/http-proxy-versions',
-    60,
-    'src/features/ingress/node/proxy src/api/swarm/http test/hosts/end-to-end/http-proxy',
-  ),
-  row('long/engine/hung-mounts', 15, 'agent/engine/volume agent/engine/container agent/kernel'),
-  row(
-    'long/image-updates/image-updates',
-    110,
-    'src/features/image-updates/manager src/features/image-updates/node manager/control',
-  ),
-  row(
-    'long/image-updates/image-updates-follow',
-    30,
-    'src/features/image-updates/manager src/features/git-sync/manager manager/stack/fingerprints.ts',
-  ),
-  row('long/networks/ipv6-hosts', 15, 'src/node agent/network manager/raft'),
-  row('long/networks/ipv6-overlays', 30, 'agent/network manager/allocator'),
-  row(
-    'long/log-retention/kept-logs',
-    100,
-    'agent/engine/log src/features/log-retention/api src/features/log-retention/cli/search-logs.ts src/base/go-regexp/go-regexp-grep',
-  ),
-  row(
-    'long/engine/kill-chaos',
-    75,
-    'agent/engine agent/build agent/monitor agent/trees agent/disk src/system/replace-file.ts',
-  ),
-  row('long/daemon/large-requests', 15, 'src/http/json src/http/server'),
-  row(
-    'long/managers/large-state',
-    45,
-    'test/bench/scale-raft manager/store manager/dispatcher manager/raft/compaction.ts',
-  ),
-  row('long/managers/late-join', 15, 'src/node src/daemon'),
-  row(
-    'long/engine/lent-connections',
-    15,
-    'agent/trees agent/engine/files agent/build/build-context.ts src/http/server',
-  ),
-  row('long/dashboard/live-feed', 70, 'src/http/live src/api/dashboard manager/live manager/orchestrator agent/exec'),
-  row('long/hardening/local-users', 15, 'src/daemon/umask.ts agent/disk agent/exec agent/engine'),
-  row('long/plugins/managed-plugins', 30, 'agent/engine src/http/routes/plugins.ts'),
-  row(
-    'long/managers/manager-chaos',
-    150,
-    'manager/raft manager/store src/platform/storage src/platform/rpc manager/leader',
-  ),
-  row('long/managers/manager-disk-full', 60, 'src/daemon/manager manager/raft src/platform/storage'),
-  row(
-    'long/managers/managers',
-    120,
-    'manager/role-manager.ts manager/raft manager/leader src/node src/daemon/manager manager/store',
-  ),
-  row('long/managers/managers-updates', 120, 'manager/loop.ts manager/orchestrator manager/raft manager/leader'),
-  row('long/networks/many-ports', 20, 'agent/kernel agent/network deploy/bin'),
-  row('long/managers/member-addresses', 90, 'src/node manager/raft agent/manager-list.ts'),
-  row('long/daemon/memory-shortage', 30, 'src/daemon/oom-score.ts agent/engine/container/create/task-defaults.ts'),
-  row('long/networks/narrow-links', 140, 'agent/network/overlay agent/network/encryption src/node/host-links.ts'),
-  row('long/networks/network-connections', 40, 'agent/network manager/dispatcher'),
-  row('long/networks/network-cycles', 30, 'agent/network manager/allocator manager/stack'),
-  row('long/networks/network-doctor', 95, 'agent/network/doctor src/daemon/doctor'),
-  row('long/networks/network-services', 30, 'agent/network manager/dispatcher'),
-  row('long/networks/newer-nft', 15, 'agent/kernel agent/network/bridge src/system/run-program.ts'),
-  row('long/daemon/newer-programs', 90, 'agent/engine/runtime agent/kernel agent/network agent/volumes/transfer'),
-  row('long/clients/newest-clients', 25, 'src/http src/daemon/api agent/build src/api/engine'),
-  row('long/daemon/node-end', 75, 'src/daemon src/node agent/agent.ts agent/worker.ts agent/exec'),
-  row(
-    'long/access/oidc',
-    30,
-    'src/features/access/manager src/features/access/node src/dashboard/gate src/client/token-login.ts',
-  ),
-  row('long/clients/old-clients', 20, 'src/http src/daemon/api'),
-  row('long/daemon/old-programs', 40, 'src/base/host- src/daemon/host-fitness.ts agent/kernel agent/engine/runtime'),
-  row(
-    'long/one-off-tasks/one-off-tasks',
-    95,
-    'src/features/one-off-tasks/manager src/daemon/one-offs src/features/one-off-tasks/cli src/cli/commands/task',
-  ),
-  row(
-    'long/installation/other-systems',
-    20,
-    'src/machine/steps src/machine/scripts src/system/host-family.ts src/base/host-',
-  ),
-  row('long/engine/otlp-driver', 25, 'agent/engine/log src/api/engine/otlp-logs.ts'),
-  row('long/installation/package-cli', 40, 'deploy/package/cli deploy/bin src/cli/installation.ts src/cli/describe'),
-  row('long/installation/package-deb', 130, 'deploy src/machine/scripts package.json package-lock.json'),
-  row('long/installation/package-npm', 40, 'deploy package.json package-lock.json'),
-  row('long/networks/peer-names', 90, 'agent/network/dns manager/dispatcher/build-network-table.ts'),
-  row('long/services/placement', 20, 'manager/scheduler'),
-  row('long/plugins/plugin-commands', 25, 'agent/engine/plugin src/cli/commands/plugin src/http/routes/plugins.ts'),
-  row(
-    'long/port-forward/port-forward',
-    60,
-    'src/platform/tunnel src/features/port-forward/node src/features/port-forward/cli',
-  ),
-  row(
-    'long/previews/previews',
-    130,
-    'src/features/previews/manager src/features/previews/cli/compose src/features/previews/cli src/daemon/previews',
-  ),
-  row('long/compose/project-files', 50, 'src/compose/project src/cli/stack/project src/compose'),
-  row('long/installation/prometheus-rules', 5, 'deploy/prometheus'),
-  row('long/engine/public-registries', 15, 'agent/engine/registry'),
-  row(
-    'long/cluster-images/pushed-images',
-    60,
-    'src/machine/push src/features/cluster-images/api src/features/cluster-images/manager agent/exec',
-  ),
-  row('long/networks/reachability', 150, 'agent/network/bridge agent/network'),
-  row('long/daemon/reboot', 45, 'agent/engine agent/network agent/exec src/daemon src/node'),
-  row(
-    'long/hardening/refused-connections',
-    900,
-    'src/daemon/listen.ts src/platform/certificates src/platform/rpc src/dashboard/gate',
-  ),
-  row('long/engine/registry', 75, 'agent/engine/registry agent/engine/image src/system/sha256.ts'),
-  row('long/managers/restore-autolocked', 25, 'src/node src/daemon/recovery manager/raft'),
-  row('long/managers/root-rotation', 40, 'src/ca src/node manager/root-rotation.ts manager/certificate-service.ts'),
-  row('long/compose/running-files', 15, 'src/compose src/daemon/stack-files'),
-  row('long/clients/same-as-docker', 20, 'src/cli src/http src/system/tar.ts src/base'),
-  row('long/hardening/sanitized-monitor', 70, 'agent/monitor agent/trees'),
-  row('long/clients/sdk-compose', 30, 'src/http src/daemon/api agent/engine agent/build'),
-  row('long/clients/sdk-dockerode', 15, 'src/http src/daemon/api agent/engine src/client'),
-  row('long/clients/sdk-go', 20, 'src/http src/daemon/api agent/engine agent/build'),
-  row('long/hardening/security', 30, 'agent/engine agent/kernel agent/monitor agent/trees'),
-  row(
-    'long/builds/shoal-build',
-    60,
-    'src/cli/build src/cli/stack src/platform/rpc src/http/server/hijack.ts agent/build',
-  ),
-  row(
-    'long/simulation/simulation',
-    100,
-    'manager agent/agent.ts agent/worker.ts agent/session.ts agent/reporter.ts agent/task-manager.ts',
-  ),
-  row('long/simulation/simulation-plants', 75, 'test/simulation/cluster test/simulation manager'),
-  row('long/simulation/world-plants', 600, 'test/simulation/world'),
-  row(
-    'long/layer-sharing/shared-layers',
-    30,
-    'src/features/layer-sharing/node src/features/layer-sharing/manager agent/node-port agent/exec/pull-image.ts',
-  ),
-  row('long/managers/sites', 110, 'src/daemon/doctor src/daemon/api/swarm-info.ts src/node agent/network/encryption'),
-  row(
-    'long/managers/slow-hosts',
-    400,
-    'src/node src/platform/rpc manager/raft manager/dispatcher agent/volumes/transfer',
-  ),
-  row('long/compose/stack-failures', 20, 'manager/stack src/cli/stack'),
-  row('long/compose/sops', 30, 'src/compose/sops src/compose/load src/compose/project/ship-mounts.ts'),
-  row('long/compose/sops-format', 10, 'src/compose/sops src/compose/load'),
-  row('long/compose/stack-files', 30, 'src/compose src/base'),
-  row('long/compose/stack-keys', 20, 'src/compose manager/stack agent/exec'),
-  row('long/compose/stacks', 20, 'src/compose manager/stack src/cli/stack'),
-  row('long/services/start-order', 30, 'manager/start-order manager/orchestrator agent/exec'),
-  row(
-    'long/engine/stream-table',
-    200,
-    'agent/monitor agent/engine/runtime src/http/server src/daemon/task-access src/client',
-  ),
-  row(
-    'long/engine/streams',
-    35,
-    'agent/engine/log agent/monitor agent/engine/files src/http/server src/cli/terminal src/cli/container',
-  ),
-  row(
-    'long/access/team-access',
-    25,
-    'src/dashboard/gate src/http/access src/features/access/node src/features/access/manager src/http/routes/audit.ts',
-  ),
-  row(
-    'long/services/safer-updates',
-    170,
-    'manager/updates manager/orchestrator/update agent/exec/await-ports.ts src/features/ingress/node src/cli/service',
-  ),
-  row('long/services/troubles', 320, 'manager/troubles src/daemon/troubles src/api/swarm/trouble src/daemon/metrics'),
-  row('long/compose/tutorial', 130, 'docs/guide/tutorial.md src/cli/up src/cli/stack src/cli/commands/volume'),
-  row(
-    'long/compose/up',
-    150,
-    'src/cli/up src/cli/commands/up src/cli/stack src/client manager/stack src/daemon/down-guard.ts',
-  ),
-  row('long/compose/up-as-compose', 240, 'src/compose/project src/cli/up src/cli/commands/compose manager/start-order'),
-  row('long/compose/up-faults', 330, 'src/cli/up src/cli/stack/deploy manager/stack src/client'),
-  row(
-    'long/volumes/volume-backups',
-    150,
-    'agent/volumes/backup src/features/volumes/node src/features/volumes/manager src/cli/commands/volume src/features/volumes/api',
-  ),
-  row(
-    'long/volumes/volume-failures',
-    260,
-    'src/features/volumes/node src/features/volumes/manager manager/orchestrator',
-  ),
-  row(
-    'long/volumes/volume-guards',
-    60,
-    'src/features/volumes/manager src/features/volumes/node agent/engine/volume manager/scheduler manager/control',
-  ),
-  row(
-    'long/volumes/volume-history',
-    170,
-    'src/features/volumes/node agent/engine/volume src/features/volumes/manager manager/scheduler',
-  ),
-  row(
-    'long/volumes/volume-moves',
-    100,
-    'agent/volumes/transfer src/features/volumes/node src/features/volumes/manager manager/scheduler agent/engine/volume',
-  ),
-  row(
-    'long/volumes/volume-orders',
-    170,
-    'src/features/volumes/node agent/engine/volume src/features/volumes/manager manager/scheduler manager/stack',
-  ),
-  row('long/networks/who-reaches-whom', 50, 'agent/network docs/guide/networks.md'),
-  row('long/clients/windows', 100, 'src/cli/local-files.ts src/cli src/client src/compose deploy/package/cli'),
-  row('long/networks/without-managers', 60, 'manager/dispatcher agent'),
-  row('machines/adopt', 90, 'src/machine deploy'),
-  row('machines/arm64', 600, 'deploy/lab/machine-foreign.sh agent/kernel/linux agent/engine/runtime deploy/package'),
-  row('machines/cluster', 600, 'src/node src/daemon manager/raft agent/network deploy'),
-  row('machines/crowded', 500, 'agent/network agent/engine agent/kernel src/daemon deploy'),
-  row('machines/from-windows', 120, 'src/machine/ssh src/client deploy/package/cli'),
-  row('machines/local-driver', 300, 'src/machine/drivers'),
-  row('machines/first-deployment', 150, 'src/cli/up src/cli/commands/up src/machine src/compose/project'),
-  row('machines/machine-commands', 310, 'src/machine src/cli/commands/machine src/client deploy'),
-  row('machines/machine-origins', 60, 'src/machine src/cli/commands/machine deploy'),
-  row('machines/machine-patch', 520, 'src/machine/patch src/machine/scripts src/cli/commands/machine/patch.ts'),
-  row(
-    'machines/release',
-    520,
-    'deploy/release deploy/package src/machine/release src/machine/steps src/machine/scripts',
-  ),
-  row('machines/reachability', 540, 'agent/network/overlay agent/network'),
-  row('machines/shared-storage', 300, 'agent/engine/volume'),
-  row('machines/system-services', 150, 'deploy/systemd agent/network/bridge/firewalld agent/kernel/firewalld.ts'),
-  row('upgrade/build-cache', 40, 'agent/build/solver agent/build agent/engine/image agent/engine/snapshot'),
-  row(
-    'upgrade/cluster-data',
-    60,
-    'manager/store proto src/api/codec src/features/volumes/manager src/features/ingress/manager src/features/volumes/node src/features/ingress/node/proxy',
-  ),
-  row(
-    'upgrade/either-leader',
-    60,
-    'src/api/swarm/capability.ts proto manager/feature manager/store src/features/volumes/manager src/features/cluster-images/manager src/daemon',
-  ),
-  row(
-    'upgrade/http-ingress',
-    65,
-    'src/features/ingress/node/proxy agent/monitor/listen.c src/api/swarm/http manager/dispatcher',
-  ),
-  row('upgrade/ingress-log', 40, 'src/features/ingress/node src/features/ingress/node/proxy agent/monitor'),
-  row('upgrade/log-search', 30, 'src/features/log-retention/api src/features/log-retention/cli/search-logs.ts'),
-  row(
-    'upgrade/mixed-cluster',
-    120,
-    'proto src/api manager/store manager/raft manager/dispatcher src/node src/platform src/ca',
-  ),
-  row('upgrade/networks', 60, 'agent/network src/api/swarm/labels/closed-ports.ts'),
-  row(
-    'upgrade/one-host',
-    60,
-    'src/daemon/data-format.ts proto src/api/codec agent src/daemon src/system manager/store manager/stack',
-  ),
-  row('upgrade/compose-meaning', 45, 'src/compose/project src/cli/up'),
-  row(
-    'upgrade/previews',
-    55,
-    'src/daemon/warn-of-downgrade.ts src/features/previews/manager src/features/previews/cli src/daemon/previews',
-  ),
-  row('upgrade/pushed-images', 30, 'src/features/cluster-images/manager src/features/cluster-images/api'),
-  row(
-    'upgrade/rolling',
-    120,
-    'src/node/manager-process.ts manager/raft manager/store src/platform/storage proto src/api/codec src/node',
-  ),
-  row(
-    'upgrade/shared-layers',
-    50,
-    'src/features/layer-sharing/manager src/features/layer-sharing/node manager/dispatcher/next-images.ts',
-  ),
-  row('upgrade/team-access', 25, 'src/features/access/manager src/features/access/node src/dashboard/gate'),
-  row('upgrade/volume-history', 185, 'test/hosts/long/volumes/volume-history'),
-  row('upgrade/volumes', 40, 'src/features/volumes/node agent/engine/volume src/features/volumes/manager'),
-  row(
-    'upgrade/working-cluster',
-    70,
-    'manager/orchestrator src/features/alerts/manager src/features/git-sync/manager src/features/previews/manager proto',
-  ),
+export const TEST_FOLDERS: readonly TestFolder[] = [
+  row('long/access', {
+    covers: 'src/features/access manager/control/deployer src/http/access src/dashboard/gate',
+    tests: 'team-access:25 deploy-tokens:90 oidc:30 dashboard-ingress:110',
+    related: 'upgrade/team-access',
+  }),
+  row('long/alerts', {
+    covers: 'src/features/alerts manager/troubles',
+    tests: 'alert-channels:210 alert-simulation:320 alert-night:410',
+    related: 'upgrade/working-cluster',
+  }),
+  row('long/cluster-images', {
+    covers: 'src/features/cluster-images src/machine/push',
+    tests: 'pushed-images:60 cluster-builds:100 deployer-builds:120',
+    related: 'upgrade/pushed-images',
+  }),
+  row('long/disk-cleanup', {
+    covers: 'src/features/disk-cleanup',
+    tests: 'disk-pressure:120 disk-cleaning:400',
+  }),
+  row('long/git-sync', {
+    covers: 'src/features/git-sync',
+    tests: 'follow-unattended:130 follow:220 follow-faults:150 follow-guards:190',
+    related: 'upgrade/working-cluster long/image-updates/image-updates-follow',
+  }),
+  row('long/image-updates', {
+    covers: 'src/features/image-updates',
+    tests: 'image-updates:110 image-updates-follow:30',
+  }),
+  row('long/ingress', {
+    covers: 'src/features/ingress src/api/swarm/http src/platform/acme src/base/go-regexp agent/monitor',
+    tests: `http-routes:65 differential-traefik:45 http-certificates:100 http-probes:10 http-authority:20
+      http-access-log:25 http-check:40 http-any-labels:45 http-applications:60 http-leftovers:60
+      http-proxy-versions:60 http-proxy-updates:75 http-wildcards:80 http-handover:150`,
+    related: 'upgrade/http-ingress upgrade/ingress-log upgrade/cluster-data',
+  }),
+  row('long/layer-sharing', {
+    covers: 'src/features/layer-sharing agent/node-port',
+    tests: 'shared-layers:30',
+    related: 'upgrade/shared-layers',
+  }),
+  row('long/log-retention', {
+    covers: 'src/features/log-retention agent/engine/log src/base/go-regexp',
+    tests: 'kept-logs:100',
+    related: 'upgrade/log-search',
+  }),
+  row('long/one-off-tasks', {
+    covers: 'src/features/one-off-tasks src/cli/commands/task',
+    tests: 'one-off-tasks:95',
+  }),
+  row('long/port-forward', {
+    covers: 'src/features/port-forward src/platform/tunnel',
+    tests: 'port-forward:60',
+  }),
+  row('long/previews', {
+    covers: 'src/features/previews',
+    tests: 'previews:130',
+    related: 'upgrade/previews',
+  }),
+  row('long/volumes', {
+    covers: 'src/features/volumes agent/engine/volume src/cli/commands/volume',
+    tests: `volume-moves:100 volume-guards:60 volume-backups:150 volume-history:170 volume-orders:170
+      volume-failures:260 backup-repositories:200`,
+    related: 'upgrade/volumes upgrade/cluster-data upgrade/volume-history',
+  }),
+  row('long/builds', {
+    covers: 'agent/build agent/dockerfile agent/engine/step agent/trees src/cli/build',
+    tests: `shoal-build:60 dockerfiles:100 build-history:20 build-platforms:25 build-session:30 build-steps:30
+      build-contexts:35 build-copies:35 build-limits:35 build-cache:40 build-outputs:45 build-transfers:50
+      generated-builds:120`,
+    related: 'long/compatibility/differential-builds upgrade/build-cache',
+  }),
+  row('long/clients', {
+    covers: 'src/cli src/client src/http src/daemon/api src/daemon/task-access manager/task-access deploy/package/cli',
+    tests: `same-as-docker:20 current-clients:30 client-habits:12 compose-projects:30 containers-on-any-node:15
+      newest-clients:25 old-clients:20 sdk-dockerode:15 sdk-go:20 sdk-compose:30 windows:100`,
+  }),
+  row('long/compatibility', {
+    covers: 'src/http src/api src/base src/daemon/api agent/engine manager/control',
+    tests: `differential-containers:70 differential-cluster:120 differential-images:45 differential-volumes:45
+      differential-builds:60 differential-create:60 differential-networks:70 differential-exec:90
+      differential-services:120 differential-swarm:120`,
+  }),
+  row('long/compose', {
+    covers: `src/compose src/cli/up src/cli/stack src/cli/commands/up src/cli/commands/compose src/daemon/stack-files
+      manager/stack docs/guide/tutorial.md`,
+    tests: `up:150 stacks:20 apps:40 changed-secrets:25 compose-files:10 compose-commands:130 project-files:50
+      running-files:15 sops-format:10 sops:30 stack-failures:20 stack-keys:20 stack-files:30 tutorial:130
+      up-as-compose:240 up-faults:330`,
+    related: 'upgrade/compose-meaning',
+  }),
+  row('long/daemon', {
+    covers: 'src/daemon src/node src/system src/platform src/features/* agent/* agent/disk agent/kernel deploy/bin',
+    tests: `reboot:45 daemon-service:35 node-end:75 disk-full:35 full-node:40 large-requests:15 memory-shortage:30
+      newer-programs:90 old-programs:40 dockerd-beside:30`,
+    related: 'upgrade/one-host',
+  }),
+  row('long/dashboard', {
+    covers: `src/dashboard src/api/dashboard src/http/live src/http/terminal src/daemon/load manager/live
+      manager/load`,
+    tests: 'live-feed:70 dashboard-views:140 dashboard-guards:10 dashboard-data:80 dashboard:220',
+  }),
+  row('long/engine', {
+    covers: 'agent/engine agent/disk agent/monitor agent/trees src/system src/http/server src/cli/terminal',
+    tests: `streams:35 kill-chaos:75 registry:75 bursts:25 crash-containers:40 damaged-records:35 hung-mounts:15
+      lent-connections:15 otlp-driver:25 public-registries:15 stream-table:200`,
+    related: 'upgrade/one-host',
+  }),
+  row('long/hardening', {
+    covers: 'agent/monitor agent/trees agent/engine/runtime src/http src/platform',
+    tests: 'hostile:50 security:30 sanitized-monitor:70 c-fuzz:40 fuzz:80 local-users:15 refused-connections:900',
+  }),
+  row('long/installation', {
+    covers: `deploy src/machine src/cli/commands/machine test/contracts/machine-drivers package.json
+      package-lock.json`,
+    tests: `package-npm:40 package-deb:130 package-cli:40 cloud-drivers:15 cloud-add:23 other-systems:20
+      prometheus-rules:5 adopt:165`,
+  }),
+  row('long/managers', {
+    covers: `manager/* manager/raft manager/raft-ts manager/store src/ca src/node src/daemon/manager
+      src/daemon/recovery src/platform/storage src/platform/rpc`,
+    tests: `managers:120 manager-chaos:150 root-rotation:40 damaged-log:40 failed-joins:60 large-state:45
+      late-join:15 manager-disk-full:60 managers-updates:120 member-addresses:90 restore-autolocked:25
+      sites:110 slow-hosts:400`,
+    related: 'upgrade/rolling',
+  }),
+  row('long/networks', {
+    covers: 'agent/network agent/kernel manager/allocator manager/dispatcher src/daemon/doctor docs/guide/networks.md',
+    tests: `hand-over:40 network-cycles:30 network-services:30 network-connections:40 network-doctor:95
+      attachable:40 client-address:30 closed-ports:110 firewalld:60 host-firewall:35 host-network:40
+      ipv6-hosts:15 ipv6-overlays:30 many-ports:20 narrow-links:140 newer-nft:15 peer-names:90
+      reachability:150 who-reaches-whom:50 without-managers:60`,
+    related: 'long/compatibility/differential-networks upgrade/networks machines/reachability',
+  }),
+  row('long/plugins', {
+    covers: 'agent/csi agent/engine/plugin manager/csi src/api/csi src/cli/commands/plugin',
+    tests: 'managed-plugins:30 cluster-volumes:50 plugin-commands:25 cluster-volume-faults:75',
+  }),
+  row('long/services', {
+    covers: 'manager manager/troubles agent/* agent/exec src/cli/service src/daemon/troubles src/daemon/metrics',
+    tests: `early-pulls:65 placement:20 start-order:30 automation:40 safer-updates:170 guarantees:180 chaos:200
+      troubles:320 bad-versions:400`,
+    related: 'long/compatibility/differential-services long/compatibility/differential-cluster',
+  }),
+  row('long/simulation', {
+    covers: 'manager agent/* test/simulation',
+    tests: 'simulation:100 simulation-plants:75 world-plants:600',
+  }),
+  row('upgrade', {
+    covers: 'proto src/api manager/store manager/feature src/features/*',
+    tests: `either-leader:60 one-host:60 mixed-cluster:120 rolling:120 team-access:25 log-search:30 pushed-images:30
+      build-cache:40 ingress-log:40 volumes:40 compose-meaning:45 shared-layers:50 previews:55 cluster-data:60
+      networks:60 http-ingress:65 working-cluster:70 volume-history:185`,
+  }),
+  row('machines', {
+    covers: 'deploy src/machine src/cli/commands/machine',
+    tests: `machine-origins:60 first-deployment:150 machine-commands:310 cluster:600 adopt:90 from-windows:120
+      system-services:150 local-driver:300 shared-storage:300 crowded:500 machine-patch:520 release:520
+      reachability:540 arm64:600`,
+  }),
 ]
+
+export const LONG_TESTS: readonly LongTest[] = TEST_FOLDERS.flatMap(({ tests }) => tests)
 
 export const longTestOf = (file: string): LongTest | undefined => LONG_TESTS.find(test => test.file === file)
 
