@@ -10,6 +10,8 @@ import { listTestFiles } from '../support/runner/test-files.ts'
 
 const TABLE = 'test/support/runner/long-tests.ts'
 const FLAKY_MAX = 5
+/** Half of the six hours after which GitHub ends a job. */
+const FOLDER_SECONDS_MAX = 3 * 3600
 
 const pathsBelow = (...folders: readonly string[]): readonly string[] =>
   folders
@@ -56,6 +58,11 @@ test('a change to any source file makes a landing run a long test', () => {
     [],
     `name these in a row of ${TABLE}`,
   )
+})
+
+test('each folder fits into one job of the nightly workflow', () => {
+  for (const { path, tests } of TEST_FOLDERS)
+    assert.ok(tests.reduce((sum, { seconds }) => sum + seconds, 0) <= FOLDER_SECONDS_MAX, `split ${path}`)
 })
 
 test('few files are known to be flaky, and they exist', () => {

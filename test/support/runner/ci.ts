@@ -23,11 +23,20 @@ export const LANDING_BUDGET: Budget = {
 }
 
 /** The choice depends on the commit alone, not on how fast this machine is. */
-export function planLanding(): { readonly tests: readonly LongTest[]; readonly lines: readonly string[] } {
+export function planLanding(): {
+  readonly tests: readonly LongTest[]
+  /** Tests that cover the change and do not fit. */
+  readonly overflow: readonly LongTest[]
+  readonly lines: readonly string[]
+} {
   const landing = presentLanding()
   const choice = chooseLongTests(TEST_FOLDERS, landing, LANDING_BUDGET)
   const seeds = `fresh seeds: npm run sim:world -- ${freshSeeds().join(' ')}`
-  return { tests: [...choice.covering, ...choice.rotating], lines: [...describeChoice(landing, choice), seeds] }
+  return {
+    tests: [...choice.covering, ...choice.rotating],
+    overflow: choice.leftOut,
+    lines: [...describeChoice(landing, choice), seeds],
+  }
 }
 
 /** The options of `npm run sim:world` for this commit. Each run of one commit has the same. */

@@ -71,7 +71,7 @@ export const TEST_FOLDERS: readonly TestFolder[] = [
     tests: 'image-updates:110 image-updates-follow:30',
   }),
   row('long/ingress', {
-    covers: 'src/features/ingress src/api/swarm/http src/platform/acme src/base/go-regexp agent/monitor',
+    covers: 'src/features/ingress agent/haproxy src/api/swarm/http src/platform/acme src/base/go-regexp agent/monitor',
     tests: `http-routes:65 differential-traefik:45 http-certificates:100 http-probes:10 http-authority:20
       http-access-log:25 http-check:40 http-any-labels:45 http-applications:60 http-leftovers:60
       http-proxy-versions:60 http-proxy-updates:75 http-wildcards:80 http-handover:150`,

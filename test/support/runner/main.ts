@@ -19,7 +19,7 @@ if (!isPlan(what)) {
   console.error(`main.js ${Object.keys(PLANS).join(' | ')} [--concurrency N] [WORD…]`)
   process.exit(2)
 }
-if (values.list === true || what === 'ci') {
+if (values.list === true || what === 'ci' || what === 'overflow') {
   // A wrong CI_BASE is reported before the first test.
   try {
     const { lines } = planLanding()

@@ -2,9 +2,9 @@ import type { SuiteName } from './suites.ts'
 
 /**
  * `checks`: generated code, layout, house rules, linter. `fresh-seeds` and `chosen`: the stories of the
- * simulated world and the long tests of this landing.
+ * simulated world and the long tests of this landing. `overflow`: the covering tests that `chosen` has no time for.
  */
-export type Step = SuiteName | 'checks' | 'fresh-seeds' | 'chosen' | 'switched-off'
+export type Step = SuiteName | 'checks' | 'fresh-seeds' | 'chosen' | 'overflow' | 'switched-off'
 
 const TEST = [
   ['checks', 'unit'],
@@ -17,6 +17,7 @@ export const PLANS = {
   test: TEST,
   ci: [...TEST, ['fresh-seeds'], ['chosen']],
   landing: [['chosen']],
+  overflow: [['overflow']],
   unit: [['checks', 'unit']],
   simulation: [['simulation']],
   e2e: [['end-to-end']],

@@ -61,7 +61,8 @@ export class TestRun {
     if (this.#stopped.signal.aborted) await this.#takeDownLeftovers()
     this.#reportCheck(outcomeOfCheck('the run left nothing behind', await this.#tracesSince(before)))
     await this.#takeDownLeftovers()
-    if (this.#ran === 0 && !this.#stopped.signal.aborted)
+    const mayBeEmpty = plan.flat().includes('overflow') && this.#options.words.length === 0
+    if (this.#ran === 0 && !mayBeEmpty && !this.#stopped.signal.aborted)
       this.#reportCheck(outcomeOfCheck('there is a test to run', ['no test file has such a name']))
     this.#options.print(describeRun(this.#outcomes))
     return this.#outcomes.every(({ failures }) => failures.length === 0)
@@ -79,6 +80,7 @@ export class TestRun {
     else if (step === 'switched-off') await (hasWords ? undefined : this.#completeSwitchedOff())
     else if (step === 'fresh-seeds') await (hasWords ? undefined : this.#completeFreshSeeds())
     else if (step === 'chosen') await this.#completeChosen()
+    else if (step === 'overflow') await this.#completeOverflow()
     else await this.#completeSuite(this.#suites[step])
   }
 
@@ -136,6 +138,12 @@ export class TestRun {
     const ran = await this.#completeSuite(suite, hasTime)
     const late = narrow(suite, words).files.filter(file => !ran.includes(file))
     if (late.length > 0) print([`chosen, but out of time on this machine: ${late.map(nameOf).join(' ')}`])
+  }
+
+  async #completeOverflow(): Promise<void> {
+    const files = planLanding().overflow.map(({ file }) => file)
+    this.#options.print([`tests that cover the change and do not fit into .ci/run: ${files.length}`])
+    await this.#completeSuite({ ...this.#suites.long, name: 'overflow of this landing', files })
   }
 
   async #tracesSince(before: readonly string[]): Promise<readonly string[]> {
