@@ -1,7 +1,7 @@
 /**
  * node deploy/package/bundle.mjs: joins each program of a built checkout with the packages that it uses into a few
  * files, in bundle/ at the same place as in dist/. Only packages with machine code stay outside. SHOAL_RELEASE_SITE has
- * the address and key of a release as JSON, for the command line.
+ * the address and key of a release as JSON, for the command line. bundled/package.json declares the libraries.
  */
 import { createHash } from 'node:crypto'
 import { cpSync, readFileSync, readdirSync, rmSync, writeFileSync } from 'node:fs'

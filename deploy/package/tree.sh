@@ -26,12 +26,13 @@ node_of() {
 # Packages with machine code, without that of other systems and without sources.
 install_modules() {
   local arch=$1 lib=$2 npm=$work/npm-$1
-  mkdir -p "$npm/manager/raft-ts"
+  mkdir -p "$npm"
   cp package.json package-lock.json "$npm/"
-  cp manager/raft-ts/package.json "$npm/manager/raft-ts/"
+  # The workspaces' dependencies are inside the bundles. With --workspaces=false, npm would still install some of them.
+  (cd "$npm" && npm pkg delete workspaces devDependencies)
   (cd "$npm" && npm ci --omit=dev --ignore-scripts --no-audit --no-fund --loglevel=error \
     --os=linux --cpu="${cpu[$arch]}")
-  rm -rf "$npm"/node_modules/{.bin,.package-lock.json,raft-ts} "$npm"/node_modules/koffi/{vendor,doc,cnoke.cjs} \
+  rm -rf "$npm"/node_modules/{.bin,.package-lock.json} "$npm"/node_modules/koffi/{vendor,doc,cnoke.cjs} \
     "$npm"/node_modules/classic-level/{deps,*.gyp}
   find "$npm/node_modules/classic-level/prebuilds" -mindepth 1 -maxdepth 1 \
     ! -name "linux-${cpu[$arch]}" -exec rm -r {} +

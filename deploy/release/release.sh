@@ -5,6 +5,7 @@
 #   --npm-name   the name of the command line's npm package (default: shoal-cli)
 #   --winget-id  its identifier in winget, PUBLISHER.NAME (default: Shoal.Shoal)
 #   --arch       amd64 or arm64 (default: both)
+#   --skip-audit releases without `npm audit`: where no registry answers it, or after judging each advisory harmless
 set -euo pipefail
 shopt -s inherit_errexit nullglob
 umask 022
@@ -19,9 +20,10 @@ fail() { echo "release: $1" >&2; exit 1; }
 . "$here/repositories.sh"
 
 read_options() {
-  url='' key='' out='' npm_name=shoal-cli winget_id=Shoal.Shoal architectures=()
+  url='' key='' out='' npm_name=shoal-cli winget_id=Shoal.Shoal architectures=() skip_audit=''
   while [ $# -gt 0 ]; do
     [ "$1" != --help ] || { sed -n '2,/^set /s/^# //p' "$0"; exit; }
+    [ "$1" != --skip-audit ] || { skip_audit=1; shift; continue; }
     [ $# -gt 1 ] || fail "$1 is no option with a value: see the head of $0"
     case $1 in
       --url) url=${2%/} ;;
@@ -61,6 +63,13 @@ check_tag() {
   grep -qF "VERSION = '$version'" src/base/version.ts || fail "src/base/version.ts does not have the version $version"
   heading=$(grep -m 1 '^## ' CHANGELOG.md)
   [ "$heading" = "## $version" ] || fail "CHANGELOG.md begins with \"$heading\", not with \"## $version\""
+}
+
+# Checks the shipped libraries for known vulnerabilities. Offline, npm would report none without asking.
+audit() {
+  [ -z "$skip_audit" ] || { echo 'release: the shipped libraries are not audited (--skip-audit)' >&2; return; }
+  npm audit --omit=dev --package-lock-only --audit-level=low --offline=false >&2 ||
+    fail 'npm audit found a vulnerability or got no answer: fix that, or release with --skip-audit'
 }
 
 # In a fresh clone: nothing that git ignores can get into a package.
@@ -113,6 +122,7 @@ SOURCE_DATE_EPOCH=$(git log -1 --format=%ct)
 export SOURCE_DATE_EPOCH
 read_key
 for folder in "$out"/v*/; do signed_at "$folder" >/dev/null; done
+audit
 build
 publish
 echo "Shoal $version is in $out. Serve that folder at $url"

@@ -13,7 +13,7 @@ const product = (): readonly Source[] =>
 
 function pages(): readonly Source[] {
   const docs = readdirSync('docs', { recursive: true, encoding: 'utf8' }).filter(name => name.endsWith('.md'))
-  return ['README.md', 'CONTRIBUTING.md', 'CHANGELOG.md', 'manager/raft-ts/README.md']
+  return ['README.md', 'CONTRIBUTING.md', 'CHANGELOG.md', 'SECURITY.md', 'manager/raft-ts/README.md']
     .concat(docs.map(name => join('docs', name)))
     .map(path => ({ path, text: readFileSync(path, 'utf8') }))
 }
@@ -95,7 +95,7 @@ test('the README is short enough to read', () => {
 
 test('the top level holds what the layout says and nothing else', () => {
   const allowed = ['package.json', 'package-lock.json', 'tsconfig.json', 'LICENSE']
-    .concat('README.md', 'CONTRIBUTING.md', 'CHANGELOG.md')
+    .concat('README.md', 'CONTRIBUTING.md', 'CHANGELOG.md', 'SECURITY.md')
     .concat('proto', 'src', 'agent', 'manager', 'test', 'deploy', 'docs', 'node_modules', 'dist', 'bundle')
   assert.deepEqual(
     readdirSync('.').filter(name => !/^\.|\.(deb|rpm|tgz)$/.test(name) && !allowed.includes(name)),

@@ -9,6 +9,7 @@ import { join } from 'node:path'
 import { after, before, test } from 'node:test'
 import { parse } from 'yaml'
 import { VERSION } from '../../../src/base/version.ts'
+import { listener, WebReceiver } from '../../support/channel-servers.ts'
 import { dispose } from '../../support/dispose.ts'
 import { run, type Output } from '../../support/lab.ts'
 import { eventually } from '../../support/until.ts'
@@ -90,6 +91,15 @@ test('a release is refused unless tag, versions, changelog and key are right', o
     assert.match(await refusal(), message)
     await publisher.sh(`git reset -q --hard HEAD^; git tag -f v${VERSION}`)
   }
+})
+
+test('a release is refused when its audit gets no answer', options, async () => {
+  await using registry = new WebReceiver(await listener())
+  registry.answer = (_request, response) => response.writeHead(404).end()
+  const setup = `export npm_config_registry=http://${registry.place} npm_config_noproxy=127.0.0.1`
+  const { status, stderr } = await publisher.release(URL, site, { before: setup, audit: true })
+  assert.notEqual(status, 0)
+  assert.match(stderr, /--skip-audit/)
 })
 
 test('two builds of one tag give the same bytes, with signed checksums and a bill of materials', options, async () => {

@@ -50,8 +50,10 @@ export class Publisher implements AsyncDisposable {
   }
 
   /** @param before shell commands that change the surroundings of the build */
-  async release(url: string, out: string, { key = MAINTAINER, before = '' } = {}): Promise<Output> {
+  async release(url: string, out: string, { key = MAINTAINER, before = '', audit = false } = {}): Promise<Output> {
     const options = ['--url', url, '--key', key, '--out', out, '--arch', 'amd64']
+    // A test must depend neither on a registry's audit endpoint nor on the day's advisories.
+    if (!audit) options.push('--skip-audit')
     return this.#run(['bash', '-ec', `${before}\nexec npm run -s release -- "$@"`, 'bash', ...options])
   }
 
