@@ -1,13 +1,13 @@
 import { access } from './access/api/feature.ts'
-import { alerts } from './alerts/api/feature.ts'
+import { alertsApi } from './alerts/api.ts'
 import type { DaemonFeature } from '../daemon/feature.ts'
 import { follows } from './git-sync/api/feature.ts'
 import { httpIngress } from './ingress/api/feature.ts'
-import { imageUpdates } from './image-updates/api.ts'
+import { imageUpdatesApi } from './image-updates/api.ts'
 import { logs } from './log-retention/api/feature.ts'
 import { oneOffs } from './one-off-tasks/api.ts'
 import { portForward } from './port-forward/api.ts'
-import { previews } from './previews/api.ts'
+import { previewsApi } from './previews/api.ts'
 import { pushedImages } from './cluster-images/api/feature.ts'
 import { troubles } from '../daemon/troubles/feature.ts'
 import { volumes } from './volumes/api/feature.ts'
@@ -16,11 +16,11 @@ import { warningOfDowngrade } from '../daemon/warn-of-downgrade.ts'
 /** The features that add routes to the Engine API. */
 export const API_FEATURES: readonly DaemonFeature[] = [
   warningOfDowngrade(access),
-  warningOfDowngrade(alerts),
+  warningOfDowngrade(alertsApi),
   warningOfDowngrade(follows),
-  warningOfDowngrade(previews),
+  warningOfDowngrade(previewsApi),
   httpIngress,
-  imageUpdates,
+  imageUpdatesApi,
   logs,
   oneOffs,
   portForward,

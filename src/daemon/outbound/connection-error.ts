@@ -1,6 +1,6 @@
 import { messageOf } from '../../base/errors.ts'
 
-const UNKNOWN_AUTHORITY =
+const UNKNOWN_CA =
   'has a certificate from an unknown authority: add that to the trusted ones of every manager (update-ca-certificates)'
 const NO_TLS = 'does not speak TLS on this port'
 const TIMEOUT = 'has not accepted the connection in time: a firewall may drop it, or the manager needs a proxy'
@@ -19,29 +19,29 @@ const REASONS: Readonly<Record<string, string>> = {
   ERR_SSL_WRONG_VERSION_NUMBER: NO_TLS,
   ERR_SSL_PACKET_LENGTH_TOO_LONG: NO_TLS,
   HPE_INVALID_CONSTANT: 'does not speak HTTP on this port',
-  SELF_SIGNED_CERT_IN_CHAIN: UNKNOWN_AUTHORITY,
-  DEPTH_ZERO_SELF_SIGNED_CERT: UNKNOWN_AUTHORITY,
-  UNABLE_TO_VERIFY_LEAF_SIGNATURE: UNKNOWN_AUTHORITY,
-  UNABLE_TO_GET_ISSUER_CERT: UNKNOWN_AUTHORITY,
-  UNABLE_TO_GET_ISSUER_CERT_LOCALLY: UNKNOWN_AUTHORITY,
+  SELF_SIGNED_CERT_IN_CHAIN: UNKNOWN_CA,
+  DEPTH_ZERO_SELF_SIGNED_CERT: UNKNOWN_CA,
+  UNABLE_TO_VERIFY_LEAF_SIGNATURE: UNKNOWN_CA,
+  UNABLE_TO_GET_ISSUER_CERT: UNKNOWN_CA,
+  UNABLE_TO_GET_ISSUER_CERT_LOCALLY: UNKNOWN_CA,
   CERT_HAS_EXPIRED: 'has a certificate that has expired',
   CERT_NOT_YET_VALID: "has a certificate that is not valid yet: check the manager's clock",
   ERR_TLS_CERT_ALTNAME_INVALID: 'has a certificate for another name',
 }
 
 /** Why an outgoing request failed. */
-export interface Failure {
+export interface RequestFailure {
   /** Shoal's own description, without any part of the address. */
   readonly error: string
   /** The server's own words, which may quote the address. */
-  readonly said?: string
+  readonly serverMessage?: string
   readonly remedy?: string | undefined
   /** The delay that the server asks for. */
   readonly retryAfterMs?: number
   /** The server understood the request and refused it, so a quick retry would fail too. */
   readonly isRefusal?: boolean
   /** The server refused the body, so another body may succeed. */
-  readonly isAboutContent?: boolean
+  readonly isContentRejected?: boolean
 }
 
 /** The proxy is at fault, not the server behind it. */
@@ -49,11 +49,11 @@ export class ProxyError extends Error {
   override readonly name = 'ProxyError'
 }
 
-export function connectionFailure(error: unknown, who = 'the server'): Failure {
+export function connectionFailure(error: unknown, peer = 'the server'): RequestFailure {
   if (error instanceof ProxyError)
     return error.cause === undefined ? { error: error.message } : connectionFailure(error.cause, 'the proxy')
   const reason = REASONS[(error as NodeJS.ErrnoException).code ?? '']
   return reason === undefined
-    ? { error: `the connection to ${who} has failed`, said: messageOf(error) }
-    : { error: `${who} ${reason}` }
+    ? { error: `the connection to ${peer} has failed`, serverMessage: messageOf(error) }
+    : { error: `${peer} ${reason}` }
 }

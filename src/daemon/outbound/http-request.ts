@@ -3,17 +3,17 @@ import { request, STATUS_CODES, type IncomingHttpHeaders, type IncomingMessage, 
 import type { Socket } from 'node:net'
 import { proxyFor } from '../../../agent/engine/registry/proxy-rules.ts'
 import { abortable } from '../../base/async/abort.ts'
-import { VERSION } from '../../base/version.ts'
 import { retryAfterMsOf } from '../../base/retry-after.ts'
-import { ProxyError, type Failure } from './connection-error.ts'
-import { isLoopback, decoded, type Network } from './network.ts'
+import { VERSION } from '../../base/version.ts'
+import { ProxyError, type RequestFailure } from './connection-error.ts'
+import { isLoopback, percentDecode, type Network } from './network.ts'
 
 /** The rest of an answer is not read. */
-const ANSWER_BYTES_MAX = 64 * 1024
+const RESPONSE_BYTES_MAX = 64 * 1024
 /** Statuses with which a server or its firewall refuses a text. */
-const ABOUT_CONTENT = [400, 403, 406, 413, 422]
+const CONTENT_REJECTED_STATUSES = [400, 403, 406, 413, 422]
 
-export interface Answer {
+export interface HttpResponse {
   readonly status: number
   readonly headers: IncomingHttpHeaders
   readonly text: string
@@ -21,7 +21,7 @@ export interface Answer {
   readonly json: Readonly<Record<string, unknown>>
 }
 
-interface Content {
+interface RequestContent {
   /** JSON. Absent: the request is a GET. */
   readonly body?: string
   readonly headers?: Readonly<Record<string, string>>
@@ -32,15 +32,19 @@ interface RequestContext {
   readonly signal: AbortSignal
 }
 
-export function isPlainUrl({ protocol, hostname }: URL): boolean {
+export function isInsecureUrl({ protocol, hostname }: URL): boolean {
   return protocol === 'http:' && !isLoopback(hostname)
 }
 
 /** Follows no redirect, which would lead a secret elsewhere. A login in the URL becomes basic authentication. */
-export async function sendRequest(context: RequestContext, url: URL, { body, headers }: Content = {}): Promise<Answer> {
+export async function sendRequest(
+  context: RequestContext,
+  url: URL,
+  { body, headers }: RequestContent = {},
+): Promise<HttpResponse> {
   const proxy = proxyUrl(proxyFor(url, await context.network.proxies()))
   const isRelayed = proxy !== undefined && url.protocol === 'http:'
-  const socket = await (proxy === undefined ? open(context, url) : throughProxy(context, proxy, url))
+  const socket = await (proxy === undefined ? open(context, url) : connectThroughProxy(context, proxy, url))
   const options = {
     method: body === undefined ? 'GET' : 'POST',
     path: `${isRelayed ? url.origin : ''}${url.pathname}${url.search}`,
@@ -48,14 +52,14 @@ export async function sendRequest(context: RequestContext, url: URL, { body, hea
       host: url.host,
       'user-agent': `shoal/${VERSION}`,
       ...(body !== undefined && { 'content-type': 'application/json', 'content-length': Buffer.byteLength(body) }),
-      ...loginOf(url, 'authorization'),
-      ...(isRelayed && loginOf(proxy, 'proxy-authorization')),
+      ...basicAuthHeader(url, 'authorization'),
+      ...(isRelayed && basicAuthHeader(proxy, 'proxy-authorization')),
       ...headers,
     },
   }
-  const response = await exchange(socket, options, context.signal, body)
-  const text = await textOf(response)
-  return { status: response.statusCode ?? 0, headers: response.headers, text, json: objectIn(text) }
+  const response = await roundTrip(socket, options, context.signal, body)
+  const text = await readBody(response)
+  return { status: response.statusCode ?? 0, headers: response.headers, text, json: parseJsonObject(text) }
 }
 
 /**
@@ -63,26 +67,29 @@ export async function sendRequest(context: RequestContext, url: URL, { body, hea
  * @param said the reason in the answer. Default: its text, unless that is a page
  */
 export function httpFailure(
-  { status, headers, text }: Answer,
+  { status, headers, text }: HttpResponse,
   nowMs: number,
-  { said, remedies = {} }: { readonly said?: unknown; readonly remedies?: Readonly<Record<number, string>> } = {},
-): Failure | undefined {
+  {
+    serverMessage,
+    remedies = {},
+  }: { readonly serverMessage?: unknown; readonly remedies?: Readonly<Record<number, string>> } = {},
+): RequestFailure | undefined {
   if (status >= 200 && status < 300) return undefined
   const retryAfterMs = retryAfterMsOf(headers['retry-after'], nowMs)
   const isRedirect = status >= 300 && status < 400
-  const isPage = /^\s*</.test(text)
+  const isHtml = /^\s*</.test(text)
   return {
     error: `the server answers ${status} ${STATUS_CODES[status] ?? ''}`.trim(),
-    said: typeof said === 'string' ? said : isPage || isRedirect ? '' : text,
+    serverMessage: typeof serverMessage === 'string' ? serverMessage : isHtml || isRedirect ? '' : text,
     remedy: isRedirect ? 'Redirects are not followed: use the address that it leads to' : remedies[status],
     isRefusal: status < 500 && status !== 408 && status !== 429,
-    isAboutContent: ABOUT_CONTENT.includes(status),
+    isContentRejected: CONTENT_REJECTED_STATUSES.includes(status),
     ...(retryAfterMs !== undefined && { retryAfterMs }),
   }
 }
 
 /** With the pause that an answer names in its JSON, in seconds. */
-export function withPause(failure: Failure | undefined, seconds: unknown): Failure | undefined {
+export function withRetryAfter(failure: RequestFailure | undefined, seconds: unknown): RequestFailure | undefined {
   if (failure === undefined || typeof seconds !== 'number' || !(seconds > 0)) return failure
   return { ...failure, retryAfterMs: Math.ceil(seconds * 1000) }
 }
@@ -98,20 +105,22 @@ async function open({ network, signal }: RequestContext, url: URL): Promise<Sock
   return url.protocol === 'https:' ? network.secure(socket, hostOf(url), signal) : socket
 }
 
-async function throughProxy(context: RequestContext, proxy: URL, url: URL): Promise<Socket> {
-  const blame = (cause: unknown): never => {
+async function connectThroughProxy(context: RequestContext, proxy: URL, url: URL): Promise<Socket> {
+  const throwProxyError = (cause: unknown): never => {
     throw new ProxyError('the proxy fails', { cause })
   }
-  const socket = await open(context, proxy).catch(blame)
+  const socket = await open(context, proxy).catch(throwProxyError)
   if (url.protocol === 'http:') return socket
   const path = `${url.hostname}:${portOf(url)}`
-  const headers = { host: path, connection: 'keep-alive', ...loginOf(proxy, 'proxy-authorization') }
-  const { statusCode = 0 } = await exchange(socket, { method: 'CONNECT', path, headers }, context.signal).catch(blame)
+  const headers = { host: path, connection: 'keep-alive', ...basicAuthHeader(proxy, 'proxy-authorization') }
+  const { statusCode = 0 } = await roundTrip(socket, { method: 'CONNECT', path, headers }, context.signal).catch(
+    throwProxyError,
+  )
   if (statusCode !== 200) throw new ProxyError(`the proxy answers ${statusCode} ${STATUS_CODES[statusCode] ?? ''}`)
   return context.network.secure(socket, hostOf(url), context.signal)
 }
 
-function exchange(
+function roundTrip(
   socket: Socket,
   options: RequestOptions,
   signal: AbortSignal,
@@ -128,12 +137,12 @@ function exchange(
 }
 
 /** The status stands even if the rest of the answer is lost: a repetition would come twice. */
-async function textOf(response: IncomingMessage): Promise<string> {
+async function readBody(response: IncomingMessage): Promise<string> {
   let bytes = Buffer.alloc(0)
   try {
     for await (const chunk of response) {
       bytes = Buffer.concat([bytes, chunk as Buffer])
-      if (bytes.length >= ANSWER_BYTES_MAX) break
+      if (bytes.length >= RESPONSE_BYTES_MAX) break
     }
   } catch {
     return ''
@@ -141,7 +150,7 @@ async function textOf(response: IncomingMessage): Promise<string> {
   return bytes.toString()
 }
 
-function objectIn(text: string): Readonly<Record<string, unknown>> {
+function parseJsonObject(text: string): Readonly<Record<string, unknown>> {
   try {
     const value: unknown = JSON.parse(text)
     return typeof value === 'object' && value !== null ? (value as Record<string, unknown>) : {}
@@ -150,9 +159,11 @@ function objectIn(text: string): Readonly<Record<string, unknown>> {
   }
 }
 
-function loginOf({ username, password }: URL, header: string): Readonly<Record<string, string>> {
+function basicAuthHeader({ username, password }: URL, header: string): Readonly<Record<string, string>> {
   if (username === '' && password === '') return {}
-  return { [header]: `Basic ${Buffer.from(`${decoded(username)}:${decoded(password)}`).toString('base64')}` }
+  return {
+    [header]: `Basic ${Buffer.from(`${percentDecode(username)}:${percentDecode(password)}`).toString('base64')}`,
+  }
 }
 
 function hostOf({ hostname }: URL): string {

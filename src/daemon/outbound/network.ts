@@ -1,5 +1,5 @@
-import { connect as connectTls, createSecureContext, type SecureContext } from 'node:tls'
 import { isIP, type Socket } from 'node:net'
+import { connect as connectTls, createSecureContext, type SecureContext } from 'node:tls'
 import { connectFirst } from '../../../agent/engine/registry/connect-first.ts'
 import { NameLookup } from '../../../agent/engine/registry/name-lookup.ts'
 import type { RegistryConfig } from '../../../agent/engine/registry/registry-config.ts'
@@ -41,7 +41,7 @@ export class Network {
     const family = isIP(host)
     // A lookup of its own, so that a name without an answer delays no other channel.
     const addresses = family === 0 ? await new NameLookup().all(host, signal) : [{ address: host, family }]
-    const connecting = connectFirst(addresses, port, CONNECT_TIMEOUT_MS).then(socket => tied(socket, signal))
+    const connecting = connectFirst(addresses, port, CONNECT_TIMEOUT_MS).then(socket => destroyOnAbort(socket, signal))
     // After an abort nobody waits for it.
     connecting.catch(() => undefined)
     const socket = await abortable(connecting, signal)
@@ -51,7 +51,7 @@ export class Network {
 
   async secure(socket: Socket, host: string, signal: AbortSignal): Promise<Socket> {
     const options = { socket, host, secureContext: await this.trust(), ...(isIP(host) === 0 && { servername: host }) }
-    const secured = tied(connectTls(options), signal)
+    const secured = destroyOnAbort(connectTls(options), signal)
     const handshake = new Promise<Socket>((resolve, reject) => {
       secured.once('secureConnect', () => resolve(secured)).once('error', reject)
     })
@@ -60,7 +60,7 @@ export class Network {
   }
 }
 
-function tied<S extends Socket>(socket: S, signal: AbortSignal): S {
+function destroyOnAbort<S extends Socket>(socket: S, signal: AbortSignal): S {
   // Its user sees errors too; between two users, one would end the process.
   socket.on('error', () => socket.destroy())
   if (signal.aborted) socket.destroy()
@@ -73,7 +73,7 @@ export function isLoopback(host: string): boolean {
 }
 
 /** Percent-decodes a part of a URL. Invalid input is kept, because people also write passwords unencoded. */
-export function decoded(text: string): string {
+export function percentDecode(text: string): string {
   try {
     return decodeURIComponent(text)
   } catch {

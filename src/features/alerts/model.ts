@@ -1,4 +1,8 @@
 /** Shoal extension: alerts and their channels, below /shoal/alerts. Times are RFC 3339. No answer has an address. */
+import type { AlertNews } from '../../api/generated/alerts.ts'
+
+/** One state change of an alert: firing, worse or resolved. A message lists its notifications in the field `news`. */
+export type Notification = AlertNews
 
 export type ChannelKind = 'webhook' | 'slack' | 'discord' | 'telegram' | 'ntfy' | 'mail' | 'apprise' | 'heartbeat'
 

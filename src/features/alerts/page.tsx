@@ -1,6 +1,5 @@
 import type { VNode } from 'preact'
 import { useState } from 'preact/hooks'
-import type { AlertJson, AlertsJson, ChannelJson, MuteJson, SentAlertJson, TestChannelResponse } from './model.ts'
 import type { TroubleJson } from '../../api/engine/trouble-json.ts'
 import { parseDurationWithDaysNs } from '../../base/duration.ts'
 import { counted, dayAndTime } from '../../dashboard/model/words.ts'
@@ -9,8 +8,9 @@ import { Dialog, Field } from '../../dashboard/page/dialog.tsx'
 import { usePages } from '../../dashboard/page/pages.tsx'
 import { Button, Heading, Mark, Panel, Table, Unread, When } from '../../dashboard/page/parts.tsx'
 import { usePoll } from '../../dashboard/page/polling.ts'
-import { request } from '../../dashboard/page/session.ts'
 import { ProblemDetails, ProblemLine, ProblemList } from '../../dashboard/page/problem-list.tsx'
+import { request } from '../../dashboard/page/session.ts'
+import type { AlertJson, AlertsJson, ChannelJson, MuteJson, SentAlertJson, TestChannelResponse } from './model.ts'
 
 const PATH = '/shoal/alerts'
 const POLL_MS = 3_000

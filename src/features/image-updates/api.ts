@@ -1,26 +1,26 @@
+import type { ImageUpdateStatus, SeenImage } from '../../api/generated/image-updates.ts'
 import { IMAGE_UPDATES_RPC } from '../../api/generated/methods.ts'
-import type { ImageUpdateJson } from './model.ts'
 import { versionNeeded } from '../../api/swarm/capability.ts'
 import { writtenName } from '../../api/swarm/labels/image-policy.ts'
-import type { ImageUpdateStatus, SeenImage } from '../../api/generated/image-updates.ts'
 import { ShoalError } from '../../base/errors.ts'
+import { managerCaller } from '../../daemon/api/call-manager.ts'
+import type { FeatureApi, FeatureParts } from '../../daemon/feature.ts'
 import { deployerControl } from '../../http/access/deployer-control.ts'
 import { ruledRoute, scoped, VIEWER } from '../../http/access/route-rules.ts'
 import { timeText } from '../../http/convert/json-value.ts'
 import { scopeOf } from '../../http/server/caller.ts'
 import { json } from '../../http/server/reply.ts'
-import { managerCaller } from '../../daemon/api/call-manager.ts'
-import type { FeatureApi, FeatureParts } from '../../daemon/feature.ts'
+import type { ImageUpdateJson } from './model.ts'
 
 /** The list of services with the label `shoal.update`. answer-questions.ts is the daemon's part in their checks. */
-export function imageUpdates({ swarm, control }: Pick<FeatureParts, 'swarm' | 'control'>): FeatureApi {
+export function imageUpdatesApi({ swarm, control }: Pick<FeatureParts, 'swarm' | 'control'>): FeatureApi {
   const message = `image updates need ${versionNeeded('update-labels')} on all managers: upgrade them`
   const call = managerCaller(swarm, () => new ShoalError('not-implemented', 'managers-outdated', message))
   const list = ruledRoute('GET', '/shoal/image-updates', scoped(VIEWER), async request => {
     const [scope, { signal }] = [scopeOf(request), request]
     const { services } = await call(IMAGE_UPDATES_RPC.list, {}, signal)
-    const own = scope && (await deployerControl(control, scope).list('service', {}, signal))
-    return json(services.filter(({ serviceId }) => own?.some(({ id }) => id === serviceId) ?? true).map(toJson))
+    const visible = scope && (await deployerControl(control, scope).list('service', {}, signal))
+    return json(services.filter(({ serviceId }) => visible?.some(({ id }) => id === serviceId) ?? true).map(toJson))
   })
   return { routes: [list] }
 }

@@ -1,23 +1,23 @@
 import { PREVIEWS_RPC } from '../../api/generated/methods.ts'
-import type { PreviewJson, PreviewRequest } from './model.ts'
-import { versionNeeded } from '../../api/swarm/capability.ts'
-import { checkInScope, isInScope } from '../../api/swarm/stack-scope.ts'
-import { LIFETIME_MAX_MS, previewStack } from '../../api/swarm/labels/preview.ts'
 import type { PreviewStatus } from '../../api/generated/previews.ts'
+import { versionNeeded } from '../../api/swarm/capability.ts'
+import { LIFETIME_MAX_MS, previewStack } from '../../api/swarm/labels/preview.ts'
+import { checkInScope, isInScope } from '../../api/swarm/stack-scope.ts'
 import { ShoalError } from '../../base/errors.ts'
+import { managerCaller } from '../../daemon/api/call-manager.ts'
+import type { FeatureApi, FeatureParts } from '../../daemon/feature.ts'
 import { ADMIN, admin, ruledRoute, scoped, VIEWER, type RuledRoute } from '../../http/access/route-rules.ts'
 import { timeText } from '../../http/convert/json-value.ts'
 import { object } from '../../http/json/shape.ts'
 import { scopeOf } from '../../http/server/caller.ts'
 import { json } from '../../http/server/reply.ts'
 import type { Handler } from '../../http/server/route.ts'
-import { managerCaller } from '../../daemon/api/call-manager.ts'
-import type { FeatureApi, FeatureParts } from '../../daemon/feature.ts'
+import type { PreviewJson, PreviewRequest } from './model.ts'
 
 const PREVIEW_REQUEST = object({ Of: 'string', Name: 'string', Lifetime: 'integer' })
 
 /** The records of previews. Their stacks are deployed and removed by the routes of all stacks. */
-export function previews({ swarm }: Pick<FeatureParts, 'swarm'>): FeatureApi {
+export function previewsApi({ swarm }: Pick<FeatureParts, 'swarm'>): FeatureApi {
   const message = `previews need ${versionNeeded('previews')} on all managers: upgrade them`
   const call = managerCaller(swarm, () => new ShoalError('not-implemented', 'managers-outdated', message))
   const reserve =

@@ -1,25 +1,25 @@
 import type { Agent } from '../../../agent/agent.ts'
 import type { LocalEngine } from '../../../agent/engine/local-engine.ts'
-import { Alarm } from '../../base/async/alarm.ts'
 import { PREVIEWS_RPC } from '../../api/generated/methods.ts'
 import { previewMarkOf } from '../../api/swarm/labels/preview.ts'
+import { Alarm } from '../../base/async/alarm.ts'
+import { TaskGroup } from '../../base/async/task-group.ts'
 import type { Clock } from '../../base/clock.ts'
 import { hasCode } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
-import { TaskGroup } from '../../base/async/task-group.ts'
 import type { NodeFeature } from '../../daemon/node-feature.ts'
 
 /** Deletes the volumes and images of removed previews. */
-export const PREVIEWS_NODE: NodeFeature = { withAgent: deps => new PreviewSweeper(deps) }
+export const PREVIEWS_NODE: NodeFeature = { withAgent: deps => new PreviewCleaner(deps) }
 
 /** For previews that have no container here any more. */
-const LOOK_MS = 60_000
+const POLL_INTERVAL_MS = 60_000
 const RETRY_MS = 5_000
 /** Gathers the removal of a stack's containers into one question. */
-const GATHER_MS = 500
-const ASK_LIMIT_MS = 10_000
+const DEBOUNCE_MS = 500
+const RPC_TIMEOUT_MS = 10_000
 
-export interface PreviewSweeperParts {
+export interface PreviewCleanerDeps {
   readonly engine: Pick<LocalEngine, 'volumes' | 'volumeIndex' | 'images' | 'imageStore' | 'eventLog'>
   readonly call: Agent['call']
   readonly clock: Clock
@@ -27,20 +27,20 @@ export interface PreviewSweeperParts {
 }
 
 /** Deletes this node's volumes and images of previews that are gone. A node without any asks the leader nothing. */
-export class PreviewSweeper implements AsyncDisposable {
-  readonly #parts: PreviewSweeperParts
+export class PreviewCleaner implements AsyncDisposable {
+  readonly #deps: PreviewCleanerDeps
   readonly #group: TaskGroup
   readonly #alarm: Alarm
 
-  constructor(parts: PreviewSweeperParts) {
-    this.#parts = parts
-    this.#group = new TaskGroup(parts.logger)
-    this.#alarm = new Alarm(parts.clock)
+  constructor(deps: PreviewCleanerDeps) {
+    this.#deps = deps
+    this.#group = new TaskGroup(deps.logger)
+    this.#alarm = new Alarm(deps.clock)
   }
 
   start(): void {
     this.#group.run('watch for the end of previews', signal => this.#watch(signal))
-    this.#group.run('delete what previews have left', signal => this.#work(signal))
+    this.#group.run('delete what previews have left', signal => this.#run(signal))
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -51,36 +51,36 @@ export class PreviewSweeper implements AsyncDisposable {
     // A subscription ends when its reader falls behind.
     while (!signal.aborted) {
       try {
-        for await (const { Type, Action } of this.#parts.engine.eventLog.subscribe(signal))
+        for await (const { Type, Action } of this.#deps.engine.eventLog.subscribe(signal))
           if (Type === 'container' && Action === 'destroy') this.#alarm.ring()
       } catch (err) {
-        this.#parts.logger.debug('events were missed', { err })
+        this.#deps.logger.debug('events were missed', { err })
       }
     }
   }
 
-  async #work(signal: AbortSignal): Promise<void> {
-    const { clock, logger } = this.#parts
+  async #run(signal: AbortSignal): Promise<void> {
+    const { clock, logger } = this.#deps
     for (;;) {
-      await clock.sleep(GATHER_MS, signal)
-      const isDone = await this.#sweep(signal).catch((err: unknown) => {
+      await clock.sleep(DEBOUNCE_MS, signal)
+      const isDone = await this.#clean(signal).catch((err: unknown) => {
         signal.throwIfAborted()
         logger.debug('what previews have left is deleted later', { err })
         return false
       })
-      await this.#alarm.wait(isDone ? LOOK_MS : RETRY_MS, signal)
+      await this.#alarm.wait(isDone ? POLL_INTERVAL_MS : RETRY_MS, signal)
     }
   }
 
   /** @returns false if it should look again soon */
-  async #sweep(signal: AbortSignal): Promise<boolean> {
-    const { engine, call } = this.#parts
+  async #clean(signal: AbortSignal): Promise<boolean> {
+    const { engine, call } = this.#deps
     const isMarked = (name: string): boolean => previewMarkOf(name) !== undefined
     const volumes = new Set(engine.volumeIndex.all().flatMap(({ name }) => (isMarked(name) ? name : [])))
     const store = engine.imageStore
     const images = store.all().flatMap(({ id }) => [...store.digestsOf(id), ...store.namesOf(id)].filter(isMarked))
     if (volumes.size + images.length === 0) return true
-    const options = { signal, timeoutMs: ASK_LIMIT_MS }
+    const options = { signal, timeoutMs: RPC_TIMEOUT_MS }
     const { names } = await call(PREVIEWS_RPC.findLeftovers, { names: [...volumes, ...images] }, options)
     let hasRemoved = false
     for (const name of names) hasRemoved = (await this.#remove(name, volumes.has(name))) || hasRemoved
@@ -90,7 +90,7 @@ export class PreviewSweeper implements AsyncDisposable {
   }
 
   async #remove(name: string, isVolume: boolean): Promise<boolean> {
-    const { engine, logger } = this.#parts
+    const { engine, logger } = this.#deps
     try {
       if (isVolume) await engine.volumes.remove(name, true)
       else await engine.images.remove(name, { force: false, prune: true })

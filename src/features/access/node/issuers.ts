@@ -70,8 +70,8 @@ export class Issuers {
     }
     const answer = await sendRequest(way, url, content).catch((error: unknown) => {
       if (way.signal.aborted) throw failed(url.origin, `has not answered in ${TIMEOUT_MS / 1000} s`)
-      const { error: reason, said = '' } = connectionFailure(error, url.origin)
-      throw new ShoalError('unavailable', 'issuer-failed', `${reason} ${said}`.trim(), { cause: error })
+      const { error: reason, serverMessage = '' } = connectionFailure(error, url.origin)
+      throw new ShoalError('unavailable', 'issuer-failed', `${reason} ${serverMessage}`.trim(), { cause: error })
     })
     const type = { 'content-type': answer.headers['content-type'] ?? '' }
     return new Response(answer.text || null, { status: answer.status, headers: type })

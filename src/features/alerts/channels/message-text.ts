@@ -1,7 +1,8 @@
 /** The words of a message, as plain text. Each service escapes them, and says how much it takes. */
-import type { AlertMessage, AlertNews } from '../../../api/generated/alerts.ts'
+import type { AlertMessage } from '../../../api/generated/alerts.ts'
 import { humanDuration } from '../../../base/duration.ts'
 import { printableLine } from '../../../base/text/printable.ts'
+import type { Notification } from '../model.ts'
 
 const TITLE_LENGTH_MAX = 220
 const DIGEST_LINES_MAX = 50
@@ -16,7 +17,7 @@ export interface MessageText {
 
 /** The most detailed text that fits. */
 export function composeText(message: AlertMessage, fits: (text: MessageText) => boolean = () => true): MessageText {
-  const title = cut(titleOf(message), TITLE_LENGTH_MAX)
+  const title = truncate(titleOf(message), TITLE_LENGTH_MAX)
   const footer = footerOf(message)
   for (const lines of bodiesOf(message)) {
     const text = { title, body: [...lines, ...footer].join('\n') }
@@ -26,16 +27,18 @@ export function composeText(message: AlertMessage, fits: (text: MessageText) => 
 }
 
 /** With titles alone, for a channel that has refused the whole. Undefined if it has no more than those. */
-export function briefly(message: AlertMessage): AlertMessage | undefined {
+export function withTitlesOnly(message: AlertMessage): AlertMessage | undefined {
   if (message.news.every(({ trouble }) => !trouble?.cause)) return undefined
   const brief = { cause: 'The channel has refused the details.', remedy: 'Run: shoal status' }
-  const news = message.news.map(one =>
-    one.trouble?.cause ? { ...one, trouble: { ...one.trouble, ...brief }, logLines: [] } : one,
+  const news = message.news.map(notification =>
+    notification.trouble?.cause
+      ? { ...notification, trouble: { ...notification.trouble, ...brief }, logLines: [] }
+      : notification,
   )
   return { ...message, news }
 }
 
-export function toneOf({ news }: AlertMessage): 'test' | 'resolved' | 'warning' | 'critical' {
+export function levelOf({ news }: AlertMessage): 'test' | 'resolved' | 'warning' | 'critical' {
   const firing = news.filter(({ change }) => change !== 'resolved')
   if (firing.length === 0) return news.length === 0 ? 'test' : 'resolved'
   return firing.some(({ trouble }) => trouble?.severity === 'critical') ? 'critical' : 'warning'
@@ -51,7 +54,7 @@ function titleOf({ news }: AlertMessage): string {
   return `${firing} ${firing === 1 ? 'trouble' : 'troubles'}${resolved === 0 ? '' : `, and ${resolved} resolved`}`
 }
 
-function headline({ change, trouble }: AlertNews): string {
+function headline({ change, trouble }: Notification): string {
   return { firing: '', worse: 'Worse: ', resolved: 'Resolved: ' }[change] + (trouble?.title ?? '')
 }
 
@@ -64,7 +67,7 @@ function* bodiesOf({ news }: AlertMessage): Iterable<readonly string[]> {
   else yield* digestBodies(news)
 }
 
-function* singleBodies(news: AlertNews): Iterable<readonly string[]> {
+function* singleBodies(news: Notification): Iterable<readonly string[]> {
   for (let skipped = 0; skipped < news.logLines.length; skipped++)
     yield [
       ...details(news, Infinity),
@@ -76,10 +79,10 @@ function* singleBodies(news: AlertNews): Iterable<readonly string[]> {
 }
 
 /** Few candidates, since each is escaped and measured while the leader waits. */
-function* digestBodies(news: readonly AlertNews[]): Iterable<readonly string[]> {
-  const entries = news.slice(0, DIGEST_LINES_MAX).map(one => ({
-    title: `• ${cut(headline(one), TITLE_LENGTH_MAX)}`,
-    rest: details(one, 400).map(line => `   ${line}`),
+function* digestBodies(news: readonly Notification[]): Iterable<readonly string[]> {
+  const entries = news.slice(0, DIGEST_LINES_MAX).map(notification => ({
+    title: `• ${truncate(headline(notification), TITLE_LENGTH_MAX)}`,
+    rest: details(notification, 400).map(line => `   ${line}`),
   }))
   const lines = (shown: number, detailed: number): readonly string[] => [
     ...entries.slice(0, shown).flatMap(({ title, rest }, at) => [title, ...(at < detailed ? rest : [])]),
@@ -90,12 +93,12 @@ function* digestBodies(news: readonly AlertNews[]): Iterable<readonly string[]> 
   for (let shown = entries.length; shown > 0; shown = Math.floor(shown * 0.7)) yield lines(shown, 0)
 }
 
-function details({ trouble }: AlertNews, length: number): readonly string[] {
+function details({ trouble }: Notification, length: number): readonly string[] {
   const { cause = '', remedy = '' } = trouble ?? {}
-  return [...(cause ? [cut(cause, length)] : []), ...(remedy ? [`Remedy: ${cut(remedy, length)}`] : [])]
+  return [...(cause ? [truncate(cause, length)] : []), ...(remedy ? [`Remedy: ${truncate(remedy, length)}`] : [])]
 }
 
-function timeLine({ change, trouble, endedMs, isFlapping }: AlertNews): string {
+function timeLine({ change, trouble, endedMs, isFlapping }: Notification): string {
   const sinceMs = trouble?.sinceMs ?? 0
   if (change === 'resolved')
     return `It began at ${timeOf(sinceMs)}, and lasted ${humanDuration(endedMs - sinceMs).toLowerCase()}.`
@@ -106,7 +109,7 @@ function timeLine({ change, trouble, endedMs, isFlapping }: AlertNews): string {
 function footerOf({ id, atMs, origin, dropped }: AlertMessage): readonly string[] {
   return [
     ...(dropped > 0 ? [`Older messages that were dropped while this channel failed: ${dropped}.`] : []),
-    `Shoal on ${cut(origin, 64)}, ${timeOf(atMs)}, message ${id.slice(0, 8)}`,
+    `Shoal on ${truncate(origin, 64)}, ${timeOf(atMs)}, message ${id.slice(0, 8)}`,
   ]
 }
 
@@ -115,7 +118,7 @@ function timeOf(ms: number): string {
 }
 
 /** In one line, and without half a character, which some services refuse. */
-function cut(text: string, length: number): string {
+function truncate(text: string, length: number): string {
   const line = printableLine(text)
   return (line.length > length ? `${line.slice(0, length - 1)}…` : line).replace(/\p{Cs}/gu, '')
 }

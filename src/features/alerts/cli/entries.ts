@@ -4,36 +4,36 @@ export const ALERT_ENTRIES: readonly Entry[] = [
   {
     names: ['alert add'],
     summary: 'Add a channel: a webhook, Slack, Discord, Telegram, ntfy, mail, or a heartbeat URL',
-    load: async () => (await import('./channels.ts')).ALERT_ADD,
+    load: async () => (await import('./commands.ts')).ALERT_ADD,
   },
   {
     names: ['alert history'],
     summary: 'List the alerts that were sent, and whether each channel got them',
-    load: async () => (await import('./history.ts')).ALERT_HISTORY,
+    load: async () => (await import('./commands.ts')).ALERT_HISTORY,
   },
   {
     names: ['alert ls', 'alert list'],
     summary: 'List the channels, the open alerts and the mutes',
-    load: async () => (await import('./list.ts')).ALERT_LIST,
+    load: async () => (await import('./commands.ts')).ALERT_LIST,
   },
   {
     names: ['alert mute'],
     summary: 'Send nothing for a while: of all alerts, or of one alert, kind, node or service',
-    load: async () => (await import('./mute.ts')).ALERT_MUTE,
+    load: async () => (await import('./commands.ts')).ALERT_MUTE,
   },
   {
     names: ['alert rm', 'alert remove'],
     summary: 'Remove channels',
-    load: async () => (await import('./channels.ts')).ALERT_REMOVE,
+    load: async () => (await import('./commands.ts')).ALERT_REMOVE,
   },
   {
     names: ['alert test'],
     summary: 'Send a test message, and say why a channel fails',
-    load: async () => (await import('./channels.ts')).ALERT_TEST,
+    load: async () => (await import('./commands.ts')).ALERT_TEST,
   },
   {
     names: ['alert unmute'],
     summary: 'End a mute, or all of them',
-    load: async () => (await import('./mute.ts')).ALERT_UNMUTE,
+    load: async () => (await import('./commands.ts')).ALERT_UNMUTE,
   },
 ]

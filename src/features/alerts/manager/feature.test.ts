@@ -1,25 +1,22 @@
 /** The leader's part, with scripted troubles and channels. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import type { FeatureParts, LeaderService } from '../../../../manager/feature/feature.ts'
+import { createTestStore } from '../../../../manager/store/test-store.ts'
+import { messageOfNews, troubleOf } from '../../../../test/support/alert-drafts.ts'
 import { encode, make, type Draft } from '../../../api/codec/codec.ts'
 import type { AlertMessage, PutChannelRequest } from '../../../api/generated/alerts.ts'
-import { OWN_CAPABILITY } from '../../../api/swarm/capability.ts'
 import type { Trouble } from '../../../api/generated/troubles.ts'
+import { OWN_CAPABILITY } from '../../../api/swarm/capability.ts'
 import { FakeClock } from '../../../platform/clock/fake-clock.ts'
 import { SeededRandom } from '../../../platform/clock/seeded-random.ts'
 import { MemoryLogger } from '../../../platform/log/memory-logger.ts'
-import { messageOfNews, troubleOf } from '../../../../test/support/alert-drafts.ts'
-import type { FeatureParts, LeaderService } from '../../../../manager/feature/feature.ts'
-import type { SendFailure } from './send-alert.ts'
-import { failingChannels, MESSAGE, MESSAGES_MAX } from './records.ts'
-import { createTestStore } from '../../../../manager/store/test-store.ts'
 import { putChannel, removeChannel } from './channels.ts'
-import { alerts } from './feature.ts'
-import { HISTORY_MAX } from './history.ts'
-import { listAlerts } from './list-alerts.ts'
+import type { SenderDeps, SendFailure } from './delivery.ts'
+import { alerts, listAlerts } from './feature.ts'
 import { putMute } from './mutes.ts'
-import { enqueue } from './outbox.ts'
-import type { SenderParts } from './sender.ts'
+import { enqueue, HISTORY_MAX } from './outbox.ts'
+import { failingChannels, MESSAGE, MESSAGES_MAX } from './records.ts'
 
 const MINUTE_MS = 60_000
 const OBJECTS = [
@@ -61,15 +58,15 @@ async function createWorld(...channels: readonly string[]) {
     },
     elect: async () => {
       await world[Symbol.asyncDispose]()
-      services = alerts(parts.sendAlert).lead?.(parts).services ?? []
+      services = alerts(deps.sendAlert).lead?.(deps).services ?? []
       for (const service of services) service.start()
     },
-    state: () => listAlerts(parts, () => 0),
+    state: () => listAlerts(deps, () => 0),
     [Symbol.asyncDispose]: async () => {
       for (const service of services) await service[Symbol.asyncDispose]()
     },
   }
-  const parts: FeatureParts & SenderParts = {
+  const deps: FeatureParts & SenderDeps = {
     ...{ nodeId: 'n1', store, clock, random: new SeededRandom(1), logger: new MemoryLogger(), managers: () => [] },
     troubles: {
       list: () => world.list,

@@ -1,104 +1,134 @@
-import { ALERTS_RPC } from '../../../api/generated/methods.ts'
-import { createId } from '../../../base/ids.ts'
-import type { FeatureWork, ManagerFeature, ManagerParts } from '../../../../manager/feature/feature.ts'
+import type { FeatureParts, FeatureWork, ManagerFeature, ManagerParts } from '../../../../manager/feature/feature.ts'
 import { MANAGER_READ, MANAGER_WRITE, unaryRpc, type Rpc } from '../../../../manager/feature/rpc.ts'
-import { channelFindings } from './problems.ts'
-import { CHANNEL, MESSAGE } from './records.ts'
-import { AlertKeeper } from './alert-keeper.ts'
-import { channelNamed, putChannel, removeChannel } from './channels.ts'
-import { Deliveries } from './deliveries.ts'
-import { HISTORY } from './history.ts'
-import { listAlerts } from './list-alerts.ts'
-import { MUTE, putMute, removeMute } from './mutes.ts'
-import { OutageWatcher } from './outage-watcher.ts'
-import { endOutage, readNote } from './outage.ts'
-import { createMessage, originOf } from './outbox.ts'
-import { ALERT } from './review-alerts.ts'
-import type { SendAlert } from './send-alert.ts'
-import { attempt, type SenderParts } from './sender.ts'
+import type { AlertState, ListAlertsResponse } from '../../../api/generated/alerts.ts'
+import { ALERTS_RPC } from '../../../api/generated/methods.ts'
+import type { Trouble } from '../../../api/generated/troubles.ts'
+import { createId } from '../../../base/ids.ts'
+import { findChannelProblems, getChannel, putChannel, removeChannel } from './channels.ts'
+import { Dispatcher, trySend, type SendAlert, type SenderDeps } from './delivery.ts'
+import { AlertEvaluator } from './evaluator.ts'
+import { activeMutes, isMuted, MUTE, putMute, removeMute } from './mutes.ts'
+import { endOutage, OutageWatcher, readOutageNote } from './outage.ts'
+import { createMessage, HISTORY, hostnameOf, listHistory } from './outbox.ts'
+import { CHANNEL, MESSAGE, receivesMessages, sequencesAfter } from './records.ts'
+import { ALERT, isDue } from './transitions.ts'
 
 const SIGNING_KEY_BYTES = 32
 /** Less than a call to the leader may take. */
 const TEST_TIMEOUT_MS = 15_000
 
 interface AlertWork extends FeatureWork {
-  readonly deliveries: Deliveries
+  readonly dispatcher: Dispatcher
 }
 
 /** Messages about troubles, and the channels that take them. */
 export function alerts(sendAlert: SendAlert | undefined): ManagerFeature<AlertWork> {
   return {
     name: 'alerts',
-    findProblems: channelFindings,
+    findProblems: findChannelProblems,
     kinds: [ALERT, CHANNEL, HISTORY, MESSAGE, MUTE],
-    lead: parts => {
-      const deliveries = new Deliveries({ ...parts, sendAlert })
-      return { deliveries, services: [deliveries, new AlertKeeper(parts, () => deliveries.refresh())] }
+    lead: deps => {
+      const dispatcher = new Dispatcher({ ...deps, sendAlert })
+      return { dispatcher, services: [dispatcher, new AlertEvaluator(deps, () => dispatcher.refresh())] }
     },
-    attend: parts => new OutageWatcher({ ...parts, sendAlert }),
-    rpcs: (parts, work) => [
+    attend: deps => new OutageWatcher({ ...deps, sendAlert }),
+    rpcs: (deps, work) => [
       unaryRpc(ALERTS_RPC.list, { ...MANAGER_READ, withoutLeader: 'stale' }, () =>
-        listAlerts(parts, name => (parts.hasLeader() ? work().deliveries.workerOf(name).sentAtMs : 0)),
+        listAlerts(deps, name => (deps.hasLeader() ? work().dispatcher.workerOf(name).sentAtMs : 0)),
       ),
       unaryRpc(ALERTS_RPC.mute, MANAGER_WRITE, async ({ match, durationMs }, { signal }) => {
-        const [name, nowMs] = [createId(parts.random), parts.clock.nowMs()]
+        const [name, nowMs] = [createId(deps.random), deps.clock.nowMs()]
         const untilMs = nowMs + durationMs
-        await parts.store.update(
+        await deps.store.update(
           tx => (durationMs === 0 ? removeMute(tx, match, nowMs) : putMute(tx, name, { match, untilMs }, nowMs)),
           signal,
         )
         return { untilMs }
       }),
-      ...channelRpcs({ ...parts, sendAlert }, () => work().deliveries),
-      ...outageRpcs(parts, () => work().deliveries),
+      ...channelRpcs({ ...deps, sendAlert }, () => work().dispatcher),
+      ...outageRpcs(deps, () => work().dispatcher),
     ],
   }
 }
 
-function channelRpcs(parts: ManagerParts & SenderParts, deliveries: () => Deliveries): readonly Rpc[] {
-  const { store, clock, random, nodeId } = parts
+function channelRpcs(deps: ManagerParts & SenderDeps, dispatcher: () => Dispatcher): readonly Rpc[] {
+  const { store, clock, random, nodeId } = deps
   return [
     unaryRpc(ALERTS_RPC.putChannel, MANAGER_WRITE, async (request, { signal }) => {
-      const own = deliveries()
+      const current = dispatcher()
       const signingKey = request.kind === 'webhook' ? random.bytes(SIGNING_KEY_BYTES) : new Uint8Array()
       await store.update(tx => putChannel(tx, request, signingKey), signal)
-      own.forget(request.name)
-      own.refresh()
+      current.stopWorker(request.name)
+      current.refresh()
       return { signingKey }
     }),
     unaryRpc(ALERTS_RPC.removeChannel, MANAGER_WRITE, async ({ name }, { signal }) => {
-      const own = deliveries()
+      const current = dispatcher()
       await store.update(tx => removeChannel(tx, name), signal)
-      own.forget(name)
+      current.stopWorker(name)
       return {}
     }),
     // Past the queue and its pause: the person wants to know how it is now.
     unaryRpc(ALERTS_RPC.tryChannel, MANAGER_WRITE, async ({ name }, { signal }) => {
-      const [channel, origin] = [channelNamed(store.view(), name), originOf(store.view(), nodeId)]
-      const worker = deliveries().workerOf(name)
+      const [channel, origin] = [getChannel(store.view(), name), hostnameOf(store.view(), nodeId)]
+      const worker = dispatcher().workerOf(name)
       const message = createMessage(createId(random), clock.nowMs(), origin, [])
-      const failure = await attempt(parts, { channel, message, timeoutMs: TEST_TIMEOUT_MS }, signal)
-      await worker.record(channel, failure, signal)
+      const failure = await trySend(deps, { channel, message, timeoutMs: TEST_TIMEOUT_MS }, signal)
+      await worker.recordAttempt(channel, failure, signal)
       if (failure === undefined) worker.resume()
       return { origin, error: failure?.error ?? '' }
     }),
   ]
 }
 
-function outageRpcs(parts: ManagerParts, deliveries: () => Deliveries): readonly Rpc[] {
-  const { store, clock, random, nodeId, kv } = parts
+function outageRpcs(deps: ManagerParts, dispatcher: () => Dispatcher): readonly Rpc[] {
+  const { store, clock, random, nodeId, kv } = deps
   return [
     unaryRpc(ALERTS_RPC.askOutage, { callers: 'manager', answeredBy: 'here' }, async () => {
-      const note = await readNote(kv)
-      return { lacksLeader: !parts.hasLeader(), ...(note && { note }) }
+      const note = await readOutageNote(kv)
+      return { lacksLeader: !deps.hasLeader(), ...(note && { note }) }
     }),
     unaryRpc(ALERTS_RPC.endOutage, MANAGER_WRITE, async ({ note }, { signal }) => {
-      const own = deliveries()
-      const ending = createMessage(createId(random), clock.nowMs(), originOf(store.view(), nodeId), [])
+      const current = dispatcher()
+      const ending = createMessage(createId(random), clock.nowMs(), hostnameOf(store.view(), nodeId), [])
       if (note !== undefined)
-        await store.update(tx => endOutage(tx, note, ending, parts.troubles?.quorumSinceMs() ?? Infinity), signal)
-      own.refresh()
+        await store.update(tx => endOutage(tx, note, ending, deps.troubles?.quorumSinceMs() ?? Infinity), signal)
+      current.refresh()
       return {}
     }),
   ]
+}
+
+/**
+ * Alerts with the present texts of their troubles, the channels without their addresses, the mutes and the history.
+ * @param sentAtMs the last delivery that the leader has not stored
+ */
+export function listAlerts(
+  { store, clock, troubles }: FeatureParts,
+  sentAtMs: (channel: string) => number,
+): ListAlertsResponse {
+  const [view, nowMs] = [store.view(), clock.nowMs()]
+  const mutes = activeMutes(view, nowMs)
+  const alerts = new Map<string, AlertState>()
+  const add = (trouble: Trouble, isClearing: boolean): void => {
+    alerts.set(trouble.id, { trouble: { ...trouble, explains: [] }, isMuted: isMuted(trouble, mutes), isClearing })
+  }
+  for (const { value } of ALERT.list(view))
+    if (value.trouble !== undefined && value.closedMs === 0) add(value.trouble, value.goneSinceMs > 0)
+  for (const trouble of [troubles?.lostQuorum() ?? [], troubles?.list().troubles ?? []].flat())
+    if (alerts.has(trouble.id) || isDue(trouble, nowMs)) add(trouble, false)
+  return {
+    alerts: [...alerts.values()].sort((a, b) => (a.trouble?.sinceMs ?? 0) - (b.trouble?.sinceMs ?? 0)),
+    channels: CHANNEL.list(view).map(({ name, value }) => ({
+      name,
+      kind: value.kind,
+      wantsLogs: value.wantsLogs,
+      waiting: receivesMessages(value) ? sequencesAfter(view, value.delivered).length : 0,
+      sentAtMs: Math.max(value.sentAtMs, sentAtMs(name)),
+      failingSinceMs: value.failingSinceMs,
+      error: value.error,
+    })),
+    mutes,
+    history: listHistory(view),
+  }
 }

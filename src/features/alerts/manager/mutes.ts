@@ -1,8 +1,8 @@
+import type { StoreTx, StoreView } from '../../../../manager/store/object-store.ts'
+import { resourceKind } from '../../../../manager/store/resource-kind.ts'
 import type { AlertMute } from '../../../api/generated/alerts.ts'
 import type { Trouble } from '../../../api/generated/troubles.ts'
 import { ShoalError } from '../../../base/errors.ts'
-import type { StoreTx, StoreView } from '../../../../manager/store/object-store.ts'
-import { resourceKind } from '../../../../manager/store/resource-kind.ts'
 
 const MUTES_MAX = 100
 /** A mute that never ends is forgotten, and so is the trouble. */
@@ -10,7 +10,7 @@ const MUTE_SECONDS_MAX = 90 * 86_400
 
 export const MUTE = resourceKind({ type: 'alert-mute', message: 'AlertMute', countMax: MUTES_MAX, bytesMax: 2048 })
 
-export function mutesAt(view: StoreView, nowMs: number): readonly AlertMute[] {
+export function activeMutes(view: StoreView, nowMs: number): readonly AlertMute[] {
   return MUTE.list(view)
     .map(({ value }) => value)
     .filter(({ untilMs }) => untilMs > nowMs)
@@ -30,19 +30,19 @@ export function putMute(tx: StoreTx, name: string, mute: AlertMute, nowMs: numbe
   if (mute.untilMs <= nowMs || mute.untilMs > nowMs + MUTE_SECONDS_MAX * 1000)
     throw new ShoalError('invalid-argument', 'bad-mute', `a mute lasts between 1s and ${MUTE_SECONDS_MAX / 86_400}d`)
   for (const old of MUTE.list(tx))
-    if (old.value.untilMs <= nowMs || isSame(old.value.match, mute.match)) MUTE.remove(tx, old.name)
+    if (old.value.untilMs <= nowMs || equalsIgnoreCase(old.value.match, mute.match)) MUTE.remove(tx, old.name)
   MUTE.put(tx, name, mute)
 }
 
 /** @throws ShoalError `no-such-mute` (not-found) */
 export function removeMute(tx: StoreTx, match: string, nowMs: number): void {
-  const found = MUTE.list(tx).find(({ value }) => isSame(value.match, match) && value.untilMs > nowMs)
+  const found = MUTE.list(tx).find(({ value }) => equalsIgnoreCase(value.match, match) && value.untilMs > nowMs)
   if (found !== undefined) return MUTE.remove(tx, found.name)
-  const others = mutesAt(tx, nowMs).map(mute => mute.match || 'all')
+  const others = activeMutes(tx, nowMs).map(mute => mute.match || 'all')
   const rest = others.length === 0 ? 'nothing is muted' : `there are only mutes of ${others.join(', ')}`
   throw new ShoalError('not-found', 'no-such-mute', `no such mute: ${rest}`)
 }
 
-function isSame(one: string, other: string): boolean {
+function equalsIgnoreCase(one: string, other: string): boolean {
   return one.toLowerCase() === other.toLowerCase()
 }

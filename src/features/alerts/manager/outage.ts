@@ -1,20 +1,191 @@
-/** The record of a time without a leader: on a manager's own disk while it lasts, then in the store. */
-import { decodeStored, encode } from '../../../api/codec/codec.ts'
-import type { AlertMessage, OutageNote } from '../../../api/generated/alerts.ts'
-import type { KvStore } from '../../../base/storage.ts'
-import { CHANNEL } from './records.ts'
+import type { LeaderService, ManagerParts } from '../../../../manager/feature/feature.ts'
 import type { StoreTx, StoreView } from '../../../../manager/store/object-store.ts'
-import { enqueue, messageChannels, trimOutbox } from './outbox.ts'
-import { ALERT, endOf, OUTAGE_ALERT } from './review-alerts.ts'
+import { decodeStored, encode } from '../../../api/codec/codec.ts'
+import type { AlertMessage, AskOutageResponse, OutageNote } from '../../../api/generated/alerts.ts'
+import { ALERTS_RPC } from '../../../api/generated/methods.ts'
+import type { Trouble } from '../../../api/generated/troubles.ts'
+import { TaskGroup } from '../../../base/async/task-group.ts'
+import { createId } from '../../../base/ids.ts'
+import type { RpcMethod } from '../../../base/rpc.ts'
+import type { KvStore } from '../../../base/storage.ts'
+import { retryDelayMs, SEND_INTERVAL_MS, SEND_TIMEOUT_MS, trySend, type SenderDeps } from './delivery.ts'
+import { POLL_INTERVAL_MS } from './evaluator.ts'
+import { activeMutes, isMuted } from './mutes.ts'
+import { createMessage, enqueue, hostnameOf, messageChannels, nextMessageFor, trimOutbox } from './outbox.ts'
+import { CHANNEL } from './records.ts'
+import { ALERT, isDue, OUTAGE_ALERT, resolutionOf } from './transitions.ts'
 
+const PEER_TIMEOUT_MS = 2_000
+/** Each survivor leaves those before it this long to write the message. */
+const STAGGER_MS = 15_000
+/** And this long to deliver it: they may be cut off from the channel. */
+const TAKEOVER_DELAY_MS = SEND_TIMEOUT_MS + POLL_INTERVAL_MS
 const NOTE_KEY = 'alerts/outage'
 
-export async function readNote(kv: KvStore): Promise<OutageNote | undefined> {
+/**
+ * Runs on every manager, and tells of a lost quorum, which no leader can. The survivors take turns and share their
+ * notes, so that one message goes out. When there is a leader again, it gets the note and tells the end.
+ */
+export class OutageWatcher implements LeaderService {
+  readonly #deps: ManagerParts & SenderDeps
+  readonly #group: TaskGroup
+  /** Channels with a sender at work, or in its pause. */
+  readonly #busy = new Set<string>()
+  readonly #failures = new Map<string, number>()
+  #note: OutageNote | undefined
+  /** From then on this manager sends the note's message itself. Unknown for a note that it has not written. */
+  #sendFromMs: number | undefined
+
+  constructor(deps: ManagerParts & SenderDeps) {
+    this.#deps = deps
+    this.#group = new TaskGroup(deps.logger)
+  }
+
+  start(): void {
+    const { kv, clock, logger } = this.#deps
+    this.#group.run('watch the quorum', async signal => {
+      this.#note = await readOutageNote(kv)
+      for (;;) {
+        await clock.sleep(POLL_INTERVAL_MS, signal)
+        try {
+          await this.#poll(signal)
+        } catch (err) {
+          signal.throwIfAborted()
+          logger.warn('cannot tell of the quorum, will try again', { err })
+        }
+      }
+    })
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.#group[Symbol.asyncDispose]()
+  }
+
+  async #poll(signal: AbortSignal): Promise<void> {
+    const { store, clock, troubles, nodeId } = this.#deps
+    if (this.#note !== undefined && isOutageResolved(store.view(), this.#note)) await this.#saveNote(undefined)
+    const trouble = troubles?.lostQuorum()
+    if (trouble === undefined) return this.#note && this.#reportToLeader(this.#note, signal)
+    const channels = messageChannels(store.view())
+    if (channels.length === 0 || isMuted(trouble, activeMutes(store.view(), clock.nowMs()))) return
+    if (this.#note === undefined && !isDue(trouble, clock.nowMs())) return
+    const peers = await this.#queryPeers(signal)
+    // Only this manager is cut off, which the leader tells.
+    if (peers.some(({ lacksLeader }) => !lacksLeader)) return
+    const rank = peers.filter(other => other.nodeId < nodeId).length
+    const notes = [this.#note, ...peers.map(({ note }) => note)].flatMap(note => note ?? [])
+    const known = mergeOutageNotes(notes.filter(note => !isOutageResolved(store.view(), note)))
+    if (known !== undefined) {
+      await this.#saveNote(known)
+      this.#sendFromMs ??= clock.monotonicMs() + (peers.length === 0 ? 0 : TAKEOVER_DELAY_MS + rank * STAGGER_MS)
+    } else if (isDue(trouble, clock.nowMs() - rank * STAGGER_MS)) await this.#createNote(trouble)
+    if (clock.monotonicMs() >= (this.#sendFromMs ?? Infinity)) for (const { name } of channels) this.#startSending(name)
+  }
+
+  async #createNote(trouble: Trouble): Promise<void> {
+    const { store, clock, random, nodeId } = this.#deps
+    const news = { change: 'firing', endedMs: 0, isFlapping: false, logLines: [] } as const
+    const origin = hostnameOf(store.view(), nodeId)
+    const message = createMessage(createId(random), clock.nowMs(), origin, [
+      { ...news, trouble: { ...trouble, explains: [] } },
+    ])
+    await this.#saveNote({ message, delivered: {} })
+    this.#sendFromMs = 0
+  }
+
+  #startSending(name: string): void {
+    if (this.#busy.has(name)) return
+    this.#busy.add(name)
+    this.#group.run('tell of the quorum', async signal => {
+      try {
+        for (let hasMore = true; hasMore;) hasMore = await this.#sendNext(name, signal)
+      } finally {
+        this.#busy.delete(name)
+      }
+    })
+  }
+
+  /** First the messages that waited when the leader was lost. @returns false when it is done or has failed */
+  async #sendNext(name: string, signal: AbortSignal): Promise<boolean> {
+    const { store, clock, logger, troubles } = this.#deps
+    const [channel, outageMessage] = [CHANNEL.get(store.view(), name), this.#note?.message]
+    if (channel === undefined || outageMessage === undefined || outageMessage.deliveredTo.includes(name)) return false
+    if (troubles?.lostQuorum() === undefined) return false
+    const cursor = new Map(Object.entries(this.#note?.delivered ?? {})).get(name)
+    const waiting = nextMessageFor(store.view(), channel, cursor)
+    const message = waiting === undefined ? outageMessage : waiting.message
+    // The connection that has just succeeded may mean that this manager's network is back.
+    const isOutdated = async (): Promise<boolean> =>
+      troubles.lostQuorum() === undefined || (await this.#queryPeers(signal)).some(({ lacksLeader }) => !lacksLeader)
+    const failure = message && (await trySend(this.#deps, { channel: channel.value, message, isOutdated }, signal))
+    const failures = failure === undefined ? 0 : (this.#failures.get(name) ?? 0) + 1
+    this.#failures.set(name, failures)
+    if (failures === 1)
+      logger.warn('a channel of alerts fails, will try again', { channel: name, reason: failure?.error })
+    if (failure === undefined && this.#note?.message?.id === outageMessage.id) {
+      const progress =
+        waiting === undefined
+          ? { message: { ...outageMessage, deliveredTo: [name] }, delivered: {} }
+          : { message: outageMessage, delivered: { [name]: waiting.sequence } }
+      await this.#saveNote(mergeOutageNotes([this.#note, progress]))
+    }
+    await clock.sleep(failure === undefined ? SEND_INTERVAL_MS : retryDelayMs(failures, failure), signal)
+    return failure === undefined
+  }
+
+  /** A disk that takes no note must not keep the message back: it may be the cause of the outage. */
+  async #saveNote(note: OutageNote | undefined): Promise<void> {
+    if (JSON.stringify(note) === JSON.stringify(this.#note)) return
+    if (note?.message?.id !== this.#note?.message?.id) this.#sendFromMs = undefined
+    this.#note = note
+    await writeOutageNote(this.#deps.kv, note).catch((err: unknown) => {
+      this.#deps.logger.warn('cannot store what was told of the quorum', { err })
+    })
+  }
+
+  async #queryPeers(signal: AbortSignal): Promise<readonly (AskOutageResponse & { readonly nodeId: string })[]> {
+    const peers = this.#deps.managers().filter(({ nodeId }) => nodeId !== this.#deps.nodeId)
+    const answers = await Promise.all(
+      peers.map(async ({ nodeId, addr }) => {
+        const answer = await this.#call(addr, ALERTS_RPC.askOutage, {}, signal)
+        return answer === undefined ? [] : [{ ...answer, nodeId }]
+      }),
+    )
+    return answers.flat()
+  }
+
+  /** Any manager passes the call to the leader. */
+  async #reportToLeader(note: OutageNote, signal: AbortSignal): Promise<void> {
+    const { nodeId, managers } = this.#deps
+    const localFirst = managers().toSorted((a, b) => Number(b.nodeId === nodeId) - Number(a.nodeId === nodeId))
+    for (const { addr } of localFirst)
+      if ((await this.#call(addr, ALERTS_RPC.endOutage, { note }, signal)) !== undefined)
+        return this.#saveNote(undefined)
+  }
+
+  /** @returns undefined if the manager does not answer */
+  async #call<Req, Res>(
+    address: string,
+    method: RpcMethod<Req, Res>,
+    request: Req,
+    signal: AbortSignal,
+  ): Promise<Res | undefined> {
+    await using client = this.#deps.dialer.dial(address)
+    try {
+      return await client.unary(method, request, { signal, timeoutMs: PEER_TIMEOUT_MS })
+    } catch {
+      signal.throwIfAborted()
+      return undefined
+    }
+  }
+}
+
+export async function readOutageNote(kv: KvStore): Promise<OutageNote | undefined> {
   const bytes = await kv.get(NOTE_KEY)
   return bytes === undefined ? undefined : decodeStored('OutageNote', bytes)
 }
 
-export async function writeNote(kv: KvStore, note: OutageNote | undefined): Promise<void> {
+async function writeOutageNote(kv: KvStore, note: OutageNote | undefined): Promise<void> {
   await kv.batch([
     note === undefined
       ? { kind: 'delete', key: NOTE_KEY }
@@ -23,20 +194,20 @@ export async function writeNote(kv: KvStore, note: OutageNote | undefined): Prom
 }
 
 /** Whether the end of this outage was told already, after the report of another manager. */
-export function isOver(view: StoreView, { message }: OutageNote): boolean {
+function isOutageResolved(view: StoreView, { message }: OutageNote): boolean {
   return (ALERT.get(view, OUTAGE_ALERT)?.value.closedMs ?? 0) >= (message?.atMs ?? 0)
 }
 
 /** The newest of the notes, with all that the managers have sent of it. */
-export function mergeNotes(notes: readonly OutageNote[]): OutageNote | undefined {
+function mergeOutageNotes(notes: readonly OutageNote[]): OutageNote | undefined {
   const [newest] = notes
     .flatMap(({ message }) => message ?? [])
     .sort((a, b) => b.atMs - a.atMs || (a.id < b.id ? -1 : 1))
   if (newest === undefined) return undefined
   const same = notes.filter(({ message }) => message?.id === newest.id)
   const deliveredTo = [...new Set(same.flatMap(({ message }) => message?.deliveredTo ?? []))].sort()
-  const places = same.flatMap(({ delivered }) => Object.entries(delivered)).sort(([, a], [, b]) => a - b)
-  return { message: { ...newest, deliveredTo }, delivered: Object.fromEntries(places) }
+  const cursors = same.flatMap(({ delivered }) => Object.entries(delivered)).sort(([, a], [, b]) => a - b)
+  return { message: { ...newest, deliveredTo }, delivered: Object.fromEntries(cursors) }
 }
 
 /**
@@ -45,13 +216,13 @@ export function mergeNotes(notes: readonly OutageNote[]): OutageNote | undefined
  * @param ending the message for that, without its news
  * @param quorumSinceMs since when the leader knows that the cluster has had a quorum
  */
-export function endOutage(tx: StoreTx, note: OutageNote, ending: AlertMessage, quorumSinceMs: number): void {
+export function endOutage(tx: StoreTx, note: OutageNote, resolution: AlertMessage, quorumSinceMs: number): void {
   const { message } = note
   const trouble = message?.news[0]?.trouble
-  if (message === undefined || trouble === undefined || isOver(tx, note)) return
-  const places = new Map(Object.entries(note.delivered))
+  if (message === undefined || trouble === undefined || isOutageResolved(tx, note)) return
+  const cursors = new Map(Object.entries(note.delivered))
   for (const { name, value } of messageChannels(tx)) {
-    const delivered = places.get(name) ?? 0
+    const delivered = cursors.get(name) ?? 0
     if (delivered > value.delivered) CHANNEL.put(tx, name, { ...value, delivered, dropped: 0 })
   }
   trimOutbox(tx)
@@ -60,9 +231,9 @@ export function endOutage(tx: StoreTx, note: OutageNote, ending: AlertMessage, q
   const correction = `The cluster had a leader all the time. Only ${message.origin} was cut off from it.`
   // For the history: the end withdraws it from the queue.
   if (message.deliveredTo.length > 0) enqueue(tx, message)
-  if (!isFalseAlarm) enqueue(tx, { ...ending, news: [endOf(trouble, ending.atMs)] })
+  if (!isFalseAlarm) enqueue(tx, { ...resolution, news: [resolutionOf(trouble, resolution.atMs)] })
   else if (message.deliveredTo.length > 0)
-    enqueue(tx, { ...ending, news: [endOf(trouble, ending.atMs, correction)] }, unaware)
+    enqueue(tx, { ...resolution, news: [resolutionOf(trouble, resolution.atMs, correction)] }, unaware)
   // The reporter's clock may be ahead of the leader's.
-  ALERT.put(tx, OUTAGE_ALERT, { trouble, isTold: true, closedMs: Math.max(ending.atMs, message.atMs) })
+  ALERT.put(tx, OUTAGE_ALERT, { trouble, isTold: true, closedMs: Math.max(resolution.atMs, message.atMs) })
 }

@@ -38,7 +38,7 @@ export function sequencesAfter(view: StoreView, sequence: number): readonly numb
 }
 
 /** A heartbeat takes no messages. */
-export function takesMessages({ kind }: { readonly kind: string }): boolean {
+export function receivesMessages({ kind }: { readonly kind: string }): boolean {
   return kind !== 'heartbeat'
 }
 
@@ -51,6 +51,6 @@ export function failingChannels(view: StoreView): readonly FailingChannel[] {
       kind: value.kind,
       sinceMs: value.failingSinceMs,
       error: value.error,
-      waiting: takesMessages(value) ? sequencesAfter(view, value.delivered).length : 0,
+      waiting: receivesMessages(value) ? sequencesAfter(view, value.delivered).length : 0,
     }))
 }

@@ -1,9 +1,9 @@
-import type { ImageUpdateJson } from '../model.ts'
 import { humanDuration } from '../../../base/duration.ts'
 import { print, printError } from '../../../cli/cli-context.ts'
 import { command } from '../../../cli/command/command.ts'
 import { text } from '../../../cli/command/flag.ts'
 import { FORMAT_HELP, renderList } from '../../../cli/output/list.ts'
+import type { ImageUpdateJson } from '../model.ts'
 
 export const SERVICE_UPDATES = command({
   usage: '[OPTIONS]',
@@ -19,14 +19,14 @@ export const SERVICE_UPDATES = command({
         NewerImage: each.Offered[0]?.Image ?? '',
         DueAt: each.DueAt ?? '',
         WaitsFor: each.WaitsFor ?? '',
-        Newer: short(each.Offered[0]?.Image ?? '').replace(/^[^@]*:(?=[^:]*@)/, ''),
+        Newer: shortenDigest(each.Offered[0]?.Image ?? '').replace(/^[^@]*:(?=[^:]*@)/, ''),
         State: stateOf(each, nowMs),
         Checked: each.CheckedAt === undefined ? 'not yet' : `${humanDuration(nowMs - Date.parse(each.CheckedAt))} ago`,
       }))
     const columns = [
       ['SERVICE', 'Service'],
       ['POLICY', 'Policy'],
-      ['IMAGE', ({ Image }: (typeof rows)[number]) => short(Image)],
+      ['IMAGE', ({ Image }: (typeof rows)[number]) => shortenDigest(Image)],
       ['NEWER', 'Newer'],
       ['STATE', 'State'],
       ['CHECKED', 'Checked'],
@@ -53,6 +53,6 @@ function notesOf({ Problem, WaitsFor, Outdated }: ImageUpdateJson): readonly str
   ].flatMap(note => note ?? [])
 }
 
-function short(image: string): string {
+function shortenDigest(image: string): string {
   return image.replace(/@\w+:(\w{12})\w+$/, '@$1')
 }

@@ -1,30 +1,39 @@
-import { normalizeArchitecture } from '../../../api/swarm/architecture.ts'
-import type { ImagePolicy } from '../../../api/swarm/labels/image-policy.ts'
-import type { ImageWatch, RegistryTopic } from '../../../api/generated/image-updates.ts'
-import type { Service } from '../../../api/generated/objects.ts'
-import { safeError } from '../../../api/swarm/trouble/new-trouble.ts'
-import { ShoalError } from '../../../base/errors.ts'
+import { updateService } from '../../../../manager/control/service-commands.ts'
 import type { FeatureParts } from '../../../../manager/feature/feature.ts'
-import { imagesOf } from '../../../../manager/store/image-catalog.ts'
+import { parseSchedule } from '../../../../manager/schedule/cron-schedule.ts'
+import { IMAGE_UPDATES, NOTED, noteRevision } from '../../../../manager/stack/revisions.ts'
 import { isSameContent } from '../../../../manager/stack/same-content.ts'
-import { IMAGE_WATCH, referenceOf, ripeOffer, watchOf } from './records.ts'
+import { imagesOf } from '../../../../manager/store/image-catalog.ts'
 import type { StoreTx, StoreView } from '../../../../manager/store/object-store.ts'
-import { applyUpdate, dueOf } from './apply-update.ts'
-import { findOffers, withProblem } from './find-offers.ts'
-import type { RegistryCache } from './registry-cache.ts'
+import { make } from '../../../api/codec/codec.ts'
+import type { ImageWatch, RegistryTopic, SeenImage } from '../../../api/generated/image-updates.ts'
+import type { Service } from '../../../api/generated/objects.ts'
+import { normalizeArchitecture } from '../../../api/swarm/architecture.ts'
+import { WINDOW_LABEL, withImage, type ImagePolicy } from '../../../api/swarm/labels/image-policy.ts'
+import { stackOf } from '../../../api/swarm/stack.ts'
+import { safeError } from '../../../api/swarm/trouble/new-trouble.ts'
+import { invalidSpec } from '../../../api/swarm/validate-annotations.ts'
+import { ShoalError } from '../../../base/errors.ts'
+import { findCandidates, withProblem } from './find-candidates.ts'
+import { eligibleCandidate, IMAGE_WATCH, referenceOf, shortReference, watchOf } from './records.ts'
+import type { RegistryCache } from './registry-lookups.ts'
 
 /** An image is deployed only if its tag has named it this recently: it may have been withdrawn. */
-const FRESH_MS = 60_000
-const PUSHED = 'The image was built in the cluster or pushed to it, so it is not taken from a registry.'
+const LOOKUP_AGE_MAX_MS = 60_000
+const CLUSTER_IMAGE_PROBLEM = 'The image was built in the cluster or pushed to it, so it is not taken from a registry.'
+/** After this time `shoal up` no longer takes back a deployment that it did not see run. */
+const UNCONFIRMED_MS = 3_600_000
+const MINUTE_MS = 60_000
+const FIVE_FIELDS = /^(?:(?:CRON_TZ|TZ)=\S*\s+)?(?:@[a-z]+|\S+(?:\s+\S+){4})$/
 
-export type CheckParts = Pick<FeatureParts, 'store' | 'clock' | 'logger'> & { readonly cache: RegistryCache }
+export type CheckDeps = Pick<FeatureParts, 'store' | 'clock' | 'logger'> & { readonly cache: RegistryCache }
 
-export interface Checked {
+interface CheckResult {
   /** The wall clock of the oldest answer that it used. */
-  readonly askedAtMs: number
+  readonly queriedAtMs: number
   readonly waitMs: number
 }
-export interface Subject {
+interface CheckTarget {
   readonly service: Service
   readonly policy: ImagePolicy
   /** Monotonic: since when this leader has known the service's image. */
@@ -32,22 +41,23 @@ export interface Subject {
 }
 
 /** Looks for a service's newer images, and gives it one that is due. */
-export async function checkService(parts: CheckParts, subject: Subject, signal: AbortSignal): Promise<Checked> {
-  const { store, clock } = parts
-  const { service, policy } = subject
+export async function checkService(deps: CheckDeps, target: CheckTarget, signal: AbortSignal): Promise<CheckResult> {
+  const { store, clock } = deps
+  const { service, policy } = target
   const dueInMs = (watch: ImageWatch): number => {
     const nowMs = clock.nowMs()
-    return dueOf(store.view(), service, watch, policy, nowMs).atMs - nowMs
+    return nextUpdateOf(store.view(), service, watch, policy, nowMs).atMs - nowMs
   }
-  let found = await look(parts, subject, policy.everyMs, signal)
-  if (dueInMs(found.watch) <= 0 && found.ageMs > FRESH_MS) found = await look(parts, subject, FRESH_MS, signal)
-  const untilDueMs = await keep(parts, subject, found.watch, signal)
-  return { askedAtMs: clock.nowMs() - found.ageMs, waitMs: Math.min(policy.everyMs - found.ageMs, untilDueMs) }
+  let found = await refreshWatch(deps, target, policy.everyMs, signal)
+  if (dueInMs(found.watch) <= 0 && found.ageMs > LOOKUP_AGE_MAX_MS)
+    found = await refreshWatch(deps, target, LOOKUP_AGE_MAX_MS, signal)
+  const untilDueMs = await saveAndUpdate(deps, target, found.watch, signal)
+  return { queriedAtMs: clock.nowMs() - found.ageMs, waitMs: Math.min(policy.everyMs - found.ageMs, untilDueMs) }
 }
 
-async function look(
-  { store, clock, cache }: CheckParts,
-  { service, policy, imageSinceMs }: Subject,
+async function refreshWatch(
+  { store, clock, cache }: CheckDeps,
+  { service, policy, imageSinceMs }: CheckTarget,
   ageMaxMs: number,
   signal: AbortSignal,
 ): Promise<{ readonly watch: ImageWatch; readonly ageMs: number }> {
@@ -55,27 +65,32 @@ async function look(
   const known = watchOf(view, service, policy, nowMs)
   // Under such a name Docker Hub may have a stranger's image.
   if (imagesOf(view).some(({ repository }) => repository === policy.image.repository))
-    return { watch: withProblem({ ...known, offered: [] }, PUSHED, nowMs), ageMs: 0 }
+    return { watch: withProblem({ ...known, offered: [] }, CLUSTER_IMAGE_PROBLEM, nowMs), ageMs: 0 }
   const registryAuth = service.spec?.task?.container?.registryAuth ?? ''
   let oldestMs = startMs
-  const ask = async (topic: RegistryTopic, reference: string) => {
+  const query = async (topic: RegistryTopic, reference: string) => {
     const since = async (sinceMs: number) =>
       cache.get({ topic, reference, registryAuth }, sinceMs, 2 * policy.everyMs, signal)
-    let answer = await since(startMs - ageMaxMs + 1)
+    let result = await since(startMs - ageMaxMs + 1)
     // A deployment may have brought a newer digest than the last answer has.
-    if (topic === 'digest' && answer.values[0] !== known.running?.digest && answer.askedAtMs < imageSinceMs)
-      answer = await since(imageSinceMs)
-    if (topic === 'tags' || topic === 'digest') oldestMs = Math.min(oldestMs, answer.askedAtMs)
-    return answer
+    if (topic === 'digest' && result.values[0] !== known.running?.digest && result.queriedAtMs < imageSinceMs)
+      result = await since(imageSinceMs)
+    if (topic === 'tags' || topic === 'digest') oldestMs = Math.min(oldestMs, result.queriedAtMs)
+    return result
   }
-  const watch = await findOffers(known, { policy, architectures: architecturesOf(view), clock, ask })
+  const watch = await findCandidates(known, { policy, architectures: architecturesOf(view), clock, query })
   return { watch, ageMs: startMs - oldestMs }
 }
 
 /** Stores what is new. @returns the time until an update is due */
-async function keep(parts: CheckParts, subject: Subject, watch: ImageWatch, signal: AbortSignal): Promise<number> {
-  const { store, clock, logger } = parts
-  const { service: checked, policy } = subject
+async function saveAndUpdate(
+  deps: CheckDeps,
+  target: CheckTarget,
+  watch: ImageWatch,
+  signal: AbortSignal,
+): Promise<number> {
+  const { store, clock, logger } = deps
+  const { service: checked, policy } = target
   const nowMs = clock.nowMs()
   // A service that has changed meanwhile is checked again.
   const ifUnchanged = async <T>(work: (tx: StoreTx, service: Service) => T): Promise<T | undefined> =>
@@ -83,32 +98,32 @@ async function keep(parts: CheckParts, subject: Subject, watch: ImageWatch, sign
       const service = tx.get('service', checked.id)
       return service?.specVersion === checked.specVersion ? work(tx, service) : undefined
     }, signal)
-  const offer = ripeOffer(watch, policy, nowMs)
+  const candidate = eligibleCandidate(watch, policy, nowMs)
   try {
     const dueMs = await ifUnchanged((tx, service) => {
-      const { atMs } = dueOf(tx, service, watch, policy, nowMs)
-      if (atMs <= nowMs && offer !== undefined) applyUpdate(tx, service, watch, offer, nowMs)
-      else put(tx, service.id, watch)
+      const { atMs } = nextUpdateOf(tx, service, watch, policy, nowMs)
+      if (atMs <= nowMs && candidate !== undefined) applyUpdate(tx, service, watch, candidate, nowMs)
+      else putIfChanged(tx, service.id, watch)
       return atMs
     })
-    if (dueMs === undefined || dueMs > nowMs || offer === undefined) return (dueMs ?? Infinity) - nowMs
+    if (dueMs === undefined || dueMs > nowMs || candidate === undefined) return (dueMs ?? Infinity) - nowMs
     logger.info('a service gets a newer image', {
       service: checked.spec?.annotations?.name,
-      image: referenceOf(watch, offer),
+      image: referenceOf(watch, candidate),
     })
   } catch (error) {
-    if (!(error instanceof ShoalError) || error.kind === 'unavailable' || offer === undefined) throw error
+    if (!(error instanceof ShoalError) || error.kind === 'unavailable' || candidate === undefined) throw error
     const problem = `The update was refused. ${safeError(error.message)}`
     await ifUnchanged((tx, { id }) => {
       const stored = IMAGE_WATCH.get(tx, id)?.value
       const sinceMs = stored?.problem === problem ? stored.problemSinceMs : nowMs
-      put(tx, id, withProblem(watch, problem, sinceMs))
+      putIfChanged(tx, id, withProblem(watch, problem, sinceMs))
     })
   }
   return Infinity
 }
 
-function put(tx: StoreTx, id: string, watch: ImageWatch): void {
+function putIfChanged(tx: StoreTx, id: string, watch: ImageWatch): void {
   const stored = IMAGE_WATCH.get(tx, id)?.value
   if (stored === undefined || !isSameContent(stored, watch)) IMAGE_WATCH.put(tx, id, watch)
 }
@@ -116,4 +131,73 @@ function put(tx: StoreTx, id: string, watch: ImageWatch): void {
 function architecturesOf(view: StoreView): readonly string[] {
   const named = view.list('node').flatMap(({ description }) => description?.platform?.architecture || [])
   return [...new Set(named.map(normalizeArchitecture))].sort()
+}
+
+interface NextUpdate {
+  /** Infinity if no image is offered, or the time is not known. */
+  readonly atMs: number
+  /** Why an offered image is not deployed now; empty if it is, or the label only asks for a message. */
+  readonly waitsFor: string
+}
+
+/** When the service may get its next image. */
+export function nextUpdateOf(
+  view: StoreView,
+  service: Service,
+  watch: ImageWatch,
+  policy: ImagePolicy,
+  nowMs: number,
+): NextUpdate {
+  const state = service.updateStatus?.state ?? 'none'
+  const isUnverified = watch.problem !== '' && !watch.isExpected
+  if (!policy.updates || watch.offered.length === 0 || isUnverified) return { atMs: Infinity, waitsFor: '' }
+  if (state !== 'none' && !state.endsWith('completed'))
+    return { atMs: Infinity, waitsFor: `the service's ${state.endsWith('paused') ? 'paused' : 'running'} update` }
+  const eligibleMs = Math.min(...watch.offered.map(({ sinceMs }) => sinceMs)) + policy.minAgeMs
+  const last = view.get('stack', stackOf(service.spec?.annotations) ?? '')?.revisions.at(-1)
+  const settledMs = last?.unconfirmed === true ? last.createdAtMs + UNCONFIRMED_MS : 0
+  const atMs = windowOpensMs(policy.window, Math.max(nowMs, eligibleMs, settledMs))
+  const waits = [
+    [nowMs, ''],
+    [eligibleMs, 'the minimum age'],
+    [settledMs, `revision ${last?.number}, which "shoal up" did not see run; running it without --detach confirms it`],
+  ] as const
+  return { atMs, waitsFor: waits.find(([untilMs]) => untilMs >= atMs)?.[1] ?? 'the update window' }
+}
+
+/** Gives a service an offered image, with a revision of its stack. @throws the errors of an update */
+function applyUpdate(tx: StoreTx, service: Service, watch: ImageWatch, candidate: SeenImage, nowMs: number): void {
+  const { id, spec, meta } = service
+  if (spec === undefined) return
+  const [image, stack] = [referenceOf(watch, candidate), stackOf(spec.annotations)]
+  const { file = '', commit } = tx.get('stack', stack ?? '')?.revisions.at(-1) ?? {}
+  if (stack !== undefined) noteRevision(tx, stack, { client: '', ...NOTED }, nowMs)
+  const request = { kind: 'service', id, version: meta?.version, spec: { service: withImage(spec, image) } } as const
+  updateService(tx, make('UpdateObjectRequest', request), nowMs)
+  const updated = tx.get('service', id)
+  if (updated !== undefined) tx.update('service', { ...updated, unattendedSpecVersion: updated.specVersion })
+  const message = `image update: ${spec.annotations?.name} to ${shortReference(watch, candidate)}`
+  if (stack !== undefined)
+    noteRevision(tx, stack, { client: IMAGE_UPDATES, message, file, ...(commit && { commit }) }, nowMs)
+  const offered = watch.offered.slice(0, watch.offered.indexOf(candidate))
+  IMAGE_WATCH.put(tx, id, {
+    ...watch,
+    image,
+    running: candidate,
+    offered,
+    behindSinceMs: offered.length > 0 ? nowMs : 0,
+  })
+}
+
+/**
+ * The first time from `fromMs` on at which a window is open: in each minute that its schedule names.
+ * @throws ShoalError `invalid-spec`
+ */
+export function windowOpensMs(window: string | undefined, fromMs: number): number {
+  if (window === undefined) return fromMs
+  if (!FIVE_FIELDS.test(window))
+    throw invalidSpec(
+      `label ${WINDOW_LABEL}: "${window}" is not the five fields of cron; "* 2-4 * * sat" is Saturday 2:00-4:59 UTC`,
+    )
+  return Math.max(fromMs, parseSchedule(window)(fromMs - MINUTE_MS) ?? Infinity)
 }

@@ -1,16 +1,16 @@
-import { IMAGE_UPDATES_RPC } from '../../../api/generated/methods.ts'
-import { IMAGE_POLICY_LABEL, imagePolicyOf } from '../../../api/swarm/labels/image-policy.ts'
-import type { ImageUpdateStatus } from '../../../api/generated/image-updates.ts'
-import { untilAborted } from '../../../base/async/abort.ts'
 import type { FeatureWork, ManagerFeature } from '../../../../manager/feature/feature.ts'
 import { MANAGER_READ, MANAGER_WRITE, rpc, streamHandler, unaryRpc } from '../../../../manager/feature/rpc.ts'
-import { checkImagePolicy, keepUpdatedImage, warnOfFirstWatch } from './keep-updated-image.ts'
-import { imageFindings, withSkippedImages } from './problems.ts'
-import { IMAGE_WATCH, watchOf } from './records.ts'
 import type { StoreView } from '../../../../manager/store/object-store.ts'
-import { dueOf } from './apply-update.ts'
+import type { ImageUpdateStatus } from '../../../api/generated/image-updates.ts'
+import { IMAGE_UPDATES_RPC } from '../../../api/generated/methods.ts'
+import { IMAGE_POLICY_LABEL, imagePolicyOf } from '../../../api/swarm/labels/image-policy.ts'
+import { untilAborted } from '../../../base/async/abort.ts'
+import { checkImagePolicy, downgradeWarnings, keepUpdatedImage } from './admission.ts'
+import { nextUpdateOf } from './check-service.ts'
 import { ImageWatcher } from './image-watcher.ts'
-import { RegistryRelay } from './registry-relay.ts'
+import { findImageProblems, withSkippedImages } from './problems.ts'
+import { IMAGE_WATCH, watchOf } from './records.ts'
+import { RegistryRelay } from './registry-lookups.ts'
 
 interface Work extends FeatureWork {
   readonly watcher: ImageWatcher
@@ -21,14 +21,14 @@ interface Work extends FeatureWork {
 export const IMAGE_UPDATES: ManagerFeature<Work> = {
   name: 'image-updates',
   checkSpec: checkImagePolicy,
-  specWarnings: warnOfFirstWatch,
+  specWarnings: downgradeWarnings,
   adjustSpec: keepUpdatedImage,
-  findProblems: imageFindings,
+  findProblems: findImageProblems,
   adjustProblems: withSkippedImages,
   kinds: [IMAGE_WATCH],
-  lead: parts => {
-    const relay = new RegistryRelay(parts.clock)
-    const watcher = new ImageWatcher(parts, relay.ask)
+  lead: deps => {
+    const relay = new RegistryRelay(deps.clock)
+    const watcher = new ImageWatcher(deps, relay.query)
     return { relay, watcher, services: [watcher] }
   },
   rpcs: ({ store, clock, nodeId }, work) => [
@@ -41,7 +41,7 @@ export const IMAGE_UPDATES: ManagerFeature<Work> = {
       streamHandler(async function* (request, context) {
         const { relay, watcher } = work()
         const signal = AbortSignal.any([context.signal, watcher.signal])
-        if (request.nodeId === nodeId) yield* relay.questions(signal)
+        if (request.nodeId === nodeId) yield* relay.pendingLookups(signal)
         else await untilAborted(signal)
       }),
     ),
@@ -58,7 +58,7 @@ function statusesOf(view: StoreView, watcher: ImageWatcher, nowMs: number): read
     const policy = imagePolicyOf(spec)
     if (policy === undefined) return []
     const watch = watchOf(view, service, policy, nowMs)
-    const { atMs: dueMs, waitsFor } = dueOf(view, service, watch, policy, nowMs)
+    const { atMs: dueMs, waitsFor } = nextUpdateOf(view, service, watch, policy, nowMs)
     return {
       serviceId: id,
       service: spec?.annotations?.name ?? '',

@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
+import { StackService } from '../../../../manager/stack/stack-service.ts'
+import { createTestStore } from '../../../../manager/store/test-store.ts'
 import { make } from '../../../api/codec/codec.ts'
 import { CAPABILITY } from '../../../api/swarm/capability.ts'
 import { imageOf } from '../../../api/swarm/labels/image-policy.ts'
@@ -7,13 +9,11 @@ import { tagsFrom } from '../../../api/swarm/labels/version-tags.ts'
 import { FakeClock } from '../../../platform/clock/fake-clock.ts'
 import { SeededRandom } from '../../../platform/clock/seeded-random.ts'
 import { MemoryLogger } from '../../../platform/log/memory-logger.ts'
-import { StackService } from '../../../../manager/stack/stack-service.ts'
 import { managerFeatures } from '../../manager.ts'
-import { IMAGE_WATCH } from './records.ts'
-import { createTestStore } from '../../../../manager/store/test-store.ts'
-import { imageFindings } from './problems.ts'
 import { ImageWatcher } from './image-watcher.ts'
-import type { AskRegistry } from './registry-relay.ts'
+import { findImageProblems } from './problems.ts'
+import { IMAGE_WATCH } from './records.ts'
+import type { QueryRegistry } from './registry-lookups.ts'
 
 const HOUR_MS = 3_600_000
 const { signal } = new AbortController()
@@ -38,7 +38,7 @@ async function createWorld() {
     error: '',
   }
   const asked: string[] = []
-  const ask: AskRegistry = async ({ topic, reference }) => {
+  const query: QueryRegistry = async ({ topic, reference }) => {
     asked.push(topic)
     const digit = topic === 'digest' ? (registry.tags[reference.replace(/.*:/, '')] ?? 0) : Number(reference.at(-1))
     const manifests = registry.manifests.get(digit) ?? [`amd64=${digit}`]
@@ -51,7 +51,7 @@ async function createWorld() {
     return { values, error: registry.error }
   }
   const lead = (): ImageWatcher => {
-    const started = new ImageWatcher({ store, clock, logger: new MemoryLogger() }, ask)
+    const started = new ImageWatcher({ store, clock, logger: new MemoryLogger() }, query)
     started.start()
     return started
   }
@@ -79,7 +79,7 @@ async function createWorld() {
       for (let left = hours * HOUR_MS; left > 0; left -= HOUR_MS / 4) await clock.advance(HOUR_MS / 4)
       return imageOf(store.view().findByName('service', 's_0')?.spec).replace(/app:(.*)@.*(.)$/, '$1 $2')
     },
-    troubles: () => imageFindings({ view: store.view(), nowMs: clock.nowMs(), open: new Map() }),
+    troubles: () => findImageProblems({ view: store.view(), nowMs: clock.nowMs(), open: new Map() }),
     changeLeader: async () => {
       await watcher[Symbol.asyncDispose]()
       watcher = lead()

@@ -1,23 +1,22 @@
-import { imageOf, imagePolicyOf } from '../../../api/swarm/labels/image-policy.ts'
-import type { Service } from '../../../api/generated/objects.ts'
-import { stackOf } from '../../../api/swarm/stack.ts'
-import { ShoalError } from '../../../base/errors.ts'
-import { TaskGroup } from '../../../base/async/task-group.ts'
-import { Wakeup } from '../../../base/async/wakeup.ts'
 import type { FeatureParts, LeaderService } from '../../../../manager/feature/feature.ts'
 import { followStore } from '../../../../manager/store/follow-store.ts'
-import { IMAGE_WATCH } from './records.ts'
 import type { StoreCommit, StoreView } from '../../../../manager/store/object-store.ts'
-import { checkService, type CheckParts } from './check-service.ts'
-import { RegistryCache } from './registry-cache.ts'
-import type { AskRegistry } from './registry-relay.ts'
+import type { Service } from '../../../api/generated/objects.ts'
+import { imageOf, imagePolicyOf } from '../../../api/swarm/labels/image-policy.ts'
+import { stackOf } from '../../../api/swarm/stack.ts'
+import { TaskGroup } from '../../../base/async/task-group.ts'
+import { Wakeup } from '../../../base/async/wakeup.ts'
+import { ShoalError } from '../../../base/errors.ts'
+import { checkService, type CheckDeps } from './check-service.ts'
+import { IMAGE_WATCH } from './records.ts'
+import { RegistryCache, type QueryRegistry } from './registry-lookups.ts'
 
 const RETRY_MS = 5_000
 /** Timers do not follow the wall clock when it is set, and cannot wait for a month. Such a look asks no registry. */
-const LOOK_MS = 10 * 60_000
+const POLL_INTERVAL_MS = 10 * 60_000
 
 /** A service with the label, or one whose record is yet to be removed. */
-interface Watched {
+interface WatchedService {
   readonly wakeup: Wakeup
   image: string
   imageSinceMs: number
@@ -28,13 +27,13 @@ interface Watched {
 
 /** Runs a loop for each service with the label `shoal.update`, so that a slow registry holds up no other. */
 export class ImageWatcher implements LeaderService {
-  readonly #watched = new Map<string, Watched>()
-  readonly #parts: CheckParts
+  readonly #watched = new Map<string, WatchedService>()
+  readonly #deps: CheckDeps
   readonly #group: TaskGroup
-  #sweptAtMs = 0
+  #evictedAtMs = 0
 
-  constructor({ store, clock, logger }: Pick<FeatureParts, 'store' | 'clock' | 'logger'>, ask: AskRegistry) {
-    this.#parts = { store, clock, logger, cache: new RegistryCache(ask, clock) }
+  constructor({ store, clock, logger }: Pick<FeatureParts, 'store' | 'clock' | 'logger'>, query: QueryRegistry) {
+    this.#deps = { store, clock, logger, cache: new RegistryCache(query, clock) }
     this.#group = new TaskGroup(logger)
   }
 
@@ -45,7 +44,7 @@ export class ImageWatcher implements LeaderService {
 
   start(): void {
     this.#group.run('follow the labels for image updates', signal =>
-      followStore(this.#parts, commit => this.#follow(commit), signal),
+      followStore(this.#deps, commit => this.#onCommit(commit), signal),
     )
   }
 
@@ -58,14 +57,14 @@ export class ImageWatcher implements LeaderService {
     await this.#group[Symbol.asyncDispose]()
   }
 
-  #follow({ view, changes }: StoreCommit): void {
+  #onCommit({ view, changes }: StoreCommit): void {
     if (changes === 'all') {
       for (const { id } of view.list('service')) this.#wake(view, id)
       for (const { name } of IMAGE_WATCH.list(view)) this.#wake(view, name)
       return
     }
     for (const change of changes) {
-      if (change.kind === 'service' && (change.action === 'remove' || isNews(change.object, change.old)))
+      if (change.kind === 'service' && (change.action === 'remove' || needsCheck(change.object, change.old)))
         this.#wake(view, change.object.id)
       if (change.kind !== 'stack') continue
       for (const id of this.#watched.keys())
@@ -74,7 +73,7 @@ export class ImageWatcher implements LeaderService {
   }
 
   #wake(view: StoreView, id: string): void {
-    const { clock } = this.#parts
+    const { clock } = this.#deps
     const spec = view.get('service', id)?.spec
     const known = this.#watched.get(id)
     if (known === undefined && imagePolicyOf(spec) === undefined && IMAGE_WATCH.get(view, id) === undefined) return
@@ -86,29 +85,29 @@ export class ImageWatcher implements LeaderService {
     if (known === undefined) this.#group.run('check for image updates', signal => this.#watch(id, watched, signal))
   }
 
-  async #watch(id: string, watched: Watched, signal: AbortSignal): Promise<void> {
+  async #watch(id: string, watched: WatchedService, signal: AbortSignal): Promise<void> {
     // The services of one commit are all noted before the first question, so that they can share its answer.
     await Promise.resolve()
     for (;;) {
       const { changes } = watched
-      const waitMs = await this.#step(id, watched, signal).catch((err: unknown) => {
+      const waitMs = await this.#check(id, watched, signal).catch((err: unknown) => {
         signal.throwIfAborted()
         if (err instanceof ShoalError && err.kind === 'unavailable') return RETRY_MS
-        this.#parts.logger.warn('cannot check for image updates', { serviceId: id, err })
-        return LOOK_MS
+        this.#deps.logger.warn('cannot check for image updates', { serviceId: id, err })
+        return POLL_INTERVAL_MS
       })
       if (watched.changes !== changes) continue
       if (waitMs === undefined) return void this.#watched.delete(id)
-      await watched.wakeup.wait(signal, Math.max(1, Math.min(waitMs, LOOK_MS)))
+      await watched.wakeup.wait(signal, Math.max(1, Math.min(waitMs, POLL_INTERVAL_MS)))
     }
   }
 
   /** @returns the time until the next one; undefined if the service is watched no more */
-  async #step(id: string, watched: Watched, signal: AbortSignal): Promise<number | undefined> {
-    const { store, clock, cache } = this.#parts
-    if (clock.monotonicMs() > this.#sweptAtMs + LOOK_MS) {
-      this.#sweptAtMs = clock.monotonicMs()
-      cache.forgetUnused()
+  async #check(id: string, watched: WatchedService, signal: AbortSignal): Promise<number | undefined> {
+    const { store, clock, cache } = this.#deps
+    if (clock.monotonicMs() > this.#evictedAtMs + POLL_INTERVAL_MS) {
+      this.#evictedAtMs = clock.monotonicMs()
+      cache.evictExpired()
     }
     const service = store.view().get('service', id)
     const policy = imagePolicyOf(service?.spec)
@@ -116,12 +115,12 @@ export class ImageWatcher implements LeaderService {
       await store.update(tx => IMAGE_WATCH.get(tx, id) && IMAGE_WATCH.remove(tx, id), signal)
       return undefined
     }
-    const { askedAtMs, waitMs } = await checkService(this.#parts, { ...watched, service, policy }, signal)
-    watched.checkedAtMs = askedAtMs
+    const { queriedAtMs, waitMs } = await checkService(this.#deps, { ...watched, service, policy }, signal)
+    watched.checkedAtMs = queriedAtMs
     return waitMs
   }
 }
 
-function isNews(service: Service, old: Service | undefined): boolean {
+function needsCheck(service: Service, old: Service | undefined): boolean {
   return service.specVersion !== old?.specVersion || service.updateStatus?.state !== old.updateStatus?.state
 }

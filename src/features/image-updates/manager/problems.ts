@@ -1,32 +1,32 @@
-import { imagePolicyOf, MIN_AGE_LABEL, type ImagePolicy } from '../../../api/swarm/labels/image-policy.ts'
+import { HOUR_MS, MINUTE_MS, serviceSubject, type Finding, type Scene } from '../../../../manager/troubles/finding.ts'
 import type { ImageWatch } from '../../../api/generated/image-updates.ts'
 import type { Service } from '../../../api/generated/objects.ts'
+import { imagePolicyOf, MIN_AGE_LABEL, type ImagePolicy } from '../../../api/swarm/labels/image-policy.ts'
 import { someNames } from '../../../api/swarm/trouble/new-trouble.ts'
 import { humanDuration } from '../../../base/duration.ts'
 import { groupBy } from '../../../base/group-by.ts'
-import { IMAGE_WATCH, referenceOf, ripeOffer, shortReference, watchOf } from './records.ts'
-import { HOUR_MS, MINUTE_MS, serviceSubject, type Finding, type Scene } from '../../../../manager/troubles/finding.ts'
+import { eligibleCandidate, IMAGE_WATCH, referenceOf, shortReference, watchOf } from './records.ts'
 
 /** Docker's official images get their architectures one by one. */
-const EXPECTED_MS = 48 * HOUR_MS
+const TRANSIENT_PROBLEM_MS = 48 * HOUR_MS
 /** Times the least age. */
-const STARVED_AFTER = 3
+const STARVED_MIN_AGE_FACTOR = 3
 const SKIPPED = 'is skipped from now on.'
 
-interface Watched {
+interface WatchedService {
   readonly service: Service
   readonly policy: ImagePolicy
   readonly watch: ImageWatch
 }
 
 /** Newer images that a service only wants to hear of, and those that it cannot get. One for all with the same news. */
-export function imageFindings({ view, nowMs }: Scene): readonly Finding[] {
+export function findImageProblems({ view, nowMs }: Scene): readonly Finding[] {
   const all = IMAGE_WATCH.list(view).flatMap(({ name }) => {
     const service = view.get('service', name)
     const policy = imagePolicyOf(service?.spec)
     return service && policy ? { service, policy, watch: watchOf(view, service, policy, nowMs) } : []
   })
-  const found = all.flatMap(each => [...available(each, nowMs), ...stuck(each, nowMs)])
+  const found = all.flatMap(each => [...findAvailableImage(each, nowMs), ...findStuckUpdate(each, nowMs)])
   return [...groupBy(found, ({ kind, title, cause }) => `${kind} ${title} ${cause}`).values()].flatMap(same => {
     const [first] = same.toSorted((a, b) => (a.sinceMs ?? 0) - (b.sinceMs ?? 0))
     const names = someNames(same.map(({ subject }) => subject.name))
@@ -40,12 +40,12 @@ export function withSkippedImages(scene: Scene, findings: readonly Finding[]): r
     const { kind, subject, cause, sinceMs = 0 } = finding
     const service =
       kind === 'rolled-back' && !cause.includes(SKIPPED) ? scene.view.get('service', subject.id) : undefined
-    return service === undefined ? finding : { ...finding, cause: cause + skippedImage(scene, service, sinceMs) }
+    return service === undefined ? finding : { ...finding, cause: cause + skippedImageNote(scene, service, sinceMs) }
   })
 }
 
 /** The sentence on the image that a rollback, started at this time, has left; empty if it has left none. */
-function skippedImage({ view, nowMs }: Scene, service: Service, startedMs: number): string {
+function skippedImageNote({ view, nowMs }: Scene, service: Service, startedMs: number): string {
   const policy = imagePolicyOf(service.spec)
   const watch = policy?.updates === true ? watchOf(view, service, policy, nowMs) : undefined
   const [left] = watch?.skipped ?? []
@@ -53,28 +53,28 @@ function skippedImage({ view, nowMs }: Scene, service: Service, startedMs: numbe
   return ` The image ${shortReference(watch, left)} ${SKIPPED}`
 }
 
-function available({ service, policy, watch }: Watched, nowMs: number): readonly Finding[] {
-  const offer = policy.updates ? undefined : ripeOffer(watch, policy, nowMs)
-  if (offer === undefined) return []
+function findAvailableImage({ service, policy, watch }: WatchedService, nowMs: number): readonly Finding[] {
+  const candidate = policy.updates ? undefined : eligibleCandidate(watch, policy, nowMs)
+  if (candidate === undefined) return []
   const subject = serviceSubject(service)
   return [
     {
       kind: 'image-available',
-      key: `${service.id}@${offer.sinceMs}`,
+      key: `${service.id}@${candidate.sinceMs}`,
       subject,
-      sinceMs: offer.sinceMs + policy.minAgeMs,
+      sinceMs: candidate.sinceMs + policy.minAgeMs,
       holdMs: 0,
       isEvent: true,
       title: 'There is a newer image for',
-      cause: `The registry has ${shortReference(watch, offer)}.`,
-      remedy: `Deploy it, as by "shoal service update --image ${referenceOf(watch, offer)} ${subject.name}".`,
+      cause: `The registry has ${shortReference(watch, candidate)}.`,
+      remedy: `Deploy it, as by "shoal service update --image ${referenceOf(watch, candidate)} ${subject.name}".`,
     },
   ]
 }
 
-function stuck({ service, policy, watch }: Watched, nowMs: number): readonly Finding[] {
+function findStuckUpdate({ service, policy, watch }: WatchedService, nowMs: number): readonly Finding[] {
   const common = { kind: 'image-update-stuck', key: service.id, subject: serviceSubject(service), holdMs: 0 } as const
-  if (watch.problem !== '' && (!watch.isExpected || nowMs > watch.problemSinceMs + EXPECTED_MS))
+  if (watch.problem !== '' && (!watch.isExpected || nowMs > watch.problemSinceMs + TRANSIENT_PROBLEM_MS))
     return [
       {
         ...common,
@@ -86,8 +86,8 @@ function stuck({ service, policy, watch }: Watched, nowMs: number): readonly Fin
         remedy: 'Check the image and the label shoal.update. To renew a login, deploy with --with-registry-auth.',
       },
     ]
-  const starvedMs = watch.behindSinceMs + STARVED_AFTER * policy.minAgeMs
-  if (watch.behindSinceMs === 0 || nowMs < starvedMs || ripeOffer(watch, policy, nowMs) !== undefined) return []
+  const starvedMs = watch.behindSinceMs + STARVED_MIN_AGE_FACTOR * policy.minAgeMs
+  if (watch.behindSinceMs === 0 || nowMs < starvedMs || eligibleCandidate(watch, policy, nowMs) !== undefined) return []
   return [
     {
       ...common,

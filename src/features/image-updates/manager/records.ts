@@ -1,10 +1,10 @@
-import { make } from '../../../api/codec/codec.ts'
-import { IMAGE_POLICY_LABEL, imageOf, writtenName, type ImagePolicy } from '../../../api/swarm/labels/image-policy.ts'
-import type { ImageWatch, SeenImage } from '../../../api/generated/image-updates.ts'
-import type { Service } from '../../../api/generated/objects.ts'
-import { invalidSpec } from '../../../api/swarm/validate-annotations.ts'
 import type { StoreView } from '../../../../manager/store/object-store.ts'
 import { resourceKind } from '../../../../manager/store/resource-kind.ts'
+import { make } from '../../../api/codec/codec.ts'
+import type { ImageWatch, SeenImage } from '../../../api/generated/image-updates.ts'
+import type { Service } from '../../../api/generated/objects.ts'
+import { IMAGE_POLICY_LABEL, imageOf, writtenName, type ImagePolicy } from '../../../api/swarm/labels/image-policy.ts'
+import { invalidSpec } from '../../../api/swarm/validate-annotations.ts'
 
 const WATCHES_MAX = 2_000
 const SKIPPED_MAX = 10
@@ -18,7 +18,7 @@ export const IMAGE_WATCH = resourceKind({
 })
 
 /** @throws ShoalError `invalid-spec` */
-export function refuseMoreWatches(view: StoreView): void {
+export function checkWatchLimit(view: StoreView): void {
   const watched = view.list('service').filter(({ spec }) => IMAGE_POLICY_LABEL in (spec?.annotations?.labels ?? {}))
   if (watched.length >= WATCHES_MAX)
     throw invalidSpec(`at most ${WATCHES_MAX} services may have the label ${IMAGE_POLICY_LABEL}`)
@@ -48,7 +48,11 @@ export function watchOf(view: StoreView, service: Service, policy: ImagePolicy, 
 }
 
 /** The newest offer that is old enough. */
-export function ripeOffer({ offered }: ImageWatch, { minAgeMs }: ImagePolicy, nowMs: number): SeenImage | undefined {
+export function eligibleCandidate(
+  { offered }: ImageWatch,
+  { minAgeMs }: ImagePolicy,
+  nowMs: number,
+): SeenImage | undefined {
   return offered.find(({ sinceMs }) => sinceMs + minAgeMs <= nowMs)
 }
 

@@ -1,21 +1,24 @@
-import type { PreviewJson } from '../model.ts'
-import type { LoadOptions } from '../../../compose/load/load-stack.ts'
-import type { StackModel } from '../../../compose/model.ts'
-import { previewFiles } from './compose/preview-files.ts'
-import { previewModel, type PreviewModel } from './compose/preview-model.ts'
-import { previewVariables } from './compose/preview-variables.ts'
+import { basename, join, resolve } from 'node:path'
 import type { CliContext } from '../../../cli/cli-context.ts'
 import type { FlagValues } from '../../../cli/command/flag.ts'
+import { projectFolder, type LoadOptions } from '../../../compose/load/load-stack.ts'
+import { previewEnvFile } from '../../../compose/load/preview-env.ts'
+import { TextFiles } from '../../../compose/load/text-files.ts'
+import type { StackModel } from '../../../compose/model.ts'
+import type { PreviewJson } from '../model.ts'
+import { previewModel, type PreviewModel } from './compose/preview-model.ts'
 import { readWildcards, reservePreview } from './preview-api.ts'
-import { readPreviewFlags, type PREVIEW_FLAGS, type PreviewWish } from './preview-flags.ts'
+import { readPreviewFlags, type PREVIEW_FLAGS, type PreviewOptions } from './preview-flags.ts'
 
-export interface LoadedStack {
+const FILE_NAMES = ['compose', 'docker-compose'].flatMap(name => [`${name}.preview.yaml`, `${name}.preview.yml`])
+
+interface LoadedStack {
   readonly stack: string
   readonly model: StackModel
 }
 
 /** Loads the project with changed options, and prints nothing. */
-export type LoadProject<T extends LoadedStack> = (adjust: (options: LoadOptions) => LoadOptions) => Promise<T>
+type LoadProject<T extends LoadedStack> = (adjust: (options: LoadOptions) => LoadOptions) => Promise<T>
 
 /**
  * Loads the project, with `--preview` as a preview of it. Then the cluster has the preview's record, unless this is a
@@ -28,19 +31,19 @@ export async function loadMaybePreview<T extends LoadedStack>(
   load: LoadProject<T>,
   { isDryRun = false } = {},
 ): Promise<T> {
-  const wish = readPreviewFlags(flags)
-  if (wish === undefined) return load(options => options)
-  const domains = { given: wish.domain, wildcards: await readWildcards(context) }
+  const requested = readPreviewFlags(flags)
+  if (requested === undefined) return load(options => options)
+  const domains = { given: requested.domain, wildcards: await readWildcards(context) }
   // The draft gives the host names for the variables. It is refused before any secret is read or command is run.
-  const draft = await loadWith(load, previewVariables(wish.slug), { omitsData: true })
-  const plan = { of: draft.loaded.stack, slug: wish.slug, file: draft.file, domains }
+  const draft = await loadWith(load, previewVariables(requested.slug), { omitsData: true })
+  const plan = { of: draft.loaded.stack, slug: requested.slug, file: draft.file, domains }
   const drafted = previewModel(draft.loaded.model, plan)
-  const { loaded, notes } = await loadWith(load, previewVariables(wish.slug, drafted), {})
-  const request = { Of: plan.of, Name: wish.name, Lifetime: wish.lifetimeSeconds }
+  const { loaded, notes } = await loadWith(load, previewVariables(requested.slug, drafted), {})
+  const request = { Of: plan.of, Name: requested.name, Lifetime: requested.lifetimeSeconds }
   const preview = await reservePreview(context, request, isDryRun)
-  const ownHosts = [...drafted.hosts.values()].flat().map(({ host }) => host)
-  const made = previewModel(loaded.model, { ...plan, id: preview.ID || undefined, ownHosts })
-  const warnings = [...made.model.warnings, ...notes, ...hostNotes(made, wish), expiryNote(preview)]
+  const previewHosts = [...drafted.hosts.values()].flat().map(({ host }) => host)
+  const made = previewModel(loaded.model, { ...plan, id: preview.ID || undefined, previewHosts })
+  const warnings = [...made.model.warnings, ...notes, ...hostNotes(made, requested), expiryNote(preview)]
   return { ...loaded, stack: made.stack, model: { ...made.model, warnings } }
 }
 
@@ -58,9 +61,9 @@ async function loadWith<T extends LoadedStack>(
   return { loaded, ...found }
 }
 
-function hostNotes({ hosts, plainServices }: PreviewModel, { domain }: PreviewWish): readonly string[] {
+function hostNotes({ hosts, httpOnlyServices }: PreviewModel, { domain }: PreviewOptions): readonly string[] {
   if (hosts.size === 0) return ['Preview: no service has a host name']
-  const secured = [...hosts].flatMap(([service, own]) => (plainServices.includes(service) ? [] : own))
+  const secured = [...hosts].flatMap(([service, own]) => (httpOnlyServices.includes(service) ? [] : own))
   const bare = [...new Set(secured.flatMap(({ host, wildcard }) => ((wildcard?.tls ?? 'off') === 'off' ? host : [])))]
   const remedy = domain === undefined ? '; --preview-domain chooses the domain of one' : ''
   return bare.length === 0 ? [] : [`Preview: no wildcard certificate covers ${bare.join(', ')}${remedy}`]
@@ -69,4 +72,53 @@ function hostNotes({ hosts, plainServices }: PreviewModel, { domain }: PreviewWi
 function expiryNote({ Stack, ExpiresAt }: PreviewJson): string {
   const time = new Date(ExpiresAt).toISOString().slice(0, 16).replace('T', ' ')
   return `Preview: the stack ${Stack} is removed with its data at ${time} UTC`
+}
+
+interface PreviewFiles {
+  readonly options: LoadOptions & { readonly previewFile: string }
+  readonly notes: readonly string[]
+}
+
+/** Adds the file for previews as the last one, if there is any, and puts `.env.preview` in the place of `.env`. */
+function previewFiles(options: LoadOptions): PreviewFiles {
+  const folder = projectFolder(options)
+  const files = new TextFiles(options.folder, new Uint8Array())
+  const given = options.files.find(file => FILE_NAMES.includes(basename(file)))
+  const found = given ?? FILE_NAMES.map(name => join(folder, name)).find(path => files.exists(path))
+  const previewFile = files.shown(found ?? join(folder, FILE_NAMES[0] ?? ''))
+  const dotEnv = resolve(folder, '.env')
+  const own = [previewEnvFile(dotEnv)].filter(path => files.exists(path))
+  const isLeftOut = options.envFiles === undefined && own.length === 0 && files.exists(dotEnv)
+  return {
+    options: {
+      ...options,
+      files: found === undefined || given !== undefined ? options.files : [...options.files, found],
+      envFiles: options.envFiles ?? own,
+      previewFile,
+    },
+    notes: [
+      ...(found === undefined ? [] : [`Preview: with ${previewFile}`]),
+      ...(isLeftOut ? ["Preview: .env has production's values and is not read; .env.preview would be"] : []),
+    ],
+  }
+}
+
+/**
+ * The variables by which the files learn of the preview.
+ * @param drafted the preview as it comes out without its host names among the variables
+ */
+function previewVariables(slug: string, drafted?: PreviewModel): Readonly<Record<string, string>> {
+  // Any URL will do for the draft, where `${SHOAL_PREVIEW_URL:?}` must not fail.
+  if (drafted === undefined) return { SHOAL_PREVIEW: slug, SHOAL_PREVIEW_URL: 'https://preview.invalid' }
+  const variables: Record<string, string> = { SHOAL_PREVIEW: slug }
+  for (const [service, [first]] of drafted.hosts) {
+    if (first === undefined) continue
+    const url = `${drafted.httpOnlyServices.includes(service) ? 'http' : 'https'}://${first.host}`
+    const suffix = `_${service.toUpperCase().replace(/\W/g, '_')}`
+    for (const each of ['', suffix]) {
+      variables[`SHOAL_PREVIEW_HOST${each}`] ??= first.host
+      variables[`SHOAL_PREVIEW_URL${each}`] ??= url
+    }
+  }
+  return variables
 }

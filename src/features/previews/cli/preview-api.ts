@@ -1,10 +1,10 @@
-import type { HttpIngress } from '../../ingress/model/ingress-json.ts'
-import type { PreviewJson, PreviewRequest } from '../model.ts'
 import { versionNeeded } from '../../../api/swarm/capability.ts'
 import { isWildcard } from '../../../api/swarm/http/certificate-names.ts'
 import { ShoalError } from '../../../base/errors.ts'
-import type { Wildcard } from './compose/preview-hosts.ts'
 import type { CliContext } from '../../../cli/cli-context.ts'
+import type { HttpIngress } from '../../ingress/model/ingress-json.ts'
+import type { PreviewJson, PreviewRequest } from '../model.ts'
+import type { Wildcard } from './compose/hosts.ts'
 
 /** Creates a preview's record, or moves its expiry. @throws ShoalError `managers-outdated`, `api-error` */
 export async function reservePreview(
@@ -12,21 +12,23 @@ export async function reservePreview(
   request: PreviewRequest,
   isDryRun: boolean,
 ): Promise<PreviewJson> {
-  return orOutdated(context.api().post<PreviewJson>(isDryRun ? '/shoal/previews/plan' : '/shoal/previews', request))
+  return requirePreviewSupport(
+    context.api().post<PreviewJson>(isDryRun ? '/shoal/previews/plan' : '/shoal/previews', request),
+  )
 }
 
 /** @throws ShoalError `managers-outdated`, `api-error` */
 export async function listPreviews(context: CliContext): Promise<readonly PreviewJson[]> {
-  return orOutdated(context.api().get<readonly PreviewJson[]>('/shoal/previews'))
+  return requirePreviewSupport(context.api().get<readonly PreviewJson[]>('/shoal/previews'))
 }
 
 /** The wildcards that have a route: the certificates of others are not renewed. */
 export async function readWildcards(context: CliContext): Promise<readonly Wildcard[]> {
-  const { Routes } = await orOutdated(context.api().get<HttpIngress>('/shoal/ingress'))
+  const { Routes } = await requirePreviewSupport(context.api().get<HttpIngress>('/shoal/ingress'))
   return Routes.flatMap(({ Host, TLS }) => (isWildcard(Host) ? { domain: Host.slice(2), tls: TLS } : []))
 }
 
-async function orOutdated<T>(answer: Promise<T>): Promise<T> {
+async function requirePreviewSupport<T>(answer: Promise<T>): Promise<T> {
   try {
     return await answer
   } catch (error) {

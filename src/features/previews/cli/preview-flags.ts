@@ -17,7 +17,7 @@ export const PREVIEW_FLAGS = {
   }),
 }
 
-export interface PreviewWish {
+export interface PreviewOptions {
   readonly name: string
   readonly slug: string
   readonly lifetimeSeconds: number
@@ -28,7 +28,7 @@ export interface PreviewWish {
  * Undefined without `--preview`. An empty name is refused: a CI job with an unset variable must not deploy production.
  * @throws ShoalError `bad-flag`, `bad-preview`
  */
-export function readPreviewFlags(flags: FlagValues<typeof PREVIEW_FLAGS>): PreviewWish | undefined {
+export function readPreviewFlags(flags: FlagValues<typeof PREVIEW_FLAGS>): PreviewOptions | undefined {
   const { preview, expires, 'preview-domain': domain } = flags
   if (preview === undefined) {
     if (expires === undefined && domain === undefined) return undefined

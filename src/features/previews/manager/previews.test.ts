@@ -1,22 +1,21 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
+import { StackService } from '../../../../manager/stack/stack-service.ts'
+import { imagesOf, recordImage } from '../../../../manager/store/image-catalog.ts'
+import { createTestStore } from '../../../../manager/store/test-store.ts'
+import { until } from '../../../../test/support/until.ts'
 import { make, type Draft } from '../../../api/codec/codec.ts'
-import { CAPABILITY } from '../../../api/swarm/capability.ts'
-import { PREVIEW_LABEL, withPreviewMark } from '../../../api/swarm/labels/preview.ts'
 import type { ServiceSpec } from '../../../api/generated/specs.ts'
 import type { StackContent } from '../../../api/generated/stacks.ts'
+import { CAPABILITY } from '../../../api/swarm/capability.ts'
+import { PREVIEW_LABEL, withPreviewMark } from '../../../api/swarm/labels/preview.ts'
 import { FakeClock } from '../../../platform/clock/fake-clock.ts'
 import { SeededRandom } from '../../../platform/clock/seeded-random.ts'
 import { MemoryLogger } from '../../../platform/log/memory-logger.ts'
-import { until } from '../../../../test/support/until.ts'
-import { imagesOf, recordImage } from '../../../../manager/store/image-catalog.ts'
-import { StackService } from '../../../../manager/stack/stack-service.ts'
 import { managerFeatures } from '../../manager.ts'
+import { reservePreview } from './feature.ts'
+import { leftoverFilter, PreviewReaper } from './reaper.ts'
 import { PREVIEW } from './records.ts'
-import { createTestStore } from '../../../../manager/store/test-store.ts'
-import { leftoverTest } from './leftovers.ts'
-import { PreviewReaper } from './preview-reaper.ts'
-import { reservePreview } from './reserve-preview.ts'
 
 const [ID, STACK, HOST, HOUR_MS] = ['abcdefghij', 'shop-7', '7.shop.test', 3_600_000]
 const { signal } = new AbortController()
@@ -101,9 +100,9 @@ test('nodes may delete a volume only when its preview is gone and no service mou
   const names = ['shop-7_data', data, `${data}.removed`, taken]
   const mounts = [{ type: 'volume', source: taken, target: '/d' }] as const
   await world.deploy('keep', { services: [{ ...service('keep_a', {}), task: { container: { image: 'a', mounts } } }] })
-  assert.deepEqual(names.filter(leftoverTest(world.store.view())), [])
+  assert.deepEqual(names.filter(leftoverFilter(world.store.view())), [])
   await world.remove(STACK)
-  assert.deepEqual(names.filter(leftoverTest(world.store.view())), [data, `${data}.removed`])
+  assert.deepEqual(names.filter(leftoverFilter(world.store.view())), [data, `${data}.removed`])
 })
 
 test("a preview takes over none of another stack's objects, host names or aliases", async () => {

@@ -1,8 +1,8 @@
-import { ServiceRoutes } from '../../../api/swarm/http/service-routes.ts'
-import { previewIdOf } from '../../../api/swarm/labels/preview.ts'
-import type { Preview } from '../../../api/generated/previews.ts'
 import type { StoreView } from '../../../../manager/store/object-store.ts'
 import { resourceKind, type Stored } from '../../../../manager/store/resource-kind.ts'
+import type { Preview } from '../../../api/generated/previews.ts'
+import { ServiceRoutes } from '../../../api/swarm/http/service-routes.ts'
+import { previewIdOf } from '../../../api/swarm/labels/preview.ts'
 
 /** Of further host names the certificates stay until they end. */
 const HOSTS_MAX = 100

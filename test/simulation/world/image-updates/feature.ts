@@ -56,7 +56,7 @@ export const IMAGE_UPDATES: WorldFeature<ImageObserver> = {
       invariant: 'KeepsServing',
       edits: [
         {
-          file: 'src/features/image-updates/manager/find-offers.ts',
+          file: 'src/features/image-updates/manager/find-candidates.ts',
           from: '[present, ...known.skipped]',
           to: '[present]',
         },

@@ -1,7 +1,7 @@
 import { IMAGE_UPDATES_RPC } from '../../../../src/api/generated/methods.ts'
 import type { ImageUpdateStatus } from '../../../../src/api/generated/image-updates.ts'
 import type { Service } from '../../../../src/api/generated/objects.ts'
-import { answerQuestions, type AnswerParts } from '../../../../src/features/image-updates/node/answer-questions.ts'
+import { serveRegistryLookups, type LookupDeps } from '../../../../src/features/image-updates/node/feature.ts'
 import type { Commit, Observer } from '../feature.ts'
 import type { Daemon } from '../host.ts'
 import { imageOf, nameOf } from '../services.ts'
@@ -29,11 +29,11 @@ export class ImageObserver implements Observer {
   onDaemon({ host, clock, logger, dialer }: Daemon): undefined {
     if (!this.#isUsed || !host.isManager) return
     const manager = { nodeId: host.name, client: dialer.dial(host.manager.localAddress) }
-    const ask: AnswerParts['ask'] = async (question, signal) => {
+    const query: LookupDeps['query'] = async (question, signal) => {
       await clock.sleep(this.#world.dice.wide(20, ANSWER_MS_MAX), signal)
       return this.registry.answer(question)
     }
-    void answerQuestions({ manager: () => manager, ask, clock, logger }, new AbortController().signal)
+    void serveRegistryLookups({ manager: () => manager, query, clock, logger }, new AbortController().signal)
   }
 
   onCommit({ changes }: Commit): void {

@@ -57,7 +57,7 @@ export class Registry {
     return [...this.#heads.values()].filter(build => build.name === name)
   }
 
-  /** Answers as src/features/image-updates/node/ask-registry.ts does. */
+  /** Answers as src/features/image-updates/node/query-registry.ts does. */
   answer({ topic, reference }: Pick<RegistryQuestion, 'topic' | 'reference'>): readonly string[] {
     if (this.outages > 0) throw new ShoalError('unavailable', 'registry-unreachable', REGISTRY_OUTAGE)
     const { name, digest } = partsOf(reference)

@@ -59,9 +59,7 @@ export const PREVIEWS: WorldFeature<PreviewObserver> = {
       name: 'preview-keeps-images',
       what: 'the images that were built for a preview stay if it expires before its deployment',
       invariant: 'FollowsGit',
-      edits: [
-        { file: 'src/features/previews/manager/leftovers.ts', from: 'removeImage(tx, reference, true);', to: ';' },
-      ],
+      edits: [{ file: 'src/features/previews/manager/reaper.ts', from: 'removeImage(tx, reference, true);', to: ';' }],
     },
   ],
 }

@@ -46,7 +46,7 @@ export const ALERTS: WorldFeature<AlertObserver> = {
       invariant: 'AlertsOnce',
       edits: [
         {
-          file: 'src/features/alerts/manager/review-alerts.ts',
+          file: 'src/features/alerts/manager/transitions.ts',
           from: '&& !isNewEvent',
           to: '&& !isNewEvent && known.trouble.title === trouble.title',
         },

@@ -5,7 +5,7 @@ import type { StackRequest } from '../../../../api/engine/stack-json.ts'
 import { readHttpRoutes } from '../../../../api/swarm/http/read-http-routes.ts'
 import { previewSlug } from '../../../../api/swarm/labels/preview.ts'
 import { convertStack } from '../../../../compose/convert/convert-stack.ts'
-import { previewHost, type Wildcard } from './preview-hosts.ts'
+import { previewHost, type Wildcard } from './hosts.ts'
 import { previewModel } from './preview-model.ts'
 
 const ID = 'abcdefghij'

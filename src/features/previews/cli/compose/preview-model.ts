@@ -1,15 +1,17 @@
 import { readHttpRoutes } from '../../../../api/swarm/http/read-http-routes.ts'
 import { orReason } from '../../../../api/swarm/labels/label-values.ts'
+import { withPreviewMark } from '../../../../api/swarm/labels/preview.ts'
+import { familiarImage } from '../../../../compose/convert/convert-service.ts'
 import { HTTP_KEY, httpLabels } from '../../../../compose/http-labels.ts'
+import type { Named } from '../../../../compose/model-parts.ts'
 import type { ServiceModel } from '../../../../compose/model-service.ts'
 import type { StackModel } from '../../../../compose/model.ts'
-import type { PreviewHost } from './preview-hosts.ts'
-import { withPreviewImages } from './preview-images.ts'
-import { PreviewLabels } from './preview-labels.ts'
-import { previewConfigs, previewNetworks, previewSecrets, previewVolumes } from './preview-objects.ts'
-import { PreviewRoutes } from './preview-routes.ts'
-import { mapValues, PreviewScope, type PreviewPlan } from './preview-scope.ts'
-import { previewService } from './preview-service.ts'
+import { mapValues, omit, PreviewContext, type PreviewPlan } from './context.ts'
+import type { PreviewHost } from './hosts.ts'
+import { PreviewLabels } from './labels.ts'
+import { previewConfigs, previewNetworks, previewSecrets, previewVolumes } from './objects.ts'
+import { PreviewRoutes } from './routes.ts'
+import { previewService } from './service.ts'
 
 /** The managers' limit for the name of a service. */
 const NAME_MAX = 63
@@ -21,7 +23,7 @@ export interface PreviewModel {
   /** By service, in the order of the file. */
   readonly hosts: ReadonlyMap<string, readonly PreviewHost[]>
   /** Services whose first route has no HTTPS. */
-  readonly plainServices: readonly string[]
+  readonly httpOnlyServices: readonly string[]
 }
 
 /**
@@ -29,42 +31,42 @@ export interface PreviewModel {
  * @throws ShoalError `bad-stack-file` with all that would reach production
  */
 export function previewModel(model: StackModel, plan: PreviewPlan): PreviewModel {
-  const scope = new PreviewScope(model, plan)
-  const routes = new PreviewRoutes(scope)
-  const labels = new PreviewLabels(scope, routes)
-  const services = mapValues(model.services, (service, name) => previewService(scope, name, labels.of(name, service)))
+  const context = new PreviewContext(model, plan)
+  const routes = new PreviewRoutes(context)
+  const labels = new PreviewLabels(context, routes)
+  const services = mapValues(model.services, (service, name) => previewService(context, name, labels.of(name, service)))
   const next = {
     ...model,
-    name: scope.stack,
-    services: withPreviewImages(scope, services),
-    networks: previewNetworks(scope),
-    volumes: previewVolumes(scope),
-    secrets: previewSecrets(scope),
-    configs: previewConfigs(scope),
+    name: context.stack,
+    services: withPreviewImages(context, services),
+    networks: previewNetworks(context),
+    volumes: previewVolumes(context),
+    secrets: previewSecrets(context),
+    configs: previewConfigs(context),
   }
-  checkNames(scope, next)
-  scope.throwAny()
-  tellMentions(scope, routes)
+  checkNames(context, next)
+  context.throwIfErrors()
+  noteProductionHosts(context, routes)
   return {
-    stack: scope.stack,
-    model: { ...next, warnings: [...model.warnings, ...scope.notes] },
+    stack: context.stack,
+    model: { ...next, warnings: [...model.warnings, ...context.notes] },
     hosts: routes.served,
-    plainServices: Object.entries(services).flatMap(([name, service]) => (isPlain(service) ? name : [])),
+    httpOnlyServices: Object.entries(services).flatMap(([name, service]) => (isHttpOnly(service) ? name : [])),
   }
 }
 
-function isPlain(service: ServiceModel): boolean {
+function isHttpOnly(service: ServiceModel): boolean {
   const own = Object.fromEntries(httpLabels(service[HTTP_KEY]).map(({ name, value }) => [name, value]))
   const read = orReason(() => readHttpRoutes({ ...service.labels, ...service.deploy?.labels, ...own }, { ports: [80] }))
   return typeof read !== 'string' && read.routes[0]?.tls === 'off'
 }
 
-function checkNames(scope: PreviewScope, model: StackModel): void {
+function checkNames(context: PreviewContext, model: StackModel): void {
   for (const kind of ['services', 'networks', 'secrets', 'configs'] as const)
     for (const key of Object.keys(model[kind])) {
-      const name = `${scope.stack}_${key}`
+      const name = `${context.stack}_${key}`
       if (name.length > NAME_MAX)
-        scope.refuse(
+        context.addError(
           [kind, key],
           `its name ${name} has more than ${NAME_MAX} characters; give the preview a shorter one`,
         )
@@ -72,9 +74,51 @@ function checkNames(scope: PreviewScope, model: StackModel): void {
 }
 
 /** A variable may be meant to lead to production, so it is not rewritten. */
-function tellMentions(scope: PreviewScope, routes: PreviewRoutes): void {
-  for (const [name, { environment, build }] of Object.entries(scope.model.services))
+function noteProductionHosts(context: PreviewContext, routes: PreviewRoutes): void {
+  for (const [name, { environment, build }] of Object.entries(context.model.services))
     for (const [variable, value] of Object.entries({ ...build?.args, ...environment }))
       if (routes.mentionedIn((value ?? '').replace(/[\w.+-]+@[\w.-]+$/, '')).length > 0)
-        scope.tell("production's host name, where ${SHOAL_PREVIEW_URL} may be meant", `${variable} of ${name}`)
+        context.noteChange("production's host name, where ${SHOAL_PREVIEW_URL} may be meant", `${variable} of ${name}`)
+}
+
+/** Gives built images names of the preview's own, also where other services run or mount them. */
+function withPreviewImages(context: PreviewContext, services: Named<ServiceModel>): Named<ServiceModel> {
+  const nameOf = (service: string): string =>
+    withPreviewMark(`${sanitizeName(context.stack)}_${sanitizeName(service)}`, context.plan.id)
+  const renamed = new Map(
+    Object.entries(services).flatMap(([name, { build, image }]) =>
+      build === undefined
+        ? []
+        : [image ?? `${context.plan.of}_${name}`, ...(build.tags ?? [])].map(old => [familiarImage(old), nameOf(name)]),
+    ) as (readonly [string, string])[],
+  )
+  const next = (image: string): string => renamed.get(familiarImage(image)) ?? image
+  return mapValues(services, (service, name) => {
+    const { build, image, volumes } = service
+    return {
+      ...service,
+      ...(image !== undefined && { image: next(image) }),
+      ...(build && {
+        image: nameOf(name),
+        build: omit(
+          build,
+          key => key === 'tags' || (key === 'cache_to' && !context.isOverridden(['services', name, 'build', key])),
+        ),
+      }),
+      ...(volumes && {
+        volumes: volumes.map(mount =>
+          mount.type === 'image' ? { ...mount, source: next(mount.source ?? '') } : mount,
+        ),
+      }),
+    }
+  })
+}
+
+function sanitizeName(name: string): string {
+  return (
+    name
+      .toLowerCase()
+      .replace(/[^a-z0-9]+/g, '-')
+      .replace(/^-|-$/g, '') || 'x'
+  )
 }

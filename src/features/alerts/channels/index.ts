@@ -1,0 +1,99 @@
+import type { AlertMessage } from '../../../api/generated/alerts.ts'
+import type { Clock } from '../../../base/clock.ts'
+import { hasCode, messageOf } from '../../../base/errors.ts'
+import { plainOutput } from '../../../base/text/printable.ts'
+import { connectionFailure, type RequestFailure } from '../../../daemon/outbound/connection-error.ts'
+import { Network, type NetworkSettings } from '../../../daemon/outbound/network.ts'
+import type { SendAlert, SendFailure } from '../manager/delivery.ts'
+import type { ChannelKind } from '../model.ts'
+import { badAddress, isHttp, redactAddress, splitAddress, type Address } from './address.ts'
+import { withTitlesOnly } from './message-text.ts'
+import type { Destination, Provider } from './provider.ts'
+import { APPRISE } from './providers/apprise.ts'
+import { DISCORD } from './providers/discord.ts'
+import { HEARTBEAT } from './providers/heartbeat.ts'
+import { MAIL } from './providers/mail.ts'
+import { NTFY } from './providers/ntfy.ts'
+import { SLACK } from './providers/slack.ts'
+import { TELEGRAM } from './providers/telegram.ts'
+import { WEBHOOK } from './providers/webhook.ts'
+
+const QUOTE_LENGTH_MAX = 200
+/** The first that owns an address gets it. */
+const PROVIDERS: Readonly<Record<ChannelKind, Provider>> = {
+  slack: SLACK,
+  discord: DISCORD,
+  telegram: TELEGRAM,
+  ntfy: NTFY,
+  mail: MAIL,
+  heartbeat: HEARTBEAT,
+  webhook: WEBHOOK,
+  apprise: APPRISE,
+}
+const KINDS = Object.keys(PROVIDERS) as readonly ChannelKind[]
+
+export function createChannelSender(settings: NetworkSettings, clock: Clock): SendAlert {
+  const shared = new Network(settings)
+  return async ({ address: text, kind, signingKey }, message, signal, isOutdated) => {
+    const network = isOutdated === undefined ? shared : new Network(settings, isOutdated)
+    const done = new AbortController()
+    const end = (): void => done.abort(signal.reason)
+    signal.throwIfAborted()
+    signal.addEventListener('abort', end)
+    try {
+      const { address, destination } = parseChannel(text, kind)
+      const delivery = { signingKey, network, nowMs: clock.nowMs(), signal: done.signal }
+      const send = (text: AlertMessage): Promise<RequestFailure | undefined> =>
+        destination.send({ ...delivery, message: text }).catch((error: unknown) => connectionFailure(error))
+      const first = await send(message)
+      // A text that a filter dislikes must not keep back all messages after it.
+      const brief = first?.isContentRejected === true ? withTitlesOnly(message) : undefined
+      const failure = brief === undefined ? first : await send(brief)
+      if (failure === undefined) return undefined
+      signal.throwIfAborted()
+      return toSendFailure(failure, address)
+    } catch (error) {
+      // A later version has stored it.
+      if (hasCode(error, 'bad-channel')) return { error: messageOf(error), isRefusal: true }
+      throw error
+    } finally {
+      signal.removeEventListener('abort', end)
+      // Closes the connections.
+      done.abort()
+    }
+  }
+}
+
+function toSendFailure(
+  { error, serverMessage = '', remedy, retryAfterMs, isRefusal }: RequestFailure,
+  address: Address,
+): SendFailure {
+  const quote = plainOutput(redactAddress(serverMessage, address)).slice(0, QUOTE_LENGTH_MAX).replace(/\.$/, '')
+  return {
+    error: `${error}${quote === '' ? '' : `: ${quote}`}${remedy === undefined ? '' : `. ${remedy}`}`,
+    ...(retryAfterMs !== undefined && { retryAfterMs: Math.min(retryAfterMs, 2 ** 32) }),
+    isRefusal: isRefusal === true,
+  }
+}
+
+interface ParsedChannel {
+  readonly kind: ChannelKind
+  readonly address: Address
+  readonly destination: Destination
+}
+
+/**
+ * Stored addresses are read again for each message, so a form that was accepted once must stay so.
+ * @param given empty: the address decides
+ * @throws ShoalError `bad-channel` (invalid-argument)
+ */
+export function parseChannel(text: string, given = ''): ParsedChannel {
+  const address = splitAddress(text)
+  const detected = KINDS.find(kind => PROVIDERS[kind].matches(address))
+  const kind = given === '' ? detected : KINDS.find(each => each === given.toLowerCase())
+  if (kind === undefined) throw badAddress(`the kind is one of ${KINDS.join(', ')}`)
+  // Only a URL can be of several kinds.
+  const isWebKind = isHttp(address) && kind !== 'mail'
+  if (kind !== detected && kind !== 'apprise' && !isWebKind) throw badAddress(`this is no address of the kind ${kind}`)
+  return { kind, address, destination: PROVIDERS[kind].open(address) }
+}

@@ -1,0 +1,57 @@
+/** All other services, through the program apprise. */
+import { proxyEnvironment } from '../../../../daemon/config/proxy-file.ts'
+import type { RequestFailure } from '../../../../daemon/outbound/connection-error.ts'
+import { isStartError, runProgram } from '../../../../system/run-program.ts'
+import { badAddress, isHttp, redactAddress, type Address } from '../address.ts'
+import { composeText, levelOf } from '../message-text.ts'
+import type { Provider } from '../provider.ts'
+
+/** Short enough for most services; apprise cuts for the others. */
+const TEXT_LENGTH_MAX = 2_000
+const TYPES = { critical: 'failure', warning: 'warning', resolved: 'success', test: 'info' }
+const INSTALL = 'Install it on every manager: apt-get install apprise'
+
+export const APPRISE: Provider = {
+  matches: address => !isHttp(address),
+  open: address => ({
+    send: async ({ message, network, signal }) => {
+      const { title, body } = composeText(message, each => each.body.length <= TEXT_LENGTH_MAX)
+      const flags = [`--title=${title}`, `--notification-type=${TYPES[levelOf(message)]}`, '--input-format=text']
+      const trust = { REQUESTS_CA_BUNDLE: process.env['SSL_CERT_FILE'] }
+      const environment = { ...proxyEnvironment(await network.proxies()), ...trust }
+      return apprise(address, flags, { input: body, environment, signal })
+    },
+  }),
+}
+
+/** @throws ShoalError `bad-channel` if this host's apprise does not know the address */
+export async function checkWithApprise(address: Address, signal: AbortSignal): Promise<void> {
+  const failure = await apprise(address, ['--dry-run'], { input: 'test', environment: {}, signal })
+  if (failure === undefined) return
+  if (failure.remedy === INSTALL)
+    throw badAddress(`Shoal does not know this scheme, and apprise, which knows many more, is missing. ${INSTALL}`)
+  throw badAddress(
+    `neither Shoal nor apprise takes this address: ${redactAddress(failure.serverMessage ?? '', address)}`,
+  )
+}
+
+async function apprise(
+  { text }: Address,
+  flags: readonly string[],
+  options: { input: string; environment: Readonly<Record<string, string | undefined>>; signal: AbortSignal },
+): Promise<RequestFailure | undefined> {
+  // Not as an argument, which every user of the host can read.
+  const environment = { ...options.environment, PATH: process.env['PATH'], LANG: 'C.UTF-8', APPRISE_URLS: text }
+  try {
+    const { status, stdout, stderr } = await runProgram(['apprise', '-v', ...flags], { ...options, environment })
+    if (status === 0) return undefined
+    const lines = `${stdout}\n${stderr}`.split('\n').filter(line => line.trim() !== '')
+    const reasons = lines.flatMap(line => / - (?:WARNING|ERROR) - (.*)/.exec(line)?.[1] ?? [])
+    // It prints addresses in a form of its own, with only some of their secrets hidden.
+    const serverMessage = (reasons[0] ?? lines.at(-1) ?? '').replace(/\S+:\/\/\S+/g, '***')
+    return { error: `apprise has failed with status ${status}`, serverMessage }
+  } catch (error) {
+    if (!isStartError(error)) throw error
+    return { error: 'apprise is not installed', remedy: INSTALL }
+  }
+}

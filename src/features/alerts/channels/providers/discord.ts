@@ -1,0 +1,54 @@
+import { httpFailure, isInsecureUrl, sendRequest, withRetryAfter } from '../../../../daemon/outbound/http-request.ts'
+import { badAddress, isHttp, parseHttpUrl, rejectUnknownOptions, type Address } from '../address.ts'
+import { composeText, type MessageText } from '../message-text.ts'
+import type { Provider } from '../provider.ts'
+
+const CONTENT_LENGTH_MAX = 2_000
+const SUPPRESS_EMBEDS = 1 << 2
+/** Markup anywhere, links, emoji and mentions; then headings and lists at the start of a line. */
+const MARKUP = /[\\*_~`|<>[\]:@]|(?<=^\s*)[#+-]|(?<=^\s*\d+)\./gm
+const WEBHOOK_GONE = 'The webhook was deleted, or its URL is not complete: copy it again'
+const REMEDIES = { 401: WEBHOOK_GONE, 404: WEBHOOK_GONE }
+const ADDRESS_HINT = "use the webhook's URL, discord://ID/TOKEN or discord://TOKEN@ID"
+
+export const DISCORD: Provider = {
+  matches: ({ scheme, text }) => scheme === 'discord' || /^https:\/\/(\w+\.)?discord(app)?\.(com|gg)\//i.test(text),
+  open: address => {
+    const url = urlOf(address)
+    return {
+      isInsecure: isInsecureUrl(url),
+      send: async delivery => {
+        const content = contentOf(composeText(delivery.message, each => contentOf(each).length <= CONTENT_LENGTH_MAX))
+        const body = JSON.stringify({ content, allowed_mentions: { parse: [] }, flags: SUPPRESS_EMBEDS })
+        const response = await sendRequest(delivery, url, { body })
+        const failure = httpFailure(response, delivery.nowMs, {
+          serverMessage: response.json['message'],
+          remedies: REMEDIES,
+        })
+        return withRetryAfter(failure, response.json['retry_after'])
+      },
+    }
+  },
+}
+
+function urlOf(address: Address): URL {
+  rejectUnknownOptions(address, ['thread_id', 'thread', 'wait'])
+  const url = isHttp(address) ? parseHttpUrl(address.text) : fromShortForm(address)
+  // The suffixes take the formats of other services.
+  const path = /^\/api(?:\/v\d+)?\/webhooks\/\d+\/[\w-]+(?=(?:\/slack|\/github)?\/?$)/.exec(url.pathname)?.[0]
+  if (path === undefined) throw badAddress(`this is no webhook of Discord: ${ADDRESS_HINT}`)
+  const thread = address.options.get('thread_id') ?? address.options.get('thread')
+  url.pathname = path
+  // Without wait, Discord answers before it has stored the message, and hides a failure.
+  url.search = new URLSearchParams({ wait: 'true', ...(thread !== undefined && { thread_id: thread }) }).toString()
+  return url
+}
+
+function fromShortForm({ body }: Address): URL {
+  const path = body.replace(/^([\w-]+)@(\d+)\/?$/, '$2/$1')
+  return parseHttpUrl(`https://discord.com/api/webhooks/${path}`)
+}
+
+function contentOf({ title, body }: MessageText): string {
+  return `**${title.trim().replace(MARKUP, '\\$&')}**\n${body.replace(MARKUP, '\\$&')}`
+}

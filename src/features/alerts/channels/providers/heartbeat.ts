@@ -1,0 +1,27 @@
+import { httpFailure, isInsecureUrl, sendRequest } from '../../../../daemon/outbound/http-request.ts'
+import { parseHttpUrl } from '../address.ts'
+import type { Provider } from '../provider.ts'
+
+/** healthchecks.io, a server of one's own with that program, and a push monitor of Uptime Kuma. */
+const KNOWN_PING_URL = /^https?:\/\/(hc-ping\.com\/|.*\/ping\/[\da-f-]{36}\/?$|.*\/api\/push\/\w+\/?(\?|$))/i
+const REMEDY = 'The check is deleted or paused, or its URL is not complete'
+
+export const HEARTBEAT: Provider = {
+  matches: ({ text }) => KNOWN_PING_URL.test(text),
+  open: ({ text }) => {
+    const url = parseHttpUrl(text)
+    return {
+      isInsecure: isInsecureUrl(url),
+      send: async delivery => {
+        const response = await sendRequest(delivery, url)
+        const failure = httpFailure(response, delivery.nowMs, {
+          serverMessage: response.json['msg'],
+          remedies: { 404: REMEDY },
+        })
+        // healthchecks.io says this with status 200.
+        const isUnknown = response.text.startsWith('OK (not found)') || response.json['ok'] === false
+        return failure ?? (isUnknown ? { error: 'the server does not know this check', remedy: REMEDY } : undefined)
+      },
+    }
+  },
+}

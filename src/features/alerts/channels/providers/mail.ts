@@ -1,0 +1,194 @@
+import type { SMTPTransportOptions } from 'nodemailer'
+import type { RequestFailure } from '../../../../daemon/outbound/connection-error.ts'
+import { isLoopback, percentDecode } from '../../../../daemon/outbound/network.ts'
+import { badAddress, rejectUnknownOptions, type Address } from '../address.ts'
+import { composeText } from '../message-text.ts'
+import type { Delivery, Provider } from '../provider.ts'
+
+/** Shorter than a test waits, so that it can name this cause. */
+const GREETING_TIMEOUT_MS = 12_000
+const RECIPIENTS_MAX = 20
+const MAILBOX = /^[^\s@<>,;"]+@[^\s@<>,;"]+$/
+const HOST_PORT_PATH = /^(\[[\da-f:]+\]|[\w.-]+)(?::(\d{1,5}))?((?:\/[^/@]+@[^/@]+)*)\/?$/i
+const OPTIONS = ['to', 'from', 'name', 'user', 'pass', 'smtp', 'mode', 'encryption', 'usestarttls']
+/** The names that shoutrrr has for the same. */
+const ALIASES: Readonly<Record<string, string>> = {
+  toaddresses: 'to',
+  fromaddress: 'from',
+  fromname: 'name',
+  starttls: 'usestarttls',
+}
+/** For apprise's form, which names the domain of the account. */
+const SERVERS: Readonly<Record<string, string>> = {
+  'gmail.com': 'smtp.gmail.com',
+  'fastmail.com': 'smtp.fastmail.com',
+  'icloud.com': 'smtp.mail.me.com',
+  'yahoo.com': 'smtp.mail.yahoo.com',
+  'zoho.com': 'smtp.zoho.com',
+}
+const MODES: Readonly<Record<string, Encryption>> = {
+  ssl: 'tls',
+  implicittls: 'tls',
+  starttls: 'starttls',
+  explicittls: 'starttls',
+  insecure: 'none',
+  none: 'none',
+}
+const ADDRESS_HINT = 'smtp://USER:PASSWORD@SERVER:PORT?from=SENDER&to=RECIPIENT'
+
+/** Of nodemailer. */
+interface SmtpError extends Error {
+  readonly code?: string
+  readonly command?: string
+  readonly response?: string
+  readonly responseCode?: number
+}
+
+export const MAIL: Provider = {
+  matches: ({ scheme }) => /^(smtp|mailto)s?$/.test(scheme),
+  open: address => {
+    const settings = readMailAddress(address)
+    return {
+      isInsecure: settings.encryption === 'none' && !isLoopback(settings.host),
+      send: delivery => sendMail(settings, delivery),
+    }
+  },
+}
+
+async function sendMail(
+  settings: MailSettings,
+  { message, network, signal }: Delivery,
+): Promise<RequestFailure | undefined> {
+  const { host, port, encryption, login, from, to } = settings
+  const { createTransport } = await import('nodemailer')
+  const socket = await network.connect(host, port, signal)
+  const options: SMTPTransportOptions = {
+    ...{ host, port, greetingTimeout: GREETING_TIMEOUT_MS },
+    ...(login && { auth: login, forceAuth: true }),
+    connection: encryption === 'tls' ? await network.secure(socket, host, signal) : socket,
+    secure: encryption === 'tls',
+    secured: encryption === 'tls',
+    requireTLS: encryption === 'starttls',
+    ignoreTLS: encryption === 'none',
+    tls: { secureContext: await network.trust() },
+  }
+  const { title, body } = composeText(message)
+  try {
+    const { rejected } = await createTransport(options).sendMail({
+      ...{ from, to: [...to], subject: `[Shoal] ${title}`, text: `${body}\n`, date: new Date(message.atMs), signal },
+      // The same for each attempt, so that a mailbox can drop a repetition.
+      messageId: `<${message.id}@${from.address.replace(/.*@/, '')}>`,
+      headers: { 'Auto-Submitted': 'auto-generated', 'X-Auto-Response-Suppress': 'All' },
+    })
+    // Another attempt would reach the others again, so only a test fails for that.
+    if (rejected.length === 0 || message.news.length > 0) return undefined
+    const positions = rejected.map(each => to.indexOf(each) + 1).join(', ')
+    return {
+      error: `the server refuses recipient ${positions} of ${to.length}; the others get the mail`,
+      isRefusal: true,
+    }
+  } catch (error) {
+    signal.throwIfAborted()
+    return smtpFailure(error as SmtpError)
+  }
+}
+
+function smtpFailure({ code, command, message, response, responseCode = 0 }: SmtpError): RequestFailure {
+  const refusal = { serverMessage: response ?? message, isRefusal: responseCode >= 500 }
+  if (code === 'EAUTH')
+    return { ...refusal, error: 'the server refuses the login', remedy: 'Some providers want a password for apps' }
+  if (command === 'STARTTLS' && response !== undefined)
+    return { ...refusal, error: 'the server has no STARTTLS', remedy: 'To send without encryption, add mode=insecure' }
+  if (/greeting never received/i.test(message))
+    return { error: 'the server does not greet', remedy: 'If this port begins with TLS, use smtps://' }
+  if (command === 'MAIL FROM')
+    return { ...refusal, error: 'the server refuses the sender', remedy: 'Set it with from=' }
+  if (command === 'RCPT TO') return { ...refusal, error: 'the server refuses the recipients' }
+  if (command === 'DATA')
+    return { ...refusal, error: 'the server refuses the mail', isContentRejected: refusal.isRefusal }
+  const remedy = /certificate/i.test(message) ? "Every manager must trust the server's authority" : undefined
+  return { ...refusal, error: 'the talk with the mail server has failed', remedy }
+}
+
+/** offered: STARTTLS if the server has it. */
+type Encryption = 'tls' | 'starttls' | 'offered' | 'none'
+
+interface MailSettings {
+  readonly host: string
+  readonly port: number
+  readonly encryption: Encryption
+  readonly login: { readonly user: string; readonly pass: string } | undefined
+  readonly from: { readonly name: string; readonly address: string }
+  readonly to: readonly string[]
+}
+
+/** @throws ShoalError `bad-channel` */
+export function readMailAddress(address: Address): MailSettings {
+  const options = new Map([...address.options].map(([name, value]) => [lookup(ALIASES, name) ?? name, value]))
+  rejectUnknownOptions({ ...address, options }, OPTIONS)
+  const isAccount = address.scheme.startsWith('mailto')
+  const { userinfo, domain, port, inPath } = splitBody(address.body, isAccount)
+  const [name = '', ...rest] = userinfo.split(':')
+  const known = isAccount && !options.has('smtp') ? lookup(SERVERS, domain.toLowerCase()) : undefined
+  const given = options.get('user') ?? percentDecode(name)
+  const account = given.includes('@') ? given : isAccount && given !== '' ? `${given}@${domain}` : undefined
+  const pass = options.get('pass') ?? percentDecode(rest.join(':'))
+  const login = pass === '' ? undefined : { user: known === undefined ? given : (account ?? given), pass }
+  if (login?.user === '') throw badAddress(`a password needs its user: ${ADDRESS_HINT}`)
+  const host = options.get('smtp') ?? known ?? domain
+  const encryption = encryptionOf(address.scheme, options, { host, port, hasLogin: login !== undefined })
+  const to = recipientsOf([...inPath, options.get('to') ?? ''], account)
+  const usualPort = encryption === 'tls' ? 465 : encryption === 'starttls' ? 587 : 25
+  return { host, port: port ?? usualPort, encryption, login, from: senderOf(options, account ?? to[0]), to }
+}
+
+/** A user's name and a password may have an @ too, so the server follows the first @ after which the rest fits. */
+function splitBody(body: string, hasRecipients: boolean) {
+  for (const at of [-1, ...[...body.matchAll(/@/g)].map(({ index }) => index)]) {
+    const [, host, digits, path = ''] = HOST_PORT_PATH.exec(body.slice(at + 1)) ?? []
+    if (host === undefined || (path !== '' && !hasRecipients)) continue
+    const port = digits === undefined ? undefined : Number(digits)
+    if (port === 0 || (port ?? 0) > 65_535) break
+    const domain = host.replace(/^\[|\]$/g, '')
+    return { userinfo: body.slice(0, Math.max(at, 0)), domain, port, inPath: path.split('/').map(percentDecode) }
+  }
+  throw badAddress(`the address lacks a valid server or port: ${ADDRESS_HINT}`)
+}
+
+function encryptionOf(
+  scheme: string,
+  options: ReadonlyMap<string, string>,
+  server: { readonly host: string; readonly port: number | undefined; readonly hasLogin: boolean },
+): Encryption {
+  const named = (options.get('mode') ?? options.get('encryption') ?? 'auto').toLowerCase()
+  const mode = lookup(MODES, named)
+  if (mode !== undefined) return mode
+  if (named !== 'auto') throw badAddress('the option mode is ssl, starttls or insecure')
+  if (server.port === 465 || (scheme === 'smtps' && server.port !== 587)) return 'tls'
+  if (/^(no|false|0)$/i.test(options.get('usestarttls') ?? '')) return 'none'
+  // A password never goes out in the clear unless the address says so.
+  if (server.hasLogin || scheme.endsWith('s') || options.has('usestarttls')) return 'starttls'
+  // A relay on the same host has a certificate that it has signed itself.
+  return isLoopback(server.host) ? 'none' : 'offered'
+}
+
+function recipientsOf(lists: readonly string[], account: string | undefined): readonly string[] {
+  const named = lists.flatMap(list => list.split(/[,;\s]+/)).filter(each => each !== '')
+  const to = named.length === 0 && account !== undefined ? [account] : named
+  if (to.length === 0)
+    throw badAddress(`the address lacks a recipient; put it in quotes, since a shell cuts it at &: ${ADDRESS_HINT}`)
+  if (to.length > RECIPIENTS_MAX) throw badAddress(`a channel has at most ${RECIPIENTS_MAX} recipients`)
+  if (!to.every(each => MAILBOX.test(each))) throw badAddress('a recipient is no mail address')
+  return to
+}
+
+function senderOf(options: ReadonlyMap<string, string>, otherwise = ''): MailSettings['from'] {
+  const from = options.get('from') ?? otherwise
+  const [, shown = '', address = from] = /^"?(.*?)"?\s*<(.*)>$/.exec(from) ?? []
+  if (!MAILBOX.test(address)) throw badAddress('the option from is no mail address')
+  return { name: options.get('name') ?? (shown || 'Shoal'), address }
+}
+
+function lookup<T>(table: Readonly<Record<string, T>>, key: string): T | undefined {
+  return Object.hasOwn(table, key) ? table[key] : undefined
+}

@@ -1,0 +1,73 @@
+import { httpFailure, isInsecureUrl, sendRequest } from '../../../../daemon/outbound/http-request.ts'
+import { percentDecode } from '../../../../daemon/outbound/network.ts'
+import { badAddress, isHttp, parseHttpUrl, rejectUnknownOptions, type Address } from '../address.ts'
+import { composeText, levelOf, type MessageText } from '../message-text.ts'
+import type { Provider } from '../provider.ts'
+
+/** A longer message becomes an attachment. Its JSON may be twice as long. */
+const MESSAGE_BYTES_MAX = 4_096
+const TOPIC = /^[\w-]{1,64}$/
+/** Tags that ntfy shows as emoji. Priority 3 is the default, and 2 makes no sound. */
+const LEVEL_STYLES = {
+  critical: { priority: 4, tags: ['rotating_light'] },
+  warning: { priority: 3, tags: ['warning'] },
+  resolved: { priority: 2, tags: ['white_check_mark'] },
+  test: { priority: 3, tags: [] },
+}
+const LOGIN =
+  'The topic needs a login with the right to write: ntfy://USER:PASSWORD@HOST/TOPIC or ntfy://TOKEN@HOST/TOPIC'
+const REMEDIES = { 401: LOGIN, 403: LOGIN }
+
+export const NTFY: Provider = {
+  matches: ({ scheme, text }) => /^ntfys?$/.test(scheme) || /^https?:\/\/([^/]*@)?ntfy[.:/]/i.test(text),
+  open: address => {
+    rejectUnknownOptions(address, ['token', 'auth', 'scheme'])
+    const { url, topic } = topicOf(isHttp(address) ? parseHttpUrl(address.text) : fromShortForm(address))
+    const headers = authHeaders(address, url)
+    return {
+      isInsecure: isInsecureUrl(url),
+      send: async delivery => {
+        // As JSON, a title needs no encoding for a header. Markdown is off unless it is asked for.
+        const json = ({ title, body }: MessageText): string =>
+          JSON.stringify({ topic, title, message: body, ...LEVEL_STYLES[levelOf(delivery.message)] })
+        const text = composeText(delivery.message, each => Buffer.byteLength(json(each)) <= MESSAGE_BYTES_MAX)
+        const response = await sendRequest(delivery, url, { body: json(text), headers })
+        const failure = httpFailure(response, delivery.nowMs, {
+          serverMessage: response.json['error'],
+          remedies: REMEDIES,
+        })
+        // Such as the login page of a proxy.
+        return failure ?? (response.json['id'] === undefined ? { error: 'the answer is not that of ntfy' } : undefined)
+      },
+    }
+  },
+}
+
+/** ntfy:// is plain for apprise, and TLS for shoutrrr. Here it is plain only where no public certificate can be. */
+function fromShortForm({ scheme, body, options }: Address): URL {
+  const [, login = '', hostAndPath = ''] = /^(.*@)?(.*?)\/?$/.exec(body) ?? []
+  if (!hostAndPath.includes('/') && !/[.:]/.test(hostAndPath))
+    return parseHttpUrl(`https://${login}ntfy.sh/${hostAndPath}`)
+  const isLocal = /^([^./]+|[\d.]+(:\d+)?|[^/]+:80)\//.test(hostAndPath) && !/^[^/]+:443\//.test(hostAndPath)
+  return parseHttpUrl(
+    `${options.get('scheme') ?? (scheme === 'ntfy' && isLocal ? 'http' : 'https')}://${login}${hostAndPath}`,
+  )
+}
+
+function topicOf(url: URL): { readonly url: URL; readonly topic: string } {
+  const [topic = '', ...others] = url.pathname.split('/').filter(part => part !== '')
+  if (others.length > 0) throw badAddress('a channel has one topic: add a channel for each')
+  if (!TOPIC.test(topic)) throw badAddress('the address must end in a topic of at most 64 letters, digits, - and _')
+  return { url: new URL('/', url), topic }
+}
+
+/** A user with a password stays in the URL. */
+function authHeaders({ options }: Address, { username, password }: URL): Readonly<Record<string, string>> {
+  const auth = options.get('auth') ?? ''
+  const token = options.get('token') ?? (password === '' ? percentDecode(username) : '')
+  // ntfy's own option has the whole header in base64, and that of apprise only names the method.
+  const header = /^(token|basic|)$/.test(auth) ? token && `Bearer ${token}` : Buffer.from(auth, 'base64').toString()
+  if (header === '') return {}
+  if (!/^(Bearer|Basic) [!-~]+$/.test(header)) throw badAddress('the token or the option auth is not valid')
+  return { authorization: header }
+}

@@ -1,0 +1,68 @@
+import { httpFailure, isInsecureUrl, sendRequest } from '../../../../daemon/outbound/http-request.ts'
+import { percentDecode } from '../../../../daemon/outbound/network.ts'
+import { badAddress, isHttp, parseHttpUrl, rejectUnknownOptions, type Address } from '../address.ts'
+import { composeText, type MessageText } from '../message-text.ts'
+import type { Destination, Provider } from '../provider.ts'
+
+/** Slack splits longer texts. */
+const TEXT_LENGTH_MAX = 4_000
+/** Without these, Slack reads markup, makes links, and fetches them. It finds @names only if it is asked to. */
+const AS_TEXT = { mrkdwn: false, parse: 'none', unfurl_links: false, unfurl_media: false }
+const WEBHOOK_GONE = 'The webhook is disabled or removed, or its channel is: make a new one'
+const REMEDIES = { 403: WEBHOOK_GONE, 404: WEBHOOK_GONE, 410: WEBHOOK_GONE }
+const ADDRESS_HINT = 'use the URL of an incoming webhook, slack://T…/B…/TOKEN, or slack://xoxb-TOKEN/CHANNEL'
+
+export const SLACK: Provider = {
+  matches: address => address.scheme === 'slack' || /^https:\/\/hooks\.slack(-gov)?\.com\//i.test(address.text),
+  open: address => (isHttp(address) ? webhookAt(address.text) : fromShortForm(address)),
+}
+
+function webhookAt(text: string): Destination {
+  const url = parseHttpUrl(text)
+  if (url.hostname.startsWith('hooks.slack') && !/^\/services(\/\w+){3}\/?$/.test(url.pathname))
+    throw badAddress(
+      `this is not the whole URL of an incoming webhook of Slack (workflows take other data): ${ADDRESS_HINT}`,
+    )
+  return toSlack(url)
+}
+
+function fromShortForm(address: Address): Destination {
+  rejectUnknownOptions(address, [])
+  const body = percentDecode(address.body).replace(/\/$/, '')
+  const [, ...parts] = /^(?:hook:)?(T\w+)[/-](B\w+)[/-](\w+)(?:@webhook)?$/.exec(body) ?? []
+  if (parts.length > 0) return webhookAt(`https://hooks.slack.com/services/${parts.join('/')}`)
+  const [, type, token, channel] = /^(xox[bp])[:-]([\w-]+)[/@](#?[\w.-]+)$/.exec(body) ?? []
+  if (channel === undefined) throw badAddress(`this is no address of one channel of Slack: ${ADDRESS_HINT}`)
+  return toSlack(new URL('https://slack.com/api/chat.postMessage'), { token: `${type}-${token}`, channel })
+}
+
+function toSlack(url: URL, bot?: { readonly token: string; readonly channel: string }): Destination {
+  return {
+    isInsecure: isInsecureUrl(url),
+    send: async delivery => {
+      const text = textOf(composeText(delivery.message, each => textOf(each).length <= TEXT_LENGTH_MAX))
+      const response = await sendRequest(delivery, url, {
+        body: JSON.stringify({ text, ...AS_TEXT, channel: bot?.channel }),
+        ...(bot && { headers: { authorization: `Bearer ${bot.token}` } }),
+      })
+      const failure = httpFailure(response, delivery.nowMs, {
+        serverMessage: response.json['error'],
+        remedies: REMEDIES,
+      })
+      // The Web API refuses with status 200.
+      if (failure !== undefined || response.json['ok'] !== false) return failure
+      const remedy = 'The app needs a valid token with the scope chat:write, and must be in the channel'
+      return {
+        error: 'Slack refuses the message',
+        serverMessage: String(response.json['error']),
+        remedy,
+        isRefusal: true,
+      }
+    },
+  }
+}
+
+/** These three make mentions and links even without markup. */
+function textOf({ title, body }: MessageText): string {
+  return `${title}\n${body}`.replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('>', '&gt;')
+}

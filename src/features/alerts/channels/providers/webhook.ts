@@ -1,0 +1,68 @@
+/** JSON for programs, signed as the Standard Webhooks specification says. */
+import type { AlertMessage } from '../../../../api/generated/alerts.ts'
+import { httpFailure, isInsecureUrl, sendRequest } from '../../../../daemon/outbound/http-request.ts'
+import { hmacSha256 } from '../../../../system/sha256.ts'
+import type { Notification } from '../../model.ts'
+import { isHttp, parseHttpUrl, rejectUnknownOptions, type Address } from '../address.ts'
+import { composeText, levelOf } from '../message-text.ts'
+import type { Provider } from '../provider.ts'
+
+/** Those of apprise and shoutrrr. */
+const SCHEMES: Readonly<Record<string, string>> = {
+  json: 'http',
+  jsons: 'https',
+  generic: 'https',
+  'generic+http': 'http',
+  'generic+https': 'https',
+}
+
+export const WEBHOOK: Provider = {
+  matches: address => isHttp(address) || Object.hasOwn(SCHEMES, address.scheme),
+  open: address => {
+    const url = urlOf(address)
+    return {
+      isInsecure: isInsecureUrl(url),
+      send: async delivery => {
+        const { message, signingKey, nowMs } = delivery
+        const body = JSON.stringify(payloadOf(message))
+        const headers = signedHeaders(signingKey, message.id, Math.floor(nowMs / 1000), body)
+        return httpFailure(await sendRequest(delivery, url, { body, headers }), nowMs)
+      },
+    }
+  },
+}
+
+export function signedHeaders(key: Uint8Array, id: string, seconds: number, body: string): Record<string, string> {
+  const signature = hmacSha256(key, `${id}.${seconds}.${body}`).toString('base64')
+  return { 'webhook-id': id, 'webhook-timestamp': String(seconds), 'webhook-signature': `v1,${signature}` }
+}
+
+function urlOf(address: Address): URL {
+  const { scheme, body, text } = address
+  if (!Object.hasOwn(SCHEMES, scheme)) return parseHttpUrl(text)
+  if (scheme.startsWith('generic+')) return parseHttpUrl(text.slice('generic+'.length))
+  // In these forms the query has settings of those programs, and is not the server's.
+  rejectUnknownOptions(address, [])
+  return parseHttpUrl(`${SCHEMES[scheme]}://${body}`)
+}
+
+function payloadOf(message: AlertMessage): unknown {
+  const { id, atMs, origin, news, dropped } = message
+  const { title, body } = composeText(message)
+  const level = levelOf(message)
+  return {
+    type: `alert.${level === 'test' || level === 'resolved' ? level : 'firing'}`,
+    timestamp: new Date(atMs).toISOString(),
+    data: { id, node: origin, title, text: body, dropped, alerts: news.map(alertOf) },
+  }
+}
+
+function alertOf({ change, trouble, endedMs, logLines }: Notification): unknown {
+  const { id, kind, severity, subject, sinceMs = 0, title, cause, remedy, isEvent } = trouble ?? {}
+  return {
+    ...{ id, status: change === 'resolved' ? 'resolved' : 'firing', kind, severity, event: isEvent, subject },
+    ...{ title, cause, remedy, since: new Date(sinceMs).toISOString() },
+    ...(change === 'resolved' && { ended: new Date(endedMs).toISOString() }),
+    ...(logLines.length > 0 && { log: logLines }),
+  }
+}

@@ -1,0 +1,290 @@
+import type { FeatureParts, LeaderService } from '../../../../manager/feature/feature.ts'
+import type { Stored } from '../../../../manager/store/resource-kind.ts'
+import type { AlertChannel, AlertMessage } from '../../../api/generated/alerts.ts'
+import { delayAfter } from '../../../base/async/backoff.ts'
+import { TaskGroup } from '../../../base/async/task-group.ts'
+import { Wakeup } from '../../../base/async/wakeup.ts'
+import type { Clock } from '../../../base/clock.ts'
+import { POLL_INTERVAL_MS } from './evaluator.ts'
+import { createMessage, messageChannels, nextMessageFor, recordDelivered, trimOutbox } from './outbox.ts'
+import { CHANNEL, receivesMessages } from './records.ts'
+
+/** Managers first report what they have sent while there was no leader. */
+const START_AFTER_MS = POLL_INTERVAL_MS + 1_000
+/** Slack and Telegram take one message a second. */
+export const SEND_INTERVAL_MS = 1_000
+const HEARTBEAT_MS = 60_000
+const RETRY = { baseMs: 2_000, maxMs: 60_000 }
+const REFUSED_RETRY = { baseMs: 15_000, maxMs: 600_000 }
+const RETRY_AFTER_MAX_MS = 3_600_000
+/** When messages have waited this long for every channel, the heartbeat stops: it is the last way to a person. */
+const ALL_FAILING_MS = 600_000
+const STORE_RETRY_MS = 5_000
+/** What the Standard Webhooks specification gives a receiver at most. */
+export const SEND_TIMEOUT_MS = 30_000
+
+/** Keeps one worker for each channel, so that none waits for another. */
+export class Dispatcher implements LeaderService {
+  readonly #deps: FeatureParts & SenderDeps
+  readonly #group: TaskGroup
+  readonly #running = new Map<string, { readonly worker: ChannelWorker; readonly stop: AbortController }>()
+  #isStarted = false
+
+  constructor(deps: FeatureParts & SenderDeps) {
+    this.#deps = deps
+    this.#group = new TaskGroup(deps.logger)
+  }
+
+  start(): void {
+    this.#group.run('deliveries', async signal => {
+      await this.#deps.clock.sleep(START_AFTER_MS, signal)
+      this.#isStarted = true
+      // Also finds what a write has changed whose caller had left.
+      for (; ; await this.#deps.clock.sleep(POLL_INTERVAL_MS, signal)) this.refresh()
+    })
+  }
+
+  /** Follows a change of channels or messages at once. */
+  refresh(): void {
+    if (!this.#isStarted || this.#group.signal.aborted) return
+    const names = this.#deps.store
+      .view()
+      .resourcesOfType(CHANNEL.type)
+      .map(({ name }) => name)
+    for (const name of this.#running.keys()) if (!names.includes(name)) this.stopWorker(name)
+    for (const name of names) (this.#running.get(name)?.worker ?? this.#startWorker(name)).wake()
+  }
+
+  /** Ends an attempt that is under way. A later channel of this name begins anew. */
+  stopWorker(name: string): void {
+    this.#running.get(name)?.stop.abort()
+    this.#running.delete(name)
+  }
+
+  workerOf(name: string): ChannelWorker {
+    return this.#running.get(name)?.worker ?? new ChannelWorker(this.#deps, name)
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    for (const name of this.#running.keys()) this.stopWorker(name)
+    await this.#group[Symbol.asyncDispose]()
+  }
+
+  #startWorker(name: string): ChannelWorker {
+    const running = { worker: new ChannelWorker(this.#deps, name), stop: new AbortController() }
+    this.#running.set(name, running)
+    this.#group.run('deliver alerts', async () => {
+      try {
+        await running.worker.run(running.stop.signal)
+      } catch (error) {
+        if (!running.stop.signal.aborted) throw error
+      } finally {
+        if (this.#running.get(name) === running) this.#running.delete(name)
+      }
+    })
+    return running.worker
+  }
+}
+
+/** The pause before the next attempt at a channel. */
+export function retryDelayMs(failures: number, { isRefusal, retryAfterMs = 0 }: SendFailure): number {
+  const backoffMs = delayAfter(failures, isRefusal === true ? REFUSED_RETRY : RETRY)
+  return Math.max(backoffMs, Math.min(retryAfterMs, RETRY_AFTER_MAX_MS))
+}
+
+/** Delivers the messages of one channel, in order, for one leadership. */
+class ChannelWorker {
+  /** Of a heartbeat, which would otherwise write to the store every minute. */
+  sentAtMs = 0
+  readonly #deps: FeatureParts & SenderDeps
+  readonly #name: string
+  readonly #wakeup: Wakeup
+  /** May be ahead of the store, while that takes no writes. */
+  #delivered = 0
+  #failures = 0
+  #dueMs = 0
+
+  constructor(deps: FeatureParts & SenderDeps, name: string) {
+    this.#deps = deps
+    this.#name = name
+    this.#wakeup = new Wakeup(deps.clock)
+  }
+
+  /** Looks for new messages. A pause after a failure goes on. */
+  wake(): void {
+    this.#wakeup.wake()
+  }
+
+  /** Ends a pause, after the channel has taken a test. */
+  resume(): void {
+    this.#failures = 0
+    this.#dueMs = 0
+    this.#wakeup.wake()
+  }
+
+  /** Ends when the channel is removed. */
+  async run(signal: AbortSignal): Promise<void> {
+    const { store, clock, logger } = this.#deps
+    const retryAfterMs = (CHANNEL.get(store.view(), this.#name)?.value.retryAtMs ?? 0) - clock.nowMs()
+    this.#pause(Math.min(retryAfterMs, RETRY_AFTER_MAX_MS))
+    for (;;) {
+      const channel = CHANNEL.get(store.view(), this.#name)
+      if (channel === undefined) return
+      const waitMs = this.#dueMs - clock.monotonicMs()
+      try {
+        if (waitMs > 0) await this.#wakeup.wait(signal, waitMs)
+        else if (receivesMessages(channel.value)) await this.#deliver(channel, signal)
+        else await this.#sendHeartbeat(channel.value, signal)
+      } catch (err) {
+        signal.throwIfAborted()
+        logger.warn('cannot store the state of a channel, will try again', { channel: this.#name, err })
+        this.#dueMs = Math.max(this.#dueMs, clock.monotonicMs() + STORE_RETRY_MS)
+      }
+    }
+  }
+
+  /** Stores the outcome of an attempt, unless the channel has another address by now. */
+  async recordAttempt(
+    tried: AlertChannel,
+    failure: SendFailure | undefined,
+    signal: AbortSignal,
+    sent?: AlertMessage,
+  ): Promise<void> {
+    const { store, clock } = this.#deps
+    const nowMs = clock.nowMs()
+    await store.update(tx => {
+      const channel = CHANNEL.get(tx, this.#name)?.value
+      if (channel?.address !== tried.address) return
+      if (failure === undefined) {
+        const delivered = Math.max(channel.delivered, this.#delivered)
+        const dropped = Math.max(0, channel.dropped - (sent?.dropped ?? 0))
+        const healthy = { sentAtMs: nowMs, failingSinceMs: 0, error: '', retryAtMs: 0 }
+        CHANNEL.put(tx, this.#name, { ...channel, ...healthy, delivered, dropped })
+        if (sent !== undefined) recordDelivered(tx, sent, this.#name)
+        trimOutbox(tx)
+      } else if (failure.error !== channel.error || failure.retryAfterMs !== undefined) {
+        const retryAtMs = failure.retryAfterMs === undefined ? 0 : nowMs + failure.retryAfterMs
+        const failingSinceMs = channel.failingSinceMs || nowMs
+        CHANNEL.put(tx, this.#name, { ...channel, failingSinceMs, error: failure.error, retryAtMs })
+      }
+    }, signal)
+  }
+
+  async #deliver(channel: Stored<AlertChannel>, signal: AbortSignal): Promise<void> {
+    if (this.#delivered > channel.value.delivered) return this.#saveCursor(signal)
+    const next = nextMessageFor(this.#deps.store.view(), channel)
+    if (next === undefined) return this.#wakeup.wait(signal)
+    const { sequence, message } = next
+    const failure = message && (await this.#send(channel.value, message, signal))
+    if (failure === undefined) this.#delivered = sequence
+    if (message !== undefined) await this.recordAttempt(channel.value, failure, signal, message)
+  }
+
+  async #saveCursor(signal: AbortSignal): Promise<void> {
+    await this.#deps.store.update(tx => {
+      const channel = CHANNEL.get(tx, this.#name)?.value
+      if (channel === undefined || channel.delivered >= this.#delivered) return
+      CHANNEL.put(tx, this.#name, { ...channel, delivered: this.#delivered })
+      trimOutbox(tx)
+    }, signal)
+  }
+
+  async #sendHeartbeat(channel: AlertChannel, signal: AbortSignal): Promise<void> {
+    const { clock } = this.#deps
+    if (this.#areAllChannelsStuck()) {
+      this.#pause(HEARTBEAT_MS)
+      return this.recordAttempt(channel, { error: 'paused, because no channel takes the waiting messages' }, signal)
+    }
+    const beganMs = clock.monotonicMs()
+    const failure = await this.#send(channel, createMessage('', 0, '', []), signal)
+    if (failure === undefined) {
+      this.#dueMs = beganMs + HEARTBEAT_MS
+      this.sentAtMs = clock.nowMs()
+      if (channel.sentAtMs > 0 && channel.failingSinceMs === 0) return
+    } else if (failure.retryAfterMs === undefined) this.#dueMs = Math.min(this.#dueMs, beganMs + HEARTBEAT_MS)
+    await this.recordAttempt(channel, failure, signal)
+  }
+
+  #areAllChannelsStuck(): boolean {
+    const { store, clock } = this.#deps
+    const channels = messageChannels(store.view())
+    const isStuck = (channel: Stored<AlertChannel>): boolean =>
+      channel.value.failingSinceMs > 0 &&
+      clock.nowMs() - channel.value.failingSinceMs >= ALL_FAILING_MS &&
+      nextMessageFor(store.view(), channel) !== undefined
+    return channels.length > 0 && channels.every(isStuck)
+  }
+
+  async #send(channel: AlertChannel, message: AlertMessage, signal: AbortSignal): Promise<SendFailure | undefined> {
+    const { logger } = this.#deps
+    const failure = await trySend(this.#deps, { channel, message }, signal)
+    this.#failures = failure === undefined ? 0 : this.#failures + 1
+    this.#pause(failure === undefined ? SEND_INTERVAL_MS : retryDelayMs(this.#failures, failure))
+    if (failure !== undefined && failure.error !== channel.error)
+      logger.warn('a channel of alerts fails, will try again', { channel: this.#name, reason: failure.error })
+    return failure
+  }
+
+  #pause(delayMs: number): void {
+    this.#dueMs = this.#deps.clock.monotonicMs() + delayMs
+  }
+}
+
+/** Why a channel has not taken a message. */
+export interface SendFailure {
+  /** For people. It has no part of the address. */
+  readonly error: string
+  /** The pause that the channel asks for. */
+  readonly retryAfterMs?: number
+  /** The channel has understood and said no, so a quick retry is in vain, and may lock the account. */
+  readonly isRefusal?: boolean
+}
+
+/**
+ * Sends one message to a channel; a heartbeat is only requested.
+ * @param isOutdated asked once the connection is open; if it says yes, the attempt fails and nothing is sent
+ * @returns undefined if the channel took it
+ * @throws only the signal's reason
+ */
+export type SendAlert = (
+  channel: AlertChannel,
+  message: AlertMessage,
+  signal: AbortSignal,
+  isOutdated?: () => Promise<boolean>,
+) => Promise<SendFailure | undefined>
+
+export interface SenderDeps {
+  readonly clock: Clock
+  readonly sendAlert: SendAlert | undefined
+}
+
+/** One attempt, with a time limit. @returns undefined if the channel took the message */
+export async function trySend(
+  { clock, sendAlert }: SenderDeps,
+  { channel, message, timeoutMs = SEND_TIMEOUT_MS, isOutdated }: SendAttempt,
+  signal: AbortSignal,
+): Promise<SendFailure | undefined> {
+  if (sendAlert === undefined) return { error: 'this manager has no network access' }
+  signal.throwIfAborted()
+  const call = new AbortController()
+  const end = (): void => call.abort()
+  const timer = clock.after(timeoutMs, end)
+  signal.addEventListener('abort', end)
+  try {
+    return await sendAlert(channel, message, call.signal, isOutdated)
+  } catch (error) {
+    signal.throwIfAborted()
+    if (call.signal.aborted) return { error: `the server has not answered within ${timeoutMs / 1000} s` }
+    throw error
+  } finally {
+    timer.cancel()
+    signal.removeEventListener('abort', end)
+  }
+}
+
+interface SendAttempt {
+  readonly channel: AlertChannel
+  readonly message: AlertMessage
+  readonly timeoutMs?: number
+  readonly isOutdated?: () => Promise<boolean>
+}

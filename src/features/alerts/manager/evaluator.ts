@@ -1,0 +1,172 @@
+import type { FeatureParts, LeaderService } from '../../../../manager/feature/feature.ts'
+import type { StoreTx, StoreView } from '../../../../manager/store/object-store.ts'
+import { decode, make } from '../../../api/codec/codec.ts'
+import type { Task } from '../../../api/generated/objects.ts'
+import { maskSecrets, secretValues } from '../../../api/swarm/mask-secrets.ts'
+import { TaskGroup } from '../../../base/async/task-group.ts'
+import { createId } from '../../../base/ids.ts'
+import { plainOutput } from '../../../base/text/printable.ts'
+import type { Notification } from '../model.ts'
+import { createMessage, enqueue, groupNotifications, hostnameOf, messageChannels } from './outbox.ts'
+import { ALERT, computeTransitions, type Transition } from './transitions.ts'
+
+export const POLL_INTERVAL_MS = 5_000
+/** News wait for the next look, so that those of one event meet. */
+const GROUP_WAIT_MS = 4_000
+/** After so many messages within the window, news come as one digest, which waits longer unless it is critical. */
+const STORM = { messages: 12, windowMs: 10 * 60_000, groupWaitMs: 60_000 }
+const LOG_LINES_MAX = 10
+const LINE_LENGTH_MAX = 300
+/** A message does not wait longer for a node. */
+const LOG_TIMEOUT_MS = 3_000
+
+/** Turns the leader's troubles into alerts and messages, both in one write. Without a channel it writes nothing. */
+export class AlertEvaluator implements LeaderService {
+  readonly #deps: FeatureParts
+  readonly #onMessages: () => void
+  readonly #group: TaskGroup
+  #pendingSinceMs: number | undefined
+  #recentSendsMs: readonly number[] = []
+
+  constructor(deps: FeatureParts, onMessages: () => void) {
+    this.#deps = deps
+    this.#onMessages = onMessages
+    this.#group = new TaskGroup(deps.logger)
+  }
+
+  start(): void {
+    const { clock, logger } = this.#deps
+    this.#group.run('alerts', async signal => {
+      for (;;) {
+        await clock.sleep(POLL_INTERVAL_MS, signal)
+        try {
+          await this.#evaluate(signal)
+        } catch (err) {
+          signal.throwIfAborted()
+          logger.warn('cannot store alerts, will try again', { err })
+        }
+      }
+    })
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.#group[Symbol.asyncDispose]()
+  }
+
+  async #evaluate(signal: AbortSignal): Promise<void> {
+    const { store, clock, random, troubles, nodeId } = this.#deps
+    if (troubles === undefined || messageChannels(store.view()).length === 0) return
+    const [list, nowMs] = [troubles.list(), clock.nowMs()]
+    const isOutdated = ({ news }: Transition): boolean =>
+      news?.trouble !== undefined && news.change !== 'resolved' && troubles.isEnding(news.trouble.id)
+    const compute = (view: StoreView): readonly Transition[] =>
+      computeTransitions(view, list, nowMs, id => troubles.isFound(id)).filter(transition => !isOutdated(transition))
+    const all = compute(store.view())
+    const news = all.flatMap(transition => transition.news ?? [])
+    const shouldSend = this.#isGroupWaitOver(news)
+    const transitions = all
+      .filter(transition => shouldSend || transition.news === undefined)
+      .map(transition => ({ ...transition, name: transition.name ?? createId(random) }))
+    if (transitions.length === 0) return
+    const origin = hostnameOf(store.view(), nodeId)
+    const groups = shouldSend ? await this.#buildGroups(news, signal) : []
+    const messages = groups.map(group => createMessage(createId(random), nowMs, origin, group))
+    await store.update(tx => {
+      // The last channel may have gone meanwhile, or a write with an unknown outcome may have arrived.
+      if (messageChannels(tx).length === 0 || compute(tx).length !== all.length) return
+      for (const transition of transitions) applyTransition(tx, transition)
+      for (const message of messages) enqueue(tx, message)
+    }, signal)
+    if (messages.length === 0) return
+    this.#pendingSinceMs = undefined
+    this.#recentSendsMs = [...this.#recentSendsMs, ...messages.map(() => clock.monotonicMs())].slice(-STORM.messages)
+    this.#onMessages()
+  }
+
+  #isGroupWaitOver(news: readonly Notification[]): boolean {
+    const nowMs = this.#deps.clock.monotonicMs()
+    this.#pendingSinceMs = news.length > 0 ? (this.#pendingSinceMs ?? nowMs) : undefined
+    const isUrgent = news.some(({ change, trouble }) => change !== 'resolved' && trouble?.severity === 'critical')
+    return nowMs - (this.#pendingSinceMs ?? nowMs) >= (this.#isStorm() && !isUrgent ? STORM.groupWaitMs : GROUP_WAIT_MS)
+  }
+
+  #isStorm(): boolean {
+    const [oldestMs = 0] = this.#recentSendsMs
+    return this.#recentSendsMs.length >= STORM.messages && this.#deps.clock.monotonicMs() - oldestMs < STORM.windowMs
+  }
+
+  async #buildGroups(
+    news: readonly Notification[],
+    signal: AbortSignal,
+  ): Promise<readonly (readonly Notification[])[]> {
+    const wantsLogs = messageChannels(this.#deps.store.view()).some(({ value }) => value.wantsLogs)
+    return Promise.all(
+      groupNotifications(news, this.#isStorm()).map(async group =>
+        Promise.all(
+          group.map(notification => withTaskOutput(this.#deps, notification, wantsLogs && group.length === 1, signal)),
+        ),
+      ),
+    )
+  }
+}
+
+function applyTransition(tx: StoreTx, { name, alert }: Transition & { readonly name: string }): void {
+  if (alert === undefined) ALERT.remove(tx, name)
+  else ALERT.put(tx, name, alert)
+}
+
+type TaskOutputDeps = Pick<FeatureParts, 'store' | 'clock' | 'logger' | 'readLogs'>
+
+/** Masks the task's secrets in the cause, and adds its last log lines if they are wanted. */
+async function withTaskOutput(
+  deps: TaskOutputDeps,
+  news: Notification,
+  wantsLogs: boolean,
+  signal: AbortSignal,
+): Promise<Notification> {
+  const { trouble } = news
+  // Ends, and most lines of a digest, quote nothing.
+  if (trouble === undefined || trouble.cause === '' || news.change === 'resolved') return news
+  const view = deps.store.view()
+  const task = view.get('task', trouble.taskId)
+  const secrets = task === undefined ? [] : secretsOf(view, task)
+  const lines = task !== undefined && wantsLogs ? await lastLines(deps, task.id, signal) : []
+  return {
+    ...news,
+    trouble: { ...trouble, cause: maskSecrets(trouble.cause, secrets) },
+    // Masked before they are cut, which could leave the start of a secret.
+    logLines: lines.map(line => maskSecrets(plainOutput(line), secrets).slice(0, LINE_LENGTH_MAX)),
+  }
+}
+
+function secretsOf(view: StoreView, { spec }: Task): readonly string[] {
+  const { secrets = [], env = [] } = spec?.container ?? {}
+  return secretValues(
+    secrets.map(({ secretId }) => view.get('secret', secretId)?.spec?.data),
+    env,
+  )
+}
+
+async function lastLines(
+  { readLogs, clock, logger }: TaskOutputDeps,
+  taskId: string,
+  signal: AbortSignal,
+): Promise<string[]> {
+  const lines: string[] = []
+  const timeout = new AbortController()
+  const timer = clock.after(LOG_TIMEOUT_MS, () => timeout.abort())
+  const request = make('SubscribeLogsRequest', {
+    selector: { taskIds: [taskId] },
+    options: { streams: ['stdout', 'stderr'], tail: LOG_LINES_MAX },
+  })
+  try {
+    for await (const batch of readLogs?.(request, AbortSignal.any([signal, timeout.signal])) ?? [])
+      for (const { data } of decode('SubscribeLogsMessage', batch).messages) lines.push(new TextDecoder().decode(data))
+  } catch (err) {
+    signal.throwIfAborted()
+    logger.info('an alert goes without log lines', { task: taskId, err })
+  } finally {
+    timer.cancel()
+  }
+  return lines.slice(-LOG_LINES_MAX)
+}

@@ -1,0 +1,155 @@
+/** Decides what is news: compares the troubles with the alerts that were stored for them. */
+import type { StoreView } from '../../../../manager/store/object-store.ts'
+import { resourceKind } from '../../../../manager/store/resource-kind.ts'
+import type { Draft } from '../../../api/codec/codec.ts'
+import type { Alert, AlertChange, AlertMute } from '../../../api/generated/alerts.ts'
+import type { Trouble, TroubleList } from '../../../api/generated/troubles.ts'
+import { replicasOf } from '../../../api/swarm/defaults.ts'
+import { titleWithoutFigure } from '../../../api/swarm/trouble/new-trouble.ts'
+import { delayAfter } from '../../../base/async/backoff.ts'
+import type { Notification } from '../model.ts'
+import { activeMutes, isMuted } from './mutes.ts'
+
+const ALERTS_MAX = 1_000
+/** A trouble must stay away this long before its end is told. */
+const RESOLVE_DELAY_MS = 10_000
+/** The same for one that has come back, growing with each return. */
+const FLAPPING_RESOLVE_DELAY = { baseMs: 10 * 60_000, maxMs: 2 * 3_600_000 }
+/** A trouble that returns within this time of its end is flapping. */
+const FLAP_WINDOW_MS = 3_600_000
+
+export const ALERT = resourceKind({ type: 'alert', message: 'Alert', countMax: ALERTS_MAX, bytesMax: 16 * 1024 })
+/** The name of the one alert that records the end of the last loss of the quorum. It is kept for good. */
+export const OUTAGE_ALERT = 'quorum'
+
+/** One change of a stored alert. With news, it must be written together with their message. */
+export interface Transition {
+  /** Absent: a new alert. */
+  readonly name?: string
+  /** Absent: it is removed. */
+  readonly alert?: Draft<Alert>
+  readonly news?: Notification
+}
+
+interface EvaluationContext {
+  readonly nowMs: number
+  readonly mutes: readonly AlertMute[]
+}
+
+export function isDue({ sinceMs, tellAfterMs }: Trouble, nowMs: number): boolean {
+  return nowMs >= sinceMs + tellAfterMs
+}
+
+/**
+ * After the steps are applied, a review at the same time has none.
+ * @param isFound a new leader lists a trouble that it has not inherited only after its grace, and it is not over then
+ */
+export function computeTransitions(
+  view: StoreView,
+  list: TroubleList,
+  nowMs: number,
+  isFound: (id: string) => boolean,
+): readonly Transition[] {
+  const stored = ALERT.list(view).filter(({ name }) => name !== OUTAGE_ALERT)
+  const context = { nowMs, mutes: activeMutes(view, nowMs) }
+  const byId = new Map(stored.map(each => [each.value.trouble?.id, each]))
+  // One place is the outage's.
+  let room = ALERTS_MAX - 1 - stored.length
+  const transitions: Transition[] = []
+  for (const trouble of list.troubles) {
+    const known = byId.get(trouble.id)
+    byId.delete(trouble.id)
+    const transition = transitionWhenPresent(known?.value, trouble, context)
+    if (transition === undefined) continue
+    if (known !== undefined) transitions.push({ ...transition, name: known.name })
+    else if (room-- > 0) transitions.push(transition)
+  }
+  const explained = new Set(list.troubles.flatMap(({ explains }) => explains))
+  const isComplete = list.isSettled && list.omitted === 0
+  for (const [id = '', { name, value }] of byId) {
+    if (value.closedMs > 0) {
+      if (room < 0 || nowMs >= value.closedMs + FLAP_WINDOW_MS) transitions.push({ name })
+    } else if (explained.has(id) || isFound(id) || isSyncStillFailing(value, list)) {
+      if (value.goneSinceMs > 0) transitions.push({ name, alert: { ...value, goneSinceMs: 0 } })
+    } else if (isComplete) {
+      const transition = transitionWhenAbsent(view, value, nowMs)
+      if (transition !== undefined) transitions.push({ ...transition, name })
+    }
+  }
+  return transitions
+}
+
+/** Each commit of a followed stack that fails has its own alert, which a further failed commit does not resolve. */
+function isSyncStillFailing({ trouble }: Alert, { troubles }: TroubleList): boolean {
+  return (
+    trouble?.kind === 'sync-failed' &&
+    troubles.some(({ kind, subject }) => kind === trouble.kind && subject?.id === trouble.subject?.id)
+  )
+}
+
+function transitionWhenPresent(
+  known: Alert | undefined,
+  trouble: Trouble,
+  { nowMs, mutes }: EvaluationContext,
+): Transition | undefined {
+  const isNewEvent = trouble.isEvent && trouble.sinceMs > (known?.trouble?.sinceMs ?? 0)
+  const isOpen = known !== undefined && known.closedMs === 0 && !isNewEvent
+  const notify = (change: AlertChange, returns: number, cause = trouble.cause): Transition => ({
+    alert: { trouble: withoutExplainedIds(trouble), isTold: true, returns },
+    news: {
+      change,
+      trouble: { ...withoutExplainedIds(trouble), cause },
+      endedMs: 0,
+      isFlapping: returns > 0,
+      logLines: [],
+    },
+  })
+  if (isOpen) {
+    const isWorse = trouble.severity === 'critical' && known.trouble?.severity !== 'critical'
+    if (isWorse && !trouble.isEvent && isDue(trouble, nowMs) && !isMuted(trouble, mutes))
+      return notify(
+        'worse',
+        known.returns,
+        `${trouble.cause} This is now critical. The earlier warning was: ${known.trouble?.title}.`,
+      )
+    return known.goneSinceMs > 0 ? { alert: { ...known, goneSinceMs: 0 } } : undefined
+  }
+  if (!isDue(trouble, nowMs)) return undefined
+  // A mute drops minor events. Lasting troubles and losses of data are sent when it ends.
+  const isMinorEvent = trouble.isEvent && trouble.severity !== 'critical'
+  if (isMuted(trouble, mutes)) return isMinorEvent ? { alert: { trouble: withoutExplainedIds(trouble) } } : undefined
+  return notify('firing', known === undefined || trouble.isEvent ? 0 : known.returns + 1)
+}
+
+function transitionWhenAbsent(view: StoreView, alert: Alert, nowMs: number): Transition | undefined {
+  const { trouble, goneSinceMs, returns } = alert
+  if (goneSinceMs === 0) return { alert: { ...alert, goneSinceMs: nowMs } }
+  if (nowMs < goneSinceMs + (returns === 0 ? RESOLVE_DELAY_MS : delayAfter(returns, FLAPPING_RESOLVE_DELAY)))
+    return undefined
+  if (trouble === undefined || trouble.isEvent || !alert.isTold) return {}
+  return {
+    alert: { ...alert, closedMs: nowMs },
+    news: resolutionOf(trouble, goneSinceMs, removalReason(view, trouble)),
+  }
+}
+
+/** Empty if the trouble's subject is still in service. */
+function removalReason(view: StoreView, { subject }: Trouble): string {
+  const { type, id = '' } = subject ?? {}
+  if (id === '' || (type !== 'service' && type !== 'node' && type !== 'volume')) return ''
+  if (view.get(type, id) === undefined) return `The ${type} was removed.`
+  const service = view.get('service', id)
+  const isOff =
+    service?.spec?.replicated !== undefined && service.schedule === undefined && replicasOf(service.spec) === 0
+  return isOff ? 'The service was scaled to 0.' : ''
+}
+
+export function resolutionOf(trouble: Trouble, endedMs: number, cause = ''): Notification {
+  const ended = { ...trouble, title: titleWithoutFigure(trouble), figure: '', cause, remedy: '', taskId: '' }
+  return { change: 'resolved', trouble: ended, endedMs, isFlapping: false, logLines: [] }
+}
+
+/** A lost node may explain thousands of troubles. */
+function withoutExplainedIds(trouble: Trouble): Trouble {
+  return { ...trouble, explains: [] }
+}

@@ -1,0 +1,79 @@
+import { parseImageConfig } from '../../../../agent/engine/image/image-config.ts'
+import { CONFIG_BYTES_MAX } from '../../../../agent/engine/registry/describe-image.ts'
+import { parseManifest } from '../../../../agent/engine/registry/manifest.ts'
+import { RegistryRefusal } from '../../../../agent/engine/registry/registry-error.ts'
+import type { Repositories } from '../../../../agent/engine/registry/repositories.ts'
+import type { RepositoryClient } from '../../../../agent/engine/registry/repository-client.ts'
+import { parseReference } from '../../../api/engine/image-reference.ts'
+import type { RegistryQuestion } from '../../../api/generated/image-updates.ts'
+import { versionOfTag } from '../../../api/swarm/labels/version-tags.ts'
+import { ShoalError } from '../../../base/errors.ts'
+
+/** They fit one message. */
+const VERSION_TAGS_MAX = 25_000
+const MANIFESTS_MAX = 24
+const DIGEST_DIGITS = 32
+
+/** @throws as a pull does */
+export async function queryRegistry(
+  repositories: Pick<Repositories, 'reading'>,
+  { topic, reference, registryAuth }: RegistryQuestion,
+  signal: AbortSignal,
+): Promise<readonly string[]> {
+  const image = parseReference(reference)
+  return repositories.reading(image, registryAuth || undefined, signal, async client => {
+    if (topic === 'tags') return versionTags(client, signal)
+    if (topic === 'digest') return [await digestOf(client, image.tag ?? 'latest', signal)]
+    if (topic === 'created') return createdOf(client, image.digest ?? '', signal)
+    return manifestsOf(client, image.digest ?? '', signal)
+  })
+}
+
+async function versionTags(client: RepositoryClient, signal: AbortSignal): Promise<readonly string[]> {
+  const tags = (await client.tags(signal)).filter(tag => /^[\w.-]{1,128}$/.test(tag) && versionOfTag(tag) !== undefined)
+  if (tags.length <= VERSION_TAGS_MAX) return tags
+  const message = `the repository has more than ${VERSION_TAGS_MAX} tags that are versions; follow a digest instead`
+  throw new ShoalError('resource-exhausted', 'too-many-tags', message)
+}
+
+/** A HEAD is no pull for Docker Hub's limit. Some registries refuse it, and only the answer to a GET says why. */
+async function digestOf(client: RepositoryClient, tag: string, signal: AbortSignal): Promise<string> {
+  const digest = await client.manifestDigest(tag, signal).catch((error: unknown) => {
+    if (error instanceof RegistryRefusal && error.status !== 429 && error.status < 502) return undefined
+    throw error
+  })
+  return digest ?? (await client.manifest(tag, signal)).digest
+}
+
+async function manifestsOf(client: RepositoryClient, digest: string, signal: AbortSignal): Promise<readonly string[]> {
+  const { bytes, mediaType } = await client.manifest(digest, signal)
+  const manifest = parseManifest(bytes, mediaType)
+  const entries =
+    manifest.kind === 'index'
+      ? manifest.manifests
+      : [
+          {
+            digest,
+            platform: parseImageConfig(await client.smallBlob(manifest.config.digest, CONFIG_BYTES_MAX, signal)),
+          },
+        ]
+  return entries
+    .flatMap(({ digest: entryDigest, platform: { os = 'linux', architecture = '' } = {} }) =>
+      os === 'linux' && /^\w{1,16}$/.test(architecture) ? `${architecture}=${entryDigest.slice(-DIGEST_DIGITS)}` : [],
+    )
+    .sort()
+    .slice(0, MANIFESTS_MAX)
+}
+
+/** The images of an index are built together, so the first one for Linux stands for all. */
+async function createdOf(client: RepositoryClient, digest: string, signal: AbortSignal): Promise<readonly string[]> {
+  const read = async (wanted: string) => {
+    const { bytes, mediaType } = await client.manifest(wanted, signal)
+    return parseManifest(bytes, mediaType)
+  }
+  const top = await read(digest)
+  const first = top.kind === 'index' ? top.manifests.find(({ platform }) => platform?.os === 'linux') : undefined
+  const manifest = first === undefined ? top : await read(first.digest)
+  if (manifest.kind === 'index') return []
+  return [parseImageConfig(await client.smallBlob(manifest.config.digest, CONFIG_BYTES_MAX, signal)).created ?? '']
+}

@@ -1,0 +1,72 @@
+import { shortened } from '../../../../api/swarm/labels/preview.ts'
+
+const LABEL_MAX = 63
+
+/** A wildcard among the cluster's routes. */
+export interface Wildcard {
+  /** Without `*.`. */
+  readonly domain: string
+  /** As in the label `shoal.http.tls`. */
+  readonly tls: string
+}
+
+export interface PreviewDomains {
+  /** The user's choice for all host names. */
+  readonly given?: string | undefined
+  readonly wildcards: readonly Wildcard[]
+}
+
+export interface PreviewHost {
+  readonly host: string
+  readonly wildcard?: Wildcard | undefined
+}
+
+/**
+ * A preview's counterpart of a host name: `shop--pr-42.preview.example.com` under a wildcard or a given domain, else
+ * `pr-42.shop.example.com`. The two hyphens keep it apart from the names that others have in that domain.
+ */
+export function previewHost(original: string, slug: string, { given, wildcards }: PreviewDomains): PreviewHost {
+  const host = original.replace(/^\*/, 'any')
+  const wildcard = given === undefined ? nearestWildcard(host, wildcards) : wildcards.find(w => w.domain === given)
+  const domain = given ?? wildcard?.domain
+  if (domain === undefined) return { host: `${slug}.${host}` }
+  const labels = host.split('.')
+  const own = labels.slice(0, labels.length - commonSuffixLabels(host, domain))
+  const name = (own.length > 0 ? own : labels)
+    .join('-')
+    .replace(/[^a-z0-9]+/g, '-')
+    .replace(/^-|-$/g, '')
+  // Authorities refuse hyphens as third and fourth character, which are reserved (RFC 5890).
+  const first = name.length === 2 ? `${name}-preview` : shortened(name, LABEL_MAX - slug.length - 2)
+  return { host: `${first}--${slug}.${domain}`, wildcard }
+}
+
+/** A wildcard in another domain may be another project's. Among equals, one that is named for previews wins. */
+function nearestWildcard(host: string, wildcards: readonly Wildcard[]): Wildcard | undefined {
+  const isForPreviews = ({ domain }: Wildcard): number => Number(/^(?:p?reviews?|pr)\./.test(domain))
+  return wildcards
+    .filter(
+      ({ domain }) =>
+        commonSuffixLabels(host, domain) >= Math.max(registrableLabels(domain), domain.split('.').length - 1),
+    )
+    .toSorted(
+      (a, b) =>
+        Number(a.tls === 'off') - Number(b.tls === 'off') ||
+        isForPreviews(b) - isForPreviews(a) ||
+        commonSuffixLabels(host, b.domain) - commonSuffixLabels(host, a.domain) ||
+        a.domain.length - b.domain.length ||
+        (a.domain < b.domain ? -1 : 1),
+    )[0]
+}
+
+/** `co.uk` and its like belong to nobody. */
+function registrableLabels(domain: string): number {
+  return /(?:^|\.)[a-z]{2,3}\.[a-z]{2}$/.test(domain) ? 3 : 2
+}
+
+/** The number of labels that both names end with. */
+function commonSuffixLabels(one: string, other: string): number {
+  const [ones, others] = [one.split('.').reverse(), other.split('.').reverse()]
+  const differs = ones.findIndex((label, at) => label !== others[at])
+  return differs < 0 ? ones.length : differs
+}

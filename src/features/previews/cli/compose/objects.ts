@@ -1,0 +1,140 @@
+import { withPreviewMark } from '../../../../api/swarm/labels/preview.ts'
+import { isPredefinedNetwork } from '../../../../api/swarm/predefined-networks.ts'
+import type { Named } from '../../../../compose/model-parts.ts'
+import type { ConfigModel, NetworkModel, SecretModel, VolumeModel } from '../../../../compose/model.ts'
+import { mapValues, omit, type PreviewContext } from './context.ts'
+import { withoutBackupLabels } from './labels.ts'
+
+type Kind = 'networks' | 'volumes' | 'secrets' | 'configs'
+/** The keys that say where the data of a secret or config comes from. */
+const SOURCES = ['external', 'file', 'environment', 'content', 'driver', 'x-command'] as const
+const NON_SECRET_SUFFIX = /\.(?:example|sample|preview|[cm]?[jt]s|php|py|rb|sh|html|sql)$/i
+
+/** Whether the file for previews names an existing object, which the preview then uses. */
+export function isShared(context: PreviewContext, kind: Kind, key: string): boolean {
+  const definition = context.model[kind][key]
+  if (definition?.external !== true) return false
+  if (context.isOverridden([kind, key, 'external'])) return true
+  return definition.name !== undefined && context.isOverridden([kind, key, 'name'])
+}
+
+export function previewNetworks(context: PreviewContext): Named<NetworkModel> {
+  return mapValues(context.model.networks, (network, key) => {
+    if (isShared(context, 'networks', key)) return noteShared(context, 'network', key, network)
+    const { external, name = key, driver = 'overlay' } = network
+    if (external === true && isPredefinedNetwork(name))
+      context.addError(
+        ['networks', key],
+        `production is on this network too; ${sharingHint(context)}, or take the services off it`,
+      )
+    const isPlain = ['', 'overlay', 'bridge'].includes(driver)
+    if (external === true || !isPlain) context.noteChange("a new network in place of production's", key)
+    if (network.ipam !== undefined) context.noteChange("no fixed addresses, which are production's", key)
+    return omit(network, each => ['name', 'external', 'ipam'].includes(each) || (!isPlain && /^driver/.test(each)))
+  })
+}
+
+/** Plain local volumes, which the nodes can delete. */
+export function previewVolumes(context: PreviewContext): Named<VolumeModel> {
+  return mapValues(context.model.volumes, (volume, key): VolumeModel => {
+    if (isShared(context, 'volumes', key)) return noteShared(context, 'volume', key, volume)
+    const { labels, driver = 'local', driver_opts: options } = volume
+    const isInMemory = driver === 'local' && options?.['type'] === 'tmpfs'
+    const externalKeys = (['name', 'external', 'driver', 'driver_opts', 'x-cluster-spec'] as const).filter(
+      each => volume[each] !== undefined && volume[each] !== false && (each !== 'driver' || driver !== 'local'),
+    )
+    const named = isInMemory ? undefined : externalKeys.find(each => context.isOverridden(['volumes', key, each]))
+    if (named !== undefined)
+      context.addError(
+        ['volumes', key, named],
+        "a preview's volumes are local ones that are deleted with it; for data that stays, create a volume and " +
+          'name it with "external: true"',
+      )
+    if (externalKeys.length > 0 && !isInMemory) context.noteChange("an empty volume in place of production's", key)
+    return {
+      name: withPreviewMark(`${context.stack}_${key}`, context.plan.id),
+      ...(labels && { labels: withoutBackupLabels(context, `volume ${key}`, labels) }),
+      ...(isInMemory && { driver_opts: options }),
+    }
+  })
+}
+
+/** Only the secrets that are used, each from a source that the file for previews names. */
+export function previewSecrets(context: PreviewContext): Named<SecretModel> {
+  const { services, secrets } = context.model
+  const used = Object.values(services).flatMap(service => [
+    ...(service.secrets ?? []),
+    ...(service.build?.secrets ?? []),
+  ])
+  const labels = JSON.stringify(
+    Object.values(services).map(({ deploy, 'x-shoal-http': http }) => [deploy?.labels, http]),
+  )
+  const isUsed = (key: string, { name = `${context.plan.of}_${key}` }: SecretModel): boolean =>
+    used.some(({ source }) => source === key) || context.isOverridden(['secrets', key]) || isAuthSecret(labels, name)
+  const kept = omit(secrets, key => !isUsed(key, secrets[key] ?? {}))
+  return mapValues(kept, (secret, key) => isolateData(context, 'secrets', key, secret, SOURCES))
+}
+
+/** Configs from the project's files are code, and the preview gets its own copies. */
+export function previewConfigs(context: PreviewContext): Named<ConfigModel> {
+  const { services, configs } = context.model
+  const used = Object.values(services).flatMap(service => [
+    ...(service.configs ?? []).map(({ source }) => source),
+    service.credential_spec?.config,
+  ])
+  const kept = omit(configs, key => !used.includes(key))
+  return mapValues(kept, (config, key) =>
+    isolateData(context, 'configs', key, config, [
+      'external',
+      'environment',
+      ...(isConfidential(config.file) || config['x-sops'] === true ? SOURCES : []),
+    ]),
+  )
+}
+
+/** Whether the name of a file or folder promises values or keys, not code: `.env.production`, `tls.key`, `secrets`. */
+export function isConfidential(path = ''): boolean {
+  const name = path.split(/[\\/]/).at(-1) ?? ''
+  return (
+    /(?:^|\.)(?:env|htpasswd|key|p12|pfx|jks)(?:\.|$)|secret|password|credential/i.test(name) &&
+    !NON_SECRET_SUFFIX.test(name)
+  )
+}
+
+function isAuthSecret(labels: string, name: string): boolean {
+  return labels.includes(`auth":"secret:${name}"`)
+}
+
+/** @param guarded the sources that hold production's values */
+function isolateData<T extends SecretModel | ConfigModel>(
+  context: PreviewContext,
+  kind: 'secrets' | 'configs',
+  key: string,
+  object: T,
+  guarded: readonly string[],
+): T {
+  const what = kind.slice(0, -1)
+  if (isShared(context, kind, key)) return noteShared(context, what, key, object)
+  const present = Object.entries(object).flatMap(([each, value]) =>
+    guarded.includes(each) && value !== false ? each : [],
+  )
+  // A command counts before the file or variable beside it.
+  const effective = present.includes('x-command') ? ['x-command'] : present
+  const source = effective.find(each => !context.isOverridden([kind, key, each]))
+  if (source !== undefined)
+    context.addError(
+      [kind, key, source],
+      `this is production's ${what}; give previews their own in ${context.plan.file}, such as ` +
+        `"${kind}: {${key}: !override {file: ./${key}.preview}}", or repeat "${source}" there to share it`,
+    )
+  return omit(object, each => each === 'name')
+}
+
+function noteShared<T>(context: PreviewContext, what: string, key: string, object: T): T {
+  context.noteChange(`shared, as ${context.plan.file} says`, `${what} ${key}`)
+  return object
+}
+
+export function sharingHint({ plan }: PreviewContext): string {
+  return `to allow it, repeat it in ${plan.file}`
+}

@@ -1,0 +1,138 @@
+import { wildcardOver } from '../../../../api/swarm/http/certificate-names.ts'
+import { isAddress, readHost } from '../../../../api/swarm/http/http-values.ts'
+import { TAKES_ROUTES_FROM } from '../../../../api/swarm/http/route-conflicts.ts'
+import { readTraefikRule } from '../../../../api/swarm/http/traefik/rule.ts'
+import { orReason } from '../../../../api/swarm/labels/label-values.ts'
+import { HTTP_KEY, httpLabels } from '../../../../compose/http-labels.ts'
+import type { KeyPath } from '../../../../compose/model.ts'
+import type { PreviewContext } from './context.ts'
+import { previewHost, type PreviewHost } from './hosts.ts'
+
+const HOST_LABEL = /^shoal\.http(?:(?:\.routes\.[^.]+)?\.host)?$/
+const RULE = /^traefik\.http\.routers\.[^.]+\.rule$/i
+/** The last part of a label `shoal.http.*`. */
+const SETTING = /^shoal\.http\.(?:routes\.[^.]+\.)?([a-z-]+)$/
+/** A host name, or the name of a service or secret. */
+const NAME = /(?:\*\.)?[\p{L}\p{N}_](?:[\p{L}\p{N}_.-]*[\p{L}\p{N}_])?/gu
+const LABEL_WITH_NAMES = /^(?:shoal\.(?:http|depends-on$|up\.host$|reaches$|takes-routes-from$)|traefik\.)/i
+
+/** A label with its place in the model, which for `x-shoal-http` is the key that stands for it. */
+interface LabelWithPath {
+  readonly name: string
+  readonly value: string
+  readonly path: KeyPath
+}
+
+/** Gives the routes of all services the preview's host names. */
+export class PreviewRoutes {
+  readonly #context: PreviewContext
+  /** By production's name. */
+  readonly #hosts = new Map<string, PreviewHost>()
+  /** By service. */
+  readonly #served = new Map<string, PreviewHost[]>()
+
+  constructor(context: PreviewContext) {
+    this.#context = context
+    for (const service of Object.keys(context.model.services))
+      for (const label of this.#labelsOf(service))
+        for (const host of this.#hostsIn(label)) {
+          const served = this.#served.get(service) ?? []
+          this.#served.set(service, [...served, this.#mapHost(host, label)])
+        }
+  }
+
+  /** The preview's host names by service, in the order of the file. */
+  get served(): ReadonlyMap<string, readonly PreviewHost[]> {
+    return this.#served
+  }
+
+  /** Production's host names in a text. */
+  mentionedIn(text: string): readonly string[] {
+    return [...text.matchAll(NAME)].flatMap(([word]) => (this.#hosts.has(word.toLowerCase()) ? word : []))
+  }
+
+  /** The label's value in the preview; undefined if the preview does not have the label. */
+  valueOf(service: string, label: LabelWithPath): string | undefined {
+    const { name, value, path } = label
+    if (this.#context.isOverridden(path)) return value
+    if (/^caddy(?:_\d+)?(?:\.|$)/.test(name)) {
+      this.#context.noteChange("no labels for Caddy, which have production's host names", service)
+      return undefined
+    }
+    if (!LABEL_WITH_NAMES.test(name)) return value
+    const setting = SETTING.exec(name)?.[1]
+    // Both would add names that no wildcard covers.
+    if (setting === 'www' || /^traefik\..*\.tls\.domains\[/i.test(name)) return undefined
+    if (setting === 'tls' && value.trim().startsWith('secret:')) return this.certificateOf(service) ?? 'auto'
+    if (setting === 'tls' && value.trim() === 'auto') return this.certificateOf(service) ?? value
+    if (name === 'shoal.http.maintenance') return value
+    const next = value.replace(NAME, word => this.#hosts.get(normalizeHost(word))?.host ?? this.#objectName(word))
+    if (name === TAKES_ROUTES_FROM && next === value) return undefined
+    if (setting === 'auth' && next === value && value !== '')
+      this.#context.addError(
+        path,
+        `this secret is production's; set ${name} in ${this.#context.plan.file}, to the same or to another secret`,
+      )
+    return HOST_LABEL.test(name) ? [...new Set(next.split(/\s*,\s*/))].join(',') : next
+  }
+
+  /** The value of `shoal.http.tls` that the service needs under a wildcard from a secret. */
+  certificateOf(service: string): string | undefined {
+    const [first, ...others] = new Set(this.#served.get(service)?.map(({ wildcard }) => wildcard?.tls))
+    return others.length === 0 && first?.startsWith('secret:') === true ? first : undefined
+  }
+
+  /** `shop_db` becomes `shop-pr-42_db`, if the file defines it. */
+  #objectName(word: string): string {
+    const { model, plan, stack } = this.#context
+    const secret = Object.entries(model.secrets).find(([key, { name }]) => (name ?? `${plan.of}_${key}`) === word)
+    if (secret !== undefined) return secret[1].external === true ? word : `${stack}_${secret[0]}`
+    const key = word.slice(plan.of.length + 1)
+    return word.startsWith(`${plan.of}_`) && Object.hasOwn(model.services, key) ? `${stack}_${key}` : word
+  }
+
+  #labelsOf(name: string): readonly LabelWithPath[] {
+    const service = this.#context.model.services[name] ?? {}
+    const placed = (labels: Readonly<Record<string, string>> = {}, ...path: KeyPath): readonly LabelWithPath[] =>
+      Object.entries(labels).map(([label, value]) => ({ name: label, value, path: [...path, label] }))
+    return [
+      ...httpLabels(service[HTTP_KEY]),
+      ...placed(service.deploy?.labels, 'deploy', 'labels'),
+      ...placed(service.labels, 'labels'),
+    ].map(label => ({ ...label, path: ['services', name, ...label.path] }))
+  }
+
+  #hostsIn(label: LabelWithPath): readonly string[] {
+    if (HOST_LABEL.test(label.name)) return label.value.split(/[\s,]+/).flatMap(word => normalizeHost(word) || [])
+    if (!/^traefik\.(?:(?:http|tcp|udp)\.routers\.[^.]+|(?:[^.]+\.)?frontend)\.rule$/i.test(label.name)) return []
+    const matches = RULE.test(label.name) ? orReason(() => readTraefikRule(label)) : ''
+    const hosts = typeof matches === 'string' ? [undefined] : matches.map(({ host }) => host)
+    if (hosts.includes(undefined) && !this.#context.isOverridden(label.path))
+      this.#context.addError(
+        label.path,
+        "this rule could match production's requests, since only Host(`…`) can be rewritten; give previews " +
+          `another one in ${this.#context.plan.file}`,
+      )
+    return hosts.filter(host => host !== undefined)
+  }
+
+  #mapHost(host: string, { path }: LabelWithPath): PreviewHost {
+    const { slug, domains, previewHosts = [], file } = this.#context.plan
+    if (this.#context.isOverridden(path) || previewHosts.includes(host))
+      return { host, wildcard: domains.wildcards.find(({ domain }) => `*.${domain}` === wildcardOver(host)) }
+    if (isAddress(host) && domains.given === undefined)
+      this.#context.addError(
+        path,
+        `a preview needs a host name, not an address: use --preview-domain, or set one in ${file}`,
+      )
+    const next = previewHost(host, slug, domains)
+    this.#hosts.set(host, next)
+    return next
+  }
+}
+
+/** Empty for other words. */
+function normalizeHost(word: string): string {
+  const read = orReason(() => ({ host: readHost({ name: '', value: word }, word) }))
+  return typeof read === 'string' ? '' : read.host
+}
