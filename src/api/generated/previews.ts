@@ -2,8 +2,8 @@
 
 /**
  * The payload of the stored kind `preview`. The object's name is the preview's id, which is never used again.
- * of: the stack that it is a preview of. name: as the user gave it. hosts: all that its routes have had.
- * is_removed: its stack is gone, and the record only waits for certificates whose orders were under way.
+ * of: the production stack. name: as the user gave it. hosts: every host name that the preview's routes have used.
+ * is_removed: the stack is gone, and the record is kept only to delete certificates from pending ACME orders.
  * Then expires_at_ms is the end of that wait, or 0 until the leader has set it.
  */
 export interface Preview {
@@ -16,13 +16,13 @@ export interface Preview {
   readonly createdAtMs: number
 }
 
-/** id: empty in the answer to a rehearsal for a new preview. */
+/** id: empty in the response to a dry run for a new preview. */
 export interface PreviewStatus {
   readonly id: string
   readonly preview?: Preview
 }
 
-/** Creates a preview, or moves its expiry. is_rehearsal: only answers as if it did. */
+/** Creates a preview, or resets its expiry. is_rehearsal: a dry run, which changes nothing. */
 export interface ReservePreviewRequest {
   readonly of: string
   readonly name: string
@@ -36,7 +36,7 @@ export interface ListPreviewsResponse {
   readonly previews: readonly PreviewStatus[]
 }
 
-/** names: of volumes and images on the calling node. */
+/** names: the preview volumes and images on the calling node. */
 export interface FindLeftoversRequest {
   readonly names: readonly string[]
 }

@@ -5,7 +5,7 @@ const UNKNOWN_CA =
 const NO_TLS = 'does not speak TLS on this port'
 const TIMEOUT = 'has not accepted the connection in time: a firewall may drop it, or the manager needs a proxy'
 
-/** By Node's codes. Its own messages name the host. */
+/** Descriptions of Node's error codes. Node's own messages contain the host name, which may be secret. */
 const REASONS: Readonly<Record<string, string>> = {
   ENOTFOUND: 'has a name that is not in DNS',
   EAI_AGAIN: 'has a name that cannot be looked up now: no name server answers',
@@ -33,7 +33,7 @@ const REASONS: Readonly<Record<string, string>> = {
 export interface RequestFailure {
   /** Shoal's own description, without any part of the address. */
   readonly error: string
-  /** The server's own words, which may quote the address. */
+  /** The server's error text, which may quote the secret address. */
   readonly serverMessage?: string
   readonly remedy?: string | undefined
   /** The delay that the server asks for. */

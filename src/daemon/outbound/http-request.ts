@@ -1,4 +1,6 @@
-/** One request on a connection of its own. undici would take 11 MB of a leader that only sends a heartbeat. */
+/**
+ * A minimal HTTP client with one connection per request. undici would add 11 MB to a leader that only sends heartbeats.
+ */
 import { request, STATUS_CODES, type IncomingHttpHeaders, type IncomingMessage, type RequestOptions } from 'node:http'
 import type { Socket } from 'node:net'
 import { proxyFor } from '../../../agent/engine/registry/proxy-rules.ts'
@@ -8,21 +10,21 @@ import { VERSION } from '../../base/version.ts'
 import { ProxyError, type RequestFailure } from './connection-error.ts'
 import { isLoopback, percentDecode, type Network } from './network.ts'
 
-/** The rest of an answer is not read. */
+/** Reading a response body stops at this size. */
 const RESPONSE_BYTES_MAX = 64 * 1024
-/** Statuses with which a server or its firewall refuses a text. */
+/** HTTP statuses with which a server or its firewall may reject a request because of its body. */
 const CONTENT_REJECTED_STATUSES = [400, 403, 406, 413, 422]
 
 export interface HttpResponse {
   readonly status: number
   readonly headers: IncomingHttpHeaders
   readonly text: string
-  /** The members of an object in JSON; none for another text. */
+  /** The body parsed as a JSON object; empty for any other body. */
   readonly json: Readonly<Record<string, unknown>>
 }
 
 interface RequestContent {
-  /** JSON. Absent: the request is a GET. */
+  /** The JSON body of a POST. Without a body, the request is a GET. */
   readonly body?: string
   readonly headers?: Readonly<Record<string, string>>
 }
@@ -36,7 +38,10 @@ export function isInsecureUrl({ protocol, hostname }: URL): boolean {
   return protocol === 'http:' && !isLoopback(hostname)
 }
 
-/** Follows no redirect, which would lead a secret elsewhere. A login in the URL becomes basic authentication. */
+/**
+ * Sends one request, through the configured proxy if any. Redirects are not followed, because they could leak a secret
+ * to another host. Credentials in the URL become basic authentication.
+ */
 export async function sendRequest(
   context: RequestContext,
   url: URL,
@@ -63,8 +68,8 @@ export async function sendRequest(
 }
 
 /**
- * Undefined for a status of success.
- * @param said the reason in the answer. Default: its text, unless that is a page
+ * Describes a failed response. Returns undefined for a 2xx status.
+ * @param serverMessage the error text in the response. Default: the whole body, unless it is HTML
  */
 export function httpFailure(
   { status, headers, text }: HttpResponse,
@@ -88,7 +93,7 @@ export function httpFailure(
   }
 }
 
-/** With the pause that an answer names in its JSON, in seconds. */
+/** Adds to a failure the retry delay, in seconds, that the server gave in its JSON body. */
 export function withRetryAfter(failure: RequestFailure | undefined, seconds: unknown): RequestFailure | undefined {
   if (failure === undefined || typeof seconds !== 'number' || !(seconds > 0)) return failure
   return { ...failure, retryAfterMs: Math.ceil(seconds * 1000) }
@@ -97,7 +102,7 @@ export function withRetryAfter(failure: RequestFailure | undefined, seconds: unk
 function proxyUrl(text: string | undefined): URL | undefined {
   if (text === undefined) return undefined
   if (/^https?:/i.test(text) && URL.canParse(text)) return new URL(text)
-  throw new ProxyError("the manager's proxy is no http:// or https:// URL")
+  throw new ProxyError("the manager's proxy is not an http:// or https:// URL")
 }
 
 async function open({ network, signal }: RequestContext, url: URL): Promise<Socket> {
@@ -136,7 +141,7 @@ function roundTrip(
   return abortable(answered, signal)
 }
 
-/** The status stands even if the rest of the answer is lost: a repetition would come twice. */
+/** Reads the response body. Read errors are ignored: the status is known, and a retry would deliver a duplicate. */
 async function readBody(response: IncomingMessage): Promise<string> {
   let bytes = Buffer.alloc(0)
   try {

@@ -9,22 +9,22 @@ const CONNECT_TIMEOUT_MS = 10_000
 
 export type Proxies = NonNullable<RegistryConfig['proxies']>
 
-/** Both are read for each attempt, so a change needs no new manager process. */
+/** Proxy and CA settings. Both are read for each attempt, so a change needs no restart of the manager. */
 export interface NetworkSettings {
   readonly proxies: () => Promise<Proxies>
-  /** Trusted authorities in PEM. */
+  /** Trusted CA certificates in PEM. */
   readonly roots: () => Promise<string>
 }
 
-/** Connections to servers outside the cluster. Each ends when its signal aborts. */
+/** Opens TCP and TLS connections to servers outside the cluster. Each closes when its signal aborts. */
 export class Network {
   readonly proxies: () => Promise<Proxies>
   readonly #roots: () => Promise<string>
   readonly #isOutdated: (() => Promise<boolean>) | undefined
-  /** Parsing the host's authorities costs more than a heartbeat's handshake. */
+  /** Cached TLS context. Parsing the host's CA bundle costs more than a handshake. */
   #trust: { readonly roots: string; readonly context: SecureContext } | undefined
 
-  /** @param isOutdated asked when a connection is open, and fails it by saying yes */
+  /** @param isOutdated called once a connection is open; if it returns true, `connect` fails */
   constructor({ proxies, roots }: NetworkSettings, isOutdated?: () => Promise<boolean>) {
     this.#isOutdated = isOutdated
     this.proxies = proxies
@@ -39,10 +39,10 @@ export class Network {
 
   async connect(host: string, port: number, signal: AbortSignal): Promise<Socket> {
     const family = isIP(host)
-    // A lookup of its own, so that a name without an answer delays no other channel.
+    // Use a separate resolver, so that a hanging DNS lookup delays no other connection.
     const addresses = family === 0 ? await new NameLookup().all(host, signal) : [{ address: host, family }]
     const connecting = connectFirst(addresses, port, CONNECT_TIMEOUT_MS).then(socket => destroyOnAbort(socket, signal))
-    // After an abort nobody waits for it.
+    // Avoids an unhandled rejection: after an abort nobody awaits this promise.
     connecting.catch(() => undefined)
     const socket = await abortable(connecting, signal)
     if ((await this.#isOutdated?.()) === true) throw new Error('the message is outdated')
@@ -61,7 +61,7 @@ export class Network {
 }
 
 function destroyOnAbort<S extends Socket>(socket: S, signal: AbortSignal): S {
-  // Its user sees errors too; between two users, one would end the process.
+  // Callers handle errors too, but an error while the socket has no other listener would crash the process.
   socket.on('error', () => socket.destroy())
   if (signal.aborted) socket.destroy()
   else signal.addEventListener('abort', () => socket.destroy(), { once: true })

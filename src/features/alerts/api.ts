@@ -24,12 +24,12 @@ import {
   type TestChannelResponse,
 } from './model.ts'
 
-/** Longer than the id of any trouble. */
+/** Maximum length of a mute's matcher; longer than any alert id. */
 const MATCH_LENGTH_MAX = 400
 const ADD_CHANNEL = object({ Name: 'string', Address: 'string', Kind: 'string', Logs: 'boolean', Replace: 'boolean' })
 const MUTE = object({ Match: 'string', Seconds: 'integer' })
 
-/** Channels, open alerts and mutes. The messages are sent by the manager's process. */
+/** API routes for channels, open alerts and mutes. The manager process sends the messages. */
 export function alertsApi({ swarm }: FeatureParts): FeatureApi {
   const outdated = (): Error =>
     new ShoalError(
@@ -50,7 +50,7 @@ interface AlertsBackend {
   mute(match: string, durationMs: number, signal: AbortSignal): Promise<MuteJson>
 }
 
-/** An address in the place of the name stays out of the audit log. */
+/** Admin-only rule for channel routes. Keeps a secret address, passed as the name by mistake, out of the audit log. */
 const channelRule = (action: string): RouteRule => ({ ...admin(action), isName: isChannelName })
 
 function alertRoutes(backend: AlertsBackend): readonly RuledRoute[] {
@@ -71,7 +71,7 @@ function alertRoutes(backend: AlertsBackend): readonly RuledRoute[] {
     ruledRoute('POST', '/shoal/alerts/mutes', admin('alert mute'), async request => {
       const { Match = '', Seconds = 0 } = await request.json<Partial<MuteRequest>>(MUTE)
       if (Seconds < 1 || Match.length > MATCH_LENGTH_MAX)
-        throw new ShoalError('invalid-argument', 'bad-mute', 'a mute needs a time, and at most the id of one alert')
+        throw new ShoalError('invalid-argument', 'bad-mute', 'a mute needs a duration, and at most the id of one alert')
       return json(await backend.mute(Match.trim(), Math.min(Seconds, 2 ** 32) * 1000, request.signal))
     }),
     ruledRoute('DELETE', '/shoal/alerts/mutes', admin('alert unmute'), async ({ query, signal }) => {
@@ -102,7 +102,7 @@ function createAlertsBackend(call: CallManager): AlertsBackend {
       return {
         Kind: kind,
         ...(signingKey.length > 0 && { SigningKey: `whsec_${Buffer.from(signingKey).toString('base64')}` }),
-        Warnings: destination.isInsecure === true ? ['This address has no TLS: others on the way can read it.'] : [],
+        Warnings: destination.isInsecure === true ? ['This address has no TLS: messages can be read in transit.'] : [],
       }
     },
     remove: async (name, signal) => {

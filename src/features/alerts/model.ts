@@ -1,4 +1,4 @@
-/** Shoal extension: alerts and their channels, below /shoal/alerts. Times are RFC 3339. No answer has an address. */
+/** JSON types of /shoal/alerts, a Shoal extension. Times are RFC 3339. No response contains a channel's address. */
 import type { AlertNews } from '../../api/generated/alerts.ts'
 
 /** One state change of an alert: firing, worse or resolved. A message lists its notifications in the field `news`. */
@@ -9,20 +9,20 @@ export type ChannelKind = 'webhook' | 'slack' | 'discord' | 'telegram' | 'ntfy' 
 export interface ChannelJson {
   readonly Name: string
   readonly Kind: ChannelKind
-  /** Its messages may have log lines. */
+  /** Whether messages to this channel may include log lines. */
   readonly Logs: boolean
-  /** Messages that it has not taken yet. */
+  /** Number of messages queued for this channel. */
   readonly Waiting: number
-  /** The last delivery. */
+  /** Time of the last successful delivery. */
   readonly SentAt?: string
-  /** Both are there while deliveries fail. */
+  /** `FailingSince` and `Error` are both set while deliveries fail. */
   readonly FailingSince?: string
   readonly Error?: string
 }
 
-/** A trouble that has lasted long enough to be told. */
+/** An alert: a cluster problem ("trouble") that has lasted long enough to send a notification. */
 export interface AlertJson {
-  /** The trouble's. */
+  /** The id of the underlying problem. */
   readonly ID: string
   readonly Kind: string
   /** The name of the node, service, volume or host. */
@@ -31,7 +31,7 @@ export interface AlertJson {
   readonly Cause: string
   readonly Remedy: string
   readonly Since: string
-  /** muted: it is told when the mute ends. clearing: the trouble is gone, and its end is told if it stays away. */
+  /** muted: the alert is sent when the mute ends. clearing: the problem is gone, and resolves unless it returns. */
   readonly State: 'open' | 'muted' | 'clearing'
 }
 
@@ -49,7 +49,7 @@ export interface SentAlertJson extends Omit<AlertJson, 'Remedy' | 'State'> {
   readonly Severity: 'warning' | 'critical'
   /** worse: a warning has become critical. */
   readonly Status: 'firing' | 'worse' | 'resolved'
-  /** It reports what has happened, and is never resolved. */
+  /** True for a one-time event, which is never resolved. */
   readonly IsEvent: boolean
   /** dropped: the channel was removed or too far behind, or the trouble ended before the delivery. */
   readonly Channels: readonly { readonly Name: string; readonly State: 'delivered' | 'waiting' | 'dropped' }[]
@@ -60,7 +60,7 @@ export interface AlertsJson {
   readonly Alerts: readonly AlertJson[]
   readonly Channels: readonly ChannelJson[]
   readonly Mutes: readonly MuteJson[]
-  /** Newest first. Absent before version 0.3.0. */
+  /** Sent alerts, newest first. Absent before version 0.3.0. */
   readonly History?: readonly SentAlertJson[]
 }
 
@@ -68,7 +68,7 @@ export interface AlertsJson {
 export interface AddChannelRequest {
   readonly Name: string
   readonly Address: string
-  /** Absent: the address decides. */
+  /** The channel kind. Default: detected from the address. */
   readonly Kind?: string
   readonly Logs?: boolean
   /** Replaces the address of a channel of this name, which keeps its waiting messages. */
@@ -76,7 +76,7 @@ export interface AddChannelRequest {
 }
 export interface AddChannelResponse {
   readonly Kind: ChannelKind
-  /** Of a webhook: the key of its signatures. Only this answer has it. */
+  /** The key that a webhook's requests are signed with. No other response contains it. */
   readonly SigningKey?: string
   readonly Warnings: readonly string[]
 }
@@ -85,11 +85,11 @@ export interface AddChannelResponse {
 export interface TestChannelResponse {
   /** The manager that sent the message. */
   readonly Node: string
-  /** Absent: the channel took it. */
+  /** Why the test message was not delivered; absent on success. */
   readonly Error?: string
 }
 
-/** POST /shoal/alerts/mutes, which answers with a MuteJson. DELETE with `?match=` ends one. */
+/** Body of POST /shoal/alerts/mutes, which returns a MuteJson. DELETE with `?match=` ends a mute. */
 export interface MuteRequest {
   readonly Match?: string
   readonly Seconds: number
@@ -98,7 +98,7 @@ export interface MuteRequest {
 export const CHANNEL_NAME_RULE =
   'the name of a channel has at most 32 letters, digits, - and _; it comes before the address, as in "ops ntfy://…"'
 
-/** No address is one, so none is shown by mistake. */
+/** Validates a channel name. No address is a valid name, so a misplaced secret address is never displayed. */
 export function isChannelName(text: string): boolean {
   return /^[a-z\d](?:[\w-]{0,30}[a-z\d])?$/i.test(text)
 }

@@ -21,7 +21,7 @@ interface Changes {
   readonly onChange: () => void
 }
 
-/** What is wrong, who is told, and do the messages arrive? */
+/** The dashboard's alerts page: open problems, sent alerts, the channels' delivery state, and mutes. */
 export function AlertsView(): VNode {
   const { session, state, troubles, problems, showDialog } = useDashboard()
   const { value, error, refresh } = usePoll<AlertsJson>(
@@ -78,7 +78,7 @@ export function AlertsView(): VNode {
   )
 }
 
-/** What was sent, and whether it arrived. */
+/** The table of sent alerts, with their delivery state for each channel. */
 function History({ sent }: { readonly sent: readonly SentAlertJson[] }): VNode {
   const { rows, pager } = usePages(sent, HISTORY_PAGE_ROWS)
   return (
@@ -113,7 +113,7 @@ function Channels({ channels, onChange }: Changes & { readonly channels: readonl
     return (
       <Panel title="Channels">
         <p class="dim">
-          None, so nobody is told. An administrator adds one with <code>shoal alert add NAME ADDRESS</code>.
+          None, so nobody is notified. An administrator adds one with <code>shoal alert add NAME ADDRESS</code>.
         </p>
       </Panel>
     )
@@ -167,7 +167,7 @@ function TestButton({ name, onChange }: Changes & { readonly name: string }): VN
       `${PATH}/channels/${encodeURIComponent(name)}/test`,
     ).catch((error: Error) => ({ Error: error.message }))
     showNotice(
-      failure === undefined ? `Channel ${name} took the test message` : `Channel ${name}: ${failure}`,
+      failure === undefined ? `Channel ${name} received the test message` : `Channel ${name}: ${failure}`,
       failure !== undefined,
     )
     setBusy(false)
@@ -230,7 +230,7 @@ function MuteDialog({ match, onChange }: Changes & { readonly match: string }): 
       action="Mute"
       onSubmit={async field => mute(field('for'))}
     >
-      <p>No message is sent meanwhile. What is still wrong at the end is told then.</p>
+      <p>No message is sent meanwhile. Alerts that are still open are sent when the mute ends.</p>
       <Field name="for" label="For" value="1h" />
     </Dialog>
   )

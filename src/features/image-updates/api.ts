@@ -12,7 +12,7 @@ import { scopeOf } from '../../http/server/caller.ts'
 import { json } from '../../http/server/reply.ts'
 import type { ImageUpdateJson } from './model.ts'
 
-/** The list of services with the label `shoal.update`. answer-questions.ts is the daemon's part in their checks. */
+/** The API route that lists the update status of services with the label `shoal.update`. */
 export function imageUpdatesApi({ swarm, control }: Pick<FeatureParts, 'swarm' | 'control'>): FeatureApi {
   const message = `image updates need ${versionNeeded('update-labels')} on all managers: upgrade them`
   const call = managerCaller(swarm, () => new ShoalError('not-implemented', 'managers-outdated', message))

@@ -7,15 +7,15 @@ export interface ImageUpdateJson {
   readonly Image: string
   /** Newer images, the newest first. */
   readonly Offered: readonly { readonly Image: string; readonly SeenAt: string }[]
-  /** Images that the service was rolled back from, or taken away from by hand. */
+  /** Images that were rolled back or replaced by hand, and are not deployed again. */
   readonly Skipped: readonly string[]
-  /** Absent: not yet under this leader. */
+  /** Time of the last registry check; absent if the current leader has not checked yet. */
   readonly CheckedAt?: string
-  /** When an offered image will be deployed. Absent: none is offered, only a message is wanted, or an update runs. */
+  /** When the next update is due. Absent without a newer image, for notify-only services, and during an update. */
   readonly DueAt?: string
-  /** Why an offered image is not deployed yet, such as `the minimum age`. */
+  /** Why a newer image is not deployed yet, such as `the minimum age`. */
   readonly WaitsFor?: string
-  /** Higher tags that are passed over, since their images were built over a year before the running one. */
+  /** Higher tags that are ignored, since their images were built over a year before the running image. */
   readonly Outdated?: readonly string[]
   readonly Problem?: string
 }

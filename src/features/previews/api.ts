@@ -16,7 +16,7 @@ import type { PreviewJson, PreviewRequest } from './model.ts'
 
 const PREVIEW_REQUEST = object({ Of: 'string', Name: 'string', Lifetime: 'integer' })
 
-/** The records of previews. Their stacks are deployed and removed by the routes of all stacks. */
+/** API routes that list and reserve previews. Their stacks are deployed and removed through the usual stack routes. */
 export function previewsApi({ swarm }: Pick<FeatureParts, 'swarm'>): FeatureApi {
   const message = `previews need ${versionNeeded('previews')} on all managers: upgrade them`
   const call = managerCaller(swarm, () => new ShoalError('not-implemented', 'managers-outdated', message))
@@ -26,7 +26,7 @@ export function previewsApi({ swarm }: Pick<FeatureParts, 'swarm'>): FeatureApi 
       const { Of = '', Name = '', Lifetime = 0 } = await request.json<Partial<PreviewRequest>>(PREVIEW_REQUEST)
       const scope = scopeOf(request)
       if (scope !== undefined) checkInScope(scope, previewStack(Of, Name))
-      // The leader refuses what is out of range; this only keeps the number encodable.
+      // The leader rejects a lifetime that is out of range; clamping only keeps the number encodable.
       const lifetimeMs = Math.min(Math.max(Lifetime * 1_000, 0), LIFETIME_MAX_MS + 1)
       return json(
         toJson(await call(PREVIEWS_RPC.reserve, { of: Of, name: Name, lifetimeMs, isRehearsal }, request.signal)),

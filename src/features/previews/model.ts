@@ -1,16 +1,16 @@
 /** Shoal extension: body of POST /shoal/previews. */
 export interface PreviewRequest {
-  /** The stack that it is a preview of. */
+  /** The name of the production stack that the preview copies. */
   readonly Of: string
-  /** Any text, such as the name of a branch. */
+  /** The preview's name: any text, such as a branch name. */
   readonly Name: string
-  /** Seconds from now until it is removed. */
+  /** Seconds from now until the preview is removed. */
   readonly Lifetime: number
 }
 
 /** Response of POST /shoal/previews, and row of GET /shoal/previews. */
 export interface PreviewJson {
-  /** The value of the label `shoal.preview`, which its services need. Empty in the plan of a new one. */
+  /** The value for the label `shoal.preview` on the preview's services. Empty in a dry run for a new preview. */
   readonly ID: string
   readonly Stack: string
   readonly Of: string

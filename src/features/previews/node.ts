@@ -12,10 +12,10 @@ import type { NodeFeature } from '../../daemon/node-feature.ts'
 /** Deletes the volumes and images of removed previews. */
 export const PREVIEWS_NODE: NodeFeature = { withAgent: deps => new PreviewCleaner(deps) }
 
-/** For previews that have no container here any more. */
+/** Interval between cleanups. Covers previews without a container on this node, whose removal causes no event. */
 const POLL_INTERVAL_MS = 60_000
 const RETRY_MS = 5_000
-/** Gathers the removal of a stack's containers into one question. */
+/** Delay before a cleanup, so that the removal of a stack's containers causes only one request to the leader. */
 const DEBOUNCE_MS = 500
 const RPC_TIMEOUT_MS = 10_000
 
@@ -26,7 +26,7 @@ export interface PreviewCleanerDeps {
   readonly logger: Logger
 }
 
-/** Deletes this node's volumes and images of previews that are gone. A node without any asks the leader nothing. */
+/** Deletes this node's volumes and images of removed previews. A node without preview data never calls the leader. */
 export class PreviewCleaner implements AsyncDisposable {
   readonly #deps: PreviewCleanerDeps
   readonly #group: TaskGroup
@@ -48,7 +48,7 @@ export class PreviewCleaner implements AsyncDisposable {
   }
 
   async #watch(signal: AbortSignal): Promise<void> {
-    // A subscription ends when its reader falls behind.
+    // Subscribe in a loop, because a subscription ends when its reader falls behind.
     while (!signal.aborted) {
       try {
         for await (const { Type, Action } of this.#deps.engine.eventLog.subscribe(signal))
@@ -72,7 +72,7 @@ export class PreviewCleaner implements AsyncDisposable {
     }
   }
 
-  /** @returns false if it should look again soon */
+  /** Asks the leader which volumes and images are left over, and deletes them. @returns false to retry soon */
   async #clean(signal: AbortSignal): Promise<boolean> {
     const { engine, call } = this.#deps
     const isMarked = (name: string): boolean => previewMarkOf(name) !== undefined
@@ -84,7 +84,7 @@ export class PreviewCleaner implements AsyncDisposable {
     const { names } = await call(PREVIEWS_RPC.findLeftovers, { names: [...volumes, ...images] }, options)
     let hasRemoved = false
     for (const name of names) hasRemoved = (await this.#remove(name, volumes.has(name))) || hasRemoved
-    // The removal of a service's volume sets its data aside as another volume, which the next round takes.
+    // Removing a service's volume sets its data aside as another volume, so run again to delete that too.
     if (hasRemoved) this.#alarm.ring()
     return true
   }
@@ -97,7 +97,7 @@ export class PreviewCleaner implements AsyncDisposable {
       logger.info(`deleted ${isVolume ? 'a volume' : 'an image'} of a removed preview`, { name })
       return true
     } catch (err) {
-      // The removal of the container that uses it starts the next round.
+      // "In use" is expected: removing the container that uses the volume or image triggers another cleanup.
       const isExpected = ['volume-in-use', 'image-in-use', 'no-such-image'].some(code => hasCode(err, code))
       if (!isExpected) logger.warn('cannot delete what a removed preview has left', { name, err })
       return false

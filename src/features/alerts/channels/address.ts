@@ -1,21 +1,21 @@
-/** The text of a channel's address. It is a secret, so no error quotes it. */
+/** Parses, validates and redacts channel addresses. An address is a secret, so no error quotes it. */
 import { ShoalError } from '../../../base/errors.ts'
 import { percentDecode } from '../../../daemon/outbound/network.ts'
 
 const ADDRESS_LENGTH_MAX = 2_000
-/** Pieces of an address that are shorter tell nothing, and are in many other words. */
+/** Shorter parts of an address are not redacted: they reveal nothing, and occur in many ordinary words. */
 const PIECE_LENGTH_MIN = 4
 const INVISIBLE = /[\u00ad\u200b-\u200f\u2060\ufeff]/g
 const WRAPPED = /^["'`<“‘](.*)["'`>”’]$/s
 
-/** The parts of "scheme://login@host/path?query", read by hand: tokens and passwords break the rules of URLs. */
+/** The parts of "scheme://login@host/path?query". Parsed by hand, because tokens and passwords break URL syntax. */
 export interface Address {
   readonly text: string
-  /** In lower case. */
+  /** The scheme, in lower case. */
   readonly scheme: string
-  /** All between the scheme and the options. */
+  /** Everything between "://" and the query. */
   readonly body: string
-  /** By their names in lower case. */
+  /** The query parameters, keyed by lower-case name. */
   readonly options: ReadonlyMap<string, string>
 }
 
@@ -23,7 +23,7 @@ export function badAddress(message: string): ShoalError {
   return new ShoalError('invalid-argument', 'bad-channel', message)
 }
 
-/** Removes what copying adds: blanks, quotes, a shell's or a page's escapes, the rest of a command of curl. */
+/** Strips copy-and-paste artefacts from an address: whitespace, quotes, shell or HTML escapes, a curl command. */
 export function cleanAddress(pasted: string): string {
   if (pasted.length > ADDRESS_LENGTH_MAX) throw badAddress(`an address has at most ${ADDRESS_LENGTH_MAX} characters`)
   let text = pasted.replace(INVISIBLE, '').trim()
@@ -69,7 +69,7 @@ export function parseHttpUrl(text: string): URL {
   if (/\s/.test(text)) throw badAddress('the address has a blank in it: give one address, and write a blank as %20')
   const url = URL.canParse(text) ? new URL(text) : undefined
   if (url === undefined || !/^https?:$/.test(url.protocol))
-    throw badAddress('the address is no http:// or https:// URL; in a password, write # as %23 and / as %2F')
+    throw badAddress('the address is not an http:// or https:// URL; in a password, write # as %23 and / as %2F')
   return url
 }
 
@@ -77,7 +77,7 @@ export function isHttp({ scheme }: Address): boolean {
   return scheme === 'http' || scheme === 'https'
 }
 
-/** Takes the pieces of an address out of what a server or a program has said, since many quote the request. */
+/** Masks every part of the address in an error text, since servers and programs often quote the request. */
 export function redactAddress(serverMessage: string, { body, options }: Address): string {
   const whole = [body, ...options.values()].flatMap(part => [part, percentDecode(part)])
   const pieces = whole

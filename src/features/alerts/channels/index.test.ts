@@ -1,4 +1,4 @@
-/** Real connections to servers on loopback: TLS, proxies, mail, and what is said when they fail. */
+/** Real connections to servers on loopback: TLS, proxies, mail, and the errors when they fail. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { messageOfNews, troubleOf } from '../../../../test/support/alert-drafts.ts'

@@ -1,3 +1,4 @@
+/** Selects the provider for a channel's address and sends messages through it. Loaded on first use. */
 import type { AlertMessage } from '../../../api/generated/alerts.ts'
 import type { Clock } from '../../../base/clock.ts'
 import { hasCode, messageOf } from '../../../base/errors.ts'
@@ -19,7 +20,7 @@ import { TELEGRAM } from './providers/telegram.ts'
 import { WEBHOOK } from './providers/webhook.ts'
 
 const QUOTE_LENGTH_MAX = 200
-/** The first that owns an address gets it. */
+/** Providers in detection order: the first that matches an address handles it. */
 const PROVIDERS: Readonly<Record<ChannelKind, Provider>> = {
   slack: SLACK,
   discord: DISCORD,
@@ -46,14 +47,14 @@ export function createChannelSender(settings: NetworkSettings, clock: Clock): Se
       const send = (text: AlertMessage): Promise<RequestFailure | undefined> =>
         destination.send({ ...delivery, message: text }).catch((error: unknown) => connectionFailure(error))
       const first = await send(message)
-      // A text that a filter dislikes must not keep back all messages after it.
+      // Retry with titles only, so that a message rejected by a content filter does not block the queue.
       const brief = first?.isContentRejected === true ? withTitlesOnly(message) : undefined
       const failure = brief === undefined ? first : await send(brief)
       if (failure === undefined) return undefined
       signal.throwIfAborted()
       return toSendFailure(failure, address)
     } catch (error) {
-      // A later version has stored it.
+      // The address does not parse, so a newer Shoal version must have stored it.
       if (hasCode(error, 'bad-channel')) return { error: messageOf(error), isRefusal: true }
       throw error
     } finally {
@@ -83,8 +84,9 @@ interface ParsedChannel {
 }
 
 /**
- * Stored addresses are read again for each message, so a form that was accepted once must stay so.
- * @param given empty: the address decides
+ * Parses an address and selects its provider. Stored addresses are parsed again for each message, so a form that was
+ * once accepted must stay valid.
+ * @param given the channel kind; empty to detect it from the address
  * @throws ShoalError `bad-channel` (invalid-argument)
  */
 export function parseChannel(text: string, given = ''): ParsedChannel {
@@ -92,8 +94,9 @@ export function parseChannel(text: string, given = ''): ParsedChannel {
   const detected = KINDS.find(kind => PROVIDERS[kind].matches(address))
   const kind = given === '' ? detected : KINDS.find(each => each === given.toLowerCase())
   if (kind === undefined) throw badAddress(`the kind is one of ${KINDS.join(', ')}`)
-  // Only a URL can be of several kinds.
+  // Only an HTTP URL can belong to a kind other than the detected one.
   const isWebKind = isHttp(address) && kind !== 'mail'
-  if (kind !== detected && kind !== 'apprise' && !isWebKind) throw badAddress(`this is no address of the kind ${kind}`)
+  if (kind !== detected && kind !== 'apprise' && !isWebKind)
+    throw badAddress(`this is not an address of the kind ${kind}`)
   return { kind, address, destination: PROVIDERS[kind].open(address) }
 }

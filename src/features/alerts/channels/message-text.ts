@@ -1,4 +1,4 @@
-/** The words of a message, as plain text. Each service escapes them, and says how much it takes. */
+/** Renders a message as plain text. Each provider does its own escaping and sets its own size limit. */
 import type { AlertMessage } from '../../../api/generated/alerts.ts'
 import { humanDuration } from '../../../base/duration.ts'
 import { printableLine } from '../../../base/text/printable.ts'
@@ -6,16 +6,16 @@ import type { Notification } from '../model.ts'
 
 const TITLE_LENGTH_MAX = 220
 const DIGEST_LINES_MAX = 50
-/** Lengths of cause and remedy that are tried in turn. */
+/** Lengths to which cause and remedy are truncated, tried in turn until the message fits. */
 const DETAIL_LENGTHS = [1_000, 400, 150]
 
 export interface MessageText {
-  /** One line. */
+  /** A single-line summary. */
   readonly title: string
   readonly body: string
 }
 
-/** The most detailed text that fits. */
+/** Renders the most detailed text of a message that `fits` accepts. */
 export function composeText(message: AlertMessage, fits: (text: MessageText) => boolean = () => true): MessageText {
   const title = truncate(titleOf(message), TITLE_LENGTH_MAX)
   const footer = footerOf(message)
@@ -26,7 +26,7 @@ export function composeText(message: AlertMessage, fits: (text: MessageText) => 
   return { title, body: footer.join('\n') }
 }
 
-/** With titles alone, for a channel that has refused the whole. Undefined if it has no more than those. */
+/** Strips a message down to its titles, for a channel that rejected it. Undefined if there is nothing to strip. */
 export function withTitlesOnly(message: AlertMessage): AlertMessage | undefined {
   if (message.news.every(({ trouble }) => !trouble?.cause)) return undefined
   const brief = { cause: 'The channel has refused the details.', remedy: 'Run: shoal status' }
@@ -58,7 +58,7 @@ function headline({ change, trouble }: Notification): string {
   return { firing: '', worse: 'Worse: ', resolved: 'Resolved: ' }[change] + (trouble?.title ?? '')
 }
 
-/** From the longest to the shortest. */
+/** Yields candidate message bodies, from the longest to the shortest. */
 function* bodiesOf({ news }: AlertMessage): Iterable<readonly string[]> {
   const [first] = news
   if (first === undefined)
@@ -78,7 +78,7 @@ function* singleBodies(news: Notification): Iterable<readonly string[]> {
   for (const length of DETAIL_LENGTHS) yield [...details(news, length), timeLine(news)]
 }
 
-/** Few candidates, since each is escaped and measured while the leader waits. */
+/** Yields candidate bodies for a digest. Only a few, because escaping and measuring each blocks the leader. */
 function* digestBodies(news: readonly Notification[]): Iterable<readonly string[]> {
   const entries = news.slice(0, DIGEST_LINES_MAX).map(notification => ({
     title: `• ${truncate(headline(notification), TITLE_LENGTH_MAX)}`,
@@ -117,7 +117,7 @@ function timeOf(ms: number): string {
   return `${new Date(ms).toISOString().slice(0, 16).replace('T', ' ')} UTC`
 }
 
-/** In one line, and without half a character, which some services refuse. */
+/** Truncates text to one line of this length. Drops lone surrogates, which some providers reject. */
 function truncate(text: string, length: number): string {
   const line = printableLine(text)
   return (line.length > length ? `${line.slice(0, length - 1)}…` : line).replace(/\p{Cs}/gu, '')

@@ -12,18 +12,18 @@ export interface Delivery {
   readonly signal: AbortSignal
 }
 
-/** Where a valid address leads. */
+/** A validated address that messages can be sent to. */
 export interface Destination {
   /** Messages travel over a network without TLS. */
   readonly isInsecure?: boolean
-  /** @returns undefined if the message was taken @throws errors of the connection */
+  /** @returns undefined if the message was delivered @throws connection errors */
   send(delivery: Delivery): Promise<RequestFailure | undefined>
 }
 
-/** A kind of channel. */
+/** The implementation of one channel kind, such as Slack or mail. */
 export interface Provider {
-  /** Whether an address without a given kind is one of this service. */
+  /** Whether an address belongs to this provider. Used when the user names no kind. */
   matches(address: Address): boolean
-  /** Connects to nothing. @throws ShoalError `bad-channel` */
+  /** Validates the address without connecting. @throws ShoalError `bad-channel` */
   open(address: Address): Destination
 }

@@ -1,4 +1,4 @@
-/** Addresses and texts of each service. Every connection leads to a server on loopback, whatever its host. */
+/** Addresses and texts of each provider. Every connection leads to a server on loopback, whatever its host. */
 import assert from 'node:assert/strict'
 import type { Socket } from 'node:net'
 import { after, test } from 'node:test'
@@ -18,7 +18,7 @@ const NASTY = '<!channel> @everyone <@U1> *b* _i_ ~s~ `c` ``` ||x|| [a](http://b
 const receiver = new WebReceiver(await listener())
 after(() => receiver[Symbol.asyncDispose]())
 
-/** The fields of all services. */
+/** The request fields of all providers. */
 interface Body extends Readonly<Record<string, unknown>> {
   readonly text: string
   readonly title: string
@@ -140,7 +140,7 @@ test('a wrong address is refused with its cause, and without its text', () => {
     ['https://hooks.slack.com/services/T000/s3cret', /not the whole URL/],
     ['https://hooks.slack.com/triggers/T0/1/s3cret', /workflows/],
     ['slack://T000/B000/s3cret?color=good', /option "color" is not supported/],
-    ['https://discord.com/channels/1/s3cret', /no webhook of Discord/],
+    ['https://discord.com/channels/1/s3cret', /not a Discord webhook/],
     [`tgram://${BOT}`, /lacks a chat/],
     [`tgram://${BOT}/1/2`, /one chat/],
     ['https://t.me/s3cret_bot', /lacks the bot's token/],
@@ -148,9 +148,9 @@ test('a wrong address is refused with its cause, and without its text', () => {
     ['ntfy://push.example/s3cret/other', /one topic/],
     ['smtp://me:s3cret@mail.example?from=a@mail.example', /lacks a recipient; put it in quotes/],
     ['smtp://me:s3cret@mail.example:99999?to=a@b.example', /server or port/],
-    ['smtp://me:s3cret@mail.example?to=a', /no mail address/],
-    ['smtp://mail.example?to=a@b.example%0d%0aBcc:s3cret', /no mail address/],
-    ['ntfy://s3cret', /no address of the kind slack/, 'slack'],
+    ['smtp://me:s3cret@mail.example?to=a', /not a mail address/],
+    ['smtp://mail.example?to=a@b.example%0d%0aBcc:s3cret', /not a mail address/],
+    ['ntfy://s3cret', /not an address of the kind slack/, 'slack'],
     [SLACK, /one of slack, discord/, 'teams'],
   ]
   for (const [address, cause, kind] of refusals)
@@ -250,7 +250,7 @@ test('refusals and pauses are read as each service writes them', async t => {
     'not_in_channel',
   )
   assert.match((await failureOf('https://hc-ping.com/a', 200, 'OK (not found)'))?.error ?? '', /not know this check/)
-  assert.match((await failureOf('ntfy://ops', 200, '<html>Log in'))?.error ?? '', /not that of ntfy/)
+  assert.match((await failureOf('ntfy://ops', 200, '<html>Log in'))?.error ?? '', /not from ntfy/)
 
   receiver.answer = (request, response) =>
     request.body.includes('"-1"')

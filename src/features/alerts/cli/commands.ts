@@ -1,3 +1,4 @@
+/** The `shoal alert` commands. */
 import { humanDuration, parseDurationWithDaysNs } from '../../../base/duration.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import { decodeText } from '../../../base/text/decode-text.ts'
@@ -22,7 +23,7 @@ import {
 } from '../model.ts'
 
 const CHANNELS = '/shoal/alerts/channels'
-/** Above the limit of the daemon, whose message names it. */
+/** Limit for an address on stdin. Higher than the daemon's limit, so that users see the daemon's more exact error. */
 const INPUT_BYTES_MAX = 16 * 1024
 const MUTES = '/shoal/alerts/mutes'
 const DEFAULT_NS = 3600e9
@@ -48,7 +49,7 @@ export const ALERT_ADD = command({
     const { Kind, SigningKey, Warnings } = await context.api().post<AddChannelResponse>(CHANNELS, request)
     for (const warning of Warnings) printError(context, warning)
     print(context, `Added ${Name} (${Kind}). To try it: shoal alert test ${Name}`)
-    if (SigningKey !== undefined) print(context, `The key of its signatures, which is not shown again: ${SigningKey}`)
+    if (SigningKey !== undefined) print(context, `Its signing key, which is not shown again: ${SigningKey}`)
   },
 })
 
@@ -62,7 +63,7 @@ export const ALERT_REMOVE = command({
     await forEach(context, words, async name => {
       await context.api().delete(`${CHANNELS}/${name}`)
       const waiting = Channels.find(({ Name }) => Name === name)?.Waiting ?? 0
-      if (waiting > 0) printError(context, `Messages that ${name} has not got: ${waiting}`)
+      if (waiting > 0) printError(context, `Messages not delivered to ${name}: ${waiting}`)
       return name
     })
   },
@@ -84,7 +85,7 @@ export const ALERT_TEST = command({
   },
 })
 
-const NO_CHANNEL = 'No channel yet, so nobody is told anything. To add one: shoal alert add NAME ADDRESS'
+const NO_CHANNEL = 'No channel yet, so nobody is notified. To add one: shoal alert add NAME ADDRESS'
 
 function listAlerts(context: CliContext): Promise<AlertsJson> {
   return context.api().get<AlertsJson>('/shoal/alerts')
@@ -102,7 +103,7 @@ async function readAddress(context: CliContext): Promise<string> {
     if (bytes.length > INPUT_BYTES_MAX) throw badUsage('standard input is too long for an address')
   }
   const address = decodeText(bytes)
-  if (typeof address !== 'string') throw badUsage('standard input is no text')
+  if (typeof address !== 'string') throw badUsage('standard input is not text')
   if (address.trim() === '') throw badUsage('an address is required, as an argument or on standard input')
   return address
 }
@@ -220,7 +221,7 @@ export const ALERT_MUTE = command({
     const { Alerts, Channels } = await listAlerts(context)
     const names = Alerts.flatMap(({ ID, Kind, Subject }) => [ID, Kind, Subject].map(name => name.toLowerCase()))
     const unknown = words.filter(word => !names.includes(word.toLowerCase()))
-    // An empty variable of a script must not mute everything.
+    // An unset variable in a script must not mute all alerts.
     if (words.some(word => word === '')) throw badUsage('a name is empty; without any, all alerts are muted')
     const time = unknown.find(word => parseDurationWithDaysNs(word) !== undefined)
     if (time !== undefined) throw badUsage(`the time needs its flag: --for ${time}`)

@@ -18,7 +18,7 @@ export const ALERT_ENTRIES: readonly Entry[] = [
   },
   {
     names: ['alert mute'],
-    summary: 'Send nothing for a while: of all alerts, or of one alert, kind, node or service',
+    summary: 'Mute notifications for a while: for all alerts, or for one alert, kind, node or service',
     load: async () => (await import('./commands.ts')).ALERT_MUTE,
   },
   {

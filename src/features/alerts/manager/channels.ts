@@ -1,4 +1,4 @@
-/** The changes that admins make to channels. No error has an address. */
+/** Adds and removes alert channels, and reports failing ones. Addresses are secret, so no error contains one. */
 import type { StoreTx, StoreView } from '../../../../manager/store/object-store.ts'
 import { MINUTE_MS, SECOND_MS, type Finding, type Scene } from '../../../../manager/troubles/finding.ts'
 import type { AlertChannel, PutChannelRequest } from '../../../api/generated/alerts.ts'
@@ -8,7 +8,7 @@ import { lastSequence, messageChannels, trimOutbox } from './outbox.ts'
 import { CHANNEL, failingChannels } from './records.ts'
 import { ALERT, OUTAGE_ALERT } from './transitions.ts'
 
-/** @throws ShoalError `no-such-channel` (not-found), without the name: it may be an address in the wrong place */
+/** @throws ShoalError `no-such-channel` (not-found). Omits the name, which may be a misplaced secret address. */
 export function getChannel(view: StoreView, name: string): AlertChannel {
   const found = CHANNEL.get(view, name)
   if (found !== undefined) return found.value
@@ -17,7 +17,10 @@ export function getChannel(view: StoreView, name: string): AlertChannel {
   throw new ShoalError('not-found', 'no-such-channel', `no such channel: ${rest}`)
 }
 
-/** A new channel gets the messages from now on. @throws ShoalError `channel-exists` (already-exists) */
+/**
+ * Creates or replaces a channel. A new channel receives only messages that are queued from now on.
+ * @throws ShoalError `channel-exists` (already-exists)
+ */
 export function putChannel(tx: StoreTx, request: PutChannelRequest, signingKey: Uint8Array): void {
   const { name, kind, address, wantsLogs, replace } = request
   const old = CHANNEL.get(tx, name)?.value
@@ -38,14 +41,16 @@ export function removeChannel(tx: StoreTx, name: string): void {
   pruneAfterChannelChange(tx)
 }
 
-/** Without a channel nobody has heard of the alerts, so the next one is told all that are open. */
+/**
+ * Trims the queue. If no channel is left, also deletes the stored alerts, so that they fire again for the next channel.
+ */
 function pruneAfterChannelChange(tx: StoreTx): void {
   trimOutbox(tx)
   if (messageChannels(tx).length > 0) return
   for (const { name } of ALERT.list(tx)) if (name !== OUTAGE_ALERT) ALERT.remove(tx, name)
 }
 
-/** Channels of alerts that do not take their messages. The other channels tell of it. */
+/** Reports each failing alert channel as a problem, so that the other channels are notified. */
 export function findChannelProblems({ view }: Scene): readonly Finding[] {
   return failingChannels(view).map(({ name, sinceMs, error }) => ({
     kind: 'channel-failing',
@@ -55,7 +60,7 @@ export function findChannelProblems({ view }: Scene): readonly Finding[] {
     graceMs: 30 * SECOND_MS,
     holdMs: 0,
     tellAfterMs: 5 * MINUTE_MS,
-    title: `The alert channel ${name} takes no messages`,
+    title: `The alert channel ${name} is failing`,
     cause: safeError(error),
     remedy: `Try it with "shoal alert test ${name}". To correct its address: "shoal alert add --replace ${name}".`,
   }))

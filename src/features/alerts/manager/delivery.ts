@@ -1,3 +1,4 @@
+/** Delivers queued alert messages to their channels, with retries, and sends heartbeats. */
 import type { FeatureParts, LeaderService } from '../../../../manager/feature/feature.ts'
 import type { Stored } from '../../../../manager/store/resource-kind.ts'
 import type { AlertChannel, AlertMessage } from '../../../api/generated/alerts.ts'
@@ -9,21 +10,24 @@ import { POLL_INTERVAL_MS } from './evaluator.ts'
 import { createMessage, messageChannels, nextMessageFor, recordDelivered, trimOutbox } from './outbox.ts'
 import { CHANNEL, receivesMessages } from './records.ts'
 
-/** Managers first report what they have sent while there was no leader. */
+/** Delay before a new leader delivers, so that managers can first report what they sent during a quorum loss. */
 const START_AFTER_MS = POLL_INTERVAL_MS + 1_000
-/** Slack and Telegram take one message a second. */
+/** Minimum time between messages to one channel. Slack and Telegram accept one message a second. */
 export const SEND_INTERVAL_MS = 1_000
 const HEARTBEAT_MS = 60_000
 const RETRY = { baseMs: 2_000, maxMs: 60_000 }
 const REFUSED_RETRY = { baseMs: 15_000, maxMs: 600_000 }
 const RETRY_AFTER_MAX_MS = 3_600_000
-/** When messages have waited this long for every channel, the heartbeat stops: it is the last way to a person. */
+/**
+ * The heartbeat stops once every channel has failed this long with messages queued. The external monitor is then the
+ * only way left to alert a person.
+ */
 const ALL_FAILING_MS = 600_000
 const STORE_RETRY_MS = 5_000
-/** What the Standard Webhooks specification gives a receiver at most. */
+/** Timeout of a delivery attempt: the longest that the Standard Webhooks specification recommends. */
 export const SEND_TIMEOUT_MS = 30_000
 
-/** Keeps one worker for each channel, so that none waits for another. */
+/** Runs one delivery worker per channel, so that a slow channel does not block the others. */
 export class Dispatcher implements LeaderService {
   readonly #deps: FeatureParts & SenderDeps
   readonly #group: TaskGroup
@@ -39,12 +43,12 @@ export class Dispatcher implements LeaderService {
     this.#group.run('deliveries', async signal => {
       await this.#deps.clock.sleep(START_AFTER_MS, signal)
       this.#isStarted = true
-      // Also finds what a write has changed whose caller had left.
+      // Polling also picks up writes that committed after their RPC was cancelled.
       for (; ; await this.#deps.clock.sleep(POLL_INTERVAL_MS, signal)) this.refresh()
     })
   }
 
-  /** Follows a change of channels or messages at once. */
+  /** Starts, stops and wakes workers after a change to the channels or the queue. */
   refresh(): void {
     if (!this.#isStarted || this.#group.signal.aborted) return
     const names = this.#deps.store
@@ -55,7 +59,7 @@ export class Dispatcher implements LeaderService {
     for (const name of names) (this.#running.get(name)?.worker ?? this.#startWorker(name)).wake()
   }
 
-  /** Ends an attempt that is under way. A later channel of this name begins anew. */
+  /** Stops a channel's worker and aborts its attempt in flight. A later channel of this name gets a new worker. */
   stopWorker(name: string): void {
     this.#running.get(name)?.stop.abort()
     this.#running.delete(name)
@@ -86,20 +90,20 @@ export class Dispatcher implements LeaderService {
   }
 }
 
-/** The pause before the next attempt at a channel. */
+/** The delay before retrying a channel: exponential backoff, or the server's Retry-After if that is longer. */
 export function retryDelayMs(failures: number, { isRefusal, retryAfterMs = 0 }: SendFailure): number {
   const backoffMs = delayAfter(failures, isRefusal === true ? REFUSED_RETRY : RETRY)
   return Math.max(backoffMs, Math.min(retryAfterMs, RETRY_AFTER_MAX_MS))
 }
 
-/** Delivers the messages of one channel, in order, for one leadership. */
+/** Delivers the messages of one channel in order, for as long as this manager is the leader. */
 class ChannelWorker {
-  /** Of a heartbeat, which would otherwise write to the store every minute. */
+  /** Time of the last successful heartbeat. Kept in memory to avoid a store write every minute. */
   sentAtMs = 0
   readonly #deps: FeatureParts & SenderDeps
   readonly #name: string
   readonly #wakeup: Wakeup
-  /** May be ahead of the store, while that takes no writes. */
+  /** Sequence number of the last delivered message. Ahead of the stored cursor while store writes fail. */
   #delivered = 0
   #failures = 0
   #dueMs = 0
@@ -110,19 +114,19 @@ class ChannelWorker {
     this.#wakeup = new Wakeup(deps.clock)
   }
 
-  /** Looks for new messages. A pause after a failure goes on. */
+  /** Makes the worker check for new messages. Does not shorten a retry delay. */
   wake(): void {
     this.#wakeup.wake()
   }
 
-  /** Ends a pause, after the channel has taken a test. */
+  /** Resets the backoff. Called after a test message was delivered. */
   resume(): void {
     this.#failures = 0
     this.#dueMs = 0
     this.#wakeup.wake()
   }
 
-  /** Ends when the channel is removed. */
+  /** Runs the delivery loop until the channel is removed. */
   async run(signal: AbortSignal): Promise<void> {
     const { store, clock, logger } = this.#deps
     const retryAfterMs = (CHANNEL.get(store.view(), this.#name)?.value.retryAtMs ?? 0) - clock.nowMs()
@@ -143,7 +147,7 @@ class ChannelWorker {
     }
   }
 
-  /** Stores the outcome of an attempt, unless the channel has another address by now. */
+  /** Stores the outcome of a delivery attempt, unless the channel's address has changed in the meantime. */
   async recordAttempt(
     tried: AlertChannel,
     failure: SendFailure | undefined,
@@ -193,7 +197,7 @@ class ChannelWorker {
     const { clock } = this.#deps
     if (this.#areAllChannelsStuck()) {
       this.#pause(HEARTBEAT_MS)
-      return this.recordAttempt(channel, { error: 'paused, because no channel takes the waiting messages' }, signal)
+      return this.recordAttempt(channel, { error: 'paused, because no channel accepts the waiting messages' }, signal)
     }
     const beganMs = clock.monotonicMs()
     const failure = await this.#send(channel, createMessage('', 0, '', []), signal)
@@ -221,7 +225,7 @@ class ChannelWorker {
     this.#failures = failure === undefined ? 0 : this.#failures + 1
     this.#pause(failure === undefined ? SEND_INTERVAL_MS : retryDelayMs(this.#failures, failure))
     if (failure !== undefined && failure.error !== channel.error)
-      logger.warn('a channel of alerts fails, will try again', { channel: this.#name, reason: failure.error })
+      logger.warn('cannot deliver to an alert channel, will try again', { channel: this.#name, reason: failure.error })
     return failure
   }
 
@@ -230,20 +234,20 @@ class ChannelWorker {
   }
 }
 
-/** Why a channel has not taken a message. */
+/** Why a message was not delivered to a channel. */
 export interface SendFailure {
-  /** For people. It has no part of the address. */
+  /** Human-readable reason, with the channel's address redacted. */
   readonly error: string
-  /** The pause that the channel asks for. */
+  /** The retry delay that the server asks for. */
   readonly retryAfterMs?: number
-  /** The channel has understood and said no, so a quick retry is in vain, and may lock the account. */
+  /** The server understood and rejected the request. A quick retry would fail too, and may lock the account. */
   readonly isRefusal?: boolean
 }
 
 /**
- * Sends one message to a channel; a heartbeat is only requested.
- * @param isOutdated asked once the connection is open; if it says yes, the attempt fails and nothing is sent
- * @returns undefined if the channel took it
+ * Sends one message to a channel. For a heartbeat channel, only pings the URL.
+ * @param isOutdated called once the connection is open; if true, the attempt fails and nothing is sent
+ * @returns undefined if the message was delivered
  * @throws only the signal's reason
  */
 export type SendAlert = (
@@ -258,7 +262,7 @@ export interface SenderDeps {
   readonly sendAlert: SendAlert | undefined
 }
 
-/** One attempt, with a time limit. @returns undefined if the channel took the message */
+/** Makes one delivery attempt with a timeout. @returns undefined if the message was delivered */
 export async function trySend(
   { clock, sendAlert }: SenderDeps,
   { channel, message, timeoutMs = SEND_TIMEOUT_MS, isOutdated }: SendAttempt,

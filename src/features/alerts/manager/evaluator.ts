@@ -11,16 +11,22 @@ import { createMessage, enqueue, groupNotifications, hostnameOf, messageChannels
 import { ALERT, computeTransitions, type Transition } from './transitions.ts'
 
 export const POLL_INTERVAL_MS = 5_000
-/** News wait for the next look, so that those of one event meet. */
+/** Delay before sending, so that alerts with one cause are grouped into one message. */
 const GROUP_WAIT_MS = 4_000
-/** After so many messages within the window, news come as one digest, which waits longer unless it is critical. */
+/**
+ * Rate limit: after this many messages within the window, notifications are sent as one digest, which is delayed longer
+ * unless it has a critical alert.
+ */
 const STORM = { messages: 12, windowMs: 10 * 60_000, groupWaitMs: 60_000 }
 const LOG_LINES_MAX = 10
 const LINE_LENGTH_MAX = 300
-/** A message does not wait longer for a node. */
+/** Timeout for fetching a task's logs from its node. The alert is then sent without waiting for more. */
 const LOG_TIMEOUT_MS = 3_000
 
-/** Turns the leader's troubles into alerts and messages, both in one write. Without a channel it writes nothing. */
+/**
+ * Periodically turns the cluster's problems into alerts and queued messages, both in one transaction. Writes nothing
+ * while no channel is configured.
+ */
 export class AlertEvaluator implements LeaderService {
   readonly #deps: FeatureParts
   readonly #onMessages: () => void
@@ -72,7 +78,8 @@ export class AlertEvaluator implements LeaderService {
     const groups = shouldSend ? await this.#buildGroups(news, signal) : []
     const messages = groups.map(group => createMessage(createId(random), nowMs, origin, group))
     await store.update(tx => {
-      // The last channel may have gone meanwhile, or a write with an unknown outcome may have arrived.
+      // Check again: the last channel may have been removed, or an earlier write with unknown outcome may have
+      // committed.
       if (messageChannels(tx).length === 0 || compute(tx).length !== all.length) return
       for (const transition of transitions) applyTransition(tx, transition)
       for (const message of messages) enqueue(tx, message)
@@ -117,7 +124,7 @@ function applyTransition(tx: StoreTx, { name, alert }: Transition & { readonly n
 
 type TaskOutputDeps = Pick<FeatureParts, 'store' | 'clock' | 'logger' | 'readLogs'>
 
-/** Masks the task's secrets in the cause, and adds its last log lines if they are wanted. */
+/** Masks the failed task's secrets in a notification's cause, and optionally adds the task's last log lines. */
 async function withTaskOutput(
   deps: TaskOutputDeps,
   news: Notification,
@@ -125,7 +132,7 @@ async function withTaskOutput(
   signal: AbortSignal,
 ): Promise<Notification> {
   const { trouble } = news
-  // Ends, and most lines of a digest, quote nothing.
+  // Resolutions and title-only digest entries contain no task output.
   if (trouble === undefined || trouble.cause === '' || news.change === 'resolved') return news
   const view = deps.store.view()
   const task = view.get('task', trouble.taskId)
@@ -134,7 +141,7 @@ async function withTaskOutput(
   return {
     ...news,
     trouble: { ...trouble, cause: maskSecrets(trouble.cause, secrets) },
-    // Masked before they are cut, which could leave the start of a secret.
+    // Mask before truncating, or the start of a secret could be left unmasked.
     logLines: lines.map(line => maskSecrets(plainOutput(line), secrets).slice(0, LINE_LENGTH_MAX)),
   }
 }
@@ -164,7 +171,7 @@ async function lastLines(
       for (const { data } of decode('SubscribeLogsMessage', batch).messages) lines.push(new TextDecoder().decode(data))
   } catch (err) {
     signal.throwIfAborted()
-    logger.info('an alert goes without log lines', { task: taskId, err })
+    logger.info('cannot fetch log lines for an alert', { task: taskId, err })
   } finally {
     timer.cancel()
   }

@@ -1,4 +1,4 @@
-/** The leader's part, with scripted troubles and channels. */
+/** Alert evaluation and delivery on the leader, with scripted troubles and channels. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { FeatureParts, LeaderService } from '../../../../manager/feature/feature.ts'
@@ -39,7 +39,7 @@ async function createWorld(...channels: readonly string[]) {
     clock,
     store,
     list: { troubles: [] as readonly Trouble[], omitted: 0, isSettled: true },
-    /** Ids of troubles that are in their grace. */
+    /** Ids of troubles that are in their grace period. */
     found: [] as readonly string[],
     attempts: [] as { to: string; atMs: number; message: AlertMessage; isTaken: boolean }[],
     /** By address, which is the name. */

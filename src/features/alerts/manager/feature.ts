@@ -14,14 +14,14 @@ import { CHANNEL, MESSAGE, receivesMessages, sequencesAfter } from './records.ts
 import { ALERT, isDue } from './transitions.ts'
 
 const SIGNING_KEY_BYTES = 32
-/** Less than a call to the leader may take. */
+/** Timeout for sending a test message; shorter than the timeout of the RPC to the leader. */
 const TEST_TIMEOUT_MS = 15_000
 
 interface AlertWork extends FeatureWork {
   readonly dispatcher: Dispatcher
 }
 
-/** Messages about troubles, and the channels that take them. */
+/** The manager side of alerts: evaluates the cluster's problems and notifies the configured channels. */
 export function alerts(sendAlert: SendAlert | undefined): ManagerFeature<AlertWork> {
   return {
     name: 'alerts',
@@ -68,7 +68,7 @@ function channelRpcs(deps: ManagerParts & SenderDeps, dispatcher: () => Dispatch
       current.stopWorker(name)
       return {}
     }),
-    // Past the queue and its pause: the person wants to know how it is now.
+    // A test message bypasses the queue and the backoff, because the user wants the channel's current state.
     unaryRpc(ALERTS_RPC.tryChannel, MANAGER_WRITE, async ({ name }, { signal }) => {
       const [channel, origin] = [getChannel(store.view(), name), hostnameOf(store.view(), nodeId)]
       const worker = dispatcher().workerOf(name)
@@ -100,8 +100,8 @@ function outageRpcs(deps: ManagerParts, dispatcher: () => Dispatcher): readonly 
 }
 
 /**
- * Alerts with the present texts of their troubles, the channels without their addresses, the mutes and the history.
- * @param sentAtMs the last delivery that the leader has not stored
+ * Lists the alerts with up-to-date descriptions, the channels without their addresses, the mutes and the history.
+ * @param sentAtMs returns the time of a channel's last delivery that the leader keeps only in memory
  */
 export function listAlerts(
   { store, clock, troubles }: FeatureParts,

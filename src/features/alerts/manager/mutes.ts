@@ -5,7 +5,7 @@ import type { Trouble } from '../../../api/generated/troubles.ts'
 import { ShoalError } from '../../../base/errors.ts'
 
 const MUTES_MAX = 100
-/** A mute that never ends is forgotten, and so is the trouble. */
+/** Maximum duration of a mute. A permanent mute would be forgotten, along with the problem that it hides. */
 const MUTE_SECONDS_MAX = 90 * 86_400
 
 export const MUTE = resourceKind({ type: 'alert-mute', message: 'AlertMute', countMax: MUTES_MAX, bytesMax: 2048 })
@@ -22,8 +22,8 @@ export function isMuted({ id, kind, subject }: Trouble, mutes: readonly AlertMut
 }
 
 /**
- * Begins a mute, or moves its end.
- * @param name for a new one
+ * Creates a mute, replacing any mute with the same matcher, and deletes expired mutes.
+ * @param name the name of the new record
  * @throws ShoalError `bad-mute` (invalid-argument)
  */
 export function putMute(tx: StoreTx, name: string, mute: AlertMute, nowMs: number): void {

@@ -1,3 +1,6 @@
+/**
+ * Alerts on quorum loss. Progress is kept on each manager's local disk during the outage, and in the store after it.
+ */
 import type { LeaderService, ManagerParts } from '../../../../manager/feature/feature.ts'
 import type { StoreTx, StoreView } from '../../../../manager/store/object-store.ts'
 import { decodeStored, encode } from '../../../api/codec/codec.ts'
@@ -16,24 +19,28 @@ import { CHANNEL } from './records.ts'
 import { ALERT, isDue, OUTAGE_ALERT, resolutionOf } from './transitions.ts'
 
 const PEER_TIMEOUT_MS = 2_000
-/** Each survivor leaves those before it this long to write the message. */
+/** Delay per rank (by node id) before a surviving manager creates the outage message, so that only the first does. */
 const STAGGER_MS = 15_000
-/** And this long to deliver it: they may be cut off from the channel. */
+/**
+ * How long the outage message's author has to deliver it before other managers try. The author may be unable to reach
+ * the channel.
+ */
 const TAKEOVER_DELAY_MS = SEND_TIMEOUT_MS + POLL_INTERVAL_MS
 const NOTE_KEY = 'alerts/outage'
 
 /**
- * Runs on every manager, and tells of a lost quorum, which no leader can. The survivors take turns and share their
- * notes, so that one message goes out. When there is a leader again, it gets the note and tells the end.
+ * Runs on every manager and alerts on quorum loss, when there is no leader to do so. The surviving managers act in
+ * order of node id and share their progress (the outage note), so that only one message is sent. The next leader
+ * receives the note and sends the resolution.
  */
 export class OutageWatcher implements LeaderService {
   readonly #deps: ManagerParts & SenderDeps
   readonly #group: TaskGroup
-  /** Channels with a sender at work, or in its pause. */
+  /** Channels with a send in flight, or waiting out the delay after a send. */
   readonly #busy = new Set<string>()
   readonly #failures = new Map<string, number>()
   #note: OutageNote | undefined
-  /** From then on this manager sends the note's message itself. Unknown for a note that it has not written. */
+  /** Monotonic time from which this manager sends the outage message itself. Unset at first for another's note. */
   #sendFromMs: number | undefined
 
   constructor(deps: ManagerParts & SenderDeps) {
@@ -51,7 +58,7 @@ export class OutageWatcher implements LeaderService {
           await this.#poll(signal)
         } catch (err) {
           signal.throwIfAborted()
-          logger.warn('cannot tell of the quorum, will try again', { err })
+          logger.warn('cannot report the quorum loss, will try again', { err })
         }
       }
     })
@@ -70,7 +77,7 @@ export class OutageWatcher implements LeaderService {
     if (channels.length === 0 || isMuted(trouble, activeMutes(store.view(), clock.nowMs()))) return
     if (this.#note === undefined && !isDue(trouble, clock.nowMs())) return
     const peers = await this.#queryPeers(signal)
-    // Only this manager is cut off, which the leader tells.
+    // A peer has a leader, so only this manager is cut off. The leader alerts on that.
     if (peers.some(({ lacksLeader }) => !lacksLeader)) return
     const rank = peers.filter(other => other.nodeId < nodeId).length
     const notes = [this.#note, ...peers.map(({ note }) => note)].flatMap(note => note ?? [])
@@ -96,7 +103,7 @@ export class OutageWatcher implements LeaderService {
   #startSending(name: string): void {
     if (this.#busy.has(name)) return
     this.#busy.add(name)
-    this.#group.run('tell of the quorum', async signal => {
+    this.#group.run('report the quorum loss', async signal => {
       try {
         for (let hasMore = true; hasMore;) hasMore = await this.#sendNext(name, signal)
       } finally {
@@ -105,7 +112,10 @@ export class OutageWatcher implements LeaderService {
     })
   }
 
-  /** First the messages that waited when the leader was lost. @returns false when it is done or has failed */
+  /**
+   * Sends one message to a channel: first those queued before the quorum loss, then the outage message.
+   * @returns false if nothing is left to send or the attempt failed
+   */
   async #sendNext(name: string, signal: AbortSignal): Promise<boolean> {
     const { store, clock, logger, troubles } = this.#deps
     const [channel, outageMessage] = [CHANNEL.get(store.view(), name), this.#note?.message]
@@ -121,7 +131,7 @@ export class OutageWatcher implements LeaderService {
     const failures = failure === undefined ? 0 : (this.#failures.get(name) ?? 0) + 1
     this.#failures.set(name, failures)
     if (failures === 1)
-      logger.warn('a channel of alerts fails, will try again', { channel: name, reason: failure?.error })
+      logger.warn('cannot deliver to an alert channel, will try again', { channel: name, reason: failure?.error })
     if (failure === undefined && this.#note?.message?.id === outageMessage.id) {
       const progress =
         waiting === undefined
@@ -133,13 +143,16 @@ export class OutageWatcher implements LeaderService {
     return failure === undefined
   }
 
-  /** A disk that takes no note must not keep the message back: it may be the cause of the outage. */
+  /**
+   * Updates the outage note and writes it to disk. A write error must not block the alert, because the disk may be the
+   * cause of the outage.
+   */
   async #saveNote(note: OutageNote | undefined): Promise<void> {
     if (JSON.stringify(note) === JSON.stringify(this.#note)) return
     if (note?.message?.id !== this.#note?.message?.id) this.#sendFromMs = undefined
     this.#note = note
     await writeOutageNote(this.#deps.kv, note).catch((err: unknown) => {
-      this.#deps.logger.warn('cannot store what was told of the quorum', { err })
+      this.#deps.logger.warn('cannot store the state of the quorum alert', { err })
     })
   }
 
@@ -154,7 +167,7 @@ export class OutageWatcher implements LeaderService {
     return answers.flat()
   }
 
-  /** Any manager passes the call to the leader. */
+  /** Reports the outage note to the leader through any reachable manager, then deletes the local copy. */
   async #reportToLeader(note: OutageNote, signal: AbortSignal): Promise<void> {
     const { nodeId, managers } = this.#deps
     const localFirst = managers().toSorted((a, b) => Number(b.nodeId === nodeId) - Number(a.nodeId === nodeId))
@@ -193,12 +206,12 @@ async function writeOutageNote(kv: KvStore, note: OutageNote | undefined): Promi
   ])
 }
 
-/** Whether the end of this outage was told already, after the report of another manager. */
+/** Whether the leader has already resolved this outage, after another manager's report. */
 function isOutageResolved(view: StoreView, { message }: OutageNote): boolean {
   return (ALERT.get(view, OUTAGE_ALERT)?.value.closedMs ?? 0) >= (message?.atMs ?? 0)
 }
 
-/** The newest of the notes, with all that the managers have sent of it. */
+/** Picks the newest outage message among the managers' notes, and combines their delivery progress for it. */
 function mergeOutageNotes(notes: readonly OutageNote[]): OutageNote | undefined {
   const [newest] = notes
     .flatMap(({ message }) => message ?? [])
@@ -211,9 +224,9 @@ function mergeOutageNotes(notes: readonly OutageNote[]): OutageNote | undefined 
 }
 
 /**
- * Takes a manager's report, and sends the end of the outage. If the cluster had a leader all the time, only the
+ * Applies a manager's outage report and queues the resolution. If the cluster had a leader all the time, only the
  * channels that got the false alarm are sent its correction.
- * @param ending the message for that, without its news
+ * @param resolution an empty message, to which the "resolved" notification is added
  * @param quorumSinceMs since when the leader knows that the cluster has had a quorum
  */
 export function endOutage(tx: StoreTx, note: OutageNote, resolution: AlertMessage, quorumSinceMs: number): void {
@@ -229,7 +242,7 @@ export function endOutage(tx: StoreTx, note: OutageNote, resolution: AlertMessag
   const isFalseAlarm = quorumSinceMs < trouble.sinceMs
   const unaware = messageChannels(tx).flatMap(({ name }) => (message.deliveredTo.includes(name) ? [] : name))
   const correction = `The cluster had a leader all the time. Only ${message.origin} was cut off from it.`
-  // For the history: the end withdraws it from the queue.
+  // Queued only to record the alert in the history: the resolution below removes it from the queue again.
   if (message.deliveredTo.length > 0) enqueue(tx, message)
   if (!isFalseAlarm) enqueue(tx, { ...resolution, news: [resolutionOf(trouble, resolution.atMs)] })
   else if (message.deliveredTo.length > 0)

@@ -1,4 +1,7 @@
-/** One queue of messages for all channels. Each channel has its place in it, and goes at its own pace. */
+/**
+ * The message queue that all channels share, each with its own cursor, and the history of sent alerts. Both are in the
+ * Raft store, so they survive a change of leader.
+ */
 import type { StoreTx, StoreView } from '../../../../manager/store/object-store.ts'
 import { resourceKind, type Stored } from '../../../../manager/store/resource-kind.ts'
 import { encode, make } from '../../../api/codec/codec.ts'
@@ -6,21 +9,21 @@ import type { AlertChannel, AlertDelivery, AlertMessage, SentAlert } from '../..
 import type { Notification } from '../model.ts'
 import { CHANNEL, MESSAGE, MESSAGE_BYTES_MAX, MESSAGES_MAX, receivesMessages, sequencesAfter } from './records.ts'
 
-/** More news than this at once become a digest. */
+/** More simultaneous notifications than this are grouped into a digest. */
 const SEPARATE_MESSAGES_MAX = 3
-/** A digest has only the titles of further news. */
+/** Number of notifications in a digest that keep their cause and remedy. The rest have only a title. */
 const DETAILS_MAX = 10
-/** Leaves room for the message's own fields. */
+/** Size limit for the notifications of one message; leaves room for the message's other fields. */
 const NOTIFICATIONS_BYTES_MAX = MESSAGE_BYTES_MAX - 4096
-/** Names sort as their numbers do. */
+/** Messages are named by zero-padded sequence numbers, so that they sort in queue order. */
 const SEQUENCE_DIGITS = 12
 export const HISTORY_MAX = 200
-/** Names are zero-padded counters, so that they sort by age. */
+/** History records are named by zero-padded counters, so that they sort by age. */
 const NAME_DIGITS = 12
 
 interface QueuedMessage {
   readonly sequence: number
-  /** As this channel gets it; undefined if nothing in it is for this channel. */
+  /** The message as filtered for the channel; undefined if nothing in it is for that channel. */
   readonly message: AlertMessage | undefined
 }
 
@@ -28,7 +31,7 @@ export function messageChannels(view: StoreView): readonly Stored<AlertChannel>[
   return CHANNEL.list(view).filter(({ value }) => receivesMessages(value))
 }
 
-/** Splits news into the contents of messages. */
+/** Splits notifications into groups, each of which becomes one message. */
 export function groupNotifications(
   news: readonly Notification[],
   isStorm: boolean,
@@ -54,14 +57,14 @@ export function createMessage(id: string, atMs: number, origin: string, news: re
   return make('AlertMessage', { id, atMs, origin, news })
 }
 
-/** The number of the newest message, also after all have been delivered. */
+/** The sequence number of the newest message, even if the queue has been emptied since. */
 export function lastSequence(view: StoreView): number {
   return Math.max(0, ...sequencesAfter(view, 0), ...CHANNEL.list(view).map(({ value }) => value.delivered))
 }
 
 /**
- * At the limit the oldest message goes, and the channels that lacked it count the loss.
- * @param skipped channels that are not to get it
+ * Queues a message. A full queue drops its oldest message, and the channels that missed it count the loss.
+ * @param skipped channels that must not receive the message
  */
 export function enqueue(tx: StoreTx, message: AlertMessage, skipped: readonly string[] = []): void {
   const channels = messageChannels(tx)
@@ -82,7 +85,7 @@ export function enqueue(tx: StoreTx, message: AlertMessage, skipped: readonly st
   withdrawResolved(tx, message)
 }
 
-/** A channel that is behind gets only the end of a trouble that is over, and not its outdated start. */
+/** Removes queued notifications of alerts that are now resolved, so that a lagging channel gets no stale alarm. */
 function withdrawResolved(tx: StoreTx, { news }: AlertMessage): void {
   const resolvedIds = new Set(news.flatMap(({ change, trouble }) => (change === 'resolved' ? trouble?.id : [])))
   for (const { name, value } of resolvedIds.size === 0 ? [] : MESSAGE.list(tx)) {
@@ -92,13 +95,13 @@ function withdrawResolved(tx: StoreTx, { news }: AlertMessage): void {
   }
 }
 
-/** Removes the messages that every channel has. */
+/** Removes the messages that every channel has received. */
 export function trimOutbox(tx: StoreTx): void {
   const slowest = Math.min(...messageChannels(tx).map(({ value }) => value.delivered))
   for (const sequence of sequencesAfter(tx, 0)) if (sequence <= slowest) MESSAGE.remove(tx, messageName(sequence))
 }
 
-/** @param after for a sender that is ahead of the store */
+/** The next queued message for a channel. @param after the sender's cursor, if it is ahead of the stored one */
 export function nextMessageFor(view: StoreView, channel: Stored<AlertChannel>, after = 0): QueuedMessage | undefined {
   const [sequence] = sequencesAfter(view, Math.max(channel.value.delivered, after))
   const stored = sequence === undefined ? undefined : MESSAGE.get(view, messageName(sequence))?.value
@@ -119,7 +122,7 @@ function messageName(sequence: number): string {
   return String(sequence).padStart(SEQUENCE_DIGITS, '0')
 }
 
-/** The name by which messages call a manager. */
+/** The host name that identifies the sending manager in messages; falls back to the node id. */
 export function hostnameOf(view: StoreView, nodeId: string): string {
   return view.get('node', nodeId)?.description?.hostname || nodeId
 }
@@ -136,13 +139,13 @@ function isForChannel({ trouble }: Notification, channel: string): boolean {
   return trouble?.subject?.type !== 'channel' || trouble.subject.name !== channel
 }
 
-/** Adds the alerts of a message, and removes the oldest ones beyond the limit. */
+/** Adds a message's alerts to the history, and removes the oldest entries beyond the limit. */
 function recordQueued(tx: StoreTx, message: AlertMessage, channels: readonly Stored<AlertChannel>[]): void {
   const added = message.news.slice(0, HISTORY_MAX)
   const names = tx.resourcesOfType(HISTORY.type).map(({ name }) => name)
   for (const name of names.slice(0, Math.max(0, names.length + added.length - HISTORY_MAX))) HISTORY.remove(tx, name)
   let counter = Number(names.at(-1) ?? 0)
-  // In reverse, so that a list with the newest first has them in the order of the message.
+  // Insert in reverse, so that the newest-first listing shows the alerts in the order of the message.
   for (const news of added.toReversed())
     HISTORY.put(tx, String(++counter).padStart(NAME_DIGITS, '0'), {
       messageId: message.id,
@@ -164,7 +167,7 @@ export function recordDelivered(tx: StoreTx, message: AlertMessage, channel: str
   }
 }
 
-/** Newest first. */
+/** The alert history with each channel's delivery state, newest first. */
 export function listHistory(view: StoreView): readonly SentAlert[] {
   const queue = MESSAGE.list(view)
   const cursors = new Map(CHANNEL.list(view).map(({ name, value }) => [name, value.delivered]))

@@ -1,9 +1,9 @@
-/** The stored channels and their messages, which the list of troubles reads too. */
+/** The stored records of alert channels and queued messages. */
 import type { StoreView } from '../../../../manager/store/object-store.ts'
 import { resourceKind } from '../../../../manager/store/resource-kind.ts'
 
 export const CHANNELS_MAX = 16
-/** Messages that wait for the slowest channel. */
+/** Capacity of the queue, which keeps each message until the slowest channel has received it. */
 export const MESSAGES_MAX = 500
 export const MESSAGE_BYTES_MAX = 64 * 1024
 
@@ -24,12 +24,12 @@ export interface FailingChannel {
   readonly name: string
   readonly kind: string
   readonly sinceMs: number
-  /** Has no part of the address. */
+  /** The last delivery error, with the channel's address redacted. */
   readonly error: string
   readonly waiting: number
 }
 
-/** The sequence numbers of the stored messages after this one, in order. */
+/** The sequence numbers of the queued messages after `sequence`, in order. */
 export function sequencesAfter(view: StoreView, sequence: number): readonly number[] {
   return view
     .resourcesOfType(MESSAGE.type)
@@ -37,7 +37,7 @@ export function sequencesAfter(view: StoreView, sequence: number): readonly numb
     .filter(each => each > sequence)
 }
 
-/** A heartbeat takes no messages. */
+/** False for heartbeat channels, which are only pinged. */
 export function receivesMessages({ kind }: { readonly kind: string }): boolean {
   return kind !== 'heartbeat'
 }

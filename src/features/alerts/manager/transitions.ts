@@ -1,4 +1,4 @@
-/** Decides what is news: compares the troubles with the alerts that were stored for them. */
+/** The alert state machine: compares the current problems with the stored alerts to decide what fires or resolves. */
 import type { StoreView } from '../../../../manager/store/object-store.ts'
 import { resourceKind } from '../../../../manager/store/resource-kind.ts'
 import type { Draft } from '../../../api/codec/codec.ts'
@@ -11,22 +11,22 @@ import type { Notification } from '../model.ts'
 import { activeMutes, isMuted } from './mutes.ts'
 
 const ALERTS_MAX = 1_000
-/** A trouble must stay away this long before its end is told. */
+/** How long a problem must stay absent before its alert is resolved. */
 const RESOLVE_DELAY_MS = 10_000
-/** The same for one that has come back, growing with each return. */
+/** The resolve delay of a flapping alert, which grows each time the alert fires again. */
 const FLAPPING_RESOLVE_DELAY = { baseMs: 10 * 60_000, maxMs: 2 * 3_600_000 }
-/** A trouble that returns within this time of its end is flapping. */
+/** An alert that fires again within this time of being resolved counts as flapping. */
 const FLAP_WINDOW_MS = 3_600_000
 
 export const ALERT = resourceKind({ type: 'alert', message: 'Alert', countMax: ALERTS_MAX, bytesMax: 16 * 1024 })
-/** The name of the one alert that records the end of the last loss of the quorum. It is kept for good. */
+/** Name of the alert record that stores when the last quorum loss ended. It is never deleted. */
 export const OUTAGE_ALERT = 'quorum'
 
-/** One change of a stored alert. With news, it must be written together with their message. */
+/** A change to one stored alert. Its notification (`news`), if any, must be queued in the same transaction. */
 export interface Transition {
-  /** Absent: a new alert. */
+  /** The name of the alert's record; absent for a new alert. */
   readonly name?: string
-  /** Absent: it is removed. */
+  /** The alert's new state; absent to delete the alert. */
   readonly alert?: Draft<Alert>
   readonly news?: Notification
 }
@@ -41,8 +41,10 @@ export function isDue({ sinceMs, tellAfterMs }: Trouble, nowMs: number): boolean
 }
 
 /**
- * After the steps are applied, a review at the same time has none.
- * @param isFound a new leader lists a trouble that it has not inherited only after its grace, and it is not over then
+ * Computes the changes that bring the stored alerts in line with the problem list. Once they are applied, another call
+ * with the same time returns none.
+ * @param isFound whether a problem is detected, even if not listed yet. A new leader lists a problem that it did not
+ * inherit only after a grace period, and must not resolve its alert in the meantime.
  */
 export function computeTransitions(
   view: StoreView,
@@ -53,7 +55,7 @@ export function computeTransitions(
   const stored = ALERT.list(view).filter(({ name }) => name !== OUTAGE_ALERT)
   const context = { nowMs, mutes: activeMutes(view, nowMs) }
   const byId = new Map(stored.map(each => [each.value.trouble?.id, each]))
-  // One place is the outage's.
+  // One slot is reserved for the quorum-loss alert.
   let room = ALERTS_MAX - 1 - stored.length
   const transitions: Transition[] = []
   for (const trouble of list.troubles) {
@@ -79,7 +81,10 @@ export function computeTransitions(
   return transitions
 }
 
-/** Each commit of a followed stack that fails has its own alert, which a further failed commit does not resolve. */
+/**
+ * Whether a stack's git sync still fails. Each failed commit has its own alert, which another failed commit must not
+ * resolve.
+ */
 function isSyncStillFailing({ trouble }: Alert, { troubles }: TroubleList): boolean {
   return (
     trouble?.kind === 'sync-failed' &&
@@ -115,7 +120,7 @@ function transitionWhenPresent(
     return known.goneSinceMs > 0 ? { alert: { ...known, goneSinceMs: 0 } } : undefined
   }
   if (!isDue(trouble, nowMs)) return undefined
-  // A mute drops minor events. Lasting troubles and losses of data are sent when it ends.
+  // A mute discards minor events. Lasting problems and data loss are sent when the mute ends.
   const isMinorEvent = trouble.isEvent && trouble.severity !== 'critical'
   if (isMuted(trouble, mutes)) return isMinorEvent ? { alert: { trouble: withoutExplainedIds(trouble) } } : undefined
   return notify('firing', known === undefined || trouble.isEvent ? 0 : known.returns + 1)
@@ -133,7 +138,7 @@ function transitionWhenAbsent(view: StoreView, alert: Alert, nowMs: number): Tra
   }
 }
 
-/** Empty if the trouble's subject is still in service. */
+/** Explains an alert that ended because its subject was removed or scaled to 0. Empty otherwise. */
 function removalReason(view: StoreView, { subject }: Trouble): string {
   const { type, id = '' } = subject ?? {}
   if (id === '' || (type !== 'service' && type !== 'node' && type !== 'volume')) return ''
@@ -149,7 +154,7 @@ export function resolutionOf(trouble: Trouble, endedMs: number, cause = ''): Not
   return { change: 'resolved', trouble: ended, endedMs, isFlapping: false, logLines: [] }
 }
 
-/** A lost node may explain thousands of troubles. */
+/** Drops the ids of the problems that this problem causes. For a lost node there may be thousands. */
 function withoutExplainedIds(trouble: Trouble): Trouble {
   return { ...trouble, explains: [] }
 }

@@ -49,7 +49,7 @@ function notesOf({ Problem, WaitsFor, Outdated }: ImageUpdateJson): readonly str
   return [
     Problem,
     WaitsFor && `The update waits for ${WaitsFor}.`,
-    Outdated && `Passed over, since built more than a year before the running image: ${Outdated.join(', ')}.`,
+    Outdated && `Ignored, since built more than a year before the running image: ${Outdated.join(', ')}.`,
   ].flatMap(note => note ?? [])
 }
 

@@ -1,3 +1,4 @@
+/** Admission hooks for service specs with the label `shoal.update`. */
 import type { StoreView } from '../../../../manager/store/object-store.ts'
 import { parseReference } from '../../../api/engine/image-reference.ts'
 import type { Service } from '../../../api/generated/objects.ts'
@@ -13,9 +14,9 @@ import { windowOpensMs } from './check-service.ts'
 import { checkWatchLimit } from './records.ts'
 
 /**
- * For a service that updates its image, the image in its stack file is only where it starts. So a deployment of that
- * same image, by any client, keeps the one that runs, if its range allows that. A digest that the client has just
- * resolved for the running tag is no step back, and counts.
+ * Stops a redeployment of the same stack file, by any client, from reverting an automatic update. The file's image is
+ * only the starting point, so the running image is kept if the version range allows it. A digest that the client has
+ * just resolved for the running tag reverts nothing, and is accepted.
  */
 export function keepUpdatedImage(requested: ServiceSpec, service: Service | undefined): ServiceSpec {
   const [policy, current] = [imagePolicyOf(requested), imagePolicyOf(service?.spec)]
@@ -33,7 +34,7 @@ export function keepUpdatedImage(requested: ServiceSpec, service: Service | unde
 
 /**
  * Validates the labels of image updates. A mistake that the service already has stays allowed.
- * @throws ShoalError `invalid-spec`; see refuseMoreWatches
+ * @throws ShoalError `invalid-spec`, also if too many services have the label
  */
 export function checkImagePolicy(view: StoreView, spec: ServiceSpec, current: Service | undefined): void {
   const [problem, known] = [spec, current?.spec].map(each =>

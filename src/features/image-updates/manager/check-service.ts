@@ -18,10 +18,10 @@ import { findCandidates, withProblem } from './find-candidates.ts'
 import { eligibleCandidate, IMAGE_WATCH, referenceOf, shortReference, watchOf } from './records.ts'
 import type { RegistryCache } from './registry-lookups.ts'
 
-/** An image is deployed only if its tag has named it this recently: it may have been withdrawn. */
+/** Maximum age of the tag lookup on which an update is based, because the image may have been withdrawn since. */
 const LOOKUP_AGE_MAX_MS = 60_000
 const CLUSTER_IMAGE_PROBLEM = 'The image was built in the cluster or pushed to it, so it is not taken from a registry.'
-/** After this time `shoal up` no longer takes back a deployment that it did not see run. */
+/** How long an unconfirmed stack revision blocks image updates. After this, `shoal up` no longer rolls it back. */
 const UNCONFIRMED_MS = 3_600_000
 const MINUTE_MS = 60_000
 const FIVE_FIELDS = /^(?:(?:CRON_TZ|TZ)=\S*\s+)?(?:@[a-z]+|\S+(?:\s+\S+){4})$/
@@ -29,18 +29,18 @@ const FIVE_FIELDS = /^(?:(?:CRON_TZ|TZ)=\S*\s+)?(?:@[a-z]+|\S+(?:\s+\S+){4})$/
 export type CheckDeps = Pick<FeatureParts, 'store' | 'clock' | 'logger'> & { readonly cache: RegistryCache }
 
 interface CheckResult {
-  /** The wall clock of the oldest answer that it used. */
+  /** Wall-clock time of the oldest registry lookup that the check used. */
   readonly queriedAtMs: number
   readonly waitMs: number
 }
 interface CheckTarget {
   readonly service: Service
   readonly policy: ImagePolicy
-  /** Monotonic: since when this leader has known the service's image. */
+  /** Monotonic time at which this leader first saw the service's current image. */
   readonly imageSinceMs: number
 }
 
-/** Looks for a service's newer images, and gives it one that is due. */
+/** Checks the registry for newer images of a service, and updates the service if an update is due. */
 export async function checkService(deps: CheckDeps, target: CheckTarget, signal: AbortSignal): Promise<CheckResult> {
   const { store, clock } = deps
   const { service, policy } = target
@@ -63,7 +63,7 @@ async function refreshWatch(
 ): Promise<{ readonly watch: ImageWatch; readonly ageMs: number }> {
   const [view, nowMs, startMs] = [store.view(), clock.nowMs(), clock.monotonicMs()]
   const known = watchOf(view, service, policy, nowMs)
-  // Under such a name Docker Hub may have a stranger's image.
+  // Never look up an image built in or pushed to the cluster: Docker Hub may have a stranger's image of that name.
   if (imagesOf(view).some(({ repository }) => repository === policy.image.repository))
     return { watch: withProblem({ ...known, offered: [] }, CLUSTER_IMAGE_PROBLEM, nowMs), ageMs: 0 }
   const registryAuth = service.spec?.task?.container?.registryAuth ?? ''
@@ -72,7 +72,7 @@ async function refreshWatch(
     const since = async (sinceMs: number) =>
       cache.get({ topic, reference, registryAuth }, sinceMs, 2 * policy.everyMs, signal)
     let result = await since(startMs - ageMaxMs + 1)
-    // A deployment may have brought a newer digest than the last answer has.
+    // Query again if the cached result predates the last deployment, which may have brought a newer digest.
     if (topic === 'digest' && result.values[0] !== known.running?.digest && result.queriedAtMs < imageSinceMs)
       result = await since(imageSinceMs)
     if (topic === 'tags' || topic === 'digest') oldestMs = Math.min(oldestMs, result.queriedAtMs)
@@ -82,7 +82,7 @@ async function refreshWatch(
   return { watch, ageMs: startMs - oldestMs }
 }
 
-/** Stores what is new. @returns the time until an update is due */
+/** Stores the result of a check, and applies the update if it is due. @returns the time until an update is due */
 async function saveAndUpdate(
   deps: CheckDeps,
   target: CheckTarget,
@@ -92,7 +92,7 @@ async function saveAndUpdate(
   const { store, clock, logger } = deps
   const { service: checked, policy } = target
   const nowMs = clock.nowMs()
-  // A service that has changed meanwhile is checked again.
+  // Writes only if the spec has not changed since the check. A changed service is checked again.
   const ifUnchanged = async <T>(work: (tx: StoreTx, service: Service) => T): Promise<T | undefined> =>
     store.update(tx => {
       const service = tx.get('service', checked.id)
@@ -107,7 +107,7 @@ async function saveAndUpdate(
       return atMs
     })
     if (dueMs === undefined || dueMs > nowMs || candidate === undefined) return (dueMs ?? Infinity) - nowMs
-    logger.info('a service gets a newer image', {
+    logger.info('updating a service to a newer image', {
       service: checked.spec?.annotations?.name,
       image: referenceOf(watch, candidate),
     })
@@ -134,13 +134,13 @@ function architecturesOf(view: StoreView): readonly string[] {
 }
 
 interface NextUpdate {
-  /** Infinity if no image is offered, or the time is not known. */
+  /** When the update is due; Infinity if there is no candidate or the time is unknown. */
   readonly atMs: number
-  /** Why an offered image is not deployed now; empty if it is, or the label only asks for a message. */
+  /** Why the candidate is not deployed yet. Empty if the update is due, or the policy is notify-only. */
   readonly waitsFor: string
 }
 
-/** When the service may get its next image. */
+/** Computes when a service's next image update may start, and what it waits for. */
 export function nextUpdateOf(
   view: StoreView,
   service: Service,
@@ -165,7 +165,7 @@ export function nextUpdateOf(
   return { atMs, waitsFor: waits.find(([untilMs]) => untilMs >= atMs)?.[1] ?? 'the update window' }
 }
 
-/** Gives a service an offered image, with a revision of its stack. @throws the errors of an update */
+/** Updates a service to the candidate image and records a stack revision. @throws the errors of `updateService` */
 function applyUpdate(tx: StoreTx, service: Service, watch: ImageWatch, candidate: SeenImage, nowMs: number): void {
   const { id, spec, meta } = service
   if (spec === undefined) return
@@ -190,7 +190,7 @@ function applyUpdate(tx: StoreTx, service: Service, watch: ImageWatch, candidate
 }
 
 /**
- * The first time from `fromMs` on at which a window is open: in each minute that its schedule names.
+ * The first time from `fromMs` on at which the update window is open: any minute that its cron schedule matches.
  * @throws ShoalError `invalid-spec`
  */
 export function windowOpensMs(window: string | undefined, fromMs: number): number {

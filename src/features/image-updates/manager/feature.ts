@@ -17,7 +17,7 @@ interface Work extends FeatureWork {
   readonly relay: RegistryRelay
 }
 
-/** Newer images for the services with the label `shoal.update`. */
+/** The manager side of automatic image updates, for services with the label `shoal.update`. */
 export const IMAGE_UPDATES: ManagerFeature<Work> = {
   name: 'image-updates',
   checkSpec: checkImagePolicy,

@@ -8,7 +8,7 @@ import type { Clock } from '../../../base/clock.ts'
 import { shortReference } from './records.ts'
 import type { LookupResult } from './registry-lookups.ts'
 
-/** Versions that wait for their least age at the same time. */
+/** Maximum number of versions that can be waiting to reach the minimum age. */
 const CANDIDATES_MAX = 6
 /** A higher major version that was built this long before the running image belongs to an abandoned numbering. */
 const OUTDATED_MS = 365 * 86_400_000
@@ -17,16 +17,16 @@ const EARLIEST_REAL_DATE_MS = Date.UTC(2013, 0)
 
 interface CheckContext {
   readonly policy: ImagePolicy
-  /** Of the nodes, as registries name them. */
+  /** The CPU architectures of the cluster's nodes, as registries name them. */
   readonly architectures: readonly string[]
   readonly clock: Clock
   query(topic: RegistryTopic, reference: string): Promise<LookupResult>
 }
 
-/** Ends a check. The message is a sentence for viewers. */
+/** Aborts a check. The message is a full sentence, visible to the viewer role. */
 class CheckError extends Error {}
 
-/** The record after a look at the registry. Without news it is equal to the one before. */
+/** Queries the registry and returns the record with the current update candidates; equal if nothing changed. */
 export async function findCandidates(watch: ImageWatch, check: CheckContext): Promise<ImageWatch> {
   try {
     const { range, image } = check.policy
@@ -38,7 +38,10 @@ export async function findCandidates(watch: ImageWatch, check: CheckContext): Pr
   }
 }
 
-/** A problem keeps its first text while later ones differ only in numbers, such as a port: each would be a write. */
+/**
+ * Sets or clears the record's error. To avoid a Raft write per check, the old text is kept if the new one differs only
+ * in numbers, such as a port.
+ */
 export function withProblem(watch: ImageWatch, problem: string, nowMs: number, isExpected = false): ImageWatch {
   if (problem === '') return { ...watch, problem, problemSinceMs: 0, isExpected: false }
   if (watch.problem === '' || watch.isExpected !== isExpected)
@@ -90,7 +93,10 @@ function majorOf(tag: string): number | undefined {
   return versionOfTag(tag)?.numbers[0]
 }
 
-/** A forged date can only keep an image from being deployed, so the image's own is good enough here. */
+/**
+ * Whether a tag's image was built long before the running image. The date in the image is trusted, because a forged
+ * date can only prevent an update.
+ */
 async function isMuchOlder(
   tag: string,
   { running }: ImageWatch,
@@ -131,7 +137,7 @@ async function withCandidates(
   const running = current ?? make('SeenImage', known.running ?? {})
   const moved = resolved.filter(({ digest }) => digest !== running.digest)
   const others = await Promise.all(moved.map(async image => withManifests(image, known, check)))
-  // The registry may have deleted it.
+  // Ignore errors: the registry may have deleted the running image.
   const present = others.length === 0 ? running : await withManifests(running, known, check).catch(() => running)
   const { isSame, missingArchitectures } = imageComparator(present, check.architectures)
   const unseen = others.filter(each => ![present, ...known.skipped].some(old => isSame(each, old)))
@@ -155,7 +161,7 @@ async function withCandidates(
   return withProblem(watch, problem ?? '', nowMs, true)
 }
 
-/** Reading a manifest counts as a pull, so the record is asked first. */
+/** Adds an image's per-architecture digests. Prefers stored ones, because fetching a manifest counts as a pull. */
 async function withManifests(
   image: SeenImage,
   { offered, skipped }: ImageWatch,
@@ -168,8 +174,8 @@ async function withManifests(
 }
 
 /**
- * Compares images by what this cluster runs of them. The digest of an index also changes with each other architecture
- * that is added to it, which for Docker's official images goes on for days.
+ * Compares images only by the architectures that this cluster runs. An index's digest also changes whenever another
+ * architecture is added, which for Docker's official images goes on for days.
  */
 function imageComparator(present: SeenImage, nodeArchitectures: readonly string[]) {
   const entriesOf = ({ manifests }: SeenImage, architectures: readonly string[]): readonly string[] =>

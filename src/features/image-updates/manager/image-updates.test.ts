@@ -130,7 +130,7 @@ test('a tag that moves faster than the least age is a trouble, while versions gr
     world.registry.tags['1'] = digit
     assert.equal(await world.after(2), '1 1')
   }
-  assert.match(world.troubles()[0]?.title ?? '', /No newer image gets old enough for s_0/)
+  assert.match(world.troubles()[0]?.title ?? '', /No newer image reaches the minimum age for s_0/)
   await world.deploy('~1.4', { 'min-age': '3h' }, { tag: '1.4.0' })
   const seen = []
   for (const digit of [2, 3, 4]) {

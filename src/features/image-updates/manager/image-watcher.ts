@@ -12,15 +12,18 @@ import { IMAGE_WATCH } from './records.ts'
 import { RegistryCache, type QueryRegistry } from './registry-lookups.ts'
 
 const RETRY_MS = 5_000
-/** Timers do not follow the wall clock when it is set, and cannot wait for a month. Such a look asks no registry. */
+/**
+ * Longest sleep of a service's loop, because timers ignore changes of the wall clock and cannot wait for a month. An
+ * early wake-up is served from the cache and queries no registry.
+ */
 const POLL_INTERVAL_MS = 10 * 60_000
 
-/** A service with the label, or one whose record is yet to be removed. */
+/** Loop state of a service that has the label `shoal.update`, or whose record is yet to be removed. */
 interface WatchedService {
   readonly wakeup: Wakeup
   image: string
   imageSinceMs: number
-  /** Of the service and its stack. */
+  /** Counts changes to the service and its stack, to detect a change during a check. */
   changes: number
   checkedAtMs: number
 }
@@ -37,7 +40,7 @@ export class ImageWatcher implements LeaderService {
     this.#group = new TaskGroup(logger)
   }
 
-  /** Aborted at the end of the leadership. */
+  /** Aborted when this manager stops being the leader. */
   get signal(): AbortSignal {
     return this.#group.signal
   }
@@ -48,7 +51,7 @@ export class ImageWatcher implements LeaderService {
     )
   }
 
-  /** 0: not under this leader. */
+  /** When the service's registry was last queried; 0 if this leader has not checked the service yet. */
   checkedAtMs(serviceId: string): number {
     return this.#watched.get(serviceId)?.checkedAtMs ?? 0
   }
@@ -86,7 +89,7 @@ export class ImageWatcher implements LeaderService {
   }
 
   async #watch(id: string, watched: WatchedService, signal: AbortSignal): Promise<void> {
-    // The services of one commit are all noted before the first question, so that they can share its answer.
+    // Yield, so that all services of one commit are registered before the first lookup and can share its result.
     await Promise.resolve()
     for (;;) {
       const { changes } = watched
@@ -102,7 +105,7 @@ export class ImageWatcher implements LeaderService {
     }
   }
 
-  /** @returns the time until the next one; undefined if the service is watched no more */
+  /** Checks one service. @returns the delay until the next check; undefined if the service is no longer watched */
   async #check(id: string, watched: WatchedService, signal: AbortSignal): Promise<number | undefined> {
     const { store, clock, cache } = this.#deps
     if (clock.monotonicMs() > this.#evictedAtMs + POLL_INTERVAL_MS) {

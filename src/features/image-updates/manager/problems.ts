@@ -7,9 +7,11 @@ import { humanDuration } from '../../../base/duration.ts'
 import { groupBy } from '../../../base/group-by.ts'
 import { eligibleCandidate, IMAGE_WATCH, referenceOf, shortReference, watchOf } from './records.ts'
 
-/** Docker's official images get their architectures one by one. */
+/**
+ * How long a usually transient problem goes unreported. Docker's official images get their architectures one by one.
+ */
 const TRANSIENT_PROBLEM_MS = 48 * HOUR_MS
-/** Times the least age. */
+/** Updates are reported as stuck if no candidate has become old enough after this multiple of the minimum age. */
 const STARVED_MIN_AGE_FACTOR = 3
 const SKIPPED = 'is skipped from now on.'
 
@@ -19,7 +21,7 @@ interface WatchedService {
   readonly watch: ImageWatch
 }
 
-/** Newer images that a service only wants to hear of, and those that it cannot get. One for all with the same news. */
+/** Reports newer images of notify-only services, and stuck updates. Services with the same problem share a report. */
 export function findImageProblems({ view, nowMs }: Scene): readonly Finding[] {
   const all = IMAGE_WATCH.list(view).flatMap(({ name }) => {
     const service = view.get('service', name)
@@ -44,7 +46,7 @@ export function withSkippedImages(scene: Scene, findings: readonly Finding[]): r
   })
 }
 
-/** The sentence on the image that a rollback, started at this time, has left; empty if it has left none. */
+/** A sentence naming the image that is skipped due to the rollback begun at `startedMs`; empty if there is none. */
 function skippedImageNote({ view, nowMs }: Scene, service: Service, startedMs: number): string {
   const policy = imagePolicyOf(service.spec)
   const watch = policy?.updates === true ? watchOf(view, service, policy, nowMs) : undefined
@@ -79,9 +81,9 @@ function findStuckUpdate({ service, policy, watch }: WatchedService, nowMs: numb
       {
         ...common,
         sinceMs: watch.problemSinceMs,
-        // One check may fail.
+        // Alert only after the next check, to tolerate a single failure.
         tellAfterMs: policy.everyMs + MINUTE_MS,
-        title: 'No newer image can be had for',
+        title: 'Image updates are stuck for',
         cause: watch.problem,
         remedy: 'Check the image and the label shoal.update. To renew a login, deploy with --with-registry-auth.',
       },
@@ -92,7 +94,7 @@ function findStuckUpdate({ service, policy, watch }: WatchedService, nowMs: numb
     {
       ...common,
       sinceMs: starvedMs,
-      title: 'No newer image gets old enough for',
+      title: 'No newer image reaches the minimum age for',
       cause: `The tag ${policy.image.tag} moves before it is ${humanDuration(policy.minAgeMs).toLowerCase()} old.`,
       remedy: `Lower ${MIN_AGE_LABEL}, or follow a range of versions.`,
     },

@@ -9,7 +9,7 @@ import { invalidSpec } from '../../../api/swarm/validate-annotations.ts'
 const WATCHES_MAX = 2_000
 const SKIPPED_MAX = 10
 
-/** Named by the service's id. */
+/** The stored image update state of a service, keyed by service id. */
 export const IMAGE_WATCH = resourceKind({
   type: 'image-watch',
   message: 'ImageWatch',
@@ -25,8 +25,9 @@ export function checkWatchLimit(view: StoreView): void {
 }
 
 /**
- * A service's record, brought up to its present image. An update writes both together, so a difference means that
- * somebody else has taken the service away from an image. That one is skipped: to return to it would be a fight.
+ * Returns a service's record, adjusted to its current image. An automatic update writes record and spec together, so a
+ * mismatch means that a user or a rollback replaced the image. That image is skipped from then on, because deploying it
+ * again would undo their change.
  */
 export function watchOf(view: StoreView, service: Service, policy: ImagePolicy, nowMs: number): ImageWatch {
   const image = imageOf(service.spec)
@@ -47,7 +48,7 @@ export function watchOf(view: StoreView, service: Service, policy: ImagePolicy, 
   }
 }
 
-/** The newest offer that is old enough. */
+/** The newest update candidate that has reached the minimum age. */
 export function eligibleCandidate(
   { offered }: ImageWatch,
   { minAgeMs }: ImagePolicy,
@@ -60,7 +61,7 @@ export function referenceOf(watch: ImageWatch, { tag, digest }: SeenImage): stri
   return `${writtenName(watch.image)}:${tag}@${digest}`
 }
 
-/** With the first digits of the digest. */
+/** The image reference with its digest shortened to 12 digits. */
 export function shortReference(watch: ImageWatch, image: SeenImage): string {
   return referenceOf(watch, image).replace(/(@\w+:\w{12})\w+$/, '$1')
 }

@@ -4,7 +4,7 @@ import { Wakeup } from '../../../base/async/wakeup.ts'
 import type { Clock } from '../../../base/clock.ts'
 
 interface CachedResult extends LookupResult {
-  /** Monotonic, as all times here. */
+  /** When the lookup started. Monotonic, like all times in the cache. */
   readonly queriedAtMs: number
 }
 interface CacheEntry {
@@ -14,7 +14,7 @@ interface CacheEntry {
   state: 'open' | 'answered' | 'failed'
 }
 
-/** Shares the registries' answers among the services with the same image and login, refusals too. */
+/** Caches registry lookups, including failures, so that services with the same image and credentials share them. */
 export class RegistryCache {
   readonly #entries = new Map<string, CacheEntry>()
   readonly #query: QueryRegistry
@@ -26,8 +26,8 @@ export class RegistryCache {
   }
 
   /**
-   * @param sinceMs an answer to an earlier question does not count, unless it cannot change
-   * @param keepMs the caller's next use comes within this time
+   * @param sinceMs results cached before this time are fetched again, unless they are immutable
+   * @param keepMs how long to keep the entry; the caller's next use comes within this time
    */
   async get(lookup: Lookup, sinceMs: number, keepMs: number, signal: AbortSignal): Promise<CachedResult> {
     const { topic, reference, registryAuth } = lookup
@@ -62,7 +62,7 @@ type Lookup = Omit<RegistryQuestion, 'id'>
 export type LookupResult = Omit<RegistryAnswer, 'id'>
 export type QueryRegistry = (lookup: Lookup, signal: AbortSignal) => Promise<LookupResult>
 
-/** Passes questions to this host's daemon, which has the client and the settings for registries. */
+/** Forwards registry lookups to this host's daemon, which has the registry client and its settings. */
 export class RegistryRelay {
   readonly #pending = new Map<number, { readonly lookup: Lookup; readonly resolve: (answer: LookupResult) => void }>()
   readonly #wakeup: Wakeup
@@ -70,11 +70,11 @@ export class RegistryRelay {
 
   constructor(clock: Clock) {
     this.#wakeup = new Wakeup(clock)
-    // A late answer for an earlier leadership must not fit.
+    // Ids start from the clock, so that a late result from an earlier leader term matches no lookup.
     this.#lastId = Math.floor(clock.nowMs()) * 1_000
   }
 
-  /** Waits while the daemon is away. */
+  /** Runs a lookup through the daemon. If the daemon is disconnected, waits until it is back. */
   readonly query: QueryRegistry = async (lookup, signal) => {
     const id = ++this.#lastId
     try {
@@ -86,7 +86,7 @@ export class RegistryRelay {
     }
   }
 
-  /** Begins with all that are open, since the daemon may have lost them. */
+  /** Streams lookups to the daemon, starting with all pending ones, since a reconnected daemon may have lost them. */
   async *pendingLookups(signal: AbortSignal): AsyncIterable<RegistryQuestion> {
     for (let sentId = 0; ;) {
       const next = [...this.#pending].find(([id]) => id > sentId)

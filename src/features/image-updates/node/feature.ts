@@ -22,9 +22,9 @@ export const IMAGE_UPDATES_NODE: NodeFeature = {
 /** Interval for checking whether this host has become a manager, and for reconnecting to the leader. */
 const RECONNECT_MS = 2_000
 const OUTDATED_RETRY_MS = 60_000
-/** For each registry. */
+/** Maximum number of lookups in flight per registry. */
 const CONCURRENT_LOOKUPS = 2
-/** The tags of a large repository come in many pages. */
+/** Timeout of one lookup. Generous, because the tags of a large repository come in many pages. */
 const LOOKUP_TIMEOUT_MS = 120_000
 
 export interface LookupDeps {
@@ -34,12 +34,12 @@ export interface LookupDeps {
   readonly logger: Logger
 }
 
-/** Loads the code for registries at the first question. */
+/** Returns a query function that imports the registry code on first use. */
 function lazyRegistryQuery(repositories: Pick<Repositories, 'reading'>): LookupDeps['query'] {
   return async (lookup, signal) => (await import('./query-registry.ts')).queryRegistry(repositories, lookup, signal)
 }
 
-/** Asks registries for this host's manager whenever that leads, until the signal aborts. */
+/** Runs registry lookups for this host's manager whenever it is the leader, until the signal aborts. */
 export async function serveRegistryLookups(deps: LookupDeps, signal: AbortSignal): Promise<void> {
   const { clock, logger } = deps
   for (; ; await clock.sleep(RECONNECT_MS, signal)) {
@@ -48,7 +48,7 @@ export async function serveRegistryLookups(deps: LookupDeps, signal: AbortSignal
     try {
       await serve(deps, manager, signal)
     } catch (err) {
-      logger.debug('the questions for image updates have ended', { err })
+      logger.debug('the stream of registry lookups has ended', { err })
       if (hasCode(err, 'no-such-method')) await clock.sleep(OUTDATED_RETRY_MS, signal)
     }
   }
@@ -61,7 +61,7 @@ async function serve(
 ): Promise<void> {
   await using group = new TaskGroup(deps.logger)
   const limiters = new Map<string, Limiter>()
-  // After a lost answer the stream begins anew, and brings its question again.
+  // If a result cannot be sent, restart the stream, so that the leader sends the lookup again.
   const lost = new AbortController()
   const options = { signal: AbortSignal.any([stop, lost.signal]) }
   for await (const lookup of client.stream(IMAGE_UPDATES_RPC.watchQuestions, streamOf({ nodeId }), options)) {

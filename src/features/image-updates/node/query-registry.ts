@@ -9,12 +9,12 @@ import type { RegistryQuestion } from '../../../api/generated/image-updates.ts'
 import { versionOfTag } from '../../../api/swarm/labels/version-tags.ts'
 import { ShoalError } from '../../../base/errors.ts'
 
-/** They fit one message. */
+/** Maximum number of version tags in a repository, so that the list fits in one RPC message. */
 const VERSION_TAGS_MAX = 25_000
 const MANIFESTS_MAX = 24
 const DIGEST_DIGITS = 32
 
-/** @throws as a pull does */
+/** Runs one lookup against a registry. @throws the same errors as an image pull */
 export async function queryRegistry(
   repositories: Pick<Repositories, 'reading'>,
   { topic, reference, registryAuth }: RegistryQuestion,
@@ -36,7 +36,10 @@ async function versionTags(client: RepositoryClient, signal: AbortSignal): Promi
   throw new ShoalError('resource-exhausted', 'too-many-tags', message)
 }
 
-/** A HEAD is no pull for Docker Hub's limit. Some registries refuse it, and only the answer to a GET says why. */
+/**
+ * Resolves a tag with HEAD, which does not count towards Docker Hub's pull limit. Falls back to GET, because some
+ * registries reject HEAD, and only a GET response says why.
+ */
 async function digestOf(client: RepositoryClient, tag: string, signal: AbortSignal): Promise<string> {
   const digest = await client.manifestDigest(tag, signal).catch((error: unknown) => {
     if (error instanceof RegistryRefusal && error.status !== 429 && error.status < 502) return undefined
@@ -65,7 +68,7 @@ async function manifestsOf(client: RepositoryClient, digest: string, signal: Abo
     .slice(0, MANIFESTS_MAX)
 }
 
-/** The images of an index are built together, so the first one for Linux stands for all. */
+/** Reads an image's build time. The images of an index are built together, so the first for Linux stands for all. */
 async function createdOf(client: RepositoryClient, digest: string, signal: AbortSignal): Promise<readonly string[]> {
   const read = async (wanted: string) => {
     const { bytes, mediaType } = await client.manifest(wanted, signal)

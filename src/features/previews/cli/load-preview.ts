@@ -21,9 +21,9 @@ interface LoadedStack {
 type LoadProject<T extends LoadedStack> = (adjust: (options: LoadOptions) => LoadOptions) => Promise<T>
 
 /**
- * Loads the project, with `--preview` as a preview of it. Then the cluster has the preview's record, unless this is a
- * dry run, and the model's warnings say what differs from production.
- * @throws ShoalError `bad-flag`, `bad-stack-file`, `managers-outdated`, and the refusals of the managers
+ * Loads the Compose project. With `--preview`, rewrites it into a preview and reserves that in the cluster, except in
+ * a dry run. The model's warnings then say what differs from production.
+ * @throws ShoalError `bad-flag`, `bad-stack-file`, `managers-outdated`, and errors from the managers
  */
 export async function loadMaybePreview<T extends LoadedStack>(
   context: CliContext,
@@ -34,7 +34,8 @@ export async function loadMaybePreview<T extends LoadedStack>(
   const requested = readPreviewFlags(flags)
   if (requested === undefined) return load(options => options)
   const domains = { given: requested.domain, wildcards: await readWildcards(context) }
-  // The draft gives the host names for the variables. It is refused before any secret is read or command is run.
+  // The first pass finds the host names for the variables, and rejects unsafe files before any secret is read or
+  // command is run.
   const draft = await loadWith(load, previewVariables(requested.slug), { omitsData: true })
   const plan = { of: draft.loaded.stack, slug: requested.slug, file: draft.file, domains }
   const drafted = previewModel(draft.loaded.model, plan)
@@ -79,7 +80,7 @@ interface PreviewFiles {
   readonly notes: readonly string[]
 }
 
-/** Adds the file for previews as the last one, if there is any, and puts `.env.preview` in the place of `.env`. */
+/** Appends the override file (compose.preview.yaml), if there is one, and reads `.env.preview` instead of `.env`. */
 function previewFiles(options: LoadOptions): PreviewFiles {
   const folder = projectFolder(options)
   const files = new TextFiles(options.folder, new Uint8Array())
@@ -104,11 +105,11 @@ function previewFiles(options: LoadOptions): PreviewFiles {
 }
 
 /**
- * The variables by which the files learn of the preview.
- * @param drafted the preview as it comes out without its host names among the variables
+ * The SHOAL_PREVIEW* variables for interpolation in the Compose files.
+ * @param drafted the result of the first pass, which runs before the host names are known
  */
 function previewVariables(slug: string, drafted?: PreviewModel): Readonly<Record<string, string>> {
-  // Any URL will do for the draft, where `${SHOAL_PREVIEW_URL:?}` must not fail.
+  // The first pass needs a placeholder URL, so that `${SHOAL_PREVIEW_URL:?}` does not fail.
   if (drafted === undefined) return { SHOAL_PREVIEW: slug, SHOAL_PREVIEW_URL: 'https://preview.invalid' }
   const variables: Record<string, string> = { SHOAL_PREVIEW: slug }
   for (const [service, [first]] of drafted.hosts) {

@@ -6,7 +6,7 @@ import type { HttpIngress } from '../../ingress/model/ingress-json.ts'
 import type { PreviewJson, PreviewRequest } from '../model.ts'
 import type { Wildcard } from './compose/hosts.ts'
 
-/** Creates a preview's record, or moves its expiry. @throws ShoalError `managers-outdated`, `api-error` */
+/** Creates a preview's record, or resets its expiry. @throws ShoalError `managers-outdated`, `api-error` */
 export async function reservePreview(
   context: CliContext,
   request: PreviewRequest,
@@ -22,7 +22,7 @@ export async function listPreviews(context: CliContext): Promise<readonly Previe
   return requirePreviewSupport(context.api().get<readonly PreviewJson[]>('/shoal/previews'))
 }
 
-/** The wildcards that have a route: the certificates of others are not renewed. */
+/** Lists the wildcard host names that have a route. Certificates of wildcards without a route are not renewed. */
 export async function readWildcards(context: CliContext): Promise<readonly Wildcard[]> {
   const { Routes } = await requirePreviewSupport(context.api().get<HttpIngress>('/shoal/ingress'))
   return Routes.flatMap(({ Host, TLS }) => (isWildcard(Host) ? { domain: Host.slice(2), tls: TLS } : []))

@@ -25,7 +25,8 @@ export interface PreviewOptions {
 }
 
 /**
- * Undefined without `--preview`. An empty name is refused: a CI job with an unset variable must not deploy production.
+ * Parses the preview flags; undefined without `--preview`. An empty name is rejected, because a CI job with an unset
+ * variable must not deploy production.
  * @throws ShoalError `bad-flag`, `bad-preview`
  */
 export function readPreviewFlags(flags: FlagValues<typeof PREVIEW_FLAGS>): PreviewOptions | undefined {
@@ -40,7 +41,7 @@ export function readPreviewFlags(flags: FlagValues<typeof PREVIEW_FLAGS>): Previ
       `--expires ${expires}: give a time between 1s and ${LIFETIME_MAX_MS / 86_400_000}d, such as 12h or 3d`,
     )
   const name = preview.trim()
-  // `--preview $BRANCH --expires=3d` without the variable.
+  // Catches `--preview $BRANCH --expires=3d` with $BRANCH unset.
   if (name.startsWith('-')) throw badFlag(`--preview needs a name, and got ${name}; is the variable with it set?`)
   return { name, slug: previewSlug(name), lifetimeSeconds, domain: domain === undefined ? undefined : domainOf(domain) }
 }

@@ -1,3 +1,4 @@
+/** Admission hooks that isolate previews from other stacks. */
 import type { StoreTx, StoreView } from '../../../../manager/store/object-store.ts'
 import { nameOf } from '../../../../manager/store/stack-objects.ts'
 import type { Service } from '../../../api/generated/objects.ts'
@@ -43,7 +44,10 @@ export function checkPreview(
   if (id !== undefined) checkHostConflicts(view, spec, before, routes)
 }
 
-/** With a weight, a longer path or a takeover, a preview could get requests for another's host. */
+/**
+ * Rejects host names that another stack uses. With a weight, a longer path or a route takeover, the preview could
+ * otherwise receive that stack's requests.
+ */
 function checkHostConflicts(
   view: StoreView,
   spec: ServiceSpec,
@@ -89,9 +93,9 @@ export function ownsImage(view: StoreView, stack: string, repository: string): b
 }
 
 /**
- * The content of a preview without aliases on networks that it shares, where its `db` would get connections for
- * another's. That of other stacks is returned as it is.
- * @throws ShoalError `preview-conflict` (conflict) if it would take over an object of the same name
+ * Removes a preview's DNS aliases on shared networks, where its `db` would receive connections meant for another
+ * stack's `db`. Stacks that are not previews are returned unchanged.
+ * @throws ShoalError `preview-conflict` (conflict) if the preview would take over an existing object of the same name
  */
 export function confinePreview(view: StoreView, stack: string, content: StackContent): StackContent {
   if (previewOfStack(view, stack) === undefined) return content

@@ -24,7 +24,7 @@ import { checkPreview, confinePreview, markRemoved, ownsImage, previewConflict }
 import { leftoverFilter, PreviewReaper } from './reaper.ts'
 import { livePreviews, PREVIEW, previewOfStack } from './records.ts'
 
-/** Stacks that expire. They are deployed and removed like others, by manager/stack. */
+/** The manager side of previews: stacks that expire. manager/stack deploys and removes them like other stacks. */
 export const PREVIEWS: ManagerFeature = {
   name: 'previews',
   checkSpec: checkPreview,
@@ -45,7 +45,7 @@ export const PREVIEWS: ManagerFeature = {
     unaryRpc(PREVIEWS_RPC.list, { ...MANAGER_READ, withoutLeader: 'stale' }, () => ({
       previews: livePreviews(store.view()).map(({ name, value }) => ({ id: name, preview: value })),
     })),
-    // Never stale: nodes delete what it names.
+    // Never served from stale state, because nodes delete the volumes and images in the response.
     unaryRpc(PREVIEWS_RPC.findLeftovers, NODE_READ, ({ names }) => ({
       names: names.filter(leftoverFilter(store.view())),
     })),
@@ -55,7 +55,7 @@ const PREVIEWS_MAX = 200
 const STACK_NAME = /^[a-zA-Z0-9][a-zA-Z0-9_-]{0,62}$/
 
 /**
- * Creates a preview's record, or moves its expiry. The record comes before the builds, so that their images expire too.
+ * Creates a preview's record, or resets its expiry. Called before images are built, so that they expire too.
  * @throws ShoalError `bad-preview`, `preview-conflict`, `too-many-previews`, `managers-outdated`
  */
 export function reservePreview(
@@ -89,7 +89,7 @@ function checkCanCreate(view: StoreView, stack: string): void {
   const isTaken = (['service', 'network', 'secret', 'config'] as const).some(kind =>
     view.list(kind).some(({ spec }) => stackOf(spec?.annotations)?.toLowerCase() === stack.toLowerCase()),
   )
-  if (isTaken) throw previewConflict(`the stack ${stack} exists and is no preview; give the preview another name`)
+  if (isTaken) throw previewConflict(`the stack ${stack} exists and is not a preview; give the preview another name`)
   if (livePreviews(view).length >= PREVIEWS_MAX)
     throw new ShoalError(
       'resource-exhausted',
@@ -98,7 +98,9 @@ function checkCanCreate(view: StoreView, stack: string): void {
     )
 }
 
-/** Previews fail every day, and their CI job says so. Nobody is to be alerted for one. */
+/**
+ * Filters out the problems of previews. Previews fail routinely and their CI job reports that, so nobody is alerted.
+ */
 function withoutPreviewProblems(
   view: StoreView,
   routes: ServiceRoutes,

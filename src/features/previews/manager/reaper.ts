@@ -12,21 +12,21 @@ import { Wakeup } from '../../../base/async/wakeup.ts'
 import { messageOf, ShoalError } from '../../../base/errors.ts'
 import { hostsOfPreview, livePreviews, PREVIEW } from './records.ts'
 
-/** Timers do not follow the wall clock when it is set, or when the host sleeps. */
+/** Longest sleep between expiry checks, because timers ignore changes of the wall clock and host suspends. */
 const POLL_INTERVAL_MS = 60_000
 const RETRY_MS = 5_000
-/** The record of a removed preview outlasts the orders of its certificates. */
+/** How long a removed preview's record is kept, so that certificates from pending ACME orders are deleted too. */
 const ACME_ORDER_GRACE_MS = 30 * 60_000
 
 type Deps = Pick<FeatureParts, 'store' | 'clock' | 'logger'>
 
-/** Removes previews when they expire, and what removed ones leave in the store. */
+/** Removes expired previews, and garbage-collects what removed previews leave in the store. */
 export class PreviewReaper implements LeaderService {
   readonly #deps: Deps
   readonly #group: TaskGroup
   readonly #wakeup: Wakeup
   readonly #routes = new ServiceRoutes()
-  /** Ids of expired previews of which the log has said why they stay. */
+  /** Ids of expired previews that could not be removed. The reason is logged only once. */
   readonly #blocked = new Set<string>()
   #isDirty = false
 
@@ -71,7 +71,7 @@ export class PreviewReaper implements LeaderService {
     }
   }
 
-  /** One update for each preview, which bounds the entry of the log after a long outage. */
+  /** Removes expired previews, each in its own transaction, which bounds the Raft entry's size after a long outage. */
   async #reap(signal: AbortSignal): Promise<void> {
     const { store, clock, logger } = this.#deps
     const nowMs = clock.nowMs()
@@ -90,7 +90,11 @@ export class PreviewReaper implements LeaderService {
     }, signal)
   }
 
-  /** @returns why a part of it stays; empty if it was extended or removed meanwhile */
+  /**
+   * Removes an expired preview's stack, or only its services if the rest cannot be removed.
+   * @returns undefined on success, or the reason for the failure; empty if the preview was extended or removed
+   * meanwhile
+   */
   async #expire(id: string, nowMs: number, signal: AbortSignal): Promise<string | undefined> {
     const { store } = this.#deps
     const ifDue = (work: (tx: StoreTx, stack: string) => void): Promise<boolean> =>
@@ -119,7 +123,7 @@ export class PreviewReaper implements LeaderService {
   }
 }
 
-/** Notes new host names of previews, and drops the records of removed ones. */
+/** Records the new host names of live previews, and deletes the records of removed previews after the grace period. */
 function updateRecords(tx: StoreTx, routes: ServiceRoutes, nowMs: number): void {
   for (const record of PREVIEW.list(tx)) {
     const { name: id, value } = record
@@ -134,7 +138,10 @@ function updateRecords(tx: StoreTx, routes: ServiceRoutes, nowMs: number): void 
   }
 }
 
-/** Also what can arrive after a removal: the image of a build, a certificate, the record of a volume. */
+/**
+ * Whether a store change should wake the reaper. Includes what can arrive after a preview's removal: a built image, a
+ * certificate or a volume record.
+ */
 function affectsPreviews(change: StoreChange): boolean {
   switch (change.kind) {
     case 'service':
@@ -152,7 +159,7 @@ function affectsPreviews(change: StoreChange): boolean {
   }
 }
 
-/** Tells by the name of a volume or an image that its preview is gone, and that no service has taken it up. */
+/** Returns a predicate for volume and image names: true if their preview is gone and no service uses them. */
 export function leftoverFilter(view: StoreView): (name: string) => boolean {
   const live = new Set(livePreviews(view).map(({ name }) => name))
   let used: readonly string[] | undefined
@@ -173,7 +180,7 @@ function markedNamesInUse(view: StoreView): readonly string[] {
     .map(bareName)
 }
 
-/** Without an image's registry, tag and digest. */
+/** Strips the registry, tag and digest from an image name. */
 function bareName(name: string): string {
   return name.replace(/^.*\//, '').replace(/[:@].*/, '')
 }
@@ -188,14 +195,17 @@ function removeLeftovers(tx: StoreTx, routes: ServiceRoutes): void {
   removeCertificates(tx, routes)
 }
 
-/** One that is older than the preview, or whose host has a route, is another's. */
+/**
+ * Deletes the certificates of removed previews. A certificate that predates the preview, or whose host still has a
+ * route, belongs to another stack and stays.
+ */
 function removeCertificates(tx: StoreTx, routes: ServiceRoutes): void {
   const removed = PREVIEW.list(tx).filter(({ value }) => value.isRemoved)
   if (removed.length === 0) return
   const served = new Set(routes.allServed(tx.list('service'), tx.cluster()).map(({ host }) => host))
   for (const { id, meta, certificate } of tx.list('secret')) {
     if (certificate === undefined || served.has(certificate.host)) continue
-    // An object has no time until it is committed.
+    // An object has no creation time until it is committed.
     const createdAtMs = meta?.createdAtMs || Infinity
     const isOwn = removed.some(
       ({ value }) => value.hosts.includes(certificate.host) && createdAtMs >= value.createdAtMs,

@@ -4,22 +4,22 @@ import type { Preview } from '../../../api/generated/previews.ts'
 import { ServiceRoutes } from '../../../api/swarm/http/service-routes.ts'
 import { previewIdOf } from '../../../api/swarm/labels/preview.ts'
 
-/** Of further host names the certificates stay until they end. */
+/** Maximum number of host names recorded per preview. Certificates of further hosts stay until they expire. */
 const HOSTS_MAX = 100
 
-/** Named by the preview's id. */
+/** The stored record of a preview, keyed by the preview's id. */
 export const PREVIEW = resourceKind({ type: 'preview', message: 'Preview', countMax: 2_000, bytesMax: 32 * 1024 })
 
 export function livePreviews(view: StoreView): readonly Stored<Preview>[] {
   return PREVIEW.list(view).filter(({ value }) => !value.isRemoved)
 }
 
-/** Case is ignored, as in the names of the stack's objects. */
+/** Finds the live preview with this stack name. Case is ignored, as in the names of the stack's objects. */
 export function previewOfStack(view: StoreView, stack: string): Stored<Preview> | undefined {
   return livePreviews(view).find(({ value }) => value.stack.toLowerCase() === stack.toLowerCase())
 }
 
-/** The host names that a preview has had, and those of its services now. */
+/** All host names that a preview's services use now or have used before. */
 export function hostsOfPreview(
   view: StoreView,
   { name: id, value }: Stored<Preview>,

@@ -148,7 +148,7 @@ async function play(): Promise<void> {
   await lab.lab('cut', String(leader))
   await untilTold()
   const hasTried = async (): Promise<true | undefined> =>
-    lab.log(leader).includes('a channel of alerts fails') || undefined
+    lab.log(leader).includes('cannot deliver to an alert channel') || undefined
   await eventually('the manager that is cut off tries to send an alert', WAIT_MS, hasTried)
 
   expect(new RegExp(`^resolved: Node h${leader}`), /^resolved: Service queue/, /^resolved: Service index/)

@@ -154,7 +154,7 @@ test('an administrator tests channels and mutes a trouble; a viewer only sees th
   await visitor.press('Alerts')
   await visitor.sees(/<img src=x onerror=alert\(1\)>[^]*spare/)
   await visitor.press('Test ops')
-  await visitor.sees(/Channel ops took the test message/)
+  await visitor.sees(/Channel ops received the test message/)
   assert.ok(receiver.bodies('/ops').length > 0)
   await visitor.press('Test spare')
   await visitor.sees(/Channel spare: .*500/)

@@ -77,7 +77,7 @@ test('an updated image is no drift, and neither a sync nor the next commit takes
   ])
   await lab.ok(1, 'push', old)
   await eventually('the tag of an older image is passed over', LIMIT_MS, async () => {
-    assert.match(await world.shoal(0, ['service', 'updates']), /Passed over, since built more than a year .*: 20.04.1/)
+    assert.match(await world.shoal(0, ['service', 'updates']), /Ignored, since built more than a year .*: 20.04.1/)
     return true
   })
 })

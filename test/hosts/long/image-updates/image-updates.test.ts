@@ -141,7 +141,7 @@ test('a service without the login is a trouble, and learns nothing from the logi
   await eventually(
     'the trouble',
     SOON_MS,
-    async () => /No newer image can be had for without/.exec(await shoal('status')) ?? undefined,
+    async () => /Image updates are stuck for without/.exec(await shoal('status')) ?? undefined,
   )
   assert.deepEqual(await statusOf('without').then(each => [each?.Image, each?.Offered]), [image, []])
   assert.doesNotMatch(lab.log(1) + lab.log(2) + lab.log(3), /"secret"|dXNlcjpzZWNyZXQ|eyJ1c2Vy/)

@@ -228,7 +228,7 @@ test('previews and ordinary stacks never overwrite each other', async () => {
   assert.match((await lab.docker(1, 'stack', 'deploy', '-c', join(project, 'plain.yaml'), STACK)).stderr, isPreview)
   assert.match(await refused('up', '--preview', 'feature/login-page'), isPreview)
   await ok('stack', 'deploy', '-c', 'plain.yaml', 'shop-admin')
-  assert.match(await refused('up', '--preview', 'admin'), /shop-admin exists and is no preview/)
+  assert.match(await refused('up', '--preview', 'admin'), /shop-admin exists and is not a preview/)
   assert.match(await ok('stack', 'rm', '--preview', 'admin', 'shop'), /has no preview "admin"/)
   assert.match(await ok('stack', 'rm', 'shop-admin'), /Removing service shop-admin_web/)
 })

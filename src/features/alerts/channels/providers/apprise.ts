@@ -1,4 +1,4 @@
-/** All other services, through the program apprise. */
+/** Sends to notification services without a built-in provider, by running the apprise program. */
 import { proxyEnvironment } from '../../../../daemon/config/proxy-file.ts'
 import type { RequestFailure } from '../../../../daemon/outbound/connection-error.ts'
 import { isStartError, runProgram } from '../../../../system/run-program.ts'
@@ -6,7 +6,7 @@ import { badAddress, isHttp, redactAddress, type Address } from '../address.ts'
 import { composeText, levelOf } from '../message-text.ts'
 import type { Provider } from '../provider.ts'
 
-/** Short enough for most services; apprise cuts for the others. */
+/** Body length that most notification services accept; apprise truncates for the others. */
 const TEXT_LENGTH_MAX = 2_000
 const TYPES = { critical: 'failure', warning: 'warning', resolved: 'success', test: 'info' }
 const INSTALL = 'Install it on every manager: apt-get install apprise'
@@ -31,7 +31,7 @@ export async function checkWithApprise(address: Address, signal: AbortSignal): P
   if (failure.remedy === INSTALL)
     throw badAddress(`Shoal does not know this scheme, and apprise, which knows many more, is missing. ${INSTALL}`)
   throw badAddress(
-    `neither Shoal nor apprise takes this address: ${redactAddress(failure.serverMessage ?? '', address)}`,
+    `neither Shoal nor apprise accepts this address: ${redactAddress(failure.serverMessage ?? '', address)}`,
   )
 }
 
@@ -40,14 +40,14 @@ async function apprise(
   flags: readonly string[],
   options: { input: string; environment: Readonly<Record<string, string | undefined>>; signal: AbortSignal },
 ): Promise<RequestFailure | undefined> {
-  // Not as an argument, which every user of the host can read.
+  // The address goes in the environment, because every user of the host can read command-line arguments.
   const environment = { ...options.environment, PATH: process.env['PATH'], LANG: 'C.UTF-8', APPRISE_URLS: text }
   try {
     const { status, stdout, stderr } = await runProgram(['apprise', '-v', ...flags], { ...options, environment })
     if (status === 0) return undefined
     const lines = `${stdout}\n${stderr}`.split('\n').filter(line => line.trim() !== '')
     const reasons = lines.flatMap(line => / - (?:WARNING|ERROR) - (.*)/.exec(line)?.[1] ?? [])
-    // It prints addresses in a form of its own, with only some of their secrets hidden.
+    // Mask all URLs: apprise prints addresses reformatted, with only some of their secrets hidden.
     const serverMessage = (reasons[0] ?? lines.at(-1) ?? '').replace(/\S+:\/\/\S+/g, '***')
     return { error: `apprise has failed with status ${status}`, serverMessage }
   } catch (error) {

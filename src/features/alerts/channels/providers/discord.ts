@@ -5,7 +5,7 @@ import type { Provider } from '../provider.ts'
 
 const CONTENT_LENGTH_MAX = 2_000
 const SUPPRESS_EMBEDS = 1 << 2
-/** Markup anywhere, links, emoji and mentions; then headings and lists at the start of a line. */
+/** Markdown to escape: inline markup, links, emoji and mentions, and headings and lists at the start of a line. */
 const MARKUP = /[\\*_~`|<>[\]:@]|(?<=^\s*)[#+-]|(?<=^\s*\d+)\./gm
 const WEBHOOK_GONE = 'The webhook was deleted, or its URL is not complete: copy it again'
 const REMEDIES = { 401: WEBHOOK_GONE, 404: WEBHOOK_GONE }
@@ -34,9 +34,9 @@ export const DISCORD: Provider = {
 function urlOf(address: Address): URL {
   rejectUnknownOptions(address, ['thread_id', 'thread', 'wait'])
   const url = isHttp(address) ? parseHttpUrl(address.text) : fromShortForm(address)
-  // The suffixes take the formats of other services.
+  // Strip a /slack or /github suffix: those endpoints expect other payload formats.
   const path = /^\/api(?:\/v\d+)?\/webhooks\/\d+\/[\w-]+(?=(?:\/slack|\/github)?\/?$)/.exec(url.pathname)?.[0]
-  if (path === undefined) throw badAddress(`this is no webhook of Discord: ${ADDRESS_HINT}`)
+  if (path === undefined) throw badAddress(`this is not a Discord webhook: ${ADDRESS_HINT}`)
   const thread = address.options.get('thread_id') ?? address.options.get('thread')
   url.pathname = path
   // Without wait, Discord answers before it has stored the message, and hides a failure.

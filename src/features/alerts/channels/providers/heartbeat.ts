@@ -2,7 +2,7 @@ import { httpFailure, isInsecureUrl, sendRequest } from '../../../../daemon/outb
 import { parseHttpUrl } from '../address.ts'
 import type { Provider } from '../provider.ts'
 
-/** healthchecks.io, a server of one's own with that program, and a push monitor of Uptime Kuma. */
+/** Matches ping URLs of healthchecks.io, of self-hosted Healthchecks, and of Uptime Kuma push monitors. */
 const KNOWN_PING_URL = /^https?:\/\/(hc-ping\.com\/|.*\/ping\/[\da-f-]{36}\/?$|.*\/api\/push\/\w+\/?(\?|$))/i
 const REMEDY = 'The check is deleted or paused, or its URL is not complete'
 
@@ -18,7 +18,7 @@ export const HEARTBEAT: Provider = {
           serverMessage: response.json['msg'],
           remedies: { 404: REMEDY },
         })
-        // healthchecks.io says this with status 200.
+        // healthchecks.io reports an unknown check with status 200.
         const isUnknown = response.text.startsWith('OK (not found)') || response.json['ok'] === false
         return failure ?? (isUnknown ? { error: 'the server does not know this check', remedy: REMEDY } : undefined)
       },

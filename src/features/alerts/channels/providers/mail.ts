@@ -5,20 +5,20 @@ import { badAddress, rejectUnknownOptions, type Address } from '../address.ts'
 import { composeText } from '../message-text.ts'
 import type { Delivery, Provider } from '../provider.ts'
 
-/** Shorter than a test waits, so that it can name this cause. */
+/** Timeout for the SMTP greeting. Shorter than that of `alert test`, so that the test can report this cause. */
 const GREETING_TIMEOUT_MS = 12_000
 const RECIPIENTS_MAX = 20
 const MAILBOX = /^[^\s@<>,;"]+@[^\s@<>,;"]+$/
 const HOST_PORT_PATH = /^(\[[\da-f:]+\]|[\w.-]+)(?::(\d{1,5}))?((?:\/[^/@]+@[^/@]+)*)\/?$/i
 const OPTIONS = ['to', 'from', 'name', 'user', 'pass', 'smtp', 'mode', 'encryption', 'usestarttls']
-/** The names that shoutrrr has for the same. */
+/** Maps shoutrrr's option names to ours. */
 const ALIASES: Readonly<Record<string, string>> = {
   toaddresses: 'to',
   fromaddress: 'from',
   fromname: 'name',
   starttls: 'usestarttls',
 }
-/** For apprise's form, which names the domain of the account. */
+/** SMTP servers by mail domain, for apprise's mailto:// form, which names only the account's domain. */
 const SERVERS: Readonly<Record<string, string>> = {
   'gmail.com': 'smtp.gmail.com',
   'fastmail.com': 'smtp.fastmail.com',
@@ -36,7 +36,7 @@ const MODES: Readonly<Record<string, Encryption>> = {
 }
 const ADDRESS_HINT = 'smtp://USER:PASSWORD@SERVER:PORT?from=SENDER&to=RECIPIENT'
 
-/** Of nodemailer. */
+/** The fields that nodemailer adds to its errors. */
 interface SmtpError extends Error {
   readonly code?: string
   readonly command?: string
@@ -76,11 +76,11 @@ async function sendMail(
   try {
     const { rejected } = await createTransport(options).sendMail({
       ...{ from, to: [...to], subject: `[Shoal] ${title}`, text: `${body}\n`, date: new Date(message.atMs), signal },
-      // The same for each attempt, so that a mailbox can drop a repetition.
+      // The Message-ID is the same for each attempt, so that a mailbox can drop duplicates.
       messageId: `<${message.id}@${from.address.replace(/.*@/, '')}>`,
       headers: { 'Auto-Submitted': 'auto-generated', 'X-Auto-Response-Suppress': 'All' },
     })
-    // Another attempt would reach the others again, so only a test fails for that.
+    // Some rejected recipients fail only a test message, because a retry would send duplicates to the others.
     if (rejected.length === 0 || message.news.length > 0) return undefined
     const positions = rejected.map(each => to.indexOf(each) + 1).join(', ')
     return {
@@ -96,7 +96,7 @@ async function sendMail(
 function smtpFailure({ code, command, message, response, responseCode = 0 }: SmtpError): RequestFailure {
   const refusal = { serverMessage: response ?? message, isRefusal: responseCode >= 500 }
   if (code === 'EAUTH')
-    return { ...refusal, error: 'the server refuses the login', remedy: 'Some providers want a password for apps' }
+    return { ...refusal, error: 'the server refuses the login', remedy: 'Some providers require an app password' }
   if (command === 'STARTTLS' && response !== undefined)
     return { ...refusal, error: 'the server has no STARTTLS', remedy: 'To send without encryption, add mode=insecure' }
   if (/greeting never received/i.test(message))
@@ -107,10 +107,10 @@ function smtpFailure({ code, command, message, response, responseCode = 0 }: Smt
   if (command === 'DATA')
     return { ...refusal, error: 'the server refuses the mail', isContentRejected: refusal.isRefusal }
   const remedy = /certificate/i.test(message) ? "Every manager must trust the server's authority" : undefined
-  return { ...refusal, error: 'the talk with the mail server has failed', remedy }
+  return { ...refusal, error: 'the session with the mail server has failed', remedy }
 }
 
-/** offered: STARTTLS if the server has it. */
+/** How the SMTP connection is encrypted. `offered` uses STARTTLS if the server supports it. */
 type Encryption = 'tls' | 'starttls' | 'offered' | 'none'
 
 interface MailSettings {
@@ -142,7 +142,10 @@ export function readMailAddress(address: Address): MailSettings {
   return { host, port: port ?? usualPort, encryption, login, from: senderOf(options, account ?? to[0]), to }
 }
 
-/** A user's name and a password may have an @ too, so the server follows the first @ after which the rest fits. */
+/**
+ * Splits an address into credentials, server and recipients. User names and passwords may contain @ too, so the server
+ * starts at the first @ after which the rest parses.
+ */
 function splitBody(body: string, hasRecipients: boolean) {
   for (const at of [-1, ...[...body.matchAll(/@/g)].map(({ index }) => index)]) {
     const [, host, digits, path = ''] = HOST_PORT_PATH.exec(body.slice(at + 1)) ?? []
@@ -168,7 +171,7 @@ function encryptionOf(
   if (/^(no|false|0)$/i.test(options.get('usestarttls') ?? '')) return 'none'
   // A password never goes out in the clear unless the address says so.
   if (server.hasLogin || scheme.endsWith('s') || options.has('usestarttls')) return 'starttls'
-  // A relay on the same host has a certificate that it has signed itself.
+  // Skip STARTTLS for a relay on this host, whose certificate is usually self-signed.
   return isLoopback(server.host) ? 'none' : 'offered'
 }
 
@@ -178,14 +181,14 @@ function recipientsOf(lists: readonly string[], account: string | undefined): re
   if (to.length === 0)
     throw badAddress(`the address lacks a recipient; put it in quotes, since a shell cuts it at &: ${ADDRESS_HINT}`)
   if (to.length > RECIPIENTS_MAX) throw badAddress(`a channel has at most ${RECIPIENTS_MAX} recipients`)
-  if (!to.every(each => MAILBOX.test(each))) throw badAddress('a recipient is no mail address')
+  if (!to.every(each => MAILBOX.test(each))) throw badAddress('a recipient is not a mail address')
   return to
 }
 
 function senderOf(options: ReadonlyMap<string, string>, otherwise = ''): MailSettings['from'] {
   const from = options.get('from') ?? otherwise
   const [, shown = '', address = from] = /^"?(.*?)"?\s*<(.*)>$/.exec(from) ?? []
-  if (!MAILBOX.test(address)) throw badAddress('the option from is no mail address')
+  if (!MAILBOX.test(address)) throw badAddress('the option from is not a mail address')
   return { name: options.get('name') ?? (shown || 'Shoal'), address }
 }
 

@@ -4,7 +4,7 @@ import { badAddress, isHttp, parseHttpUrl, rejectUnknownOptions, type Address } 
 import { composeText, levelOf, type MessageText } from '../message-text.ts'
 import type { Provider } from '../provider.ts'
 
-/** A longer message becomes an attachment. Its JSON may be twice as long. */
+/** ntfy turns a longer message into an attachment. It allows the JSON request to be twice as long. */
 const MESSAGE_BYTES_MAX = 4_096
 const TOPIC = /^[\w-]{1,64}$/
 /** Tags that ntfy shows as emoji. Priority 3 is the default, and 2 makes no sound. */
@@ -27,7 +27,7 @@ export const NTFY: Provider = {
     return {
       isInsecure: isInsecureUrl(url),
       send: async delivery => {
-        // As JSON, a title needs no encoding for a header. Markdown is off unless it is asked for.
+        // Publish as JSON, so that the title needs no header encoding. Markdown is off by default.
         const json = ({ title, body }: MessageText): string =>
           JSON.stringify({ topic, title, message: body, ...LEVEL_STYLES[levelOf(delivery.message)] })
         const text = composeText(delivery.message, each => Buffer.byteLength(json(each)) <= MESSAGE_BYTES_MAX)
@@ -36,14 +36,17 @@ export const NTFY: Provider = {
           serverMessage: response.json['error'],
           remedies: REMEDIES,
         })
-        // Such as the login page of a proxy.
-        return failure ?? (response.json['id'] === undefined ? { error: 'the answer is not that of ntfy' } : undefined)
+        // A success without a message id did not come from ntfy; it may be a proxy's login page.
+        return failure ?? (response.json['id'] === undefined ? { error: 'the answer is not from ntfy' } : undefined)
       },
     }
   },
 }
 
-/** ntfy:// is plain for apprise, and TLS for shoutrrr. Here it is plain only where no public certificate can be. */
+/**
+ * Expands an ntfy:// address to a URL. The scheme means HTTP in apprise and HTTPS in shoutrrr; here it means HTTP only
+ * for hosts that cannot have a public certificate.
+ */
 function fromShortForm({ scheme, body, options }: Address): URL {
   const [, login = '', hostAndPath = ''] = /^(.*@)?(.*?)\/?$/.exec(body) ?? []
   if (!hostAndPath.includes('/') && !/[.:]/.test(hostAndPath))
@@ -61,11 +64,11 @@ function topicOf(url: URL): { readonly url: URL; readonly topic: string } {
   return { url: new URL('/', url), topic }
 }
 
-/** A user with a password stays in the URL. */
+/** The Authorization header for a token or the `auth` option. A user and password stay in the URL instead. */
 function authHeaders({ options }: Address, { username, password }: URL): Readonly<Record<string, string>> {
   const auth = options.get('auth') ?? ''
   const token = options.get('token') ?? (password === '' ? percentDecode(username) : '')
-  // ntfy's own option has the whole header in base64, and that of apprise only names the method.
+  // In ntfy's URLs `auth` is the whole header in base64; in apprise's it only names the method.
   const header = /^(token|basic|)$/.test(auth) ? token && `Bearer ${token}` : Buffer.from(auth, 'base64').toString()
   if (header === '') return {}
   if (!/^(Bearer|Basic) [!-~]+$/.test(header)) throw badAddress('the token or the option auth is not valid')

@@ -6,7 +6,7 @@ import type { Destination, Provider } from '../provider.ts'
 
 /** Slack splits longer texts. */
 const TEXT_LENGTH_MAX = 4_000
-/** Without these, Slack reads markup, makes links, and fetches them. It finds @names only if it is asked to. */
+/** Options that stop Slack from parsing markup and from creating and fetching links. @names are off by default. */
 const AS_TEXT = { mrkdwn: false, parse: 'none', unfurl_links: false, unfurl_media: false }
 const WEBHOOK_GONE = 'The webhook is disabled or removed, or its channel is: make a new one'
 const REMEDIES = { 403: WEBHOOK_GONE, 404: WEBHOOK_GONE, 410: WEBHOOK_GONE }
@@ -32,7 +32,7 @@ function fromShortForm(address: Address): Destination {
   const [, ...parts] = /^(?:hook:)?(T\w+)[/-](B\w+)[/-](\w+)(?:@webhook)?$/.exec(body) ?? []
   if (parts.length > 0) return webhookAt(`https://hooks.slack.com/services/${parts.join('/')}`)
   const [, type, token, channel] = /^(xox[bp])[:-]([\w-]+)[/@](#?[\w.-]+)$/.exec(body) ?? []
-  if (channel === undefined) throw badAddress(`this is no address of one channel of Slack: ${ADDRESS_HINT}`)
+  if (channel === undefined) throw badAddress(`this is not the address of one Slack channel: ${ADDRESS_HINT}`)
   return toSlack(new URL('https://slack.com/api/chat.postMessage'), { token: `${type}-${token}`, channel })
 }
 
@@ -49,7 +49,7 @@ function toSlack(url: URL, bot?: { readonly token: string; readonly channel: str
         serverMessage: response.json['error'],
         remedies: REMEDIES,
       })
-      // The Web API refuses with status 200.
+      // Slack's Web API reports errors with status 200.
       if (failure !== undefined || response.json['ok'] !== false) return failure
       const remedy = 'The app needs a valid token with the scope chat:write, and must be in the channel'
       return {
@@ -62,7 +62,7 @@ function toSlack(url: URL, bot?: { readonly token: string; readonly channel: str
   }
 }
 
-/** These three make mentions and links even without markup. */
+/** Joins title and body, and escapes &, < and >, which form mentions and links even with markup off. */
 function textOf({ title, body }: MessageText): string {
   return `${title}\n${body}`.replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('>', '&gt;')
 }

@@ -11,7 +11,7 @@ import { composeText, type MessageText } from '../message-text.ts'
 import type { Provider } from '../provider.ts'
 
 const TEXT_LENGTH_MAX = 4_096
-/** Telegram drops further ones. */
+/** Telegram ignores formatting entities beyond this number. */
 const ENTITIES_MAX = 100
 /** Words in which Telegram finds mentions, commands, hashtags and links by itself, except within code. */
 const AUTO_LINKED_WORD = /[@/#]|\w\.[a-z]{2}/i
@@ -77,7 +77,10 @@ function chatOf(address: Address): Chat {
   return { url, id, thread: thread === undefined ? undefined : Number(thread) }
 }
 
-/** Entities instead of markup, so nothing needs an escape. Their offsets count UTF-16 units, as strings do. */
+/**
+ * Formats text with Telegram entities instead of markup, so nothing needs escaping. Entity offsets count UTF-16 units,
+ * as JavaScript strings do.
+ */
 function withEntities({ title, body }: MessageText): { readonly text: string; readonly entities: readonly unknown[] } {
   const text = `${title}\n${body}`
   const code = [...text.matchAll(/\S+/g)]

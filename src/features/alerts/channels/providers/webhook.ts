@@ -1,4 +1,4 @@
-/** JSON for programs, signed as the Standard Webhooks specification says. */
+/** The generic webhook: posts JSON, signed according to the Standard Webhooks specification. */
 import type { AlertMessage } from '../../../../api/generated/alerts.ts'
 import { httpFailure, isInsecureUrl, sendRequest } from '../../../../daemon/outbound/http-request.ts'
 import { hmacSha256 } from '../../../../system/sha256.ts'
@@ -7,7 +7,7 @@ import { isHttp, parseHttpUrl, rejectUnknownOptions, type Address } from '../add
 import { composeText, levelOf } from '../message-text.ts'
 import type { Provider } from '../provider.ts'
 
-/** Those of apprise and shoutrrr. */
+/** Maps the webhook schemes of apprise and shoutrrr to HTTP schemes. */
 const SCHEMES: Readonly<Record<string, string>> = {
   json: 'http',
   jsons: 'https',
@@ -41,7 +41,7 @@ function urlOf(address: Address): URL {
   const { scheme, body, text } = address
   if (!Object.hasOwn(SCHEMES, scheme)) return parseHttpUrl(text)
   if (scheme.startsWith('generic+')) return parseHttpUrl(text.slice('generic+'.length))
-  // In these forms the query has settings of those programs, and is not the server's.
+  // With these schemes the query holds options of apprise or shoutrrr, not parameters for the server.
   rejectUnknownOptions(address, [])
   return parseHttpUrl(`${SCHEMES[scheme]}://${body}`)
 }

@@ -5,21 +5,21 @@ import type { PreviewDomains } from './hosts.ts'
 
 const ERRORS_SHOWN_MAX = 20
 
-/** What a preview is made for. */
+/** The parameters for rewriting a stack into a preview. */
 export interface PreviewPlan {
-  /** The stack that it is a preview of. */
+  /** The name of the production stack that the preview copies. */
   readonly of: string
   readonly slug: string
-  /** Absent: the cluster has no record of it yet. */
+  /** The preview's id; absent until the preview is reserved in the cluster. */
   readonly id?: string | undefined
-  /** The file with the settings for previews, as the places of the model name it. */
+  /** Path of the override file (compose.preview.yaml), as it appears in the model's source locations. */
   readonly file: string
   readonly domains: PreviewDomains
-  /** Host names that the file has from the preview's variables. */
+  /** Host names that came from the SHOAL_PREVIEW_* variables, and must not be rewritten a second time. */
   readonly previewHosts?: readonly string[]
 }
 
-/** Shared by all parts of the conversion. It collects what the user is told. */
+/** State shared by all steps that rewrite a stack into a preview. Collects errors and notes for the user. */
 export class PreviewContext {
   readonly model: StackModel
   readonly plan: PreviewPlan
@@ -35,10 +35,10 @@ export class PreviewContext {
     return `${this.plan.of}-${this.plan.slug}`
   }
 
-  /** Whether the file for previews sets this value, which then stays as it is. */
+  /** Whether the override file (compose.preview.yaml) sets this value, which is then not rewritten. */
   isOverridden(path: KeyPath): boolean {
     const place = this.model.placeOf(path)
-    // A value without a place of its own, as from `label_file`, has that of its parent.
+    // A value without its own source location, such as one from `label_file`, reports its parent's location.
     return place?.file === this.plan.file && place !== this.model.placeOf(path.slice(0, -1))
   }
 
@@ -46,7 +46,7 @@ export class PreviewContext {
     this.#errors.add(`${placeText(this.model, path)}${keyText(path)}: ${message}`)
   }
 
-  /** Notes a difference from production, which is told once with all its subjects. */
+  /** Records a difference from production. Each difference is printed once, with all affected objects. */
   noteChange(change: string, subject: string): void {
     this.#changes.set(change, (this.#changes.get(change) ?? new Set()).add(subject))
   }
@@ -55,7 +55,7 @@ export class PreviewContext {
     return [...this.#changes].map(([change, subjects]) => `Preview: ${change}: ${[...subjects].join(', ')}`)
   }
 
-  /** @throws ShoalError `bad-stack-file` with the refusals, one per line */
+  /** @throws ShoalError `bad-stack-file` with the collected errors, one per line */
   throwIfErrors(): void {
     const errors = [...this.#errors]
     if (errors.length === 0) return

@@ -2,16 +2,16 @@ import { shortened } from '../../../../api/swarm/labels/preview.ts'
 
 const LABEL_MAX = 63
 
-/** A wildcard among the cluster's routes. */
+/** A wildcard host name, such as `*.example.com`, among the cluster's HTTP routes. */
 export interface Wildcard {
-  /** Without `*.`. */
+  /** The domain without the leading `*.`. */
   readonly domain: string
-  /** As in the label `shoal.http.tls`. */
+  /** The route's TLS mode, as in the label `shoal.http.tls`. */
   readonly tls: string
 }
 
 export interface PreviewDomains {
-  /** The user's choice for all host names. */
+  /** The value of `--preview-domain`, which applies to all host names. */
   readonly given?: string | undefined
   readonly wildcards: readonly Wildcard[]
 }
@@ -36,12 +36,15 @@ export function previewHost(original: string, slug: string, { given, wildcards }
     .join('-')
     .replace(/[^a-z0-9]+/g, '-')
     .replace(/^-|-$/g, '')
-  // Authorities refuse hyphens as third and fourth character, which are reserved (RFC 5890).
+  // Certificate authorities reject hyphens as third and fourth character, which are reserved (RFC 5890).
   const first = name.length === 2 ? `${name}-preview` : shortened(name, LABEL_MAX - slug.length - 2)
   return { host: `${first}--${slug}.${domain}`, wildcard }
 }
 
-/** A wildcard in another domain may be another project's. Among equals, one that is named for previews wins. */
+/**
+ * Picks the wildcard closest to a host name. Wildcards of unrelated domains are ignored, since they may belong to
+ * another project. Among equals, a name such as `*.preview.…` wins.
+ */
 function nearestWildcard(host: string, wildcards: readonly Wildcard[]): Wildcard | undefined {
   const isForPreviews = ({ domain }: Wildcard): number => Number(/^(?:p?reviews?|pr)\./.test(domain))
   return wildcards
@@ -59,12 +62,12 @@ function nearestWildcard(host: string, wildcards: readonly Wildcard[]): Wildcard
     )[0]
 }
 
-/** `co.uk` and its like belong to nobody. */
+/** Number of DNS labels in the registrable domain: 3 under a public suffix such as `co.uk`, otherwise 2. */
 function registrableLabels(domain: string): number {
   return /(?:^|\.)[a-z]{2,3}\.[a-z]{2}$/.test(domain) ? 3 : 2
 }
 
-/** The number of labels that both names end with. */
+/** The number of trailing DNS labels that two host names have in common. */
 function commonSuffixLabels(one: string, other: string): number {
   const [ones, others] = [one.split('.').reverse(), other.split('.').reverse()]
   const differs = ones.findIndex((label, at) => label !== others[at])

@@ -19,14 +19,14 @@ const AUTOMATION: readonly (readonly [labels: RegExp, change: string])[] = [
 ]
 const BACKUP_AND_COPY_LABEL = /^shoal\.volume\.(?:backup|copies|every|failover|freeze|before|after)(?:\.|$)/
 
-/** Labels of a service, a mount or a volume without those for backups and copies, which would outlast the preview. */
+/** Removes the labels that configure volume backups and copies, since those would outlive the preview. */
 export function withoutBackupLabels(context: PreviewContext, subject: string, labels: TextMap): TextMap {
   if (Object.keys(labels).some(name => BACKUP_AND_COPY_LABEL.test(name)))
     context.noteChange('no backups and no copies', subject)
   return omit(labels, name => BACKUP_AND_COPY_LABEL.test(name))
 }
 
-/** Rewrites the labels of services, and `x-shoal-http`. */
+/** Rewrites each service's labels and `x-shoal-http` section for the preview. */
 export class PreviewLabels {
   readonly #context: PreviewContext
   readonly #routes: PreviewRoutes
@@ -75,7 +75,10 @@ export class PreviewLabels {
     return Object.fromEntries(members.filter(([, inner]) => inner !== undefined))
   }
 
-  /** A kind of automation stays if the file for previews sets one of its labels. */
+  /**
+   * Removes the labels for cron jobs, autoscaling and image updates. A group stays if the override file sets one of its
+   * labels.
+   */
   #withoutAutomation(service: string, labels: TextMap): TextMap {
     let rest = labels
     for (const [pattern, change] of AUTOMATION) {
@@ -88,7 +91,10 @@ export class PreviewLabels {
     return rest
   }
 
-  /** Adds what the routes need once the published port is gone, and under a wildcard from a secret. */
+  /**
+   * Adds the routing labels that a preview needs: the backend port, which is no longer published, and the secret with
+   * the wildcard certificate.
+   */
   #withDefaults(name: string, service: ServiceModel, labels: TextMap, http: HttpModel | undefined): TextMap {
     const all = { ...labels, ...Object.fromEntries(httpLabels(http).map(label => [label.name, label.value])) }
     const [port, tls] = [onlyPortOf(service), this.#routes.certificateOf(name)]
@@ -107,7 +113,7 @@ export class PreviewLabels {
   }
 }
 
-/** The port that routes take if no label names one. */
+/** The service's TCP target port, if it has exactly one. Routes use this port when no label names another. */
 function onlyPortOf({ ports = [] }: ServiceModel): number | undefined {
   const [port, ...others] = new Set(
     ports.flatMap(({ target, protocol = 'tcp' }) => (protocol.toLowerCase() === 'tcp' ? (target ?? []) : [])),
@@ -116,8 +122,8 @@ function onlyPortOf({ ports = [] }: ServiceModel): number | undefined {
 }
 
 /**
- * Renames routers, services and middlewares. A Traefik that runs in the cluster joins those of one name, and would
- * balance production's requests between both stacks.
+ * Renames Traefik routers, services and middlewares. A Traefik in the cluster merges objects of the same name, and
+ * would balance production's requests between both stacks.
  */
 function traefikRenamer({ services }: StackModel, suffix: string): (labels: TextMap) => TextMap {
   const names = Object.values(services).flatMap(({ labels, deploy }) => Object.keys({ ...labels, ...deploy?.labels }))
@@ -145,7 +151,7 @@ function traefikRenamer({ services }: StackModel, suffix: string): (labels: Text
     )
 }
 
-/** Names the port that routers took from the one published port. */
+/** Adds explicit Traefik port labels for routers that relied on the service's only published port. */
 function withTraefikPort(labels: TextMap, port: number, service: string): TextMap {
   const parts = Object.keys(labels).map(name => TRAEFIK_DEFINITION.exec(name) ?? [])
   if (!parts.some(([, start]) => start?.toLowerCase() === 'traefik.http.routers.')) return labels

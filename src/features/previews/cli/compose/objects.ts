@@ -10,7 +10,7 @@ type Kind = 'networks' | 'volumes' | 'secrets' | 'configs'
 const SOURCES = ['external', 'file', 'environment', 'content', 'driver', 'x-command'] as const
 const NON_SECRET_SUFFIX = /\.(?:example|sample|preview|[cm]?[jt]s|php|py|rb|sh|html|sql)$/i
 
-/** Whether the file for previews names an existing object, which the preview then uses. */
+/** Whether the override file declares or names this external object, so that the preview may share it. */
 export function isShared(context: PreviewContext, kind: Kind, key: string): boolean {
   const definition = context.model[kind][key]
   if (definition?.external !== true) return false
@@ -34,7 +34,7 @@ export function previewNetworks(context: PreviewContext): Named<NetworkModel> {
   })
 }
 
-/** Plain local volumes, which the nodes can delete. */
+/** Replaces the stack's volumes with plain local volumes, which the nodes can delete with the preview. */
 export function previewVolumes(context: PreviewContext): Named<VolumeModel> {
   return mapValues(context.model.volumes, (volume, key): VolumeModel => {
     if (isShared(context, 'volumes', key)) return noteShared(context, 'volume', key, volume)
@@ -59,7 +59,7 @@ export function previewVolumes(context: PreviewContext): Named<VolumeModel> {
   })
 }
 
-/** Only the secrets that are used, each from a source that the file for previews names. */
+/** Keeps only the secrets in use, and requires the override file to set the source of each. */
 export function previewSecrets(context: PreviewContext): Named<SecretModel> {
   const { services, secrets } = context.model
   const used = Object.values(services).flatMap(service => [
@@ -75,7 +75,7 @@ export function previewSecrets(context: PreviewContext): Named<SecretModel> {
   return mapValues(kept, (secret, key) => isolateData(context, 'secrets', key, secret, SOURCES))
 }
 
-/** Configs from the project's files are code, and the preview gets its own copies. */
+/** Keeps the configs in use. Those from project files count as code, so the preview gets its own copies. */
 export function previewConfigs(context: PreviewContext): Named<ConfigModel> {
   const { services, configs } = context.model
   const used = Object.values(services).flatMap(service => [
@@ -92,7 +92,7 @@ export function previewConfigs(context: PreviewContext): Named<ConfigModel> {
   )
 }
 
-/** Whether the name of a file or folder promises values or keys, not code: `.env.production`, `tls.key`, `secrets`. */
+/** Whether a file or folder name suggests credentials rather than code: `.env.production`, `tls.key`, `secrets`. */
 export function isConfidential(path = ''): boolean {
   const name = path.split(/[\\/]/).at(-1) ?? ''
   return (
@@ -105,7 +105,10 @@ function isAuthSecret(labels: string, name: string): boolean {
   return labels.includes(`auth":"secret:${name}"`)
 }
 
-/** @param guarded the sources that hold production's values */
+/**
+ * Gives the preview its own secret or config, and reports an error if the data would come from production.
+ * @param guarded the source keys that are assumed to hold production's values unless overridden
+ */
 function isolateData<T extends SecretModel | ConfigModel>(
   context: PreviewContext,
   kind: 'secrets' | 'configs',
@@ -118,7 +121,7 @@ function isolateData<T extends SecretModel | ConfigModel>(
   const present = Object.entries(object).flatMap(([each, value]) =>
     guarded.includes(each) && value !== false ? each : [],
   )
-  // A command counts before the file or variable beside it.
+  // `x-command` takes precedence over `file` and `environment`.
   const effective = present.includes('x-command') ? ['x-command'] : present
   const source = effective.find(each => !context.isOverridden([kind, key, each]))
   if (source !== undefined)

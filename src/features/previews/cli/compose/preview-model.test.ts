@@ -12,7 +12,7 @@ const ID = 'abcdefghij'
 const FILE = 'stack2.yaml'
 const WILDCARD: Wildcard = { domain: 'preview.example.com', tls: 'auto' }
 
-/** `own` is the file for previews. */
+/** `own` is the content of the override file. */
 async function preview(main: string, own = '', more: FileTexts = {}, wildcards = [WILDCARD]) {
   const files = { 'stack1.yaml': main, ...(own !== '' && { [FILE]: own }), ...more }
   const plan = { of: 'shop', slug: 'pr-42', id: ID, file: FILE, domains: { wildcards } }

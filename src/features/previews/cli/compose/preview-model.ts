@@ -18,17 +18,17 @@ const NAME_MAX = 63
 
 export interface PreviewModel {
   readonly stack: string
-  /** Its warnings also say what differs from production. */
+  /** The rewritten stack. Its warnings also say what differs from production. */
   readonly model: StackModel
-  /** By service, in the order of the file. */
+  /** The preview's host names by service, in the order of the file. */
   readonly hosts: ReadonlyMap<string, readonly PreviewHost[]>
   /** Services whose first route has no HTTPS. */
   readonly httpOnlyServices: readonly string[]
 }
 
 /**
- * Turns a stack into a preview of it, which shares with it only what the file for previews names.
- * @throws ShoalError `bad-stack-file` with all that would reach production
+ * Rewrites a stack into a preview, which shares with production only what the override file explicitly sets.
+ * @throws ShoalError `bad-stack-file`, listing every setting that would give access to production
  */
 export function previewModel(model: StackModel, plan: PreviewPlan): PreviewModel {
   const context = new PreviewContext(model, plan)
@@ -73,7 +73,7 @@ function checkNames(context: PreviewContext, model: StackModel): void {
     }
 }
 
-/** A variable may be meant to lead to production, so it is not rewritten. */
+/** Warns of variables that contain a production host name. That may be intended, so they are not rewritten. */
 function noteProductionHosts(context: PreviewContext, routes: PreviewRoutes): void {
   for (const [name, { environment, build }] of Object.entries(context.model.services))
     for (const [variable, value] of Object.entries({ ...build?.args, ...environment }))
@@ -81,7 +81,7 @@ function noteProductionHosts(context: PreviewContext, routes: PreviewRoutes): vo
         context.noteChange("production's host name, where ${SHOAL_PREVIEW_URL} may be meant", `${variable} of ${name}`)
 }
 
-/** Gives built images names of the preview's own, also where other services run or mount them. */
+/** Renames built images to preview-specific names, also where other services run or mount them. */
 function withPreviewImages(context: PreviewContext, services: Named<ServiceModel>): Named<ServiceModel> {
   const nameOf = (service: string): string =>
     withPreviewMark(`${sanitizeName(context.stack)}_${sanitizeName(service)}`, context.plan.id)

@@ -10,13 +10,13 @@ import { previewHost, type PreviewHost } from './hosts.ts'
 
 const HOST_LABEL = /^shoal\.http(?:(?:\.routes\.[^.]+)?\.host)?$/
 const RULE = /^traefik\.http\.routers\.[^.]+\.rule$/i
-/** The last part of a label `shoal.http.*`. */
+/** Captures the last part of a `shoal.http.*` label's name. */
 const SETTING = /^shoal\.http\.(?:routes\.[^.]+\.)?([a-z-]+)$/
-/** A host name, or the name of a service or secret. */
+/** Matches a host name, service name or secret name within a label's value. */
 const NAME = /(?:\*\.)?[\p{L}\p{N}_](?:[\p{L}\p{N}_.-]*[\p{L}\p{N}_])?/gu
 const LABEL_WITH_NAMES = /^(?:shoal\.(?:http|depends-on$|up\.host$|reaches$|takes-routes-from$)|traefik\.)/i
 
-/** A label with its place in the model, which for `x-shoal-http` is the key that stands for it. */
+/** A label and its key path in the Compose model. For `x-shoal-http`, the path is that of the equivalent key. */
 interface LabelWithPath {
   readonly name: string
   readonly value: string
@@ -26,9 +26,9 @@ interface LabelWithPath {
 /** Gives the routes of all services the preview's host names. */
 export class PreviewRoutes {
   readonly #context: PreviewContext
-  /** By production's name. */
+  /** Maps production host names to preview host names. */
   readonly #hosts = new Map<string, PreviewHost>()
-  /** By service. */
+  /** The preview's host names, keyed by service. */
   readonly #served = new Map<string, PreviewHost[]>()
 
   constructor(context: PreviewContext) {
@@ -46,7 +46,7 @@ export class PreviewRoutes {
     return this.#served
   }
 
-  /** Production's host names in a text. */
+  /** Finds the production host names that occur in a text. */
   mentionedIn(text: string): readonly string[] {
     return [...text.matchAll(NAME)].flatMap(([word]) => (this.#hosts.has(word.toLowerCase()) ? word : []))
   }
@@ -61,7 +61,7 @@ export class PreviewRoutes {
     }
     if (!LABEL_WITH_NAMES.test(name)) return value
     const setting = SETTING.exec(name)?.[1]
-    // Both would add names that no wildcard covers.
+    // Drop the www redirect and Traefik's tls.domains: both would add host names that no wildcard covers.
     if (setting === 'www' || /^traefik\..*\.tls\.domains\[/i.test(name)) return undefined
     if (setting === 'tls' && value.trim().startsWith('secret:')) return this.certificateOf(service) ?? 'auto'
     if (setting === 'tls' && value.trim() === 'auto') return this.certificateOf(service) ?? value
@@ -76,13 +76,13 @@ export class PreviewRoutes {
     return HOST_LABEL.test(name) ? [...new Set(next.split(/\s*,\s*/))].join(',') : next
   }
 
-  /** The value of `shoal.http.tls` that the service needs under a wildcard from a secret. */
+  /** The service's `shoal.http.tls` value, if all its hosts are under a wildcard certificate stored in one secret. */
   certificateOf(service: string): string | undefined {
     const [first, ...others] = new Set(this.#served.get(service)?.map(({ wildcard }) => wildcard?.tls))
     return others.length === 0 && first?.startsWith('secret:') === true ? first : undefined
   }
 
-  /** `shop_db` becomes `shop-pr-42_db`, if the file defines it. */
+  /** Renames a service or secret of this stack for the preview: `shop_db` becomes `shop-pr-42_db`. */
   #objectName(word: string): string {
     const { model, plan, stack } = this.#context
     const secret = Object.entries(model.secrets).find(([key, { name }]) => (name ?? `${plan.of}_${key}`) === word)
@@ -131,7 +131,7 @@ export class PreviewRoutes {
   }
 }
 
-/** Empty for other words. */
+/** Returns the canonical form of a host name, or an empty string if the word is not a host name. */
 function normalizeHost(word: string): string {
   const read = orReason(() => ({ host: readHost({ name: '', value: word }, word) }))
   return typeof read === 'string' ? '' : read.host

@@ -5,11 +5,11 @@ import { mapValues, omit, type PreviewContext } from './context.ts'
 import { withoutBackupLabels } from './labels.ts'
 import { isConfidential, isShared, sharingHint } from './objects.ts'
 
-/** The same on every host, and nobody's data. */
+/** Host paths that a preview may mount read-only: they are the same on every host and hold no user data. */
 const HARMLESS_PATHS = /^\/(?:etc\/(?:localtime|timezone|ssl\/certs)|usr\/share\/zoneinfo)(?:\/[\w+/-]*)?$/
 const sharesNamespace = (mode: unknown): boolean => typeof mode === 'string' && /^(?:host$|container:)/.test(mode)
 const isSet = (value: unknown): boolean => value === true || (Array.isArray(value) && value.length > 0)
-/** Keys that open the host, and with it production's containers and data. */
+/** Service keys that give access to the host, and so to production's containers and data. */
 const HOST_ACCESS: { readonly [Key in keyof ServiceModel]?: (value: ServiceModel[Key]) => boolean } = {
   privileged: isSet,
   use_api_socket: isSet,
@@ -23,7 +23,7 @@ const HOST_ACCESS: { readonly [Key in keyof ServiceModel]?: (value: ServiceModel
   network_mode: mode => sharesNamespace(mode) || mode === 'bridge',
 }
 
-/** One task, which publishes no port and opens nothing of the host. Its labels are the preview's already. */
+/** Restricts a service to one replica, no published ports and no host access. Its labels are already rewritten. */
 export function previewService(context: PreviewContext, name: string, service: ServiceModel): ServiceModel {
   for (const [key, opensHost] of Object.entries(HOST_ACCESS)) {
     const path = ['services', name, key]
@@ -73,7 +73,7 @@ function withOneTask(context: PreviewContext, name: string, service: ServiceMode
   const { mode = 'replicated', replicas = scale ?? 1 } = deploy
   if (scale !== undefined && context.isOverridden(['services', name, 'scale'])) return service
   if (isOverridden('mode') && mode.startsWith('global')) return service
-  // Without its schedule it would run at once, and again after each end.
+  // Scale a cron job to 0: without its schedule it would start at once, and restart after each exit.
   if (hadSchedule && deploy.labels?.[enables] === undefined && !isOverridden('replicas'))
     return { ...rest, deploy: { ...deploy, mode: 'replicated', replicas: 0 } }
   const wanted = isOverridden('replicas') ? replicas : Math.min(replicas, 1)
@@ -99,7 +99,7 @@ function previewMount(context: PreviewContext, service: string, at: number, moun
   return { ...mount, volume: { ...volume, labels: withoutBackupLabels(context, service, volume.labels) } }
 }
 
-/** Files of the project travel with the stack, so the preview has copies of its own. */
+/** Whether a bind mount is a project file. These are uploaded with the stack, so the preview has its own copies. */
 function isProjectFile({ relative }: MountModel): boolean {
   return relative !== undefined
 }
