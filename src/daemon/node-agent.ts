@@ -40,7 +40,7 @@ import { LayerSharing } from '../features/layer-sharing/node/layer-sharing.ts'
 import type { AgentDeps } from './node-feature.ts'
 import { createTaskApi } from './task-access/task-api.ts'
 import { startNodeReporter } from './troubles/node-reporter.ts'
-import { createVolumeKeeper, type VolumeKeeperParts } from '../features/volumes/node/create-volume-keeper.ts'
+import { createVolumeManager, type VolumeManagerDeps } from '../features/volumes/node/create-volume-manager.ts'
 
 const READY_POLL_MS = 20
 
@@ -57,7 +57,7 @@ export interface NodeAgentParts {
     | 'plugins'
     | 'volumeArchives'
   > &
-    VolumeKeeperParts['engine']
+    VolumeManagerDeps['engine']
   readonly kernel: Kernel
   readonly sockets: NetnsSockets
   readonly monitorPath: string
@@ -168,7 +168,7 @@ async function createExecutor(deps: AgentDeps, options: NodeAgentOptions, ingres
   const port = new NodePort(options.dataAddress)
   const pulls = createImagePulls(deps, port)
   const { images } = pulls
-  const volumes = createVolumeKeeper({ ...deps, ...options, port, config: config(), agent, images })
+  const volumes = createVolumeManager({ ...deps, ...options, port, config: config(), agent, images })
   const csi = await createNodeCsi(deps, deps.dialer, () => agent().state.managerAddress)
   const executor = new EngineExecutor({
     ...{ engine, attachments, volumes, images, files, clock, logger },

@@ -10,7 +10,7 @@ import { portForward } from './port-forward/api.ts'
 import { previewsApi } from './previews/api.ts'
 import { pushedImages } from './cluster-images/api/feature.ts'
 import { troubles } from '../daemon/troubles/feature.ts'
-import { volumes } from './volumes/api/feature.ts'
+import { volumesApi } from './volumes/api/feature.ts'
 import { warningOfDowngrade } from '../daemon/warn-of-downgrade.ts'
 
 /** The features that add routes to the Engine API. */
@@ -26,5 +26,5 @@ export const API_FEATURES: readonly DaemonFeature[] = [
   portForward,
   pushedImages,
   troubles,
-  volumes,
+  volumesApi,
 ]

@@ -113,7 +113,7 @@ export class VolumeWorld implements AsyncDisposable {
   report(id: string, inventory: Draft<VolumeInventory>): void {
     const node = this.nodes.get(id)
     if (node !== undefined) node.plain = inventory.plain ?? []
-    this.volumes.inventories.note(id, reportOf(inventory))
+    this.volumes.inventories.record(id, reportOf(inventory))
   }
 
   async scale(id: string, replicas: number): Promise<void> {
@@ -184,7 +184,7 @@ export class VolumeWorld implements AsyncDisposable {
     ]
     for (const part of parts) part.start()
     for (const [id, { cutAtMs, plain }] of this.nodes)
-      if (cutAtMs === undefined) volumes.inventories.note(id, reportOf({ plain }))
+      if (cutAtMs === undefined) volumes.inventories.record(id, reportOf({ plain }))
     return { volumes, parts }
   }
 

@@ -2,42 +2,42 @@ import type { StickyVolumeJson, StickyVolumeList } from '../../../api/engine/sti
 import { ShoalError } from '../../../base/errors.ts'
 import { print, type CliContext } from '../../../cli/cli-context.ts'
 import { LiveLines } from '../../../cli/output/live-lines.ts'
-import { transferText } from './sticky-volumes.ts'
+import { transferText } from './format-volumes.ts'
 
 const POLL_MS = 200
 /** Elsewhere than on a terminal each change is a line, so bytes are shown less often. */
-const LOG_MS = 5_000
+const LOG_INTERVAL_MS = 5_000
 /** The managers may be electing a leader; the move goes on meanwhile. */
-const SILENCE_LIMIT_MS = 60_000
+const OUTAGE_TIMEOUT_MS = 60_000
 /** A node needs moments, unless a container still uses the old data. */
-const INSTALL_LIMIT_MS = 60_000
+const INSTALL_TIMEOUT_MS = 60_000
 
 /** Shows the progress of volumes until `isOver`. @returns them as they are then */
-async function follow(
+async function showProgress(
   context: CliContext,
-  isMeant: (volume: StickyVolumeJson) => boolean,
+  isSelected: (volume: StickyVolumeJson) => boolean,
   isOver: (volumes: readonly StickyVolumeJson[]) => boolean,
 ): Promise<readonly StickyVolumeJson[]> {
   const { clock, signal, stdout } = context
   const lines = new LiveLines(context, false)
   let shown = { phases: '', atMs: 0 }
-  for (let heardMs = clock.monotonicMs(); ; await clock.sleep(POLL_MS, signal)) {
+  for (let respondedMs = clock.monotonicMs(); ; await clock.sleep(POLL_MS, signal)) {
     const list = await context
       .api()
       .json<StickyVolumeList>('GET', '/shoal/volumes', { signal })
       .catch((error: unknown) => {
-        if (signal.aborted || clock.monotonicMs() - heardMs > SILENCE_LIMIT_MS) throw error
+        if (signal.aborted || clock.monotonicMs() - respondedMs > OUTAGE_TIMEOUT_MS) throw error
       })
     if (list === undefined) continue
-    heardMs = clock.monotonicMs()
-    const volumes = list.Volumes.filter(isMeant)
+    respondedMs = clock.monotonicMs()
+    const volumes = list.Volumes.filter(isSelected)
     if (isOver(volumes)) {
       lines.show([])
       return volumes
     }
     const phases = volumes.map(({ Move }) => `${Move?.ID} ${Move?.Phase} ${Move?.Progress?.Pass}`).join()
-    if (stdout.isTTY !== true && phases === shown.phases && heardMs - shown.atMs < LOG_MS) continue
-    shown = { phases, atMs: heardMs }
+    if (stdout.isTTY !== true && phases === shown.phases && respondedMs - shown.atMs < LOG_INTERVAL_MS) continue
+    shown = { phases, atMs: respondedMs }
     lines.show(
       volumes.flatMap(({ Name, Move, MoveFailure }) => {
         if (Move !== undefined) return `${Name}: ${transferText(Move)}`
@@ -50,13 +50,13 @@ async function follow(
 /** Waits until the nodes have put moved or restored data in place, so that the user's next command finds it. */
 export async function awaitInstalled(
   context: CliContext,
-  isMeant: (volume: StickyVolumeJson) => boolean,
+  isSelected: (volume: StickyVolumeJson) => boolean,
 ): Promise<void> {
-  const endMs = context.clock.monotonicMs() + INSTALL_LIMIT_MS
+  const endMs = context.clock.monotonicMs() + INSTALL_TIMEOUT_MS
   const isInstalling = (volume: StickyVolumeJson): boolean => volume.Installing === true
   const isOver = (volumes: readonly StickyVolumeJson[]): boolean =>
     !volumes.some(isInstalling) || context.clock.monotonicMs() > endMs
-  for (const { Name, Node } of (await follow(context, isMeant, isOver)).filter(isInstalling))
+  for (const { Name, Node } of (await showProgress(context, isSelected, isOver)).filter(isInstalling))
     context.stderr.write(`Warning: node ${Node} has not yet put the data of ${Name} in place; tasks wait for it\n`)
 }
 
@@ -64,11 +64,11 @@ export async function awaitInstalled(
 export async function awaitMove(context: CliContext, begun: readonly StickyVolumeJson[]): Promise<void> {
   const moveId = begun[0]?.Move?.ID
   const ids = begun.map(({ ID }) => ID)
-  const ended = await follow(context, withId(ids), volumes => volumes.every(({ Move }) => Move?.ID !== moveId))
+  const ended = await showProgress(context, withId(ids), volumes => volumes.every(({ Move }) => Move?.ID !== moveId))
   const stayed = ended.find(({ ID, Epoch }) => Epoch === begun.find(each => each.ID === ID)?.Epoch)
   if (stayed === undefined) {
     await awaitInstalled(context, withId(ids))
-    return print(context, ended.map(arrivalText).join('\n'))
+    return print(context, ended.map(moveResultText).join('\n'))
   }
   const why = stayed.MoveFailure?.Message ?? 'the move was ended'
   throw failure(`volume ${stayed.Name} stays as it was on node ${stayed.Node}: ${why}`)
@@ -77,10 +77,10 @@ export async function awaitMove(context: CliContext, begun: readonly StickyVolum
 /** Waits until the node has taken over the data that was chosen. @throws ShoalError `volume-transfer-failed` */
 export async function awaitUse(context: CliContext, chosen: readonly StickyVolumeJson[]): Promise<void> {
   const isOver = ({ Source, State }: StickyVolumeJson): boolean => Source === undefined || State !== 'here'
-  const ended = await follow(context, withId(chosen.map(({ ID }) => ID)), volumes => volumes.every(isOver))
+  const ended = await showProgress(context, withId(chosen.map(({ ID }) => ID)), volumes => volumes.every(isOver))
   const failed = ended.find(({ Source }) => Source !== undefined)
   if (failed !== undefined) throw failure(failed.Problem ?? `volume ${failed.Name} is ${failed.State}`)
-  print(context, ended.map(arrivalText).join('\n'))
+  print(context, ended.map(moveResultText).join('\n'))
 }
 
 /**
@@ -92,13 +92,13 @@ export async function awaitDrain(context: CliContext, nodeId: string): Promise<v
   const ids = Volumes.filter(({ NodeID, Services }) => NodeID === nodeId && Services.length > 0).map(({ ID }) => ID)
   const isSettled = ({ NodeID, Stuck, State, Services }: StickyVolumeJson): boolean =>
     NodeID !== nodeId || Stuck !== undefined || State === 'away' || State === 'lost' || Services.length === 0
-  const ended = await follow(context, withId(ids), volumes => volumes.every(isSettled))
+  const ended = await showProgress(context, withId(ids), volumes => volumes.every(isSettled))
   await awaitInstalled(context, withId(ids))
   print(
     context,
     ended
       .filter(({ NodeID }) => NodeID !== nodeId)
-      .map(arrivalText)
+      .map(moveResultText)
       .join('\n'),
   )
   const idle = Volumes.filter(({ NodeID, Services }) => NodeID === nodeId && Services.length === 0).map(
@@ -114,7 +114,7 @@ function withId(ids: readonly string[]): (volume: StickyVolumeJson) => boolean {
   return ({ ID }) => ids.includes(ID)
 }
 
-export function arrivalText({ Name, Node, Origin }: StickyVolumeJson): string {
+export function moveResultText({ Name, Node, Origin }: StickyVolumeJson): string {
   const pause = Origin?.PauseMs ? `; its tasks were stopped for ${(Origin.PauseMs / 1000).toFixed(1)} s` : ''
   return `${Name} is on node ${Node}${Origin === undefined ? '' : `: ${Origin.Message}`}${pause}`
 }

@@ -1,5 +1,4 @@
 import type { Readable } from 'node:stream'
-import type { RepositoryJson } from '../model.ts'
 import {
   decodeSettings,
   formatVariables,
@@ -12,6 +11,7 @@ import type { CliContext } from '../../../cli/cli-context.ts'
 import { text, type FlagValues } from '../../../cli/command/flag.ts'
 import { badUsage } from '../../../cli/command/parse.ts'
 import { openFile } from '../../../cli/files.ts'
+import type { RepositoryJson } from '../model.ts'
 
 const FILE_BYTES_MAX = 128 * 1024
 

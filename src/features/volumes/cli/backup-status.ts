@@ -1,4 +1,3 @@
-import type { BackupStatusJson } from '../model.ts'
 import { humanDuration } from '../../../base/duration.ts'
 import { messageOf, ShoalError } from '../../../base/errors.ts'
 import { print, type CliContext } from '../../../cli/cli-context.ts'
@@ -6,10 +5,11 @@ import { command } from '../../../cli/command/command.ts'
 import { text } from '../../../cli/command/flag.ts'
 import { compareNatural } from '../../../cli/output/human.ts'
 import { FORMAT_HELP, renderList } from '../../../cli/output/list.ts'
+import type { BackupStatusJson } from '../model.ts'
 
 const POLL_MS = 500
 /** A job goes on during an election, or a restart of the daemon. */
-const OUTAGE_MS = 60_000
+const OUTAGE_TIMEOUT_MS = 60_000
 
 export const VOLUME_BACKUP_STATUS = command({
   usage: '[OPTIONS] [VOLUME...]',
@@ -49,7 +49,7 @@ export const VOLUME_BACKUP_STATUS = command({
 })
 
 /** Polls the volumes' statuses until `find` returns a result. */
-export async function followJob<T>(
+export async function pollJob<T>(
   context: CliContext,
   find: (statuses: readonly BackupStatusJson[]) => T | undefined,
 ): Promise<T> {
@@ -59,7 +59,7 @@ export async function followJob<T>(
       .api()
       .get<BackupStatusJson[]>('/shoal/backups')
       .catch((error: unknown) => {
-        if (clock.monotonicMs() - answeredMs < OUTAGE_MS) return undefined
+        if (clock.monotonicMs() - answeredMs < OUTAGE_TIMEOUT_MS) return undefined
         throw jobFailed(`${messageOf(error)}; the job may go on, see \`shoal volume backup-status\``)
       })
     if (statuses === undefined) continue

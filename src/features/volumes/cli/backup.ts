@@ -1,12 +1,12 @@
-import type { BackupStatusJson, StartBackupJson } from '../model.ts'
 import { humanSize } from '../../../base/human-size.ts'
 import { print, printError, type CliContext } from '../../../cli/cli-context.ts'
 import { command } from '../../../cli/command/command.ts'
 import { text, toggle } from '../../../cli/command/flag.ts'
 import { badUsage } from '../../../cli/command/parse.ts'
 import { LiveLines } from '../../../cli/output/live-lines.ts'
+import type { BackupStatusJson, StartBackupJson } from '../model.ts'
 import { readRepository, REPOSITORY_FLAGS } from './backup-repository.ts'
-import { followJob, jobFailed, shortBackupId } from './backup-status.ts'
+import { jobFailed, pollJob, shortBackupId } from './backup-status.ts'
 
 export const VOLUME_BACKUP = command({
   usage: '[OPTIONS] VOLUME',
@@ -50,7 +50,7 @@ async function waitForBackup(
   isQuiet: boolean,
 ): Promise<readonly BackupStatusJson[]> {
   const lines = new LiveLines(context, isQuiet || context.stdout.isTTY !== true)
-  return followJob(context, statuses => {
+  return pollJob(context, statuses => {
     const running = statuses.find(({ Running }) => Running?.JobID === id)?.Running
     lines.show(running === undefined ? [] : [progressText(running)])
     if (running !== undefined) return undefined

@@ -1,10 +1,10 @@
-import type { BackupJson, FindBackupsJson } from '../model.ts'
 import { humanSize } from '../../../base/human-size.ts'
 import { print } from '../../../cli/cli-context.ts'
 import { command } from '../../../cli/command/command.ts'
 import { text, toggle } from '../../../cli/command/flag.ts'
 import { FORMAT_HELP, renderListOf } from '../../../cli/output/list.ts'
 import { timeText } from '../../../cli/output/time-text.ts'
+import type { BackupJson, FindBackupsJson } from '../model.ts'
 import { readRepository, REPOSITORY_FLAGS } from './backup-repository.ts'
 import { shortBackupId } from './backup-status.ts'
 

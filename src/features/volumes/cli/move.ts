@@ -3,7 +3,7 @@ import { print } from '../../../cli/cli-context.ts'
 import { command } from '../../../cli/command/command.ts'
 import { text, toggle } from '../../../cli/command/flag.ts'
 import { badUsage } from '../../../cli/command/parse.ts'
-import { arrivalText, awaitMove } from './await-moves.ts'
+import { awaitMove, moveResultText } from './await-moves.ts'
 
 const ACTIONS = ['from-copy', 'empty', 'cancel', 'forget'] as const
 
@@ -33,6 +33,6 @@ export const VOLUME_MOVE = command({
     const isMoving = Volumes.some(({ Move }) => Move !== undefined)
     if (isMoving && !flags.detach) return awaitMove(context, Volumes)
     const isArrival = !isMoving && Action !== 'cancel' && Action !== 'forget' && Volumes.length > 0
-    print(context, isArrival ? Volumes.map(arrivalText).join('\n') : name)
+    print(context, isArrival ? Volumes.map(moveResultText).join('\n') : name)
   },
 })

@@ -1,13 +1,13 @@
-import type { RestoreJson, RestorePlanJson } from '../model.ts'
 import { confirm } from '../../../cli/ask.ts'
 import { print, type CliContext } from '../../../cli/cli-context.ts'
 import { command } from '../../../cli/command/command.ts'
 import { text, toggle } from '../../../cli/command/flag.ts'
 import { LiveLines } from '../../../cli/output/live-lines.ts'
 import { timeText } from '../../../cli/output/time-text.ts'
+import type { RestoreJson, RestorePlanJson } from '../model.ts'
 import { awaitInstalled } from './await-moves.ts'
 import { readRepository, REPOSITORY_FLAGS } from './backup-repository.ts'
-import { followJob, jobFailed, shortBackupId } from './backup-status.ts'
+import { jobFailed, pollJob, shortBackupId } from './backup-status.ts'
 
 export const VOLUME_RESTORE = command({
   usage: '[OPTIONS] VOLUME',
@@ -53,7 +53,7 @@ function describe({ Backup: { ID, Time } }: RestorePlanJson): string {
 
 async function waitForRestore(context: CliContext, name: string, id: string): Promise<void> {
   const lines = new LiveLines(context, context.stdout.isTTY !== true)
-  await followJob(context, statuses => {
+  await pollJob(context, statuses => {
     const phase = statuses.find(({ Restoring }) => Restoring?.JobID === id)?.Restoring?.Phase
     lines.show(phase === undefined ? [] : [phase === 'copying' ? 'Reading the backup' : 'Stopping the tasks'])
     if (phase !== undefined) return undefined

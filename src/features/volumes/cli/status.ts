@@ -4,7 +4,7 @@ import { print } from '../../../cli/cli-context.ts'
 import { command } from '../../../cli/command/command.ts'
 import { text, toggle } from '../../../cli/command/flag.ts'
 import { FORMAT_HELP, renderListOf } from '../../../cli/output/list.ts'
-import { listStickyVolumes, unusedData, volumeHistory, volumeProblems } from './sticky-volumes.ts'
+import { listStickyVolumes, unusedData, volumeHistory, volumeProblems } from './format-volumes.ts'
 
 /** Exit status when something needs attention, as of `network doctor`. */
 const EXIT_PROBLEMS = 2
@@ -15,12 +15,12 @@ export const VOLUME_STATUS = command({
   flags: { format: text(FORMAT_HELP), quiet: toggle('Only show names', { short: 'q' }) },
   run: async (context, { words, flags }) => {
     const all = await context.api().get<StickyVolumeList>('/shoal/volumes')
-    const isAsked = ({ Name }: { readonly Name: string }): boolean => words.length === 0 || words.includes(Name)
+    const isSelected = ({ Name }: { readonly Name: string }): boolean => words.length === 0 || words.includes(Name)
     const list = {
-      Volumes: all.Volumes.filter(isAsked),
-      Loose: all.Loose.filter(isAsked),
-      Undecided: (all.Undecided ?? []).filter(isAsked),
-      Unused: (all.Unused ?? []).filter(unused => isAsked(unused) || isAsked({ Name: unused.Of })),
+      Volumes: all.Volumes.filter(isSelected),
+      Loose: all.Loose.filter(isSelected),
+      Undecided: (all.Undecided ?? []).filter(isSelected),
+      Unused: (all.Unused ?? []).filter(unused => isSelected(unused) || isSelected({ Name: unused.Of })),
     }
     const known = [
       ...Object.values(list)

@@ -1,28 +1,28 @@
-import { supports, versionNeeded } from '../../../api/swarm/capability.ts'
-import { zoneOf } from '../../../api/swarm/labels/node-zone.ts'
-import type { Node, Task } from '../../../api/generated/objects.ts'
-import { volumeName } from '../../../api/swarm/volume/volume-labels.ts'
 import { surroundingsOf } from '../../../../manager/scheduler/filter-input.ts'
 import type { Surroundings } from '../../../../manager/scheduler/filter.ts'
 import { createFilters } from '../../../../manager/scheduler/filters.ts'
-import { NEARLY_FULL_FILTER } from '../../../../manager/scheduler/nearly-full.ts'
 import { hostOf } from '../../../../manager/scheduler/found-data.ts'
 import { loadsOf } from '../../../../manager/scheduler/loads.ts'
+import { NEARLY_FULL_FILTER } from '../../../../manager/scheduler/nearly-full.ts'
 import type { NodeLoad } from '../../../../manager/scheduler/node-load.ts'
 import type { StoreView } from '../../../../manager/store/object-store.ts'
 import { isPrimary } from '../../../../manager/store/volume-records.ts'
-import { isLeftover, namesakeOn, nextTasksOf, type VolumeGroup } from './volume-group.ts'
+import type { Node, Task } from '../../../api/generated/objects.ts'
+import { supports, versionNeeded } from '../../../api/swarm/capability.ts'
+import { zoneOf } from '../../../api/swarm/labels/node-zone.ts'
+import { volumeName } from '../../../api/swarm/volume/volume-labels.ts'
+import { isLeftover, nextTasksOf, sameNameVolumeOn, type VolumeGroup } from './volume-group.ts'
 
 /** Filters about room, which may be free by the time a copy takes over. */
-const ROOM_FILTERS: readonly string[] = ['resources', 'host-ports', 'max-replicas']
+const CAPACITY_FILTERS: readonly string[] = ['resources', 'host-ports', 'max-replicas']
 const REASONS_SHOWN = 3
 
-export type Purpose = 'move' | 'copy'
+type TransferPurpose = 'move' | 'copy'
 
 /** Chooses the nodes for the data of volumes, in one view. */
-export class Targets {
+export class TargetSelector {
   readonly #view: StoreView
-  #known: { readonly loads: ReadonlyMap<string, NodeLoad>; readonly surroundings: Surroundings } | undefined
+  #cachedState: { readonly loads: ReadonlyMap<string, NodeLoad>; readonly surroundings: Surroundings } | undefined
   /** Transfers that this instance has chosen, which the view does not have yet. */
   readonly #chosen: string[] = []
 
@@ -34,22 +34,22 @@ export class Targets {
    * The best node, or why there is none. A move prefers a node with a copy; a copy prefers another zone.
    * @param among the nodes to choose from
    */
-  choose(group: VolumeGroup, purpose: Purpose, among = this.#view.list('node')): Node | string {
+  choose(group: VolumeGroup, purpose: TransferPurpose, among = this.#view.list('node')): Node | string {
     const [first] = group
     const others = among.filter(({ id }) => id !== first.nodeId)
     const tasks = nextTasksOf(this.#view, group)
-    const verdicts = others.map(node => ({ node, why: this.whyNot(group, node, purpose, tasks) }))
+    const candidates = others.map(node => ({ node, why: this.whyNot(group, node, purpose, tasks) }))
     const failedAt = (purpose === 'move' ? first.moveFailure : first.copyFailure)?.nodeId
     const home = zoneNameOf(this.#view.get('node', first.nodeId))
-    const held = this.#heldCounts()
+    const held = this.#volumeCountsByNode()
     const rank = (node: Node): readonly number[] => [
       Number(node.id === failedAt),
-      Number(namesakeOn(this.#view, first, node.id) !== undefined),
+      Number(sameNameVolumeOn(this.#view, first, node.id) !== undefined),
       Number(purpose === 'move' ? !first.copies.some(({ nodeId }) => nodeId === node.id) : zoneNameOf(node) === home),
       held.get(node.id) ?? 0,
-      this.#look().loads.get(node.id)?.tasksTotal ?? 0,
+      this.#schedulerState().loads.get(node.id)?.tasksTotal ?? 0,
     ]
-    const [best] = verdicts
+    const [best] = candidates
       .filter(({ why }) => why === undefined)
       .map(({ node }) => ({ node, rank: rank(node) }))
       .sort((a, b) => a.rank.map((each, at) => each - (b.rank[at] ?? 0)).find(each => each !== 0) ?? 0)
@@ -57,13 +57,18 @@ export class Targets {
       this.#chosen.push(best.node.id)
       return best.node
     }
-    if (verdicts.length === 0) return 'there is no other node'
-    const reasons = verdicts.slice(0, REASONS_SHOWN).map(({ node, why = '' }) => `${hostOf(node)}: ${why}`)
-    return `no other node can take it (${reasons.join('; ')}${verdicts.length > REASONS_SHOWN ? '; …' : ''})`
+    if (candidates.length === 0) return 'there is no other node'
+    const reasons = candidates.slice(0, REASONS_SHOWN).map(({ node, why = '' }) => `${hostOf(node)}: ${why}`)
+    return `no other node can take it (${reasons.join('; ')}${candidates.length > REASONS_SHOWN ? '; …' : ''})`
   }
 
   /** Why the node cannot take the volumes and their tasks; undefined if it can. */
-  whyNot(group: VolumeGroup, node: Node, purpose: Purpose, tasks = nextTasksOf(this.#view, group)): string | undefined {
+  whyNot(
+    group: VolumeGroup,
+    node: Node,
+    purpose: TransferPurpose,
+    tasks = nextTasksOf(this.#view, group),
+  ): string | undefined {
     if (node.status?.state !== 'ready') return `state ${node.status?.state ?? 'unknown'}`
     if (!supports(node, 'sticky-volumes')) return `it needs ${versionNeeded('sticky-volumes')} to receive volumes`
     const taken = group.find(volume =>
@@ -76,11 +81,11 @@ export class Targets {
     if (purpose === 'move') return this.#whyUnfit(tasks, node, [])
     // A copy that is there already may take over on a nearly full disk.
     const hasCopy = group[0].copies.some(({ nodeId }) => nodeId === node.id)
-    return this.#whyUnfit(tasks, node, hasCopy ? [...ROOM_FILTERS, NEARLY_FULL_FILTER] : ROOM_FILTERS)
+    return this.#whyUnfit(tasks, node, hasCopy ? [...CAPACITY_FILTERS, NEARLY_FULL_FILTER] : CAPACITY_FILTERS)
   }
 
   #whyUnfit(tasks: readonly Task[], node: Node, ignored: readonly string[]): string | undefined {
-    const { loads, surroundings } = this.#look()
+    const { loads, surroundings } = this.#schedulerState()
     const load = loads.get(node.id)
     if (load === undefined) return 'it was removed'
     const added: Task[] = []
@@ -100,7 +105,7 @@ export class Targets {
   }
 
   /** Volumes and copies by node, including those on their way. */
-  #heldCounts(): ReadonlyMap<string, number> {
+  #volumeCountsByNode(): ReadonlyMap<string, number> {
     const counts = new Map<string, number>()
     const ids = this.#view
       .list('volume')
@@ -113,10 +118,10 @@ export class Targets {
     return counts
   }
 
-  #look(): { readonly loads: ReadonlyMap<string, NodeLoad>; readonly surroundings: Surroundings } {
-    if (this.#known !== undefined) return this.#known
+  #schedulerState(): { readonly loads: ReadonlyMap<string, NodeLoad>; readonly surroundings: Surroundings } {
+    if (this.#cachedState !== undefined) return this.#cachedState
     const loads = loadsOf(this.#view, this.#view.list('task'), Infinity)
-    return (this.#known = { loads, surroundings: surroundingsOf(this.#view, loads) })
+    return (this.#cachedState = { loads, surroundings: surroundingsOf(this.#view, loads) })
   }
 }
 

@@ -1,11 +1,11 @@
 /** Which data a task gets, through the leader's real loops. */
 import assert from 'node:assert/strict'
 import test from 'node:test'
+import { stickyService, VolumeWorld } from '../../../../test/support/volume-world.ts'
 import { make } from '../../../api/codec/codec.ts'
 import { CAPABILITY } from '../../../api/swarm/capability.ts'
-import { stickyService, VolumeWorld } from '../../../../test/support/volume-world.ts'
 import { findNeeded, judgeCopy } from './needed-data.ts'
-import { noteFindings } from './node-requests.ts'
+import { applyDiskReport } from './node-requests.ts'
 
 const NODES = ['n1', 'n2', 'n3']
 const DB = stickyService('db', ['data'])
@@ -116,7 +116,7 @@ test('readers, and replicas of a service that shares a volume, all run with the 
 
 test('a new leader makes no volume before each node that is up has said what it has', async () => {
   await using world = await VolumeWorld.create(NODES, [])
-  world.volumes.inventories.note('n2', undefined)
+  world.volumes.inventories.record('n2', undefined)
   await world.add(DB)
   assert.match(world.places().join(), /volume data may be on node n2, whose volumes are not known yet/)
   world.report('n2', { plain: ['data'] })
@@ -155,8 +155,8 @@ test('a host that joins anew gets its volume back when its old entry is down; a 
       tx.create('node', make('Node', { id: nodeId, description, status: { state: 'ready' } })),
     )
     const report = make('WatchVolumesRequest', { held: { [id]: 1 } })
-    world.volumes.inventories.note(nodeId, report)
-    await world.store.update(tx => noteFindings(tx, nodeId, report, 0))
+    world.volumes.inventories.record(nodeId, report)
+    await world.store.update(tx => applyDiskReport(tx, nodeId, report, 0))
   }
   assert.equal(recordOf(world).nodeId, hostname)
   await loseNode(world, hostname)
@@ -170,7 +170,7 @@ test('a copy is dropped only while newer data is safe', async () => {
   const fate = (volumeId = id, removed: readonly string[] = []) =>
     judgeCopy(world.store.view(), 'elsewhere', { volumeId, epoch: 1 }, { inventories, removedIds: new Set(removed) })
   assert.deepEqual([copies.length, fate(), fate('gone'), fate('gone', ['gone'])], [1, 'undecided', 'last', 'given-up'])
-  inventories.note(nodeId, make('WatchVolumesRequest', { held: { [id]: 1 } }))
+  inventories.record(nodeId, make('WatchVolumesRequest', { held: { [id]: 1 } }))
   assert.deepEqual([fate(), findNeeded(world.store.view(), ['data.epoch-1'])], ['superseded', []])
   await loseNode(world, nodeId)
   await world.change('service', 'db', ({ spec }) => ({ spec: { ...spec, annotations: { name: 'db', labels: {} } } }))

@@ -1,5 +1,3 @@
-import { BACKUP_NODE_RPC, BACKUPS_RPC, STICKY_VOLUMES_RPC, VOLUME_NODE_RPC } from '../../../api/generated/methods.ts'
-import { splitFirst } from '../../../base/rpc.ts'
 import type { FeatureWork, ManagerFeature } from '../../../../manager/feature/feature.ts'
 import {
   MANAGER_READ,
@@ -10,6 +8,8 @@ import {
   unaryRpc,
   type Rpc,
 } from '../../../../manager/feature/rpc.ts'
+import { BACKUP_NODE_RPC, BACKUPS_RPC, STICKY_VOLUMES_RPC, VOLUME_NODE_RPC } from '../../../api/generated/methods.ts'
+import { splitFirst } from '../../../base/rpc.ts'
 import { BackupService, nodeIdOf } from './backup/backup-service.ts'
 import { VolumeService } from './volume-service.ts'
 
@@ -21,10 +21,10 @@ interface VolumeWork extends FeatureWork {
 /** Sticky volumes with their moves, copies and backups. Their records are the kind `volume`. */
 export const VOLUMES: ManagerFeature<VolumeWork> = {
   name: 'volumes',
-  rpcs: (_parts, work) => [...volumeRpcs(() => work().volumes), ...backupRpcs(() => work().backups)],
-  lead: parts => {
-    const volumes = new VolumeService(parts)
-    const backups = new BackupService(parts, () => volumes.context())
+  rpcs: (_deps, work) => [...volumeRpcs(() => work().volumes), ...backupRpcs(() => work().backups)],
+  lead: deps => {
+    const volumes = new VolumeService(deps)
+    const backups = new BackupService(deps, () => volumes.context())
     return {
       volumes,
       backups,

@@ -1,12 +1,12 @@
-import { versionNeeded } from '../../../api/swarm/capability.ts'
-import type { Node, Volume } from '../../../api/generated/objects.ts'
-import { ShoalError } from '../../../base/errors.ts'
-import type { VolumeInventories } from '../../../../manager/store/volume-inventories.ts'
+import { hostOf } from '../../../../manager/scheduler/found-data.ts'
 import { findObject } from '../../../../manager/store/find-object.ts'
 import type { StoreTx, StoreView } from '../../../../manager/store/object-store.ts'
+import type { VolumeInventories } from '../../../../manager/store/volume-inventories.ts'
 import { areVolumesKept, newVolume } from '../../../../manager/store/volume-records.ts'
+import type { Node, Volume } from '../../../api/generated/objects.ts'
+import { versionNeeded } from '../../../api/swarm/capability.ts'
+import { ShoalError } from '../../../base/errors.ts'
 import { isLeftover } from './volume-group.ts'
-import { hostOf } from '../../../../manager/scheduler/found-data.ts'
 
 /**
  * Finds a volume's record. A plain volume that only a node knows gets one.

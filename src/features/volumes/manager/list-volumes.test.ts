@@ -9,7 +9,7 @@ test('moved or restored data is being installed until its own node reports the n
   const world = await TaskWorld.create([{ node: { id: 'n1', status: { state: 'ready' } } }, { volume }], [])
   const inventories = new NodeInventories()
   const installingAfter = (nodeId: string, epoch: number): boolean | undefined => {
-    inventories.note(nodeId, { held: { db: epoch } })
+    inventories.record(nodeId, { held: { db: epoch } })
     return listVolumes(world.store.view(), { nowMs: 0, inventories, progressOf: () => undefined }).volumes[0]
       ?.installing
   }

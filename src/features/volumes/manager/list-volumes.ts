@@ -1,11 +1,8 @@
+import { useCommand } from '../../../../manager/scheduler/choose-data.ts'
+import { hostOf, whyClosed } from '../../../../manager/scheduler/found-data.ts'
+import { VolumeHomes } from '../../../../manager/scheduler/volume-homes.ts'
+import type { StoreView } from '../../../../manager/store/object-store.ts'
 import type { Volume } from '../../../api/generated/objects.ts'
-import { dataEpoch } from '../../../api/swarm/volume/data-epoch.ts'
-import { isSticky, mountSettings, plainVolumeMounts } from '../../../api/swarm/volume/sticky-mounts.ts'
-import { isTaskDesired } from '../../../api/swarm/task-state.ts'
-import { originOf } from '../../../api/swarm/volume/set-aside-names.ts'
-import { withoutKeys } from '../../../api/swarm/volume/transfer-keys.ts'
-import { FOLLOW_LABEL, settingsOf, volumeName } from '../../../api/swarm/volume/volume-labels.ts'
-import { isClosed, newestCopy, timeText, volumeState } from '../../../api/swarm/volume/volume-state.ts'
 import type {
   ListVolumesResponse,
   LooseVolume,
@@ -13,14 +10,17 @@ import type {
   UndecidedVolume,
   UnusedVolume,
 } from '../../../api/generated/volumes.ts'
-import type { StoreView } from '../../../../manager/store/object-store.ts'
-import { hostOf, whyClosed } from '../../../../manager/scheduler/found-data.ts'
-import { VolumeHomes } from '../../../../manager/scheduler/volume-homes.ts'
-import { useCommand } from '../../../../manager/scheduler/choose-data.ts'
+import { isTaskDesired } from '../../../api/swarm/task-state.ts'
+import { dataEpoch } from '../../../api/swarm/volume/data-epoch.ts'
+import { originOf } from '../../../api/swarm/volume/set-aside-names.ts'
+import { isSticky, mountSettings, plainVolumeMounts } from '../../../api/swarm/volume/sticky-mounts.ts'
+import { withoutKeys } from '../../../api/swarm/volume/transfer-keys.ts'
+import { FOLLOW_LABEL, settingsOf, volumeName } from '../../../api/swarm/volume/volume-labels.ts'
+import { isClosed, newestCopy, timeText, volumeState } from '../../../api/swarm/volume/volume-state.ts'
 import type { NodeInventories } from './node-inventories.ts'
-import { looseTaskOn, nextTasksOf } from './volume-group.ts'
+import { nextTasksOf, unboundTaskOn } from './volume-group.ts'
 
-export interface ListContext {
+interface ListContext {
   readonly nowMs: number
   readonly inventories: NodeInventories
   readonly progressOf: (transferId: string) => TransferProgress | undefined
@@ -43,7 +43,7 @@ export function listVolumes(view: StoreView, { nowMs, inventories, progressOf }:
   return {
     volumes,
     hostnames,
-    loose: looseVolumes(view).filter(({ name }) => !inventories.isForeign(name)),
+    loose: nonStickyVolumes(view).filter(({ name }) => !inventories.isForeign(name)),
     unused: unusedVolumes(view, inventories),
     undecided: undecidedVolumes(view, inventories),
   }
@@ -57,7 +57,7 @@ function isInstalling(volume: Volume, inventories: NodeInventories): boolean {
 
 function problemOf(view: StoreView, volume: Volume, nowMs: number, inventories: NodeInventories): string {
   if (volume.move !== undefined || isClosed(volume)) return ''
-  const unavailable = whyClosed(view, inventories, volume) ?? rivalOf(view, volume, inventories)
+  const unavailable = whyClosed(view, inventories, volume) ?? conflictingDataWarning(view, volume, inventories)
   if (unavailable !== undefined) return unavailable
   const { copyFailure, backups } = volume
   if (backups?.failure !== undefined && backups.schedule !== '')
@@ -72,7 +72,7 @@ function problemOf(view: StoreView, volume: Volume, nowMs: number, inventories: 
 }
 
 /** Data of the same name that a service has used, and that turned up after this volume was made. */
-function rivalOf(view: StoreView, volume: Volume, inventories: NodeInventories): string | undefined {
+function conflictingDataWarning(view: StoreView, volume: Volume, inventories: NodeInventories): string | undefined {
   const name = volumeName(volume)
   for (const nodeId of volume.isSecondary === true ? [] : inventories.holdersOf(name)) {
     const [node, id] = [view.get('node', nodeId), inventories.of(nodeId)?.marks[name]]
@@ -96,7 +96,7 @@ function unusedVolumes(view: StoreView, inventories: NodeInventories): readonly 
       if (records.some(volume => volume.nodeId === nodeId)) return []
       if (Object.hasOwn(setAside, name)) return { name, of: originOf(name), nodeId, expiresAtMs: setAside[name] ?? 0 }
       const isKnown = records.length > 0 || Object.hasOwn(marks, name) || sticky.has(name)
-      return isKnown && !inventories.isEmpty(name, nodeId) && !looseTaskOn(view, nodeId, name)
+      return isKnown && !inventories.isEmpty(name, nodeId) && !unboundTaskOn(view, nodeId, name)
         ? { name, of: name, nodeId }
         : []
     })
@@ -118,7 +118,7 @@ function undecidedVolumes(view: StoreView, inventories: NodeInventories): readon
 }
 
 /** Volumes that services of an older build write to, unless a constraint keeps them on one node. */
-function looseVolumes(view: StoreView): readonly LooseVolume[] {
+function nonStickyVolumes(view: StoreView): readonly LooseVolume[] {
   return view.list('service').flatMap(service => {
     const { task, annotations } = service.spec ?? {}
     if (task?.placement?.constraints.some(text => /^\s*node\.(?:id|hostname)\s*==/i.test(text)) === true) return []

@@ -1,18 +1,18 @@
 /** The other half of the rule in choose-data.ts: no data and no last copy is deleted unless a user has named it. */
+import type { StoreView } from '../../../../manager/store/object-store.ts'
 import type { Volume } from '../../../api/generated/objects.ts'
+import type { CopyFate, JudgeCopyRequest } from '../../../api/generated/volumes.ts'
 import { dataEpoch } from '../../../api/swarm/volume/data-epoch.ts'
 import { originOf } from '../../../api/swarm/volume/set-aside-names.ts'
 import { isNamedBy } from '../../../api/swarm/volume/sticky-mounts.ts'
-import type { CopyFate, JudgeCopyRequest } from '../../../api/generated/volumes.ts'
-import type { StoreView } from '../../../../manager/store/object-store.ts'
 import type { NodeInventories } from './node-inventories.ts'
 
 /** Those of a node's volumes that a service mounts, or that were set aside from data which is not available now. */
 export function findNeeded(view: StoreView, names: readonly string[]): readonly string[] {
   const isMounted = mountedByServices(view)
-  const standsIn = (name: string): boolean =>
+  const isFallback = (name: string): boolean =>
     originOf(name) !== name && view.volumesNamed(originOf(name)).some(volume => isUnavailable(view, volume))
-  return names.filter(name => isMounted(name) || standsIn(name))
+  return names.filter(name => isMounted(name) || isFallback(name))
 }
 
 function mountedByServices(view: StoreView): (name: string) => boolean {

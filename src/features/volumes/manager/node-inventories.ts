@@ -1,6 +1,6 @@
-import { originOf } from '../../../api/swarm/volume/set-aside-names.ts'
-import type { VolumeInventory, WatchVolumesRequest } from '../../../api/generated/volumes.ts'
 import type { SetAside, VolumeInventories } from '../../../../manager/store/volume-inventories.ts'
+import type { VolumeInventory, WatchVolumesRequest } from '../../../api/generated/volumes.ts'
+import { originOf } from '../../../api/swarm/volume/set-aside-names.ts'
 
 export type NodeReport = Pick<WatchVolumesRequest, 'inventory' | 'held'>
 type Index = 'plain' | 'foreign' | 'empty' | 'origins' | 'held'
@@ -13,7 +13,7 @@ export class NodeInventories implements VolumeInventories {
   readonly #watchers = new Set<() => void>()
 
   /** @param report undefined: the node was removed */
-  note(nodeId: string, report: NodeReport | undefined): void {
+  record(nodeId: string, report: NodeReport | undefined): void {
     for (const key of keysOf(this.#reports.get(nodeId))) {
       this.#nodes.get(key)?.delete(nodeId)
       if (this.#nodes.get(key)?.size === 0) this.#nodes.delete(key)

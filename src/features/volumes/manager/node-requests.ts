@@ -1,17 +1,17 @@
-import type { Volume } from '../../../api/generated/objects.ts'
-import { dataEpoch } from '../../../api/swarm/volume/data-epoch.ts'
+import { bindVolumes } from '../../../../manager/scheduler/bind-volumes.ts'
+import { hostOf } from '../../../../manager/scheduler/found-data.ts'
+import { applyWrites } from '../../../../manager/store/apply-writes.ts'
+import type { StoreTx, StoreView } from '../../../../manager/store/object-store.ts'
+import type { VolumeInventories } from '../../../../manager/store/volume-inventories.ts'
+import { volumesOfTask } from '../../../../manager/store/volume-records.ts'
+import type { Node, Volume } from '../../../api/generated/objects.ts'
+import type { AcquireVolumesRequest, RenewLeaseRequest, WatchVolumesRequest } from '../../../api/generated/volumes.ts'
 import { isTaskDesired, isTaskLive } from '../../../api/swarm/task-state.ts'
+import { dataEpoch } from '../../../api/swarm/volume/data-epoch.ts'
 import { settingsOf, volumeName } from '../../../api/swarm/volume/volume-labels.ts'
 import { isClosed } from '../../../api/swarm/volume/volume-state.ts'
-import type { AcquireVolumesRequest, WatchVolumesRequest, RenewLeaseRequest } from '../../../api/generated/volumes.ts'
 import { ShoalError } from '../../../base/errors.ts'
-import { bindVolumes } from '../../../../manager/scheduler/bind-volumes.ts'
-import type { VolumeInventories } from '../../../../manager/store/volume-inventories.ts'
-import { applyWrites } from '../../../../manager/store/apply-writes.ts'
-import type { StoreTx } from '../../../../manager/store/object-store.ts'
-import { volumesOfTask } from '../../../../manager/store/volume-records.ts'
-import { reclaimData } from './reclaim-data.ts'
-import { volumesOfNode } from './volume-group.ts'
+import { sameNameVolumeOn, volumesOfNode } from './volume-group.ts'
 
 /**
  * Lets a task use its volumes on its node. Every start passes here, so a node that has missed a move cannot start a
@@ -54,27 +54,63 @@ export function renewLeases(tx: StoreTx, nodeId: string, { leases }: RenewLeaseR
 }
 
 /** Applies what a node found on its disk. */
-export function noteFindings(tx: StoreTx, nodeId: string, findings: WatchVolumesRequest, nowMs: number): void {
-  const { removed, missing, held } = findings
+export function applyDiskReport(tx: StoreTx, nodeId: string, report: WatchVolumesRequest, nowMs: number): void {
+  const { removed, missing, held } = report
   const node = tx.get('node', nodeId)
   if (node === undefined) return
-  const { hasUnknownVolumes, ...heard } = node
-  if (hasUnknownVolumes === true) tx.update('node', heard)
+  const { hasUnknownVolumes, ...reported } = node
+  if (hasUnknownVolumes === true) tx.update('node', reported)
   for (const volume of volumesOfNode(tx, nodeId)) {
-    const { missing: was, source, ...sound } = volume
+    const { missing: was, source, ...healthy } = volume
     const why = missing[volume.id]
     const isHeld = why === undefined && held[volume.id] === dataEpoch(volume)
     if (removed.includes(volume.id)) tx.remove('volume', volume.id)
     else if (why !== undefined && why !== was) tx.update('volume', { ...volume, missing: why })
-    else if (isHeld && (was ?? source) !== undefined) tx.update('volume', sound)
+    else if (isHeld && (was ?? source) !== undefined) tx.update('volume', healthy)
   }
   for (const [id, epoch] of Object.entries(held)) {
     const volume = tx.get('volume', id)
-    const reclaimed = volume && reclaimData(tx, volume, { nodeId, epoch }, nowMs)
+    const reclaimed = volume && reassignToDataNode(tx, volume, { nodeId, epoch }, nowMs)
     if (reclaimed !== undefined) tx.update('volume', reclaimed)
   }
 }
 
 function notReady(message: string): ShoalError {
   return new ShoalError('unavailable', 'volume-not-ready', message)
+}
+
+/**
+ * The record on the node that turns out to have its data: the host has joined again under a new id, or the managers'
+ * state was restored from before a move. Undefined if the record is right as it is.
+ */
+export function reassignToDataNode(
+  view: StoreView,
+  volume: Volume,
+  { nodeId, epoch }: { readonly nodeId: string; readonly epoch: number },
+  nowMs: number,
+): Volume | undefined {
+  const node = view.get('node', nodeId)
+  if (node === undefined) return undefined
+  const isNewer = epoch > dataEpoch(volume)
+  const hasRejoined =
+    epoch === dataEpoch(volume) && volume.move === undefined && isSuccessorOf(node, view.get('node', volume.nodeId))
+  if (!(hasRejoined || isNewer) || sameNameVolumeOn(view, volume, nodeId) !== undefined) return undefined
+  const { missing: _missing, leaseMs: _leaseMs, copying: _copying, move: _move, source: _source, ...rest } = volume
+  const origin = 'found with newer data than the restored state of the cluster knew'
+  return {
+    ...rest,
+    nodeId,
+    hostname: hostOf(node),
+    epoch,
+    hasData: true,
+    copies: volume.copies.filter(copy => copy.nodeId !== nodeId),
+    ...(isNewer && { origin, epochAtMs: nowMs, pauseMs: 0 }),
+  }
+}
+
+/** A clone of a host has its data too. So while the old entry exists, only a later one of its name replaces it. */
+function isSuccessorOf(node: Node, old: Node | undefined): boolean {
+  if (old === undefined) return true
+  const isLater = (node.meta?.createdAtMs ?? 0) > (old.meta?.createdAtMs ?? 0)
+  return isLater && hostOf(node) === hostOf(old) && old.status?.state === 'down'
 }

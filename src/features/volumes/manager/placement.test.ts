@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
+import { stickyService, VolumeWorld } from '../../../../test/support/volume-world.ts'
 import { make } from '../../../api/codec/codec.ts'
 import { CAPABILITY } from '../../../api/swarm/capability.ts'
-import { stickyService, VolumeWorld } from '../../../../test/support/volume-world.ts'
 
 const NODES = ['n1', 'n2', 'n3']
 const nodeOf = (place = ''): string => place.split('@')[1] ?? ''

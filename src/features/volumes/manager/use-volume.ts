@@ -1,14 +1,14 @@
-import type { Node, Service, Volume } from '../../../api/generated/objects.ts'
-import { isNamedBy } from '../../../api/swarm/volume/sticky-mounts.ts'
-import { isVolumeName } from '../../../api/swarm/volume/volume-labels.ts'
-import type { UseVolumeRequest } from '../../../api/generated/volumes.ts'
-import { ShoalError } from '../../../base/errors.ts'
 import { hostOf } from '../../../../manager/scheduler/found-data.ts'
 import type { StoreTx } from '../../../../manager/store/object-store.ts'
 import { areVolumesKept, compareClaims, isPrimary, newVolume } from '../../../../manager/store/volume-records.ts'
+import type { Node, Service, Volume } from '../../../api/generated/objects.ts'
+import type { UseVolumeRequest } from '../../../api/generated/volumes.ts'
+import { isNamedBy } from '../../../api/swarm/volume/sticky-mounts.ts'
+import { isVolumeName } from '../../../api/swarm/volume/volume-labels.ts'
+import { ShoalError } from '../../../base/errors.ts'
+import { whyStillWritten } from './failover.ts'
 import { findNode } from './find-volume.ts'
-import type { MoveContext } from './move-volume.ts'
-import { whyStillWritten } from './take-over.ts'
+import type { RequestContext } from './move-volume.ts'
 import { beginEpoch } from './transfers.ts'
 import { liveTasksOf } from './volume-group.ts'
 
@@ -17,7 +17,7 @@ import { liveTasksOf } from './volume-group.ts'
  * @returns the id of its record
  * @throws ShoalError `volume-not-usable` (failed-precondition)
  */
-export function useVolume(tx: StoreTx, request: UseVolumeRequest, context: MoveContext): string {
+export function useVolume(tx: StoreTx, request: UseVolumeRequest, context: RequestContext): string {
   const { name } = request
   const node = findNode(tx, request.node)
   const all = tx.volumesNamed(name).toSorted(compareClaims)
@@ -53,7 +53,7 @@ function whyRefused(
   tx: StoreTx,
   { name, source, isEmpty }: UseVolumeRequest,
   node: Node,
-  { inventories }: MoveContext,
+  { inventories }: RequestContext,
 ): string | undefined {
   const host = hostOf(node)
   const from = source || name

@@ -1,10 +1,10 @@
-import { make } from '../../../api/codec/codec.ts'
-import { networksOf } from '../../../api/swarm/defaults.ts'
-import type { Service, Task, Volume } from '../../../api/generated/objects.ts'
-import { isTaskDesired, isTaskLive } from '../../../api/swarm/task-state.ts'
-import { volumeName } from '../../../api/swarm/volume/volume-labels.ts'
 import type { StoreView } from '../../../../manager/store/object-store.ts'
 import { activeSlots, isPrimary, volumesOfTask } from '../../../../manager/store/volume-records.ts'
+import { make } from '../../../api/codec/codec.ts'
+import type { Service, Task, Volume } from '../../../api/generated/objects.ts'
+import { networksOf } from '../../../api/swarm/defaults.ts'
+import { isTaskDesired, isTaskLive } from '../../../api/swarm/task-state.ts'
+import { volumeName } from '../../../api/swarm/volume/volume-labels.ts'
 
 /** Volumes of one node that move and are copied together, because slots use several of them. Never empty. */
 export type VolumeGroup = readonly [Volume, ...Volume[]]
@@ -76,7 +76,7 @@ export function taskOfSlot({ id, spec, specVersion, endpoint }: Service, slot: n
 }
 
 /** Another record of the volume's name on that node. */
-export function namesakeOn(view: StoreView, volume: Volume, nodeId: string): Volume | undefined {
+export function sameNameVolumeOn(view: StoreView, volume: Volume, nodeId: string): Volume | undefined {
   return view.volumesNamed(volumeName(volume)).find(other => other.id !== volume.id && other.nodeId === nodeId)
 }
 
@@ -91,7 +91,7 @@ export function isLeftover(view: StoreView, volume: Volume): boolean {
 }
 
 /** A live task on the node that mounts a volume of this name without being bound to it, as those of global services. */
-export function looseTaskOn(view: StoreView, nodeId: string, name: string): Task | undefined {
+export function unboundTaskOn(view: StoreView, nodeId: string, name: string): Task | undefined {
   const isBound = (task: Task): boolean => volumesOfTask(view, task).some(volume => volumeName(volume) === name)
   const mounts = ({ spec }: Task): boolean => spec?.container?.mounts.some(each => each.source === name) === true
   return view

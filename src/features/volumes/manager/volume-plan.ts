@@ -1,8 +1,8 @@
-import type { Node, Volume, VolumeTransfer } from '../../../api/generated/objects.ts'
+import { hostOf } from '../../../../manager/scheduler/found-data.ts'
 import type { StoreView, StoreWrite } from '../../../../manager/store/object-store.ts'
 import type { Decision } from '../../../../manager/store/reconciler.ts'
-import { hostOf } from '../../../../manager/scheduler/found-data.ts'
-import { Targets } from './choose-target.ts'
+import type { Node, Volume, VolumeTransfer } from '../../../api/generated/objects.ts'
+import { TargetSelector } from './choose-target.ts'
 
 /** The writes of one decision about the volumes of a node. Each group takes at most one step in it. */
 export class VolumePlan {
@@ -11,7 +11,7 @@ export class VolumePlan {
   readonly createId: () => string
   /** Undefined: it was removed. */
   readonly node: Node | undefined
-  readonly targets: Targets
+  readonly targets: TargetSelector
   readonly writes: StoreWrite[] = []
   #wakeAtMs = Infinity
 
@@ -20,7 +20,7 @@ export class VolumePlan {
     this.nowMs = nowMs
     this.createId = createId
     this.node = view.get('node', nodeId)
-    this.targets = new Targets(view)
+    this.targets = new TargetSelector(view)
   }
 
   update(volumes: readonly Volume[], change: (volume: Volume) => Volume): void {

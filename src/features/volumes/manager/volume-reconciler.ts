@@ -1,24 +1,23 @@
-import { supports } from '../../../api/swarm/capability.ts'
-import { hasUnfinishedUpdate } from '../../../api/swarm/checked-update.ts'
-import type { Node, Task, Volume } from '../../../api/generated/objects.ts'
-import { isTaskLive, stateOf } from '../../../api/swarm/task-state.ts'
-import { plainVolumeMounts } from '../../../api/swarm/volume/sticky-mounts.ts'
-import { volumeName } from '../../../api/swarm/volume/volume-labels.ts'
 import { changesPlacement } from '../../../../manager/scheduler/plan-placements.ts'
 import type { StoreChange, StoreView } from '../../../../manager/store/object-store.ts'
 import { isOrBecomesManager } from '../../../../manager/store/outdated-managers.ts'
 import type { Decision, Reconciler } from '../../../../manager/store/reconciler.ts'
+import { activeSlots, isPrimary } from '../../../../manager/store/volume-records.ts'
+import type { Node, Task, Volume } from '../../../api/generated/objects.ts'
+import { supports } from '../../../api/swarm/capability.ts'
+import { hasUnfinishedUpdate } from '../../../api/swarm/checked-update.ts'
+import { isTaskDesired, isTaskLive, stateOf } from '../../../api/swarm/task-state.ts'
+import { plainVolumeMounts } from '../../../api/swarm/volume/sticky-mounts.ts'
+import { volumeName } from '../../../api/swarm/volume/volume-labels.ts'
+import { chooseCopy, fencedAtMs, takeOver } from './failover.ts'
 import type { NodeInventories } from './node-inventories.ts'
-import { reclaimData } from './reclaim-data.ts'
-import { chooseCopy, fencedAtMs, takeOver } from './take-over.ts'
-import { tendCopies } from './tend-copies.ts'
-import { tendDrain, tendMove } from './tend-moves.ts'
-import { tendPrimary } from './tend-primary.ts'
-import { tendTasks, withSettings } from './tend-users.ts'
+import { reassignToDataNode } from './node-requests.ts'
+import { reconcileTaskBindings, withSettings } from './reconcile-settings.ts'
+import { reconcileCopies, reconcileDrain, reconcileMove } from './reconcile-transfers.ts'
 import { groupsOf, liveTasksOf, nextTasksOf, nodesOf, volumesOfNode, type VolumeGroup } from './volume-group.ts'
 import { VolumePlan } from './volume-plan.ts'
 
-export interface VolumeReconcilerOptions {
+interface VolumeReconcilerOptions {
   readonly createId: () => string
   readonly inventories: NodeInventories
   readonly leadsSinceMs: number
@@ -45,7 +44,9 @@ export class VolumeReconciler implements Reconciler {
           ({ nodeId }) => nodeId,
         )
       case 'task':
-        return change.action === 'remove' || isNews(change.object, change.old) ? nodeOfSticky(change.object) : []
+        return change.action === 'remove' || hasStateChanged(change.object, change.old)
+          ? nodeOfStickyTask(change.object)
+          : []
       case 'node':
         // With the upgrade of the last manager, tasks that run already get their records.
         if (
@@ -54,11 +55,11 @@ export class VolumeReconciler implements Reconciler {
         )
           return isOrBecomesManager(change.object)
             ? this.keys(view)
-            : [change.object.id, ...ownersFor(view, change.object.id)]
+            : [change.object.id, ...affectedOwnerNodes(view, change.object.id)]
         return change.action === 'remove' ||
           changesPlacement(change.object, change.old) ||
           change.object.hasUnknownVolumes !== change.old?.hasUnknownVolumes
-          ? ownersFor(view, change.object.id)
+          ? affectedOwnerNodes(view, change.object.id)
           : []
       case 'service': {
         const { object: service, old } = change
@@ -77,38 +78,43 @@ export class VolumeReconciler implements Reconciler {
 
   decide(view: StoreView, nodeId: string, nowMs: number): Decision {
     // The empty volumes of a silent node are given up below, so binding them again would never end.
-    const writes = isSilent(view.get('node', nodeId)) ? [] : tendTasks(view, nodeId, this.#options.inventories)
+    const writes = isDownOrRemoved(view.get('node', nodeId))
+      ? []
+      : reconcileTaskBindings(view, nodeId, this.#options.inventories)
     if (writes.length > 0) return { writes, wakeAtMs: nowMs }
     const plan = new VolumePlan(view, nodeId, nowMs, this.#options.createId)
-    for (const group of groupsOf(view, volumesOfNode(view, nodeId))) this.#tend(plan, group)
+    for (const group of groupsOf(view, volumesOfNode(view, nodeId))) this.#reconcileGroup(plan, group)
     return plan.decision()
   }
 
-  #tend(plan: VolumePlan, group: VolumeGroup): void {
+  #reconcileGroup(plan: VolumePlan, group: VolumeGroup): void {
     const { view } = plan
     const current = withSettings(view, group).filter(volume => !group.includes(volume))
     if (current.length > 0) return plan.update(current, volume => volume)
-    const corrected = group.flatMap(volume => this.#correct(plan, volume))
+    const corrected = group.flatMap(volume => this.#correctRecords(plan, volume))
     if (corrected.length > 0) return plan.update(corrected, volume => volume)
     const move = group.find(volume => volume.move !== undefined)?.move
-    if (move !== undefined) return tendMove(plan, group, move)
+    if (move !== undefined) return reconcileMove(plan, group, move)
     // A volume that no task ever started with binds nothing, so that a node that rejects the task is not its only one.
     const unused = group.filter(
       volume =>
-        !volume.hasData && volume.epoch === 0 && (isSilent(plan.node) || liveTasksOf(view, [volume]).length === 0),
+        !volume.hasData &&
+        volume.epoch === 0 &&
+        (isDownOrRemoved(plan.node) || liveTasksOf(view, [volume]).length === 0),
     )
     for (const { id } of unused) plan.writes.push({ action: 'remove', kind: 'volume', id })
     if (unused.length > 0) return
     const isUsed = nextTasksOf(view, group).length > 0
-    if (isUsed && (this.#failOver(plan, group) || tendDrain(plan, group))) return
-    if (isUsed || group.some(({ copying }) => copying !== undefined)) tendCopies(plan, group, this.#options.inventories)
+    if (isUsed && (this.#failOver(plan, group) || reconcileDrain(plan, group))) return
+    if (isUsed || group.some(({ copying }) => copying !== undefined))
+      reconcileCopies(plan, group, this.#options.inventories)
   }
 
   /** The records that are wrong about where the volume's data is, or about which volume of its name is primary. */
-  #correct({ view, nowMs }: VolumePlan, volume: Volume): readonly Volume[] {
+  #correctRecords({ view, nowMs }: VolumePlan, volume: Volume): readonly Volume[] {
     const held = this.#options.inventories.dataOf(volume.id)
-    const [reclaimed] = held.flatMap(data => reclaimData(view, volume, data, nowMs) ?? [])
-    return reclaimed === undefined ? tendPrimary(view, volume) : [reclaimed]
+    const [reclaimed] = held.flatMap(data => reassignToDataNode(view, volume, data, nowMs) ?? [])
+    return reclaimed === undefined ? reconcilePrimary(view, volume) : [reclaimed]
   }
 
   /** Continues from a copy once the lease of a node that is down has certainly ended. */
@@ -123,17 +129,17 @@ export class VolumeReconciler implements Reconciler {
 }
 
 /** The nodes of the volumes that the node has a part in, or that wait for a suitable node. */
-function ownersFor(view: StoreView, nodeId: string): ReadonlySet<string> {
+function affectedOwnerNodes(view: StoreView, nodeId: string): ReadonlySet<string> {
   const isWaiting = ({ stuck, copyFailure }: Volume): boolean => stuck !== undefined || copyFailure !== undefined
   const concerned = view.list('volume').filter(volume => isWaiting(volume) || nodesOf(volume).includes(nodeId))
   return new Set(concerned.map(volume => volume.nodeId))
 }
 
-function isSilent(node: Node | undefined): boolean {
+function isDownOrRemoved(node: Node | undefined): boolean {
   return node === undefined || node.status?.state === 'down'
 }
 
-function isNews(task: Task, old: Task | undefined): boolean {
+function hasStateChanged(task: Task, old: Task | undefined): boolean {
   return old !== undefined && (isTaskLive(old) !== isTaskLive(task) || isRunning(old) !== isRunning(task))
 }
 
@@ -141,7 +147,28 @@ function isRunning(task: Task): boolean {
   return stateOf(task) === 'running'
 }
 
-function nodeOfSticky({ nodeId, volumes, spec }: Task): readonly string[] {
+function nodeOfStickyTask({ nodeId, volumes, spec }: Task): readonly string[] {
   const mayBeSticky = volumes !== undefined || spec?.container?.mounts.some(({ type }) => type === 'volume') === true
   return nodeId !== '' && mayBeSticky ? [nodeId] : []
+}
+
+/**
+ * Keeps one primary among the volumes of a name, judged by one that a service runs on: it succeeds a primary that was
+ * removed, and records that do not say which is secondary yield to it once their slots are gone.
+ * @returns the changed records
+ */
+function reconcilePrimary(view: StoreView, volume: Volume): readonly Volume[] {
+  const otherPrimaries = view
+    .volumesNamed(volumeName(volume))
+    .filter(other => other.id !== volume.id && isPrimary(other))
+  if (isPrimary(volume) === (otherPrimaries.length === 0)) return []
+  if (!liveTasksOf(view, [volume]).some(task => isTaskDesired(task) && stateOf(task) === 'running')) return []
+  const { isSecondary: _promoted, ...promoted } = volume
+  if (otherPrimaries.length === 0) return [promoted]
+  const services = new Set(volume.users.map(({ service }) => service))
+  return otherPrimaries
+    .filter(({ users }) =>
+      users.every(user => services.has(user.service) && !activeSlots(view, user.service).has(user.slot)),
+    )
+    .map(rival => ({ ...rival, isSecondary: true }))
 }

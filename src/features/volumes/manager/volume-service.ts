@@ -1,6 +1,8 @@
+import { followStore } from '../../../../manager/store/follow-store.ts'
+import type { ObjectStore, StoreCommit, StoreView } from '../../../../manager/store/object-store.ts'
 import { make } from '../../../api/codec/codec.ts'
+import type { Volume } from '../../../api/generated/objects.ts'
 import type { RelayPart } from '../../../api/generated/relay.ts'
-import { isTaskDesired, isTaskLive } from '../../../api/swarm/task-state.ts'
 import type {
   AcquireVolumesRequest,
   AcquireVolumesResponse,
@@ -8,34 +10,35 @@ import type {
   JudgeCopyResponse,
   ListVolumesResponse,
   MoveVolumeRequest,
-  WatchVolumesRequest,
-  WatchVolumesResponse,
   RenewLeaseRequest,
   RenewLeaseResponse,
   ReportTransferRequest,
   TransferProgress,
   UseVolumeRequest,
+  WatchVolumesRequest,
+  WatchVolumesResponse,
 } from '../../../api/generated/volumes.ts'
+import { isTaskDesired, isTaskLive } from '../../../api/swarm/task-state.ts'
+import { withoutKeys } from '../../../api/swarm/volume/transfer-keys.ts'
+import { abortable } from '../../../base/async/abort.ts'
+import { createLatch, type Latch } from '../../../base/async/latch.ts'
+import { TaskGroup } from '../../../base/async/task-group.ts'
 import type { Clock } from '../../../base/clock.ts'
 import { createId } from '../../../base/ids.ts'
 import type { Logger } from '../../../base/logger.ts'
 import type { Random } from '../../../base/random.ts'
 import { splitFirst, type RpcContext } from '../../../base/rpc.ts'
-import { TaskGroup } from '../../../base/async/task-group.ts'
-import { followStore } from '../../../../manager/store/follow-store.ts'
-import type { ObjectStore, StoreCommit } from '../../../../manager/store/object-store.ts'
 import { listVolumes } from './list-volumes.ts'
-import { moveVolume, type MoveContext } from './move-volume.ts'
+import { moveVolume, type RequestContext } from './move-volume.ts'
 import { findNeeded, judgeCopy } from './needed-data.ts'
 import { NodeInventories } from './node-inventories.ts'
-import { NodeWatches } from './node-watches.ts'
-import { acquireVolumes, noteFindings, renewLeases } from './node-requests.ts'
-import { findTransfer, reportTransfer } from './report-transfer.ts'
-import { TransferTunnels } from './transfer-tunnels.ts'
+import { acquireVolumes, applyDiskReport, renewLeases } from './node-requests.ts'
+import { findTransfer, reportTransfer } from './transfers.ts'
 import { useVolume } from './use-volume.ts'
+import { nextTasksOf, nodesOf } from './volume-group.ts'
 import { VolumeReconciler } from './volume-reconciler.ts'
 
-export interface VolumeServiceParts {
+export interface VolumeServiceDeps {
   readonly store: ObjectStore
   readonly clock: Clock
   readonly random: Random
@@ -51,7 +54,7 @@ type Caller = Pick<RpcContext, 'identity' | 'signal'>
 export class VolumeService implements AsyncDisposable {
   readonly inventories = new NodeInventories()
   readonly reconciler: VolumeReconciler
-  readonly #parts: VolumeServiceParts
+  readonly #deps: VolumeServiceDeps
   readonly #group: TaskGroup
   readonly #watches: NodeWatches
   readonly #removedIds = new Set<string>()
@@ -60,16 +63,16 @@ export class VolumeService implements AsyncDisposable {
   /** By transfer id. Not stored, since it changes every second. */
   readonly #progress = new Map<string, TransferProgress>()
 
-  constructor(parts: VolumeServiceParts) {
-    this.#parts = parts
-    this.#group = new TaskGroup(parts.logger)
-    this.#leadsSinceMs = parts.clock.nowMs()
-    this.#watches = new NodeWatches(parts.store)
+  constructor(deps: VolumeServiceDeps) {
+    this.#deps = deps
+    this.#group = new TaskGroup(deps.logger)
+    this.#leadsSinceMs = deps.clock.nowMs()
+    this.#watches = new NodeWatches(deps.store)
     this.reconciler = new VolumeReconciler(this.context())
   }
 
   start(): void {
-    this.#group.run('follow the volumes', signal => followStore(this.#parts, commit => this.#observe(commit), signal))
+    this.#group.run('follow the volumes', signal => followStore(this.#deps, commit => this.#observe(commit), signal))
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -77,52 +80,52 @@ export class VolumeService implements AsyncDisposable {
   }
 
   /** What a change that a user asks for needs besides the store. */
-  context(): MoveContext & { readonly inventories: NodeInventories } {
-    const { clock, random } = this.#parts
+  context(): RequestContext & { readonly inventories: NodeInventories } {
+    const { clock, random } = this.#deps
     const { inventories } = this
     return { createId: () => createId(random), nowMs: clock.nowMs(), inventories, leadsSinceMs: this.#leadsSinceMs }
   }
 
   list(): ListVolumesResponse {
-    return listVolumes(this.#parts.store.view(), { ...this.context(), progressOf: id => this.#progress.get(id) })
+    return listVolumes(this.#deps.store.view(), { ...this.context(), progressOf: id => this.#progress.get(id) })
   }
 
   async move(request: MoveVolumeRequest, signal: AbortSignal): Promise<ListVolumesResponse> {
     const context = this.context()
-    return this.#listOf(await this.#parts.store.update(tx => moveVolume(tx, request, context), signal))
+    return this.#listOf(await this.#deps.store.update(tx => moveVolume(tx, request, context), signal))
   }
 
   async use(request: UseVolumeRequest, signal: AbortSignal): Promise<ListVolumesResponse> {
     const context = this.context()
-    return this.#listOf([await this.#parts.store.update(tx => useVolume(tx, request, context), signal)])
+    return this.#listOf([await this.#deps.store.update(tx => useVolume(tx, request, context), signal)])
   }
 
   findNeeded(names: readonly string[]): readonly string[] {
-    return findNeeded(this.#parts.store.view(), names)
+    return findNeeded(this.#deps.store.view(), names)
   }
 
   judgeCopy(request: JudgeCopyRequest, caller: Caller): JudgeCopyResponse {
     const memory = { inventories: this.inventories, removedIds: this.#removedIds }
-    return { fate: judgeCopy(this.#parts.store.view(), nodeIdOf(caller), request, memory) }
+    return { fate: judgeCopy(this.#deps.store.view(), nodeIdOf(caller), request, memory) }
   }
 
   async *watch(requests: AsyncIterable<WatchVolumesRequest>, caller: Caller): AsyncIterable<WatchVolumesResponse> {
     const { first: request } = await splitFirst(requests)
     const nodeId = nodeIdOf(caller)
-    const { store, clock } = this.#parts
-    const hasFindings = request.removed.length + Object.keys({ ...request.held, ...request.missing }).length > 0
+    const { store, clock } = this.#deps
+    const hasDiskState = request.removed.length + Object.keys({ ...request.held, ...request.missing }).length > 0
     const nowMs = clock.nowMs()
     // A first report ends the wait for the node, so the records must agree with it by then. A later one comes first,
     // so that no task is sent to a volume whose record it removes.
-    if (this.inventories.hasReported(nodeId)) this.inventories.note(nodeId, request)
-    if (hasFindings || store.view().get('node', nodeId)?.hasUnknownVolumes === true)
-      await store.update(tx => noteFindings(tx, nodeId, request, nowMs), caller.signal)
-    if (!this.inventories.hasReported(nodeId)) this.inventories.note(nodeId, request)
+    if (this.inventories.hasReported(nodeId)) this.inventories.record(nodeId, request)
+    if (hasDiskState || store.view().get('node', nodeId)?.hasUnknownVolumes === true)
+      await store.update(tx => applyDiskReport(tx, nodeId, request, nowMs), caller.signal)
+    if (!this.inventories.hasReported(nodeId)) this.inventories.record(nodeId, request)
     yield* this.#watches.follow(nodeId, request, AbortSignal.any([caller.signal, this.#group.signal]))
   }
 
   async acquire(request: AcquireVolumesRequest, caller: Caller): Promise<AcquireVolumesResponse> {
-    const { store } = this.#parts
+    const { store } = this.#deps
     const volumes = await store.update(
       tx => acquireVolumes(tx, nodeIdOf(caller), request, this.inventories),
       caller.signal,
@@ -135,11 +138,11 @@ export class VolumeService implements AsyncDisposable {
   }
 
   async renewLease(request: RenewLeaseRequest, caller: Caller): Promise<RenewLeaseResponse> {
-    return { ids: await this.#parts.store.update(tx => renewLeases(tx, nodeIdOf(caller), request), caller.signal) }
+    return { ids: await this.#deps.store.update(tx => renewLeases(tx, nodeIdOf(caller), request), caller.signal) }
   }
 
   async report(request: ReportTransferRequest, caller: Caller): Promise<void> {
-    const { store, clock } = this.#parts
+    const { store, clock } = this.#deps
     if (request.step !== 'progress') {
       const nowMs = clock.nowMs()
       return store.update(tx => reportTransfer(tx, nodeIdOf(caller), request, nowMs), caller.signal)
@@ -150,7 +153,7 @@ export class VolumeService implements AsyncDisposable {
 
   async *tunnel(requests: AsyncIterable<RelayPart>, caller: Caller): AsyncIterable<RelayPart> {
     const { first, rest } = await splitFirst(requests)
-    const { isSource } = findTransfer(this.#parts.store.view(), first.relayId, nodeIdOf(caller))
+    const { isSource } = findTransfer(this.#deps.store.view(), first.relayId, nodeIdOf(caller))
     yield* this.#tunnels.join(first.relayId, isSource, rest, AbortSignal.any([caller.signal, this.#group.signal]))
   }
 
@@ -166,7 +169,7 @@ export class VolumeService implements AsyncDisposable {
     this.#watches.observe(commit)
     if (commit.changes === 'all') return this.#progress.clear()
     for (const { kind, action, object, old } of commit.changes) {
-      if (kind === 'node' && action === 'remove') this.inventories.note(object.id, undefined)
+      if (kind === 'node' && action === 'remove') this.inventories.record(object.id, undefined)
       if (kind !== 'volume') continue
       if (action === 'remove') this.#removedIds.add(object.id)
       if (this.#removedIds.size > REMOVED_IDS_MAX) this.#removedIds.clear()
@@ -178,4 +181,113 @@ export class VolumeService implements AsyncDisposable {
 
 function nodeIdOf({ identity }: Caller): string {
   return identity?.nodeId ?? ''
+}
+
+/** Streams to each node the volumes that concern it. */
+class NodeWatches {
+  readonly #store: ObjectStore
+  readonly #watchers = new Map<string, Set<() => void>>()
+
+  constructor(store: ObjectStore) {
+    this.#store = store
+  }
+
+  /** Yields the node's volumes, now and after changes. A slow reader gets one message for several. */
+  async *follow(
+    nodeId: string,
+    request: WatchVolumesRequest,
+    signal: AbortSignal,
+  ): AsyncIterable<WatchVolumesResponse> {
+    let changed = createLatch()
+    const wake = (): void => changed.open()
+    const watchers = this.#watchers.get(nodeId) ?? new Set()
+    this.#watchers.set(nodeId, watchers.add(wake))
+    try {
+      for (;;) {
+        changed = createLatch()
+        yield volumesFor(this.#store.view(), nodeId, request)
+        await abortable(changed.opened, signal)
+      }
+    } finally {
+      watchers.delete(wake)
+      if (watchers.size === 0) this.#watchers.delete(nodeId)
+    }
+  }
+
+  observe({ changes }: Pick<StoreCommit, 'changes'>): void {
+    if (changes === 'all') return this.#wake(this.#watchers.keys())
+    for (const change of changes)
+      if (change.kind === 'volume') this.#wake([change.object, change.old ?? change.object].flatMap(nodesOf))
+  }
+
+  #wake(nodeIds: Iterable<string>): void {
+    for (const id of nodeIds) for (const wake of this.#watchers.get(id) ?? []) wake()
+  }
+}
+
+function volumesFor(view: StoreView, nodeId: string, { held }: WatchVolumesRequest): WatchVolumesResponse {
+  const volumes = view.list('volume').filter(volume => volume.id in held || nodesOf(volume).includes(nodeId))
+  const arriving = volumes.filter(({ move }) => move?.toNodeId === nodeId)
+  const arrivals = [...new Set(arriving.map(({ move }) => move?.id ?? ''))].map(id => {
+    const tasks = nextTasksOf(
+      view,
+      arriving.filter(({ move }) => move?.id === id),
+    )
+    return [id, { tasks: [...new Map(tasks.map(task => [task.serviceId, task])).values()] }] as const
+  })
+  const takesPart = ({ nodeId: owner, move, copying }: Volume): boolean =>
+    [owner, move?.toNodeId, copying?.toNodeId].includes(nodeId)
+  return {
+    volumes: volumes.map(volume => (takesPart(volume) ? volume : withoutKeys(volume))),
+    arrivals: Object.fromEntries(arrivals),
+  }
+}
+
+interface TunnelEnd {
+  readonly parts: AsyncIterable<RelayPart>
+  readonly join: (peer: TunnelEnd) => void
+  /** Opens when this end has received all that its peer sends. */
+  readonly drained: Latch
+}
+
+/**
+ * Joins the streams of a transfer's two nodes. They are encrypted end to end, and read as fast as the other side takes.
+ */
+class TransferTunnels {
+  /** At most one end for each transfer and side. */
+  readonly #waiting = new Map<string, TunnelEnd>()
+
+  /** Yields an empty part when the peer is there, then the peer's parts. */
+  async *join(
+    transferId: string,
+    isSource: boolean,
+    parts: AsyncIterable<RelayPart>,
+    signal: AbortSignal,
+  ): AsyncIterable<RelayPart> {
+    const [ownKey, peerKey] = [`${transferId}/${isSource}`, `${transferId}/${!isSource}`]
+    let join = (_: TunnelEnd): void => {}
+    const joined = new Promise<TunnelEnd>(resolve => {
+      join = resolve
+    })
+    const own: TunnelEnd = { parts, join, drained: createLatch() }
+    const waiting = this.#waiting.get(peerKey)
+    this.#waiting.delete(peerKey)
+    if (waiting === undefined) this.#waiting.set(ownKey, own)
+    else {
+      waiting.join(own)
+      own.join(waiting)
+    }
+    try {
+      const peer = await abortable(joined, signal)
+      yield make('RelayPart', {})
+      yield* peer.parts
+      yield make('RelayPart', { end: true })
+      own.drained.open()
+      // The end of this call would cut off what this end still sends.
+      await abortable(peer.drained.opened, signal)
+    } finally {
+      own.drained.open()
+      if (this.#waiting.get(ownKey) === own) this.#waiting.delete(ownKey)
+    }
+  }
 }

@@ -1,11 +1,10 @@
 import type { Volume } from '../../../api/generated/objects.ts'
 import { abortable } from '../../../base/async/abort.ts'
 import { createLatch } from '../../../base/async/latch.ts'
-import type { Logger } from '../../../base/logger.ts'
 import { TaskGroup } from '../../../base/async/task-group.ts'
-import type { FindJobs, LatestVolumes, VolumeJob } from './volume-job.ts'
+import type { Logger } from '../../../base/logger.ts'
 
-interface Started {
+interface StartedJob {
   readonly job: VolumeJob
   readonly stop: AbortController
   isOver: boolean
@@ -17,7 +16,7 @@ export class JobRunner implements LatestVolumes, AsyncDisposable {
   readonly #logger: Logger
   readonly #onEnd: () => void
   readonly #group: TaskGroup
-  readonly #started = new Map<string, Started>()
+  readonly #started = new Map<string, StartedJob>()
   #volumes: readonly Volume[] = []
   #changed = createLatch()
 
@@ -60,7 +59,7 @@ export class JobRunner implements LatestVolumes, AsyncDisposable {
   }
 
   #start(job: VolumeJob): void {
-    const started: Started = { job, stop: new AbortController(), isOver: false }
+    const started: StartedJob = { job, stop: new AbortController(), isOver: false }
     this.#started.set(job.id, started)
     this.#group.run('work on a volume', async () => {
       try {
@@ -73,4 +72,42 @@ export class JobRunner implements LatestVolumes, AsyncDisposable {
       }
     })
   }
+}
+
+/**
+ * Work that the state of the volumes asks of this node. It is started once for its id, aborted when the state no longer
+ * asks for it, and started again after a restart of the daemon. It reports its own result to the leader.
+ */
+export interface VolumeJob {
+  readonly id: string
+  /** Ids of the trees that it builds, which are kept while it runs. */
+  readonly trees?: readonly string[]
+  run(signal: AbortSignal, latest: LatestVolumes): Promise<void>
+}
+
+/** The volumes of this node, as the leader last sent them. */
+export interface LatestVolumes {
+  /** Resolves with the first result of `find` that is not undefined, now or after a change. */
+  until<T>(find: (volumes: readonly Volume[]) => T | undefined, signal: AbortSignal): Promise<T>
+}
+
+/** The jobs of one kind that these volumes ask for. Pure, and called after each change. */
+export type FindJobs = (volumes: readonly Volume[]) => readonly VolumeJob[]
+
+/** The data of volumes at one instant, in folders that nothing writes to. Disposal deletes them. */
+interface VolumeSnapshot extends AsyncDisposable {
+  /** By volume id. */
+  readonly paths: ReadonlyMap<string, string>
+  readonly atMs: number
+}
+
+/** Runs the hooks of volumes that this node owns, and takes their snapshot while their containers are frozen. */
+export type TakeSnapshot = (volumes: readonly Volume[], signal: AbortSignal) => Promise<VolumeSnapshot>
+
+/** Folders beside the node's volumes in which transfers and restores build data. */
+export interface TreeFolders {
+  /** Creates the tree's folder if it is missing, and returns its path. */
+  open(volumeId: string, treeId: string): Promise<string>
+  /** Flushes the tree to disk and marks it as complete: only then can it become a volume's data. */
+  complete(volumeId: string, treeId: string): Promise<void>
 }

@@ -5,10 +5,10 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { MemoryLogger } from '../../../platform/log/memory-logger.ts'
 import { createLinuxKernel } from '../../../../agent/kernel/linux/linux-kernel.ts'
+import { MemoryLogger } from '../../../platform/log/memory-logger.ts'
 import { TEXT as WATCHDOG } from './lease-watchdog.sh.js'
-import { reportWatchdogs, watchdogLog } from './watchdog-log.ts'
+import { forwardWatchdogLog, watchdogLog } from './watchdog-log.ts'
 
 test('the watchdog kills only where a lease has ended, and the daemon logs that and its errors', async t => {
   const folder = mkdtempSync(join(tmpdir(), 'shoal-leases-'))
@@ -33,7 +33,7 @@ test('the watchdog kills only where a lease has ended, and the daemon logs that 
   writeFileSync(join(folder, 'owner'), 'another\n')
   await hasEnded
   assert.equal(current.signalCode, null)
-  reportWatchdogs(host)
+  forwardWatchdogLog(host)
   assert.deepEqual(
     host.logger.lines.map(({ fields }) => fields['line']),
     [`cannot read ${folder}/damaged.lease`, 'the lease of container ended has ended: its processes were killed'],

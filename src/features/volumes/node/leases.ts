@@ -1,9 +1,16 @@
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import type { Duplex } from 'node:stream'
+import { writeDurablySync } from '../../../../agent/disk/durable-file.ts'
 import { VOLUME_NODE_RPC } from '../../../api/generated/methods.ts'
 import type { Volume } from '../../../api/generated/objects.ts'
 import { settingsOf, volumeName } from '../../../api/swarm/volume/volume-labels.ts'
+import { createId } from '../../../base/ids.ts'
+import { TEXT as WATCHDOG } from './lease-watchdog.sh.js'
 import { writersOf, type VolumeHost } from './volume-host.ts'
+import { forwardWatchdogLog, watchdogLog } from './watchdog-log.ts'
 
-export const RENEW_MS = 3_000
+export const RENEW_INTERVAL_MS = 3_000
 
 /** Kills each container whose lease has ended. It outlives the daemon, as containers do, but not a reboot. */
 export interface Fence extends Disposable {
@@ -72,7 +79,7 @@ export class Leases implements Disposable {
     const { ids } = await this.#host.leader.call(
       VOLUME_NODE_RPC.renewLease,
       { leases },
-      { signal, timeoutMs: RENEW_MS },
+      { signal, timeoutMs: RENEW_INTERVAL_MS },
     )
     for (const [id, used] of users) if (used.every(volume => ids.includes(volume.id))) this.#write(id, used, askedAt)
     if (users.size > 0) this.#fence.enforce()
@@ -87,5 +94,64 @@ export class Leases implements Disposable {
   async #isStarting(containerId: string): Promise<boolean> {
     const container = await this.#host.engine.containers.inspect(containerId).catch(() => undefined)
     return container?.State?.Status === 'created'
+  }
+}
+
+/** Keeps each lease in a file, and runs the shell process that enforces them. */
+export class LeaseWatchdog implements Fence {
+  readonly #host: VolumeHost
+  readonly #folder: string
+  #watchdog: Duplex | undefined
+
+  constructor(host: VolumeHost) {
+    this.#host = host
+    this.#folder = join(host.runFolder, 'leases')
+  }
+
+  uptimeSeconds(): number {
+    return Number.parseFloat(readFileSync('/proc/uptime', 'latin1'))
+  }
+
+  containerIds(): readonly string[] {
+    const files = existsSync(this.#folder) ? readdirSync(this.#folder) : []
+    return files.flatMap(file => /^(.*)\.lease$/.exec(file)?.[1] ?? [])
+  }
+
+  has(containerId: string): boolean {
+    return existsSync(this.#pathOf(containerId))
+  }
+
+  set(containerId: string, untilSeconds: number): void {
+    const cgroup = this.#host.engine.cgroupOf(containerId)
+    if (cgroup === undefined) return
+    const folder = dirname(this.#host.kernel.cgroups.filePath(cgroup, 'freezer', 'cgroup.procs'))
+    mkdirSync(this.#folder, { recursive: true, mode: 0o700 })
+    writeDurablySync(this.#pathOf(containerId), `${untilSeconds} ${folder}\n`, { sync: false })
+  }
+
+  delete(containerId: string): void {
+    rmSync(this.#pathOf(containerId), { force: true })
+  }
+
+  enforce(): void {
+    if (this.#watchdog?.destroyed === false || !existsSync(this.#folder)) return
+    const token = createId(this.#host.random)
+    writeDurablySync(join(this.#folder, 'owner'), `${token}\n`, { sync: false })
+    const argv = ['/bin/sh', '-c', WATCHDOG, 'shoal-volume-lease', this.#folder, token]
+    const { control } = this.#host.kernel.processes.spawnMonitor(argv, { stderrPath: watchdogLog(this.#host) })
+    this.#watchdog = control.on('error', () => undefined).resume()
+  }
+
+  report(): void {
+    forwardWatchdogLog(this.#host)
+  }
+
+  /** The watchdog goes on. */
+  [Symbol.dispose](): void {
+    this.#watchdog?.destroy()
+  }
+
+  #pathOf(containerId: string): string {
+    return join(this.#folder, `${containerId}.lease`)
   }
 }

@@ -1,14 +1,14 @@
 import { join } from 'node:path'
-import type { Labels } from '../../../api/swarm/labels/label-values.ts'
+import { EXPIRES_LABEL, expiryOf, MARK_FILE } from '../../../../agent/engine/volume/kept-volumes.ts'
+import type { VolumeRecord } from '../../../../agent/engine/volume/volume-records.ts'
 import type { Volume } from '../../../api/generated/objects.ts'
+import type { VolumeInventory } from '../../../api/generated/volumes.ts'
+import type { Labels } from '../../../api/swarm/labels/label-values.ts'
 import { dataEpoch } from '../../../api/swarm/volume/data-epoch.ts'
 import { volumeName } from '../../../api/swarm/volume/volume-labels.ts'
 import { messageOf } from '../../../base/errors.ts'
-import { EXPIRES_LABEL, MARK_FILE } from '../../../../agent/engine/volume/kept-volumes.ts'
-import type { VolumeRecord } from '../../../../agent/engine/volume/volume-records.ts'
-import { isPlain } from './inventory.ts'
 import type { OwnerMark, OwnerMarks } from './owner-marks.ts'
-import { dataFolderOf, ownDiskOf, refuseOwnDisk, removeUnused, setAside } from './set-aside.ts'
+import { dataFolderOf, dedicatedMountOf, refuseDedicatedMount, removeUnused, setAside } from './set-aside.ts'
 import type { TreeStore } from './tree-store.ts'
 import { writersOf, type VolumeHost } from './volume-host.ts'
 
@@ -42,16 +42,16 @@ export class LocalData {
     const mark = this.#marks.get(name)
     const epoch = dataEpoch(volume)
     if (this.#marks.removed.includes(volume.id)) return { kind: 'gone' }
-    if (record !== undefined && !isPlain(record))
+    if (record !== undefined && !isPlainLocalVolume(record))
       return volume.epoch === 0
         ? { kind: 'gone' }
         : missing(`a volume ${name} with a driver or options is in its place`)
     const isOwn = mark?.id === volume.id && mark.isRetired !== true
     if (isOwn && mark.epoch > epoch) return { kind: 'waits', why: 'its record is outdated' }
-    if (isOwn && mark.epoch === epoch) return this.#finish(volume, mark)
+    if (isOwn && mark.epoch === epoch) return this.#finishInstall(volume, mark)
     // A user waits for this, and must hear of every obstacle.
     if (volume.source !== undefined)
-      return this.#take(volume, volume.source).catch((error: unknown) => missing(messageOf(error)))
+      return this.#adopt(volume, volume.source).catch((error: unknown) => missing(messageOf(error)))
     if (!volume.hasData && labels === undefined) return { kind: 'unused' }
     if (volume.epoch === 0) {
       if (volume.hasData && record === undefined) return { kind: 'gone' }
@@ -60,42 +60,50 @@ export class LocalData {
       await this.#marks.set(name, { id: volume.id, epoch, isBlank })
       return { kind: 'ready' }
     }
-    const note = await this.#trees.noteOf(volume.id, volume.treeId)
-    if (volume.hasData && note === undefined) return missing(this.#whyMissing(name, record, mark))
+    const metadata = await this.#trees.metadataOf(volume.id, volume.treeId)
+    if (volume.hasData && metadata === undefined) return missing(this.#whyMissing(name, record, mark))
     const [writer] = await writersOf(this.#host, [name])
     if (writer !== undefined) return { kind: 'waits', why: `container ${writer.name} uses other data of that name` }
     if (record !== undefined) await setAside(this.#host, volume, mark)
-    await this.#host.engine.volumes.create({ Name: name, Labels: { ...(note?.labels ?? labels) } })
-    const next = { id: volume.id, epoch, ...(note === undefined ? { isBlank: true } : { installing: volume.treeId }) }
+    await this.#host.engine.volumes.create({ Name: name, Labels: { ...(metadata?.labels ?? labels) } })
+    const next = {
+      id: volume.id,
+      epoch,
+      ...(metadata === undefined ? { isBlank: true } : { installing: volume.treeId }),
+    }
     await this.#marks.set(name, next)
-    return this.#finish(volume, next)
+    return this.#finishInstall(volume, next)
   }
 
   /** Makes the volume that a user has chosen the data of this epoch. */
-  async #take(volume: Volume, source: string): Promise<DataState> {
+  async #adopt(volume: Volume, source: string): Promise<DataState> {
     const { engine } = this.#host
     const name = volumeName(volume)
     const chosen = engine.volumeIndex.find(source)
-    if (chosen === undefined || !isPlain(chosen) || !this.#host.files.exists(dataFolderOf(this.#host, source)))
+    if (
+      chosen === undefined ||
+      !isPlainLocalVolume(chosen) ||
+      !this.#host.files.exists(dataFolderOf(this.#host, source))
+    )
       return missing(`the chosen volume ${source} is gone`)
     const mark = { id: volume.id, epoch: dataEpoch(volume), ...(source !== name && { taking: source }) }
     if (source !== name) {
       const [writer] = await writersOf(this.#host, [name, source])
       if (writer !== undefined) return missing(`the chosen data is taken when container ${writer.name} has stopped`)
-      for (const each of [name, source]) refuseOwnDisk(this.#host, each)
+      for (const each of [name, source]) refuseDedicatedMount(this.#host, each)
       if (engine.volumeIndex.find(name) !== undefined) await setAside(this.#host, volume, this.#marks.get(name))
       const { [EXPIRES_LABEL]: _expires, ...labels } = chosen.labels ?? {}
       await engine.volumes.create({ Name: name, Labels: labels })
     }
     await this.#marks.set(name, mark)
-    return this.#finish(volume, mark)
+    return this.#finishInstall(volume, mark)
   }
 
   /** Notes that a task is about to write to the volume. */
   async markUsed(volume: Volume): Promise<void> {
     const name = volumeName(volume)
     const mark = this.#marks.get(name)
-    const hasOwnDisk = ownDiskOf(this.#host, name) !== undefined
+    const hasOwnDisk = dedicatedMountOf(this.#host, name) !== undefined
     if (mark !== undefined && (mark.isBlank === true || hasOwnDisk !== (mark.hasOwnDisk ?? false)))
       await this.#marks.set(name, { id: mark.id, epoch: mark.epoch, ...(hasOwnDisk && { hasOwnDisk }) })
   }
@@ -126,7 +134,7 @@ export class LocalData {
   }
 
   /** Completes the installation of a tree, also after a crash in the middle. */
-  async #finish(volume: Volume, mark: OwnerMark): Promise<DataState> {
+  async #finishInstall(volume: Volume, mark: OwnerMark): Promise<DataState> {
     const name = volumeName(volume)
     const data = dataFolderOf(this.#host, name)
     const { installing, taking } = mark
@@ -137,15 +145,19 @@ export class LocalData {
       await this.#host.files.syncFolder(join(this.#host.volumesFolder, name))
       await this.#marks.set(name, { id: mark.id, epoch: mark.epoch })
       this.#host.engine.eventLog.publish('volume', 'install', name, { driver: 'local', origin: volume.origin })
-      if (taking !== undefined) await this.#dropEmptied(taking)
+      if (taking !== undefined) await this.#removeAdoptedSource(taking)
     }
-    if (mark.hasOwnDisk === true && ownDiskOf(this.#host, name) === undefined && (await this.#host.files.isEmpty(data)))
+    if (
+      mark.hasOwnDisk === true &&
+      dedicatedMountOf(this.#host, name) === undefined &&
+      (await this.#host.files.isEmpty(data))
+    )
       return missing(`the disk that was mounted at ${data} is not there`)
     return this.#host.files.exists(data) ? { kind: 'ready' } : missing(`the folder ${data} is gone`)
   }
 
   /** Containers that refer to it keep it as an empty volume, which must not pass for a service's data. */
-  async #dropEmptied(name: string): Promise<void> {
+  async #removeAdoptedSource(name: string): Promise<void> {
     if (this.#host.engine.volumeIndex.find(name) === undefined) return
     this.#host.files.remove(join(this.#host.volumesFolder, name, MARK_FILE))
     this.#host.files.makeFolderSync(dataFolderOf(this.#host, name), 0o755)
@@ -164,4 +176,46 @@ export class LocalData {
 
 function missing(why: string): DataState {
   return { kind: 'missing', why }
+}
+
+/** Bounds the report to the leader. Further volumes are still sticky once a task has used them. */
+const INVENTORY_MAX = 5_000
+
+export function isPlainLocalVolume({ driver, options }: VolumeRecord): boolean {
+  return driver === undefined && Object.keys(options ?? {}).length === 0
+}
+
+/** What the leader needs to know of this node's named volumes, to send tasks to their data. */
+export async function takeInventory(host: VolumeHost, marks: OwnerMarks): Promise<VolumeInventory> {
+  const named = host.engine.volumeIndex.all().filter(({ anonymous }) => !anonymous)
+  const ids = new Map(marks.entries().map(([name, mark]) => [name, mark.isBlank === true ? undefined : mark.id]))
+  const listed = named.toSorted((a, b) => Number(ids.has(b.name)) - Number(ids.has(a.name))).slice(0, INVENTORY_MAX)
+  const hasData = (name: string): boolean =>
+    (!ids.has(name) || ids.get(name) !== undefined) && host.files.exists(dataFolderOf(host, name))
+  const plain = listed.filter(record => isPlainLocalVolume(record) && hasData(record.name))
+  const unmarked = plain.filter(({ name }) => !ids.has(name))
+  const empty: string[] = []
+  for (const { name } of unmarked) if (await isVolumeEmpty(host, name)) empty.push(name)
+  const setAside = unmarked.flatMap(record => {
+    const atMs = expiryOf(record)
+    return atMs === undefined ? [] : [[record.name, atMs === Infinity ? 0 : atMs] as const]
+  })
+  return {
+    plain: plain.map(({ name }) => name),
+    foreign: listed.filter(record => !isPlainLocalVolume(record)).map(({ name }) => name),
+    empty,
+    marks: Object.fromEntries(plain.flatMap(({ name }) => (ids.has(name) ? [[name, ids.get(name) ?? '']] : []))),
+    setAside: Object.fromEntries(setAside),
+  }
+}
+
+/** Whether a volume that was reported as empty has files now. No event tells of that. */
+export async function hasEmptyVolumeChanged(host: VolumeHost, { empty }: VolumeInventory): Promise<boolean> {
+  for (const name of empty) if (!(await isVolumeEmpty(host, name))) return true
+  return false
+}
+
+/** A folder that cannot be read may hold data. */
+async function isVolumeEmpty(host: VolumeHost, name: string): Promise<boolean> {
+  return host.files.isEmpty(dataFolderOf(host, name)).catch(() => false)
 }

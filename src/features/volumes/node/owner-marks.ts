@@ -72,7 +72,7 @@ export class OwnerMarks {
   }
 
   /** Notes the marked volumes that were removed through the API: that loss was chosen, unlike that of a disk. */
-  async noteRemovals(): Promise<void> {
+  async recordRemovals(): Promise<void> {
     const gone = [...this.#marks].filter(([name, { record }]) => this.#host.engine.volumeIndex.find(name) !== record)
     if (gone.length === 0) return
     for (const [name] of gone) this.#marks.delete(name)

@@ -1,15 +1,15 @@
 import { join } from 'node:path'
+import { expiryOf } from '../../../../agent/engine/volume/kept-volumes.ts'
 import { VOLUME_NODE_RPC } from '../../../api/generated/methods.ts'
 import type { Volume } from '../../../api/generated/objects.ts'
 import { volumeName } from '../../../api/swarm/volume/volume-labels.ts'
 import { hasCode, ShoalError } from '../../../base/errors.ts'
-import { expiryOf } from '../../../../agent/engine/volume/kept-volumes.ts'
 import type { OwnerMark } from './owner-marks.ts'
-import type { TreeNote } from './tree-store.ts'
+import type { TreeMetadata } from './tree-store.ts'
 import type { VolumeHost } from './volume-host.ts'
 
 /** A prune waits this long for the leader, which covers an election. */
-const ASK_LIMIT_MS = 10_000
+const LEADER_TIMEOUT_MS = 10_000
 
 export function dataFolderOf({ volumesFolder }: Pick<VolumeHost, 'volumesFolder'>, name: string): string {
   return join(volumesFolder, name, '_data')
@@ -24,7 +24,7 @@ export async function setAside(host: VolumeHost, volume: Volume, mark: OwnerMark
   const name = volumeName(volume)
   const data = dataFolderOf(host, name)
   if (!(await host.files.isEmpty(data))) {
-    refuseOwnDisk(host, name)
+    refuseDedicatedMount(host, name)
     const suffix = `epoch-${mark?.epoch ?? 0}`
     await host.engine.keptVolumes.setAside({ name, suffix, data, isForGood: mark?.id !== volume.id })
   }
@@ -39,14 +39,14 @@ export async function setAside(host: VolumeHost, volume: Volume, mark: OwnerMark
  */
 export async function releaseCopy(
   host: VolumeHost,
-  { volumeId, note, data }: Readonly<{ volumeId: string; note: TreeNote; data: string }>,
+  { volumeId, metadata, data }: Readonly<{ volumeId: string; metadata: TreeMetadata; data: string }>,
   signal: AbortSignal,
 ): Promise<boolean> {
-  const { copyOf, source } = note
+  const { copyOf, source } = metadata
   // The tree of a restore, which its repository has too.
   if (copyOf === undefined) return true
   const { fate } = await host.leader
-    .call(VOLUME_NODE_RPC.judgeCopy, { volumeId, epoch: source?.epoch ?? 0 }, { signal, timeoutMs: ASK_LIMIT_MS })
+    .call(VOLUME_NODE_RPC.judgeCopy, { volumeId, epoch: source?.epoch ?? 0 }, { signal, timeoutMs: LEADER_TIMEOUT_MS })
     .catch(() => ({ fate: 'undecided' }))
   if (fate === 'undecided') return false
   if (fate !== 'superseded' || copyOf.nodeId !== host.nodeId)
@@ -57,7 +57,7 @@ export async function releaseCopy(
 /** Those of the volumes that the cluster needs; all, if the leader does not say. */
 export async function findNeeded({ leader, logger }: VolumeHost, names: readonly string[]): Promise<readonly string[]> {
   try {
-    return (await leader.call(VOLUME_NODE_RPC.findNeeded, { names }, { timeoutMs: ASK_LIMIT_MS })).names
+    return (await leader.call(VOLUME_NODE_RPC.findNeeded, { names }, { timeoutMs: LEADER_TIMEOUT_MS })).names
   } catch (err) {
     logger.warn('named volumes are kept, since the leader does not say which ones services need', { err })
     return names
@@ -65,15 +65,15 @@ export async function findNeeded({ leader, logger }: VolumeHost, names: readonly
 }
 
 /** Where a disk is mounted at this one volume. */
-export function ownDiskOf({ kernel, volumesFolder }: VolumeHost, name: string): string | undefined {
+export function dedicatedMountOf({ kernel, volumesFolder }: VolumeHost, name: string): string | undefined {
   return kernel.mounts.under(join(volumesFolder, name))[0]
 }
 
 /**
  * @throws ShoalError `volume-transfer-failed` if a disk is mounted at the volume, so that its data cannot be renamed
  */
-export function refuseOwnDisk(host: VolumeHost, name: string): void {
-  const mount = ownDiskOf(host, name)
+export function refuseDedicatedMount(host: VolumeHost, name: string): void {
+  const mount = dedicatedMountOf(host, name)
   if (mount !== undefined)
     throw new ShoalError(
       'failed-precondition',

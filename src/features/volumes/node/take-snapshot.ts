@@ -1,15 +1,19 @@
 import { createId } from '../../../base/ids.ts'
+import type { TakeSnapshot } from './job-runner.ts'
 import { LocalSource } from './transfer/local-source.ts'
-import { Replica } from './transfer/replica.ts'
 import { requireRsync } from './transfer/rsync.ts'
-import type { TransferParts } from './transfer/transfer-jobs.ts'
-import type { TakeSnapshot } from './volume-job.ts'
+import type { TransferDeps } from './transfer/transfer-jobs.ts'
+import { TreeReceiver } from './transfer/tree-receiver.ts'
 
 /**
  * Snapshots of this node's volumes: a clone where the file system has reflinks, else a copy on the same disk, made as
  * for another node. Without a freeze they are the live folders, and the last hook runs at disposal.
  */
-export function snapshotTaker({ host, trees, check }: Omit<TransferParts, 'arrivalsOf' | 'carrier'>): TakeSnapshot {
+export function snapshotTaker({
+  host,
+  trees,
+  check,
+}: Omit<TransferDeps, 'incomingTasksOf' | 'transport'>): TakeSnapshot {
   return async (volumes, signal) => {
     for (const volume of volumes) await check(volume)
     const treeId = createId(host.random)
@@ -33,9 +37,9 @@ export function snapshotTaker({ host, trees, check }: Omit<TransferParts, 'arriv
         return snapshot(id => source.folderOf(id), source.freezeMs > 0 ? await source.release() : 0)
       }
       await requireRsync(host.kernel.processes, host.hostname)
-      const replica = new Replica({ host, trees, source, volumes, treeId, signal })
-      await replica.catchUp()
-      return snapshot(id => trees.dataOf(id, treeId), await replica.finish(false))
+      const receiver = new TreeReceiver({ host, trees, source, volumes, treeId, signal })
+      await receiver.catchUp()
+      return snapshot(id => trees.dataOf(id, treeId), await receiver.finish(false))
     } catch (error) {
       await dispose()
       throw error

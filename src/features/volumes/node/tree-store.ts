@@ -1,18 +1,18 @@
 import { join } from 'node:path'
-import type { Labels } from '../../../api/swarm/labels/label-values.ts'
-import { ShoalError } from '../../../base/errors.ts'
-import { Mutex } from '../../../base/async/mutex.ts'
 import type { VolumeFiles } from '../../../../agent/engine/volume/volume-files.ts'
 import { TREES_FOLDER } from '../../../../agent/engine/volume/volume-records.ts'
+import type { Labels } from '../../../api/swarm/labels/label-values.ts'
+import { Mutex } from '../../../base/async/mutex.ts'
+import { ShoalError } from '../../../base/errors.ts'
+import type { TreeFolders } from './job-runner.ts'
 import type { VolumeHost } from './volume-host.ts'
-import type { TreeFolders } from './volume-job.ts'
 
 const ID = /^[\w-]+$/
 /** The copy before the current one. The next copy updates it, instead of linking and rewriting files anew. */
 const SPARE = 'spare'
 
 /** Written when a tree is complete. */
-export interface TreeNote {
+export interface TreeMetadata {
   /** The volume's name, and this host's id in the cluster that it was copied for. */
   readonly copyOf?: { readonly name: string; readonly nodeId: string }
   /** Of the local volume that it was copied from. */
@@ -21,7 +21,7 @@ export interface TreeNote {
   readonly source?: { readonly epoch: number; readonly sinceMs: number }
 }
 
-export interface Retention {
+export interface TreeRetention {
   /** Asked right before each deletion. */
   readonly isWanted: (treeId: string) => boolean
   /** Whether this node will make further copies of the volume in that epoch. */
@@ -29,7 +29,7 @@ export interface Retention {
   /** Whether the volume's present data descends from that epoch, so that a newer copy replaces one of it. */
   readonly descendsFrom: (volumeId: string, epoch: number) => boolean
   /** Asked about the last complete tree of a volume, whose data it may take away. @returns whether to delete it */
-  readonly release: (tree: Readonly<{ volumeId: string; note: TreeNote; data: string }>) => Promise<boolean>
+  readonly release: (tree: Readonly<{ volumeId: string; metadata: TreeMetadata; data: string }>) => Promise<boolean>
 }
 
 /** Copies of volumes that are not mounted anywhere: `.trees/VOLUME/TREE/data`, with `tree.json` once complete. */
@@ -57,15 +57,15 @@ export class TreeStore implements TreeFolders {
     return this.dataOf(volumeId, treeId)
   }
 
-  async complete(volumeId: string, treeId: string, note: TreeNote = {}): Promise<void> {
+  async complete(volumeId: string, treeId: string, metadata: TreeMetadata = {}): Promise<void> {
     await this.#host.kernel.mounts.sync(this.dataOf(volumeId, treeId))
-    await this.#files.writeJson(join(this.#folderOf(volumeId, treeId), 'tree.json'), note)
+    await this.#files.writeJson(join(this.#folderOf(volumeId, treeId), 'tree.json'), metadata)
   }
 
   /** Undefined unless the tree is complete. */
-  async noteOf(volumeId: string, treeId: string): Promise<TreeNote | undefined> {
+  async metadataOf(volumeId: string, treeId: string): Promise<TreeMetadata | undefined> {
     if (treeId === '' || !this.#files.exists(this.dataOf(volumeId, treeId))) return undefined
-    return this.#files.readJson<TreeNote>(join(this.#folderOf(volumeId, treeId), 'tree.json'))
+    return this.#files.readJson<TreeMetadata>(join(this.#folderOf(volumeId, treeId), 'tree.json'))
   }
 
   /** Keeps the trees of this id, though no record names them, until the result is disposed; then deletes them. */
@@ -85,7 +85,7 @@ export class TreeStore implements TreeFolders {
    */
   async takeSpare(id: string, epoch: number, treeId: string): Promise<number | undefined> {
     return this.#spareLock.run(async () => {
-      const source = (await this.#spareNote(id))?.source
+      const source = (await this.#spareMetadata(id))?.source
       if (source?.epoch !== epoch) return undefined
       this.#files.rename(this.#folderOf(id, SPARE), this.#folderOf(id, treeId))
       // Else a power failure could leave a half-written spare.
@@ -95,31 +95,32 @@ export class TreeStore implements TreeFolders {
   }
 
   /** Deletes all trees that are not wanted, but for one spare of each volume. @returns false if one had to stay */
-  async retain({ isWanted, wantsSpare, descendsFrom, release }: Retention): Promise<boolean> {
+  async retain({ isWanted, wantsSpare, descendsFrom, release }: TreeRetention): Promise<boolean> {
     let isDone = true
     for (const volumeId of await this.#idsIn(this.#root)) {
-      const isSpare = (note: TreeNote | undefined): boolean =>
-        note?.source !== undefined && wantsSpare(volumeId, note.source.epoch)
+      const isSpare = (metadata: TreeMetadata | undefined): boolean =>
+        metadata?.source !== undefined && wantsSpare(volumeId, metadata.source.epoch)
       const spare = this.#folderOf(volumeId, SPARE)
       await this.#spareLock.run(async () => {
-        if (this.#files.exists(spare) && !isSpare(await this.#spareNote(volumeId))) await this.remove(volumeId, SPARE)
+        if (this.#files.exists(spare) && !isSpare(await this.#spareMetadata(volumeId)))
+          await this.remove(volumeId, SPARE)
       })
       const trees = await this.#treesOf(volumeId)
-      for (const [at, { treeId, note }] of trees.entries()) {
+      for (const [at, { treeId, metadata }] of trees.entries()) {
         if (isWanted(treeId) || this.#held.has(treeId)) continue
         const isReplaced =
-          trees.slice(at + 1).some(later => later.note?.copyOf !== undefined) &&
-          descendsFrom(volumeId, note?.source?.epoch ?? 0)
-        if (isReplaced && isSpare(note) && !this.#files.exists(spare)) {
+          trees.slice(at + 1).some(later => later.metadata?.copyOf !== undefined) &&
+          descendsFrom(volumeId, metadata?.source?.epoch ?? 0)
+        if (isReplaced && isSpare(metadata) && !this.#files.exists(spare)) {
           const folder = this.#folderOf(volumeId, treeId)
           this.#files.rename(join(folder, 'tree.json'), join(folder, 'spare.json'))
           this.#files.rename(folder, spare)
           continue
         }
         if (
-          note === undefined ||
+          metadata === undefined ||
           isReplaced ||
-          (await release({ volumeId, note, data: this.dataOf(volumeId, treeId) }))
+          (await release({ volumeId, metadata, data: this.dataOf(volumeId, treeId) }))
         )
           await this.remove(volumeId, treeId)
         else isDone = false
@@ -129,15 +130,15 @@ export class TreeStore implements TreeFolders {
   }
 
   /** Without the spare, and the oldest data first. */
-  async #treesOf(volumeId: string): Promise<readonly { readonly treeId: string; readonly note?: TreeNote }[]> {
-    const trees: { treeId: string; note?: TreeNote }[] = []
+  async #treesOf(volumeId: string): Promise<readonly { readonly treeId: string; readonly metadata?: TreeMetadata }[]> {
+    const trees: { treeId: string; metadata?: TreeMetadata }[] = []
     for (const treeId of await this.#idsIn(join(this.#root, volumeId))) {
-      const note = await this.noteOf(volumeId, treeId)
-      if (treeId !== SPARE) trees.push({ treeId, ...(note && { note }) })
+      const metadata = await this.metadataOf(volumeId, treeId)
+      if (treeId !== SPARE) trees.push({ treeId, ...(metadata && { metadata }) })
     }
     const none = { epoch: 0, sinceMs: 0 }
     return trees.sort((...pair) => {
-      const [a = none, b = none] = pair.map(({ note }) => note?.source)
+      const [a = none, b = none] = pair.map(({ metadata }) => metadata?.source)
       return a.epoch - b.epoch || a.sinceMs - b.sinceMs
     })
   }
@@ -145,8 +146,8 @@ export class TreeStore implements TreeFolders {
   async remove(volumeId: string, treeId: string): Promise<void> {
     // The notes first, so that a half-deleted tree is not complete. `rm` is several times faster than Node's.
     const folder = this.#folderOf(volumeId, treeId)
-    const notes = ['tree.json', 'spare.json'].map(name => join(folder, name))
-    await this.#host.kernel.processes.run(['rm', '-rf', '--one-file-system', '--', ...notes, folder])
+    const metadataFiles = ['tree.json', 'spare.json'].map(name => join(folder, name))
+    await this.#host.kernel.processes.run(['rm', '-rf', '--one-file-system', '--', ...metadataFiles, folder])
     await this.#files.removeIfEmpty(join(this.#root, volumeId))
   }
 
@@ -154,8 +155,8 @@ export class TreeStore implements TreeFolders {
     return (await this.#files.foldersIn(folder)).filter(name => ID.test(name))
   }
 
-  #spareNote(volumeId: string): Promise<TreeNote | undefined> {
-    return this.#files.readJson<TreeNote>(join(this.#folderOf(volumeId, SPARE), 'spare.json'))
+  #spareMetadata(volumeId: string): Promise<TreeMetadata | undefined> {
+    return this.#files.readJson<TreeMetadata>(join(this.#folderOf(volumeId, SPARE), 'spare.json'))
   }
 
   #folderOf(volumeId: string, treeId: string): string {

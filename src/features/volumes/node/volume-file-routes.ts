@@ -3,6 +3,7 @@ import type { LocalEngine } from '../../../../agent/engine/local-engine.ts'
 import { DATA_FOLDER_LABEL, STACK_LABEL } from '../../../api/swarm/stack.ts'
 import { volumeName } from '../../../api/swarm/volume/volume-labels.ts'
 import { ShoalError } from '../../../base/errors.ts'
+import type { FeatureParts } from '../../../daemon/feature.ts'
 import type { NodeFeature } from '../../../daemon/node-feature.ts'
 import { admin, ruledRoute, type RuledRoute } from '../../../http/access/route-rules.ts'
 import { statHeader } from '../../../http/routes/container-files.ts'
@@ -11,14 +12,13 @@ import { forwardRequest } from '../../../http/server/forward-request.ts'
 import { readText } from '../../../http/server/json-body.ts'
 import { empty, json, type Reply } from '../../../http/server/reply.ts'
 import { route, type Route } from '../../../http/server/route.ts'
-import type { FeatureParts } from '../../../daemon/feature.ts'
 import type { StickyVolumesBackend } from '../api/sticky-volume-routes.ts'
 
 /** Copies files into and out of this node's volumes. */
 export const VOLUMES_NODE: NodeFeature = { routes: ({ engine }, guard) => nodeVolumeFileRoutes(engine, guard) }
 
 type Engine = Pick<LocalEngine, 'volumeArchives' | 'volumes'>
-type Parts = Pick<FeatureParts, 'control' | 'taskAccess'> & { readonly engine: Engine }
+type FileRouteDeps = Pick<FeatureParts, 'control' | 'taskAccess'> & { readonly engine: Engine }
 
 interface Operation {
   readonly method: 'HEAD' | 'GET' | 'PUT' | 'DELETE'
@@ -86,14 +86,17 @@ const OPERATIONS: readonly Operation[] = [
   },
 ]
 
-export function volumeFileRoutes(parts: Parts, sticky: Pick<StickyVolumesBackend, 'list'>): readonly RuledRoute[] {
+export function volumeFileRoutes(
+  deps: FileRouteDeps,
+  sticky: Pick<StickyVolumesBackend, 'list'>,
+): readonly RuledRoute[] {
   return OPERATIONS.map(({ method, path, action, run }) =>
     ruledRoute(method, path, admin(action), async request => {
       const { params, query, signal } = request
       const name = params.name ?? ''
-      const { nodeId, hostname } = await findHolder(parts, sticky, name, request)
-      const connection = (await parts.taskAccess.find({ nodeId }, signal))?.connection
-      if (connection === undefined) return run(parts.engine, name, request)
+      const { nodeId, hostname } = await findVolumeNode(deps, sticky, name, request)
+      const connection = (await deps.taskAccess.find({ nodeId }, signal))?.connection
+      if (connection === undefined) return run(deps.engine, name, request)
       const answer = await forwardRequest(connection, {
         method,
         path: `${path.replace('{name}', encodeURIComponent(name))}?${query.toString()}`,
@@ -110,7 +113,7 @@ export function volumeFileRoutes(parts: Parts, sticky: Pick<StickyVolumesBackend
   )
 }
 
-export function nodeVolumeFileRoutes(engine: Engine, guard: () => void): readonly Route[] {
+function nodeVolumeFileRoutes(engine: Engine, guard: () => void): readonly Route[] {
   return OPERATIONS.map(({ method, path, run }) =>
     route(method, path, async request => {
       guard()
@@ -120,8 +123,8 @@ export function nodeVolumeFileRoutes(engine: Engine, guard: () => void): readonl
 }
 
 /** The node of the parameter `node`, else the one that has the primary sticky volume of that name. */
-async function findHolder(
-  { control }: Parts,
+async function findVolumeNode(
+  { control }: FileRouteDeps,
   sticky: Pick<StickyVolumesBackend, 'list'>,
   name: string,
   { query, signal }: ApiRequest,

@@ -1,22 +1,22 @@
 import type { Duplex } from 'node:stream'
-import type { ContainerInspectResponse } from '../../../api/engine/engine-json.ts'
-import type { Task } from '../../../api/generated/objects.ts'
-import { STACK_LABEL } from '../../../api/swarm/stack.ts'
-import type { Clock } from '../../../base/clock.ts'
-import type { KeyedMutex } from '../../../base/async/keyed-mutex.ts'
-import type { Logger } from '../../../base/logger.ts'
-import type { Random } from '../../../base/random.ts'
-import type { RpcCallOptions, RpcMethod } from '../../../base/rpc.ts'
 import type { LocalEngine } from '../../../../agent/engine/local-engine.ts'
 import type { VolumeFiles } from '../../../../agent/engine/volume/volume-files.ts'
 import type { Kernel } from '../../../../agent/kernel/kernel.ts'
 import type { NodePort } from '../../../../agent/node-port/node-port.ts'
+import type { ContainerInspectResponse } from '../../../api/engine/engine-json.ts'
+import type { Task } from '../../../api/generated/objects.ts'
+import { STACK_LABEL } from '../../../api/swarm/stack.ts'
+import type { KeyedMutex } from '../../../base/async/keyed-mutex.ts'
+import type { Clock } from '../../../base/clock.ts'
+import type { Logger } from '../../../base/logger.ts'
+import type { Random } from '../../../base/random.ts'
+import type { RpcCallOptions, RpcMethod } from '../../../base/rpc.ts'
 
 const TASK_LABEL = 'com.docker.swarm.task.id'
 const SERVICE_LABEL = 'com.docker.swarm.service.name'
 
 /** The way to the leader, through the agent's session. */
-export interface VolumeLeader {
+interface LeaderClient {
   /** Retries while there is no session, up to the time limit. */
   call<Req, Res>(method: RpcMethod<Req, Res>, request: Req, options?: RpcCallOptions): Promise<Res>
   /** Fails at once without a session, and when it ends. */
@@ -37,14 +37,14 @@ export interface VolumeHost {
   readonly files: VolumeFiles
   readonly kernel: Kernel
   readonly monitorPath: string
-  readonly leader: VolumeLeader
+  readonly leader: LeaderClient
   readonly port: NodePort
   /** Runs a shell command in a container. @throws ShoalError `hook-failed` */
   readonly runHook: (containerId: string, command: string, signal: AbortSignal) => Promise<void>
   /** Pulls the task's image. @throws if this node could not start it */
   readonly prepareFor: (task: Task, signal: AbortSignal) => Promise<void>
   /** By container id. */
-  readonly freezeTurns: KeyedMutex
+  readonly freezeLocks: KeyedMutex
   readonly clock: Clock
   readonly random: Random
   readonly logger: Logger

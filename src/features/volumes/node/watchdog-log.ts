@@ -11,7 +11,7 @@ export function watchdogLog({ runFolder }: Pick<VolumeHost, 'runFolder'>): strin
   return join(runFolder, NAME)
 }
 
-export function reportWatchdogs({ runFolder, logger }: Pick<VolumeHost, 'runFolder' | 'logger'>): void {
+export function forwardWatchdogLog({ runFolder, logger }: Pick<VolumeHost, 'runFolder' | 'logger'>): void {
   const path = join(runFolder, NAME)
   if ((statSync(path, { throwIfNoEntry: false })?.size ?? 0) === 0) return
   const lines = new Set(readFileSync(path, 'utf8').trim().split('\n'))

@@ -1,13 +1,13 @@
 import type { VNode } from 'preact'
 import { useState } from 'preact/hooks'
-import type { BackupJson } from '../model.ts'
 import type { StickyVolumeJson } from '../../../api/engine/sticky-volume-json.ts'
 import { transferText, type VolumeSummary } from '../../../dashboard/model/volumes.ts'
 import { size } from '../../../dashboard/model/words.ts'
 import { linkTo, useDashboard } from '../../../dashboard/page/dashboard.ts'
 import { Button, Facts, Heading, Missing, More, Panel, Table, Unread, When } from '../../../dashboard/page/parts.tsx'
-import { request } from '../../../dashboard/page/session.ts'
 import { OwnProblems, ProblemList, Prose } from '../../../dashboard/page/problem-list.tsx'
+import { request } from '../../../dashboard/page/session.ts'
+import type { BackupJson } from '../model.ts'
 import { NextBackup, useVolumes, VolumeProblem, VolumeTags } from './volumes.tsx'
 
 const BACKUPS_MAX = 100

@@ -1,6 +1,5 @@
 import type { VNode } from 'preact'
 import { useState } from 'preact/hooks'
-import type { BackupStatusJson } from '../model.ts'
 import type { StickyVolumeList } from '../../../api/engine/sticky-volume-json.ts'
 import { transferText, volumeSummaries, type VolumeSummary } from '../../../dashboard/model/volumes.ts'
 import { counted, firstSentence, percent } from '../../../dashboard/model/words.ts'
@@ -14,6 +13,7 @@ import {
   ProblemList,
   Prose,
 } from '../../../dashboard/page/problem-list.tsx'
+import type { BackupStatusJson } from '../model.ts'
 
 const POLL_MS = 3_000
 const ROWS_MAX = 200

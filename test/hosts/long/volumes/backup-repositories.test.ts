@@ -16,10 +16,10 @@ import { join } from 'node:path'
 import { after, before, describe, test } from 'node:test'
 import { findBackups, findSnapshots } from '../../../../src/features/volumes/node/backup/backup-tags.ts'
 import { Restic, type ResticHost } from '../../../../src/features/volumes/node/backup/restic.ts'
-import { restoreBackup } from '../../../../src/features/volumes/node/backup/restore-backup.ts'
+import { restoreBackup } from '../../../../src/features/volumes/node/backup/repository.ts'
 import {
   saveBackup,
-  type BackupOrder,
+  type SaveBackupRequest,
   type SavedBackup,
 } from '../../../../src/features/volumes/node/backup/save-backup.ts'
 import { createLinuxKernel } from '../../../../agent/kernel/linux/linux-kernel.ts'
@@ -128,7 +128,7 @@ function testRepositories(program: string): void {
     return kind === 'folder' ? { RESTIC_REPOSITORY: join(root, folder) } : servers[kind].variables(folder)
   }
 
-  async function save(restic: Restic, folder: string, order: Partial<BackupOrder> = {}): Promise<SavedBackup> {
+  async function save(restic: Restic, folder: string, order: Partial<SaveBackupRequest> = {}): Promise<SavedBackup> {
     const labels = {
       hostname: 'a',
       clusterId: 'c1',

@@ -10,8 +10,8 @@ export const VOLUME_PLANTS: readonly Plant[] = [
       { file: 'agent/engine/volume/kept-volumes.ts', from: 'isMarked(name) {', to: 'isMarked(name) { return false;' },
       {
         file: 'src/features/volumes/manager/needed-data.ts',
-        from: 'isMounted(name) || standsIn(name)',
-        to: 'standsIn(name)',
+        from: 'isMounted(name) || isFallback(name)',
+        to: 'isFallback(name)',
       },
     ],
   },

@@ -1,5 +1,5 @@
-import type { Carrier, Receiver } from '../../../../src/features/volumes/node/transfer/carrier.ts'
-import type { ReplicaOptions } from '../../../../src/features/volumes/node/transfer/replica.ts'
+import type { Transport, Receiver } from '../../../../src/features/volumes/node/transfer/transport.ts'
+import type { TreeReceiverOptions } from '../../../../src/features/volumes/node/transfer/tree-receiver.ts'
 import { transferFailed } from '../../../../src/features/volumes/node/transfer/source.ts'
 import { dataEpoch } from '../../../../src/api/swarm/volume/data-epoch.ts'
 import { volumeName } from '../../../../src/api/swarm/volume/volume-labels.ts'
@@ -28,7 +28,7 @@ export interface Side {
 export type Offers = Map<string, Side & { readonly isMove: boolean }>
 
 /** Stands for rsync and its connections: takes the steps of LocalSource and Replica, and copies a content at once. */
-export function simCarrier(side: Side, offers: Offers): Carrier {
+export function simCarrier(side: Side, offers: Offers): Transport {
   return {
     require: async () => {},
     offer: async ({ purpose, signal }, { id }, onReady) => {
@@ -49,10 +49,10 @@ class SimReceiver implements Receiver {
   readonly progress = { pass: 1, bytes: 0, totalBytes: 0, bytesPerSecond: 0 }
   readonly #side: Side
   readonly #offers: Offers
-  readonly #options: Omit<ReplicaOptions, 'source'>
+  readonly #options: Omit<TreeReceiverOptions, 'source'>
   #sinceMs = 0
 
-  constructor(side: Side, offers: Offers, options: Omit<ReplicaOptions, 'source'>) {
+  constructor(side: Side, offers: Offers, options: Omit<TreeReceiverOptions, 'source'>) {
     this.#side = side
     this.#offers = offers
     this.#options = options

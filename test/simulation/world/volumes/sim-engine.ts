@@ -47,7 +47,7 @@ export class SimEngine {
     return [...this.#records.keys()]
   }
 
-  /** What the VolumeKeeper uses of an engine. */
+  /** What the VolumeManager uses of an engine. */
   get api(): Engine {
     const { host } = this.#daemon
     return partOf<Engine>({

@@ -1,7 +1,7 @@
 import type { Kernel } from '../../../../agent/kernel/kernel.ts'
 import type { VolumeFiles } from '../../../../agent/engine/volume/volume-files.ts'
 import type { VolumeHost } from '../../../../src/features/volumes/node/volume-host.ts'
-import { VolumeKeeper } from '../../../../src/features/volumes/node/volume-keeper.ts'
+import { VolumeManager } from '../../../../src/features/volumes/node/volume-manager.ts'
 import { ShoalError } from '../../../../src/base/errors.ts'
 import { KeyedMutex } from '../../../../src/base/async/keyed-mutex.ts'
 import type { SimRepository } from '../backups/sim-repository.ts'
@@ -28,7 +28,7 @@ export interface NodeEvents {
   readonly repository: SimRepository
 }
 
-/** A host's side of volumes: the real VolumeKeeper, with a simulated disk, engine, watchdog, rsync and restic. */
+/** A host's side of volumes: the real VolumeManager, with a simulated disk, engine, watchdog, rsync and restic. */
 export class VolumeNode {
   readonly disk: MemoryDisk
   readonly #host: Host
@@ -63,7 +63,7 @@ export class VolumeNode {
     const files = this.disk.filesFor(daemon.clock)
     const engine = new SimEngine(daemon, files)
     const carrier = simCarrier({ daemon, disk: this.disk, write: this.#events.write }, this.#offers)
-    const keeper = new VolumeKeeper(
+    const keeper = new VolumeManager(
       volumeHostOf(daemon, engine, files),
       this.#fence,
       carrier,

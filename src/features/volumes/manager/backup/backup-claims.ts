@@ -1,16 +1,16 @@
+import type { StoreView } from '../../../../../manager/store/object-store.ts'
 import { make } from '../../../../api/codec/codec.ts'
 import type { ClaimBackupResponse } from '../../../../api/generated/backups.ts'
-import { orReason } from '../../../../api/swarm/labels/label-values.ts'
 import type { Volume } from '../../../../api/generated/objects.ts'
-import { parseBackupSettings } from '../../../../api/swarm/volume/backup-settings.ts'
 import type { TransferProgress } from '../../../../api/generated/volumes.ts'
+import { orReason } from '../../../../api/swarm/labels/label-values.ts'
+import { parseBackupSettings } from '../../../../api/swarm/volume/backup-settings.ts'
 import { ShoalError } from '../../../../base/errors.ts'
-import type { StoreView } from '../../../../../manager/store/object-store.ts'
 import { liveTasksOf, nextTasksOf } from '../volume-group.ts'
-import { readSecret } from './repository-settings.ts'
+import { readSecret } from './backup-jobs.ts'
 
 /** What the leader knows of a job besides the store. */
-interface JobMemory {
+interface JobState {
   /** Settings that came with the request. They are never stored. */
   settings?: string
   /** The repository that the job is writing to. */
@@ -33,7 +33,7 @@ export function volumesOfJob(view: StoreView, jobId: string, nodeId: string): re
 
 /** Gives nodes the settings for their jobs, and lets one backup at a time write to a repository. */
 export class BackupClaims {
-  readonly #jobs = new Map<string, JobMemory>()
+  readonly #jobs = new Map<string, JobState>()
   /** Jobs whose transaction is under way, so that the store may not have them yet. */
   readonly #starting = new Set<string>()
 
@@ -54,8 +54,8 @@ export class BackupClaims {
     const { move, backups } = volumes[0]
     const restore = move?.id === jobId ? move.restore : undefined
     const secret = restore?.secret ?? backups?.job?.secret ?? ''
-    const memory = this.#jobs.get(jobId) ?? {}
-    const found = orReason(() => ({ settings: secret === '' ? memory.settings : readSecret(view, secret) }))
+    const state = this.#jobs.get(jobId) ?? {}
+    const found = orReason(() => ({ settings: secret === '' ? state.settings : readSecret(view, secret) }))
     if (typeof found === 'string') return make('ClaimBackupResponse', { error: found })
     const { settings } = found
     if (settings === undefined)
@@ -68,7 +68,7 @@ export class BackupClaims {
     const place = `${isFolder ? nodeId : ''} ${repository.replace(/\/+$/, '')}`
     if ([...this.#jobs].some(([id, other]) => id !== jobId && other.place === place))
       return make('ClaimBackupResponse', { isBusy: true })
-    this.#jobs.set(jobId, { ...memory, place })
+    this.#jobs.set(jobId, { ...state, place })
     const live = liveTasksOf(view, volumes)
     const tasks = live.length > 0 ? live : nextTasksOf(view, volumes)
     const last = backups?.job?.mayInit === true ? undefined : backups?.last
@@ -81,7 +81,7 @@ export class BackupClaims {
     })
   }
 
-  noteProgress(jobId: string, progress: TransferProgress): void {
+  recordProgress(jobId: string, progress: TransferProgress): void {
     this.#jobs.set(jobId, { ...this.#jobs.get(jobId), progress })
   }
 

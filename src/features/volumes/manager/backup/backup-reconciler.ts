@@ -1,13 +1,19 @@
-import { orReason } from '../../../../api/swarm/labels/label-values.ts'
-import type { Volume } from '../../../../api/generated/objects.ts'
-import { settingsOf } from '../../../../api/swarm/volume/volume-labels.ts'
 import { parseSchedule } from '../../../../../manager/schedule/cron-schedule.ts'
 import type { StoreChange, StoreView } from '../../../../../manager/store/object-store.ts'
 import type { Decision, Reconciler } from '../../../../../manager/store/reconciler.ts'
+import type { Volume } from '../../../../api/generated/objects.ts'
+import { orReason } from '../../../../api/swarm/labels/label-values.ts'
+import { settingsOf } from '../../../../api/swarm/volume/volume-labels.ts'
 import { groupsOf, nextTasksOf, volumesOfNode, type VolumeGroup } from '../volume-group.ts'
 import { VolumePlan } from '../volume-plan.ts'
-import { backupsOf, beginBackup, failBackup, peersOf, whyNoBackup } from './backup-records.ts'
-import { secretOfLabel } from './repository-settings.ts'
+import {
+  backupsOf,
+  beginBackup,
+  failBackup,
+  secretOfLabel,
+  volumesBackedUpWith,
+  whyCannotBackUp,
+} from './backup-jobs.ts'
 
 /** Starts scheduled backups, and ends those that cannot finish. Key: the id of the volumes' node. */
 export class BackupReconciler implements Reconciler {
@@ -25,40 +31,40 @@ export class BackupReconciler implements Reconciler {
   keysOf(change: StoreChange): Iterable<string> {
     if (change.kind === 'volume') return [change.object.nodeId]
     if (change.kind !== 'node') return []
-    const isNews = change.action === 'remove' || change.object.status?.state !== change.old?.status?.state
-    return isNews ? [change.object.id] : []
+    const hasStateChanged = change.action === 'remove' || change.object.status?.state !== change.old?.status?.state
+    return hasStateChanged ? [change.object.id] : []
   }
 
   decide(view: StoreView, nodeId: string, nowMs: number): Decision {
     const plan = new VolumePlan(view, nodeId, nowMs, this.#createId)
-    for (const group of groupsOf(view, volumesOfNode(view, nodeId))) tendGroup(plan, group)
+    for (const group of groupsOf(view, volumesOfNode(view, nodeId))) reconcileGroup(plan, group)
     return plan.decision()
   }
 }
 
-function tendGroup(plan: VolumePlan, group: VolumeGroup): void {
+function reconcileGroup(plan: VolumePlan, group: VolumeGroup): void {
   const { nowMs } = plan
   const changed = group.filter(volume => backupsOf(volume).schedule !== settingsOf(volume).backup.schedule)
-  if (changed.length > 0) return plan.update(changed, volume => scheduled(volume, nowMs))
+  if (changed.length > 0) return plan.update(changed, volume => withNextRun(volume, nowMs))
   const running = group.filter(({ backups }) => backups?.job !== undefined)
   if (running.length > 0) {
-    const why = whyNoBackup(running, plan.node)
+    const why = whyCannotBackUp(running, plan.node)
     if (why !== undefined) plan.update(running, volume => failBackup(volume, why, nowMs))
     return
   }
   // A time that was missed is made up for once, however late: an old backup is worse than one at a busy hour.
   const due = group.find(({ hasData, backups }) => hasData && backups?.nextAtMs && !plan.waitsUntil(backups.nextAtMs))
   if (due === undefined || group.some(({ move }) => move !== undefined)) return
-  const peers = peersOf(group, due)
+  const peers = volumesBackedUpWith(group, due)
   // The data of a removed service no longer changes, and its retention would drop the backups that differ.
-  if (nextTasksOf(plan.view, peers).length === 0) return plan.update(peers, volume => scheduled(volume, nowMs))
+  if (nextTasksOf(plan.view, peers).length === 0) return plan.update(peers, volume => withNextRun(volume, nowMs))
   const { keep } = settingsOf(due).backup
   const job = { id: plan.createId(), secret: secretOfLabel(plan.view, due), keep, mayInit: false, isScheduled: true }
-  plan.update(peers, volume => beginBackup(scheduled(volume, nowMs), job))
+  plan.update(peers, volume => beginBackup(withNextRun(volume, nowMs), job))
 }
 
 /** The record with the next time of its schedule. */
-function scheduled(volume: Volume, nowMs: number): Volume {
+function withNextRun(volume: Volume, nowMs: number): Volume {
   const { schedule } = settingsOf(volume).backup
   const nextAtMs = schedule === '' ? 0 : orReason(() => parseSchedule(schedule)(nowMs))
   return {

@@ -1,15 +1,15 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
+import { NO_INVENTORIES } from '../../../../../manager/store/volume-inventories.ts'
+import { serviceDraft, TaskWorld } from '../../../../../test/support/task-world.ts'
 import { make, type Draft } from '../../../../api/codec/codec.ts'
 import type { Backup, RestoreRequest, RestoreResponse } from '../../../../api/generated/backups.ts'
-import { CAPABILITY } from '../../../../api/swarm/capability.ts'
 import type { StoreObject, VolumeBackups } from '../../../../api/generated/objects.ts'
+import { CAPABILITY } from '../../../../api/swarm/capability.ts'
 import { FakeClock } from '../../../../platform/clock/fake-clock.ts'
 import { SeededRandom } from '../../../../platform/clock/seeded-random.ts'
 import { MemoryLogger } from '../../../../platform/log/memory-logger.ts'
-import { serviceDraft, TaskWorld } from '../../../../../test/support/task-world.ts'
 import { BackupReconciler } from './backup-reconciler.ts'
-import { NO_INVENTORIES } from '../../../../../manager/store/volume-inventories.ts'
 import { BackupService } from './backup-service.ts'
 
 const MINUTE_MS = 60_000

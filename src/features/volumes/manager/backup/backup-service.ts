@@ -1,4 +1,11 @@
+import { hostOf } from '../../../../../manager/scheduler/found-data.ts'
+import { findObject } from '../../../../../manager/store/find-object.ts'
+import { followStore } from '../../../../../manager/store/follow-store.ts'
+import type { StoreView } from '../../../../../manager/store/object-store.ts'
 import type {
+  AnswerSearchRequest,
+  Backup,
+  BackupSearch,
   BackupStatusResponse,
   CancelBackupRequest,
   ClaimBackupResponse,
@@ -10,26 +17,33 @@ import type {
   StartBackupRequest,
   StartBackupResponse,
 } from '../../../../api/generated/backups.ts'
+import type { Node } from '../../../../api/generated/objects.ts'
+import { supports, versionNeeded } from '../../../../api/swarm/capability.ts'
 import { orReason } from '../../../../api/swarm/labels/label-values.ts'
 import { withoutKeys } from '../../../../api/swarm/volume/transfer-keys.ts'
 import { volumeName } from '../../../../api/swarm/volume/volume-labels.ts'
-import type { RpcContext } from '../../../../base/rpc.ts'
+import { abortable } from '../../../../base/async/abort.ts'
+import { createLatch } from '../../../../base/async/latch.ts'
 import { TaskGroup } from '../../../../base/async/task-group.ts'
-import { findObject } from '../../../../../manager/store/find-object.ts'
-import { followStore } from '../../../../../manager/store/follow-store.ts'
-import type { StoreView } from '../../../../../manager/store/object-store.ts'
-import { hostOf } from '../../../../../manager/scheduler/found-data.ts'
+import type { Clock } from '../../../../base/clock.ts'
+import { ERROR_KINDS, ShoalError } from '../../../../base/errors.ts'
+import type { RpcContext } from '../../../../base/rpc.ts'
 import { lookUpVolume } from '../find-volume.ts'
-import type { MoveContext } from '../move-volume.ts'
+import type { RequestContext } from '../move-volume.ts'
 import { beginMove, newTransfer } from '../transfers.ts'
-import type { VolumeServiceParts } from '../volume-service.ts'
+import type { VolumeServiceDeps } from '../volume-service.ts'
 import { BackupClaims, volumesOfJob } from './backup-claims.ts'
+import {
+  cancelBackup,
+  completeBackup,
+  failBackup,
+  readSecret,
+  resolveRepository,
+  secretOfLabel,
+  startBackup,
+} from './backup-jobs.ts'
 import { BackupReconciler } from './backup-reconciler.ts'
-import { completeBackup, failBackup } from './backup-records.ts'
-import { BackupSearches } from './backup-searches.ts'
 import { chooseBackup, findTarget, restoreWarnings, volumesToRestore } from './plan-restore.ts'
-import { readSecret, resolveRepository, secretOfLabel } from './repository-settings.ts'
-import { cancelBackup, startBackup } from './start-backup.ts'
 
 type Caller = Pick<RpcContext, 'identity' | 'signal'>
 
@@ -37,27 +51,27 @@ type Caller = Pick<RpcContext, 'identity' | 'signal'>
 export class BackupService implements AsyncDisposable {
   readonly reconciler: BackupReconciler
   readonly searches: BackupSearches
-  readonly #parts: VolumeServiceParts
-  readonly #context: () => MoveContext
+  readonly #deps: VolumeServiceDeps
+  readonly #context: () => RequestContext
   readonly #group: TaskGroup
   readonly #claims = new BackupClaims()
 
-  constructor(parts: VolumeServiceParts, context: () => MoveContext) {
-    this.#parts = parts
+  constructor(deps: VolumeServiceDeps, context: () => RequestContext) {
+    this.#deps = deps
     this.#context = context
-    this.#group = new TaskGroup(parts.logger)
+    this.#group = new TaskGroup(deps.logger)
     this.reconciler = new BackupReconciler(context().createId)
-    this.searches = new BackupSearches(parts.clock)
+    this.searches = new BackupSearches(deps.clock)
   }
 
   start(): void {
     this.#group.run('follow the backups', signal =>
       followStore(
-        this.#parts,
+        this.#deps,
         ({ changes }) => {
           // The commit's own view may be older than a job that has just begun.
           if (changes === 'all' || changes.some(({ kind }) => kind === 'volume'))
-            this.#claims.forgetEnded(this.#parts.store.view())
+            this.#claims.forgetEnded(this.#deps.store.view())
         },
         signal,
       ),
@@ -77,35 +91,35 @@ export class BackupService implements AsyncDisposable {
     const context = this.#context()
     const jobId = context.createId()
     await this.#claims.withSettings(jobId, request.repository?.settings ?? '', () =>
-      this.#parts.store.update(tx => startBackup(tx, jobId, request, context), signal),
+      this.#deps.store.update(tx => startBackup(tx, jobId, request, context), signal),
     )
     return { jobId }
   }
 
   async cancel(request: CancelBackupRequest, { signal }: Caller): Promise<void> {
-    await this.#parts.store.update(tx => cancelBackup(tx, request, this.#context()), signal)
+    await this.#deps.store.update(tx => cancelBackup(tx, request, this.#context()), signal)
   }
 
   async find(request: FindBackupsRequest, caller: Caller): Promise<FindBackupsResponse> {
-    const view = this.#parts.store.view()
+    const view = this.#deps.store.view()
     const context = this.#context()
     const volume = request.name === '' ? undefined : lookUpVolume(view, request.name, request.from, context)
     const { settings } = resolveRepository(view, request.repository, volume)
-    const own = view.get('node', volume?.nodeId ?? '')
-    const isOwnUp = own !== undefined && own.status?.state !== 'down'
-    const node = findObject(view, 'node', request.node || (isOwnUp ? own.id : nodeIdOf(caller)))
+    const owner = view.get('node', volume?.nodeId ?? '')
+    const isOwnerUp = owner !== undefined && owner.status?.state !== 'down'
+    const node = findObject(view, 'node', request.node || (isOwnerUp ? owner.id : nodeIdOf(caller)))
     const search = { id: context.createId(), settings, volume: request.name, backupId: '' }
-    return { backups: await this.searches.ask(node, search, this.signalOf(caller)) }
+    return { backups: await this.searches.search(node, search, this.signalOf(caller)) }
   }
 
   /** Reads the repository first, so that a wrong passphrase or name changes nothing. */
   async restore(request: RestoreRequest, caller: Caller): Promise<RestoreResponse> {
-    const { store } = this.#parts
+    const { store } = this.#deps
     const first = findTarget(store.view(), request, nodeIdOf(caller), this.#context())
     const { secret, settings } = resolveRepository(store.view(), request.repository, first.volume)
     const source = request.source || request.name
     const search = { id: this.#context().createId(), settings, volume: source, backupId: request.backupId }
-    const found = await this.searches.ask(first.node, search, this.signalOf(caller))
+    const found = await this.searches.search(first.node, search, this.signalOf(caller))
     const backup = chooseBackup(found, request, first.volume)
     const warnings = restoreWarnings(store.view(), found, backup)
     const context = this.#context()
@@ -134,7 +148,7 @@ export class BackupService implements AsyncDisposable {
   }
 
   status(): BackupStatusResponse {
-    const view = this.#parts.store.view()
+    const view = this.#deps.store.view()
     const volumes = view.list('volume').map(volume => {
       const secret = secretOfLabel(view, volume)
       const read = secret === '' ? {} : orReason(() => ({ settings: readSecret(view, secret) }))
@@ -149,14 +163,14 @@ export class BackupService implements AsyncDisposable {
   }
 
   claim(jobId: string, caller: Caller): ClaimBackupResponse {
-    return this.#claims.claim(this.#parts.store.view(), jobId, nodeIdOf(caller))
+    return this.#claims.claim(this.#deps.store.view(), jobId, nodeIdOf(caller))
   }
 
   async report({ jobId, progress, result, error }: ReportBackupRequest, caller: Caller): Promise<void> {
-    const { store, clock, logger } = this.#parts
+    const { store, clock, logger } = this.#deps
     const nodeId = nodeIdOf(caller)
     const names = volumesOfJob(store.view(), jobId, nodeId).map(volumeName)
-    if (progress !== undefined) return this.#claims.noteProgress(jobId, progress)
+    if (progress !== undefined) return this.#claims.recordProgress(jobId, progress)
     const nowMs = clock.nowMs()
     await store.update(tx => {
       for (const volume of volumesOfJob(tx, jobId, nodeId).filter(({ backups }) => backups?.job?.id === jobId))
@@ -171,4 +185,78 @@ export class BackupService implements AsyncDisposable {
 
 export function nodeIdOf({ identity }: Caller): string {
   return identity?.nodeId ?? ''
+}
+
+const SEARCHES_MAX = 16
+/** Longer than a node waits for a silent repository. */
+const SEARCH_TIMEOUT_MS = 150_000
+
+interface PendingSearch {
+  readonly nodeId: string
+  readonly search: BackupSearch
+  readonly settle: (answer: AnswerSearchRequest) => void
+}
+
+/** Lets nodes list repositories for users who wait: a folder, a network path or restic may exist only there. */
+class BackupSearches {
+  readonly #clock: Clock
+  readonly #pending = new Map<string, PendingSearch>()
+  readonly #watchers = new Set<{ readonly nodeId: string; wake: () => void }>()
+
+  constructor(clock: Clock) {
+    this.#clock = clock
+  }
+
+  /** @throws the node's error, or ShoalError `backup-refused` */
+  async search(node: Node, search: BackupSearch, signal: AbortSignal): Promise<readonly Backup[]> {
+    const refused = (why: string): ShoalError =>
+      new ShoalError('failed-precondition', 'backup-refused', `node ${hostOf(node)} cannot read the repository: ${why}`)
+    if (node.status?.state === 'down') throw refused('it is down; name another one with --node')
+    if (!supports(node, 'sticky-volumes')) throw refused(`it needs ${versionNeeded('sticky-volumes')} for backups`)
+    if (this.#pending.size >= SEARCHES_MAX) throw refused('too many listings are under way; try again')
+    let settle = (_: AnswerSearchRequest | undefined): void => {}
+    const settled = new Promise<AnswerSearchRequest | undefined>(resolve => {
+      settle = resolve
+    })
+    const timer = this.#clock.after(SEARCH_TIMEOUT_MS, () => settle(undefined))
+    this.#pending.set(search.id, { nodeId: node.id, search, settle })
+    for (const watcher of this.#watchers) if (watcher.nodeId === node.id) watcher.wake()
+    try {
+      const answer = await abortable(settled, signal)
+      if (answer === undefined) throw refused(`no answer within ${SEARCH_TIMEOUT_MS / 1000} s`)
+      const { error, backups } = answer
+      if (error === undefined) return backups
+      const kind = ERROR_KINDS.find(each => each === error.kind) ?? 'unknown'
+      throw new ShoalError(kind, error.code, `${error.message} (on node ${hostOf(node)})`)
+    } finally {
+      timer.cancel()
+      this.#pending.delete(search.id)
+    }
+  }
+
+  /** Yields each search for the node once. */
+  async *watch(nodeId: string, signal: AbortSignal): AsyncIterable<BackupSearch> {
+    const watcher = { nodeId, wake: (): void => {} }
+    const sent = new WeakSet<PendingSearch>()
+    this.#watchers.add(watcher)
+    try {
+      for (;;) {
+        const changed = createLatch()
+        watcher.wake = changed.open
+        for (const pending of this.#pending.values()) {
+          if (pending.nodeId !== nodeId || sent.has(pending)) continue
+          sent.add(pending)
+          yield pending.search
+        }
+        await abortable(changed.opened, signal)
+      }
+    } finally {
+      this.#watchers.delete(watcher)
+    }
+  }
+
+  answer(nodeId: string, answer: AnswerSearchRequest): void {
+    const pending = this.#pending.get(answer.id)
+    if (pending?.nodeId === nodeId) pending.settle(answer)
+  }
 }

@@ -1,19 +1,19 @@
+import { hostOf } from '../../../../../manager/scheduler/found-data.ts'
+import { findObject } from '../../../../../manager/store/find-object.ts'
+import type { StoreView } from '../../../../../manager/store/object-store.ts'
+import { areVolumesKept, newVolume } from '../../../../../manager/store/volume-records.ts'
 import type { Backup, RestoreRequest } from '../../../../api/generated/backups.ts'
 import type { Node, Volume } from '../../../../api/generated/objects.ts'
 import { isVolumeName, volumeName } from '../../../../api/swarm/volume/volume-labels.ts'
 import { timeText } from '../../../../api/swarm/volume/volume-state.ts'
 import { ShoalError } from '../../../../base/errors.ts'
-import { findObject } from '../../../../../manager/store/find-object.ts'
-import type { StoreView } from '../../../../../manager/store/object-store.ts'
-import { areVolumesKept, newVolume } from '../../../../../manager/store/volume-records.ts'
-import { hostOf } from '../../../../../manager/scheduler/found-data.ts'
-import { Targets } from '../choose-target.ts'
+import { TargetSelector } from '../choose-target.ts'
+import { fencedAtMs } from '../failover.ts'
 import { findNode, lookUpVolume } from '../find-volume.ts'
-import type { MoveContext } from '../move-volume.ts'
-import { fencedAtMs } from '../take-over.ts'
+import type { RequestContext } from '../move-volume.ts'
 import { groupOf, liveTasksOf } from '../volume-group.ts'
 
-export interface RestoreTarget {
+interface RestoreTarget {
   /** Undefined: it does not exist. A plain volume has a record that is not stored yet. */
   readonly volume: Volume | undefined
   readonly node: Node
@@ -24,24 +24,24 @@ export function findTarget(
   view: StoreView,
   request: RestoreRequest,
   callerId: string,
-  context: MoveContext,
+  context: RequestContext,
 ): RestoreTarget {
   const { name } = request
   if (!isVolumeName(name)) throw refused(name, 'that is not a valid name for a volume')
   if (!areVolumesKept(view)) throw refused(name, 'upgrade all managers first: some do not know volumes')
   const volume = lookUpVolume(view, name, request.from, context)
-  const asked = request.node === '' ? undefined : findNode(view, request.node)
+  const requested = request.node === '' ? undefined : findNode(view, request.node)
   if (volume === undefined) {
     if (request.from !== '') throw refused(name, `node ${request.from} has no such volume; --node creates one`)
     if (context.inventories.isForeign(name)) throw refused(name, 'it has a driver or options; choose another name')
-    return { volume, node: asked ?? findObject(view, 'node', callerId) }
+    return { volume, node: requested ?? findObject(view, 'node', callerId) }
   }
   const group = groupOf(view, volume)
   if (group.some(({ move }) => move !== undefined))
     throw refused(name, `it is being moved or restored; \`shoal volume move ${name} --cancel\` ends that`)
   const own = view.get('node', volume.nodeId)
   if (own !== undefined && own.status?.state !== 'down') {
-    if (asked !== undefined && asked.id !== own.id)
+    if (requested !== undefined && requested.id !== own.id)
       throw refused(
         name,
         `it is on node ${hostOf(own)}; restore it there and move it, or restore it under another name`,
@@ -54,9 +54,11 @@ export function findTarget(
       name,
       `node ${hostOf(own)} may only be cut off, and still write to it; make sure that it is off, then add --force`,
     )
-  const targets = new Targets(view)
-  const node = asked === undefined ? targets.choose(group, 'move') : (targets.whyNot(group, asked, 'move') ?? asked)
-  if (typeof node === 'string') throw refused(name, asked === undefined ? node : `node ${hostOf(asked)}: ${node}`)
+  const targets = new TargetSelector(view)
+  const node =
+    requested === undefined ? targets.choose(group, 'move') : (targets.whyNot(group, requested, 'move') ?? requested)
+  if (typeof node === 'string')
+    throw refused(name, requested === undefined ? node : `node ${hostOf(requested)}: ${node}`)
   return { volume, node }
 }
 
@@ -109,7 +111,7 @@ export function volumesToRestore(
   request: RestoreRequest,
   { volume, node }: RestoreTarget,
   backup: Backup,
-  context: MoveContext,
+  context: RequestContext,
 ): readonly Volume[] {
   const isAlone = request.only || (request.source !== '' && request.source !== request.name)
   const others = isAlone ? [] : backup.volumes.filter(name => name !== request.name)

@@ -1,21 +1,83 @@
 import { make } from '../../../../api/codec/codec.ts'
+import type {
+  AnswerSearchRequest,
+  BackupSearch,
+  ClaimBackupResponse,
+  ReportBackupRequest,
+} from '../../../../api/generated/backups.ts'
 import { BACKUP_NODE_RPC, VOLUME_NODE_RPC } from '../../../../api/generated/methods.ts'
-import type { ClaimBackupResponse, ReportBackupRequest } from '../../../../api/generated/backups.ts'
 import type { BackupJob, Volume, VolumeTransfer } from '../../../../api/generated/objects.ts'
-import { volumeName } from '../../../../api/swarm/volume/volume-labels.ts'
 import type { TransferStep } from '../../../../api/generated/volumes.ts'
+import { volumeName } from '../../../../api/swarm/volume/volume-labels.ts'
+import { TaskGroup } from '../../../../base/async/task-group.ts'
 import type { Clock } from '../../../../base/clock.ts'
-import { messageOf, ShoalError } from '../../../../base/errors.ts'
+import { hasCode, messageOf, ShoalError } from '../../../../base/errors.ts'
 import type { RpcCallOptions, RpcMethod } from '../../../../base/rpc.ts'
 import { sha256Hex } from '../../../../system/sha256.ts'
-import type { VolumeWriter } from '../volume-host.ts'
-import type { LatestVolumes, TakeSnapshot, TreeFolders, VolumeJob } from '../volume-job.ts'
+import type { FindJobs, LatestVolumes, TakeSnapshot, TreeFolders, VolumeJob } from '../job-runner.ts'
+import { writersOf, type VolumeHost, type VolumeWriter } from '../volume-host.ts'
 import type { OpenRepository } from './repository.ts'
+import { resticFailed } from './restic-errors.ts'
 import type { BackupSource } from './save-backup.ts'
 
-const ASK_AGAIN_MS = 2_000
+/** So many of the newest backups fit one message. */
+const BACKUPS_MAX = 2_000
+const RECONNECT_MS = 1_000
+/** While the leader is of an older build. */
+const RECONNECT_OLD_LEADER_MS = 10_000
 
-export interface BackupJobParts {
+export function backupJobs(
+  host: VolumeHost,
+  open: OpenRepository,
+  trees: TreeFolders,
+  takeSnapshot: TakeSnapshot,
+): FindJobs {
+  const deps: BackupJobDeps = {
+    nodeId: host.nodeId,
+    clock: host.clock,
+    open,
+    trees,
+    takeSnapshot,
+    writersOf: names => writersOf(host, names),
+    call: (method, request, options) => host.leader.call(method, request, options),
+  }
+  return volumes => findBackupJobs(deps, volumes)
+}
+
+/** Lists repositories for the leader, until `signal` aborts. The leader limits how many are listed at once. */
+export async function serveBackupSearches(host: VolumeHost, open: OpenRepository, signal: AbortSignal): Promise<void> {
+  await using group = new TaskGroup(host.logger)
+  for (;;) {
+    let pauseMs = RECONNECT_MS
+    try {
+      for await (const search of host.leader.stream(BACKUP_NODE_RPC.watchSearches, {}, signal))
+        group.run('list backups', async life => {
+          await host.leader.call(BACKUP_NODE_RPC.answerSearch, await runSearch(open, search, life), { signal: life })
+        })
+    } catch (error) {
+      if (hasCode(error, 'no-such-method')) pauseMs = RECONNECT_OLD_LEADER_MS
+    }
+    await host.clock.sleep(pauseMs, signal)
+  }
+}
+
+async function runSearch(
+  open: OpenRepository,
+  search: BackupSearch,
+  signal: AbortSignal,
+): Promise<AnswerSearchRequest> {
+  try {
+    return { id: search.id, backups: (await open(search.settings).find(search, signal)).slice(-BACKUPS_MAX) }
+  } catch (error) {
+    signal.throwIfAborted()
+    const { kind, code, message } = error instanceof ShoalError ? error : resticFailed(messageOf(error))
+    return { id: search.id, backups: [], error: { kind, code, message } }
+  }
+}
+
+const RETRY_INTERVAL_MS = 2_000
+
+interface BackupJobDeps {
   readonly nodeId: string
   readonly clock: Clock
   readonly open: OpenRepository
@@ -26,17 +88,17 @@ export interface BackupJobParts {
 }
 
 /** The backups and restores that the volumes ask of this node. */
-export function findBackupJobs(parts: BackupJobParts, volumes: readonly Volume[]): readonly VolumeJob[] {
+function findBackupJobs(deps: BackupJobDeps, volumes: readonly Volume[]): readonly VolumeJob[] {
   const jobs = new Map<string, VolumeJob>()
   for (const { nodeId, backups, move } of volumes) {
     const job = backups?.job
-    if (job !== undefined && nodeId === parts.nodeId) {
+    if (job !== undefined && nodeId === deps.nodeId) {
       const members = volumes.filter(volume => volume.backups?.job?.id === job.id)
-      jobs.set(job.id, { id: `backup/${job.id}`, run: signal => backUp(parts, job, members, signal) })
+      jobs.set(job.id, { id: `backup/${job.id}`, run: signal => backUp(deps, job, members, signal) })
     }
-    if (move?.restore !== undefined && move.toNodeId === parts.nodeId) {
+    if (move?.restore !== undefined && move.toNodeId === deps.nodeId) {
       const names = volumes.filter(volume => volume.move?.id === move.id).map(volumeName)
-      const run: VolumeJob['run'] = (signal, latest) => restore(parts, move, names, latest, signal)
+      const run: VolumeJob['run'] = (signal, latest) => restore(deps, move, names, latest, signal)
       jobs.set(move.id, { id: `restore/${move.id}`, trees: [move.id], run })
     }
   }
@@ -44,7 +106,7 @@ export function findBackupJobs(parts: BackupJobParts, volumes: readonly Volume[]
 }
 
 async function backUp(
-  parts: BackupJobParts,
+  deps: BackupJobDeps,
   job: BackupJob,
   volumes: readonly Volume[],
   signal: AbortSignal,
@@ -62,10 +124,10 @@ async function backUp(
       isReporting = false
     }
     const progress = make('TransferProgress', { bytes, totalBytes })
-    parts.call(BACKUP_NODE_RPC.report, request({ progress }), { signal }).then(done, done)
+    deps.call(BACKUP_NODE_RPC.report, request({ progress }), { signal }).then(done, done)
   }
   const takeSource = async (): Promise<BackupSource> => {
-    const snapshot = await parts.takeSnapshot(volumes, signal)
+    const snapshot = await deps.takeSnapshot(volumes, signal)
     return {
       volumes: new Map(volumes.map(volume => [volumeName(volume), snapshot.paths.get(volume.id) ?? ''])),
       atMs: snapshot.atMs,
@@ -74,9 +136,9 @@ async function backUp(
   }
   let outcome: Partial<ReportBackupRequest>
   try {
-    const { settings, clusterId, services, images, expectsRepository } = await claim(parts, job.id, signal)
+    const { settings, clusterId, services, images, expectsRepository } = await claim(deps, job.id, signal)
     onProgress(0, 0)
-    const repository = parts.open(settings)
+    const repository = deps.open(settings)
     const volumeIds = volumes.map(({ id }) => id).sort()
     const series = sha256Hex(volumeIds.join()).slice(0, 12)
     const labels = { hostname: volumes[0]?.hostname ?? '', clusterId, series, volumeIds, services, images }
@@ -86,27 +148,32 @@ async function backUp(
     signal.throwIfAborted()
     outcome = { error: messageOf(error) }
   }
-  await insist(parts, BACKUP_NODE_RPC.report, request(outcome), signal)
+  await callWithRetry(deps, BACKUP_NODE_RPC.report, request(outcome), signal)
 }
 
 async function restore(
-  parts: BackupJobParts,
+  deps: BackupJobDeps,
   move: VolumeTransfer,
   names: readonly string[],
   latest: LatestVolumes,
   signal: AbortSignal,
 ): Promise<void> {
   const report = (step: TransferStep, error = ''): Promise<unknown> =>
-    insist(parts, VOLUME_NODE_RPC.report, make('ReportTransferRequest', { transferId: move.id, step, error }), signal)
+    callWithRetry(
+      deps,
+      VOLUME_NODE_RPC.report,
+      make('ReportTransferRequest', { transferId: move.id, step, error }),
+      signal,
+    )
   try {
     // In a later phase the daemon has restarted, and the trees are complete.
     if (move.phase === 'copying') {
-      refuseWriters((await parts.writersOf(names)).filter(({ service }) => service === ''))
-      await fillTrees(parts, move, signal)
+      refuseWriters((await deps.writersOf(names)).filter(({ service }) => service === ''))
+      await restoreIntoTrees(deps, move, signal)
       await report('synced')
     }
     await latest.until(all => all.find(each => each.move?.id === move.id && each.move.phase === 'finishing'), signal)
-    refuseWriters(await parts.writersOf(names))
+    refuseWriters(await deps.writersOf(names))
   } catch (error) {
     signal.throwIfAborted()
     await report('failed', messageOf(error))
@@ -125,31 +192,31 @@ function refuseWriters([writer]: readonly VolumeWriter[]): void {
   throw new ShoalError('failed-precondition', 'restore-refused', `${remedy} first`)
 }
 
-async function fillTrees(parts: BackupJobParts, move: VolumeTransfer, signal: AbortSignal): Promise<void> {
+async function restoreIntoTrees(deps: BackupJobDeps, move: VolumeTransfer, signal: AbortSignal): Promise<void> {
   const { backupId = '', names = {} } = move.restore ?? {}
-  const { settings } = await claim(parts, move.id, signal)
-  const repository = parts.open(settings)
+  const { settings } = await claim(deps, move.id, signal)
+  const repository = deps.open(settings)
   const [backup] = await repository.find({ volume: '', backupId }, signal)
   if (backup === undefined || !Object.values(names).every(name => backup.volumes.includes(name)))
     throw new ShoalError('not-found', 'no-such-backup', `the repository no longer has backup ${backupId.slice(0, 8)}`)
   const folders = new Map<string, string>()
-  for (const [id, name] of Object.entries(names)) folders.set(name, await parts.trees.open(id, move.id))
+  for (const [id, name] of Object.entries(names)) folders.set(name, await deps.trees.open(id, move.id))
   await repository.restore(backup, folders, signal)
-  for (const id of Object.keys(names)) await parts.trees.complete(id, move.id)
+  for (const id of Object.keys(names)) await deps.trees.complete(id, move.id)
 }
 
 /** Waits for the job's turn at its repository. */
-async function claim(parts: BackupJobParts, jobId: string, signal: AbortSignal): Promise<ClaimBackupResponse> {
-  for (; ; await parts.clock.sleep(ASK_AGAIN_MS, signal)) {
-    const answer = await insist(parts, BACKUP_NODE_RPC.claim, { jobId }, signal)
+async function claim(deps: BackupJobDeps, jobId: string, signal: AbortSignal): Promise<ClaimBackupResponse> {
+  for (; ; await deps.clock.sleep(RETRY_INTERVAL_MS, signal)) {
+    const answer = await callWithRetry(deps, BACKUP_NODE_RPC.claim, { jobId }, signal)
     if (answer.error !== '') throw new ShoalError('failed-precondition', 'backup-refused', answer.error)
     if (!answer.isBusy) return answer
   }
 }
 
 /** Calls the leader until it answers. A job that is over there is aborted here. */
-async function insist<Req, Res>(
-  { call, clock }: BackupJobParts,
+async function callWithRetry<Req, Res>(
+  { call, clock }: BackupJobDeps,
   method: RpcMethod<Req, Res>,
   request: Req,
   signal: AbortSignal,
@@ -158,7 +225,7 @@ async function insist<Req, Res>(
     try {
       return await call(method, request, { signal })
     } catch {
-      await clock.sleep(ASK_AGAIN_MS, signal)
+      await clock.sleep(RETRY_INTERVAL_MS, signal)
     }
   }
 }

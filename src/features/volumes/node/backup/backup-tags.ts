@@ -5,15 +5,15 @@ import type { Restic } from './restic.ts'
  * restic also saves a snapshot that lacks files, so a backup counts only once this tag has replaced the other
  * (D-1350).
  */
-export const COMPLETE = 'complete'
-export const INCOMPLETE = 'incomplete'
+export const COMPLETE_TAG = 'complete'
+export const INCOMPLETE_TAG = 'incomplete'
 /** Tag of a receipt: an empty snapshot that says that another one is complete, until that can be tagged (D-1352). */
-export const CONFIRMS = 'confirms='
+export const CONFIRMS_TAG = 'confirms='
 /** Names in tags become paths and patterns. */
 const VOLUME_NAME = /^[a-zA-Z0-9][\w.-]*$/
 
 /** A snapshot as `restic snapshots --json` prints it. */
-export interface Snapshot {
+interface Snapshot {
   readonly id: string
   /** Its id before the tags were changed. */
   readonly original?: string
@@ -36,7 +36,7 @@ export function tagsOf(backup: Omit<Backup, 'id' | 'atMs' | 'hostname'>): readon
   ]
 }
 
-export function backupOf({ id, time, hostname = '', tags = [] }: Snapshot): Backup {
+function backupOf({ id, time, hostname = '', tags = [] }: Snapshot): Backup {
   const values = (key: string): string[] =>
     tags.filter(tag => tag.startsWith(`${key}=`)).map(tag => tag.slice(key.length + 1))
   return {
@@ -69,7 +69,7 @@ export async function findSnapshots(
 /** Snapshots that are complete by a receipt, and not yet by their tag. */
 export function confirmedSnapshots(snapshots: readonly Snapshot[]): readonly Snapshot[] {
   const ids = snapshots.flatMap(each => confirmedBy(each) ?? [])
-  return snapshots.filter(({ id, tags }) => tags?.includes(INCOMPLETE) && ids.some(short => id.startsWith(short)))
+  return snapshots.filter(({ id, tags }) => tags?.includes(INCOMPLETE_TAG) && ids.some(short => id.startsWith(short)))
 }
 
 /** Snapshots of failed backups, and receipts that are no longer needed. */
@@ -78,12 +78,12 @@ export function leftoverSnapshots(snapshots: readonly Snapshot[]): readonly Snap
   return snapshots.filter(each => {
     const target = confirmedBy(each)
     if (target !== undefined) return !confirmed.some(({ id }) => id.startsWith(target))
-    return each.tags?.includes(INCOMPLETE) && !confirmed.includes(each)
+    return each.tags?.includes(INCOMPLETE_TAG) && !confirmed.includes(each)
   })
 }
 
 function confirmedBy({ tags = [] }: Snapshot): string | undefined {
-  return tags.find(tag => tag.startsWith(CONFIRMS))?.slice(CONFIRMS.length) || undefined
+  return tags.find(tag => tag.startsWith(CONFIRMS_TAG))?.slice(CONFIRMS_TAG.length) || undefined
 }
 
 /** Complete backups, oldest first. An empty `volume` or `backupId` matches all. */
@@ -96,7 +96,7 @@ export async function findBackups(
   const confirmed = confirmedSnapshots(snapshots)
   // Somebody may have noted the id that a confirmed snapshot had before it was tagged.
   return snapshots
-    .filter(each => each.tags?.includes(COMPLETE) || confirmed.includes(each))
+    .filter(each => each.tags?.includes(COMPLETE_TAG) || confirmed.includes(each))
     .filter(({ id, original }) => id.startsWith(backupId) || original?.startsWith(backupId))
     .map(backupOf)
     .filter(({ volumes }) => volume === '' || volumes.includes(volume))

@@ -1,16 +1,19 @@
+import { readdir, statfs } from 'node:fs/promises'
 import { join } from 'node:path'
+import { removeTree } from '../../../../../agent/disk/remove-tree.ts'
 import type { Backup, BackupSearch } from '../../../../api/generated/backups.ts'
 import { parseBackupSettings } from '../../../../api/swarm/volume/backup-settings.ts'
+import { ShoalError } from '../../../../base/errors.ts'
 import type { VolumeHost } from '../volume-host.ts'
 import { findBackups } from './backup-tags.ts'
-import { Restic, RESTIC_LIMITS } from './restic.ts'
-import { restoreBackup } from './restore-backup.ts'
-import { saveBackup, type BackupOrder, type SavedBackup } from './save-backup.ts'
+import { Restic, RESTIC_LIMITS, SPARSE_LIST } from './restic.ts'
+import { saveBackup, type SaveBackupRequest, type SavedBackup } from './save-backup.ts'
+import { punchHoles, type SparseFileKernel } from './sparse-files.ts'
 
 /** A place that keeps the backups of volumes. */
-export interface Repository {
+interface Repository {
   readonly address: string
-  save(order: BackupOrder, signal: AbortSignal): Promise<SavedBackup>
+  save(request: SaveBackupRequest, signal: AbortSignal): Promise<SavedBackup>
   /** Oldest first. An empty field matches all. */
   find(search: Pick<BackupSearch, 'volume' | 'backupId'>, signal: AbortSignal): Promise<readonly Backup[]>
   /** @param folders by the volume's name in the backup */
@@ -27,9 +30,54 @@ export function resticRepositories({ kernel, clock, runFolder, volumesFolder }: 
     const restic = new Restic(host, parseBackupSettings(settings))
     return {
       address: restic.settings.repository,
-      save: (order, signal) => saveBackup(restic, order, signal),
+      save: (request, signal) => saveBackup(restic, request, signal),
       find: (search, signal) => findBackups(restic, search, signal),
       restore: (backup, volumes, signal) => restoreBackup(restic, kernel, backup, volumes, signal),
     }
   }
+}
+
+/**
+ * Replaces the content of folders with volumes of a backup. Takes no lock, so read access to the repository suffices.
+ * @param volumes folders by the volume's name in the backup
+ */
+export async function restoreBackup(
+  restic: Restic,
+  kernel: SparseFileKernel,
+  backup: Backup,
+  volumes: ReadonlyMap<string, string>,
+  signal: AbortSignal,
+): Promise<void> {
+  for (const folder of volumes.values()) await emptyFolder(folder)
+  const writesHoles = backup.hasHoles && (await restic.run(['restore', '--help'], signal)).stdout.includes('--sparse')
+  // The size is known only for the whole backup.
+  if (!writesHoles && volumes.size === backup.volumes.length)
+    await checkFreeSpace(backup, [...volumes.values()][0] ?? '')
+  const args = [
+    ...['restore', '-q', '--no-lock', backup.id, '--target', '.', ...(writesHoles ? ['--sparse'] : [])],
+    ...[...volumes.keys()].flatMap(name => ['--include', `/${name}`]),
+  ]
+  await restic.run(args, signal, { volumes, isWritable: true })
+  if (!backup.hasHoles || writesHoles) return
+  const { stdout } = await restic.run(['dump', '-q', '--no-lock', backup.id, `/${SPARSE_LIST}`], signal)
+  await punchHoles(kernel, volumes, stdout, signal)
+}
+
+/** An interrupted restore has left files. */
+async function emptyFolder(folder: string): Promise<void> {
+  const prefix = Buffer.from(`${folder}/`)
+  for (const name of await readdir(folder, 'buffer')) await removeTree(Buffer.concat([prefix, name]))
+}
+
+/** A restore that fills the disk would also stop the services that run on it. */
+async function checkFreeSpace({ bytes, hasHoles }: Backup, folder: string): Promise<void> {
+  const { bavail, bsize } = await statfs(folder)
+  if (bytes <= bavail * bsize) return
+  const mib = (count: number): string => `${Math.ceil(count / 2 ** 20)} MiB`
+  throw new ShoalError(
+    'resource-exhausted',
+    'backup-no-room',
+    `the backup needs ${mib(bytes)} beside the present data, and the node has ${mib(bavail * bsize)} free; make room` +
+      (hasHoles ? ', or install restic 0.15 or newer, which needs none for the holes of sparse files' : ''),
+  )
 }

@@ -1,14 +1,14 @@
+import { howToInstall } from '../../../../../agent/kernel/host-programs.ts'
 import type { BackupSettings } from '../../../../api/swarm/volume/backup-settings.ts'
 import { ShoalError } from '../../../../base/errors.ts'
-import { howToInstall } from '../../../../../agent/kernel/host-programs.ts'
 
 const DETAIL_LENGTH_MAX = 400
-const FULL = anyOf(
+const DISK_FULL = anyOf(
   'no space left on device|quota ?exceeded|insufficient storage|storage backend has reached|cap exceeded',
   // All that OpenSSH says of a full disk or quota.
   'Write: sftp: "Failure"',
 )
-const REFUSED = anyOf(
+const ACCESS_DENIED = anyOf(
   'permission denied|read-only file system',
   'access ?denied|access key|signature (?:we calculated )?does ?not ?match|forbidden',
 )
@@ -25,9 +25,9 @@ const NO_BUCKET = /^Stat\(<config\/.*(?:bucket does not exist|NoSuchBucket)/i
 const NOISE = /^\s|^(?:github\.com|golang\.org|main\.|runtime\.)|signal \w+ received|context canceled|^$/
 
 /** Whether restic retries an operation that has no chance. */
-export function isHopeless(line: string, command: string): boolean {
+export function isPermanentFailure(line: string, command: string): boolean {
   // A bucket that `init` has just made may take a moment to appear.
-  return FULL.test(line) || REFUSED.test(line) || (command !== 'init' && NO_BUCKET.test(line))
+  return DISK_FULL.test(line) || ACCESS_DENIED.test(line) || (command !== 'init' && NO_BUCKET.test(line))
 }
 
 /** The operation, such as "Save(<data/1a2b>)", if the line says that restic retries it. */
@@ -37,9 +37,9 @@ export function retriedOperation(line: string): string | undefined {
 
 /** The error for what restic has printed to its standard error. */
 export function resticError(lines: readonly string[], settings: BackupSettings): ShoalError {
-  const telling = lines.flatMap(plainLines).filter(line => !NOISE.test(line))
+  const relevant = lines.flatMap(plainLines).filter(line => !NOISE.test(line))
   const find = (pattern: RegExp): string | undefined => {
-    const line = telling.find(each => pattern.test(each.replaceAll(settings.repository, '')))
+    const line = relevant.find(each => pattern.test(each.replaceAll(settings.repository, '')))
     return line === undefined ? undefined : detailOf(line, settings)
   }
   const where = `repository ${settings.repository}`
@@ -56,11 +56,11 @@ export function resticError(lines: readonly string[], settings: BackupSettings):
   // Errors of restored files and temporary files concern the node's disk.
   if (find(/(?:ignoring error for|restic-temp-pack).*no space left on device/) !== undefined)
     return new ShoalError('resource-exhausted', 'backup-no-room', "no space left on the node's disk; make room there")
-  if (find(FULL) !== undefined)
+  if (find(DISK_FULL) !== undefined)
     return new ShoalError(
       'resource-exhausted',
       'backup-repository-full',
-      `${where} is full; make room there, or keep fewer backups (${find(FULL)})`,
+      `${where} is full; make room there, or keep fewer backups (${find(DISK_FULL)})`,
     )
   if (find(/repository is already locked/) !== undefined)
     return new ShoalError(
@@ -71,12 +71,12 @@ export function resticError(lines: readonly string[], settings: BackupSettings):
     )
   if ((find(NO_CONFIG) ?? find(NO_BUCKET)) !== undefined)
     return new ShoalError('not-found', 'no-backup-repository', `there is no repository at ${settings.repository}`)
-  if (find(REFUSED) !== undefined) return refused(`${where} refused access: ${find(REFUSED)}`)
+  if (find(ACCESS_DENIED) !== undefined) return refused(`${where} refused access: ${find(ACCESS_DENIED)}`)
   if (settings.place.kind !== 'folder' && find(UNREACHABLE) !== undefined)
     return unreachable(settings, find(UNREACHABLE) ?? '')
   if (find(/internal (?:server )?error/i) !== undefined)
     return resticFailed(`the server of ${where} reports an internal error; see its log, and whether its disk is full`)
-  const reason = detailOf(telling.slice(-3).join('; '), settings)
+  const reason = detailOf(relevant.slice(-3).join('; '), settings)
   return resticFailed(`restic failed with ${where}: ${reason === '' ? 'it was ended by a signal' : reason}`)
 }
 

@@ -1,12 +1,12 @@
 import { readFileSync } from 'node:fs'
 import { mkdir } from 'node:fs/promises'
 import { Readable } from 'node:stream'
-import type { BackupSettings } from '../../../../api/swarm/volume/backup-settings.ts'
-import type { Clock, Timer } from '../../../../base/clock.ts'
 import { whyTooOld } from '../../../../../agent/kernel/host-programs.ts'
 import type { KernelProcesses } from '../../../../../agent/kernel/kernel.ts'
-import { resticCommand, type ResticFolders, type Stage } from './restic-command.ts'
-import { isHopeless, resticError, resticFailed, retriedOperation, unreachable } from './restic-errors.ts'
+import type { BackupSettings } from '../../../../api/swarm/volume/backup-settings.ts'
+import type { Clock, Timer } from '../../../../base/clock.ts'
+import { TEXT as PREPARE_SCRIPT } from './prepare-stage.sh.js'
+import { isPermanentFailure, resticError, resticFailed, retriedOperation, unreachable } from './restic-errors.ts'
 
 const SIGINT = 2
 const SIGKILL = 9
@@ -16,11 +16,11 @@ const OUTPUT_BYTES_MAX = 64 * 2 ** 20
 const ERROR_LINES_MAX = 100
 const LINE_LENGTH_MAX = 64 * 1024
 /** Less than this, in bytes read and in clock ticks, is what an idle restic uses. */
-const IDLE = { bytes: 16 * 1024, ticks: 30 }
+const IDLE_USAGE_MAX = { bytes: 16 * 1024, ticks: 30 }
 /** A disk may take minutes to flush, without being dead. */
 const FOLDER_STALL_FACTOR = 10
 
-export interface ResticLimits {
+interface ResticLimits {
   /** restic is stopped when one operation has failed for this long; it would go on for 1 to 15 minutes. */
   readonly retryMs: number
   /** restic is stopped when it has done nothing for this long; TCP would wait for 15 minutes or for ever. */
@@ -38,7 +38,7 @@ export interface ResticHost {
   readonly limits: ResticLimits
 }
 
-export interface ResticOptions extends Stage {
+interface ResticOptions extends ResticWorkdir {
   /** Receives the lines of the standard output, which is not returned then. */
   readonly onLine?: (line: string) => void
   readonly onErrorLine?: (line: string) => void
@@ -69,7 +69,7 @@ export class Restic {
     for (const folder of [folders.stage, folders.cache]) await mkdir(folder, { recursive: true, mode: 0o700 })
     signal.throwIfAborted()
     const { argv, env, input } = resticCommand(program, folders, this.settings, args, options)
-    const watch = new ResticWatch(this.host, this.settings)
+    const watchdog = new ResticWatchdog(this.host, this.settings)
     const errors: string[] = []
     const output: Uint8Array[] = []
     const firstFailures = new Map<string, number>()
@@ -82,36 +82,36 @@ export class Restic {
       if (firstFailures.size > ERROR_LINES_MAX) firstFailures.clear()
       const sinceMs = firstFailures.get(operation) ?? clock.monotonicMs()
       firstFailures.set(operation, sinceMs)
-      if (isHopeless(line, args[0] ?? '') || clock.monotonicMs() - sinceMs >= limits.retryMs)
-        watch.stop(resticError([line], this.settings))
+      if (isPermanentFailure(line, args[0] ?? '') || clock.monotonicMs() - sinceMs >= limits.retryMs)
+        watchdog.stop(resticError([line], this.settings))
     }
     const keepOutput = (chunk: Uint8Array): void => {
       outputBytes += chunk.length
       if (outputBytes <= OUTPUT_BYTES_MAX) output.push(chunk)
-      else watch.stop(resticFailed(`restic ${args[0]} printed more than ${OUTPUT_BYTES_MAX / 2 ** 20} MiB`))
+      else watchdog.stop(resticFailed(`restic ${args[0]} printed more than ${OUTPUT_BYTES_MAX / 2 ** 20} MiB`))
     }
-    const onAbort = (): void => watch.stop(signal.reason as Error)
+    const onAbort = (): void => watchdog.stop(signal.reason as Error)
     signal.addEventListener('abort', onAbort)
     try {
       const { code } = await processes.run(argv, {
         env,
         input: Readable.from([input]),
-        onSpawn: pid => watch.start(pid),
+        onSpawn: pid => watchdog.start(pid),
         onStdout: options.onLine === undefined ? keepOutput : splitLines(options.onLine),
         onStderr: splitLines(onErrorLine),
       })
-      if (watch.reason !== undefined) throw watch.reason
+      if (watchdog.reason !== undefined) throw watchdog.reason
       if (code !== 0 && !(code === 3 && options.allowsIncomplete === true)) throw resticError(errors, this.settings)
       return { code, stdout: Buffer.concat(output) }
     } finally {
       signal.removeEventListener('abort', onAbort)
-      watch.end()
+      watchdog.end()
     }
   }
 }
 
 /** Stops one restic on request, or when it neither reads nor computes. */
-class ResticWatch {
+class ResticWatchdog {
   reason: Error | undefined
   readonly #host: ResticHost
   readonly #settings: BackupSettings
@@ -132,7 +132,7 @@ class ResticWatch {
     const check = (): void => {
       const now = usageOf(pid)
       const then = samples.push(now) > checks ? samples.shift() : undefined
-      if (now && then && now.bytes - then.bytes < IDLE.bytes && now.ticks - then.ticks < IDLE.ticks)
+      if (now && then && now.bytes - then.bytes < IDLE_USAGE_MAX.bytes && now.ticks - then.ticks < IDLE_USAGE_MAX.ticks)
         this.stop(unreachable(this.#settings, `it has not answered for ${stallMs / 1000} s`))
       else this.#timer = clock.after(stallMs / checks, check)
     }
@@ -173,4 +173,86 @@ function splitLines(onLine: (line: string) => void): (chunk: Uint8Array) => void
     rest = (lines.pop() ?? '').slice(0, LINE_LENGTH_MAX)
     for (const line of lines) onLine(line.replace(/^(?:\r|.\[2K)+|\r$/g, ''))
   }
+}
+
+/** Name of the list of sparse files at the root of a backup: their paths, each ended by a zero byte. */
+export const SPARSE_LIST = '.sparse-files'
+
+interface ResticFolders {
+  /** An empty folder; restic runs in a tmpfs that is mounted there. */
+  readonly stage: string
+  readonly cache: string
+}
+
+/** What restic finds in its working directory. */
+interface ResticWorkdir {
+  /** Folders of the node, by the name under which they appear (D-1351). */
+  readonly volumes?: ReadonlyMap<string, string>
+  readonly isWritable?: boolean
+  readonly sparseList?: Uint8Array
+}
+
+interface ResticCommand {
+  readonly argv: readonly string[]
+  readonly env: Readonly<Record<string, string>>
+  readonly input: Uint8Array
+}
+
+/** Nothing of the node's own SSH setup is used. A dead connection ends after 20 s. */
+const SSH_OPTIONS = [
+  'BatchMode=yes',
+  'IdentitiesOnly=yes',
+  'IdentityAgent=none',
+  'IdentityFile=.settings/key',
+  'StrictHostKeyChecking=yes',
+  'UserKnownHostsFile=.settings/known_hosts',
+  'GlobalKnownHostsFile=/dev/null',
+  'UpdateHostKeys=no',
+  'ConnectTimeout=20',
+  'ServerAliveInterval=5',
+  'ServerAliveCountMax=4',
+]
+
+/** Each program executes the next one, so the process is restic in the end. It is killed when the daemon dies. */
+function resticCommand(
+  program: string,
+  folders: ResticFolders,
+  settings: BackupSettings,
+  args: readonly string[],
+  stage: ResticWorkdir,
+): ResticCommand {
+  const files = {
+    password: settings.passphrase,
+    key: settings.sshKey,
+    known_hosts: settings.knownHosts,
+    ca: settings.caCertificate,
+    // restic may exit before it has passed on ssh's last line, which is the one that names the cause.
+    ssh: 'exec ssh "$@" 2>&3',
+  }
+  const lines = Object.entries(files).map(([name, text]) => `${name} ${Buffer.from(`${text}\n`).toString('base64')}\n`)
+  return {
+    argv: [
+      ...['setpriv', '--pdeathsig', 'KILL', 'unshare', '--mount', '--propagation', 'slave'],
+      ...['sh', '-c', PREPARE_SCRIPT, 'sh', folders.stage, stage.isWritable === true ? 'rw' : 'ro', SPARSE_LIST],
+      ...[...(stage.volumes ?? [])].flat(),
+      ...['--', program, '--cleanup-cache', ...connectionOptions(settings), ...args],
+    ],
+    env: {
+      ...settings.environment,
+      RESTIC_REPOSITORY: settings.repository,
+      RESTIC_PASSWORD_FILE: '.settings/password',
+      RESTIC_CACHE_DIR: folders.cache,
+      RESTIC_PROGRESS_FPS: '1',
+      TMPDIR: folders.cache,
+      TZ: 'UTC',
+    },
+    input: Buffer.concat([Buffer.from(`${lines.join('')}\n`), stage.sparseList ?? Buffer.alloc(0)]),
+  }
+}
+
+function connectionOptions({ place, caCertificate }: BackupSettings): readonly string[] {
+  if (place.kind !== 'sftp') return caCertificate === '' ? [] : ['--cacert', '.settings/ca']
+  const { user, host, port } = place.server
+  const options = SSH_OPTIONS.map(option => `-o ${option}`).join(' ')
+  return ['-o', `sftp.command=sh .settings/ssh -F /dev/null ${options} -l ${user} -p ${port} -s ${host} sftp`]
 }

@@ -2,18 +2,17 @@ import type { Backup } from '../../../../api/generated/backups.ts'
 import { keepOptions } from '../../../../api/swarm/volume/backup-labels.ts'
 import { hasCode, messageOf, ShoalError } from '../../../../base/errors.ts'
 import {
-  COMPLETE,
+  COMPLETE_TAG,
   confirmedSnapshots,
-  CONFIRMS,
+  CONFIRMS_TAG,
   findSnapshots,
-  INCOMPLETE,
+  INCOMPLETE_TAG,
   leftoverSnapshots,
   tagsOf,
 } from './backup-tags.ts'
-import { SPARSE_LIST } from './restic-command.ts'
 import { resticFailed } from './restic-errors.ts'
-import type { Restic } from './restic.ts'
-import { surveyFiles } from './sparse-files.ts'
+import { SPARSE_LIST, type Restic } from './restic.ts'
+import { scanSparseFiles } from './sparse-files.ts'
 
 const LOCK_RETRY_MS = 3_000
 const LOCKED = 'backup-repository-locked'
@@ -25,7 +24,7 @@ export interface BackupSource extends AsyncDisposable {
   readonly atMs: number
 }
 
-export interface BackupOrder {
+export interface SaveBackupRequest {
   readonly labels: Pick<Backup, 'hostname' | 'clusterId' | 'series' | 'volumeIds' | 'services' | 'images'>
   readonly keep: string
   readonly expectsRepository: boolean
@@ -54,20 +53,24 @@ interface BackupMessage {
 }
 
 /** Creates the repository if need be, saves a backup, marks it as complete, and applies the retention. */
-export async function saveBackup(restic: Restic, order: BackupOrder, signal: AbortSignal): Promise<SavedBackup> {
-  const series = `series=${order.labels.series}`
-  await openOrCreate(restic, order.expectsRepository, signal)
-  const saved = await saveSnapshot(restic, order, signal).catch(async (error: unknown) => {
+export async function saveBackup(
+  restic: Restic,
+  request: SaveBackupRequest,
+  signal: AbortSignal,
+): Promise<SavedBackup> {
+  const series = `series=${request.labels.series}`
+  await openOrCreate(restic, request.expectsRepository, signal)
+  const saved = await saveSnapshot(restic, request, signal).catch(async (error: unknown) => {
     await cleanUpAfter(error, restic, series, signal)
     throw error
   })
   const isTagged = await tagComplete(restic, [saved.id], signal)
-  if (!isTagged) await saveReceipt(restic, order.labels, saved.id, signal)
+  if (!isTagged) await saveReceipt(restic, request.labels, saved.id, signal)
   let snapshots = await findSnapshots(restic, [series], signal)
   const confirmed = confirmedSnapshots(snapshots).map(each => each.id)
   // Tagging gives the snapshot a new id, and its failure is only a warning to restic.
   const id = isTagged
-    ? snapshots.find(each => each.original?.startsWith(saved.id) && each.tags?.includes(COMPLETE))?.id
+    ? snapshots.find(each => each.original?.startsWith(saved.id) && each.tags?.includes(COMPLETE_TAG))?.id
     : confirmed.find(each => each.startsWith(saved.id))
   if (id === undefined) throw resticFailed(`restic could not mark snapshot ${saved.id} as complete`)
   try {
@@ -75,8 +78,8 @@ export async function saveBackup(restic: Restic, order: BackupOrder, signal: Abo
       snapshots = await findSnapshots(restic, [series], signal)
     const leftovers = leftoverSnapshots(snapshots).map(each => each.id)
     if (leftovers.length > 0) await withLock(restic, () => restic.run(['forget', '-q', ...leftovers], signal), signal)
-    const rules = keepOptions(order.keep) ?? []
-    const forget = ['forget', '-q', '--prune', '--tag', `${series},${COMPLETE}`, '--group-by', '', ...rules]
+    const rules = keepOptions(request.keep) ?? []
+    const forget = ['forget', '-q', '--prune', '--tag', `${series},${COMPLETE_TAG}`, '--group-by', '', ...rules]
     if (rules.length > 0) await withLock(restic, () => restic.run(forget, signal), signal)
     return { ...saved, id, warning: '' }
   } catch (error) {
@@ -103,18 +106,18 @@ async function openOrCreate(restic: Restic, isExpected: boolean, signal: AbortSi
 
 async function saveSnapshot(
   restic: Restic,
-  { labels, takeSource, onProgress }: BackupOrder,
+  { labels, takeSource, onProgress }: SaveBackupRequest,
   signal: AbortSignal,
 ): Promise<Omit<SavedBackup, 'warning'>> {
   await using source = await takeSource()
   const { volumes, atMs } = source
-  const { bytes, sparseList } = await surveyFiles(restic.host.processes, volumes, signal)
+  const { bytes, sparseList } = await scanSparseFiles(restic.host.processes, volumes, signal)
   const hasHoles = sparseList.length > 0
   const names = [...volumes.keys()]
   const args = [
     ...['backup', '--json', '--host', labels.hostname],
     ...['--time', new Date(atMs).toISOString().slice(0, -1).replace('T', ' ')],
-    ...['--tag', [...tagsOf({ ...labels, volumes: names, bytes, hasHoles }), INCOMPLETE].join(',')],
+    ...['--tag', [...tagsOf({ ...labels, volumes: names, bytes, hasHoles }), INCOMPLETE_TAG].join(',')],
     ...['--', ...names, ...(hasHoles ? [SPARSE_LIST] : [])],
   ]
   let summary: BackupMessage | undefined
@@ -139,7 +142,7 @@ async function saveSnapshot(
  * @returns false if a shared lock prevents it
  */
 async function tagComplete(restic: Restic, ids: readonly string[], signal: AbortSignal): Promise<boolean> {
-  const args = ['tag', '-q', '--remove', INCOMPLETE, '--add', COMPLETE, ...ids]
+  const args = ['tag', '-q', '--remove', INCOMPLETE_TAG, '--add', COMPLETE_TAG, ...ids]
   const tag = async (attempt: number): Promise<boolean> => {
     for (const options of [[], ['--no-lock']]) {
       try {
@@ -158,11 +161,11 @@ async function tagComplete(restic: Restic, ids: readonly string[], signal: Abort
 /** A backup needs only a shared lock. restic wants a file to save, and the list of sparse files is empty here. */
 async function saveReceipt(
   restic: Restic,
-  { hostname, series }: BackupOrder['labels'],
+  { hostname, series }: SaveBackupRequest['labels'],
   id: string,
   signal: AbortSignal,
 ): Promise<void> {
-  const args = ['backup', '-q', '--host', hostname, '--tag', `shoal,series=${series},${CONFIRMS}${id}`, SPARSE_LIST]
+  const args = ['backup', '-q', '--host', hostname, '--tag', `shoal,series=${series},${CONFIRMS_TAG}${id}`, SPARSE_LIST]
   await withLock(restic, () => restic.run(args, signal), signal)
 }
 

@@ -11,7 +11,7 @@ const HOLE_BYTES_MIN = 4096
 const CAPABILITY = 'security.capability'
 const NS_PER_SECOND = 1_000_000_000n
 
-export type HoleKernel = {
+export type SparseFileKernel = {
   readonly processes: Pick<KernelProcesses, 'run'>
   readonly mounts: Pick<Kernel['mounts'], 'attribute' | 'setAttribute'>
 }
@@ -20,7 +20,7 @@ export type HoleKernel = {
  * The size of the volumes' files with their holes, and the list of those that have holes.
  * @param volumes folders by name
  */
-export async function surveyFiles(
+export async function scanSparseFiles(
   processes: Pick<KernelProcesses, 'run'>,
   volumes: ReadonlyMap<string, string>,
   signal: AbortSignal,
@@ -49,7 +49,7 @@ export async function surveyFiles(
 
 /** Turns the zeros of the listed files into holes again, which restic before 0.15 cannot do. */
 export async function punchHoles(
-  kernel: HoleKernel,
+  kernel: SparseFileKernel,
   volumes: ReadonlyMap<string, string>,
   sparseList: Buffer,
   signal: AbortSignal,
@@ -66,7 +66,7 @@ export async function punchHoles(
   }
 }
 
-async function punchFile({ processes, mounts }: HoleKernel, path: Buffer, signal: AbortSignal): Promise<void> {
+async function punchFile({ processes, mounts }: SparseFileKernel, path: Buffer, signal: AbortSignal): Promise<void> {
   const file = await open(path, constants.O_RDONLY | constants.O_NOFOLLOW)
   try {
     const own = `/proc/self/fd/${file.fd}`

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict'
 import { tmpdir } from 'node:os'
 import { PassThrough } from 'node:stream'
-import test from 'node:test'
 import { setImmediate } from 'node:timers/promises'
 import { KeyedMutex } from '../../../../base/async/keyed-mutex.ts'
 import { FakeClock } from '../../../../platform/clock/fake-clock.ts'
 import type { VolumeHost } from '../volume-host.ts'
 import { freezeWriters } from './freeze-writers.ts'
+import test from 'node:test'
 
 test('a copy and a backup of one container take turns, so that neither thaws it under the other', async () => {
   let state = 'THAWED'
@@ -22,7 +22,7 @@ test('a copy and a backup of one container take turns, so that neither thaws it 
     ...parts,
     runFolder: tmpdir(),
     clock: new FakeClock(),
-    freezeTurns: new KeyedMutex(),
+    freezeLocks: new KeyedMutex(),
   } as unknown as VolumeHost
   const copy = await freezeWriters(host, ['db'], 5_000)
   const backup = freezeWriters(host, ['db'], 5_000)

@@ -1,5 +1,5 @@
+import { freeze, isFrozen, thaw } from '../../../../../agent/engine/container/run/freezer.ts'
 import { createLatch } from '../../../../base/async/latch.ts'
-import { isFrozen, freeze, thaw } from '../../../../../agent/engine/container/run/freezer.ts'
 import type { VolumeHost } from '../volume-host.ts'
 import { watchdogLog } from '../watchdog-log.ts'
 import { TEXT as WATCHDOG } from './thaw-watchdog.sh.js'
@@ -22,9 +22,9 @@ export async function freezeWriters(
   const over = createLatch()
   for (const id of containerIds.toSorted())
     await new Promise<void>(
-      onTurn =>
-        void host.freezeTurns.run(id, () => {
-          onTurn()
+      onLocked =>
+        void host.freezeLocks.run(id, () => {
+          onLocked()
           return over.opened
         }),
     )

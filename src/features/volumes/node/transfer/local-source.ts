@@ -4,15 +4,15 @@ import { join } from 'node:path'
 import type { Duplex } from 'node:stream'
 import type { Volume } from '../../../../api/generated/objects.ts'
 import { settingsOf, volumeName } from '../../../../api/swarm/volume/volume-labels.ts'
-import { createId } from '../../../../base/ids.ts'
 import { poll } from '../../../../base/async/poll.ts'
+import { ShoalError } from '../../../../base/errors.ts'
+import { createId } from '../../../../base/ids.ts'
 import { dataFolderOf } from '../set-aside.ts'
 import type { TreeStore } from '../tree-store.ts'
 import { writersOf, type VolumeHost } from '../volume-host.ts'
 import { freezeWriters, type Freeze } from './freeze-writers.ts'
-import { Hooks } from './hooks.ts'
 import { serveRsync } from './rsync.ts'
-import { transferFailed, type Source, type SurveyQuery, type VolumeFacts } from './source.ts'
+import { transferFailed, type Source, type SurveyQuery, type VolumeStats } from './source.ts'
 import { changesSince, measureTree, saveSurvey, survey } from './survey.ts'
 
 /** File times have the resolution of a clock tick, on some file systems of a second or two. */
@@ -37,7 +37,7 @@ export class LocalSource implements Source, AsyncDisposable {
   readonly #options: LocalSourceOptions
   readonly #id: string
   readonly #folder: string
-  readonly #hooks: Hooks
+  readonly #hooks: SnapshotHooks
   readonly #clones: AsyncDisposable
   readonly #connections = new Set<Duplex>()
   #files = Infinity
@@ -50,7 +50,7 @@ export class LocalSource implements Source, AsyncDisposable {
     this.#options = options
     this.#id = createId(host.random)
     this.#folder = join(host.runFolder, 'transfers', this.#id)
-    this.#hooks = new Hooks(host, volumes)
+    this.#hooks = new SnapshotHooks(host, volumes)
     this.#clones = trees.hold(
       this.#id,
       volumes.map(({ id }) => id),
@@ -71,14 +71,14 @@ export class LocalSource implements Source, AsyncDisposable {
     return this.#isCloned ? trees.dataOf(volumeId, this.#id) : dataFolderOf(host, volumeName(volume))
   }
 
-  async describe(): Promise<Readonly<Record<string, VolumeFacts>>> {
+  async describe(): Promise<Readonly<Record<string, VolumeStats>>> {
     const { host, volumes, purpose, signal } = this.#options
     const plain = (await this.#writers()).find(({ service }) => service === '')
     if (purpose === 'move' && plain !== undefined)
       throw transferFailed(
         `container ${plain.name} on node ${host.hostname} uses it, and belongs to no service: stop it`,
       )
-    const facts: Record<string, VolumeFacts> = {}
+    const facts: Record<string, VolumeStats> = {}
     for (const volume of volumes) {
       const labels = host.engine.volumeIndex.find(volumeName(volume))?.labels ?? {}
       facts[volume.id] = { ...(await measureTree(host, this.folderOf(volume.id), signal)), labels }
@@ -209,5 +209,64 @@ export class LocalSource implements Source, AsyncDisposable {
 
   #writers(): ReturnType<typeof writersOf> {
     return writersOf(this.#options.host, this.#options.volumes.map(volumeName))
+  }
+}
+
+/** A dump may take long; the command that undoes a pause may not, since the daemon's shutdown waits for it. */
+const BEFORE_HOOK_TIMEOUT_MS = 3_600_000
+const AFTER_HOOK_TIMEOUT_MS = 30_000
+
+interface Hook {
+  readonly containerId: string
+  readonly before: string
+  readonly after: string
+}
+
+/** The commands around one copy or backup. Each runs once, also if its service has several of the volumes. */
+class SnapshotHooks {
+  readonly #host: VolumeHost
+  readonly #volumes: readonly Volume[]
+  readonly #begun: Hook[] = []
+
+  constructor(host: VolumeHost, volumes: readonly Volume[]) {
+    this.#host = host
+    this.#volumes = volumes
+  }
+
+  /** A service without a running task has no hooks. @returns whether a command ran @throws ShoalError `hook-failed` */
+  async before(signal: AbortSignal): Promise<boolean> {
+    const hooks = new Map<string, Hook>()
+    for (const volume of this.#volumes) {
+      const writers = await writersOf(this.#host, [volumeName(volume)])
+      const first = { ...settingsOf(volume), service: volume.spec?.hookService ?? '' }
+      for (const { service, before, after } of [first, ...(volume.spec?.otherHooks ?? [])]) {
+        const containerId = writers.find(writer => service !== '' && writer.service === service)?.id
+        if (containerId !== undefined) hooks.set(`${containerId}\0${before}\0${after}`, { containerId, before, after })
+      }
+    }
+    for (const hook of hooks.values()) {
+      this.#begun.push(hook)
+      await this.#run(hook.containerId, hook.before, BEFORE_HOOK_TIMEOUT_MS, signal)
+    }
+    return this.#begun.some(({ before }) => before !== '')
+  }
+
+  /** Also after a failure, to undo what `before` did. A second call does nothing. */
+  async after(): Promise<void> {
+    for (let hook = this.#begun.pop(); hook !== undefined; hook = this.#begun.pop())
+      await this.#run(hook.containerId, hook.after, AFTER_HOOK_TIMEOUT_MS)
+  }
+
+  async #run(containerId: string, command: string, limitMs: number, signal?: AbortSignal): Promise<void> {
+    if (command === '') return
+    const limit = new AbortController()
+    const timer = this.#host.clock.after(limitMs, () =>
+      limit.abort(new ShoalError('deadline-exceeded', 'hook-failed', `a hook took longer than ${limitMs / 1000} s`)),
+    )
+    try {
+      await this.#host.runHook(containerId, command, AbortSignal.any([limit.signal, signal ?? []].flat()))
+    } finally {
+      timer.cancel()
+    }
   }
 }

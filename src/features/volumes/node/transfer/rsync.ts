@@ -2,21 +2,20 @@ import { writeFileSync } from 'node:fs'
 import { createServer, type AddressInfo, type Socket } from 'node:net'
 import { join } from 'node:path'
 import type { Duplex } from 'node:stream'
-import type { Clock } from '../../../../base/clock.ts'
-import { streamOf } from '../../../../base/rpc.ts'
 import { howToInstall } from '../../../../../agent/kernel/host-programs.ts'
 import type { KernelProcesses } from '../../../../../agent/kernel/kernel.ts'
-import { splice } from './splice.ts'
+import type { Clock, Timer } from '../../../../base/clock.ts'
+import { streamOf } from '../../../../base/rpc.ts'
 import { transferFailed } from './source.ts'
 
 const MODULE = 'volume'
 const USER = 'shoal'
 /** Owners by number, hard links, ACLs and extended attributes; times compared to the nanosecond. */
-const EXACT = ['--archive', '--hard-links', '--acls', '--xattrs', '--numeric-ids', '--modify-window=-1']
+const PRESERVE_OPTIONS = ['--archive', '--hard-links', '--acls', '--xattrs', '--numeric-ids', '--modify-window=-1']
 /** Exit codes for "some files were not transferred" and "some files vanished". */
 const PARTIAL_CODES = [23, 24]
 /** Messages about files that a running service changed during the pass. The next pass has them. */
-const CHANGED =
+const FILE_CHANGED_MESSAGE =
   /vanished|No such file or dir|No data available|failed verification|a directory|skipping file deletion|get_acl: /
 const SUMMARY = /^rsync (?:error|warning): /
 
@@ -48,7 +47,7 @@ export function serveRsync(
   return processes.spawnMonitor(argv, { stderrPath: '/dev/null' }).control.on('error', () => undefined)
 }
 
-export interface Pull {
+interface PullOptions {
   readonly connection: Duplex
   readonly clock: Clock
   readonly password: string
@@ -66,7 +65,7 @@ export interface Pull {
  */
 export async function pullWithRsync(
   processes: Pick<KernelProcesses, 'run'>,
-  { connection, clock, password, options, into, isLive, onBytes }: Pull,
+  { connection, clock, password, options, into, isLive, onBytes }: PullOptions,
   signal: AbortSignal,
 ): Promise<void> {
   let client: Socket | undefined
@@ -80,13 +79,13 @@ export async function pullWithRsync(
   try {
     await new Promise<void>((resolve, reject) => server.once('error', reject).listen(0, '127.0.0.1', resolve))
     const url = `rsync://${USER}@127.0.0.1:${(server.address() as AddressInfo).port}/${MODULE}/`
-    const argv = ['rsync', ...EXACT, ...options, '--password-file=-', url, `${into}/`]
+    const argv = ['rsync', ...PRESERVE_OPTIONS, ...options, '--password-file=-', url, `${into}/`]
     const { code, stderr } = await processes.run(argv, { signal, input: streamOf(Buffer.from(`${password}\n`)) })
     const lines = stderr
       .toString()
       .split('\n')
       .filter(line => line !== '')
-    const errors = lines.filter(line => !SUMMARY.test(line) && !(isLive && CHANGED.test(line)))
+    const errors = lines.filter(line => !SUMMARY.test(line) && !(isLive && FILE_CHANGED_MESSAGE.test(line)))
     if (code === 0 || (isLive && PARTIAL_CODES.includes(code) && errors.length === 0)) return
     throw transferFailed(explain([...errors, ...lines], code))
   } finally {
@@ -102,4 +101,44 @@ function explain(lines: readonly string[], code: number): string {
   if (/connection unexpectedly closed|Connection reset|Broken pipe|did not see server greeting/.test(all))
     return 'the connection between the nodes broke'
   return lines[0] ?? `rsync ended with ${code}`
+}
+
+/** TLS yields 16 KiB at a time, and a system call for each would cost more than the encryption. */
+const BATCH_BYTES = 256 * 1024
+const BATCH_MS = 1
+const BUFFER_BYTES_MAX = 4 * BATCH_BYTES
+
+/** Joins two connections. When one closes, the other gets what is left and ends. */
+export function splice(a: Duplex, b: Duplex, clock: Clock): void {
+  pump(a, b, clock)
+  pump(b, a, clock)
+}
+
+function pump(from: Duplex, to: Duplex, clock: Clock): void {
+  let batch: { bytes: number; readonly timer: Timer } | undefined
+  const flush = (): void => {
+    batch?.timer.cancel()
+    batch = undefined
+    to.uncork()
+  }
+  const end = (): void => {
+    flush()
+    to.end().resume()
+  }
+  if (from.destroyed) return void to.destroy()
+  to.on('drain', () => from.resume())
+  from
+    .on('error', () => to.destroy())
+    .once('end', end)
+    .once('close', end)
+  from.on('data', (chunk: Buffer) => {
+    if (!to.writable) return
+    if (batch === undefined) to.cork()
+    batch ??= { bytes: 0, timer: clock.after(BATCH_MS, flush) }
+    batch.bytes += chunk.length
+    to.write(chunk)
+    if (batch.bytes >= BATCH_BYTES) flush()
+    if (to.writableLength > BUFFER_BYTES_MAX) from.pause()
+  })
+  from.resume()
 }

@@ -2,8 +2,8 @@ import type { Duplex } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
 import type { Clock } from '../../../../base/clock.ts'
 import { messageOf } from '../../../../base/errors.ts'
-import { splice } from './splice.ts'
-import { transferFailed, type Source, type SurveyQuery, type VolumeFacts } from './source.ts'
+import { splice } from './rsync.ts'
+import { transferFailed, type Source, type SurveyQuery, type VolumeStats } from './source.ts'
 
 /**
  * A Source over connections, one for each call: a line of JSON each way, then a list with a further NUL
@@ -18,14 +18,14 @@ type Call =
   | { readonly op: 'survey'; readonly volumeId: string; readonly query: SurveyQuery }
   | { readonly op: 'rsync'; readonly volumeId: string; readonly password: string }
 
-interface Answer {
+interface CallResponse {
   readonly result?: unknown
   readonly error?: string
 }
 
 /** Answers one call. */
 export async function serveCall(source: Source, connection: Duplex, clock: Clock): Promise<void> {
-  const send = (answer: Answer): boolean => connection.write(`${JSON.stringify(answer)}\n`)
+  const send = (answer: CallResponse): boolean => connection.write(`${JSON.stringify(answer)}\n`)
   try {
     const call = await readLine<Call>(connection)
     if (call.op === 'rsync') {
@@ -54,20 +54,20 @@ export class RemoteSource implements Source {
     this.#connect = connect
   }
 
-  describe(): Promise<Readonly<Record<string, VolumeFacts>>> {
-    return this.#ask({ op: 'describe' })
+  describe(): Promise<Readonly<Record<string, VolumeStats>>> {
+    return this.#call({ op: 'describe' })
   }
   stamp(): Promise<number> {
-    return this.#ask({ op: 'stamp' })
+    return this.#call({ op: 'stamp' })
   }
   before(): Promise<boolean> {
-    return this.#ask({ op: 'before' })
+    return this.#call({ op: 'before' })
   }
   hold(sinceMs: number): Promise<void> {
-    return this.#ask({ op: 'hold', sinceMs })
+    return this.#call({ op: 'hold', sinceMs })
   }
   release(): Promise<number> {
-    return this.#ask({ op: 'release' })
+    return this.#call({ op: 'release' })
   }
 
   async survey(volumeId: string, query: SurveyQuery): Promise<AsyncIterable<Uint8Array>> {
@@ -78,7 +78,7 @@ export class RemoteSource implements Source {
     return (await this.#open({ op: 'rsync', volumeId, password })).connection
   }
 
-  async #ask<T>(call: Call): Promise<T> {
+  async #call<T>(call: Call): Promise<T> {
     const { connection, result } = await this.#open(call)
     connection.destroy()
     return result as T
@@ -88,7 +88,7 @@ export class RemoteSource implements Source {
     const connection = await this.#connect()
     try {
       connection.write(`${JSON.stringify(call)}\n`)
-      const { result, error } = await readLine<Answer>(connection)
+      const { result, error } = await readLine<CallResponse>(connection)
       if (error !== undefined) throw transferFailed(error)
       return { connection, result }
     } catch (error) {
@@ -114,14 +114,14 @@ async function* untilTerminator(connection: Duplex): AsyncIterable<Uint8Array> {
     previous = chunk.at(-1) ?? previous
     yield chunk
   }
-  throw broken()
+  throw connectionBroken()
 }
 
 /** Reads a line, and leaves the connection paused with what follows it. */
 function readLine<T>(connection: Duplex): Promise<T> {
   return new Promise<string>((resolve, reject) => {
     let bytes = Buffer.alloc(0)
-    const onClose = (): void => reject(broken())
+    const onClose = (): void => reject(connectionBroken())
     const onData = (chunk: Buffer): void => {
       bytes = Buffer.concat([bytes, chunk])
       const end = bytes.indexOf('\n')
@@ -136,6 +136,6 @@ function readLine<T>(connection: Duplex): Promise<T> {
   }).then(line => JSON.parse(line) as T)
 }
 
-function broken(): Error {
+function connectionBroken(): Error {
   return transferFailed('the connection between the nodes broke')
 }

@@ -7,7 +7,7 @@ import { ShoalError } from '../../../../base/errors.ts'
  */
 export const LARGE_FILE_BYTES = 16 * 2 ** 20
 
-export interface VolumeFacts {
+export interface VolumeStats {
   /** On disk, so holes do not count. */
   readonly bytes: number
   readonly files: number
@@ -27,7 +27,7 @@ export interface SurveyQuery {
 /** The volumes of one transfer on their node, as the receiver drives it. Twins: LocalSource, RemoteSource. */
 export interface Source {
   /** By volume id. */
-  describe(): Promise<Readonly<Record<string, VolumeFacts>>>
+  describe(): Promise<Readonly<Record<string, VolumeStats>>>
   /**
    * Flushes the data. Every file that changes from now on has a ctime of the result or later, by the source's clock.
    */

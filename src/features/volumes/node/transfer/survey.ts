@@ -3,9 +3,9 @@ import { createWriteStream } from 'node:fs'
 import { pipeline } from 'node:stream/promises'
 import { messageOf } from '../../../../base/errors.ts'
 import type { VolumeHost } from '../volume-host.ts'
-import { transferFailed, type SurveyQuery, type VolumeFacts } from './source.ts'
+import { transferFailed, type SurveyQuery, type VolumeStats } from './source.ts'
 
-export type SurveyHost = Pick<VolumeHost, 'kernel' | 'monitorPath'>
+type SurveyHost = Pick<VolumeHost, 'kernel' | 'monitorPath'>
 
 export const RECORD = {
   changed: 'c',
@@ -68,7 +68,7 @@ export async function measureTree(
   host: SurveyHost,
   folder: string,
   signal: AbortSignal,
-): Promise<Omit<VolumeFacts, 'labels'>> {
+): Promise<Omit<VolumeStats, 'labels'>> {
   let totals = ''
   for await (const items of itemsOf(survey(host, folder, queryOf(RECORD.totals), signal))) totals += items.join('')
   const [bytes = 0, files = 0, largeFiles = 0, holeBytes = 0] = totals.slice(1).split(' ').map(Number)

@@ -1,33 +1,33 @@
 import { make, type Draft } from '../../../../api/codec/codec.ts'
 import { VOLUME_NODE_RPC } from '../../../../api/generated/methods.ts'
 import type { Task, Volume, VolumeTransfer } from '../../../../api/generated/objects.ts'
-import { settingsOf, volumeName } from '../../../../api/swarm/volume/volume-labels.ts'
 import type { ReportTransferRequest } from '../../../../api/generated/volumes.ts'
+import { settingsOf, volumeName } from '../../../../api/swarm/volume/volume-labels.ts'
 import { delayAfter } from '../../../../base/async/backoff.ts'
-import { hasCode, messageOf, ShoalError } from '../../../../base/errors.ts'
 import { TaskGroup } from '../../../../base/async/task-group.ts'
-import { isPlain } from '../inventory.ts'
-import { refuseOwnDisk } from '../set-aside.ts'
+import { hasCode, messageOf, ShoalError } from '../../../../base/errors.ts'
+import type { FindJobs, LatestVolumes, VolumeJob } from '../job-runner.ts'
+import { isPlainLocalVolume } from '../local-data.ts'
+import { refuseDedicatedMount } from '../set-aside.ts'
 import type { TreeStore } from '../tree-store.ts'
 import { writersOf, type VolumeHost } from '../volume-host.ts'
-import type { FindJobs, LatestVolumes, VolumeJob } from '../volume-job.ts'
-import type { Carrier, Receiver } from './carrier.ts'
 import { transferFailed } from './source.ts'
+import type { Receiver, Transport } from './transport.ts'
 
 const PROGRESS_MS = 1_000
 const REPORT_RETRY = { baseMs: 250, maxMs: 4_000 }
 
-export interface TransferParts {
+export interface TransferDeps {
   readonly host: VolumeHost
   readonly trees: TreeStore
-  readonly carrier: Carrier
+  readonly transport: Transport
   /** Resolves if this node's volume holds the record's data. */
   readonly check: (volume: Volume) => Promise<void>
   /** The tasks that follow a move to this node. */
-  readonly arrivalsOf: (transferId: string) => readonly Task[]
+  readonly incomingTasksOf: (transferId: string) => readonly Task[]
 }
 
-interface Work extends TransferParts {
+interface TransferContext extends TransferDeps {
   readonly transfer: VolumeTransfer
   readonly volumes: readonly Volume[]
   readonly purpose: 'move' | 'copy'
@@ -35,8 +35,8 @@ interface Work extends TransferParts {
 }
 
 /** This node's side of moves and copies. */
-export function transferJobs(parts: TransferParts): FindJobs {
-  const { host } = parts
+export function transferJobs(deps: TransferDeps): FindJobs {
+  const { host } = deps
   return all => {
     const jobs = new Map<string, VolumeJob>()
     for (const { move, copying, nodeId } of all) {
@@ -45,10 +45,16 @@ export function transferJobs(parts: TransferParts): FindJobs {
       if (nodeId !== host.nodeId && transfer.toNodeId !== host.nodeId) continue
       const volumes = all.filter(volume => (volume.move ?? volume.copying)?.id === transfer.id)
       const run = async (signal: AbortSignal, latest: LatestVolumes): Promise<void> => {
-        const work: Work = { ...parts, transfer, volumes, purpose: move === undefined ? 'copy' : 'move', signal }
+        const context: TransferContext = {
+          ...deps,
+          transfer,
+          volumes,
+          purpose: move === undefined ? 'copy' : 'move',
+          signal,
+        }
         try {
-          await parts.carrier.require(host)
-          await (nodeId === host.nodeId ? send(work) : receive(work, latest))
+          await deps.transport.require(host)
+          await (nodeId === host.nodeId ? send(context) : receive(context, latest))
         } catch (error) {
           signal.throwIfAborted()
           const message = `${nodeId === host.nodeId ? 'from' : 'to'} node ${host.hostname}: ${messageOf(error)}`
@@ -63,7 +69,7 @@ export function transferJobs(parts: TransferParts): FindJobs {
 }
 
 /** Reports until a leader has taken the step, or the transfer is over. */
-export async function reportStep(
+async function reportStep(
   { leader, clock }: Pick<VolumeHost, 'leader' | 'clock'>,
   report: Draft<ReportTransferRequest>,
   signal: AbortSignal,
@@ -84,58 +90,62 @@ export async function reportStep(
   }
 }
 
-async function send(work: Work): Promise<void> {
-  const { host, transfer, signal } = work
+async function send(context: TransferContext): Promise<void> {
+  const { host, transfer, signal } = context
   if (transfer.endpoint !== undefined) throw transferFailed('its daemon was restarted')
-  for (const volume of work.volumes) await work.check(volume)
-  await work.carrier.offer(work, transfer, endpoint =>
+  for (const volume of context.volumes) await context.check(volume)
+  await context.transport.offer(context, transfer, endpoint =>
     reportStep(host, { transferId: transfer.id, step: 'ready', endpoint }, signal),
   )
 }
 
-async function receive(work: Work, latest: LatestVolumes): Promise<void> {
-  const { host, volumes, purpose, signal } = work
-  const transferId = work.transfer.id
+async function receive(context: TransferContext, latest: LatestVolumes): Promise<void> {
+  const { host, volumes, purpose, signal } = context
+  const transferId = context.transfer.id
   const until = (isDue: (transfer: VolumeTransfer) => boolean): Promise<VolumeTransfer> =>
     latest.until(
       all => all.map(({ move, copying }) => move ?? copying).find(each => each?.id === transferId && isDue(each)),
       signal,
     )
-  if (work.transfer.phase !== 'copying') throw transferFailed('its daemon was restarted')
-  if (purpose === 'move') await checkArrival(work)
+  if (context.transfer.phase !== 'copying') throw transferFailed('its daemon was restarted')
+  if (purpose === 'move') await checkMoveTarget(context)
   const transfer = await until(({ endpoint }) => endpoint !== undefined)
-  const replica = work.carrier.receiver({ ...work, treeId: transferId }, transfer)
+  const receiver = context.transport.receiver({ ...context, treeId: transferId }, transfer)
   await using reporting = new TaskGroup(host.logger)
-  reporting.run('report the progress of a transfer', stop => reportProgress(work, replica, stop))
-  await replica.catchUp()
+  reporting.run('report the progress of a transfer', stop => reportProgress(context, receiver, stop))
+  await receiver.catchUp()
   if (purpose === 'move') {
     await reportStep(host, { transferId, step: 'synced' }, signal)
     await until(({ phase }) => phase === 'finishing')
   }
   const isLive = purpose === 'copy' && volumes.every(volume => settingsOf(volume).freezeMs === 0)
-  const heldAtMs = -(await replica.finish(isLive)) + host.clock.monotonicMs()
-  await replica.complete()
+  const heldAtMs = -(await receiver.finish(isLive)) + host.clock.monotonicMs()
+  await receiver.complete()
   const ageMs = host.clock.monotonicMs() - heldAtMs
-  await reportStep(host, { transferId, step: 'complete', ageMs, bytes: replica.bytes }, signal)
+  await reportStep(host, { transferId, step: 'complete', ageMs, bytes: receiver.bytes }, signal)
 }
 
 /** Finds out before anything is stopped whether the tasks could start here. */
-async function checkArrival({ host, volumes, transfer, arrivalsOf, signal }: Work): Promise<void> {
+async function checkMoveTarget({ host, volumes, transfer, incomingTasksOf, signal }: TransferContext): Promise<void> {
   for (const name of volumes.map(volumeName)) {
     const record = host.engine.volumeIndex.find(name)
-    if (record !== undefined && !isPlain(record))
+    if (record !== undefined && !isPlainLocalVolume(record))
       throw transferFailed(`it has a volume ${name} with a driver or options`)
-    refuseOwnDisk(host, name)
+    refuseDedicatedMount(host, name)
     const [writer] = await writersOf(host, [name])
     if (writer !== undefined) throw transferFailed(`its container ${writer.name} uses another volume ${name}`)
   }
-  for (const task of arrivalsOf(transfer.id)) await host.prepareFor(task, signal)
+  for (const task of incomingTasksOf(transfer.id)) await host.prepareFor(task, signal)
 }
 
-async function reportProgress({ host, transfer }: Work, replica: Receiver, signal: AbortSignal): Promise<void> {
+async function reportProgress(
+  { host, transfer }: TransferContext,
+  receiver: Receiver,
+  signal: AbortSignal,
+): Promise<void> {
   for (;;) {
     await host.clock.sleep(PROGRESS_MS, signal)
-    const report = make('ReportTransferRequest', { transferId: transfer.id, progress: replica.progress })
+    const report = make('ReportTransferRequest', { transferId: transfer.id, progress: receiver.progress })
     await host.leader.call(VOLUME_NODE_RPC.report, report, { signal, timeoutMs: PROGRESS_MS }).catch(() => undefined)
   }
 }

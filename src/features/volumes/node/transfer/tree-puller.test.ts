@@ -1,17 +1,17 @@
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
-import * as fs from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { createLinuxKernel } from '../../../../../agent/kernel/linux/linux-kernel.ts'
+import { MONITOR_PATH } from '../../../../../test/support/monitor-path.ts'
 import { SeededRandom } from '../../../../platform/clock/seeded-random.ts'
 import { SystemClock } from '../../../../platform/clock/system-clock.ts'
-import { MONITOR_PATH } from '../../../../../test/support/monitor-path.ts'
-import { createLinuxKernel } from '../../../../../agent/kernel/linux/linux-kernel.ts'
 import { serveRsync } from './rsync.ts'
 import type { Source } from './source.ts'
 import { measureTree, survey } from './survey.ts'
 import { TreePuller, type Basis } from './tree-puller.ts'
+import * as fs from 'node:fs'
 
 /** Among its changes is a folder that becomes a hard link. */
 const seed = Number(process.env['SEED'] ?? 23)

@@ -1,8 +1,11 @@
+import { createReadStream, lstatSync, realpathSync, unlinkSync } from 'node:fs'
+import { appendFile, rm } from 'node:fs/promises'
+import { dirname } from 'node:path'
+import { removeTree } from '../../../../../agent/disk/remove-tree.ts'
 import { createId } from '../../../../base/ids.ts'
 import type { VolumeHost } from '../volume-host.ts'
-import { clearWay, PathList } from './path-lists.ts'
 import { pullWithRsync } from './rsync.ts'
-import { LARGE_FILE_BYTES, transferFailed, type Source, type SurveyQuery, type VolumeFacts } from './source.ts'
+import { LARGE_FILE_BYTES, transferFailed, type Source, type SurveyQuery, type VolumeStats } from './source.ts'
 import { changesSince, DIGEST_LENGTH, digestOf, folderDigests, itemsOf, queryOf, RECORD } from './survey.ts'
 
 /** Above this, holes are compressed on the wire: rsync sends them as zeros. */
@@ -19,11 +22,11 @@ export interface Basis {
   readonly spareSinceMs?: number | undefined
 }
 
-export interface TreePullerOptions {
+interface TreePullerOptions {
   readonly host: Pick<VolumeHost, 'kernel' | 'monitorPath' | 'random' | 'clock'>
   readonly source: Pick<Source, 'survey' | 'rsync'>
   readonly volumeId: string
-  readonly facts: Omit<VolumeFacts, 'labels'>
+  readonly facts: Omit<VolumeStats, 'labels'>
   /** The folder to fill, which nothing else writes to. */
   readonly into: string
   readonly basis?: Basis | undefined
@@ -32,7 +35,7 @@ export interface TreePullerOptions {
 }
 
 /** The records of a survey by kind. Those of folders are whole, the others are paths. */
-type Lists = Readonly<Record<'changed' | 'changedEarlier' | 'hardLinked' | 'large' | 'folder', PathList>> &
+type SurveyLists = Readonly<Record<'changed' | 'changedEarlier' | 'hardLinked' | 'large' | 'folder', PathList>> &
   AsyncDisposable
 
 /** Makes a folder equal to one volume of a source. */
@@ -48,7 +51,7 @@ export class TreePuller {
   /** Copies everything that the basis lacks, large and small files side by side. */
   async first(): Promise<void> {
     const { basis } = this.#options
-    await (basis === undefined ? this.#copyAll() : this.#buildOn(basis))
+    await (basis === undefined ? this.#copyAll() : this.#copyIncrementally(basis))
   }
 
   /**
@@ -58,9 +61,9 @@ export class TreePuller {
    */
   async changes(sinceMs: number, isLive: boolean): Promise<void> {
     await using lists = await this.#survey(changesSince(sinceMs))
-    await this.#unshare(lists.changed)
-    await this.#listed(lists.changed, this.#byContent, isLive)
-    await this.#alignFolders(lists, isLive)
+    await this.#breakHardLinks(lists.changed)
+    await this.#rsyncList(lists.changed, this.#byContent, isLive)
+    await this.#syncFolders(lists, isLive)
   }
 
   async #copyAll(): Promise<void> {
@@ -70,29 +73,29 @@ export class TreePuller {
     if (facts.largeFiles === 0) return this.#rsync(sparse, true)
     const large = async (): Promise<void> => {
       await using lists = await this.#survey(queryOf(RECORD.large))
-      await this.#listed(lists.large, sparse, true)
+      await this.#rsyncList(lists.large, sparse, true)
     }
-    await sideBySide(this.#rsync([...sparse, SMALL_FILES], true), large())
+    await awaitAll(this.#rsync([...sparse, SMALL_FILES], true), large())
   }
 
-  async #buildOn({ folder, sinceMs, spareSinceMs }: Basis): Promise<void> {
+  async #copyIncrementally({ folder, sinceMs, spareSinceMs }: Basis): Promise<void> {
     const { facts, into } = this.#options
     if (spareSinceMs === undefined) await this.#link(folder)
     await using lists = await this.#survey(changesSince(sinceMs, spareSinceMs))
-    await this.#unshare(lists.changed)
+    await this.#breakHardLinks(lists.changed)
     const small = async (sizes: readonly string[]): Promise<void> => {
       // The basis has these already. Linking them keeps the two trees from storing them twice.
-      await clearWay(into, lists.changedEarlier, 1)
-      await this.#listed(lists.changedEarlier, ['--sparse', `--link-dest=${folder}`], true)
-      await this.#listed(lists.changed, [...this.#byContent, ...sizes], true)
+      await removeConflictingPaths(into, lists.changedEarlier, 1)
+      await this.#rsyncList(lists.changedEarlier, ['--sparse', `--link-dest=${folder}`], true)
+      await this.#rsyncList(lists.changed, [...this.#byContent, ...sizes], true)
     }
     if (facts.largeFiles === 0) await small([])
-    else await sideBySide(small([SMALL_FILES]), this.#listed(lists.changed, [...this.#byContent, LARGE_FILES], true))
-    await this.#alignFolders(lists, true)
+    else await awaitAll(small([SMALL_FILES]), this.#rsyncList(lists.changed, [...this.#byContent, LARGE_FILES], true))
+    await this.#syncFolders(lists, true)
   }
 
   /** Has rsync compare the entries of the folders that differ: finds deletions, renamed folders and attributes. */
-  async #alignFolders({ folder, hardLinked }: Lists, isLive: boolean): Promise<void> {
+  async #syncFolders({ folder, hardLinked }: SurveyLists, isLive: boolean): Promise<void> {
     const { host, into, signal } = this.#options
     const ours = (this.#digests ??= await folderDigests(host, into, signal))
     const differs = (record: string): boolean => record[0] === RECORD.changedFolder || !ours.has(digestOf(record))
@@ -100,10 +103,10 @@ export class TreePuller {
     for await (const records of folder.read())
       await list.add(records.filter(differs).map(record => record.slice(1 + DIGEST_LENGTH)))
     if (list.isEmpty) return
-    await clearWay(into, hardLinked, Infinity)
+    await removeConflictingPaths(into, hardLinked, Infinity)
     // rsync links only names that it sees in one run.
     for await (const paths of hardLinked.read()) await list.add(paths)
-    await this.#listed(list, ['--delete', '--sparse'], isLive)
+    await this.#rsyncList(list, ['--delete', '--sparse'], isLive)
   }
 
   async #link(basis: string): Promise<void> {
@@ -113,8 +116,8 @@ export class TreePuller {
   }
 
   /** Deletes files that have other names too: a write in place would change the basis, or a former hard link. */
-  async #unshare(list: PathList): Promise<void> {
-    await clearWay(this.#options.into, list, 2)
+  async #breakHardLinks(list: PathList): Promise<void> {
+    await removeConflictingPaths(this.#options.into, list, 2)
   }
 
   /** A file that was unshared is rebuilt from its version in the basis. */
@@ -123,7 +126,7 @@ export class TreePuller {
     return ['--ignore-times', '--inplace', '--sparse', ...(basis ? [`--link-dest=${basis.folder}`] : [])]
   }
 
-  async #survey(query: SurveyQuery): Promise<Lists> {
+  async #survey(query: SurveyQuery): Promise<SurveyLists> {
     const { source, volumeId, into } = this.#options
     const listOf = (name: string): PathList => new PathList(`${into}.${name}`)
     const paths = {
@@ -145,7 +148,7 @@ export class TreePuller {
     return { ...paths, folder, [Symbol.asyncDispose]: dispose }
   }
 
-  async #listed(list: PathList, options: readonly string[], isLive: boolean): Promise<void> {
+  async #rsyncList(list: PathList, options: readonly string[], isLive: boolean): Promise<void> {
     if (list.isEmpty) return
     await this.#rsync([`--files-from=${list.file}`, '--from0', '--ignore-missing-args', '--force', ...options], isLive)
   }
@@ -162,6 +165,67 @@ export class TreePuller {
 }
 
 /** Waits for all, also after a failure: the caller may delete the tree next. */
-async function sideBySide(...lanes: readonly Promise<void>[]): Promise<void> {
-  for (const result of await Promise.allSettled(lanes)) if (result.status === 'rejected') throw result.reason
+async function awaitAll(...copies: readonly Promise<void>[]): Promise<void> {
+  for (const result of await Promise.allSettled(copies)) if (result.status === 'rejected') throw result.reason
+}
+
+/** The lists of paths that a pass gives to rsync. They are files, so that memory does not grow with the volume. */
+
+/** Few items at a time: their handling blocks the event loop. */
+const READ_BYTES = 16_384
+
+/** A file of items, each ended by a NUL. Disposal deletes it. */
+class PathList implements AsyncDisposable {
+  readonly file: string
+  #isEmpty = true
+
+  constructor(file: string) {
+    this.file = file
+  }
+
+  get isEmpty(): boolean {
+    return this.#isEmpty
+  }
+
+  async add(items: readonly string[]): Promise<void> {
+    if (items.length === 0) return
+    const flag = this.#isEmpty ? 'w' : 'a'
+    await appendFile(this.file, `${items.join('\0')}\0`, { encoding: 'latin1', mode: 0o600, flag })
+    this.#isEmpty = false
+  }
+
+  async *read(): AsyncIterable<readonly string[]> {
+    if (!this.#isEmpty) yield* itemsOf(createReadStream(this.file, { highWaterMark: READ_BYTES }))
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await rm(this.file, { force: true })
+  }
+}
+
+/**
+ * Deletes the listed files of a tree that have at least `linksMin` hard links, and folders that are in the place of a
+ * listed file: rsync fails on a folder that is to become a hard link.
+ */
+async function removeConflictingPaths(tree: string, files: PathList, linksMin: number): Promise<void> {
+  const root = realpathSync.native(tree, 'latin1')
+  const bytesOf = (path: string): Buffer => Buffer.from(path, 'latin1')
+  // A symbolic link or ".." may lead out of the tree.
+  const isDirect = (path: string): boolean => realpathSync.native(bytesOf(path), 'latin1') === path
+  for await (const names of files.read())
+    for (const name of names) {
+      const path = `${root}/${name.replace(/^\.\//, '')}`
+      const stats = lstatQuietly(bytesOf(path))
+      if (stats?.isDirectory() === true) {
+        if (isDirect(path)) await removeTree(bytesOf(path))
+      } else if (stats !== undefined && stats.nlink >= linksMin && isDirect(dirname(path))) unlinkSync(bytesOf(path))
+    }
+}
+
+function lstatQuietly(path: Buffer): ReturnType<typeof lstatSync> {
+  try {
+    return lstatSync(path, { throwIfNoEntry: false })
+  } catch {
+    return undefined
+  }
 }

@@ -1,51 +1,49 @@
 import { join } from 'node:path'
 import { make } from '../../../api/codec/codec.ts'
 import { VOLUME_NODE_RPC } from '../../../api/generated/methods.ts'
-import type { Labels } from '../../../api/swarm/labels/label-values.ts'
 import type { Task, Volume } from '../../../api/generated/objects.ts'
-import { dataEpoch } from '../../../api/swarm/volume/data-epoch.ts'
-import { volumeName } from '../../../api/swarm/volume/volume-labels.ts'
 import type {
   AcquireVolumesResponse,
   VolumeInventory,
   WatchVolumesRequest,
   WatchVolumesResponse,
 } from '../../../api/generated/volumes.ts'
+import type { Labels } from '../../../api/swarm/labels/label-values.ts'
+import { isComposeService, stackOf } from '../../../api/swarm/stack.ts'
+import { dataEpoch } from '../../../api/swarm/volume/data-epoch.ts'
+import { settingsOf, SINGLE_WRITER_LABEL, volumeName } from '../../../api/swarm/volume/volume-labels.ts'
+import { Alarm } from '../../../base/async/alarm.ts'
 import { Backoff } from '../../../base/async/backoff.ts'
-import { hasCode, messageOf, ShoalError } from '../../../base/errors.ts'
 import { Mutex } from '../../../base/async/mutex.ts'
 import { TaskGroup } from '../../../base/async/task-group.ts'
-import { Alarm } from '../../../base/async/alarm.ts'
-import { answerSearches, backupJobs } from './backup/node-backups.ts'
+import { hasCode, messageOf, ShoalError } from '../../../base/errors.ts'
+import { backupJobs, serveBackupSearches } from './backup/backup-jobs.ts'
 import { resticRepositories, type OpenRepository } from './backup/repository.ts'
-import { hasFilled, takeInventory } from './inventory.ts'
 import { JobRunner } from './job-runner.ts'
-import { LeaseWatchdog } from './lease-watchdog.ts'
-import { Leases, RENEW_MS, type Fence } from './leases.ts'
-import { LocalData, type DataState } from './local-data.ts'
-import { checkOtherWriters } from './other-writers.ts'
+import { Leases, LeaseWatchdog, RENEW_INTERVAL_MS, type Fence } from './leases.ts'
+import { hasEmptyVolumeChanged, LocalData, takeInventory, type DataState } from './local-data.ts'
 import { OwnerMarks } from './owner-marks.ts'
 import { findNeeded, releaseCopy, removeExpired } from './set-aside.ts'
 import { snapshotTaker } from './take-snapshot.ts'
-import { RSYNC_CARRIER, type Carrier } from './transfer/carrier.ts'
 import { transferJobs } from './transfer/transfer-jobs.ts'
-import { TreeStore, type Retention } from './tree-store.ts'
-import type { VolumeHost } from './volume-host.ts'
+import { RSYNC_TRANSPORT, type Transport } from './transfer/transport.ts'
+import { TreeStore, type TreeRetention } from './tree-store.ts'
+import { writable, writersOf, type VolumeHost } from './volume-host.ts'
 
 const RECONNECT_MS = 250
 const RECONNECT_MAX_MS = 5_000
 /** Interval between checks while containers keep old data in use, and otherwise. */
 const RECHECK_MS = 500
-const REVIEW_MS = 60_000
+const RESYNC_INTERVAL_MS = 60_000
 /** While data is missing, or the leader cannot say yet what becomes of a copy. */
-const ASK_AGAIN_MS = 5_000
+const RETRY_INTERVAL_MS = 5_000
 /** Interval between checks of empty volumes, which may be filled by hand for a service that is about to be created. */
 const EMPTY_CHECK_MS = 500
 /** Gathers the creation of many volumes into one report. */
-const GATHER_MS = 50
+const DEBOUNCE_MS = 50
 
 /** Follows the leader's records of sticky volumes: guards the starts of tasks, installs data, and runs transfers. */
-export class VolumeKeeper implements AsyncDisposable {
+export class VolumeManager implements AsyncDisposable {
   readonly #host: VolumeHost
   readonly #openRepository: OpenRepository
   readonly #marks: OwnerMarks
@@ -55,19 +53,19 @@ export class VolumeKeeper implements AsyncDisposable {
   readonly #jobs: JobRunner
   readonly #group: TaskGroup
   readonly #lock = new Mutex()
-  readonly #review: Alarm
-  readonly #sweep: Alarm
+  readonly #reconcileTrigger: Alarm
+  readonly #cleanupTrigger: Alarm
   readonly #foundEmpty: Alarm
   readonly #states = new Map<string, DataState>()
   /** Undefined until the leader has answered. */
   #latest: WatchVolumesResponse | undefined
   #inventory: VolumeInventory = make('VolumeInventory', {})
-  #watch: { readonly findings: string; readonly end: AbortController } | undefined
+  #watch: { readonly report: string; readonly end: AbortController } | undefined
 
   constructor(
     host: VolumeHost,
     fence: Fence = new LeaseWatchdog(host),
-    carrier: Carrier = RSYNC_CARRIER,
+    transport: Transport = RSYNC_TRANSPORT,
     openRepository: OpenRepository = resticRepositories(host),
   ) {
     this.#host = host
@@ -77,25 +75,29 @@ export class VolumeKeeper implements AsyncDisposable {
     this.#data = new LocalData(host, this.#marks, this.#trees)
     this.#leases = new Leases(host, fence)
     this.#group = new TaskGroup(host.logger)
-    this.#review = new Alarm(host.clock)
-    this.#sweep = new Alarm(host.clock)
+    this.#reconcileTrigger = new Alarm(host.clock)
+    this.#cleanupTrigger = new Alarm(host.clock)
     this.#foundEmpty = new Alarm(host.clock)
-    const parts = { host, trees: this.#trees, check: (volume: Volume) => this.#require(volume) }
-    const transfers = transferJobs({ ...parts, carrier, arrivalsOf: id => this.#latest?.arrivals[id]?.tasks ?? [] })
-    const backups = backupJobs(host, openRepository, this.#trees, snapshotTaker(parts))
-    this.#jobs = new JobRunner([transfers, backups], host.logger, () => this.#review.ring())
+    const deps = { host, trees: this.#trees, check: (volume: Volume) => this.#requireData(volume) }
+    const transfers = transferJobs({
+      ...deps,
+      transport,
+      incomingTasksOf: id => this.#latest?.arrivals[id]?.tasks ?? [],
+    })
+    const backups = backupJobs(host, openRepository, this.#trees, snapshotTaker(deps))
+    this.#jobs = new JobRunner([transfers, backups], host.logger, () => this.#reconcileTrigger.ring())
   }
 
   async start(): Promise<void> {
     await this.#marks.open()
     this.#inventory = await takeInventory(this.#host, this.#marks)
     this.#host.files.remove(join(this.#host.runFolder, 'transfers'))
-    this.#group.run('watch the volumes', signal => this.#follow(signal))
-    this.#group.run('list backups', signal => answerSearches(this.#host, this.#openRepository, signal))
-    this.#group.run('keep the volumes', signal => this.#keep(signal))
+    this.#group.run('watch the volumes', signal => this.#watchLeader(signal))
+    this.#group.run('list backups', signal => serveBackupSearches(this.#host, this.#openRepository, signal))
+    this.#group.run('keep the volumes', signal => this.#reconcileLoop(signal))
     this.#group.run('watch empty volumes', signal => this.#watchEmpty(signal))
-    this.#group.run('delete old copies of volumes', signal => this.#sweepTrees(signal))
-    this.#group.run('renew the leases of volumes', signal => this.#renew(signal))
+    this.#group.run('delete old copies of volumes', signal => this.#cleanupLoop(signal))
+    this.#group.run('renew the leases of volumes', signal => this.#renewLeases(signal))
   }
 
   /**
@@ -105,17 +107,17 @@ export class VolumeKeeper implements AsyncDisposable {
    */
   async prepare(task: Task, labelsOf: (name: string) => Labels, signal: AbortSignal): Promise<void> {
     for (const volume of (await this.#acquire(task, false, signal)).volumes)
-      await this.#require(volume, labelsOf(volumeName(volume)))
+      await this.#requireData(volume, labelsOf(volumeName(volume)))
   }
 
   /** Resolves if the container may start now, with a warning if there is one. @throws as prepare() */
   async admit(task: Task, containerId: string, signal: AbortSignal): Promise<string | undefined> {
     const acquired = await this.#acquire(task, true, signal)
     const { volumes } = acquired
-    const { obstacle, warning } = await checkOtherWriters(this.#host, { task, containerId }, acquired)
-    if (obstacle !== undefined) throw notYet(obstacle)
+    const { waitReason, warning } = await checkOtherWriters(this.#host, { task, containerId }, acquired)
+    if (waitReason !== undefined) throw notReady(waitReason)
     for (const volume of volumes) {
-      await this.#require(volume, {})
+      await this.#requireData(volume, {})
       await this.#lock.run(() => this.#data.markUsed(volume))
     }
     const isLeased = await this.#leases.begin(containerId, volumes, signal).catch((err: unknown) => {
@@ -123,8 +125,8 @@ export class VolumeKeeper implements AsyncDisposable {
       this.#host.logger.warn('a task waits, since its volumes get no lease', { task: task.id, err })
       return false
     })
-    if (!isLeased) throw notYet('the leader has not granted the lease')
-    this.#review.ring()
+    if (!isLeased) throw notReady('the leader has not granted the lease')
+    this.#reconcileTrigger.ring()
     return warning
   }
 
@@ -137,7 +139,7 @@ export class VolumeKeeper implements AsyncDisposable {
   async #acquire(task: Task, starts: boolean, signal: AbortSignal): Promise<AcquireVolumesResponse> {
     try {
       const answer = await this.#host.leader.call(VOLUME_NODE_RPC.acquire, { taskId: task.id, starts }, { signal })
-      if (this.#latest === undefined) throw notYet('the leader has not sent the volumes of this node yet')
+      if (this.#latest === undefined) throw notReady('the leader has not sent the volumes of this node yet')
       return answer
     } catch (error) {
       signal.throwIfAborted()
@@ -148,24 +150,24 @@ export class VolumeKeeper implements AsyncDisposable {
           task: task.id,
           err: error,
         })
-      throw notYet(messageOf(error))
+      throw notReady(messageOf(error))
     }
   }
 
-  async #require(volume: Volume, labels?: Labels): Promise<void> {
+  async #requireData(volume: Volume, labels?: Labels): Promise<void> {
     const name = volumeName(volume)
     const state = await this.#lock.run(async () => {
-      await this.#marks.noteRemovals()
-      const namesakes = (this.#latest?.volumes ?? []).filter(other => volumeName(other) === name)
+      await this.#marks.recordRemovals()
+      const sameNamed = (this.#latest?.volumes ?? []).filter(other => volumeName(other) === name)
       // A node has one record of a name. If the watch still shows another, the data may be due to be set aside.
-      const local = namesakes.filter(({ nodeId }) => nodeId === volume.nodeId)
+      const local = sameNamed.filter(({ nodeId }) => nodeId === volume.nodeId)
       if (local.length > 0 && local.every(({ id }) => id !== volume.id))
-        throw notYet('the leader has not sent the current volumes of this node yet')
-      for (const other of [...namesakes, volume])
-        if (!(await this.#data.retire(other))) throw notYet('its old data is in use')
+        throw notReady('the leader has not sent the current volumes of this node yet')
+      for (const other of [...sameNamed, volume])
+        if (!(await this.#data.retire(other))) throw notReady('its old data is in use')
       return this.#provide(volume, labels)
     })
-    this.#review.ring()
+    this.#reconcileTrigger.ring()
     if (state.kind === 'missing')
       throw new ShoalError(
         'failed-precondition',
@@ -173,7 +175,7 @@ export class VolumeKeeper implements AsyncDisposable {
         `data of volume ${name} is missing on node ${this.#host.hostname}: ${state.why}`,
       )
     if (state.kind !== 'ready')
-      throw notYet(`volume ${name}: ${state.kind === 'waits' ? state.why : 'it is not there'}`)
+      throw notReady(`volume ${name}: ${state.kind === 'waits' ? state.why : 'it is not there'}`)
   }
 
   async #provide(volume: Volume, labels?: Labels): Promise<DataState> {
@@ -182,22 +184,22 @@ export class VolumeKeeper implements AsyncDisposable {
     return state
   }
 
-  async #follow(signal: AbortSignal): Promise<void> {
+  async #watchLeader(signal: AbortSignal): Promise<void> {
     const { leader, clock, random, logger } = this.#host
     const backoff = new Backoff({ baseMs: RECONNECT_MS, maxMs: RECONNECT_MAX_MS, random })
     for (;;) {
-      const request = this.#findings()
+      const request = this.#diskReport()
       const end = new AbortController()
       const stop = (): void => end.abort(signal.reason)
       signal.addEventListener('abort', stop, { once: true })
-      this.#watch = { findings: JSON.stringify(request), end }
+      this.#watch = { report: JSON.stringify(request), end }
       let pauseMs = RECONNECT_MS
       try {
         for await (const latest of leader.stream(VOLUME_NODE_RPC.watch, request, end.signal)) {
           backoff.reset()
           this.#latest = latest
           this.#jobs.update(latest.volumes)
-          this.#review.ring()
+          this.#reconcileTrigger.ring()
         }
       } catch (err) {
         // Without a session nothing is sent, and tasks wait for the report that follows the next one.
@@ -208,43 +210,46 @@ export class VolumeKeeper implements AsyncDisposable {
       } finally {
         signal.removeEventListener('abort', stop)
       }
-      await clock.sleep(end.signal.aborted ? GATHER_MS : pauseMs, signal)
+      await clock.sleep(end.signal.aborted ? DEBOUNCE_MS : pauseMs, signal)
     }
   }
 
-  async #keep(signal: AbortSignal): Promise<void> {
-    using _watch = this.#host.engine.volumeIndex.watch(() => this.#review.ring())
+  async #reconcileLoop(signal: AbortSignal): Promise<void> {
+    using _watch = this.#host.engine.volumeIndex.watch(() => this.#reconcileTrigger.ring())
     using _kept = this.#host.engine.keptVolumes.ask(names => findNeeded(this.#host, names))
     for (;;) {
-      const isSettled = await this.#lock.run(() => this.#settle())
+      const isSettled = await this.#lock.run(() => this.#reconcile())
       this.#inventory = await takeInventory(this.#host, this.#marks)
-      if (this.#watch?.findings !== JSON.stringify(this.#findings())) this.#watch?.end.abort(new Error('new findings'))
-      this.#sweep.ring()
+      if (this.#watch?.report !== JSON.stringify(this.#diskReport())) this.#watch?.end.abort(new Error('new findings'))
+      this.#cleanupTrigger.ring()
       if (this.#inventory.empty.length > 0) this.#foundEmpty.ring()
-      await this.#host.clock.sleep(GATHER_MS, signal)
+      await this.#host.clock.sleep(DEBOUNCE_MS, signal)
       const isMissing = [...this.#states.values()].some(({ kind }) => kind === 'missing')
-      await this.#review.wait(!isSettled ? RECHECK_MS : isMissing ? ASK_AGAIN_MS : REVIEW_MS, signal)
+      await this.#reconcileTrigger.wait(
+        !isSettled ? RECHECK_MS : isMissing ? RETRY_INTERVAL_MS : RESYNC_INTERVAL_MS,
+        signal,
+      )
     }
   }
 
   async #watchEmpty(signal: AbortSignal): Promise<void> {
     for (;;) {
-      if (this.#inventory.empty.length === 0) await this.#foundEmpty.wait(REVIEW_MS, signal)
+      if (this.#inventory.empty.length === 0) await this.#foundEmpty.wait(RESYNC_INTERVAL_MS, signal)
       // A host with thousands of empty volumes checks less often.
       await this.#host.clock.sleep(Math.max(EMPTY_CHECK_MS, 10 * this.#inventory.empty.length), signal)
-      if (await hasFilled(this.#host, this.#inventory)) this.#review.ring()
+      if (await hasEmptyVolumeChanged(this.#host, this.#inventory)) this.#reconcileTrigger.ring()
     }
   }
 
   /** @returns false if something must be looked at again soon */
-  async #settle(): Promise<boolean> {
+  async #reconcile(): Promise<boolean> {
     const { nodeId, logger } = this.#host
     let isSettled = true
     const attempt = async (work: () => Promise<boolean | void>): Promise<void> => {
       const isDone = await work().catch((err: unknown) => void logger.warn('cannot update a volume', { err }))
       isSettled &&= isDone !== false
     }
-    await attempt(() => this.#marks.noteRemovals())
+    await attempt(() => this.#marks.recordRemovals())
     const volumes = this.#latest?.volumes
     if (volumes === undefined) return true
     const owned = volumes.filter(volume => volume.nodeId === nodeId)
@@ -255,7 +260,7 @@ export class VolumeKeeper implements AsyncDisposable {
     return isSettled
   }
 
-  #findings(): WatchVolumesRequest {
+  #diskReport(): WatchVolumesRequest {
     const states = [...this.#states]
     const gone = states.flatMap(([id, { kind }]) => (kind === 'gone' ? id : []))
     return {
@@ -269,9 +274,9 @@ export class VolumeKeeper implements AsyncDisposable {
   }
 
   /** Apart from the other work, which must not wait for the deletion of a large tree. */
-  async #sweepTrees(signal: AbortSignal): Promise<void> {
+  async #cleanupLoop(signal: AbortSignal): Promise<void> {
     const isWanted = (treeId: string): boolean =>
-      this.#jobs.builds(treeId) || (this.#latest?.volumes.some(volume => this.#needs(volume, treeId)) ?? true)
+      this.#jobs.builds(treeId) || (this.#latest?.volumes.some(volume => this.#needsTree(volume, treeId)) ?? true)
     const wantsSpare = (volumeId: string, epoch: number): boolean => {
       const volume = this.#latest?.volumes.find(({ id }) => id === volumeId)
       if (volume === undefined) return this.#latest === undefined
@@ -279,9 +284,9 @@ export class VolumeKeeper implements AsyncDisposable {
     }
     const descendsFrom = (volumeId: string, epoch: number): boolean =>
       epoch >= (this.#latest?.volumes.find(({ id }) => id === volumeId)?.firstEpoch ?? 0)
-    const release: Retention['release'] = tree => releaseCopy(this.#host, tree, signal)
+    const release: TreeRetention['release'] = tree => releaseCopy(this.#host, tree, signal)
     for (let isDone = true; ;) {
-      await this.#sweep.wait(isDone ? REVIEW_MS : ASK_AGAIN_MS, signal)
+      await this.#cleanupTrigger.wait(isDone ? RESYNC_INTERVAL_MS : RETRY_INTERVAL_MS, signal)
       try {
         isDone = await this.#trees.retain({ isWanted, wantsSpare, descendsFrom, release })
         await removeExpired(this.#host)
@@ -292,16 +297,16 @@ export class VolumeKeeper implements AsyncDisposable {
     }
   }
 
-  #needs(volume: Volume, treeId: string): boolean {
+  #needsTree(volume: Volume, treeId: string): boolean {
     const mark = this.#marks.get(volumeName(volume))
     const isInstalled = mark?.id === volume.id && mark.epoch === volume.epoch && mark.installing === undefined
     const named = [volume.move?.id, volume.copying?.id, ...volume.copies.map(copy => copy.treeId)]
     return named.includes(treeId) || (volume.treeId === treeId && !isInstalled)
   }
 
-  async #renew(signal: AbortSignal): Promise<void> {
+  async #renewLeases(signal: AbortSignal): Promise<void> {
     const { nodeId, clock, logger } = this.#host
-    for (; ; await clock.sleep(RENEW_MS, signal)) {
+    for (; ; await clock.sleep(RENEW_INTERVAL_MS, signal)) {
       const owned = this.#latest?.volumes.filter(volume => volume.nodeId === nodeId)
       if (owned === undefined) continue
       await this.#leases
@@ -311,6 +316,57 @@ export class VolumeKeeper implements AsyncDisposable {
   }
 }
 
-function notYet(why: string): ShoalError {
+function notReady(why: string): ShoalError {
   return new ShoalError('unavailable', 'volume-not-ready', `the volumes of the task are not ready: ${why}`)
+}
+
+interface WriterCheck {
+  /** Why the container must not start yet. */
+  readonly waitReason?: string
+  readonly warning?: string
+}
+
+/**
+ * Looks at the containers that have a task's volumes, before its own starts.
+ * @param wantedTaskIds containers of all other tasks are about to stop
+ */
+async function checkOtherWriters(
+  host: VolumeHost,
+  { task, containerId }: { readonly task: Task; readonly containerId: string },
+  { volumes, wantedTaskIds }: { readonly volumes: readonly Volume[]; readonly wantedTaskIds: readonly string[] },
+): Promise<WriterCheck> {
+  const others = (await writersOf(host, volumes.map(volumeName))).filter(({ id }) => id !== containerId)
+  if (others.length === 0) return {}
+  // The managers do not wait for tasks of a node that was down, or of a removed service. Two databases on the same
+  // files would lose writes.
+  const stopping = others.find(({ taskId }) => taskId !== '' && !wantedTaskIds.includes(taskId))
+  if (stopping !== undefined) return { waitReason: `container ${stopping.name} has not stopped yet` }
+  const { Image, Mounts } = await host.engine.containers.inspect(containerId)
+  const shared = volumes
+    .filter(volume => writable([volumeName(volume)], Mounts).length > 0)
+    .flatMap(volume => {
+      const [name, { hasSingleWriter }] = [volumeName(volume), settingsOf(volume)]
+      return others.filter(({ writes }) => writes.includes(name)).map(other => ({ name, hasSingleWriter, other }))
+    })
+  const conflict = shared.find(({ hasSingleWriter }) => hasSingleWriter === true)
+  if (conflict !== undefined)
+    return {
+      waitReason: `container ${conflict.other.name} writes volume ${conflict.name}, which has ${SINGLE_WRITER_LABEL}`,
+    }
+  // `docker stack deploy` does not print the managers' warning about a renamed service.
+  // Services of one Compose file share a volume on purpose.
+  const project = isComposeService(task.serviceAnnotations) ? stackOf(task.serviceAnnotations) : undefined
+  const clash = shared.find(
+    ({ hasSingleWriter, other }) =>
+      (project === undefined || other.stack !== project) &&
+      hasSingleWriter === undefined &&
+      other.imageId === Image &&
+      ![task.serviceAnnotations?.name, ''].includes(other.service),
+  )
+  if (clash === undefined) return {}
+  return {
+    warning:
+      `service ${clash.other.service} was writing volume ${clash.name} with the same image when this task started; ` +
+      `remove it if it was renamed, or add the label ${SINGLE_WRITER_LABEL}=false`,
+  }
 }

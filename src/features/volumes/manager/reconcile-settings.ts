@@ -1,8 +1,12 @@
 import { isDeepStrictEqual } from 'node:util'
-import type { Labels } from '../../../api/swarm/labels/label-values.ts'
-import { hasUnfinishedUpdate } from '../../../api/swarm/checked-update.ts'
-import { withLastGoodSpec } from '../../../api/swarm/last-good.ts'
+import { bindVolumes } from '../../../../manager/scheduler/bind-volumes.ts'
+import type { StoreView, StoreWrite } from '../../../../manager/store/object-store.ts'
+import type { VolumeInventories } from '../../../../manager/store/volume-inventories.ts'
+import { volumesOfTask } from '../../../../manager/store/volume-records.ts'
 import type { Service, Volume, VolumeSpec } from '../../../api/generated/objects.ts'
+import { hasUnfinishedUpdate } from '../../../api/swarm/checked-update.ts'
+import type { Labels } from '../../../api/swarm/labels/label-values.ts'
+import { withLastGoodSpec } from '../../../api/swarm/last-good.ts'
 import { isOneOff } from '../../../api/swarm/one-off.ts'
 import { stackOf } from '../../../api/swarm/stack.ts'
 import { isTaskDesired, occupiesNode, stateOf } from '../../../api/swarm/task-state.ts'
@@ -15,17 +19,17 @@ import {
   storedVolumeSettings,
   volumeName,
 } from '../../../api/swarm/volume/volume-labels.ts'
-import { bindVolumes } from '../../../../manager/scheduler/bind-volumes.ts'
-import type { VolumeInventories } from '../../../../manager/store/volume-inventories.ts'
-import type { StoreView, StoreWrite } from '../../../../manager/store/object-store.ts'
-import { volumesOfTask } from '../../../../manager/store/volume-records.ts'
 import { liveTasksOf, taskOfSlot, type VolumeGroup } from './volume-group.ts'
 
 /**
  * Follows changed labels for tasks that are on the node already: binds one whose volumes became sticky, and releases
  * one whose volumes no longer are. One task for each decision, since the next depends on these writes.
  */
-export function tendTasks(view: StoreView, nodeId: string, inventories: VolumeInventories): readonly StoreWrite[] {
+export function reconcileTaskBindings(
+  view: StoreView,
+  nodeId: string,
+  inventories: VolumeInventories,
+): readonly StoreWrite[] {
   for (const task of view.tasksOfNode(nodeId)) {
     if (!occupiesNode(task) || !isTaskDesired(task) || isOneOff(task)) continue
     const wanted = stickyMounts(view.get('service', task.serviceId), task)
@@ -45,7 +49,7 @@ export function tendTasks(view: StoreView, nodeId: string, inventories: VolumeIn
 
 /** The records with the users and settings that their services have now. Those of removed services stay. */
 export function withSettings(view: StoreView, group: VolumeGroup): VolumeGroup {
-  const [first, ...others] = group.map(volume => withOwnSettings(view, volume)) as [Volume, ...Volume[]]
+  const [first, ...others] = group.map(volume => withServiceSettings(view, volume)) as [Volume, ...Volume[]]
   const shared = Object.fromEntries(
     [first, ...others].flatMap(volume => Object.entries(labelsOf(volume))).filter(([key]) => COPY_LABELS.includes(key)),
   )
@@ -64,11 +68,11 @@ export function withSettings(view: StoreView, group: VolumeGroup): VolumeGroup {
   return [finish(first, 0), ...others.map((volume, at) => finish(volume, at + 1))]
 }
 
-function withOwnSettings(view: StoreView, volume: Volume): Volume {
+function withServiceSettings(view: StoreView, volume: Volume): Volume {
   const name = volumeName(volume)
   // A task of an earlier spec may still mount it.
   const live = new Map(liveTasksOf(view, [volume]).map(task => [`${task.serviceId}/${task.slot}`, task]))
-  const asked = new Map<Service, Labels>()
+  const labelsByService = new Map<Service, Labels>()
   const users = volume.users.filter(user => {
     const service = view.findByName('service', user.service)
     if (service === undefined) return true
@@ -77,15 +81,15 @@ function withOwnSettings(view: StoreView, volume: Volume): Volume {
     const templates = [service, good ?? []].flat().map(each => taskOfSlot(each, user.slot))
     const tasks = [...templates, live.get(`${service.id}/${user.slot}`) ?? []].flat()
     const mount = tasks.flatMap(task => stickyMounts(service, task)).find(each => each.name === name)
-    asked.set(service, { ...mount?.labels, ...asked.get(service) })
+    labelsByService.set(service, { ...mount?.labels, ...labelsByService.get(service) })
     return mount !== undefined
   })
-  return asked.size === 0 ? volume : { ...volume, users, spec: mergeSettings(name, [...asked]) }
+  return labelsByService.size === 0 ? volume : { ...volume, users, spec: mergeSettings(name, [...labelsByService]) }
 }
 
 /** Hooks and backups stay with the service that has their labels: they use its container, and its stack's secrets. */
-function mergeSettings(name: string, asked: readonly (readonly [Service, Labels])[]): VolumeSpec {
-  const all = asked.map(([{ spec }, labels]) => ({
+function mergeSettings(name: string, labelsByService: readonly (readonly [Service, Labels])[]): VolumeSpec {
+  const all = labelsByService.map(([{ spec }, labels]) => ({
     ...storedVolumeSettings(labels),
     labels,
     service: spec?.annotations?.name ?? '',

@@ -9,19 +9,19 @@ import { HOST_FILES } from '../../../../agent/engine/volume/volume-files.ts'
 import { runHooks } from '../../../../agent/exec/container-hooks.ts'
 import type { TaskImages } from '../../../../agent/exec/pull-image.ts'
 import { withRelayId } from '../../../../agent/task-access.ts'
-import type { VolumeHost } from './volume-host.ts'
-import { VolumeKeeper } from './volume-keeper.ts'
 import { make } from '../../../api/codec/codec.ts'
 import { VOLUME_NODE_RPC } from '../../../api/generated/methods.ts'
 import type { Task } from '../../../api/generated/objects.ts'
 import { abortable } from '../../../base/async/abort.ts'
-import { hasCode, ShoalError } from '../../../base/errors.ts'
 import { KeyedMutex } from '../../../base/async/keyed-mutex.ts'
+import { hasCode, ShoalError } from '../../../base/errors.ts'
 import type { RpcClient, RpcDialer } from '../../../base/rpc.ts'
 import type { DaemonConfig } from '../../../daemon/config/daemon-config.ts'
 import { RelayStream } from '../../../daemon/task-access/relay-stream.ts'
+import type { VolumeHost } from './volume-host.ts'
+import { VolumeManager } from './volume-manager.ts'
 
-export interface VolumeKeeperParts extends Pick<
+export interface VolumeManagerDeps extends Pick<
   VolumeHost,
   'nodeId' | 'kernel' | 'monitorPath' | 'port' | 'clock' | 'random' | 'logger'
 > {
@@ -35,13 +35,13 @@ export interface VolumeKeeperParts extends Pick<
 }
 
 /** Connects the work on sticky volumes with this host's agent and engine. */
-export function createVolumeKeeper(parts: VolumeKeeperParts): VolumeKeeper {
-  const { engine, config, agent, dialer } = parts
-  return new VolumeKeeper({
-    ...parts,
+export function createVolumeManager(deps: VolumeManagerDeps): VolumeManager {
+  const { engine, config, agent, dialer } = deps
+  return new VolumeManager({
+    ...deps,
     hostname: hostname(),
     files: HOST_FILES,
-    freezeTurns: new KeyedMutex(),
+    freezeLocks: new KeyedMutex(),
     volumesFolder: join(config.dataRoot, 'volumes'),
     runFolder: join(config.execRoot, 'sticky-volumes'),
     leader: {
@@ -52,13 +52,13 @@ export function createVolumeKeeper(parts: VolumeKeeperParts): VolumeKeeper {
     },
     runHook: (containerId, command, signal) =>
       runHooks(engine.execs, containerId, [make('ContainerHook', { command: ['/bin/sh', '-c', command] })], signal),
-    prepareFor: (task, signal) => prepareFor(task, parts, signal),
+    prepareFor: (task, signal) => prepareFor(task, deps, signal),
   })
 }
 
 async function prepareFor(
   task: Task,
-  { engine, images, kernel }: VolumeKeeperParts,
+  { engine, images, kernel }: VolumeManagerDeps,
   signal: AbortSignal,
 ): Promise<void> {
   const { image = '', mounts = [] } = task.spec?.container ?? {}

@@ -1,19 +1,19 @@
 import { statfs } from 'node:fs/promises'
 import type { Volume } from '../../../../api/generated/objects.ts'
+import type { TransferProgress } from '../../../../api/generated/volumes.ts'
 import { dataEpoch } from '../../../../api/swarm/volume/data-epoch.ts'
 import { volumeName } from '../../../../api/swarm/volume/volume-labels.ts'
-import type { TransferProgress } from '../../../../api/generated/volumes.ts'
 import { humanSize } from '../../../../base/human-size.ts'
 import type { TreeStore } from '../tree-store.ts'
 import type { VolumeHost } from '../volume-host.ts'
-import { transferFailed, type Source, type VolumeFacts } from './source.ts'
+import { transferFailed, type Source, type VolumeStats } from './source.ts'
 import { TreePuller } from './tree-puller.ts'
 
 /** Passes repeat until one is this short, or no shorter than the one before: the last one will take about as long. */
 const SHORT_PASS_MS = 2_000
 const PASSES_MAX = 6
 
-export interface ReplicaOptions {
+export interface TreeReceiverOptions {
   readonly host: VolumeHost
   readonly trees: TreeStore
   readonly source: Source
@@ -23,15 +23,15 @@ export interface ReplicaOptions {
 }
 
 /** Builds trees of one instant from the volumes of a source: passes while they change, then one while they are held. */
-export class Replica {
-  readonly #options: ReplicaOptions
+export class TreeReceiver {
+  readonly #options: TreeReceiverOptions
   readonly #pullers: TreePuller[] = []
-  #facts: Readonly<Record<string, VolumeFacts>> = {}
+  #facts: Readonly<Record<string, VolumeStats>> = {}
   /** The trees have every change from before this time of the source. */
   #sinceMs = 0
   #pass = { number: 0, bytes: 0, startedAtMs: 0 }
 
-  constructor(options: ReplicaOptions) {
+  constructor(options: TreeReceiverOptions) {
     this.#options = options
   }
 
@@ -53,7 +53,7 @@ export class Replica {
     const [facts, stampMs] = await Promise.all([source.describe(), source.stamp()])
     this.#facts = facts
     await this.#open()
-    let lastMs = await this.#run(puller => puller.first())
+    let lastMs = await this.#runPass(puller => puller.first())
     this.#sinceMs = stampMs
     for (let isShorter = true; isShorter && lastMs > SHORT_PASS_MS && this.#pass.number < PASSES_MAX;) {
       const tookMs = await this.#livePass()
@@ -72,7 +72,7 @@ export class Replica {
   async finish(isLive: boolean): Promise<number> {
     const { source } = this.#options
     await source.hold(this.#sinceMs)
-    this.#begin()
+    this.#beginPass()
     for (const puller of this.#pullers)
       await puller.changes(this.#sinceMs, isLive).catch((error: unknown) => this.#fail(error))
     return source.release()
@@ -105,13 +105,13 @@ export class Replica {
       const facts = this.#facts[volume.id]
       if (facts === undefined) throw transferFailed('the source does not have all volumes of the transfer')
       const copy = volume.copies.find(({ nodeId }) => nodeId === host.nodeId)
-      const note = copy === undefined ? undefined : await trees.noteOf(volume.id, copy.treeId)
+      const metadata = copy === undefined ? undefined : await trees.metadataOf(volume.id, copy.treeId)
       // The ctimes of another epoch are those of another node, so all files are compared.
-      const sinceMs = note?.source?.epoch === dataEpoch(volume) ? note.source.sinceMs : 0
-      neededBytes += facts.bytes - (copy !== undefined && note !== undefined ? copy.bytes : 0)
+      const sinceMs = metadata?.source?.epoch === dataEpoch(volume) ? metadata.source.sinceMs : 0
+      neededBytes += facts.bytes - (copy !== undefined && metadata !== undefined ? copy.bytes : 0)
       await trees.remove(volume.id, treeId)
       const spareSinceMs = sinceMs > 0 ? await trees.takeSpare(volume.id, dataEpoch(volume), treeId) : undefined
-      const basis = copy && note && { folder: trees.dataOf(volume.id, copy.treeId), sinceMs, spareSinceMs }
+      const basis = copy && metadata && { folder: trees.dataOf(volume.id, copy.treeId), sinceMs, spareSinceMs }
       const into = await trees.open(volume.id, treeId)
       const onBytes = (count: number): void => void (this.#pass.bytes += count)
       this.#pullers.push(new TreePuller({ host, source, volumeId: volume.id, facts, into, basis, onBytes, signal }))
@@ -125,21 +125,21 @@ export class Replica {
 
   async #livePass(): Promise<number> {
     const stampMs = await this.#options.source.stamp()
-    const tookMs = await this.#run(puller => puller.changes(this.#sinceMs, true))
+    const tookMs = await this.#runPass(puller => puller.changes(this.#sinceMs, true))
     this.#sinceMs = stampMs
     return tookMs
   }
 
   /** Runs a pass and flushes it, so that the last flush has little to do. @returns its duration */
-  async #run(pull: (puller: TreePuller) => Promise<void>): Promise<number> {
+  async #runPass(pull: (puller: TreePuller) => Promise<void>): Promise<number> {
     const { clock, kernel, volumesFolder } = this.#options.host
-    this.#begin()
+    this.#beginPass()
     for (const puller of this.#pullers) await pull(puller)
     await kernel.mounts.sync(volumesFolder)
     return clock.monotonicMs() - this.#pass.startedAtMs
   }
 
-  #begin(): void {
+  #beginPass(): void {
     this.#pass = { number: this.#pass.number + 1, bytes: 0, startedAtMs: this.#options.host.clock.monotonicMs() }
   }
 }

@@ -1,14 +1,14 @@
+import { hostOf } from '../../../../manager/scheduler/found-data.ts'
+import type { StoreView, StoreWrite } from '../../../../manager/store/object-store.ts'
+import { isSameUser, userOf } from '../../../../manager/store/volume-records.ts'
 import type { Node, Task, Volume, VolumeCopy } from '../../../api/generated/objects.ts'
 import { isAtLeast, isTaskDesired, stateOf } from '../../../api/swarm/task-state.ts'
 import { dataEpoch } from '../../../api/swarm/volume/data-epoch.ts'
 import { volumeName } from '../../../api/swarm/volume/volume-labels.ts'
 import { timeText } from '../../../api/swarm/volume/volume-state.ts'
-import type { StoreView, StoreWrite } from '../../../../manager/store/object-store.ts'
-import { isSameUser, userOf } from '../../../../manager/store/volume-records.ts'
-import { hostOf } from '../../../../manager/scheduler/found-data.ts'
-import { type Targets } from './choose-target.ts'
+import type { TargetSelector } from './choose-target.ts'
 import { beginEpoch } from './transfers.ts'
-import { groupOf, liveTasksOf, namesakeOn, type VolumeGroup } from './volume-group.ts'
+import { groupOf, liveTasksOf, sameNameVolumeOn, type VolumeGroup } from './volume-group.ts'
 
 /** Covers the watchdog's interval, and the time between the last renewal's check and the mark as down. */
 const LEASE_MARGIN_MS = 5_000
@@ -45,7 +45,7 @@ export function whyStillWritten(
 }
 
 /** The copies that have all volumes of the group from one instant, newest first. */
-export function wholeCopies([first, ...others]: VolumeGroup): readonly VolumeCopy[] {
+export function completeCopies([first, ...others]: VolumeGroup): readonly VolumeCopy[] {
   return first.copies
     .filter(({ treeId }) => others.every(({ copies }) => copies.some(copy => copy.treeId === treeId)))
     .sort((a, b) => b.atMs - a.atMs)
@@ -54,12 +54,12 @@ export function wholeCopies([first, ...others]: VolumeGroup): readonly VolumeCop
 /** The newest copy whose node can run the tasks, or why there is none. */
 export function chooseCopy(
   view: StoreView,
-  targets: Targets,
+  targets: TargetSelector,
   group: VolumeGroup,
   onNodeId?: string,
 ): { readonly copy: VolumeCopy; readonly node: Node } | string {
   const reasons: string[] = []
-  for (const copy of wholeCopies(group)) {
+  for (const copy of completeCopies(group)) {
     const node = view.get('node', copy.nodeId)
     if (node === undefined || (onNodeId !== undefined && node.id !== onNodeId)) continue
     const why = targets.whyNot(group, node, 'copy')
@@ -88,7 +88,7 @@ export function takeOver(
   const users = volumes.flatMap(volume => volume.users)
   const waiting = [...view.waitingTasks('pending')].filter(task => users.some(user => isSameUser(user, userOf(task))))
   const noted = [...liveTasksOf(view, volumes), ...waiting]
-  const leftovers = volumes.flatMap(volume => namesakeOn(view, volume, node.id) ?? [])
+  const leftovers = volumes.flatMap(volume => sameNameVolumeOn(view, volume, node.id) ?? [])
   const next = (volume: Volume): Volume => {
     const { nodeId, hostname } = volume
     const failover = { atMs: nowMs, nodeId, hostname, epoch: dataEpoch(volume), copyAtMs: copy?.atMs ?? 0 }

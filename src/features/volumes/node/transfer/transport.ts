@@ -1,12 +1,42 @@
 import { connect, isIPv6 } from 'node:net'
 import type { Duplex } from 'node:stream'
+import { claimOffer, KEEPALIVE_MS } from '../../../../../agent/node-port/node-port.ts'
 import type { VolumeTransfer } from '../../../../api/generated/objects.ts'
 import { delayAfter } from '../../../../base/async/backoff.ts'
-import { messageOf } from '../../../../base/errors.ts'
 import { afterRunning } from '../../../../base/async/patient-timer.ts'
-import { claimOffer, KEEPALIVE_MS } from '../../../../../agent/node-port/node-port.ts'
+import { messageOf } from '../../../../base/errors.ts'
 import type { VolumeHost } from '../volume-host.ts'
+import { LocalSource, type LocalSourceOptions } from './local-source.ts'
+import { requireRsync } from './rsync.ts'
+import { RemoteSource, serveCall } from './source-protocol.ts'
 import { transferFailed } from './source.ts'
+import { TreeReceiver, type TreeReceiverOptions } from './tree-receiver.ts'
+
+export type Receiver = Pick<TreeReceiver, 'bytes' | 'progress' | 'catchUp' | 'finish' | 'complete'>
+
+/** Takes the data of a transfer from node to node. */
+export interface Transport {
+  /** @throws if this node cannot take part in transfers */
+  require(host: VolumeHost): Promise<void>
+  /** Serves the target until the signal aborts. */
+  offer(
+    options: LocalSourceOptions,
+    transfer: VolumeTransfer,
+    onReady: (endpoint: string) => Promise<void>,
+  ): Promise<void>
+  receiver(options: Omit<TreeReceiverOptions, 'source'>, transfer: VolumeTransfer): Receiver
+}
+
+export const RSYNC_TRANSPORT: Transport = {
+  require: ({ kernel, hostname }) => requireRsync(kernel.processes, hostname),
+  offer: async (options, transfer, onReady) => {
+    const { host, signal } = options
+    await using source = new LocalSource(options)
+    await offerTransfer(host, transfer, connection => void serveCall(source, connection, host.clock), onReady, signal)
+  },
+  receiver: (options, transfer) =>
+    new TreeReceiver({ ...options, source: new RemoteSource(sourceDialer(options.host, transfer, options.signal)) }),
+}
 
 const DIRECT_TIMEOUT_MS = 3_000
 const TUNNEL_TIMEOUT_MS = 30_000
@@ -18,7 +48,7 @@ type LinkHost = Pick<VolumeHost, 'leader' | 'port' | 'clock' | 'logger'>
  * Serves the transfer's receiver, directly and through the leader, until the signal aborts.
  * @param onReady gets the address of the port; '' if none could be opened
  */
-export async function offerTransfer(
+async function offerTransfer(
   { leader, port, clock, logger }: LinkHost,
   transfer: VolumeTransfer,
   serve: (connection: Duplex) => void,
@@ -48,7 +78,7 @@ export async function offerTransfer(
 }
 
 /** Connects to the source of a transfer: directly if the first attempt succeeds, else through the leader. */
-export function sourceDialer(host: LinkHost, transfer: VolumeTransfer, signal: AbortSignal): () => Promise<Duplex> {
+function sourceDialer(host: LinkHost, transfer: VolumeTransfer, signal: AbortSignal): () => Promise<Duplex> {
   const { clock, leader, logger } = host
   const endpoint = transfer.endpoint ?? ''
   const within = async (limitMs: number, open: (signal: AbortSignal) => Promise<Duplex>): Promise<Duplex> => {

@@ -1,0 +1,135 @@
+import { isDeepStrictEqual } from 'node:util'
+import type { StoreTx, StoreView } from '../../../../../manager/store/object-store.ts'
+import { backupSecretName } from '../../../../../manager/store/volume-records.ts'
+import { make } from '../../../../api/codec/codec.ts'
+import type { CancelBackupRequest, RepositoryRef, StartBackupRequest } from '../../../../api/generated/backups.ts'
+import type { BackupJob, BackupResult, Node, Volume, VolumeBackups } from '../../../../api/generated/objects.ts'
+import { supports, versionNeeded } from '../../../../api/swarm/capability.ts'
+import { BACKUP_LABEL, KEEP_SYNTAX, keepOptions } from '../../../../api/swarm/volume/backup-labels.ts'
+import { badSettings } from '../../../../api/swarm/volume/backup-repository.ts'
+import { decodeSettings, parseBackupSettings } from '../../../../api/swarm/volume/backup-settings.ts'
+import { settingsOf } from '../../../../api/swarm/volume/volume-labels.ts'
+import { delayAfter } from '../../../../base/async/backoff.ts'
+import { ShoalError } from '../../../../base/errors.ts'
+import { findVolume } from '../find-volume.ts'
+import type { RequestContext } from '../move-volume.ts'
+import { groupOf } from '../volume-group.ts'
+
+/** @throws ShoalError `backup-refused` (failed-precondition), `bad-backup-settings`, and as findVolume() */
+export function startBackup(tx: StoreTx, id: string, request: StartBackupRequest, context: RequestContext): void {
+  const { name, mayInit } = request
+  if (keepOptions(request.keep) === undefined)
+    throw new ShoalError('invalid-argument', 'bad-parameter', `--keep takes ${KEEP_SYNTAX}`)
+  const volume = findVolume(tx, name, request.from, context)
+  const { secret } = resolveRepository(tx, request.repository, volume)
+  const peers = volumesBackedUpWith(groupOf(tx, volume), volume)
+  const why = whyCannotBackUp([volume, ...peers], tx.get('node', volume.nodeId))
+  if (why !== undefined || !volume.hasData)
+    throw refused(`cannot back up volume ${name}: ${why ?? 'it has no data yet'}`)
+  if (peers.some(({ backups }) => backups?.job !== undefined))
+    throw refused(`volume ${name} is being backed up; wait, or end that with --cancel`)
+  // The label's retention is meant for the label's repository.
+  const keep = request.keep || (secret === secretOfLabel(tx, volume) ? settingsOf(volume).backup.keep : '')
+  for (const peer of peers) tx.update('volume', beginBackup(peer, { id, secret, keep, mayInit, isScheduled: false }))
+}
+
+export function cancelBackup(tx: StoreTx, { name, from }: CancelBackupRequest, context: RequestContext): void {
+  const job = findVolume(tx, name, from, context).backups?.job
+  if (job === undefined) throw refused(`volume ${name} is not being backed up`)
+  for (const volume of tx.list('volume').filter(({ backups }) => backups?.job?.id === job.id)) {
+    // Without isScheduled it is not tried again before its next time.
+    const cancelled = beginBackup(volume, { ...job, isScheduled: false })
+    tx.update('volume', failBackup(cancelled, 'cancelled on request', context.nowMs))
+  }
+}
+
+function refused(message: string): ShoalError {
+  return new ShoalError('failed-precondition', 'backup-refused', message)
+}
+
+/** The steps of a backup, as changes of one record. All records of a job take them in one transaction. */
+
+const MESSAGE_LENGTH_MAX = 1_000
+const RETRY_FIRST_MS = 60_000
+const RETRY_LIMIT_MS = 3_600_000
+
+export function backupsOf(volume: Volume): VolumeBackups {
+  return volume.backups ?? make('VolumeBackups', {})
+}
+
+/** The volumes of a group that go into one backup with `volume`: those that have data, and the same repository. */
+export function volumesBackedUpWith(group: readonly Volume[], volume: Volume): readonly Volume[] {
+  const policyOf = (each: Volume) => [settingsOf(each).backup, each.spec?.backupStack]
+  return group.filter(each => each.hasData && isDeepStrictEqual(policyOf(each), policyOf(volume)))
+}
+
+/** Why the node cannot back the volumes up now; undefined if it can. */
+export function whyCannotBackUp(volumes: readonly Volume[], node: Node | undefined): string | undefined {
+  const host = volumes[0]?.hostname ?? ''
+  if (node === undefined) return `its node ${host} was removed`
+  if (node.status?.state === 'down') return `its node ${host} is down`
+  if (!supports(node, 'sticky-volumes')) return `its node ${host} needs ${versionNeeded('sticky-volumes')} for backups`
+  if (volumes.some(({ move }) => move !== undefined)) return 'it is being moved or restored'
+  if (volumes.some(({ missing }) => missing !== undefined)) return 'its data is missing'
+  return undefined
+}
+
+export function beginBackup(volume: Volume, job: BackupJob): Volume {
+  return { ...volume, backups: { ...backupsOf(volume), job } }
+}
+
+export function completeBackup(volume: Volume, last: BackupResult): Volume {
+  const { job: _done, failure: _failure, ...backups } = backupsOf(volume)
+  return { ...volume, backups: { ...backups, last } }
+}
+
+/** A scheduled backup is tried again after a minute, doubling up to an hour, unless its next time comes first. */
+export function failBackup(volume: Volume, message: string, nowMs: number): Volume {
+  const { job, ...backups } = backupsOf(volume)
+  if (job === undefined) return volume
+  const count = (backups.failure?.count ?? 0) + 1
+  const retryAtMs = nowMs + delayAfter(count, { baseMs: RETRY_FIRST_MS, maxMs: RETRY_LIMIT_MS })
+  const failure = {
+    message: message.slice(0, MESSAGE_LENGTH_MAX),
+    atMs: nowMs,
+    count,
+    transferId: job.id,
+    nodeId: volume.nodeId,
+  }
+  const nextAtMs = job.isScheduled ? Math.min(backups.nextAtMs, retryAtMs) : backups.nextAtMs
+  return { ...volume, backups: { ...backups, failure, nextAtMs } }
+}
+
+/** The secret that the volume's label names; '' without the label. */
+export function secretOfLabel(view: StoreView, volume: Volume): string {
+  return backupSecretName(view, settingsOf(volume).backup.secret, volume.spec?.backupStack)
+}
+
+/** @throws ShoalError `bad-backup-settings` */
+export function readSecret(view: StoreView, name: string): string {
+  const spec = view.findByName('secret', name)?.spec
+  if (spec === undefined) throw badSettings(`there is no secret ${name}; create it with \`shoal secret create\``)
+  if (spec.driver !== undefined || spec.templating !== undefined)
+    throw badSettings(`secret ${name} has a driver or a template; backups need a plain one`)
+  const text = decodeSettings(spec.data)
+  parseBackupSettings(text)
+  return text
+}
+
+/**
+ * The checked settings that a request means, with the name of their secret if they have one.
+ * @throws ShoalError `bad-backup-settings`
+ */
+export function resolveRepository(view: StoreView, ref: RepositoryRef | undefined, volume?: Volume): RepositoryRef {
+  if (ref !== undefined && ref.settings !== '') {
+    if (ref.secret !== '') throw badSettings('give either a secret or settings')
+    parseBackupSettings(ref.settings)
+    return ref
+  }
+  const secret = ref?.secret || (volume === undefined ? '' : secretOfLabel(view, volume))
+  if (secret === '')
+    throw badSettings(
+      `no repository is named; use --settings, --secret or --repository, or the service's label ${BACKUP_LABEL}`,
+    )
+  return { secret, settings: readSecret(view, secret) }
+}

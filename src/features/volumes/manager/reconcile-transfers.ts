@@ -1,0 +1,150 @@
+import { unheardCopyHolder } from '../../../../manager/scheduler/found-data.ts'
+import type { VolumeInventories } from '../../../../manager/store/volume-inventories.ts'
+import type { Node, Volume, VolumeCopy, VolumeTransfer } from '../../../api/generated/objects.ts'
+import { supports, versionNeeded } from '../../../api/swarm/capability.ts'
+import { isOneOff } from '../../../api/swarm/one-off.ts'
+import { settingsOf } from '../../../api/swarm/volume/volume-labels.ts'
+import { completeCopies } from './failover.ts'
+import { isUnavailable } from './needed-data.ts'
+import { beginMove, failCopy, failMove, newTransfer, retryAtMs } from './transfers.ts'
+import { liveTasksOf, type VolumeGroup } from './volume-group.ts'
+import type { VolumePlan } from './volume-plan.ts'
+
+/** The service is down during the last pass, so one that hangs is given up. */
+const DOWNTIME_MAX_MS = 15 * 60_000
+const MOVE_BACKOFF_MAX_MS = 5 * 60_000
+/** Interval for looking for a node while none can take the volumes. */
+const MOVE_TARGET_RETRY_MS = 10_000
+
+/** Ends a move that cannot finish, and lets its last pass begin when all tasks have stopped. */
+export function reconcileMove(plan: VolumePlan, group: VolumeGroup, move: VolumeTransfer): void {
+  const moving = group.filter(volume => volume.move?.id === move.id)
+  const why = whyAbortMove(plan, group, move)
+  if (why !== undefined) return plan.update(moving, volume => failMove(volume, why, plan.nowMs))
+  if (move.phase !== 'stopping') return
+  // Only a restore goes on without its old node, which then has been given up on request.
+  const isDownOrRemoved = plan.node === undefined || plan.node.status?.state === 'down'
+  if (isDownOrRemoved || liveTasksOf(plan.view, moving).length === 0)
+    plan.update(moving, volume => ({ ...volume, move: { ...move, phase: 'finishing' } }))
+}
+
+function whyAbortMove(plan: VolumePlan, group: VolumeGroup, move: VolumeTransfer): string | undefined {
+  const broken = plan.whyBroken(group[0], move)
+  if (broken !== undefined) return broken
+  // Unlike the task of a service, it would not go on at the target.
+  const oneOff = plan.node?.status?.state === 'down' ? undefined : liveTasksOf(plan.view, group).find(isOneOff)
+  if (oneOff !== undefined) return `the one-off task ${oneOff.annotations?.name} uses it`
+  if (move.phase !== 'copying') {
+    const stoppedAtMs = Math.max(...group.map(volume => volume.stoppedAtMs))
+    return plan.waitsUntil(stoppedAtMs + DOWNTIME_MAX_MS) ? undefined : 'its tasks were stopped for 15 minutes'
+  }
+  if (move.isRestore === true) return undefined
+  if (move.byDrain && plan.node?.spec?.availability !== 'drain') return 'its node is no longer drained'
+  if (group.some(volume => volume.move?.id !== move.id)) return 'its services got another volume meanwhile'
+  const availability = plan.view.get('node', move.toNodeId)?.spec?.availability ?? 'active'
+  return availability === 'active' ? undefined : `the availability of its target is ${availability}`
+}
+
+/** Moves the volumes off a drained node, or notes why they must stay. @returns whether the drain concerns them */
+export function reconcileDrain(plan: VolumePlan, group: VolumeGroup): boolean {
+  const { node } = plan
+  const [first] = group
+  if (node?.spec?.availability !== 'drain') {
+    if (!group.some(({ stuck }) => stuck !== undefined)) return false
+    plan.update(group, ({ stuck: _stuck, ...volume }): Volume => volume)
+    return true
+  }
+  if (node.status?.state !== 'ready' || plan.waitsUntil(retryAtMs(first.moveFailure, MOVE_BACKOFF_MAX_MS))) return false
+  const target = whyCannotSend(plan, group) ?? plan.targets.choose(group, 'move')
+  if (typeof target !== 'string') {
+    const move = { ...newTransfer(plan, target.id), byDrain: true }
+    plan.update(group, volume => beginMove(volume, move))
+    return true
+  }
+  plan.wakeAfter(MOVE_TARGET_RETRY_MS)
+  if (group.every(({ stuck }) => stuck === target)) return false
+  plan.update(group, volume => ({ ...volume, stuck: target }))
+  return true
+}
+
+/** Why the node cannot send the volumes; undefined if it can. */
+export function whyCannotSend({ node }: Pick<VolumePlan, 'node'>, group: VolumeGroup): string | undefined {
+  if (node === undefined || !supports(node, 'sticky-volumes'))
+    return `its node needs ${versionNeeded('sticky-volumes')} to send volumes`
+  if (group.some(({ missing }) => missing !== undefined)) return 'its data is missing'
+  return group.every(({ hasData }) => hasData) ? undefined : 'no task has used it yet'
+}
+
+const COPY_BACKOFF_MAX_MS = 5 * 60_000
+/** Interval for looking for a node while none can take a copy. */
+const COPY_TARGET_RETRY_MS = 30_000
+
+/** Starts the group's next copy when it is due, ends one that cannot finish, and drops those that are not needed. */
+export function reconcileCopies(plan: VolumePlan, group: VolumeGroup, inventories: VolumeInventories): void {
+  const { view, nowMs } = plan
+  const [first] = group
+  const { copies: wanted, everyMs } = settingsOf(first)
+  const copying = group.find(volume => volume.copying !== undefined)?.copying
+  if (copying !== undefined) {
+    const why = wanted === 0 ? 'no copies are wanted any more' : plan.whyBroken(first, copying)
+    if (why !== undefined) plan.update(group, volume => failCopy(volume, why, nowMs))
+    return
+  }
+  // While the data is out of reach, each copy may be the last one, and a silent holder may have newer data.
+  if (group.some(volume => isUnavailable(view, volume) || unheardCopyHolder(view, inventories, volume))) return
+  const usable = completeCopies(group).filter(({ nodeId }) => canHoldCopy(view.get('node', nodeId)))
+  const kept = new Set(usable.slice(0, wanted).map(({ treeId }) => treeId))
+  // A copy on a node that is down stays until another one replaces it.
+  const isKept = ({ treeId, nodeId }: VolumeCopy): boolean =>
+    kept.has(treeId) || (kept.size < wanted && view.get('node', nodeId) !== undefined)
+  if (group.some(({ copies }) => !copies.every(isKept)))
+    return plan.update(group, volume => ({ ...volume, copies: volume.copies.filter(isKept) }))
+  // A failure without attempts says that copies are missing, which ends when their holder returns.
+  const isComplete = first.copyFailure?.count === 0 && usable.length >= wanted
+  if (isComplete || (wanted === 0 && first.copyFailure !== undefined)) return plan.update(group, withoutFailure)
+  if (wanted === 0 || !canSend(plan.node, group)) return
+  if (plan.waitsUntil(retryAtMs(first.copyFailure, Math.min(everyMs / 2, COPY_BACKOFF_MAX_MS)))) return
+  const oldest = usable.at(-1)
+  const isOldestDue = oldest !== undefined && !plan.waitsUntil(nextCopyAtMs(oldest, everyMs))
+  // A holder that keeps failing, perhaps with a full disk, is replaced if another node will do.
+  const isFailing = isOldestDue && first.copyFailure?.nodeId === oldest.nodeId && first.copyFailure.count > 2
+  const other = (usable.length < wanted && !isOldestDue) || isFailing ? chooseCopyNode(plan, group, usable) : undefined
+  const toNodeId = other?.id ?? (isOldestDue ? oldest.nodeId : undefined)
+  if (toNodeId === undefined) return
+  const transfer = newTransfer(plan, toNodeId)
+  plan.update(group, volume => ({ ...volume, copying: transfer }))
+}
+
+function chooseCopyNode(plan: VolumePlan, group: VolumeGroup, usable: readonly VolumeCopy[]): Node | undefined {
+  const free = plan.view.list('node').filter(({ id }) => !usable.some(({ nodeId }) => nodeId === id))
+  const target = plan.targets.choose(group, 'copy', free)
+  if (typeof target !== 'string') return target
+  plan.wakeAfter(COPY_TARGET_RETRY_MS)
+  const message = `${usable.length} of ${settingsOf(group[0]).copies} copies exist: ${target}`
+  if (usable.length < settingsOf(group[0]).copies && group[0].copyFailure?.message !== message) {
+    const copyFailure = { message, atMs: 0, count: 0, transferId: '', nodeId: '' }
+    plan.update(group, volume => ({ ...volume, copyFailure }))
+  }
+  return undefined
+}
+
+/** Early enough that the next copy is complete before this one is older than its limit. */
+function nextCopyAtMs({ atMs, tookMs }: VolumeCopy, everyMs: number): number {
+  return atMs + Math.max(everyMs / 4, everyMs * 0.9 - 2 * tookMs)
+}
+
+function canHoldCopy(node: Node | undefined): boolean {
+  return node !== undefined && node.status?.state !== 'down' && node.spec?.availability !== 'drain'
+}
+
+function canSend(node: Node | undefined, group: VolumeGroup): boolean {
+  return (
+    node?.status?.state === 'ready' &&
+    supports(node, 'sticky-volumes') &&
+    group.every(({ hasData, missing }) => hasData && missing === undefined)
+  )
+}
+
+function withoutFailure({ copyFailure: _failure, ...volume }: Volume): Volume {
+  return volume
+}
