@@ -3,8 +3,8 @@ import type { BackupResult, Volume } from './objects.ts'
 import type { TransferProgress } from './volumes.ts'
 
 /**
- * A complete backup in a repository. series: equal for the backups of the same volumes of one cluster.
- * bytes: size of its files. has_holes: it lists sparse files.
+ * A complete backup in a repository. series: an id shared by all backups of the same volumes of one cluster.
+ * bytes: total size of the files. has_holes: the backup includes a list of sparse files.
  */
 export interface Backup {
   readonly id: string
@@ -20,14 +20,14 @@ export interface Backup {
   readonly hasHoles: boolean
 }
 
-/** An error of a node, as ShoalError has it. */
+/** An error from a node, with the fields of ShoalError. */
 export interface BackupError {
   readonly kind: string
   readonly code: string
   readonly message: string
 }
 
-/** job_id: of a BackupJob, or of the VolumeTransfer of a restore. */
+/** Requests the repository settings for a job. job_id: the id of a BackupJob, or of a restore's VolumeTransfer. */
 export interface ClaimBackupRequest {
   readonly jobId: string
 }
@@ -56,7 +56,7 @@ export interface ReportBackupRequest {
 
 export interface ReportBackupResponse {}
 
-/** volume: a name; empty: all. backup_id: an id or its prefix; empty: all. */
+/** Asks a node to list backups. Filters, ignored if empty: volume (a name) and backup_id (an id or id prefix). */
 export interface BackupSearch {
   readonly id: string
   readonly settings: string
@@ -74,7 +74,10 @@ export interface AnswerSearchRequest {
 
 export interface AnswerSearchResponse {}
 
-/** The text of a settings file, or the name of a secret that holds one. Neither: the secret in the volume's label. */
+/**
+ * Identifies a repository by the text of a settings file, or by the name of a secret that holds that text. If both are
+ * empty, the secret named in the volume's label is used.
+ */
 export interface RepositoryRef {
   readonly secret: string
   readonly settings: string
@@ -100,7 +103,10 @@ export interface CancelBackupRequest {
 
 export interface CancelBackupResponse {}
 
-/** name: empty for all volumes. node: reads the repository; by default that of the volume, else the caller. */
+/**
+ * name: the volume; empty for all. node: the node that reads the repository; defaults to the volume's node, or else the
+ * calling node.
+ */
 export interface FindBackupsRequest {
   readonly name: string
   readonly from: string
@@ -114,9 +120,9 @@ export interface FindBackupsResponse {
 }
 
 /**
- * node: gets a volume that does not exist, or whose node is gone. backup_id: empty for the newest.
- * source: the volume's name in the backup, if it differs. only: leave the backup's other volumes alone.
- * force: the volume's node, which is down, is known to be off.
+ * node: where to restore a volume that does not exist, or whose node is gone. backup_id: empty for the newest.
+ * source: the volume's name in the backup, if it differs. only: do not restore the backup's other volumes.
+ * force: the user confirms that the volume's node, which is down, is powered off.
  */
 export interface RestoreRequest {
   readonly name: string
@@ -131,7 +137,7 @@ export interface RestoreRequest {
 }
 
 /**
- * names: of all volumes that are restored. replaced: those of them that have data now. job_id: empty in a dry run.
+ * names: all volumes being restored. replaced: the volumes whose existing data is replaced. job_id: empty in a dry run.
  */
 export interface RestoreResponse {
   readonly jobId: string
@@ -145,7 +151,8 @@ export interface RestoreResponse {
 export interface BackupStatusRequest {}
 
 /**
- * progress: of its backup; absent: that has not begun. problem: why the next scheduled backup will fail, if known.
+ * The backup state of a volume. progress: absent until a backup has started running.
+ * problem: why the next scheduled backup will fail, if known.
  */
 export interface BackupStatus {
   readonly volume?: Volume

@@ -2,9 +2,9 @@
 import type { Task, Volume } from './objects.ts'
 
 /**
- * The named volumes of a node. foreign: those with a driver or options, which are never sticky.
- * The other fields describe plain volumes, by name. empty: those without files. marks: the id of the record whose data
- * it holds. set_aside: when it is deleted, in milliseconds since 1970; 0: never.
+ * The named volumes of a node. foreign: volumes with a driver or options, which are never sticky.
+ * The other fields describe plain volumes, by name. empty: volumes without files. marks: the id of the record that owns
+ * the data. set_aside: when set-aside data expires, in milliseconds since 1970; 0 for never.
  */
 export interface VolumeInventory {
   readonly plain: readonly string[]
@@ -31,7 +31,7 @@ export interface WatchVolumesResponse {
   readonly arrivals: Readonly<Record<string, Arrival>>
 }
 
-/** A task of each service that will follow its volumes, so that the target can pull its image in advance. */
+/** One task of each service that moves with its volumes, so that the target node can pull the images in advance. */
 export interface Arrival {
   readonly tasks: readonly Task[]
 }
@@ -59,7 +59,8 @@ export interface RenewLeaseResponse {
 }
 
 /**
- * ready: the source listens. synced: the target lacks only a few seconds of changes. complete: its tree is on disk.
+ * The step of a transfer that a node reports. ready: the source is listening. synced: the target lacks only a few
+ * seconds of changes. complete: the target has flushed all data to disk.
  */
 export type TransferStep = 'progress' | 'ready' | 'synced' | 'complete' | 'failed'
 
@@ -76,7 +77,7 @@ export interface ReportTransferRequest {
   readonly step: TransferStep
   /** ready */
   readonly endpoint: string
-  /** complete: time since the instant that the tree shows */
+  /** complete: age of the copied snapshot */
   readonly ageMs: number
   /** complete: size by volume id */
   readonly bytes: Readonly<Record<string, number>>
@@ -95,15 +96,15 @@ export interface FindNeededResponse {
   readonly names: readonly string[]
 }
 
-/** epoch: of the data that the copy shows. */
+/** Asks whether a node may delete its copy of a volume. epoch: the generation of the data in the copy. */
 export interface JudgeCopyRequest {
   readonly volumeId: string
   readonly epoch: number
 }
 
 /**
- * undecided: ask again later. superseded: newer data is safe. given-up: a user removed or replaced the volume.
- * last: it may be the last copy.
+ * The leader's decision about a copy that no record refers to. undecided: ask again later. superseded: newer data is
+ * safe. given-up: a user removed or replaced the volume. last: it may be the last copy.
  */
 export type CopyFate = 'undecided' | 'superseded' | 'given-up' | 'last'
 
@@ -111,7 +112,10 @@ export interface JudgeCopyResponse {
   readonly fate: CopyFate
 }
 
-/** here: on its node. away: that node is down. lost: the node was removed, or lacks the data. */
+/**
+ * A volume's availability. here: available on its node. away: the node is down. lost: the node was removed, or lacks
+ * the data.
+ */
 export type VolumeState = 'here' | 'moving' | 'away' | 'lost'
 
 /** problem: what a user should know or do; empty if nothing. */
@@ -120,7 +124,7 @@ export interface VolumeStatus {
   readonly state: VolumeState
   readonly problem: string
   readonly progress?: TransferProgress
-  /** names of its users that exist */
+  /** names of the existing services that use the volume */
   readonly services: readonly string[]
   /** its node has yet to put the data of this epoch in place */
   readonly installing?: boolean
@@ -133,8 +137,8 @@ export interface LooseVolume {
 }
 
 /**
- * Data on a node that no record names. of: the volume that it has the name of, or was set aside from.
- * expires_at_ms: for data that was set aside; 0: never.
+ * A local volume that no record refers to. of: the sticky volume that has the same name, or whose old data this is.
+ * expires_at_ms: when set-aside data is deleted; 0 for never.
  */
 export interface UnusedVolume {
   readonly name: string
@@ -143,7 +147,7 @@ export interface UnusedVolume {
   readonly expiresAtMs?: number
 }
 
-/** A volume that tasks wait for until a user decides. */
+/** A volume whose tasks are pending until a user chooses which data they get. */
 export interface UndecidedVolume {
   readonly name: string
   readonly problem: string
@@ -151,7 +155,7 @@ export interface UndecidedVolume {
 
 export interface ListVolumesRequest {}
 
-/** hostnames: by node id, of the nodes that the volumes name. */
+/** hostnames: host names by node id, for the nodes that the volumes refer to. */
 export interface ListVolumesResponse {
   readonly volumes: readonly VolumeStatus[]
   readonly hostnames: Readonly<Record<string, string>>
@@ -161,8 +165,8 @@ export interface ListVolumesResponse {
 }
 
 /**
- * live: move the data. from-copy: go on from the newest copy. empty: go on without data. cancel: end the move under
- * way. forget: drop the record, and leave the data where it is.
+ * What `volume move` does. live: move the data. from-copy: fail over to the newest copy. empty: continue without data.
+ * cancel: abort the move in progress. forget: drop the record, and leave the data where it is.
  */
 export type MoveAction = 'live' | 'from-copy' | 'empty' | 'cancel' | 'forget'
 
@@ -179,7 +183,8 @@ export interface MoveVolumeRequest {
 }
 
 /**
- * node: by name or id. source: its volume with the data; empty: the one called `name`. is_empty: start without data.
+ * node: a node name or id. source: the volume on that node that has the data; defaults to `name`.
+ * is_empty: start without data.
  */
 export interface UseVolumeRequest {
   readonly name: string

@@ -1,6 +1,6 @@
 /** Shoal's extension of the Engine API for backups of volumes. Times are RFC 3339. */
 
-/** Neither `Secret` nor `Settings`: the repository in the volume's label. */
+/** Selects a backup repository. Without `Secret` and `Settings`, the repository in the volume's label is used. */
 export interface RepositoryJson {
   readonly Secret?: string | undefined
   /** The text of a settings file. */
@@ -40,12 +40,12 @@ export interface BackupJson {
 }
 
 export interface RestorePlanJson {
-  /** Empty in a dry run. */
+  /** Id of the restore job; empty in a dry run. */
   readonly JobID: string
   readonly Backup: BackupJson
   readonly Node: string
   readonly Volumes: readonly string[]
-  /** Those of `Volumes` that have data now. */
+  /** The subset of `Volumes` whose existing data the restore replaces. */
   readonly Replaced: readonly string[]
   readonly Warnings?: readonly string[]
 }
@@ -61,11 +61,11 @@ export interface BackupStatusJson {
   readonly Node: string
   readonly Secret: string
   readonly Schedule: string
-  /** Empty without a schedule. */
+  /** Time of the next scheduled backup; empty without a schedule. */
   readonly Next: string
   /** Why the next scheduled backup will fail, if that is known. */
   readonly Problem: string
-  /** `Done` and `Size` are absent until it is the job's turn at the repository. */
+  /** The backup in progress. `Done` and `Size` are absent while the job waits for the repository. */
   readonly Running?: { readonly JobID: string; readonly Done?: number; readonly Size?: number }
   readonly Last?: {
     readonly JobID: string
@@ -77,10 +77,10 @@ export interface BackupStatusJson {
     readonly Warning: string
   }
   readonly Failure?: JobFailureJson
-  /** Phase: copying while the backup is read, then stopping and finishing. */
+  /** The restore in progress. Phase: copying while the backup is read, then stopping and finishing. */
   readonly Restoring?: { readonly JobID: string; readonly Phase: string }
-  /** The job, a restore or a move, that brought the present data. */
+  /** Id of the restore or move that produced the volume's current data. */
   readonly DataJobID: string
-  /** Of the last restore or move. */
+  /** The failure of the last restore or move. */
   readonly RestoreFailure?: JobFailureJson
 }

@@ -61,7 +61,7 @@ export function volumeBackupRoutes(backend: VolumeBackupsBackend): readonly Rule
     ruledRoute('GET', '/shoal/backups', ADMIN, async ({ signal }) =>
       json((await backend.status(signal)).volumes.flatMap(backupStatusJson)),
     ),
-    // A POST, because the settings hold a passphrase.
+    // The search is a POST because the repository settings contain a passphrase.
     ruledRoute('POST', '/shoal/backups/search', ADMIN, async request => {
       const { Volume: name = '', Node: node = '', ...body } = await request.json<FindBackupsJson>(FIND_BODY)
       const { backups } = await backend.find({ name, node, ...repositoryFields(body) }, request.signal)
@@ -108,7 +108,7 @@ function repositoryFields({ From = '', Secret = '', Settings = '' }: RepositoryJ
   return { from: From, repository: { secret: Secret, settings: Settings } }
 }
 
-/** Longer than the leader waits for a node that lists a repository. */
+/** Timeout of RPCs that list a repository. Longer than the leader's own timeout for the node that does the listing. */
 const SEARCH_TIMEOUT_MS = 180_000
 
 export function createBackupBackend(swarm: SwarmNode): VolumeBackupsBackend {

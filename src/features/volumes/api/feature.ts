@@ -3,7 +3,7 @@ import { volumeFileRoutes } from '../node/volume-file-routes.ts'
 import { createBackupBackend, volumeBackupRoutes } from './backup-routes.ts'
 import { createStickyVolumesBackend, stickyVolumeRoutes } from './sticky-volume-routes.ts'
 
-/** Sticky volumes, their files and their backups. */
+/** API routes for sticky volumes, their files and their backups. */
 export function volumesApi(deps: FeatureParts): FeatureApi {
   const sticky = createStickyVolumesBackend(deps.swarm)
   return {

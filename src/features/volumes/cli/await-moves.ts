@@ -5,14 +5,14 @@ import { LiveLines } from '../../../cli/output/live-lines.ts'
 import { transferText } from './format-volumes.ts'
 
 const POLL_MS = 200
-/** Elsewhere than on a terminal each change is a line, so bytes are shown less often. */
+/** Interval between progress updates when stdout is not a terminal, where each update prints a new line. */
 const LOG_INTERVAL_MS = 5_000
-/** The managers may be electing a leader; the move goes on meanwhile. */
+/** How long failed status requests are retried. A move continues while the managers elect a leader. */
 const OUTAGE_TIMEOUT_MS = 60_000
-/** A node needs moments, unless a container still uses the old data. */
+/** How long to wait for a node to put data in place. That is quick, unless a container still uses the old data. */
 const INSTALL_TIMEOUT_MS = 60_000
 
-/** Shows the progress of volumes until `isOver`. @returns them as they are then */
+/** Polls the selected volumes and prints their progress until `isOver`. @returns the final state of the volumes */
 async function showProgress(
   context: CliContext,
   isSelected: (volume: StickyVolumeJson) => boolean,
@@ -60,7 +60,7 @@ export async function awaitInstalled(
     context.stderr.write(`Warning: node ${Node} has not yet put the data of ${Name} in place; tasks wait for it\n`)
 }
 
-/** Waits for the end of the move that these volumes are in. @throws ShoalError `volume-transfer-failed` */
+/** Waits for the move of these volumes to finish. @throws ShoalError `volume-transfer-failed` */
 export async function awaitMove(context: CliContext, begun: readonly StickyVolumeJson[]): Promise<void> {
   const moveId = begun[0]?.Move?.ID
   const ids = begun.map(({ ID }) => ID)
@@ -74,7 +74,10 @@ export async function awaitMove(context: CliContext, begun: readonly StickyVolum
   throw failure(`volume ${stayed.Name} stays as it was on node ${stayed.Node}: ${why}`)
 }
 
-/** Waits until the node has taken over the data that was chosen. @throws ShoalError `volume-transfer-failed` */
+/**
+ * Waits until the node has switched to the data selected with `volume use`.
+ * @throws ShoalError `volume-transfer-failed`
+ */
 export async function awaitUse(context: CliContext, chosen: readonly StickyVolumeJson[]): Promise<void> {
   const isOver = ({ Source, State }: StickyVolumeJson): boolean => Source === undefined || State !== 'here'
   const ended = await showProgress(context, withId(chosen.map(({ ID }) => ID)), volumes => volumes.every(isOver))

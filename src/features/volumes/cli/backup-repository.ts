@@ -24,8 +24,8 @@ export const REPOSITORY_FLAGS = {
 }
 
 /**
- * The repository that the flags name. They override the settings file, and the environment fills its gaps.
- * @param asksTwice a mistyped passphrase would be that of a new repository
+ * Builds the repository settings. Flags override the settings file, and environment variables supply missing values.
+ * @param asksTwice confirm the passphrase, since a new repository would be created with a mistyped one
  */
 export async function readRepository(
   context: CliContext,
@@ -47,7 +47,7 @@ export async function readRepository(
     const value = context.environment[name] ?? ''
     if (value !== '') variables[name] ??= value
   }
-  // Other mistakes show before the prompt.
+  // Validate the other settings before prompting for the passphrase.
   parseBackupSettings(formatVariables({ RESTIC_PASSWORD: 'later', ...variables }))
   variables['RESTIC_PASSWORD'] ??= await askPassphrase(context, asksTwice)
   return { From, Settings: formatVariables(variables) }

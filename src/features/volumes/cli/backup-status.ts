@@ -8,7 +8,7 @@ import { FORMAT_HELP, renderList } from '../../../cli/output/list.ts'
 import type { BackupStatusJson } from '../model.ts'
 
 const POLL_MS = 500
-/** A job goes on during an election, or a restart of the daemon. */
+/** How long failed status requests are retried. A job survives a leader election or a daemon restart. */
 const OUTAGE_TIMEOUT_MS = 60_000
 
 export const VOLUME_BACKUP_STATUS = command({

@@ -13,10 +13,10 @@ export const VOLUME_BACKUP = command({
   words: [1, 1],
   flags: {
     ...REPOSITORY_FLAGS,
-    cancel: toggle('End the backup that is under way'),
+    cancel: toggle('Cancel the backup in progress'),
     detach: toggle('Do not wait for the backup', { short: 'd' }),
-    init: toggle('Create the repository even if an earlier one has vanished from its place'),
-    keep: text("Then remove the volume's older backups but for these, such as last=3,daily=7"),
+    init: toggle('Create the repository even if an earlier one has disappeared'),
+    keep: text("Backups to keep (the volume's others are then removed), such as last=3,daily=7"),
     quiet: toggle("Only show the backup's ID", { short: 'q' }),
     to: text('Same as --repository'),
   },
@@ -42,7 +42,7 @@ export const VOLUME_BACKUP = command({
   },
 })
 
-/** @returns the volumes that the job has saved */
+/** Waits for a backup job and shows its progress. @returns the volumes that the job has saved */
 async function waitForBackup(
   context: CliContext,
   name: string,

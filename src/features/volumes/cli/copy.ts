@@ -11,7 +11,7 @@ export const VOLUME_COPY = command({
       short: 'a',
     }),
     'follow-link': toggle('Follow symbolic links in the source path', { short: 'L' }),
-    node: text('Node whose volume of that name is meant (default: the node of the sticky volume)'),
+    node: text('Node that has the volume (default: the node of the sticky volume)'),
   },
   run: async (context, { words: [source = '', target = ''], flags }) => {
     const [from, to] = [splitPlace(source), splitPlace(target)]
@@ -23,7 +23,8 @@ export const VOLUME_COPY = command({
     // The root of a volume has no name, so its content is copied.
     const path = /^\/*$/.test(volume.path) ? '/.' : volume.path
     const place = { route: `${route}/archive`, query: { node: flags.node }, path }
-    // The answers to the HEAD requests of a copy cannot say that the volume is missing or away.
+    // Inspect the volume first: a copy starts with HEAD requests, whose responses have no body to explain that the
+    // volume is missing or unavailable.
     await context.api().get(route, place.query)
     await (from === undefined ? copyIn(context, source, place, flags) : copyOut(context, place, target, flags))
   },

@@ -8,7 +8,7 @@ export const VOLUME_DATA_ENTRIES: readonly Entry[] = [
   },
   {
     names: ['volume status'],
-    summary: "Show on which nodes the data of services' volumes lies, with copies and problems",
+    summary: "Show the nodes, copies and problems of services' volumes",
     load: async () => (await import('./status.ts')).VOLUME_STATUS,
   },
   {

@@ -31,7 +31,7 @@ export function listStickyVolumes(volumes: readonly StickyVolumeJson[], nowMs: n
   }
 }
 
-/** What needs attention, a line each. */
+/** Formats the problems of volumes, one per line. */
 export function volumeProblems({ Volumes, Loose, Undecided = [] }: StickyVolumeList): readonly string[] {
   return [
     ...[...Volumes, ...Undecided].flatMap(({ Name, Problem }) => (Problem === undefined ? [] : `${Name}: ${Problem}`)),
@@ -43,7 +43,7 @@ export function volumeProblems({ Volumes, Loose, Undecided = [] }: StickyVolumeL
   ]
 }
 
-/** Data beside that of the services, a line each. */
+/** Describes secondary, unused and set-aside volumes, one per line. */
 export function unusedData({ Volumes, Unused = [] }: StickyVolumeList): readonly string[] {
   const kept = (expires: string): string =>
     expires === 'never' ? 'until you remove it' : `until ${timeText(Date.parse(expires))}`

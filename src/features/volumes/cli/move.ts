@@ -11,7 +11,7 @@ export const VOLUME_MOVE = command({
   usage: '[OPTIONS] VOLUME',
   words: [1, 1],
   flags: {
-    cancel: toggle('End the move that is under way; the data stays where it was'),
+    cancel: toggle('Cancel the move in progress; the data stays where it was'),
     detach: toggle('Return when the move has begun', { short: 'd' }),
     empty: toggle('Give up the data, and continue with an empty volume'),
     force: toggle('Confirm that the node with the data, which is down, is switched off', { short: 'f' }),

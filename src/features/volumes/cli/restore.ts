@@ -16,7 +16,7 @@ export const VOLUME_RESTORE = command({
     ...REPOSITORY_FLAGS,
     backup: text('ID of the backup (default: the newest)'),
     detach: toggle('Do not wait for the restore', { short: 'd' }),
-    force: toggle("The volume's node, which is down, is known to be off"),
+    force: toggle("Confirm that the volume's node, which is down, is switched off"),
     node: text('Node for a volume that does not exist (default: this one), or whose node is gone'),
     only: toggle("Leave the backup's other volumes alone"),
     source: text('Name of the volume in the backup, if it differs'),

@@ -6,7 +6,7 @@ import { text, toggle } from '../../../cli/command/flag.ts'
 import { FORMAT_HELP, renderListOf } from '../../../cli/output/list.ts'
 import { listStickyVolumes, unusedData, volumeHistory, volumeProblems } from './format-volumes.ts'
 
-/** Exit status when something needs attention, as of `network doctor`. */
+/** Exit status when a volume has a problem; the same as for `network doctor`. */
 const EXIT_PROBLEMS = 2
 
 export const VOLUME_STATUS = command({
@@ -30,7 +30,7 @@ export const VOLUME_STATUS = command({
     ]
     const unknown = words.find(word => !known.includes(word))
     if (unknown !== undefined)
-      throw new ShoalError('not-found', 'no-such-volume', `${unknown} is no sticky volume of a service`)
+      throw new ShoalError('not-found', 'no-such-volume', `${unknown} is not a sticky volume of a service`)
     print(context, renderListOf(listStickyVolumes(list.Volumes, context.clock.nowMs()), { ...flags, idField: 'Name' }))
     const problems = volumeProblems(list)
     const notes = [...volumeHistory(list.Volumes), ...unusedData(list), ...problems]

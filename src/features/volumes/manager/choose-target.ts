@@ -13,17 +13,19 @@ import { zoneOf } from '../../../api/swarm/labels/node-zone.ts'
 import { volumeName } from '../../../api/swarm/volume/volume-labels.ts'
 import { isLeftover, nextTasksOf, sameNameVolumeOn, type VolumeGroup } from './volume-group.ts'
 
-/** Filters about room, which may be free by the time a copy takes over. */
+/**
+ * Scheduler filters for capacity. Ignored when placing a standby copy: capacity may be free by the time of a failover.
+ */
 const CAPACITY_FILTERS: readonly string[] = ['resources', 'host-ports', 'max-replicas']
 const REASONS_SHOWN = 3
 
 type TransferPurpose = 'move' | 'copy'
 
-/** Chooses the nodes for the data of volumes, in one view. */
+/** Chooses the target nodes for moves and standby copies of volumes, from one snapshot of the store. */
 export class TargetSelector {
   readonly #view: StoreView
   #cachedState: { readonly loads: ReadonlyMap<string, NodeLoad>; readonly surroundings: Surroundings } | undefined
-  /** Transfers that this instance has chosen, which the view does not have yet. */
+  /** Ids of the target nodes chosen so far, whose transfers are not in the store snapshot yet. */
   readonly #chosen: string[] = []
 
   constructor(view: StoreView) {
@@ -79,7 +81,7 @@ export class TargetSelector {
     )
     if (taken !== undefined) return `it has a volume ${volumeName(taken)} of its own`
     if (purpose === 'move') return this.#whyUnfit(tasks, node, [])
-    // A copy that is there already may take over on a nearly full disk.
+    // A node that already has a copy stays eligible for failover even if its disk is nearly full.
     const hasCopy = group[0].copies.some(({ nodeId }) => nodeId === node.id)
     return this.#whyUnfit(tasks, node, hasCopy ? [...CAPACITY_FILTERS, NEARLY_FULL_FILTER] : CAPACITY_FILTERS)
   }
@@ -104,7 +106,7 @@ export class TargetSelector {
     }
   }
 
-  /** Volumes and copies by node, including those on their way. */
+  /** Counts the volumes and copies on each node, including incoming transfers. */
   #volumeCountsByNode(): ReadonlyMap<string, number> {
     const counts = new Map<string, number>()
     const ids = this.#view

@@ -10,11 +10,15 @@ import type { TargetSelector } from './choose-target.ts'
 import { beginEpoch } from './transfers.ts'
 import { groupOf, liveTasksOf, sameNameVolumeOn, type VolumeGroup } from './volume-group.ts'
 
-/** Covers the watchdog's interval, and the time between the last renewal's check and the mark as down. */
+/**
+ * Extra wait after a lease expires. Covers the watchdog's polling interval, and the time between checking the last
+ * renewal and marking the node as down.
+ */
 const LEASE_MARGIN_MS = 5_000
 
 /**
- * From when the group's node has certainly killed its containers; undefined if it holds no lease or is not down.
+ * Returns the time by which the group's node has certainly killed its containers; undefined if the node holds no lease
+ * or is not down.
  * @param leadsSinceMs an earlier leader's clock may be behind this one's, so its times are not trusted
  */
 export function fencedAtMs(group: VolumeGroup, node: Node | undefined, leadsSinceMs: number): number | undefined {
@@ -44,7 +48,7 @@ export function whyStillWritten(
   return `node ${hostOf(node)} may only be cut off, and still write to it; make sure that it is off, then add --force`
 }
 
-/** The copies that have all volumes of the group from one instant, newest first. */
+/** Returns the copies that contain a consistent snapshot of every volume in the group, newest first. */
 export function completeCopies([first, ...others]: VolumeGroup): readonly VolumeCopy[] {
   return first.copies
     .filter(({ treeId }) => others.every(({ copies }) => copies.some(copy => copy.treeId === treeId)))
@@ -70,7 +74,10 @@ export function chooseCopy(
   return onNodeId === undefined ? 'it has no copy' : 'that node has no copy of it'
 }
 
-/** Continues the volumes on another node without their present data. @param copy undefined: they start empty */
+/**
+ * Returns the writes that fail the volumes over to a node, abandoning their current data.
+ * @param copy the standby copy to continue from; undefined to start empty
+ */
 export function takeOver(
   view: StoreView,
   volumes: readonly Volume[],
@@ -84,7 +91,7 @@ export function takeOver(
       : `continued from the copy of ${timeText(copy.atMs)}; what was written on node ${host} after that is lost`
   const epoch = { node, treeId: copy?.treeId ?? '', origin, keepsCopies: copy !== undefined, nowMs }
   const note = `volume ${volumes.map(volumeName).join(', ')} ${origin}`
-  // The last task on the old node shows the loss as its error, and the one that waits for the data as its message.
+  // Report the data loss on the tasks: as the error of the old node's last task, and as the pending task's message.
   const users = volumes.flatMap(volume => volume.users)
   const waiting = [...view.waitingTasks('pending')].filter(task => users.some(user => isSameUser(user, userOf(task))))
   const noted = [...liveTasksOf(view, volumes), ...waiting]

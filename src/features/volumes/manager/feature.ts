@@ -46,7 +46,8 @@ function volumeRpcs(volumes: () => VolumeService): readonly Rpc[] {
       await volumes().report(request, caller)
       return {}
     }),
-    // A deposed leader must neither let a task start nor renew a lease, and nodes delete trees that it does not name.
+    // These RPCs need a confirmed leader. A deposed leader must not let a task start or renew a lease, and nodes would
+    // delete the copies that its stale records omit.
     unaryRpc(findNeeded, NODE_READ, ({ names }) => ({ names: volumes().findNeeded(names) })),
     unaryRpc(judgeCopy, NODE_READ, (request, caller) => volumes().judgeCopy(request, caller)),
     unaryRpc(acquire, NODE_READ, (request, caller) => volumes().acquire(request, caller)),

@@ -9,8 +9,9 @@ import { ShoalError } from '../../../base/errors.ts'
 import { isLeftover } from './volume-group.ts'
 
 /**
- * Finds a volume's record. A plain volume that only a node knows gets one.
- * @param from its node by name or id; '' if only one has it, not counting what former replicas left
+ * Finds a volume's record, and creates one for a local volume that so far appears only in a node's inventory.
+ * @param from the volume's node, by name or id; may be '' if only one node has the volume, not counting volumes left by
+ * removed replicas
  * @throws ShoalError `no-such-volume` (not-found), `ambiguous-reference` (invalid-argument), `volume-not-movable`
  */
 export function findVolume(tx: StoreTx, name: string, from: string, lookup: VolumeLookup): Volume {
@@ -25,7 +26,7 @@ export function findVolume(tx: StoreTx, name: string, from: string, lookup: Volu
     )
   }
   if (tx.get('volume', volume.id) !== undefined) return volume
-  // The leader needs a record, which would stop an older manager.
+  // The operation needs a volume record, but storing that would stop a manager of an older version.
   if (!areVolumesKept(tx))
     throw new ShoalError(
       'failed-precondition',
@@ -41,7 +42,7 @@ interface VolumeLookup {
   readonly createId: () => string
 }
 
-/** As findVolume(), without a write: the record of a plain volume is not stored, and none is no error. */
+/** Read-only variant of findVolume(): does not store a new record, and returns undefined for an unknown volume. */
 export function lookUpVolume(
   tx: StoreView,
   name: string,
@@ -49,7 +50,7 @@ export function lookUpVolume(
   { inventories, createId }: VolumeLookup,
 ): Volume | undefined {
   const hostnameOf = ({ nodeId, hostname }: Volume): string => tx.get('node', nodeId)?.description?.hostname ?? hostname
-  // A host name counts before a prefix of an id: `--from a` must not find a node whose id begins with "a".
+  // Host names take precedence over id prefixes: `--from a` must not find a node whose id begins with "a".
   const isNamed = (hostname: string): boolean => hostname.toLowerCase() === from.toLowerCase()
   const isHostname = tx.findByName('node', from) !== undefined || tx.volumesNamed(name).map(hostnameOf).some(isNamed)
   const isOn = (nodeId: string, hostname: string): boolean =>
@@ -73,7 +74,7 @@ export function lookUpVolume(
   return known[0] ?? (holders[0] && newVolume(createId(), name, holders[0], true))
 }
 
-/** A node by id or name. A host that has joined anew shares its name with its former entry, which is not meant. */
+/** Finds a node by id or name. Prefers the ready node, since a rejoined host shares its name with its stale entry. */
 export function findNode(view: StoreView, ref: string): Node {
   const [ready, other] = view.list('node').filter(node => hostOf(node) === ref && node.status?.state === 'ready')
   return ready !== undefined && other === undefined ? ready : findObject(view, 'node', ref)

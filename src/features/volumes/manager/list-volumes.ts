@@ -49,7 +49,9 @@ export function listVolumes(view: StoreView, { nowMs, inventories, progressOf }:
   }
 }
 
-/** A move or restore ends with the change of the record, and the node follows. */
+/**
+ * Whether the node has yet to put the data in place. A move or restore commits in the store before the node does so.
+ */
 function isInstalling(volume: Volume, inventories: NodeInventories): boolean {
   if (volume.epoch === 0 || !volume.hasData) return false
   return !inventories.dataOf(volume.id).some(held => held.nodeId === volume.nodeId && held.epoch === dataEpoch(volume))
@@ -71,7 +73,7 @@ function problemOf(view: StoreView, volume: Volume, nowMs: number, inventories: 
     : ''
 }
 
-/** Data of the same name that a service has used, and that turned up after this volume was made. */
+/** Warns if another node turns out to have different data under the volume's name, which a service has used. */
 function conflictingDataWarning(view: StoreView, volume: Volume, inventories: NodeInventories): string | undefined {
   const name = volumeName(volume)
   for (const nodeId of volume.isSecondary === true ? [] : inventories.holdersOf(name)) {
@@ -86,7 +88,10 @@ function conflictingDataWarning(view: StoreView, volume: Volume, inventories: No
   return undefined
 }
 
-/** Data without a record that a prune keeps: set aside, once used by a service, or with the name of a service's. */
+/**
+ * Lists volumes that have no record but survive a prune: set-aside data, volumes that a service once used, and volumes
+ * with the same name as a service's volume.
+ */
 function unusedVolumes(view: StoreView, inventories: NodeInventories): readonly UnusedVolume[] {
   const sticky = stickyNames(view)
   return view.list('node').flatMap(({ id: nodeId }) => {
@@ -117,7 +122,9 @@ function undecidedVolumes(view: StoreView, inventories: NodeInventories): readon
   return [...doubts].map(([name, problem]) => ({ name, problem }))
 }
 
-/** Volumes that services of an older build write to, unless a constraint keeps them on one node. */
+/**
+ * Lists the writable, non-sticky volumes of services created by an older version, unless they are pinned to one node.
+ */
 function nonStickyVolumes(view: StoreView): readonly LooseVolume[] {
   return view.list('service').flatMap(service => {
     const { task, annotations } = service.spec ?? {}

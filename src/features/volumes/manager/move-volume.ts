@@ -30,8 +30,8 @@ interface MoveOperation extends RequestContext {
 }
 
 /**
- * Does what a user asks of a volume and those that belong with it.
- * @returns their ids
+ * Applies a `volume move` request to a volume and the rest of its group.
+ * @returns the ids of the group's volumes
  * @throws ShoalError `volume-not-movable` (failed-precondition), and as findVolume()
  */
 export function moveVolume(tx: StoreTx, request: MoveVolumeRequest, context: RequestContext): readonly string[] {
@@ -64,7 +64,7 @@ function moveLive(operation: MoveOperation): void {
   const why = whyCannotSend(operation, group)
   if (why !== undefined) throw refused(operation, why)
   const [loose] = group.flatMap(each => unboundTaskOn(tx, each.nodeId, volumeName(each)) ?? [])
-  // A task that is not bound yet gets its record in a moment.
+  // An unbound task with sticky mounts does not block the move: the reconciler is about to bind it.
   if (loose !== undefined && stickyMounts(tx.get('service', loose.serviceId), loose).length === 0)
     throw refused(
       operation,
@@ -91,7 +91,8 @@ function replaceData(operation: MoveOperation): void {
     node?.status?.state === 'ready' && node.spec?.availability !== 'drain' && (to ?? node).id === node.id
   checkNoWriter(operation, isInPlace ? [volume] : group)
   if (isInPlace) return applyWrites(tx, takeOver(tx, [volume], { node }, nowMs))
-  // Where all other nodes have replicas with such a volume, the slot joins one of them.
+  // If other replicas have volumes of these names, just drop the records. The task slot can then share another
+  // replica's volume when no node is free.
   const isOneOfSeveral = group.every(each =>
     tx.volumesNamed(volumeName(each)).some(other => other.id !== each.id && !isLeftover(tx, other)),
   )
@@ -99,7 +100,7 @@ function replaceData(operation: MoveOperation): void {
   else applyWrites(tx, takeOver(tx, group, { node: targetOf(operation) }, nowMs))
 }
 
-/** Refuses while the old node may still write. */
+/** Throws if the volumes' current node may still be writing to them. */
 function checkNoWriter(operation: MoveOperation, volumes: VolumeGroup): void {
   const why = whyStillWritten(operation.tx, volumes, { ...operation, force: operation.request.force })
   if (why !== undefined) throw refused(operation, why)

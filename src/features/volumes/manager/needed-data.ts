@@ -1,4 +1,7 @@
-/** The other half of the rule in choose-data.ts: no data and no last copy is deleted unless a user has named it. */
+/**
+ * Decides what a node may delete: no volume data and no last copy, unless a user has named it in a command. The
+ * scheduler's choose-data.ts is the counterpart, and decides which data a task gets.
+ */
 import type { StoreView } from '../../../../manager/store/object-store.ts'
 import type { Volume } from '../../../api/generated/objects.ts'
 import type { CopyFate, JudgeCopyRequest } from '../../../api/generated/volumes.ts'
@@ -7,7 +10,7 @@ import { originOf } from '../../../api/swarm/volume/set-aside-names.ts'
 import { isNamedBy } from '../../../api/swarm/volume/sticky-mounts.ts'
 import type { NodeInventories } from './node-inventories.ts'
 
-/** Those of a node's volumes that a service mounts, or that were set aside from data which is not available now. */
+/** Returns the volumes that a prune must keep: any that a service mounts, and set-aside data of unavailable volumes. */
 export function findNeeded(view: StoreView, names: readonly string[]): readonly string[] {
   const isMounted = mountedByServices(view)
   const isFallback = (name: string): boolean =>
@@ -28,7 +31,7 @@ export function isUnavailable(view: StoreView, { nodeId, missing }: Volume): boo
 }
 
 /**
- * What becomes of a complete copy on a node that no record names.
+ * Decides whether a node may delete a complete copy that no volume record refers to.
  * @param removedIds the records that were removed under this leader, all on request
  */
 export function judgeCopy(
@@ -44,6 +47,6 @@ export function judgeCopy(
   const isSafe = inventories
     .dataOf(volumeId)
     .some(held => held.nodeId === volume.nodeId && held.epoch === dataEpoch(volume) && held.epoch >= epoch)
-  // A restored record may name a tree that this one has replaced.
+  // After a cluster restore, the record may still list an older copy on this node, which this copy has replaced.
   return isSafe && !volume.copies.some(copy => copy.nodeId === nodeId) ? 'superseded' : 'undecided'
 }

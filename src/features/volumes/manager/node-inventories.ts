@@ -5,14 +5,14 @@ import { originOf } from '../../../api/swarm/volume/set-aside-names.ts'
 export type NodeReport = Pick<WatchVolumesRequest, 'inventory' | 'held'>
 type Index = 'plain' | 'foreign' | 'empty' | 'origins' | 'held'
 
-/** The last report of each node about its volumes, indexed by name. Only the leader's memory has them. */
+/** The latest volume report of each node, indexed by volume name. Kept only in the leader's memory. */
 export class NodeInventories implements VolumeInventories {
   readonly #reports = new Map<string, NodeReport>()
   /** Node ids by index and name. */
   readonly #nodes = new Map<string, Set<string>>()
   readonly #watchers = new Set<() => void>()
 
-  /** @param report undefined: the node was removed */
+  /** Replaces a node's report. @param report undefined if the node was removed */
   record(nodeId: string, report: NodeReport | undefined): void {
     for (const key of keysOf(this.#reports.get(nodeId))) {
       this.#nodes.get(key)?.delete(nodeId)
@@ -53,7 +53,7 @@ export class NodeInventories implements VolumeInventories {
     )
   }
 
-  /** The nodes that have data of this record, with its epoch. */
+  /** Lists the nodes that hold data of the volume, each with the epoch (generation number) of that data. */
   dataOf(volumeId: string): readonly { readonly nodeId: string; readonly epoch: number }[] {
     return this.#find('held', volumeId).map(nodeId => ({
       nodeId,

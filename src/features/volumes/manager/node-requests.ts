@@ -41,7 +41,7 @@ export function acquireVolumes(
   return volumesOfTask(tx, binding.task)
 }
 
-/** Notes the leases that the node enforces. @returns the ids of the volumes that it may go on writing */
+/** Records the lease durations that the node enforces. @returns the ids of the volumes that it may keep writing */
 export function renewLeases(tx: StoreTx, nodeId: string, { leases }: RenewLeaseRequest): readonly string[] {
   if ((tx.get('node', nodeId)?.status?.state ?? 'down') === 'down') return []
   return Object.entries(leases).flatMap(([id, leaseMs]) => {
@@ -53,7 +53,7 @@ export function renewLeases(tx: StoreTx, nodeId: string, { leases }: RenewLeaseR
   })
 }
 
-/** Applies what a node found on its disk. */
+/** Updates the volume records from a node's report of removed, missing and present data. */
 export function applyDiskReport(tx: StoreTx, nodeId: string, report: WatchVolumesRequest, nowMs: number): void {
   const { removed, missing, held } = report
   const node = tx.get('node', nodeId)
@@ -80,8 +80,8 @@ function notReady(message: string): ShoalError {
 }
 
 /**
- * The record on the node that turns out to have its data: the host has joined again under a new id, or the managers'
- * state was restored from before a move. Undefined if the record is right as it is.
+ * Reassigns a volume to the node that turns out to have its data: the host has rejoined under a new id, or the cluster
+ * state was restored from before a move. Returns undefined if the record is already correct.
  */
 export function reassignToDataNode(
   view: StoreView,
@@ -108,7 +108,10 @@ export function reassignToDataNode(
   }
 }
 
-/** A clone of a host has its data too. So while the old entry exists, only a later one of its name replaces it. */
+/**
+ * Whether `node` is the host of `old` after rejoining. A cloned host has the data too, so while the old entry exists,
+ * only a newer node with the same host name qualifies.
+ */
 function isSuccessorOf(node: Node, old: Node | undefined): boolean {
   if (old === undefined) return true
   const isLater = (node.meta?.createdAtMs ?? 0) > (old.meta?.createdAtMs ?? 0)

@@ -22,8 +22,8 @@ import {
 import { liveTasksOf, taskOfSlot, type VolumeGroup } from './volume-group.ts'
 
 /**
- * Follows changed labels for tasks that are on the node already: binds one whose volumes became sticky, and releases
- * one whose volumes no longer are. One task for each decision, since the next depends on these writes.
+ * Applies label changes to tasks already on the node: binds a task whose volumes became sticky, and releases a task
+ * whose volumes no longer are. Handles one task per call, since the next depends on these writes.
  */
 export function reconcileTaskBindings(
   view: StoreView,
@@ -47,7 +47,9 @@ export function reconcileTaskBindings(
   return []
 }
 
-/** The records with the users and settings that their services have now. Those of removed services stay. */
+/**
+ * Updates the records' users (task slots) and settings from the current service specs. Removed services stay listed.
+ */
 export function withSettings(view: StoreView, group: VolumeGroup): VolumeGroup {
   const [first, ...others] = group.map(volume => withServiceSettings(view, volume)) as [Volume, ...Volume[]]
   const shared = Object.fromEntries(
@@ -59,7 +61,7 @@ export function withSettings(view: StoreView, group: VolumeGroup): VolumeGroup {
     const next = {
       ...rest,
       spec: { hookService: '', otherHooks: [], ...volume.spec, annotations: { name: volumeName(volume), labels } },
-      // The node must confirm a lease of another length before a failover counts on it.
+      // Drop the lease if its duration changed: the node must confirm the new duration before a failover relies on it.
       ...(leaseMs !== undefined && leaseMs === storedVolumeSettings(labels).failoverMs && { leaseMs }),
     }
     const old = group[at] ?? volume
@@ -70,7 +72,7 @@ export function withSettings(view: StoreView, group: VolumeGroup): VolumeGroup {
 
 function withServiceSettings(view: StoreView, volume: Volume): Volume {
   const name = volumeName(volume)
-  // A task of an earlier spec may still mount it.
+  // Include live tasks, since a task with an older spec may still mount the volume.
   const live = new Map(liveTasksOf(view, [volume]).map(task => [`${task.serviceId}/${task.slot}`, task]))
   const labelsByService = new Map<Service, Labels>()
   const users = volume.users.filter(user => {
@@ -87,7 +89,10 @@ function withServiceSettings(view: StoreView, volume: Volume): Volume {
   return labelsByService.size === 0 ? volume : { ...volume, users, spec: mergeSettings(name, [...labelsByService]) }
 }
 
-/** Hooks and backups stay with the service that has their labels: they use its container, and its stack's secrets. */
+/**
+ * Merges the volume labels of all services that mount a volume. Hooks and backups stay tied to the service that defines
+ * them, since they use its container and its stack's secrets.
+ */
 function mergeSettings(name: string, labelsByService: readonly (readonly [Service, Labels])[]): VolumeSpec {
   const all = labelsByService.map(([{ spec }, labels]) => ({
     ...storedVolumeSettings(labels),
@@ -97,7 +102,7 @@ function mergeSettings(name: string, labelsByService: readonly (readonly [Servic
   }))
   const [hooked, ...otherHooks] = all.filter(({ before, after }) => before + after !== '')
   const backedUp = all.find(({ backup }) => backup.secret !== '')
-  // Of the stacks shop and shop_eu, shop_eu_data is the latter's.
+  // The longest matching stack name wins: shop_eu_data belongs to the stack shop_eu, not to shop.
   const stack = all
     .flatMap(each => (name.startsWith(`${each.stack}_`) ? (each.stack ?? []) : []))
     .sort()

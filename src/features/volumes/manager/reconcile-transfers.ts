@@ -10,19 +10,19 @@ import { beginMove, failCopy, failMove, newTransfer, retryAtMs } from './transfe
 import { liveTasksOf, type VolumeGroup } from './volume-group.ts'
 import type { VolumePlan } from './volume-plan.ts'
 
-/** The service is down during the last pass, so one that hangs is given up. */
+/** Maximum time that a move may keep tasks stopped. The service is down during the final sync, which might hang. */
 const DOWNTIME_MAX_MS = 15 * 60_000
 const MOVE_BACKOFF_MAX_MS = 5 * 60_000
-/** Interval for looking for a node while none can take the volumes. */
+/** Retry interval while no node is eligible to receive a drained node's volumes. */
 const MOVE_TARGET_RETRY_MS = 10_000
 
-/** Ends a move that cannot finish, and lets its last pass begin when all tasks have stopped. */
+/** Aborts a move that cannot finish, or starts its final sync once all tasks have stopped. */
 export function reconcileMove(plan: VolumePlan, group: VolumeGroup, move: VolumeTransfer): void {
   const moving = group.filter(volume => volume.move?.id === move.id)
   const why = whyAbortMove(plan, group, move)
   if (why !== undefined) return plan.update(moving, volume => failMove(volume, why, plan.nowMs))
   if (move.phase !== 'stopping') return
-  // Only a restore goes on without its old node, which then has been given up on request.
+  // Only a restore gets here with the old node down or removed, and then the user has chosen to abandon that node.
   const isDownOrRemoved = plan.node === undefined || plan.node.status?.state === 'down'
   if (isDownOrRemoved || liveTasksOf(plan.view, moving).length === 0)
     plan.update(moving, volume => ({ ...volume, move: { ...move, phase: 'finishing' } }))
@@ -31,7 +31,7 @@ export function reconcileMove(plan: VolumePlan, group: VolumeGroup, move: Volume
 function whyAbortMove(plan: VolumePlan, group: VolumeGroup, move: VolumeTransfer): string | undefined {
   const broken = plan.whyBroken(group[0], move)
   if (broken !== undefined) return broken
-  // Unlike the task of a service, it would not go on at the target.
+  // A one-off task aborts the move: unlike a service's task, it would not be restarted on the target.
   const oneOff = plan.node?.status?.state === 'down' ? undefined : liveTasksOf(plan.view, group).find(isOneOff)
   if (oneOff !== undefined) return `the one-off task ${oneOff.annotations?.name} uses it`
   if (move.phase !== 'copying') {
@@ -45,7 +45,7 @@ function whyAbortMove(plan: VolumePlan, group: VolumeGroup, move: VolumeTransfer
   return availability === 'active' ? undefined : `the availability of its target is ${availability}`
 }
 
-/** Moves the volumes off a drained node, or notes why they must stay. @returns whether the drain concerns them */
+/** Moves the volumes off a drained node, or records why they must stay. @returns whether it planned a write */
 export function reconcileDrain(plan: VolumePlan, group: VolumeGroup): boolean {
   const { node } = plan
   const [first] = group
@@ -76,10 +76,10 @@ export function whyCannotSend({ node }: Pick<VolumePlan, 'node'>, group: VolumeG
 }
 
 const COPY_BACKOFF_MAX_MS = 5 * 60_000
-/** Interval for looking for a node while none can take a copy. */
+/** Retry interval while no node is eligible for a standby copy. */
 const COPY_TARGET_RETRY_MS = 30_000
 
-/** Starts the group's next copy when it is due, ends one that cannot finish, and drops those that are not needed. */
+/** Starts the group's next standby copy when due, aborts a copy that cannot finish, and drops surplus copies. */
 export function reconcileCopies(plan: VolumePlan, group: VolumeGroup, inventories: VolumeInventories): void {
   const { view, nowMs } = plan
   const [first] = group
@@ -90,7 +90,8 @@ export function reconcileCopies(plan: VolumePlan, group: VolumeGroup, inventorie
     if (why !== undefined) plan.update(group, volume => failCopy(volume, why, nowMs))
     return
   }
-  // While the data is out of reach, each copy may be the last one, and a silent holder may have newer data.
+  // Leave the copies alone while the volume is unavailable: any copy may be the last, and a node that has not reported
+  // yet may have newer data.
   if (group.some(volume => isUnavailable(view, volume) || unheardCopyHolder(view, inventories, volume))) return
   const usable = completeCopies(group).filter(({ nodeId }) => canHoldCopy(view.get('node', nodeId)))
   const kept = new Set(usable.slice(0, wanted).map(({ treeId }) => treeId))
@@ -99,14 +100,14 @@ export function reconcileCopies(plan: VolumePlan, group: VolumeGroup, inventorie
     kept.has(treeId) || (kept.size < wanted && view.get('node', nodeId) !== undefined)
   if (group.some(({ copies }) => !copies.every(isKept)))
     return plan.update(group, volume => ({ ...volume, copies: volume.copies.filter(isKept) }))
-  // A failure without attempts says that copies are missing, which ends when their holder returns.
+  // A failure with count 0 only says that there are too few copies. Clear it once enough copies are usable again.
   const isComplete = first.copyFailure?.count === 0 && usable.length >= wanted
   if (isComplete || (wanted === 0 && first.copyFailure !== undefined)) return plan.update(group, withoutFailure)
   if (wanted === 0 || !canSend(plan.node, group)) return
   if (plan.waitsUntil(retryAtMs(first.copyFailure, Math.min(everyMs / 2, COPY_BACKOFF_MAX_MS)))) return
   const oldest = usable.at(-1)
   const isOldestDue = oldest !== undefined && !plan.waitsUntil(nextCopyAtMs(oldest, everyMs))
-  // A holder that keeps failing, perhaps with a full disk, is replaced if another node will do.
+  // If copying to a node keeps failing, perhaps because its disk is full, try another eligible node.
   const isFailing = isOldestDue && first.copyFailure?.nodeId === oldest.nodeId && first.copyFailure.count > 2
   const other = (usable.length < wanted && !isOldestDue) || isFailing ? chooseCopyNode(plan, group, usable) : undefined
   const toNodeId = other?.id ?? (isOldestDue ? oldest.nodeId : undefined)
@@ -128,7 +129,7 @@ function chooseCopyNode(plan: VolumePlan, group: VolumeGroup, usable: readonly V
   return undefined
 }
 
-/** Early enough that the next copy is complete before this one is older than its limit. */
+/** When to start the next copy, so that it completes before the current copy exceeds its maximum age. */
 function nextCopyAtMs({ atMs, tookMs }: VolumeCopy, everyMs: number): number {
   return atMs + Math.max(everyMs / 4, everyMs * 0.9 - 2 * tookMs)
 }

@@ -9,7 +9,8 @@ import { delayAfter } from '../../../base/async/backoff.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import { isLeftover, sameNameVolumeOn } from './volume-group.ts'
 
-/** The steps of moves and copies, as changes of one record. All records of a transfer take them in one transaction. */
+// State transitions of moves and copies, each on one volume record. All volumes of a transfer change in one
+// transaction.
 
 export interface TransferStart {
   /** Returns a new random id at each call. */
@@ -21,12 +22,12 @@ export function newTransfer({ createId, nowMs }: TransferStart, toNodeId: string
   return make('VolumeTransfer', { id: createId(), key: createId() + createId(), toNodeId, startedAtMs: nowMs })
 }
 
-/** Begins a move or restore, which ends a copy under way. */
+/** Starts a move or restore, and cancels any copy in progress. */
 export function beginMove({ copying: _ended, stuck: _stuck, ...volume }: Volume, move: VolumeTransfer): Volume {
   return { ...volume, move }
 }
 
-/** Ends the move where it began: the data on the volume's node was the truth all along. */
+/** Records a failed move. The volume stays on its source node, whose data was authoritative throughout. */
 export function failMove({ move, ...volume }: Volume, message: string, nowMs: number): Volume {
   return move === undefined ? volume : { ...volume, moveFailure: failure(move, volume.moveFailure, message, nowMs) }
 }
@@ -39,15 +40,15 @@ export function failCopy({ copying, ...volume }: Volume, message: string, nowMs:
 
 interface NewEpoch {
   readonly node: Node
-  /** '' for an empty volume. */
+  /** Id of the staged directory tree that becomes the volume's data; '' for an empty volume. */
   readonly treeId: string
   readonly origin: string
-  /** The new data continues the old, so that copies on other nodes stay valid. */
+  /** Whether the new data derives from the old data, so that copies on other nodes stay valid. */
   readonly keepsCopies: boolean
   readonly nowMs: number
 }
 
-/** Gives the volume other data. From this write on, the old data is mounted nowhere. */
+/** Starts a new epoch (generation) of the volume's data. Once this is committed, no task can mount the old data. */
 export function beginEpoch(volume: Volume, { node, treeId, origin, keepsCopies, nowMs }: NewEpoch): Volume {
   const {
     move,
@@ -64,7 +65,7 @@ export function beginEpoch(volume: Volume, { node, treeId, origin, keepsCopies, 
     ...rest,
     nodeId: node.id,
     hostname: hostOf(node),
-    // Unmarked data becomes epoch 1 on its node.
+    // dataEpoch() counts epoch 0 as 1, because a node assigns epoch 1 to data that has no owner mark yet.
     epoch: dataEpoch(volume) + 1,
     ...(!keepsCopies && { firstEpoch: dataEpoch(volume) + 1 }),
     hasData: treeId !== '',
@@ -101,7 +102,10 @@ interface FoundTransfer {
   readonly isTarget: boolean
 }
 
-/** @throws ShoalError `no-such-transfer` (not-found) if it is over, or the node has no part in it */
+/**
+ * Looks up a running transfer, and the node's role in it.
+ * @throws ShoalError `no-such-transfer` (not-found) if it is over, or the node has no part in it
+ */
 export function findTransfer(view: StoreView, id: string, nodeId: string): FoundTransfer {
   const volumes = view.list('volume').filter(({ move, copying }) => move?.id === id || copying?.id === id)
   const [first] = volumes

@@ -13,7 +13,7 @@ import { beginEpoch } from './transfers.ts'
 import { liveTasksOf } from './volume-group.ts'
 
 /**
- * Makes data on a node the primary volume of a name. The nodes set aside what it replaces.
+ * Implements `volume use`: makes the chosen data the primary volume of its name. Nodes set the replaced data aside.
  * @returns the id of its record
  * @throws ShoalError `volume-not-usable` (failed-precondition)
  */
@@ -34,7 +34,7 @@ export function useVolume(tx: StoreTx, request: UseVolumeRequest, context: Reque
   }
   for (const other of all.filter(volume => volume !== primary)) {
     if (other === local) tx.remove('volume', other.id)
-    // Slots that do not run on it must not return to it.
+    // Clear the users of an idle volume, so that their task slots are not scheduled back to it.
     else
       tx.update('volume', {
         ...other,
@@ -81,7 +81,10 @@ function withData(volume: Volume, node: Node, source: string | undefined, nowMs:
   return source === undefined ? next : { ...next, source, hasData: true }
 }
 
-/** Ends the wait for nodes whose copy may have taken over before the cluster was restored. */
+/**
+ * Drops the copies on nodes that have not reported since a cluster restore. Tasks would otherwise keep waiting for
+ * those nodes, in case the volume had failed over to one of them.
+ */
 function withoutUnknownCopies(tx: StoreTx, volume: Volume): Volume {
   return { ...volume, copies: volume.copies.filter(({ nodeId }) => tx.get('node', nodeId)?.hasUnknownVolumes !== true) }
 }

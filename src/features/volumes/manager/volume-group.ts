@@ -6,7 +6,7 @@ import { networksOf } from '../../../api/swarm/defaults.ts'
 import { isTaskDesired, isTaskLive } from '../../../api/swarm/task-state.ts'
 import { volumeName } from '../../../api/swarm/volume/volume-labels.ts'
 
-/** Volumes of one node that move and are copied together, because slots use several of them. Never empty. */
+/** Volumes on one node that are moved and copied together, because tasks mount several of them. Never empty. */
 export type VolumeGroup = readonly [Volume, ...Volume[]]
 
 export function volumesOfNode(view: StoreView, nodeId: string): readonly Volume[] {
@@ -53,7 +53,7 @@ export function liveTasksOf(view: StoreView, volumes: readonly Volume[]): readon
     .filter(task => isTaskLive(task) && task.volumes?.ids.some(id => ids.has(id)) === true)
 }
 
-/** For each slot that uses the volumes, the task that its service would make now. */
+/** Returns, for each task slot that uses the volumes, the task that its service would create now. */
 export function nextTasksOf(view: StoreView, volumes: readonly Volume[]): readonly Task[] {
   const tasks = new Map<string, Task>()
   for (const { service: name, slot } of volumes.flatMap(({ users }) => users)) {
@@ -63,7 +63,7 @@ export function nextTasksOf(view: StoreView, volumes: readonly Volume[]): readon
   return [...tasks.values()]
 }
 
-/** A task as the slot would get it, with the service's own networks and log driver for the scheduler's filters. */
+/** Builds a hypothetical task for a slot, with the networks and log driver that the scheduler's filters check. */
 export function taskOfSlot({ id, spec, specVersion, endpoint }: Service, slot: number): Task {
   const networks = networksOf(spec).map(({ target }) => ({ networkId: target }))
   return {
@@ -75,12 +75,15 @@ export function taskOfSlot({ id, spec, specVersion, endpoint }: Service, slot: n
   }
 }
 
-/** Another record of the volume's name on that node. */
+/** Finds a different volume with the same name on the given node. */
 export function sameNameVolumeOn(view: StoreView, volume: Volume, nodeId: string): Volume | undefined {
   return view.volumesNamed(volumeName(volume)).find(other => other.id !== volume.id && other.nodeId === nodeId)
 }
 
-/** The volume of a replica that is gone gives way to the primary one; its node then sets the data aside. */
+/**
+ * Whether this is a secondary volume whose replica no longer exists. The primary volume may replace such a volume, and
+ * the node then sets the replaced data aside.
+ */
 export function isLeftover(view: StoreView, volume: Volume): boolean {
   return (
     !isPrimary(volume) &&
@@ -90,7 +93,7 @@ export function isLeftover(view: StoreView, volume: Volume): boolean {
   )
 }
 
-/** A live task on the node that mounts a volume of this name without being bound to it, as those of global services. */
+/** Finds a live task on the node that mounts the named volume without being bound to it, as global services do. */
 export function unboundTaskOn(view: StoreView, nodeId: string, name: string): Task | undefined {
   const isBound = (task: Task): boolean => volumesOfTask(view, task).some(volume => volumeName(volume) === name)
   const mounts = ({ spec }: Task): boolean => spec?.container?.mounts.some(each => each.source === name) === true

@@ -4,12 +4,12 @@ import type { Decision } from '../../../../manager/store/reconciler.ts'
 import type { Node, Volume, VolumeTransfer } from '../../../api/generated/objects.ts'
 import { TargetSelector } from './choose-target.ts'
 
-/** The writes of one decision about the volumes of a node. Each group takes at most one step in it. */
+/** Collects the store writes of one reconcile pass over a node's volumes. Each group advances by at most one step. */
 export class VolumePlan {
   readonly view: StoreView
   readonly nowMs: number
   readonly createId: () => string
-  /** Undefined: it was removed. */
+  /** The node being reconciled; undefined if it was removed. */
   readonly node: Node | undefined
   readonly targets: TargetSelector
   readonly writes: StoreWrite[] = []
@@ -27,19 +27,19 @@ export class VolumePlan {
     for (const volume of volumes) this.writes.push({ action: 'update', kind: 'volume', object: change(volume) })
   }
 
-  /** Schedules another decision for that time, if it is still to come. @returns whether it is */
+  /** Requeues the node for `atMs`, if that is in the future. @returns whether it is in the future */
   waitsUntil(atMs: number): boolean {
     if (atMs <= this.nowMs) return false
     this.#wakeAtMs = Math.min(this.#wakeAtMs, atMs)
     return true
   }
 
-  /** Schedules another decision. */
+  /** Requeues the node after a delay. */
   wakeAfter(delayMs: number): void {
     this.waitsUntil(this.nowMs + delayMs)
   }
 
-  /** Why the transfer cannot finish; undefined while its nodes are there. */
+  /** Why the transfer cannot finish; undefined unless one of its nodes is down or removed. */
   whyBroken(volume: Volume, transfer: VolumeTransfer): string | undefined {
     const ends = transfer.isRestore === true ? [transfer.toNodeId] : [volume.nodeId, transfer.toNodeId]
     for (const node of ends.map(id => this.view.get('node', id))) {

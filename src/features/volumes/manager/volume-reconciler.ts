@@ -39,7 +39,7 @@ export class VolumeReconciler implements Reconciler {
   keysOf(change: StoreChange, view: StoreView): Iterable<string> {
     switch (change.kind) {
       case 'volume':
-        // Another volume of the name may succeed one that was removed.
+        // When a volume is removed, another volume with the same name may become the primary.
         return [change.object, ...(change.action === 'remove' ? view.volumesNamed(volumeName(change.object)) : [])].map(
           ({ nodeId }) => nodeId,
         )
@@ -48,7 +48,7 @@ export class VolumeReconciler implements Reconciler {
           ? nodeOfStickyTask(change.object)
           : []
       case 'node':
-        // With the upgrade of the last manager, tasks that run already get their records.
+        // Once the last manager is upgraded, volume records must be created for tasks that are already running.
         if (
           change.old !== undefined &&
           supports(change.object, 'sticky-volumes') !== supports(change.old, 'sticky-volumes')
@@ -77,7 +77,7 @@ export class VolumeReconciler implements Reconciler {
   }
 
   decide(view: StoreView, nodeId: string, nowMs: number): Decision {
-    // The empty volumes of a silent node are given up below, so binding them again would never end.
+    // Do not bind tasks on a down or removed node: its empty volumes are dropped below, so rebinding would loop.
     const writes = isDownOrRemoved(view.get('node', nodeId))
       ? []
       : reconcileTaskBindings(view, nodeId, this.#options.inventories)
@@ -95,7 +95,7 @@ export class VolumeReconciler implements Reconciler {
     if (corrected.length > 0) return plan.update(corrected, volume => volume)
     const move = group.find(volume => volume.move !== undefined)?.move
     if (move !== undefined) return reconcileMove(plan, group, move)
-    // A volume that no task ever started with binds nothing, so that a node that rejects the task is not its only one.
+    // Drop volumes that no task ever started with, so that a task is not pinned to a node that rejects it.
     const unused = group.filter(
       volume =>
         !volume.hasData &&
@@ -110,14 +110,14 @@ export class VolumeReconciler implements Reconciler {
       reconcileCopies(plan, group, this.#options.inventories)
   }
 
-  /** The records that are wrong about where the volume's data is, or about which volume of its name is primary. */
+  /** Returns corrected records if the data is on a different node than recorded, or the wrong volume is primary. */
   #correctRecords({ view, nowMs }: VolumePlan, volume: Volume): readonly Volume[] {
     const held = this.#options.inventories.dataOf(volume.id)
     const [reclaimed] = held.flatMap(data => reassignToDataNode(view, volume, data, nowMs) ?? [])
     return reclaimed === undefined ? reconcilePrimary(view, volume) : [reclaimed]
   }
 
-  /** Continues from a copy once the lease of a node that is down has certainly ended. */
+  /** Fails over to a standby copy once the lease of the down node has certainly expired. */
   #failOver(plan: VolumePlan, group: VolumeGroup): boolean {
     const atMs = fencedAtMs(group, plan.node, this.#options.leadsSinceMs)
     if (atMs === undefined || plan.waitsUntil(atMs)) return false
@@ -128,7 +128,10 @@ export class VolumeReconciler implements Reconciler {
   }
 }
 
-/** The nodes of the volumes that the node has a part in, or that wait for a suitable node. */
+/**
+ * Returns the nodes to reconcile after a node changed: the owners of volumes that involve that node, or that are
+ * waiting for an eligible target.
+ */
 function affectedOwnerNodes(view: StoreView, nodeId: string): ReadonlySet<string> {
   const isWaiting = ({ stuck, copyFailure }: Volume): boolean => stuck !== undefined || copyFailure !== undefined
   const concerned = view.list('volume').filter(volume => isWaiting(volume) || nodesOf(volume).includes(nodeId))
@@ -153,8 +156,8 @@ function nodeOfStickyTask({ nodeId, volumes, spec }: Task): readonly string[] {
 }
 
 /**
- * Keeps one primary among the volumes of a name, judged by one that a service runs on: it succeeds a primary that was
- * removed, and records that do not say which is secondary yield to it once their slots are gone.
+ * Keeps exactly one primary among volumes of the same name. A volume with a running task is promoted if the primary was
+ * removed, and other primaries are demoted once their task slots are gone.
  * @returns the changed records
  */
 function reconcilePrimary(view: StoreView, volume: Volume): readonly Volume[] {

@@ -45,12 +45,15 @@ export interface VolumeServiceDeps {
   readonly logger: Logger
 }
 
-/** Of older removals the copies are kept for good, as after a change of the leader. */
+/**
+ * Maximum number of removed volume ids to remember. Copies of forgotten volumes are kept indefinitely, as they are
+ * after a leader change.
+ */
 const REMOVED_IDS_MAX = 10_000
 
 type Caller = Pick<RpcContext, 'identity' | 'signal'>
 
-/** Answers nodes and users about sticky volumes, for one leadership. */
+/** Serves the sticky volume RPCs of nodes and users while this manager is the leader. */
 export class VolumeService implements AsyncDisposable {
   readonly inventories = new NodeInventories()
   readonly reconciler: VolumeReconciler
@@ -60,7 +63,7 @@ export class VolumeService implements AsyncDisposable {
   readonly #removedIds = new Set<string>()
   readonly #leadsSinceMs: number
   readonly #tunnels = new TransferTunnels()
-  /** By transfer id. Not stored, since it changes every second. */
+  /** Progress by transfer id. Kept out of the store, since it changes every second. */
   readonly #progress = new Map<string, TransferProgress>()
 
   constructor(deps: VolumeServiceDeps) {
@@ -79,7 +82,7 @@ export class VolumeService implements AsyncDisposable {
     await this.#group[Symbol.asyncDispose]()
   }
 
-  /** What a change that a user asks for needs besides the store. */
+  /** Returns what request handlers need besides the store: an id generator, the time and the node inventories. */
   context(): RequestContext & { readonly inventories: NodeInventories } {
     const { clock, random } = this.#deps
     const { inventories } = this
@@ -115,8 +118,8 @@ export class VolumeService implements AsyncDisposable {
     const { store, clock } = this.#deps
     const hasDiskState = request.removed.length + Object.keys({ ...request.held, ...request.missing }).length > 0
     const nowMs = clock.nowMs()
-    // A first report ends the wait for the node, so the records must agree with it by then. A later one comes first,
-    // so that no task is sent to a volume whose record it removes.
+    // Order matters. A node's first report unblocks scheduling, so the store is updated before the inventory. Later
+    // reports update the inventory first, so that no task is sent to a volume whose record the report removes.
     if (this.inventories.hasReported(nodeId)) this.inventories.record(nodeId, request)
     if (hasDiskState || store.view().get('node', nodeId)?.hasUnknownVolumes === true)
       await store.update(tx => applyDiskReport(tx, nodeId, request, nowMs), caller.signal)
@@ -192,7 +195,7 @@ class NodeWatches {
     this.#store = store
   }
 
-  /** Yields the node's volumes, now and after changes. A slow reader gets one message for several. */
+  /** Yields the node's volumes, initially and after changes. Changes are coalesced for a slow reader. */
   async *follow(
     nodeId: string,
     request: WatchVolumesRequest,
@@ -251,13 +254,13 @@ interface TunnelEnd {
 }
 
 /**
- * Joins the streams of a transfer's two nodes. They are encrypted end to end, and read as fast as the other side takes.
+ * Relays a volume transfer between two nodes through the leader, with backpressure. The data is encrypted end to end.
  */
 class TransferTunnels {
-  /** At most one end for each transfer and side. */
+  /** Tunnel ends that are waiting for their peer, at most one per transfer and side. */
   readonly #waiting = new Map<string, TunnelEnd>()
 
-  /** Yields an empty part when the peer is there, then the peer's parts. */
+  /** Connects one end of a tunnel. Yields an empty message once the peer has connected, then the peer's messages. */
   async *join(
     transferId: string,
     isSource: boolean,
@@ -283,7 +286,7 @@ class TransferTunnels {
       yield* peer.parts
       yield make('RelayPart', { end: true })
       own.drained.open()
-      // The end of this call would cut off what this end still sends.
+      // Wait for the peer to read everything: returning ends the RPC, which would cut off data still being sent.
       await abortable(peer.drained.opened, signal)
     } finally {
       own.drained.open()

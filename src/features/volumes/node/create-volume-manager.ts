@@ -27,14 +27,14 @@ export interface VolumeManagerDeps extends Pick<
 > {
   readonly engine: VolumeHost['engine'] & Pick<LocalEngine, 'execs' | 'images'>
   readonly config: DaemonConfig
-  /** The agent is created later, since it needs the keeper. */
+  /** Returns the agent, which is created later because it depends on the VolumeManager. */
   readonly agent: () => Agent
   readonly dialer: RpcDialer
-  /** Absent: images are not pulled. */
+  /** Pulls the images of tasks; undefined if images are not pulled. */
   readonly images: TaskImages | undefined
 }
 
-/** Connects the work on sticky volumes with this host's agent and engine. */
+/** Creates a VolumeManager that is wired to this node's agent and engine. */
 export function createVolumeManager(deps: VolumeManagerDeps): VolumeManager {
   const { engine, config, agent, dialer } = deps
   return new VolumeManager({
@@ -47,7 +47,7 @@ export function createVolumeManager(deps: VolumeManagerDeps): VolumeManager {
     leader: {
       call: (method, request, options) => agent().call(method, request, options),
       stream: (method, request, signal) => agent().stream(method, request, signal),
-      // A connection of its own, so that a large copy does not delay heartbeats.
+      // Each tunnel dials a separate connection, so that a large copy does not delay heartbeats.
       tunnel: async (transferId, signal) => openTunnel(dialer.dial(agent().state.managerAddress), transferId, signal),
     },
     runHook: (containerId, command, signal) =>
@@ -80,7 +80,7 @@ async function prepareFor(
   })
 }
 
-/** @param client is disposed with the tunnel */
+/** Opens a tunnel through the leader to the other node of a transfer. @param client is disposed with the tunnel */
 async function openTunnel(client: RpcClient, relayId: string, signal: AbortSignal): Promise<Duplex> {
   let onJoined = (): void => {}
   const stream = new RelayStream({

@@ -10,7 +10,7 @@ interface StartedJob {
   isOver: boolean
 }
 
-/** Runs the jobs that the volumes ask for, each once. */
+/** Runs each transfer, backup and restore job in the volume records once, and aborts jobs that leave the records. */
 export class JobRunner implements LatestVolumes, AsyncDisposable {
   readonly #finders: readonly FindJobs[]
   readonly #logger: Logger
@@ -40,7 +40,7 @@ export class JobRunner implements LatestVolumes, AsyncDisposable {
     for (const job of wanted.values()) if (!this.#started.has(job.id)) this.#start(job)
   }
 
-  /** Whether a running job builds this tree. */
+  /** Whether a running job is writing to this staged directory tree. */
   builds(treeId: string): boolean {
     return [...this.#started.values()].some(({ job, isOver }) => !isOver && job.trees?.includes(treeId) === true)
   }
@@ -61,11 +61,11 @@ export class JobRunner implements LatestVolumes, AsyncDisposable {
   #start(job: VolumeJob): void {
     const started: StartedJob = { job, stop: new AbortController(), isOver: false }
     this.#started.set(job.id, started)
-    this.#group.run('work on a volume', async () => {
+    this.#group.run('run a volume job', async () => {
       try {
         await job.run(started.stop.signal, this)
       } catch (err) {
-        if (!started.stop.signal.aborted) this.#logger.warn('work on a volume failed', { job: job.id, err })
+        if (!started.stop.signal.aborted) this.#logger.warn('a volume job failed', { job: job.id, err })
       } finally {
         started.isOver = true
         this.#onEnd()
@@ -75,12 +75,12 @@ export class JobRunner implements LatestVolumes, AsyncDisposable {
 }
 
 /**
- * Work that the state of the volumes asks of this node. It is started once for its id, aborted when the state no longer
- * asks for it, and started again after a restart of the daemon. It reports its own result to the leader.
+ * A transfer, backup or restore that the volume records assign to this node. A job is started once per id, aborted when
+ * the records no longer list it, and rerun after a daemon restart. It reports its own result to the leader.
  */
 export interface VolumeJob {
   readonly id: string
-  /** Ids of the trees that it builds, which are kept while it runs. */
+  /** Ids of the directory trees that the job writes, which cleanup skips while the job runs. */
   readonly trees?: readonly string[]
   run(signal: AbortSignal, latest: LatestVolumes): Promise<void>
 }
@@ -91,12 +91,12 @@ export interface LatestVolumes {
   until<T>(find: (volumes: readonly Volume[]) => T | undefined, signal: AbortSignal): Promise<T>
 }
 
-/** The jobs of one kind that these volumes ask for. Pure, and called after each change. */
+/** Derives the jobs of one kind from the volume records. Pure, and called after each change. */
 export type FindJobs = (volumes: readonly Volume[]) => readonly VolumeJob[]
 
 /** The data of volumes at one instant, in folders that nothing writes to. Disposal deletes them. */
 interface VolumeSnapshot extends AsyncDisposable {
-  /** By volume id. */
+  /** Snapshot folders, by volume id. */
   readonly paths: ReadonlyMap<string, string>
   readonly atMs: number
 }
@@ -104,7 +104,7 @@ interface VolumeSnapshot extends AsyncDisposable {
 /** Runs the hooks of volumes that this node owns, and takes their snapshot while their containers are frozen. */
 export type TakeSnapshot = (volumes: readonly Volume[], signal: AbortSignal) => Promise<VolumeSnapshot>
 
-/** Folders beside the node's volumes in which transfers and restores build data. */
+/** Staging folders (trees) next to the node's volumes, into which transfers and restores write. */
 export interface TreeFolders {
   /** Creates the tree's folder if it is missing, and returns its path. */
   open(volumeId: string, treeId: string): Promise<string>

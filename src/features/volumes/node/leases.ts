@@ -14,16 +14,16 @@ export const RENEW_INTERVAL_MS = 3_000
 
 /** Kills each container whose lease has ended. It outlives the daemon, as containers do, but not a reboot. */
 export interface Fence extends Disposable {
-  /** The clock of the leases. */
+  /** Returns the host's uptime, the clock by which leases expire. */
   uptimeSeconds(): number
-  /** Those with a lease. */
+  /** Lists the containers that have a lease. */
   containerIds(): readonly string[]
   has(containerId: string): boolean
   set(containerId: string, untilSeconds: number): void
   delete(containerId: string): void
   /** Makes sure that the leases which were set are enforced. */
   enforce(): void
-  /** Logs what it has done since the last call. */
+  /** Logs the watchdog's actions since the last call. */
   report(): void
 }
 
@@ -37,10 +37,14 @@ export class Leases implements Disposable {
     this.#fence = fence
   }
 
-  /** Renews the leases of running containers, and ends those that no volume needs. @param owned all of this node */
+  /**
+   * Renews the leases of running containers, and deletes unneeded leases.
+   * @param owned all volumes that this node owns
+   */
   async renewAll(owned: readonly Volume[], signal: AbortSignal): Promise<void> {
     const leased = owned.filter(volume => settingsOf(volume).failoverMs !== undefined)
-    // First, so that a container which starts meanwhile is seen in one of the two states.
+    // Check for starting containers before listing running ones, so that a container which starts in between is not
+    // missed by both checks.
     const idle: string[] = []
     for (const id of this.#fence.containerIds()) if (!(await this.#isStarting(id))) idle.push(id)
     const users = new Map<string, Volume[]>()
@@ -70,9 +74,9 @@ export class Leases implements Disposable {
     users: ReadonlyMap<string, readonly Volume[]>,
     signal: AbortSignal,
   ): Promise<boolean> {
-    // Counted from before the request, so that the lease ends here before the leader thinks so.
+    // The lease counts from before the request, so that it expires on this node earlier than the leader assumes.
     const askedAt = this.#fence.uptimeSeconds()
-    // The leader learns of a lease only once it is enforced.
+    // Enforce new leases before reporting them, since the leader relies on them for failover.
     for (const [id, used] of users) if (!this.#fence.has(id)) this.#write(id, used, askedAt)
     if (users.size > 0) this.#fence.enforce()
     const leases = Object.fromEntries(volumes.map(volume => [volume.id, settingsOf(volume).failoverMs ?? 0]))
@@ -146,7 +150,7 @@ export class LeaseWatchdog implements Fence {
     forwardWatchdogLog(this.#host)
   }
 
-  /** The watchdog goes on. */
+  /** Disconnects from the watchdog process, which keeps running. */
   [Symbol.dispose](): void {
     this.#watchdog?.destroy()
   }

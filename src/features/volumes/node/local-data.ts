@@ -13,14 +13,17 @@ import type { TreeStore } from './tree-store.ts'
 import { writersOf, type VolumeHost } from './volume-host.ts'
 
 /**
- * ready: the local volume holds the record's data. unused: it has none yet. gone: the record should be dropped, since a
- * user removed the volume or gave it a driver. waits, missing: see `why`.
+ * The state of a volume's data on this node.
+ * - ready: the local volume holds the data that the cluster's record describes.
+ * - unused: the volume has no data yet.
+ * - gone: the record should be dropped, since a user removed the volume or gave it a driver.
+ * - waits, missing: the data is not usable yet, or was not found; see `why`.
  */
 export type DataState =
   | { readonly kind: 'ready' | 'unused' | 'gone' }
   | { readonly kind: 'waits' | 'missing'; readonly why: string }
 
-/** Makes this node's local volumes agree with the cluster's records. One call at a time. */
+/** Reconciles this node's local volumes with the cluster's volume records. Calls must not overlap. */
 export class LocalData {
   readonly #host: VolumeHost
   readonly #marks: OwnerMarks
@@ -33,8 +36,8 @@ export class LocalData {
   }
 
   /**
-   * Gives a volume that this node owns the data of its epoch.
-   * @param labels a task is about to mount it: a volume without data is created, with these labels
+   * Ensures that a volume owned by this node holds the data of its current epoch (generation).
+   * @param labels set if a task is about to mount the volume; a volume without data is then created with these labels
    */
   async provide(volume: Volume, labels?: Labels): Promise<DataState> {
     const name = volumeName(volume)
@@ -49,7 +52,7 @@ export class LocalData {
     const isOwn = mark?.id === volume.id && mark.isRetired !== true
     if (isOwn && mark.epoch > epoch) return { kind: 'waits', why: 'its record is outdated' }
     if (isOwn && mark.epoch === epoch) return this.#finishInstall(volume, mark)
-    // A user waits for this, and must hear of every obstacle.
+    // Report any error as missing data, so that it reaches the user who is waiting in `volume use`.
     if (volume.source !== undefined)
       return this.#adopt(volume, volume.source).catch((error: unknown) => missing(messageOf(error)))
     if (!volume.hasData && labels === undefined) return { kind: 'unused' }
@@ -75,7 +78,7 @@ export class LocalData {
     return this.#finishInstall(volume, next)
   }
 
-  /** Makes the volume that a user has chosen the data of this epoch. */
+  /** Adopts the data of the local volume `source`, which a user selected with `volume use`. */
   async #adopt(volume: Volume, source: string): Promise<DataState> {
     const { engine } = this.#host
     const name = volumeName(volume)
@@ -99,7 +102,7 @@ export class LocalData {
     return this.#finishInstall(volume, mark)
   }
 
-  /** Notes that a task is about to write to the volume. */
+  /** Records in the owner mark that a task is about to write to the volume. */
   async markUsed(volume: Volume): Promise<void> {
     const name = volumeName(volume)
     const mark = this.#marks.get(name)
@@ -109,7 +112,7 @@ export class LocalData {
   }
 
   /**
-   * Takes the data of an earlier epoch out of use, after the volume went on without this node.
+   * Sets this node's outdated data aside after the volume was moved, restored or failed over.
    * @returns false while containers still use it
    */
   async retire(volume: Volume): Promise<boolean> {
@@ -119,7 +122,7 @@ export class LocalData {
     if (mark?.id !== volume.id || mark.epoch >= volume.epoch) return true
     if (volume.source === name && volume.nodeId === this.#host.nodeId) return true
     const writers = await writersOf(this.#host, [name])
-    // No grace period: whatever they acknowledge from now on is lost.
+    // Kill the tasks without a grace period: any write that they acknowledge from now on is lost.
     for (const { id, service } of writers) if (service !== '') await engine.containers.kill(id).catch(() => undefined)
     if (writers.length > 0) return false
     if (mark.isRetired !== true) {
@@ -133,7 +136,7 @@ export class LocalData {
     return true
   }
 
-  /** Completes the installation of a tree, also after a crash in the middle. */
+  /** Renames staged or adopted data into the volume. Also resumes an installation that a crash interrupted. */
   async #finishInstall(volume: Volume, mark: OwnerMark): Promise<DataState> {
     const name = volumeName(volume)
     const data = dataFolderOf(this.#host, name)
@@ -156,7 +159,10 @@ export class LocalData {
     return this.#host.files.exists(data) ? { kind: 'ready' } : missing(`the folder ${data} is gone`)
   }
 
-  /** Containers that refer to it keep it as an empty volume, which must not pass for a service's data. */
+  /**
+   * Removes a volume whose data was adopted by another. If containers still refer to it, it stays as an empty volume,
+   * without its owner mark so that it is not mistaken for a service's data.
+   */
   async #removeAdoptedSource(name: string): Promise<void> {
     if (this.#host.engine.volumeIndex.find(name) === undefined) return
     this.#host.files.remove(join(this.#host.volumesFolder, name, MARK_FILE))
@@ -178,14 +184,14 @@ function missing(why: string): DataState {
   return { kind: 'missing', why }
 }
 
-/** Bounds the report to the leader. Further volumes are still sticky once a task has used them. */
+/** Maximum number of volumes reported to the leader. Further volumes are still sticky once a task has used them. */
 const INVENTORY_MAX = 5_000
 
 export function isPlainLocalVolume({ driver, options }: VolumeRecord): boolean {
   return driver === undefined && Object.keys(options ?? {}).length === 0
 }
 
-/** What the leader needs to know of this node's named volumes, to send tasks to their data. */
+/** Lists this node's named volumes for the leader, which uses the list to schedule tasks where their data is. */
 export async function takeInventory(host: VolumeHost, marks: OwnerMarks): Promise<VolumeInventory> {
   const named = host.engine.volumeIndex.all().filter(({ anonymous }) => !anonymous)
   const ids = new Map(marks.entries().map(([name, mark]) => [name, mark.isBlank === true ? undefined : mark.id]))
@@ -209,13 +215,13 @@ export async function takeInventory(host: VolumeHost, marks: OwnerMarks): Promis
   }
 }
 
-/** Whether a volume that was reported as empty has files now. No event tells of that. */
+/** Whether a volume that was reported as empty has files now. Must be polled, since there is no event for it. */
 export async function hasEmptyVolumeChanged(host: VolumeHost, { empty }: VolumeInventory): Promise<boolean> {
   for (const name of empty) if (!(await isVolumeEmpty(host, name))) return true
   return false
 }
 
-/** A folder that cannot be read may hold data. */
+/** Whether the volume has no files. An unreadable folder counts as not empty, since it may hold data. */
 async function isVolumeEmpty(host: VolumeHost, name: string): Promise<boolean> {
   return host.files.isEmpty(dataFolderOf(host, name)).catch(() => false)
 }

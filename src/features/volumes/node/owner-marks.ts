@@ -3,24 +3,27 @@ import { MARK_FILE } from '../../../../agent/engine/volume/kept-volumes.ts'
 import { TREES_FOLDER, type VolumeRecord } from '../../../../agent/engine/volume/volume-records.ts'
 import type { VolumeHost } from './volume-host.ts'
 
-/** Says whose data a local volume holds. It lies beside the data, where containers do not see it. */
+/**
+ * A marker file that says which volume record and epoch (generation) a local volume's data belongs to. It is stored
+ * next to the data, where containers cannot see it.
+ */
 export interface OwnerMark {
-  /** Of the cluster's record. */
+  /** Id of the volume's record in the cluster store. */
   readonly id: string
   readonly epoch: number
   /** The volume holds nothing of value: no task has started with it yet, or its data was set aside. */
   readonly isBlank?: boolean
-  /** A disk was mounted at its data when a task last started. */
+  /** A dedicated disk was mounted at the volume's data folder when a task last started. */
   readonly hasOwnDisk?: boolean
-  /** Its data was set aside, since the volume went on without it. */
+  /** The data was set aside, because a move, restore or failover made it outdated. */
   readonly isRetired?: boolean
-  /** A tree that is being renamed into place. */
+  /** Id of the staged directory tree that is being renamed into this volume. */
   readonly installing?: string
   /** Another volume whose data is being renamed into place. */
   readonly taking?: string
 }
 
-/** The marks of this node's volumes, and the ids of marked volumes that users have removed. */
+/** Stores the ownership marker files of this node's volumes, and the ids of marked volumes that users have removed. */
 export class OwnerMarks {
   readonly #host: VolumeHost
   readonly #marks = new Map<string, { readonly mark: OwnerMark; readonly record: VolumeRecord }>()
@@ -47,7 +50,7 @@ export class OwnerMarks {
     }
   }
 
-  /** Undefined also if the volume's folder has vanished under the engine. */
+  /** Returns the volume's owner mark; undefined if it has none, or its folder was deleted outside the engine. */
   get(name: string): OwnerMark | undefined {
     const mark = this.#marks.get(name)?.mark
     return mark !== undefined && this.#host.files.exists(this.#path(name)) ? mark : undefined
@@ -66,12 +69,12 @@ export class OwnerMarks {
     if (record !== undefined) this.#marks.set(name, { mark, record })
   }
 
-  /** Forgets a mark, so that the removal of its volume does not count as a user's. */
+  /** Forgets an owner mark, so that the volume's removal is not reported as a removal by a user. */
   drop(name: string): void {
     this.#marks.delete(name)
   }
 
-  /** Notes the marked volumes that were removed through the API: that loss was chosen, unlike that of a disk. */
+  /** Records which marked volumes were removed through the API. Unlike a lost disk, such a removal is intentional. */
   async recordRemovals(): Promise<void> {
     const gone = [...this.#marks].filter(([name, { record }]) => this.#host.engine.volumeIndex.find(name) !== record)
     if (gone.length === 0) return
@@ -86,7 +89,7 @@ export class OwnerMarks {
   }
 
   async #saveRemoved(ids: readonly string[]): Promise<void> {
-    // First, so that the leader hears of a removal also while the disk is full.
+    // Update memory before the file, so that the removal reaches the leader even if the disk is full.
     this.#removed = ids
     await this.#host.files.makeFolder(dirname(this.#removedPath), 0o700)
     await this.#host.files.writeJson(this.#removedPath, ids)

@@ -8,7 +8,7 @@ import type { OwnerMark } from './owner-marks.ts'
 import type { TreeMetadata } from './tree-store.ts'
 import type { VolumeHost } from './volume-host.ts'
 
-/** A prune waits this long for the leader, which covers an election. */
+/** Timeout for asking the leader whether data may be deleted. Long enough to cover a leader election. */
 const LEADER_TIMEOUT_MS = 10_000
 
 export function dataFolderOf({ volumesFolder }: Pick<VolumeHost, 'volumesFolder'>, name: string): string {
@@ -16,9 +16,9 @@ export function dataFolderOf({ volumesFolder }: Pick<VolumeHost, 'volumesFolder'
 }
 
 /**
- * Renames a volume's data into an ordinary volume `NAME.epoch-N`, and leaves it empty. The volume itself stays, since
- * stopped containers may refer to it.
- * @param mark data without the mark of this record is another's, and is kept for good
+ * Renames a volume's data into an ordinary volume `NAME.epoch-N`. The original volume stays, empty, since stopped
+ * containers may refer to it.
+ * @param mark the data's owner mark; data that does not belong to this volume record is kept indefinitely
  */
 export async function setAside(host: VolumeHost, volume: Volume, mark: OwnerMark | undefined): Promise<void> {
   const name = volumeName(volume)
@@ -34,8 +34,9 @@ export async function setAside(host: VolumeHost, volume: Volume, mark: OwnerMark
 }
 
 /**
- * Asks the leader about a complete copy that no record names, and makes it the volume `NAME.copy` unless newer data is
- * safe. @returns false if the tree must stay for now
+ * Asks the leader about a complete copy that no record refers to, and preserves the copy as the volume `NAME.copy`
+ * unless newer data is safe.
+ * @returns false if the tree must stay for now
  */
 export async function releaseCopy(
   host: VolumeHost,
@@ -43,7 +44,7 @@ export async function releaseCopy(
   signal: AbortSignal,
 ): Promise<boolean> {
   const { copyOf, source } = metadata
-  // The tree of a restore, which its repository has too.
+  // Data staged by a restore can be deleted, since the backup repository still has it.
   if (copyOf === undefined) return true
   const { fate } = await host.leader
     .call(VOLUME_NODE_RPC.judgeCopy, { volumeId, epoch: source?.epoch ?? 0 }, { signal, timeoutMs: LEADER_TIMEOUT_MS })
@@ -54,7 +55,7 @@ export async function releaseCopy(
   return true
 }
 
-/** Those of the volumes that the cluster needs; all, if the leader does not say. */
+/** Asks the leader which of the volumes a prune must keep. Returns all of them if the leader does not respond. */
 export async function findNeeded({ leader, logger }: VolumeHost, names: readonly string[]): Promise<readonly string[]> {
   try {
     return (await leader.call(VOLUME_NODE_RPC.findNeeded, { names }, { timeoutMs: LEADER_TIMEOUT_MS })).names
@@ -64,7 +65,7 @@ export async function findNeeded({ leader, logger }: VolumeHost, names: readonly
   }
 }
 
-/** Where a disk is mounted at this one volume. */
+/** Returns the mount point of a disk that is mounted for this volume alone, if any. */
 export function dedicatedMountOf({ kernel, volumesFolder }: VolumeHost, name: string): string | undefined {
   return kernel.mounts.under(join(volumesFolder, name))[0]
 }
@@ -82,14 +83,14 @@ export function refuseDedicatedMount(host: VolumeHost, name: string): void {
     )
 }
 
-/** Deletes the data that was set aside and whose time is over, unless a container or the cluster needs it. */
+/** Deletes expired set-aside volumes, unless a container or the cluster needs them. */
 export async function removeExpired({ engine, clock }: VolumeHost): Promise<void> {
   const expired = engine.volumeIndex.all().filter(record => (expiryOf(record) ?? Infinity) <= clock.nowMs())
   const kept = await engine.keptVolumes.among(expired)
   for (const { name } of expired) if (!kept.has(name)) await removeUnused({ engine }, name)
 }
 
-/** The containers of ended tasks do not count as users: they stay only for their logs. */
+/** Removes a volume unless it is in use. Containers of exited tasks do not count: they are kept only for their logs. */
 export async function removeUnused({ engine }: Pick<VolumeHost, 'engine'>, name: string): Promise<void> {
   const filters = { volume: [name], status: ['exited'], label: ['com.docker.swarm.task.id'] }
   const ended = (await engine.containers.list({ all: true, filters })).map(({ Id = '' }) => Id)

@@ -6,8 +6,8 @@ import type { TransferDeps } from './transfer/transfer-jobs.ts'
 import { TreeReceiver } from './transfer/tree-receiver.ts'
 
 /**
- * Snapshots of this node's volumes: a clone where the file system has reflinks, else a copy on the same disk, made as
- * for another node. Without a freeze they are the live folders, and the last hook runs at disposal.
+ * Returns a function that snapshots local volumes: by reflink if the file system supports it, or else by rsync to the
+ * same disk. If freezing is disabled, the snapshot is the live folders, and the `after` hook runs on disposal.
  */
 export function snapshotTaker({
   host,

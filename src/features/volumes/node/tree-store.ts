@@ -8,31 +8,38 @@ import type { TreeFolders } from './job-runner.ts'
 import type { VolumeHost } from './volume-host.ts'
 
 const ID = /^[\w-]+$/
-/** The copy before the current one. The next copy updates it, instead of linking and rewriting files anew. */
+/**
+ * Tree id of the spare: the second-newest copy, which the next copy updates instead of relinking and rewriting files.
+ */
 const SPARE = 'spare'
 
-/** Written when a tree is complete. */
+/** The contents of `tree.json`, which is written once a copy of a volume is complete. */
 export interface TreeMetadata {
-  /** The volume's name, and this host's id in the cluster that it was copied for. */
+  /** The volume's name, and the node id that this host had when the copy was made. */
   readonly copyOf?: { readonly name: string; readonly nodeId: string }
-  /** Of the local volume that it was copied from. */
+  /** Labels of the source volume. */
   readonly labels?: Labels
-  /** The tree has every change from before `sinceMs`, by the clock of the node that owned this epoch. */
+  /** The copy includes every change before `sinceMs`, by the clock of the node that owned the volume in `epoch`. */
   readonly source?: { readonly epoch: number; readonly sinceMs: number }
 }
 
 export interface TreeRetention {
-  /** Asked right before each deletion. */
+  /** Whether a copy is still needed. Called right before each deletion. */
   readonly isWanted: (treeId: string) => boolean
   /** Whether this node will make further copies of the volume in that epoch. */
   readonly wantsSpare: (volumeId: string, epoch: number) => boolean
-  /** Whether the volume's present data descends from that epoch, so that a newer copy replaces one of it. */
+  /** Whether the volume's current data derives from that epoch, so that newer copies supersede that epoch's copies. */
   readonly descendsFrom: (volumeId: string, epoch: number) => boolean
-  /** Asked about the last complete tree of a volume, whose data it may take away. @returns whether to delete it */
+  /**
+   * Called before a volume's last complete copy is deleted; may move the data elsewhere.
+   * @returns whether to delete it
+   */
   readonly release: (tree: Readonly<{ volumeId: string; metadata: TreeMetadata; data: string }>) => Promise<boolean>
 }
 
-/** Copies of volumes that are not mounted anywhere: `.trees/VOLUME/TREE/data`, with `tree.json` once complete. */
+/**
+ * Stores trees: unmounted copies of volumes, in `.trees/VOLUME/TREE/data`. A tree is complete once it has `tree.json`.
+ */
 export class TreeStore implements TreeFolders {
   readonly #host: Pick<VolumeHost, 'kernel'>
   readonly #files: VolumeFiles
@@ -51,7 +58,7 @@ export class TreeStore implements TreeFolders {
   }
 
   async open(volumeId: string, treeId: string): Promise<string> {
-    // Closed to other users: the trees hold files with the owners and setuid bits of containers.
+    // Mode 0700 keeps other users out: the copied files have the owners and setuid bits that containers gave them.
     await this.#files.makeFolder(this.#folderOf(volumeId, treeId), 0o700)
     await this.#files.makeFolder(this.dataOf(volumeId, treeId), 0o755)
     return this.dataOf(volumeId, treeId)
@@ -62,13 +69,13 @@ export class TreeStore implements TreeFolders {
     await this.#files.writeJson(join(this.#folderOf(volumeId, treeId), 'tree.json'), metadata)
   }
 
-  /** Undefined unless the tree is complete. */
+  /** Reads a tree's metadata; undefined unless the tree is complete. */
   async metadataOf(volumeId: string, treeId: string): Promise<TreeMetadata | undefined> {
     if (treeId === '' || !this.#files.exists(this.dataOf(volumeId, treeId))) return undefined
     return this.#files.readJson<TreeMetadata>(join(this.#folderOf(volumeId, treeId), 'tree.json'))
   }
 
-  /** Keeps the trees of this id, though no record names them, until the result is disposed; then deletes them. */
+  /** Protects temporary trees, which no record refers to, from cleanup. Disposing the result deletes them. */
   hold(treeId: string, volumeIds: readonly string[]): AsyncDisposable {
     this.#held.add(treeId)
     return {
@@ -80,7 +87,7 @@ export class TreeStore implements TreeFolders {
   }
 
   /**
-   * Makes the volume's spare the beginning of a new tree.
+   * Reuses the volume's spare (its second-newest copy) as the starting point of a new copy.
    * @returns its `sinceMs`; undefined if there is none of this epoch
    */
   async takeSpare(id: string, epoch: number, treeId: string): Promise<number | undefined> {
@@ -88,13 +95,13 @@ export class TreeStore implements TreeFolders {
       const source = (await this.#spareMetadata(id))?.source
       if (source?.epoch !== epoch) return undefined
       this.#files.rename(this.#folderOf(id, SPARE), this.#folderOf(id, treeId))
-      // Else a power failure could leave a half-written spare.
+      // Sync the rename, or a power failure could leave a half-updated copy under the spare's name.
       await this.#files.syncFolder(join(this.#root, id))
       return source.sinceMs
     })
   }
 
-  /** Deletes all trees that are not wanted, but for one spare of each volume. @returns false if one had to stay */
+  /** Deletes all unneeded copies, except for one spare per volume. @returns false if a deletion had to be postponed */
   async retain({ isWanted, wantsSpare, descendsFrom, release }: TreeRetention): Promise<boolean> {
     let isDone = true
     for (const volumeId of await this.#idsIn(this.#root)) {
@@ -129,7 +136,7 @@ export class TreeStore implements TreeFolders {
     return isDone
   }
 
-  /** Without the spare, and the oldest data first. */
+  /** Lists the volume's copies, oldest first, excluding the spare. */
   async #treesOf(volumeId: string): Promise<readonly { readonly treeId: string; readonly metadata?: TreeMetadata }[]> {
     const trees: { treeId: string; metadata?: TreeMetadata }[] = []
     for (const treeId of await this.#idsIn(join(this.#root, volumeId))) {
@@ -144,7 +151,8 @@ export class TreeStore implements TreeFolders {
   }
 
   async remove(volumeId: string, treeId: string): Promise<void> {
-    // The notes first, so that a half-deleted tree is not complete. `rm` is several times faster than Node's.
+    // Delete the metadata first, so that a half-deleted tree does not count as complete. `rm` is several times faster
+    // than Node's fs.rm().
     const folder = this.#folderOf(volumeId, treeId)
     const metadataFiles = ['tree.json', 'spare.json'].map(name => join(folder, name))
     await this.#host.kernel.processes.run(['rm', '-rf', '--one-file-system', '--', ...metadataFiles, folder])

@@ -1,4 +1,7 @@
-/** The files of a volume on any node: the routes of a manager, and those of the node that it passes a request to. */
+/**
+ * Routes that access a volume's files: on the manager, and on the node to which the manager forwards the request. Every
+ * daemon loads this file, so it must not import the rest of this folder, which only cluster nodes need.
+ */
 import type { LocalEngine } from '../../../../agent/engine/local-engine.ts'
 import { DATA_FOLDER_LABEL, STACK_LABEL } from '../../../api/swarm/stack.ts'
 import { volumeName } from '../../../api/swarm/volume/volume-labels.ts'
@@ -23,7 +26,7 @@ type FileRouteDeps = Pick<FeatureParts, 'control' | 'taskAccess'> & { readonly e
 interface Operation {
   readonly method: 'HEAD' | 'GET' | 'PUT' | 'DELETE'
   readonly path: string
-  /** Its name in the audit log. */
+  /** The operation's name in the audit log. */
   readonly action: string
   readonly run: (engine: Engine, name: string, request: ApiRequest) => Promise<Reply>
 }
@@ -122,7 +125,7 @@ function nodeVolumeFileRoutes(engine: Engine, guard: () => void): readonly Route
   )
 }
 
-/** The node of the parameter `node`, else the one that has the primary sticky volume of that name. */
+/** Returns the node in the query parameter `node`, or else the node with the primary sticky volume of that name. */
 async function findVolumeNode(
   { control }: FileRouteDeps,
   sticky: Pick<StickyVolumesBackend, 'list'>,

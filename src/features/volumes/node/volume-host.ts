@@ -15,23 +15,23 @@ import type { RpcCallOptions, RpcMethod } from '../../../base/rpc.ts'
 const TASK_LABEL = 'com.docker.swarm.task.id'
 const SERVICE_LABEL = 'com.docker.swarm.service.name'
 
-/** The way to the leader, through the agent's session. */
+/** An RPC client for the leader, which uses the agent's session. */
 interface LeaderClient {
-  /** Retries while there is no session, up to the time limit. */
+  /** Makes a unary call. Retries until the timeout while the agent has no session. */
   call<Req, Res>(method: RpcMethod<Req, Res>, request: Req, options?: RpcCallOptions): Promise<Res>
-  /** Fails at once without a session, and when it ends. */
+  /** Makes a streaming call. Fails immediately if the agent has no session, or when the session ends. */
   stream<Req, Res>(method: RpcMethod<Req, Res>, request: Req, signal: AbortSignal): AsyncIterable<Res>
-  /** Resolves when the leader has joined this node to the transfer's other one. */
+  /** Opens a tunnel through the leader. Resolves once the transfer's other node has connected. */
   tunnel(transferId: string, signal: AbortSignal): Promise<Duplex>
 }
 
-/** What the work on sticky volumes needs of its node. */
+/** The node's services and paths that the sticky volume code depends on. */
 export interface VolumeHost {
   readonly nodeId: string
   readonly hostname: string
   /** The engine's folder of volumes. */
   readonly volumesFolder: string
-  /** A folder of its own below the exec root, for state that a reboot ends. */
+  /** A folder below the exec root, for runtime state that does not survive a reboot. */
   readonly runFolder: string
   readonly engine: Pick<LocalEngine, 'containers' | 'volumes' | 'volumeIndex' | 'keptVolumes' | 'cgroupOf' | 'eventLog'>
   readonly files: VolumeFiles
@@ -43,7 +43,7 @@ export interface VolumeHost {
   readonly runHook: (containerId: string, command: string, signal: AbortSignal) => Promise<void>
   /** Pulls the task's image. @throws if this node could not start it */
   readonly prepareFor: (task: Task, signal: AbortSignal) => Promise<void>
-  /** By container id. */
+  /** Locks by container id, so that only one copy or backup at a time freezes a container. */
   readonly freezeLocks: KeyedMutex
   readonly clock: Clock
   readonly random: Random
@@ -54,11 +54,11 @@ export interface VolumeWriter {
   readonly id: string
   readonly name: string
   readonly imageId: string
-  /** Both '' for a container that belongs to no task. */
+  /** The service name. Like `taskId`, it is '' for a standalone container. */
   readonly service: string
   readonly taskId: string
   readonly stack: string | undefined
-  /** Those of the volumes that it may write. */
+  /** Names of the requested volumes that the container mounts read-write. */
   readonly writes: readonly string[]
 }
 
@@ -79,7 +79,7 @@ export async function writersOf(
   }))
 }
 
-/** Those of the volumes that are mounted for writing. */
+/** Filters `names` to the volumes that are mounted read-write. */
 export function writable(names: readonly string[], mounts: ContainerInspectResponse['Mounts']): readonly string[] {
   return names.filter(name => mounts?.some(({ Name, RW }) => Name === name && RW !== false))
 }

@@ -32,17 +32,19 @@ import { writable, writersOf, type VolumeHost } from './volume-host.ts'
 
 const RECONNECT_MS = 250
 const RECONNECT_MAX_MS = 5_000
-/** Interval between checks while containers keep old data in use, and otherwise. */
+/** Reconcile interval while containers still use outdated data. RESYNC_INTERVAL_MS applies when nothing is pending. */
 const RECHECK_MS = 500
 const RESYNC_INTERVAL_MS = 60_000
-/** While data is missing, or the leader cannot say yet what becomes of a copy. */
+/** Retry interval while data is missing, or the leader has not decided whether a copy may be deleted. */
 const RETRY_INTERVAL_MS = 5_000
 /** Interval between checks of empty volumes, which may be filled by hand for a service that is about to be created. */
 const EMPTY_CHECK_MS = 500
-/** Gathers the creation of many volumes into one report. */
+/** Delay that batches the creation of many volumes into one report to the leader. */
 const DEBOUNCE_MS = 50
 
-/** Follows the leader's records of sticky volumes: guards the starts of tasks, installs data, and runs transfers. */
+/**
+ * Manages a node's sticky volumes: watches the leader's records, gates task starts, installs data and runs transfers.
+ */
 export class VolumeManager implements AsyncDisposable {
   readonly #host: VolumeHost
   readonly #openRepository: OpenRepository
@@ -57,7 +59,7 @@ export class VolumeManager implements AsyncDisposable {
   readonly #cleanupTrigger: Alarm
   readonly #foundEmpty: Alarm
   readonly #states = new Map<string, DataState>()
-  /** Undefined until the leader has answered. */
+  /** The latest volume records from the leader; undefined until its first response. */
   #latest: WatchVolumesResponse | undefined
   #inventory: VolumeInventory = make('VolumeInventory', {})
   #watch: { readonly report: string; readonly end: AbortController } | undefined
@@ -94,7 +96,7 @@ export class VolumeManager implements AsyncDisposable {
     this.#host.files.remove(join(this.#host.runFolder, 'transfers'))
     this.#group.run('watch the volumes', signal => this.#watchLeader(signal))
     this.#group.run('list backups', signal => serveBackupSearches(this.#host, this.#openRepository, signal))
-    this.#group.run('keep the volumes', signal => this.#reconcileLoop(signal))
+    this.#group.run('reconcile the volumes', signal => this.#reconcileLoop(signal))
     this.#group.run('watch empty volumes', signal => this.#watchEmpty(signal))
     this.#group.run('delete old copies of volumes', signal => this.#cleanupLoop(signal))
     this.#group.run('renew the leases of volumes', signal => this.#renewLeases(signal))
@@ -144,7 +146,7 @@ export class VolumeManager implements AsyncDisposable {
     } catch (error) {
       signal.throwIfAborted()
       if (hasCode(error, 'volume-elsewhere')) throw error
-      // A move, or an election, passes by itself; an older leader or a refusal needs an operator.
+      // Log only errors that need an operator, such as an outdated leader or a refusal. Moves and elections pass.
       if (!(error instanceof ShoalError) || error.kind !== 'unavailable')
         this.#host.logger.warn('a task waits, since the leader does not confirm its volumes', {
           task: task.id,
@@ -159,7 +161,8 @@ export class VolumeManager implements AsyncDisposable {
     const state = await this.#lock.run(async () => {
       await this.#marks.recordRemovals()
       const sameNamed = (this.#latest?.volumes ?? []).filter(other => volumeName(other) === name)
-      // A node has one record of a name. If the watch still shows another, the data may be due to be set aside.
+      // A node has one record per volume name. If the watch still shows a different record, wait: the local data may
+      // have to be set aside first.
       const local = sameNamed.filter(({ nodeId }) => nodeId === volume.nodeId)
       if (local.length > 0 && local.every(({ id }) => id !== volume.id))
         throw notReady('the leader has not sent the current volumes of this node yet')
@@ -202,7 +205,7 @@ export class VolumeManager implements AsyncDisposable {
           this.#reconcileTrigger.ring()
         }
       } catch (err) {
-        // Without a session nothing is sent, and tasks wait for the report that follows the next one.
+        // Do not back off while there is no session: nothing is sent, and tasks wait for the next session's report.
         if (!end.signal.aborted && !hasCode(err, 'no-session')) {
           pauseMs = backoff.next()
           logger.debug('the watch of volumes ended', { err })
@@ -241,7 +244,7 @@ export class VolumeManager implements AsyncDisposable {
     }
   }
 
-  /** @returns false if something must be looked at again soon */
+  /** Reconciles the local volumes with the leader's records once. @returns false if a retry is needed soon */
   async #reconcile(): Promise<boolean> {
     const { nodeId, logger } = this.#host
     let isSettled = true
@@ -273,7 +276,7 @@ export class VolumeManager implements AsyncDisposable {
     }
   }
 
-  /** Apart from the other work, which must not wait for the deletion of a large tree. */
+  /** Deletes unneeded copies and expired data. A separate loop, so that a large deletion does not block other work. */
   async #cleanupLoop(signal: AbortSignal): Promise<void> {
     const isWanted = (treeId: string): boolean =>
       this.#jobs.builds(treeId) || (this.#latest?.volumes.some(volume => this.#needsTree(volume, treeId)) ?? true)
@@ -327,7 +330,7 @@ interface WriterCheck {
 }
 
 /**
- * Looks at the containers that have a task's volumes, before its own starts.
+ * Checks for other containers that mount a task's volumes, before the task's container starts.
  * @param wantedTaskIds containers of all other tasks are about to stop
  */
 async function checkOtherWriters(
@@ -337,8 +340,8 @@ async function checkOtherWriters(
 ): Promise<WriterCheck> {
   const others = (await writersOf(host, volumes.map(volumeName))).filter(({ id }) => id !== containerId)
   if (others.length === 0) return {}
-  // The managers do not wait for tasks of a node that was down, or of a removed service. Two databases on the same
-  // files would lose writes.
+  // Wait for containers that are still stopping. The managers do not wait for tasks of a node that was down, or of a
+  // removed service, and two databases on the same files would lose writes.
   const stopping = others.find(({ taskId }) => taskId !== '' && !wantedTaskIds.includes(taskId))
   if (stopping !== undefined) return { waitReason: `container ${stopping.name} has not stopped yet` }
   const { Image, Mounts } = await host.engine.containers.inspect(containerId)
@@ -353,8 +356,8 @@ async function checkOtherWriters(
     return {
       waitReason: `container ${conflict.other.name} writes volume ${conflict.name}, which has ${SINGLE_WRITER_LABEL}`,
     }
-  // `docker stack deploy` does not print the managers' warning about a renamed service.
-  // Services of one Compose file share a volume on purpose.
+  // Warn about a service that seems to be renamed, since `docker stack deploy` does not print the managers' warning.
+  // Services of one Compose file are exempt: they share a volume on purpose.
   const project = isComposeService(task.serviceAnnotations) ? stackOf(task.serviceAnnotations) : undefined
   const clash = shared.find(
     ({ hasSingleWriter, other }) =>

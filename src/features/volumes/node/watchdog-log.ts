@@ -16,5 +16,5 @@ export function forwardWatchdogLog({ runFolder, logger }: Pick<VolumeHost, 'runF
   if ((statSync(path, { throwIfNoEntry: false })?.size ?? 0) === 0) return
   const lines = new Set(readFileSync(path, 'utf8').trim().split('\n'))
   truncateSync(path)
-  for (const line of lines) logger.warn('a watchdog of volumes reports', { line })
+  for (const line of lines) logger.warn('output of a volume watchdog', { line })
 }

@@ -11,10 +11,10 @@ import type { BackupJson } from '../model.ts'
 import { NextBackup, useVolumes, VolumeProblem, VolumeTags } from './volumes.tsx'
 
 const BACKUPS_MAX = 100
-/** restic's short form. */
+/** Length of restic's short snapshot ids. */
 const ID_LENGTH = 8
 
-/** Which copies and backups does it have? @param name its id or its name */
+/** The detail page of a volume, with its copies and backups. @param name the volume's id or name */
 export function VolumeView({ name }: { readonly name: string }): VNode {
   const { session, showNotice } = useDashboard()
   const { list, summaries, error, refresh } = useVolumes()
@@ -90,7 +90,9 @@ function Copies({ volume: { Copies: copies, Copying } }: { readonly volume: Stic
   )
 }
 
-/** On request, since a node must open the repository, which may cost time and money. */
+/**
+ * Lists the volume's backups. Loads only on request: a node must open the repository, which may cost time and money.
+ */
 function Backups({ volume, backup }: Pick<VolumeSummary, 'volume' | 'backup'>): VNode {
   const { session } = useDashboard()
   const [found, setFound] = useState<{ readonly backups?: readonly BackupJson[]; readonly text?: string }>({})

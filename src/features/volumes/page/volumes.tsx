@@ -20,7 +20,7 @@ const ROWS_MAX = 200
 const MARKS = { severe: 'failed', warning: 'pending', well: 'running' } as const
 
 interface Volumes {
-  /** Undefined until volumes and backups are known. */
+  /** The volume list; undefined until both volumes and backups have loaded. */
   readonly list: StickyVolumeList | undefined
   readonly summaries: readonly VolumeSummary[]
   readonly error: string | undefined
@@ -36,7 +36,7 @@ export function useVolumes(): Volumes {
   return { list, summaries, error: volumes.error ?? backups.error, refresh: backups.refresh }
 }
 
-/** Where is the data, and what is left of it if that node is lost? */
+/** The volumes page: shows each volume's node, and the copies and backups that would survive the loss of that node. */
 export function VolumesView(): VNode {
   const { list, summaries, error } = useVolumes()
   const [filter, setFilter] = useState('')
@@ -105,7 +105,7 @@ function Problems({ list, summaries }: { readonly list: StickyVolumeList } & Pic
   return <ProblemList lines={lines} />
 }
 
-/** What the volume's own status reports. */
+/** Shows the problems reported in a volume's status. */
 export function VolumeProblem({
   summary,
   isOpen,

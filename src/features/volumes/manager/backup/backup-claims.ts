@@ -9,7 +9,7 @@ import { ShoalError } from '../../../../base/errors.ts'
 import { liveTasksOf, nextTasksOf } from '../volume-group.ts'
 import { readSecret } from './backup-jobs.ts'
 
-/** What the leader knows of a job besides the store. */
+/** The leader's in-memory state of a backup or restore job. */
 interface JobState {
   /** Settings that came with the request. They are never stored. */
   settings?: string
@@ -18,7 +18,10 @@ interface JobState {
   progress?: TransferProgress
 }
 
-/** The volumes of a backup or restore that the node has to run. @throws ShoalError `no-such-transfer` (not-found) */
+/**
+ * Returns the volumes of a backup or restore job that is assigned to the node.
+ * @throws ShoalError `no-such-transfer` (not-found)
+ */
 export function volumesOfJob(view: StoreView, jobId: string, nodeId: string): readonly [Volume, ...Volume[]] {
   const [first, ...others] = view
     .list('volume')
@@ -37,7 +40,7 @@ export class BackupClaims {
   /** Jobs whose transaction is under way, so that the store may not have them yet. */
   readonly #starting = new Set<string>()
 
-  /** Keeps `settings` for the job that `start` stores. */
+  /** Runs `start`, which writes the job to the store, and keeps the job's repository settings in memory. */
   async withSettings<T>(jobId: string, settings: string, start: () => Promise<T>): Promise<T> {
     this.#jobs.set(jobId, { settings })
     this.#starting.add(jobId)
@@ -62,7 +65,8 @@ export class BackupClaims {
       return make('ClaimBackupResponse', { error: 'another manager leads now, and lacks the settings; run it again' })
     if (restore !== undefined) return make('ClaimBackupResponse', { settings })
 
-    // Two at once could both create the repository, with different keys, and would wait for each other's locks.
+    // Allow one backup per repository at a time. Concurrent backups could both create the repository, with different
+    // keys, and would wait for each other's locks.
     const { repository, place: where } = parseBackupSettings(settings)
     const isFolder = where.kind === 'folder'
     const place = `${isFolder ? nodeId : ''} ${repository.replace(/\/+$/, '')}`

@@ -15,7 +15,10 @@ import { findVolume } from '../find-volume.ts'
 import type { RequestContext } from '../move-volume.ts'
 import { groupOf } from '../volume-group.ts'
 
-/** @throws ShoalError `backup-refused` (failed-precondition), `bad-backup-settings`, and as findVolume() */
+/**
+ * Starts an on-demand backup by adding a job to the volume records.
+ * @throws ShoalError `backup-refused` (failed-precondition), `bad-backup-settings`, and as findVolume()
+ */
 export function startBackup(tx: StoreTx, id: string, request: StartBackupRequest, context: RequestContext): void {
   const { name, mayInit } = request
   if (keepOptions(request.keep) === undefined)
@@ -28,7 +31,7 @@ export function startBackup(tx: StoreTx, id: string, request: StartBackupRequest
     throw refused(`cannot back up volume ${name}: ${why ?? 'it has no data yet'}`)
   if (peers.some(({ backups }) => backups?.job !== undefined))
     throw refused(`volume ${name} is being backed up; wait, or end that with --cancel`)
-  // The label's retention is meant for the label's repository.
+  // The retention policy in the volume's labels applies only to the repository named in those labels.
   const keep = request.keep || (secret === secretOfLabel(tx, volume) ? settingsOf(volume).backup.keep : '')
   for (const peer of peers) tx.update('volume', beginBackup(peer, { id, secret, keep, mayInit, isScheduled: false }))
 }
@@ -37,7 +40,7 @@ export function cancelBackup(tx: StoreTx, { name, from }: CancelBackupRequest, c
   const job = findVolume(tx, name, from, context).backups?.job
   if (job === undefined) throw refused(`volume ${name} is not being backed up`)
   for (const volume of tx.list('volume').filter(({ backups }) => backups?.job?.id === job.id)) {
-    // Without isScheduled it is not tried again before its next time.
+    // Clear isScheduled, so that the cancelled backup is not retried before its next scheduled run.
     const cancelled = beginBackup(volume, { ...job, isScheduled: false })
     tx.update('volume', failBackup(cancelled, 'cancelled on request', context.nowMs))
   }
@@ -47,7 +50,7 @@ function refused(message: string): ShoalError {
   return new ShoalError('failed-precondition', 'backup-refused', message)
 }
 
-/** The steps of a backup, as changes of one record. All records of a job take them in one transaction. */
+// State transitions of a backup, each on one volume record. All volumes of a job change in one transaction.
 
 const MESSAGE_LENGTH_MAX = 1_000
 const RETRY_FIRST_MS = 60_000
@@ -83,7 +86,10 @@ export function completeBackup(volume: Volume, last: BackupResult): Volume {
   return { ...volume, backups: { ...backups, last } }
 }
 
-/** A scheduled backup is tried again after a minute, doubling up to an hour, unless its next time comes first. */
+/**
+ * Records a failed backup. A scheduled backup is retried with a backoff from one minute up to an hour, unless its next
+ * run comes first.
+ */
 export function failBackup(volume: Volume, message: string, nowMs: number): Volume {
   const { job, ...backups } = backupsOf(volume)
   if (job === undefined) return volume
@@ -105,7 +111,7 @@ export function secretOfLabel(view: StoreView, volume: Volume): string {
   return backupSecretName(view, settingsOf(volume).backup.secret, volume.spec?.backupStack)
 }
 
-/** @throws ShoalError `bad-backup-settings` */
+/** Reads and validates the repository settings in a secret. @throws ShoalError `bad-backup-settings` */
 export function readSecret(view: StoreView, name: string): string {
   const spec = view.findByName('secret', name)?.spec
   if (spec === undefined) throw badSettings(`there is no secret ${name}; create it with \`shoal secret create\``)
@@ -117,7 +123,7 @@ export function readSecret(view: StoreView, name: string): string {
 }
 
 /**
- * The checked settings that a request means, with the name of their secret if they have one.
+ * Returns the validated repository settings for a request, with the name of the secret they came from, if any.
  * @throws ShoalError `bad-backup-settings`
  */
 export function resolveRepository(view: StoreView, ref: RepositoryRef | undefined, volume?: Volume): RepositoryRef {

@@ -52,18 +52,19 @@ function reconcileGroup(plan: VolumePlan, group: VolumeGroup): void {
     if (why !== undefined) plan.update(running, volume => failBackup(volume, why, nowMs))
     return
   }
-  // A time that was missed is made up for once, however late: an old backup is worse than one at a busy hour.
+  // After missed runs, one backup starts however late it is: a stale backup is worse than a backup at a busy hour.
   const due = group.find(({ hasData, backups }) => hasData && backups?.nextAtMs && !plan.waitsUntil(backups.nextAtMs))
   if (due === undefined || group.some(({ move }) => move !== undefined)) return
   const peers = volumesBackedUpWith(group, due)
-  // The data of a removed service no longer changes, and its retention would drop the backups that differ.
+  // Skip volumes whose service was removed. Their data no longer changes, so retention would replace the older backups
+  // with identical ones.
   if (nextTasksOf(plan.view, peers).length === 0) return plan.update(peers, volume => withNextRun(volume, nowMs))
   const { keep } = settingsOf(due).backup
   const job = { id: plan.createId(), secret: secretOfLabel(plan.view, due), keep, mayInit: false, isScheduled: true }
   plan.update(peers, volume => beginBackup(withNextRun(volume, nowMs), job))
 }
 
-/** The record with the next time of its schedule. */
+/** Returns the volume record with the time of its next scheduled backup. */
 function withNextRun(volume: Volume, nowMs: number): Volume {
   const { schedule } = settingsOf(volume).backup
   const nextAtMs = schedule === '' ? 0 : orReason(() => parseSchedule(schedule)(nowMs))

@@ -47,7 +47,7 @@ import { chooseBackup, findTarget, restoreWarnings, volumesToRestore } from './p
 
 type Caller = Pick<RpcContext, 'identity' | 'signal'>
 
-/** Answers nodes and users about backups, for one leadership. */
+/** Serves the backup RPCs of nodes and users while this manager is the leader. */
 export class BackupService implements AsyncDisposable {
   readonly reconciler: BackupReconciler
   readonly searches: BackupSearches
@@ -69,7 +69,7 @@ export class BackupService implements AsyncDisposable {
       followStore(
         this.#deps,
         ({ changes }) => {
-          // The commit's own view may be older than a job that has just begun.
+          // Use the latest store view: the commit's view may not contain a job that has just started.
           if (changes === 'all' || changes.some(({ kind }) => kind === 'volume'))
             this.#claims.forgetEnded(this.#deps.store.view())
         },
@@ -82,7 +82,7 @@ export class BackupService implements AsyncDisposable {
     await this.#group[Symbol.asyncDispose]()
   }
 
-  /** Aborted when the caller or the leadership is gone. */
+  /** Returns a signal that aborts when the caller disconnects or this manager loses leadership. */
   signalOf(caller: Caller): AbortSignal {
     return AbortSignal.any([caller.signal, this.#group.signal])
   }
@@ -112,7 +112,7 @@ export class BackupService implements AsyncDisposable {
     return { backups: await this.searches.search(node, search, this.signalOf(caller)) }
   }
 
-  /** Reads the repository first, so that a wrong passphrase or name changes nothing. */
+  /** Starts a restore. Reads the repository first, so that a wrong passphrase or name changes nothing. */
   async restore(request: RestoreRequest, caller: Caller): Promise<RestoreResponse> {
     const { store } = this.#deps
     const first = findTarget(store.view(), request, nodeIdOf(caller), this.#context())
@@ -188,7 +188,7 @@ export function nodeIdOf({ identity }: Caller): string {
 }
 
 const SEARCHES_MAX = 16
-/** Longer than a node waits for a silent repository. */
+/** How long the leader waits for a node's listing. Longer than the node's timeout for an unresponsive repository. */
 const SEARCH_TIMEOUT_MS = 150_000
 
 interface PendingSearch {
@@ -197,7 +197,10 @@ interface PendingSearch {
   readonly settle: (answer: AnswerSearchRequest) => void
 }
 
-/** Lets nodes list repositories for users who wait: a folder, a network path or restic may exist only there. */
+/**
+ * Forwards requests to list a backup repository to a node, since the folder, the network route or restic itself may
+ * exist only on that node.
+ */
 class BackupSearches {
   readonly #clock: Clock
   readonly #pending = new Map<string, PendingSearch>()
@@ -207,7 +210,10 @@ class BackupSearches {
     this.#clock = clock
   }
 
-  /** @throws the node's error, or ShoalError `backup-refused` */
+  /**
+   * Asks the node to list the repository, and waits for the result.
+   * @throws the node's error, or ShoalError `backup-refused`
+   */
   async search(node: Node, search: BackupSearch, signal: AbortSignal): Promise<readonly Backup[]> {
     const refused = (why: string): ShoalError =>
       new ShoalError('failed-precondition', 'backup-refused', `node ${hostOf(node)} cannot read the repository: ${why}`)

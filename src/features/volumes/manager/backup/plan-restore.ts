@@ -14,12 +14,17 @@ import type { RequestContext } from '../move-volume.ts'
 import { groupOf, liveTasksOf } from '../volume-group.ts'
 
 interface RestoreTarget {
-  /** Undefined: it does not exist. A plain volume has a record that is not stored yet. */
+  /**
+   * The volume to restore; undefined if it does not exist. A non-sticky volume gets a record that is not stored yet.
+   */
   readonly volume: Volume | undefined
   readonly node: Node
 }
 
-/** The node that gets the data: the volume's own while that is there. @throws ShoalError `restore-refused` */
+/**
+ * Chooses the node to restore on: the volume's current node, unless that node is down or removed.
+ * @throws ShoalError `restore-refused`
+ */
 export function findTarget(
   view: StoreView,
   request: RestoreRequest,
@@ -63,7 +68,8 @@ export function findTarget(
 }
 
 /**
- * The backup to restore: the volume's own newest one, else the newest one of that name if all have one origin.
+ * Chooses the backup to restore: the newest with the volume's id, or else the newest with its name, provided that all
+ * backups with that name belong to one series.
  * @param found the backups that match the request, oldest first
  * @throws ShoalError `no-such-backup` (not-found), `ambiguous-reference` (invalid-argument)
  */
@@ -90,7 +96,9 @@ export function chooseBackup(found: readonly Backup[], request: RestoreRequest, 
   return newest
 }
 
-/** Names the backups of an earlier volume of that name: the present one may have started empty by mistake. */
+/**
+ * Warns about backups of an earlier volume with the same name: the current volume may have started empty by mistake.
+ */
 export function restoreWarnings(view: StoreView, found: readonly Backup[], chosen: Backup): readonly string[] {
   const earlier = found.findLast(
     ({ series, volumeIds }) => series !== chosen.series && !volumeIds.some(id => view.get('volume', id)),
@@ -116,13 +124,13 @@ export function volumesToRestore(
   const isAlone = request.only || (request.source !== '' && request.source !== request.name)
   const others = isAlone ? [] : backup.volumes.filter(name => name !== request.name)
   const group = volume === undefined ? [] : groupOf(view, volume)
-  // After a failed restore the services must wait, not start with an empty volume.
+  // New volumes start as missing, so that after a failed restore services wait instead of starting with no data.
   const create = (name: string): Volume => ({
     ...newVolume(context.createId(), name, node, false),
     epoch: 1,
     missing: 'its restore did not finish',
   })
-  // Without services there is no group, and the backup says what belongs together.
+  // If no service uses the volume, there is no volume group, so the backup determines which volumes to restore.
   const hasServices = volume?.users.some(({ service }) => view.findByName('service', service)) === true
   const companions = others.flatMap(name => {
     if (hasServices) return group.filter(each => volumeName(each) === name)

@@ -20,10 +20,10 @@ import type { OpenRepository } from './repository.ts'
 import { resticFailed } from './restic-errors.ts'
 import type { BackupSource } from './save-backup.ts'
 
-/** So many of the newest backups fit one message. */
+/** Maximum number of backups in a listing, so that it fits into one RPC message. The newest are returned. */
 const BACKUPS_MAX = 2_000
 const RECONNECT_MS = 1_000
-/** While the leader is of an older build. */
+/** Reconnect delay when the leader runs an older version that lacks the RPC. */
 const RECONNECT_OLD_LEADER_MS = 10_000
 
 export function backupJobs(
@@ -87,7 +87,7 @@ interface BackupJobDeps {
   readonly call: <Req, Res>(method: RpcMethod<Req, Res>, request: Req, options: RpcCallOptions) => Promise<Res>
 }
 
-/** The backups and restores that the volumes ask of this node. */
+/** Returns the backup and restore jobs that the volume records assign to this node. */
 function findBackupJobs(deps: BackupJobDeps, volumes: readonly Volume[]): readonly VolumeJob[] {
   const jobs = new Map<string, VolumeJob>()
   for (const { nodeId, backups, move } of volumes) {
@@ -166,7 +166,7 @@ async function restore(
       signal,
     )
   try {
-    // In a later phase the daemon has restarted, and the trees are complete.
+    // If the job starts in a later phase, the daemon has restarted and the backup is already fully downloaded.
     if (move.phase === 'copying') {
       refuseWriters((await deps.writersOf(names)).filter(({ service }) => service === ''))
       await restoreIntoTrees(deps, move, signal)
@@ -182,7 +182,10 @@ async function restore(
   await report('complete')
 }
 
-/** The leader stops only the tasks for which the volume is sticky. Other containers would go on with the old data. */
+/**
+ * Throws if a container uses the volume. The leader stops only tasks for which the volume is sticky, and any other
+ * container would keep running on the old data.
+ */
 function refuseWriters([writer]: readonly VolumeWriter[]): void {
   if (writer === undefined) return
   const remedy =
@@ -205,7 +208,7 @@ async function restoreIntoTrees(deps: BackupJobDeps, move: VolumeTransfer, signa
   for (const id of Object.keys(names)) await deps.trees.complete(id, move.id)
 }
 
-/** Waits for the job's turn at its repository. */
+/** Polls the leader until the job may use its repository, and returns the repository settings. */
 async function claim(deps: BackupJobDeps, jobId: string, signal: AbortSignal): Promise<ClaimBackupResponse> {
   for (; ; await deps.clock.sleep(RETRY_INTERVAL_MS, signal)) {
     const answer = await callWithRetry(deps, BACKUP_NODE_RPC.claim, { jobId }, signal)
@@ -214,7 +217,7 @@ async function claim(deps: BackupJobDeps, jobId: string, signal: AbortSignal): P
   }
 }
 
-/** Calls the leader until it answers. A job that is over there is aborted here. */
+/** Retries an RPC until it succeeds. If the leader has ended the job, `signal` aborts the retries. */
 async function callWithRetry<Req, Res>(
   { call, clock }: BackupJobDeps,
   method: RpcMethod<Req, Res>,

@@ -2,20 +2,20 @@ import type { Backup } from '../../../../api/generated/backups.ts'
 import type { Restic } from './restic.ts'
 
 /**
- * restic also saves a snapshot that lacks files, so a backup counts only once this tag has replaced the other
- * (D-1350).
+ * Tag of a valid backup. restic also saves snapshots with missing files, so a backup counts only once this tag has
+ * replaced `incomplete` (D-1350).
  */
 export const COMPLETE_TAG = 'complete'
 export const INCOMPLETE_TAG = 'incomplete'
-/** Tag of a receipt: an empty snapshot that says that another one is complete, until that can be tagged (D-1352). */
+/** Tag of a receipt: an empty snapshot that marks another snapshot as complete until it can be retagged (D-1352). */
 export const CONFIRMS_TAG = 'confirms='
-/** Names in tags become paths and patterns. */
+/** Validates volume names read from snapshot tags, since they are used in paths and patterns. */
 const VOLUME_NAME = /^[a-zA-Z0-9][\w.-]*$/
 
 /** A snapshot as `restic snapshots --json` prints it. */
 interface Snapshot {
   readonly id: string
-  /** Its id before the tags were changed. */
+  /** The snapshot's id before its tags were changed. */
   readonly original?: string
   readonly time: string
   readonly hostname?: string
@@ -66,7 +66,9 @@ export async function findSnapshots(
   return snapshots.sort((a, b) => Date.parse(a.time) - Date.parse(b.time))
 }
 
-/** Snapshots that are complete by a receipt, and not yet by their tag. */
+/**
+ * Returns the snapshots that are still tagged `incomplete`, but that a receipt (see CONFIRMS_TAG) marks as complete.
+ */
 export function confirmedSnapshots(snapshots: readonly Snapshot[]): readonly Snapshot[] {
   const ids = snapshots.flatMap(each => confirmedBy(each) ?? [])
   return snapshots.filter(({ id, tags }) => tags?.includes(INCOMPLETE_TAG) && ids.some(short => id.startsWith(short)))
@@ -94,7 +96,7 @@ export async function findBackups(
 ): Promise<readonly Backup[]> {
   const snapshots = await findSnapshots(restic, [], signal)
   const confirmed = confirmedSnapshots(snapshots)
-  // Somebody may have noted the id that a confirmed snapshot had before it was tagged.
+  // Also match the original id: retagging changes a snapshot's id, and a user may have saved the old id.
   return snapshots
     .filter(each => each.tags?.includes(COMPLETE_TAG) || confirmed.includes(each))
     .filter(({ id, original }) => id.startsWith(backupId) || original?.startsWith(backupId))

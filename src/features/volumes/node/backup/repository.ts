@@ -10,17 +10,17 @@ import { Restic, RESTIC_LIMITS, SPARSE_LIST } from './restic.ts'
 import { saveBackup, type SaveBackupRequest, type SavedBackup } from './save-backup.ts'
 import { punchHoles, type SparseFileKernel } from './sparse-files.ts'
 
-/** A place that keeps the backups of volumes. */
+/** A repository of volume backups. */
 interface Repository {
   readonly address: string
   save(request: SaveBackupRequest, signal: AbortSignal): Promise<SavedBackup>
-  /** Oldest first. An empty field matches all. */
+  /** Lists the matching backups, oldest first. An empty filter matches all. */
   find(search: Pick<BackupSearch, 'volume' | 'backupId'>, signal: AbortSignal): Promise<readonly Backup[]>
-  /** @param folders by the volume's name in the backup */
+  /** Restores a backup. @param folders target folders, by the volume's name in the backup */
   restore(backup: Backup, folders: ReadonlyMap<string, string>, signal: AbortSignal): Promise<void>
 }
 
-/** @throws ShoalError `bad-backup-settings` */
+/** Opens a repository from the text of its settings file. @throws ShoalError `bad-backup-settings` */
 export type OpenRepository = (settings: string) => Repository
 
 export function resticRepositories({ kernel, clock, runFolder, volumesFolder }: VolumeHost): OpenRepository {
@@ -50,7 +50,7 @@ export async function restoreBackup(
 ): Promise<void> {
   for (const folder of volumes.values()) await emptyFolder(folder)
   const writesHoles = backup.hasHoles && (await restic.run(['restore', '--help'], signal)).stdout.includes('--sparse')
-  // The size is known only for the whole backup.
+  // Check free space only when restoring all volumes, since only the backup's total size is known.
   if (!writesHoles && volumes.size === backup.volumes.length)
     await checkFreeSpace(backup, [...volumes.values()][0] ?? '')
   const args = [
@@ -63,13 +63,13 @@ export async function restoreBackup(
   await punchHoles(kernel, volumes, stdout, signal)
 }
 
-/** An interrupted restore has left files. */
+/** Deletes the folder's contents, which an interrupted restore may have left behind. */
 async function emptyFolder(folder: string): Promise<void> {
   const prefix = Buffer.from(`${folder}/`)
   for (const name of await readdir(folder, 'buffer')) await removeTree(Buffer.concat([prefix, name]))
 }
 
-/** A restore that fills the disk would also stop the services that run on it. */
+/** Throws if the backup does not fit on the disk. Filling the disk would also break the services that use it. */
 async function checkFreeSpace({ bytes, hasHoles }: Backup, folder: string): Promise<void> {
   const { bavail, bsize } = await statfs(folder)
   if (bytes <= bavail * bsize) return

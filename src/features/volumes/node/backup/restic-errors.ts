@@ -5,7 +5,7 @@ import { ShoalError } from '../../../../base/errors.ts'
 const DETAIL_LENGTH_MAX = 400
 const DISK_FULL = anyOf(
   'no space left on device|quota ?exceeded|insufficient storage|storage backend has reached|cap exceeded',
-  // All that OpenSSH says of a full disk or quota.
+  // OpenSSH reports a full disk or an exceeded quota only with this generic message.
   'Write: sftp: "Failure"',
 )
 const ACCESS_DENIED = anyOf(
@@ -17,14 +17,14 @@ const UNREACHABLE = anyOf(
   'dial tcp|no route to host|network is unreachable|no such host|could not resolve',
   'ssh command exited|unable to start the sftp session|not responding',
 )
-/** Not any "does not exist": AWS says that of an unknown access key id too. */
+/** Matches a missing repository. "does not exist" alone is too broad: AWS also says that of an unknown access key. */
 const NO_CONFIG = /unable to open config file.*(?:no such file or directory|(?:file|key|bucket) does not exist)/i
-/** restic 0.17 and newer retry this for 15 minutes, and only then say that they cannot open the config file. */
+/** Matches a missing bucket. restic 0.17 and newer retry for 15 minutes before they report the missing config file. */
 const NO_BUCKET = /^Stat\(<config\/.*(?:bucket does not exist|NoSuchBucket)/i
 /** Lines that explain nothing: Go's stack traces, and restic's answer to a signal. */
 const NOISE = /^\s|^(?:github\.com|golang\.org|main\.|runtime\.)|signal \w+ received|context canceled|^$/
 
-/** Whether restic retries an operation that has no chance. */
+/** Whether a line of restic's stderr shows a failure that retrying cannot fix. */
 export function isPermanentFailure(line: string, command: string): boolean {
   // A bucket that `init` has just made may take a moment to appear.
   return DISK_FULL.test(line) || ACCESS_DENIED.test(line) || (command !== 'init' && NO_BUCKET.test(line))
@@ -35,7 +35,7 @@ export function retriedOperation(line: string): string | undefined {
   return /^(\w+\(.*?\)) returned error, retrying/.exec(line)?.[1]
 }
 
-/** The error for what restic has printed to its standard error. */
+/** Converts restic's stderr into a ShoalError. */
 export function resticError(lines: readonly string[], settings: BackupSettings): ShoalError {
   const relevant = lines.flatMap(plainLines).filter(line => !NOISE.test(line))
   const find = (pattern: RegExp): string | undefined => {

@@ -15,9 +15,9 @@ const STOP_GRACE_MS = 3_000
 const OUTPUT_BYTES_MAX = 64 * 2 ** 20
 const ERROR_LINES_MAX = 100
 const LINE_LENGTH_MAX = 64 * 1024
-/** Less than this, in bytes read and in clock ticks, is what an idle restic uses. */
+/** restic counts as stalled if it reads fewer bytes and uses fewer CPU ticks than this within the stall timeout. */
 const IDLE_USAGE_MAX = { bytes: 16 * 1024, ticks: 30 }
-/** A disk may take minutes to flush, without being dead. */
+/** Multiplies the stall timeout for repositories in a local folder: a healthy disk may take minutes to flush. */
 const FOLDER_STALL_FACTOR = 10
 
 interface ResticLimits {
@@ -42,11 +42,11 @@ interface ResticOptions extends ResticWorkdir {
   /** Receives the lines of the standard output, which is not returned then. */
   readonly onLine?: (line: string) => void
   readonly onErrorLine?: (line: string) => void
-  /** Status 3, for files that could not be read, is no failure. */
+  /** Accept restic's exit status 3, which means that some files could not be read. */
   readonly allowsIncomplete?: boolean
 }
 
-/** Runs restic with one repository, and stops it early where it would wait for long. */
+/** Runs restic against one repository, and stops it early when it stalls or keeps retrying. */
 export class Restic {
   readonly host: ResticHost
   readonly settings: BackupSettings
@@ -57,7 +57,7 @@ export class Restic {
     this.settings = settings
   }
 
-  /** @throws ShoalError as resticError() */
+  /** Runs one restic command. @throws ShoalError as resticError() */
   async run(
     args: readonly string[],
     signal: AbortSignal,
@@ -110,7 +110,7 @@ export class Restic {
   }
 }
 
-/** Stops one restic on request, or when it neither reads nor computes. */
+/** Stops a restic process on request, or when it shows no I/O and no CPU activity. */
 class ResticWatchdog {
   reason: Error | undefined
   readonly #host: ResticHost
@@ -161,7 +161,7 @@ function usageOf(pid: number): { readonly bytes: number; readonly ticks: number 
     const bytes = Number(/^rchar: (\d+)/.exec(readFileSync(`/proc/${pid}/io`, 'utf8'))?.[1])
     return { bytes, ticks: Number(fields[11]) + Number(fields[12]) }
   } catch {
-    return undefined // It has ended, or the kernel has no I/O accounting.
+    return undefined // The process has exited, or the kernel has no I/O accounting.
   }
 }
 
@@ -186,7 +186,7 @@ interface ResticFolders {
 
 /** What restic finds in its working directory. */
 interface ResticWorkdir {
-  /** Folders of the node, by the name under which they appear (D-1351). */
+  /** Host folders to mount in restic's working directory, by the name under which they appear (D-1351). */
   readonly volumes?: ReadonlyMap<string, string>
   readonly isWritable?: boolean
   readonly sparseList?: Uint8Array
@@ -198,7 +198,7 @@ interface ResticCommand {
   readonly input: Uint8Array
 }
 
-/** Nothing of the node's own SSH setup is used. A dead connection ends after 20 s. */
+/** SSH options for SFTP. They ignore the node's own SSH configuration, and drop a dead connection after 20 s. */
 const SSH_OPTIONS = [
   'BatchMode=yes',
   'IdentitiesOnly=yes',
@@ -213,7 +213,10 @@ const SSH_OPTIONS = [
   'ServerAliveCountMax=4',
 ]
 
-/** Each program executes the next one, so the process is restic in the end. It is killed when the daemon dies. */
+/**
+ * Builds the command that runs restic in its own mount namespace. Each wrapper execs the next, so the pid ends up being
+ * restic's. The process is killed when the daemon dies.
+ */
 function resticCommand(
   program: string,
   folders: ResticFolders,
@@ -226,7 +229,7 @@ function resticCommand(
     key: settings.sshKey,
     known_hosts: settings.knownHosts,
     ca: settings.caCertificate,
-    // restic may exit before it has passed on ssh's last line, which is the one that names the cause.
+    // Capture ssh's stderr directly: restic may exit before forwarding the last line, which names the cause.
     ssh: 'exec ssh "$@" 2>&3',
   }
   const lines = Object.entries(files).map(([name, text]) => `${name} ${Buffer.from(`${text}\n`).toString('base64')}\n`)

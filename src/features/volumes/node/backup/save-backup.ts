@@ -17,7 +17,7 @@ import { scanSparseFiles } from './sparse-files.ts'
 const LOCK_RETRY_MS = 3_000
 const LOCKED = 'backup-repository-locked'
 
-/** The data of one instant. Disposal frees it. */
+/** A point-in-time snapshot of the volumes to back up. Disposal releases the snapshot. */
 export interface BackupSource extends AsyncDisposable {
   /** Folders by the name of their volume. */
   readonly volumes: ReadonlyMap<string, string>
@@ -28,7 +28,7 @@ export interface SaveBackupRequest {
   readonly labels: Pick<Backup, 'hostname' | 'clusterId' | 'series' | 'volumeIds' | 'services' | 'images'>
   readonly keep: string
   readonly expectsRepository: boolean
-  /** Called once the repository has opened, so that containers are not frozen in vain. */
+  /** Takes the snapshot. Called only once the repository is open, so that containers are not frozen needlessly. */
   readonly takeSource: () => Promise<BackupSource>
   readonly onProgress: (bytes: number, totalBytes: number) => void
 }
@@ -68,7 +68,7 @@ export async function saveBackup(
   if (!isTagged) await saveReceipt(restic, request.labels, saved.id, signal)
   let snapshots = await findSnapshots(restic, [series], signal)
   const confirmed = confirmedSnapshots(snapshots).map(each => each.id)
-  // Tagging gives the snapshot a new id, and its failure is only a warning to restic.
+  // Look the snapshot up again: tagging changes its id, and restic reports a failure to tag only as a warning.
   const id = isTagged
     ? snapshots.find(each => each.original?.startsWith(saved.id) && each.tags?.includes(COMPLETE_TAG))?.id
     : confirmed.find(each => each.startsWith(saved.id))
@@ -137,8 +137,9 @@ async function saveSnapshot(
 }
 
 /**
- * `restic tag` wants an exclusive lock, which somebody's long backup or restore would deny. Their shared lock keeps
- * prune away just as well, but restic 0.17 and newer ignore `--no-lock` here.
+ * Tags snapshots as complete. `restic tag` needs an exclusive lock, which another long backup or restore would block.
+ * That process's shared lock already prevents a prune, so `--no-lock` is safe, but restic 0.17 and newer ignore the
+ * flag here.
  * @returns false if a shared lock prevents it
  */
 async function tagComplete(restic: Restic, ids: readonly string[], signal: AbortSignal): Promise<boolean> {
@@ -149,7 +150,7 @@ async function tagComplete(restic: Restic, ids: readonly string[], signal: Abort
         await restic.run([...args, ...options], signal)
         return true
       } catch (error) {
-        // The first attempt may have met the lock of a dead process, which keeps nothing away.
+        // No `--no-lock` on the first attempt: the lock may be a dead process's, and would not prevent a prune.
         if (attempt === 0 || !hasCode(error, LOCKED) || messageOf(error).includes('locked exclusively')) throw error
       }
     }
@@ -158,7 +159,10 @@ async function tagComplete(restic: Restic, ids: readonly string[], signal: Abort
   return withLock(restic, tag, signal)
 }
 
-/** A backup needs only a shared lock. restic wants a file to save, and the list of sparse files is empty here. */
+/**
+ * Saves a receipt: an empty snapshot that marks snapshot `id` as complete. Unlike tagging, this needs only a shared
+ * lock. restic requires a file to save, so it gets the empty list of sparse files.
+ */
 async function saveReceipt(
   restic: Restic,
   { hostname, series }: SaveBackupRequest['labels'],

@@ -3,10 +3,10 @@ import { lstat, open, realpath } from 'node:fs/promises'
 import type { Kernel, KernelProcesses } from '../../../../../agent/kernel/kernel.ts'
 import { resticFailed } from './restic-errors.ts'
 
-/** Sparse files beyond a list of this size are restored without holes. */
+/** Maximum size of the list of sparse files. Files that do not fit in the list are restored without holes. */
 const LIST_BYTES_MAX = 8 * 2 ** 20
 const BLOCK_BYTES = 512
-/** Some file systems store a small file in its inode, where it has no blocks. */
+/** Minimum unallocated bytes for a file to count as sparse. Small files may be stored in the inode, without blocks. */
 const HOLE_BYTES_MIN = 4096
 const CAPABILITY = 'security.capability'
 const NS_PER_SECOND = 1_000_000_000n
@@ -16,10 +16,7 @@ export type SparseFileKernel = {
   readonly mounts: Pick<Kernel['mounts'], 'attribute' | 'setAttribute'>
 }
 
-/**
- * The size of the volumes' files with their holes, and the list of those that have holes.
- * @param volumes folders by name
- */
+/** Returns the apparent size of the volumes' files, and the list of sparse files. @param volumes folders by name */
 export async function scanSparseFiles(
   processes: Pick<KernelProcesses, 'run'>,
   volumes: ReadonlyMap<string, string>,
@@ -40,7 +37,7 @@ export async function scanSparseFiles(
           list += `${name}${entry.slice(entry.indexOf('/'))}\0`
       }
     }
-    // restic reports the files that cannot be read.
+    // Errors from find are ignored, since restic reports unreadable files itself.
     const argv = ['find', folder, '-xdev', '-type', 'f', '-printf', '%s %b %n /%P\\0']
     await processes.run(argv, { onStdout, onStderr: () => undefined, signal })
   }
@@ -70,7 +67,7 @@ async function punchFile({ processes, mounts }: SparseFileKernel, path: Buffer, 
   const file = await open(path, constants.O_RDONLY | constants.O_NOFOLLOW)
   try {
     const own = `/proc/self/fd/${file.fd}`
-    // A punched hole counts as a write, which sets the time and drops capabilities.
+    // Save the mtime and file capabilities: punching a hole counts as a write, which resets both.
     const { mtimeNs } = await file.stat({ bigint: true })
     const capability = mounts.attribute(own, CAPABILITY)
     const size = mtimeNs < 0n ? -mtimeNs : mtimeNs

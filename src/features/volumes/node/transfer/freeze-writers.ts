@@ -4,7 +4,7 @@ import type { VolumeHost } from '../volume-host.ts'
 import { watchdogLog } from '../watchdog-log.ts'
 import { TEXT as WATCHDOG } from './thaw-watchdog.sh.js'
 
-/** The daemon's own timer comes first. */
+/** Extra delay before the watchdog thaws the containers, so that the daemon's own timer normally fires first. */
 const WATCHDOG_MARGIN_MS = 1_000
 
 export interface Freeze {
@@ -12,13 +12,13 @@ export interface Freeze {
   end(): boolean
 }
 
-/** Freezes containers for at most `limitMs`. Those that a user has paused stay so. */
+/** Freezes containers for at most `limitMs`. Containers that a user has paused stay paused afterwards. */
 export async function freezeWriters(
   host: VolumeHost,
   containerIds: readonly string[],
   limitMs: number,
 ): Promise<Freeze> {
-  // A copy and a backup take turns: the first to end would thaw the containers under the other.
+  // Lock each container: if a copy and a backup overlapped, the first to finish would thaw it too early.
   const over = createLatch()
   for (const id of containerIds.toSorted())
     await new Promise<void>(
@@ -66,9 +66,9 @@ async function freezeNow(
     isExpired = true
     end()
   })
-  // All at once, so that the instant is the same for all.
+  // Freeze the containers in parallel, so that the snapshot shows them all at the same point in time.
   const results = await Promise.allSettled(cgroups.map(cgroup => freeze(kernel, cgroup, clock)))
-  // On cgroup v1 freeze() writes the state again and again, also after the limit.
+  // Thaw again if the time limit has passed: on cgroup v1, freeze() keeps rewriting the state even after the limit.
   if (isOver) for (const cgroup of cgroups) thawQuietly(host, cgroup)
   const failed = results.find(result => result.status === 'rejected')
   if (failed === undefined) return { end }

@@ -15,12 +15,15 @@ import { serveRsync } from './rsync.ts'
 import { transferFailed, type Source, type SurveyQuery, type VolumeStats } from './source.ts'
 import { changesSince, measureTree, saveSurvey, survey } from './survey.ts'
 
-/** File times have the resolution of a clock tick, on some file systems of a second or two. */
+/** Safety margin for comparing ctimes, whose resolution is a clock tick, or up to two seconds on some file systems. */
 const STAMP_MARGIN_MS = 2_000
-/** Time for a container to end whose task the managers already count as stopped. */
+/** How long to wait for a container to exit after the managers already consider its task stopped. */
 const STOP_WAIT_MS = 60_000
 const STOP_POLL_MS = 50
-/** Cloning takes about 0.1 ms for each file, so with more files sending the difference is the shorter freeze. */
+/**
+ * Maximum number of files for a reflink clone. At about 0.1 ms per file, cloning more would freeze the containers for
+ * longer than sending the changes does.
+ */
 const CLONE_FILES_MAX = 10_000
 
 export interface LocalSourceOptions {
@@ -32,7 +35,7 @@ export interface LocalSourceOptions {
   readonly signal: AbortSignal
 }
 
-/** Gives out the data of this node's volumes for one transfer. Disposal thaws, runs the last hook, and cleans up. */
+/** Serves this node's volumes for one transfer. Disposal thaws the containers, runs the `after` hooks and cleans up. */
 export class LocalSource implements Source, AsyncDisposable {
   readonly #options: LocalSourceOptions
   readonly #id: string
@@ -58,7 +61,7 @@ export class LocalSource implements Source, AsyncDisposable {
     mkdirSync(this.#folder, { recursive: true, mode: 0o700 })
   }
 
-  /** The longest freeze; 0 if the data is read while it changes. */
+  /** Maximum time that containers may be frozen; 0 if the data is copied without freezing them. */
   get freezeMs(): number {
     return Math.max(...this.#options.volumes.map(volume => settingsOf(volume).freezeMs))
   }
@@ -67,7 +70,7 @@ export class LocalSource implements Source, AsyncDisposable {
   folderOf(volumeId: string): string {
     const { host, trees, volumes } = this.#options
     const volume = volumes.find(({ id }) => id === volumeId)
-    if (volume === undefined) throw transferFailed(`volume ${volumeId} is no part of this transfer`)
+    if (volume === undefined) throw transferFailed(`volume ${volumeId} is not part of this transfer`)
     return this.#isCloned ? trees.dataOf(volumeId, this.#id) : dataFolderOf(host, volumeName(volume))
   }
 
@@ -90,13 +93,13 @@ export class LocalSource implements Source, AsyncDisposable {
   async stamp(): Promise<number> {
     const { clock, kernel, volumesFolder } = this.#options.host
     const stampMs = clock.nowMs() - STAMP_MARGIN_MS
-    // A write through mmap changes the file's time only if the page was clean.
+    // Flush dirty pages: a write through mmap updates the file's ctime only if the page was clean.
     await kernel.mounts.sync(volumesFolder)
     return stampMs
   }
 
   async survey(volumeId: string, query: SurveyQuery): Promise<AsyncIterable<Uint8Array>> {
-    // By way of a file, so that a failed scan is the answer to the call, and no broken connection.
+    // Buffer the scan in a file, so that a failed scan gives an error response instead of a broken connection.
     if (!this.#isCloned) await this.#scan(volumeId, query)
     return createReadStream(this.#surveyOf(volumeId))
   }
@@ -130,7 +133,7 @@ export class LocalSource implements Source, AsyncDisposable {
     return this.#options.host.clock.monotonicMs() - heldAtMs
   }
 
-  /** Whether a hold clones the volumes with reflinks (XFS, btrfs), and so ends at once. Valid after describe(). */
+  /** Whether hold() can clone the volumes with reflinks (XFS, btrfs) and thaw right away. Valid after describe(). */
   async canClone(): Promise<boolean> {
     const { host, trees, volumes, purpose } = this.#options
     if (purpose === 'move' || this.freezeMs === 0 || this.#files > CLONE_FILES_MAX) return false
@@ -150,7 +153,7 @@ export class LocalSource implements Source, AsyncDisposable {
   async #clone(sinceMs: number): Promise<void> {
     const { host, trees, volumes, signal } = this.#options
     for (const { id } of volumes) {
-      // Clones have new ctimes, so the survey is that of the originals.
+      // Scan the originals for changes, since the cloned files get new ctimes.
       await this.#scan(id, changesSince(sinceMs))
       const argv = [
         'cp',
@@ -212,7 +215,7 @@ export class LocalSource implements Source, AsyncDisposable {
   }
 }
 
-/** A dump may take long; the command that undoes a pause may not, since the daemon's shutdown waits for it. */
+/** Hook timeouts. `before` may be a long database dump; `after` must be quick, since daemon shutdown waits for it. */
 const BEFORE_HOOK_TIMEOUT_MS = 3_600_000
 const AFTER_HOOK_TIMEOUT_MS = 30_000
 
@@ -222,7 +225,7 @@ interface Hook {
   readonly after: string
 }
 
-/** The commands around one copy or backup. Each runs once, also if its service has several of the volumes. */
+/** Runs the user's commands before and after a copy or backup: each once, even if its service has several volumes. */
 class SnapshotHooks {
   readonly #host: VolumeHost
   readonly #volumes: readonly Volume[]
@@ -233,7 +236,11 @@ class SnapshotHooks {
     this.#volumes = volumes
   }
 
-  /** A service without a running task has no hooks. @returns whether a command ran @throws ShoalError `hook-failed` */
+  /**
+   * Runs the `before` hooks, skipping services that have no running task.
+   * @returns whether a command ran
+   * @throws ShoalError `hook-failed`
+   */
   async before(signal: AbortSignal): Promise<boolean> {
     const hooks = new Map<string, Hook>()
     for (const volume of this.#volumes) {
@@ -251,7 +258,7 @@ class SnapshotHooks {
     return this.#begun.some(({ before }) => before !== '')
   }
 
-  /** Also after a failure, to undo what `before` did. A second call does nothing. */
+  /** Runs the `after` hooks to undo what `before` did, even after a failure. Idempotent. */
   async after(): Promise<void> {
     for (let hook = this.#begun.pop(); hook !== undefined; hook = this.#begun.pop())
       await this.#run(hook.containerId, hook.after, AFTER_HOOK_TIMEOUT_MS)

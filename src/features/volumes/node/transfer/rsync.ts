@@ -10,11 +10,11 @@ import { transferFailed } from './source.ts'
 
 const MODULE = 'volume'
 const USER = 'shoal'
-/** Owners by number, hard links, ACLs and extended attributes; times compared to the nanosecond. */
+/** rsync options for an exact copy: numeric owners, hard links, ACLs, extended attributes and nanosecond times. */
 const PRESERVE_OPTIONS = ['--archive', '--hard-links', '--acls', '--xattrs', '--numeric-ids', '--modify-window=-1']
 /** Exit codes for "some files were not transferred" and "some files vanished". */
 const PARTIAL_CODES = [23, 24]
-/** Messages about files that a running service changed during the pass. The next pass has them. */
+/** Matches rsync's messages about files that a running service changed during the pass. The next pass copies them. */
 const FILE_CHANGED_MESSAGE =
   /vanished|No such file or dir|No data available|failed verification|a directory|skipping file deletion|get_acl: /
 const SUMMARY = /^rsync (?:error|warning): /
@@ -42,7 +42,7 @@ export function serveRsync(
     ...[`auth users = ${USER}`, `secrets file = ${secrets}`],
   ]
   writeFileSync(config, `${settings.join('\n')}\n`, { mode: 0o600 })
-  // Without --server, rsync 3.5 takes no Unix socket for a connection, and listens on port 873 instead.
+  // Without --server, rsync 3.5 does not accept a Unix socket as its connection, and listens on port 873 instead.
   const argv = ['/bin/sh', '-c', 'exec rsync --server --daemon --config="$0" . <&3 >&3 3>&-', config]
   return processes.spawnMonitor(argv, { stderrPath: '/dev/null' }).control.on('error', () => undefined)
 }
@@ -103,12 +103,14 @@ function explain(lines: readonly string[], code: number): string {
   return lines[0] ?? `rsync ended with ${code}`
 }
 
-/** TLS yields 16 KiB at a time, and a system call for each would cost more than the encryption. */
+/**
+ * Size of batched writes. TLS yields 16 KiB at a time, and a system call for each would cost more than the encryption.
+ */
 const BATCH_BYTES = 256 * 1024
 const BATCH_MS = 1
 const BUFFER_BYTES_MAX = 4 * BATCH_BYTES
 
-/** Joins two connections. When one closes, the other gets what is left and ends. */
+/** Pipes two connections into each other. When one closes, the other is flushed and ended. */
 export function splice(a: Duplex, b: Duplex, clock: Clock): void {
   pump(a, b, clock)
   pump(b, a, clock)

@@ -6,8 +6,8 @@ import { splice } from './rsync.ts'
 import { transferFailed, type Source, type SurveyQuery, type VolumeStats } from './source.ts'
 
 /**
- * A Source over connections, one for each call: a line of JSON each way, then a list with a further NUL
- * as its end, or rsync's protocol.
+ * The wire protocol for calling a Source on another node. Each call uses a new connection: one line of JSON each way,
+ * optionally followed by a list that ends with an extra NUL, or by rsync's protocol.
  */
 
 const LINE_BYTES_MAX = 2 ** 20
@@ -23,7 +23,7 @@ interface CallResponse {
   readonly error?: string
 }
 
-/** Answers one call. */
+/** Serves one call from the receiving node. */
 export async function serveCall(source: Source, connection: Duplex, clock: Clock): Promise<void> {
   const send = (answer: CallResponse): boolean => connection.write(`${JSON.stringify(answer)}\n`)
   try {
@@ -103,7 +103,7 @@ async function* terminated(list: AsyncIterable<Uint8Array>): AsyncIterable<Uint8
   yield Buffer.of(0)
 }
 
-/** A list that was cut off must not pass for a short one. */
+/** Yields a list up to its final NUL. Throws if the connection ends first, so that truncation is not overlooked. */
 async function* untilTerminator(connection: Duplex): AsyncIterable<Uint8Array> {
   let previous = 0
   for await (const chunk of connection as AsyncIterable<Buffer>) {

@@ -3,12 +3,13 @@ import type { Labels } from '../../../../api/swarm/labels/label-values.ts'
 import { ShoalError } from '../../../../base/errors.ts'
 
 /**
- * Files from this size on are bound by bandwidth, smaller ones by system calls, so the two kinds travel side by side.
+ * Size from which a file counts as large. Large files are limited by bandwidth and small files by system calls, so two
+ * rsync processes copy them in parallel.
  */
 export const LARGE_FILE_BYTES = 16 * 2 ** 20
 
 export interface VolumeStats {
-  /** On disk, so holes do not count. */
+  /** Disk usage, which excludes the holes of sparse files. */
   readonly bytes: number
   readonly files: number
   readonly largeFiles: number
@@ -24,23 +25,27 @@ export interface SurveyQuery {
   readonly sinceMs: number
 }
 
-/** The volumes of one transfer on their node, as the receiver drives it. Twins: LocalSource, RemoteSource. */
+/** The sending side of a volume transfer, driven by the receiver. Implemented by LocalSource and RemoteSource. */
 export interface Source {
-  /** By volume id. */
+  /** Returns the size, file counts and labels of each volume, by volume id. */
   describe(): Promise<Readonly<Record<string, VolumeStats>>>
   /**
-   * Flushes the data. Every file that changes from now on has a ctime of the result or later, by the source's clock.
+   * Flushes the data and returns a timestamp by the source's clock. Files that change later have at least this ctime.
    */
   stamp(): Promise<number>
-  /** The records of a scan, each with a NUL after it. */
+  /** Scans the volume's files, and returns NUL-terminated records. */
   survey(volumeId: string, query: SurveyQuery): Promise<AsyncIterable<Uint8Array>>
   /** Connects to an rsync daemon that can only read this volume. */
   rsync(volumeId: string, password: string): Promise<Duplex>
   /** Runs the hook that precedes a copy. @returns whether there was one */
   before(): Promise<boolean>
-  /** Keeps the data still: for a move, waits until no container has it; for a copy, freezes them. */
+  /** Quiesces the volumes: a move waits until no container mounts them, and a copy freezes the containers. */
   hold(sinceMs: number): Promise<void>
-  /** Ends the hold. @returns the time since it began @throws if the data may have changed meanwhile */
+  /**
+   * Ends what hold() started, and thaws any frozen containers.
+   * @returns the time since it began
+   * @throws if the data may have changed meanwhile
+   */
   release(): Promise<number>
 }
 

@@ -13,7 +13,7 @@ export const RECORD = {
   hardLinked: 'h',
   large: 'l',
   folder: 'd',
-  /** Also has an entry, an attribute or an ACL that changed. Comes with `folder`. */
+  /** A folder in which an entry, an attribute or an ACL changed. Returned by queries for `folder`. */
   changedFolder: 'D',
   totals: 't',
 } as const
@@ -26,7 +26,10 @@ export function queryOf(kinds: string): SurveyQuery {
   return { kinds, earlierMs: NEVER_MS, sinceMs: NEVER_MS }
 }
 
-/** @param earlierMs changes from this time up to `sinceMs` are listed apart */
+/**
+ * Builds a query for files changed since `sinceMs`.
+ * @param earlierMs changes from this time up to `sinceMs` are listed separately
+ */
 export function changesSince(sinceMs: number, earlierMs = sinceMs): SurveyQuery {
   const kinds = RECORD.changed + RECORD.changedEarlier + RECORD.hardLinked + RECORD.folder
   return { kinds, earlierMs: Math.min(earlierMs, sinceMs), sinceMs }
@@ -54,7 +57,7 @@ export async function saveSurvey(records: AsyncIterable<Uint8Array>, file: strin
   await pipeline(records, createWriteStream(file, { mode: 0o600 }))
 }
 
-/** The items of a list in which each ends with a NUL, some at a time. File names are bytes, which latin1 preserves. */
+/** Splits a stream of NUL-terminated items into batches. File names are bytes, which latin1 preserves. */
 export async function* itemsOf(list: AsyncIterable<Uint8Array>): AsyncIterable<readonly string[]> {
   let rest = ''
   for await (const chunk of list) {
@@ -83,7 +86,7 @@ export async function folderDigests(host: SurveyHost, tree: string, signal: Abor
   return digests
 }
 
-/** A number, since a slice of a string would keep the whole chunk in memory. */
+/** Parses a folder record's digest. Returns a bigint, since a string slice would keep the whole chunk in memory. */
 export function digestOf(folderRecord: string): bigint {
   return BigInt(`0x${folderRecord.slice(1, 1 + DIGEST_LENGTH)}`)
 }

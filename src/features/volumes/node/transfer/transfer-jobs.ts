@@ -21,9 +21,9 @@ export interface TransferDeps {
   readonly host: VolumeHost
   readonly trees: TreeStore
   readonly transport: Transport
-  /** Resolves if this node's volume holds the record's data. */
+  /** Rejects unless the local volume holds the data that the volume record describes. */
   readonly check: (volume: Volume) => Promise<void>
-  /** The tasks that follow a move to this node. */
+  /** Returns the tasks that will start on this node once the move completes. */
   readonly incomingTasksOf: (transferId: string) => readonly Task[]
 }
 
@@ -34,7 +34,7 @@ interface TransferContext extends TransferDeps {
   readonly signal: AbortSignal
 }
 
-/** This node's side of moves and copies. */
+/** Creates the jobs that send or receive volumes on this node, for moves and standby copies. */
 export function transferJobs(deps: TransferDeps): FindJobs {
   const { host } = deps
   return all => {
@@ -68,7 +68,7 @@ export function transferJobs(deps: TransferDeps): FindJobs {
   }
 }
 
-/** Reports until a leader has taken the step, or the transfer is over. */
+/** Reports a transfer step, retrying until a leader accepts it or the transfer no longer exists. */
 async function reportStep(
   { leader, clock }: Pick<VolumeHost, 'leader' | 'clock'>,
   report: Draft<ReportTransferRequest>,
@@ -125,7 +125,7 @@ async function receive(context: TransferContext, latest: LatestVolumes): Promise
   await reportStep(host, { transferId, step: 'complete', ageMs, bytes: receiver.bytes }, signal)
 }
 
-/** Finds out before anything is stopped whether the tasks could start here. */
+/** Checks that the tasks could start on this node, before the move stops them on the source. */
 async function checkMoveTarget({ host, volumes, transfer, incomingTasksOf, signal }: TransferContext): Promise<void> {
   for (const name of volumes.map(volumeName)) {
     const record = host.engine.volumeIndex.find(name)

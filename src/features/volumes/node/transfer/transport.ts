@@ -14,11 +14,11 @@ import { TreeReceiver, type TreeReceiverOptions } from './tree-receiver.ts'
 
 export type Receiver = Pick<TreeReceiver, 'bytes' | 'progress' | 'catchUp' | 'finish' | 'complete'>
 
-/** Takes the data of a transfer from node to node. */
+/** Transfers volume data between nodes. Implemented with rsync, and replaced in the simulator. */
 export interface Transport {
   /** @throws if this node cannot take part in transfers */
   require(host: VolumeHost): Promise<void>
-  /** Serves the target until the signal aborts. */
+  /** Serves the volumes to the target node until the signal aborts. */
   offer(
     options: LocalSourceOptions,
     transfer: VolumeTransfer,

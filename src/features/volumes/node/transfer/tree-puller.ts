@@ -8,17 +8,19 @@ import { pullWithRsync } from './rsync.ts'
 import { LARGE_FILE_BYTES, transferFailed, type Source, type SurveyQuery, type VolumeStats } from './source.ts'
 import { changesSince, DIGEST_LENGTH, digestOf, folderDigests, itemsOf, queryOf, RECORD } from './survey.ts'
 
-/** Above this, holes are compressed on the wire: rsync sends them as zeros. */
+/** Compression is enabled for volumes with more sparse-file holes than this, since rsync sends holes as zeros. */
 const COMPRESS_HOLE_BYTES = 256 * 2 ** 20
 const SMALL_FILES = `--max-size=${LARGE_FILE_BYTES - 1}`
 const LARGE_FILES = `--min-size=${LARGE_FILE_BYTES}`
 
-/** An earlier copy. Unchanged files become hard links to it, and it stays as it is. */
+/**
+ * The previous copy, as the base of an incremental copy. Unchanged files are hard-linked to it; it is never modified.
+ */
 export interface Basis {
   readonly folder: string
-  /** It has every change from before this time of the source. */
+  /** The previous copy includes every change before this time, by the source's clock. */
   readonly sinceMs: number
-  /** The same for the still earlier copy that the folder to fill holds. Absent: that folder is empty. */
+  /** Like `sinceMs`, for the even older copy that the target folder already holds. Absent if that folder is empty. */
   readonly spareSinceMs?: number | undefined
 }
 
@@ -34,21 +36,21 @@ interface TreePullerOptions {
   readonly signal: AbortSignal
 }
 
-/** The records of a survey by kind. Those of folders are whole, the others are paths. */
+/** The results of a file scan, by kind. `folder` holds full records, and the other lists hold only paths. */
 type SurveyLists = Readonly<Record<'changed' | 'changedEarlier' | 'hardLinked' | 'large' | 'folder', PathList>> &
   AsyncDisposable
 
-/** Makes a folder equal to one volume of a source. */
+/** Syncs one volume from a source into a local folder with rsync. */
 export class TreePuller {
   readonly #options: TreePullerOptions
-  /** Of the folders in `into`, until something is written there. */
+  /** Cached digests of the folders in the target, cleared whenever rsync writes there. */
   #digests: ReadonlySet<bigint> | undefined
 
   constructor(options: TreePullerOptions) {
     this.#options = options
   }
 
-  /** Copies everything that the basis lacks, large and small files side by side. */
+  /** Runs the first pass: copies everything that the previous copy lacks, large and small files in parallel. */
   async first(): Promise<void> {
     const { basis } = this.#options
     await (basis === undefined ? this.#copyAll() : this.#copyIncrementally(basis))
@@ -84,7 +86,7 @@ export class TreePuller {
     await using lists = await this.#survey(changesSince(sinceMs, spareSinceMs))
     await this.#breakHardLinks(lists.changed)
     const small = async (sizes: readonly string[]): Promise<void> => {
-      // The basis has these already. Linking them keeps the two trees from storing them twice.
+      // The previous copy already has these files. Hard-linking them avoids storing them twice.
       await removeConflictingPaths(into, lists.changedEarlier, 1)
       await this.#rsyncList(lists.changedEarlier, ['--sparse', `--link-dest=${folder}`], true)
       await this.#rsyncList(lists.changed, [...this.#byContent, ...sizes], true)
@@ -104,7 +106,7 @@ export class TreePuller {
       await list.add(records.filter(differs).map(record => record.slice(1 + DIGEST_LENGTH)))
     if (list.isEmpty) return
     await removeConflictingPaths(into, hardLinked, Infinity)
-    // rsync links only names that it sees in one run.
+    // Add all hard-linked files, since rsync preserves a hard link only between paths that it sees in the same run.
     for await (const paths of hardLinked.read()) await list.add(paths)
     await this.#rsyncList(list, ['--delete', '--sparse'], isLive)
   }
@@ -115,12 +117,15 @@ export class TreePuller {
     if (code !== 0) throw transferFailed(`cannot link the previous copy: ${stderr.toString().split('\n')[0]}`)
   }
 
-  /** Deletes files that have other names too: a write in place would change the basis, or a former hard link. */
+  /**
+   * Unlinks the listed files that have several hard links: an in-place write would also change the previous copy, or a
+   * path that is no longer linked on the source.
+   */
   async #breakHardLinks(list: PathList): Promise<void> {
     await removeConflictingPaths(this.#options.into, list, 2)
   }
 
-  /** A file that was unshared is rebuilt from its version in the basis. */
+  /** rsync options to compare files by content. A file that was unlinked is rebuilt from the previous copy. */
   get #byContent(): readonly string[] {
     const { basis } = this.#options
     return ['--ignore-times', '--inplace', '--sparse', ...(basis ? [`--link-dest=${basis.folder}`] : [])]
@@ -164,14 +169,14 @@ export class TreePuller {
   }
 }
 
-/** Waits for all, also after a failure: the caller may delete the tree next. */
+/** Waits for all copies to settle before throwing an error, since the caller may delete the target folder next. */
 async function awaitAll(...copies: readonly Promise<void>[]): Promise<void> {
   for (const result of await Promise.allSettled(copies)) if (result.status === 'rejected') throw result.reason
 }
 
-/** The lists of paths that a pass gives to rsync. They are files, so that memory does not grow with the volume. */
+// The path lists for rsync are kept in files, so that memory use does not grow with the size of the volume.
 
-/** Few items at a time: their handling blocks the event loop. */
+/** Chunk size for reading a path list. Small, because processing a chunk blocks the event loop. */
 const READ_BYTES = 16_384
 
 /** A file of items, each ended by a NUL. Disposal deletes it. */

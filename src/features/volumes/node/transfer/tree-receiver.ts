@@ -9,7 +9,7 @@ import type { VolumeHost } from '../volume-host.ts'
 import { transferFailed, type Source, type VolumeStats } from './source.ts'
 import { TreePuller } from './tree-puller.ts'
 
-/** Passes repeat until one is this short, or no shorter than the one before: the last one will take about as long. */
+/** Sync passes repeat until a pass is this short, or stops getting shorter. The final pass will take about as long. */
 const SHORT_PASS_MS = 2_000
 const PASSES_MAX = 6
 
@@ -22,12 +22,15 @@ export interface TreeReceiverOptions {
   readonly signal: AbortSignal
 }
 
-/** Builds trees of one instant from the volumes of a source: passes while they change, then one while they are held. */
+/**
+ * The receiving side of a transfer. Builds a point-in-time copy of the source's volumes: several sync passes while the
+ * containers run, then a final pass while they are frozen or stopped.
+ */
 export class TreeReceiver {
   readonly #options: TreeReceiverOptions
   readonly #pullers: TreePuller[] = []
   #facts: Readonly<Record<string, VolumeStats>> = {}
-  /** The trees have every change from before this time of the source. */
+  /** The received data includes every change before this time, by the source's clock. */
   #sinceMs = 0
   #pass = { number: 0, bytes: 0, startedAtMs: 0 }
 
@@ -35,7 +38,7 @@ export class TreeReceiver {
     this.#options = options
   }
 
-  /** By volume id. */
+  /** Size of the data, by volume id. */
   get bytes(): Readonly<Record<string, number>> {
     return Object.fromEntries(Object.entries(this.#facts).map(([id, { bytes }]) => [id, bytes]))
   }
@@ -47,7 +50,7 @@ export class TreeReceiver {
     return { pass: number, bytes, totalBytes, bytesPerSecond: Math.round(bytes / seconds) }
   }
 
-  /** Copies while the tasks run, until little is left. */
+  /** Runs sync passes while the tasks keep running, until few changes are left. */
   async catchUp(): Promise<void> {
     const { source } = this.#options
     const [facts, stampMs] = await Promise.all([source.describe(), source.stamp()])
@@ -60,14 +63,14 @@ export class TreeReceiver {
       isShorter = tookMs < lastMs * 0.8
       lastMs = tookMs
     }
-    // A dump that the hook writes is copied before the freeze.
+    // Sync again after the `before` hook, so that a dump it wrote is copied before the containers are frozen.
     if (await source.before()) await this.#livePass()
   }
 
   /**
-   * Copies the rest while the source holds the data still.
-   * @param isLive it does not: the volume asks for no freeze
-   * @returns the time since the instant that the trees show
+   * Runs the final sync pass while the source's containers are frozen or stopped.
+   * @param isLive freezing is disabled for the volume, so files may still change
+   * @returns the age of the snapshot in milliseconds
    */
   async finish(isLive: boolean): Promise<number> {
     const { source } = this.#options
@@ -89,7 +92,9 @@ export class TreeReceiver {
       })
   }
 
-  /** A freeze that was too short is the better explanation for files that changed in the last pass. */
+  /**
+   * Throws the error of a failed final pass. Prefers a freeze timeout, which explains why files changed in the pass.
+   */
   async #fail(error: unknown): Promise<never> {
     const reason = await this.#options.source.release().then(
       () => error,
@@ -106,7 +111,7 @@ export class TreeReceiver {
       if (facts === undefined) throw transferFailed('the source does not have all volumes of the transfer')
       const copy = volume.copies.find(({ nodeId }) => nodeId === host.nodeId)
       const metadata = copy === undefined ? undefined : await trees.metadataOf(volume.id, copy.treeId)
-      // The ctimes of another epoch are those of another node, so all files are compared.
+      // A copy from another epoch was timed by another node's ctimes, so in that case all files are compared.
       const sinceMs = metadata?.source?.epoch === dataEpoch(volume) ? metadata.source.sinceMs : 0
       neededBytes += facts.bytes - (copy !== undefined && metadata !== undefined ? copy.bytes : 0)
       await trees.remove(volume.id, treeId)
