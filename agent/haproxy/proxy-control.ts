@@ -77,9 +77,9 @@ export function serverCommands(
   before: readonly ProxyServer[],
   after: readonly ProxyServer[],
 ): readonly string[] {
-  const places = [...after.entries()]
-  const isFree = ([, { address }]: (typeof places)[number]): boolean => address === ''
-  return [...places.filter(place => !isFree(place)), ...places.filter(isFree)].flatMap(([at, server]) => {
+  const slots = [...after.entries()]
+  const isFree = ([, { address }]: (typeof slots)[number]): boolean => address === ''
+  return [...slots.filter(slot => !isFree(slot)), ...slots.filter(isFree)].flatMap(([at, server]) => {
     const old = before[at]
     const name = `${backend}/${server.name}`
     if (old !== undefined && old.address === server.address && old.port === server.port && old.weight === server.weight)

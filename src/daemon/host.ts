@@ -29,8 +29,7 @@ import { checkDataFormat } from './data-format.ts'
 import { DiskWatch } from './disk-watch.ts'
 import { SelfCheck } from './doctor/self-check.ts'
 import { refuseOldNftables, refuseUnfitSystem } from './host-fitness.ts'
-import { ingressPlaces } from '../features/ingress/node/ingress-places.ts'
-import { OwnIngress } from '../features/ingress/node/own-ingress.ts'
+import { ingressPaths, LocalIngress } from '../features/ingress/node/local-ingress.ts'
 import { createLoadSampler } from './load/create-load.ts'
 import type { LoadSampler } from './load/load-sampler.ts'
 import { OwnLogs } from '../features/log-retention/node/own-logs.ts'
@@ -60,7 +59,7 @@ export interface Host {
   readonly sampler: LoadSampler
   readonly imageBlobs: ImageBlobs
   readonly builds: HostBuilds
-  readonly ingress: OwnIngress
+  readonly ingress: LocalIngress
   readonly ownLogs: OwnLogs
   /** Hands a part to the daemon, which disposes all in reverse order. */
   readonly own: <T extends AsyncDisposable>(part: T) => T
@@ -109,8 +108,8 @@ export async function openHost(
   const sampler = createLoadSampler(engine, config.dataRoot, { kernel, clock, logger, own })
   const imageBlobs = new ImageBlobs(new BlobFolder(join(config.dataRoot, 'swarm', BLOB_FOLDER)), clock)
   const { sockets } = networkKernel
-  const ingress = new OwnIngress({
-    ...ingressPlaces(config.execRoot),
+  const ingress = new LocalIngress({
+    ...ingressPaths(config.execRoot),
     sockets,
     containers: engine.containers,
     clock,

@@ -29,7 +29,7 @@ import type { NodeAgent, NodeAgentOptions } from '../node/swarm-node-parts.ts'
 import type { AuditLog } from './api/audit-log.ts'
 import type { DiskKeeper } from '../features/disk-cleanup/node/disk-keeper.ts'
 import type { SelfCheck } from './doctor/self-check.ts'
-import type { OwnIngress } from '../features/ingress/node/own-ingress.ts'
+import type { LocalIngress } from '../features/ingress/node/local-ingress.ts'
 import type { LoadSampler } from './load/load-sampler.ts'
 import type { NodeLogs } from '../features/log-retention/node/node-logs.ts'
 import { createNodeCsi } from './node-csi.ts'
@@ -66,7 +66,7 @@ export interface NodeAgentParts {
   readonly selfCheck: SelfCheck
   readonly imageBlobs: ImageBlobs
   readonly builds: HostBuilds
-  readonly ingress: OwnIngress
+  readonly ingress: LocalIngress
   readonly ownLogs: NodeLogs
   readonly sampler: Pick<LoadSampler, 'latest' | 'history'>
   /** This host's manager; undefined if it has none. */

@@ -2,8 +2,8 @@ import { access } from './access/api/feature.ts'
 import { alertsApi } from './alerts/api.ts'
 import type { DaemonFeature } from '../daemon/feature.ts'
 import { follows } from './git-sync/api/feature.ts'
-import { httpIngress } from './ingress/api/feature.ts'
 import { imageUpdatesApi } from './image-updates/api.ts'
+import { ingressApi } from './ingress/api/feature.ts'
 import { logs } from './log-retention/api/feature.ts'
 import { oneOffs } from './one-off-tasks/api.ts'
 import { portForward } from './port-forward/api.ts'
@@ -19,7 +19,7 @@ export const API_FEATURES: readonly DaemonFeature[] = [
   warningOfDowngrade(alertsApi),
   warningOfDowngrade(follows),
   warningOfDowngrade(previewsApi),
-  httpIngress,
+  ingressApi,
   imageUpdatesApi,
   logs,
   oneOffs,

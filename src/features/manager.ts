@@ -7,7 +7,6 @@ import { alerts } from './alerts/manager/feature.ts'
 import type { SendAlert } from './alerts/manager/delivery.ts'
 import type { ReadBlob } from './cluster-images/manager/blob-server.ts'
 import { DISK_CLEANUP } from './disk-cleanup/manager/needed-images.ts'
-import { DASHBOARD_RELAY } from './ingress/manager/dashboard-relay.ts'
 import type { ManagerFeature } from '../../manager/feature/feature.ts'
 import { FOLLOW } from './git-sync/manager/feature.ts'
 import { ingress } from './ingress/manager/feature.ts'
@@ -33,7 +32,6 @@ export function managerFeatures(io: ManagerIo = {}): readonly ManagerFeature[] {
   return [
     ACCESS,
     alerts(io.network === undefined ? io.sendAlert : lazySender(io.network, io.network.clock)),
-    DASHBOARD_RELAY,
     DISK_CLEANUP,
     FOLLOW,
     ingress(io.certificateAuthority),

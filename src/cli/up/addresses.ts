@@ -1,4 +1,4 @@
-import type { HttpIngress, IngressRoute } from '../../features/ingress/model/ingress-json.ts'
+import type { HttpIngress, IngressRoute } from '../../features/ingress/model.ts'
 import type { Service } from '../../api/engine/swarm-json.ts'
 import { hostIpsOf } from '../../api/swarm/host/host-ips.ts'
 import type { Endpoint } from '../../client/endpoint.ts'

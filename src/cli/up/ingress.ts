@@ -1,4 +1,4 @@
-import type { HttpIngress, IngressRoute } from '../../features/ingress/model/ingress-json.ts'
+import type { HttpIngress, IngressRoute } from '../../features/ingress/model.ts'
 import type { ServiceSpec } from '../../api/engine/swarm-json.ts'
 import { ShoalError } from '../../base/errors.ts'
 import { poll } from '../../base/async/poll.ts'

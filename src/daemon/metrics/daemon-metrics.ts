@@ -1,5 +1,5 @@
 import { collectDefaultMetrics, Counter, Gauge, Histogram, Registry } from 'prom-client'
-import type { ProxyFigures } from '../../../agent/haproxy/proxy-figures.ts'
+import type { ProxyStats } from '../../../agent/haproxy/proxy-stats.ts'
 import { ClusterMetrics, type ClusterSources } from './cluster-metrics.ts'
 import { HttpMetrics } from './http-metrics.ts'
 import { NodeMetrics, type NodeSources } from './node-metrics.ts'
@@ -121,7 +121,7 @@ export class DaemonMetrics {
   }
 
   /** Adds the metrics of this host's HTTP ingress. */
-  addHttp(read: () => Promise<ProxyFigures | undefined>): void {
+  addHttp(read: () => Promise<ProxyStats | undefined>): void {
     this.#http = new HttpMetrics(this.#registry, read)
   }
 

@@ -1,6 +1,6 @@
 import { release } from 'node:os'
 import type { LocalEngine } from '../../../agent/engine/local-engine.ts'
-import { readProxyFigures } from '../../../agent/haproxy/proxy-figures.ts'
+import { readProxyStats } from '../../../agent/haproxy/proxy-stats.ts'
 import type { Kernel } from '../../../agent/kernel/kernel.ts'
 import { machineName, operatingSystem } from '../api/machine-facts.ts'
 import { VERSION } from '../version.ts'
@@ -37,6 +37,6 @@ export function createEngineMetrics(
       version: VERSION,
     },
   })
-  metrics.addHttp(() => readProxyFigures(kernel.processes, execRoot))
+  metrics.addHttp(() => readProxyStats(kernel.processes, execRoot))
   return metrics
 }

@@ -1,15 +1,15 @@
 import { Counter, Gauge, type Registry } from 'prom-client'
-import type { ProxyFigures } from '../../../agent/haproxy/proxy-figures.ts'
+import type { ProxyStats } from '../../../agent/haproxy/proxy-stats.ts'
 
 /** Figures of this host's HTTP ingress. A reload of its configuration begins them anew, as a restart would. */
 export class HttpMetrics {
-  readonly #read: () => Promise<ProxyFigures | undefined>
+  readonly #read: () => Promise<ProxyStats | undefined>
   readonly #connections: Gauge
   readonly #responses: Counter
   readonly #received: Counter
   readonly #sent: Counter
 
-  constructor(registry: Registry, read: () => Promise<ProxyFigures | undefined>) {
+  constructor(registry: Registry, read: () => Promise<ProxyStats | undefined>) {
     this.#read = read
     const counter = (name: string, help: string, ...labelNames: string[]): Counter =>
       new Counter({ name: `shoal_http_${name}`, help, labelNames: ['service', ...labelNames], registers: [registry] })

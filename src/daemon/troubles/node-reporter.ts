@@ -1,4 +1,4 @@
-import { readProxyErrors, readProxyFigures } from '../../../agent/haproxy/proxy-figures.ts'
+import { readProxyErrors, readProxyStats } from '../../../agent/haproxy/proxy-stats.ts'
 import type { KernelProcesses } from '../../../agent/kernel/kernel.ts'
 import type { NodeReporter } from '../../../agent/session.ts'
 import type { NodeReport } from '../../api/generated/troubles.ts'
@@ -24,7 +24,7 @@ export function startNodeReporter(parts: NodeReporterParts): NodeReporter & Asyn
   const { processes, execRoot, clock } = parts
   const window = new ResponseWindow({
     errors: async () => (parts.hasIngress() ? readProxyErrors(processes, execRoot) : undefined),
-    figures: () => readProxyFigures(processes, execRoot),
+    figures: () => readProxyStats(processes, execRoot),
   })
   const group = new TaskGroup(parts.logger)
   group.run('count the responses of the HTTP ingress', async signal => {

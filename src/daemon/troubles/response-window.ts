@@ -1,4 +1,4 @@
-import type { ProxyFigures, ServiceFigures } from '../../../agent/haproxy/proxy-figures.ts'
+import type { ProxyStats, ServiceStats } from '../../../agent/haproxy/proxy-stats.ts'
 import { hasManyErrors, RESPONSE_COUNTS_MAX } from '../../api/swarm/trouble/response-counts.ts'
 import type { ResponseCount } from '../../api/generated/troubles.ts'
 
@@ -10,7 +10,7 @@ export interface ProxyCounters {
   /** The responses with a status from 500 of all routes: one short answer. Undefined while no proxy runs. */
   readonly errors: () => Promise<number | undefined>
   /** One line for each route. */
-  readonly figures: () => Promise<ProxyFigures | undefined>
+  readonly figures: () => Promise<ProxyStats | undefined>
 }
 
 /** The responses of this node's HTTP ingress in the last half minute. Routes are read only while there are errors. */
@@ -18,7 +18,7 @@ export class ResponseWindow {
   readonly #proxy: ProxyCounters
   #errors = 0
   #samplesSinceError = Infinity
-  #before: ProxyFigures | undefined
+  #before: ProxyStats | undefined
   #samples: (readonly ResponseCount[])[] = []
   #sums: readonly ResponseCount[] = []
   #watched: readonly string[] = []
@@ -58,7 +58,7 @@ export class ResponseWindow {
   }
 }
 
-function growth(before: ProxyFigures, now: ProxyFigures): readonly ResponseCount[] {
+function growth(before: ProxyStats, now: ProxyStats): readonly ResponseCount[] {
   return [...now.services].flatMap(([service, figures]) => {
     const [old, count] = [countOf(before.services.get(service)), countOf(figures)]
     // A reload of the proxy begins its counters anew.
@@ -68,7 +68,7 @@ function growth(before: ProxyFigures, now: ProxyFigures): readonly ResponseCount
   })
 }
 
-function countOf(figures: ServiceFigures | undefined): { readonly total: number; readonly errors: number } {
+function countOf(figures: ServiceStats | undefined): { readonly total: number; readonly errors: number } {
   const total = [...(figures?.responses.values() ?? [])].reduce((sum, count) => sum + count, 0)
   return { total, errors: figures?.responses.get('5xx') ?? 0 }
 }

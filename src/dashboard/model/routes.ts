@@ -1,9 +1,11 @@
-import type { HttpIngress, IngressCertificate, IngressRoute } from '../../features/ingress/model/ingress-json.ts'
 import {
   trafficKey,
+  type HttpIngress,
+  type IngressCertificate,
+  type IngressRoute,
   type IngressTraffic,
   type RouteTraffic,
-} from '../../features/ingress/model/ingress-traffic-json.ts'
+} from '../../features/ingress/model.ts'
 
 export interface RouteSummary {
   readonly route: IngressRoute

@@ -1,14 +1,13 @@
 import type { VNode } from 'preact'
 import { useState } from 'preact/hooks'
 import type { ServiceRow } from '../../api/dashboard/live.ts'
-import type { HttpIngress, IngressCertificate } from './model/ingress-json.ts'
-import type { IngressTraffic, RouteTraffic } from './model/ingress-traffic-json.ts'
 import { isAnswering, routeSummaries, type RouteSummary } from '../../dashboard/model/routes.ts'
 import { counted, timeOfDay } from '../../dashboard/model/words.ts'
 import { useDashboard, useMay } from '../../dashboard/page/dashboard.ts'
 import { Heading, Mark, More, Panel, ServiceLink, Table, Unread, When } from '../../dashboard/page/parts.tsx'
 import { usePoll } from '../../dashboard/page/polling.ts'
 import { CauseAndRemedy, ProblemLine, ProblemList } from '../../dashboard/page/problem-list.tsx'
+import type { HttpIngress, IngressCertificate, IngressTraffic, RouteTraffic } from './model.ts'
 
 const POLL_MS = 5_000
 /** Each node reads its access log for it. */

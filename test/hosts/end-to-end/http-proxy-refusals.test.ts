@@ -7,9 +7,9 @@ import { join } from 'node:path'
 import { after, before, test } from 'node:test'
 import { IngressFiles } from '../../../src/features/ingress/node/proxy/ingress-files.ts'
 import type { IngressBackend, IngressState } from '../../../src/features/ingress/node/proxy/ingress-state.ts'
-import { liveCommands } from '../../../src/features/ingress/node/proxy/live-changes.ts'
+import { runtimeCommands } from '../../../src/features/ingress/node/proxy/runtime-updates.ts'
 import type { ProxyFiles } from '../../../src/features/ingress/node/proxy/proxy-config.ts'
-import { ProxyTrials } from '../../../src/features/ingress/node/proxy/proxy-trials.ts'
+import { ConfigValidator } from '../../../src/features/ingress/node/proxy/config-validator.ts'
 import { createLinuxKernel } from '../../../agent/kernel/linux/linux-kernel.ts'
 import { serverCertificateFault } from '../../../src/ca/server-certificate.ts'
 import { certificatePair } from '../../support/certificate-pair.ts'
@@ -32,7 +32,7 @@ class Judge {
   runs = 0
   readonly #folder = mkdtempSync(join(root, 'proxy-'))
   readonly #files: IngressFiles
-  readonly #trials: ProxyTrials
+  readonly #trials: ConfigValidator
 
   constructor() {
     const { processes } = createLinuxKernel()
@@ -45,7 +45,7 @@ class Judge {
       if (argv.includes('-c')) this.runs++
       return processes.run(argv)
     }
-    this.#trials = new ProxyTrials({ run }, this.#files)
+    this.#trials = new ConfigValidator({ run }, this.#files)
   }
 
   async accepted(state: IngressState): Promise<ProxyFiles> {
@@ -132,7 +132,9 @@ test('a path of one service changes neither the entry of another in a map, nor w
   ]
   await using proxy = await LoopbackProxy.start(stateOf(backends))
   assert.equal(await proxy.statusOf('http://asks.test/'), 302)
-  for (const command of liveCommands(proxy.folder, new Map([['http.map', 'auth.test/;x any\n']]), { 'http.map': '' }))
+  for (const command of runtimeCommands(proxy.folder, new Map([['http.map', 'auth.test/;x any\n']]), {
+    'http.map': '',
+  }))
     assert.equal((await proxy.control(command)).trim(), '')
   assert.equal(await proxy.statusOf('http://auth.test/;x'), 302)
 })

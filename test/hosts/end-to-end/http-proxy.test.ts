@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { createServer } from 'node:http'
 import { after, before, test } from 'node:test'
 import type { IngressState } from '../../../src/features/ingress/node/proxy/ingress-state.ts'
-import { parseFigures } from '../../../agent/haproxy/proxy-figures.ts'
+import { parseStats } from '../../../agent/haproxy/proxy-stats.ts'
 import { dispose } from '../../support/dispose.ts'
 import { EchoTask, LoopbackProxy, stateOf } from '../../support/loopback-proxy.ts'
 import { eventually } from '../../support/until.ts'
@@ -207,7 +207,7 @@ test('requests are in the log, without their queries, and in the figures of thei
       cause: '-',
     },
   )
-  const { services } = parseFigures(await proxy.control('show stat -1 3 -1'))
+  const { services } = parseStats(await proxy.control('show stat -1 3 -1'))
   const { responses, receivedBytes = 0, sentBytes = 0 } = services.get('log') ?? {}
   assert.equal(responses?.get('2xx'), 2)
   assert(receivedBytes > 0 && sentBytes > 0)

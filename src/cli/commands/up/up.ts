@@ -1,6 +1,6 @@
 import { relative } from 'node:path'
 import type { SystemInfo } from '../../../api/engine/engine-json.ts'
-import type { HttpIngress } from '../../../features/ingress/model/ingress-json.ts'
+import type { HttpIngress } from '../../../features/ingress/model.ts'
 import type { StackCommit, StackRequest } from '../../../api/engine/stack-json.ts'
 import type { Service } from '../../../api/engine/swarm-json.ts'
 import { abortable } from '../../../base/async/abort.ts'

@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { make } from '../../../api/codec/codec.ts'
-import { AUTH_SILENT, type IngressCheck } from '../model/ingress-check-json.ts'
 import { HTTP_INGRESS } from '../../../api/swarm/http/ingress-settings.ts'
 import { ShoalError } from '../../../base/errors.ts'
-import { ingressToJson } from './ingress.ts'
 import { SystemClock } from '../../../platform/clock/system-clock.ts'
-import { checkRoutes } from './check-routes.ts'
+import { AUTH_UNAVAILABLE_TEXT, type IngressCheck } from '../model.ts'
 import type { NodeIngress, ProbeResult } from '../node/node-ingress.ts'
+import { checkRoutes } from './check-routes.ts'
+import { ingressToJson } from './status.ts'
 
 const ANSWERED = { Status: 200, Error: '', IsTimeout: false, DurationMs: 1, Task: 't', Message: '', TasksTried: 1 }
 
@@ -91,7 +91,11 @@ test('the remedy for a service with labels of Traefik names its own label', asyn
 
 test('an authentication service that does not answer is named, without its query', async () => {
   const labels = { ...own('a.test'), 'shoal.http.forward-auth': 'http://auth:9091/verify?token=x' }
-  const { Problems } = await check([labels], ['ready'], () => ({ Status: 503, Task: '', Message: AUTH_SILENT }))
+  const { Problems } = await check([labels], ['ready'], () => ({
+    Status: 503,
+    Task: '',
+    Message: AUTH_UNAVAILABLE_TEXT,
+  }))
   assert.match(Problems[0]?.Message ?? '', /the authentication service at http:\/\/auth:9091 does not answer/)
   assert.match(Problems[0]?.Remedy ?? '', /running task.*labels of service s0/)
 })

@@ -1,20 +1,25 @@
-import { routesOfHost, type IngressCheck } from '../model/ingress-check-json.ts'
-import type { HttpIngress, IngressProblem, IngressRoute, IngressState } from '../model/ingress-json.ts'
-import { isIngressNode } from '../../../api/swarm/http/ingress-settings.ts'
 import type { Node } from '../../../api/generated/objects.ts'
+import { isIngressNode } from '../../../api/swarm/http/ingress-settings.ts'
+import { Limiter } from '../../../base/async/limiter.ts'
 import type { Clock } from '../../../base/clock.ts'
 import { hasCode, messageOf } from '../../../base/errors.ts'
-import { Limiter } from '../../../base/async/limiter.ts'
-import type { IngressObjects } from './ingress.ts'
-import { answerProblems, listed, refusesAll, type Finding } from './answer-problems.ts'
 import { Deadline } from '../../../daemon/task-access/deadline.ts'
-import type { Listener } from '../node/node-ingress.ts'
-import type { IngressOf } from './remote-ingress.ts'
+import {
+  routesOfHost,
+  type HttpIngress,
+  type IngressCheck,
+  type IngressProblem,
+  type IngressRoute,
+  type IngressState,
+} from '../model.ts'
+import type { IngressOf, Listener } from '../node/node-ingress.ts'
+import { allTasksRefuse, probeProblems, nameList, type RouteProbe } from './probe-problems.ts'
+import type { IngressObjects } from './status.ts'
 
 /** Of one check. With more routes times nodes, each route is requested through some of the nodes. */
 const CHECK_REQUESTS_MAX = 5_000
 const CHECK_TIMEOUT_MS = 60_000
-const NODES_AT_ONCE = 64
+const NODE_CONCURRENCY = 64
 /** Between two results of a node: a request, and the connections to the route's tasks. */
 const NODE_TIMEOUT_MS = 30_000
 /** How long a list waits to learn of closed ports. */
@@ -23,10 +28,10 @@ const LIST_TIMEOUT_MS = 2_000
 const LOOKUPS_MAX = 64
 const LOOKUP_TIMEOUT_MS = 5_000
 /** Takes the place of a wildcard's star. */
-const ANY_NAME = 'shoal-check'
+const WILDCARD_SUBSTITUTE = 'shoal-check'
 const NOT_SERVED: readonly IngressState[] = ['off', 'conflict', 'standby', 'no task']
 
-export interface CheckParts {
+export interface CheckDeps {
   readonly ingressOf: IngressOf
   /** This host's id as a node. */
   readonly selfId: string | undefined
@@ -38,23 +43,23 @@ export async function checkRoutes(
   ingress: HttpIngress,
   objects: IngressObjects,
   host: string,
-  parts: CheckParts,
+  deps: CheckDeps,
   signal: AbortSignal,
 ): Promise<IngressCheck> {
   if (!ingress.IsOn) return { ...ingress, Answers: [] }
   const routes = (host === '' ? ingress.Routes : routesOfHost(ingress.Routes, host)).filter(isServed)
   const nodes = servingNodes(objects)
-  const shares = shareRoutes(routes, nodes.length)
-  const findings: Finding[] = []
+  const shares = distributeRoutes(routes, nodes.length)
+  const probes: RouteProbe[] = []
   const failures = new Map<Node, unknown>()
-  const limiter = new Limiter(NODES_AT_ONCE)
-  using deadline = new Deadline(parts.clock, CHECK_TIMEOUT_MS, signal)
+  const limiter = new Limiter(NODE_CONCURRENCY)
+  using deadline = new Deadline(deps.clock, CHECK_TIMEOUT_MS, signal)
   await Promise.all(
     nodes.map((node, turn) =>
       limiter.run(async () => {
         const asked = { routes: shares[turn] ?? [], host, turn, connectsOnly: false }
         try {
-          for await (const finding of findingsOf(node, asked, parts, deadline.signal)) findings.push(finding)
+          for await (const probe of probeFromNode(node, asked, deps, deadline.signal)) probes.push(probe)
         } catch (error) {
           if (!deadline.isOver) failures.set(node, error)
         }
@@ -62,18 +67,23 @@ export async function checkRoutes(
     ),
   )
   signal.throwIfAborted()
-  findings.sort((a, b) => a.answer.URL.localeCompare(b.answer.URL) || a.answer.Node.localeCompare(b.answer.Node))
-  const listeners = await lookUpListeners(findings, parts, signal)
+  probes.sort((a, b) => a.answer.URL.localeCompare(b.answer.URL) || a.answer.Node.localeCompare(b.answer.Node))
+  const listeners = await lookUpListeners(probes, deps, signal)
   const planned = shares.reduce((sum, share) => sum + share.length, 0)
   return {
-    ...withClosedPorts(ingress, findings),
+    ...withClosedPorts(ingress, probes),
     Problems: [
       ...ingress.Problems,
       ...nodeProblems(objects, failures),
-      ...answerProblems(findings, { services: objects.services, listeners }),
-      ...gaps({ all: routes.length * nodes.length, planned, made: findings.length, isLate: deadline.isOver }),
+      ...probeProblems(probes, { services: objects.services, listeners }),
+      ...incompleteCheckProblems({
+        all: routes.length * nodes.length,
+        planned,
+        made: probes.length,
+        timedOut: deadline.isOver,
+      }),
     ],
-    Answers: findings.map(({ answer }) => answer),
+    Answers: probes.map(({ answer }) => answer),
   }
 }
 
@@ -81,32 +91,32 @@ export async function checkRoutes(
 export async function findClosedPorts(
   ingress: HttpIngress,
   objects: IngressObjects,
-  parts: CheckParts,
+  deps: CheckDeps,
   signal: AbortSignal,
 ): Promise<HttpIngress> {
   const nodes = servingNodes(objects)
-  const node = nodes.find(({ id }) => id === parts.selfId) ?? nodes[0]
+  const node = nodes.find(({ id }) => id === deps.selfId) ?? nodes[0]
   const routes = ingress.Routes.filter(isServed).slice(0, CHECK_REQUESTS_MAX)
   if (node === undefined || routes.length === 0) return ingress
-  const findings: Finding[] = []
-  using deadline = new Deadline(parts.clock, LIST_TIMEOUT_MS, signal)
+  const probes: RouteProbe[] = []
+  using deadline = new Deadline(deps.clock, LIST_TIMEOUT_MS, signal)
   try {
-    for await (const finding of findingsOf(
+    for await (const probe of probeFromNode(
       node,
       { routes, host: '', turn: 0, connectsOnly: true },
-      parts,
+      deps,
       deadline.signal,
     ))
-      if (refusesAll(finding)) findings.push(finding)
+      if (allTasksRefuse(probe)) probes.push(probe)
   } catch {
     signal.throwIfAborted()
   }
-  const problems = answerProblems(findings, { services: objects.services, listeners: new Map() })
-  return { ...withClosedPorts(ingress, findings), Problems: [...ingress.Problems, ...problems] }
+  const problems = probeProblems(probes, { services: objects.services, listeners: new Map() })
+  return { ...withClosedPorts(ingress, probes), Problems: [...ingress.Problems, ...problems] }
 }
 
 /** The routes of each node: all of them if the limit allows, else some, so that every node and route has its turn. */
-export function shareRoutes<T>(routes: readonly T[], nodes: number): readonly (readonly T[])[] {
+function distributeRoutes<T>(routes: readonly T[], nodes: number): readonly (readonly T[])[] {
   const each = Math.min(routes.length, Math.max(1, Math.floor(CHECK_REQUESTS_MAX / nodes)))
   return Array.from({ length: nodes }, (_, node) => {
     const start = (node * each) % Math.max(1, routes.length)
@@ -115,16 +125,16 @@ export function shareRoutes<T>(routes: readonly T[], nodes: number): readonly (r
   })
 }
 
-async function* findingsOf(
+async function* probeFromNode(
   node: Node,
   {
     routes,
     host,
     ...request
   }: { readonly routes: readonly IngressRoute[]; host: string; turn: number; connectsOnly: boolean },
-  { ingressOf, clock }: CheckParts,
+  { ingressOf, clock }: CheckDeps,
   signal: AbortSignal,
-): AsyncIterable<Finding> {
+): AsyncIterable<RouteProbe> {
   signal.throwIfAborted()
   const probed = routes.map(route => ({
     url: urlOf(route, host),
@@ -142,7 +152,7 @@ async function* findingsOf(
 
 function urlOf({ Host, Path, TLS, State }: IngressRoute, asked: string): string {
   const hasCertificate = TLS !== 'off' && ['ready', 'maintenance', 'expired', 'not yet valid', 'closed'].includes(State)
-  const label = /^[a-z0-9_-]+(?=\.)/.exec(asked.toLowerCase())?.[0] ?? ANY_NAME
+  const label = /^[a-z0-9_-]+(?=\.)/.exec(asked.toLowerCase())?.[0] ?? WILDCARD_SUBSTITUTE
   const host = Host.includes(':') && !Host.startsWith('[') ? `[${Host}]` : Host.replace('*', label)
   return `${hasCertificate ? 'https' : 'http'}://${host}${Path.replace(/[?#]/g, encodeURIComponent)}`
 }
@@ -159,8 +169,8 @@ function servingNodes({ nodes, cluster }: IngressObjects): readonly Node[] {
   )
 }
 
-function withClosedPorts(ingress: HttpIngress, findings: readonly Finding[]): HttpIngress {
-  const closed = new Set(findings.filter(refusesAll).map(({ route }) => route))
+function withClosedPorts(ingress: HttpIngress, probes: readonly RouteProbe[]): HttpIngress {
+  const closed = new Set(probes.filter(allTasksRefuse).map(({ route }) => route))
   const marked = (route: IngressRoute): IngressRoute =>
     closed.has(route) && route.State === 'ready' ? { ...route, State: 'port closed' } : route
   return { ...ingress, Routes: ingress.Routes.map(marked) }
@@ -168,11 +178,11 @@ function withClosedPorts(ingress: HttpIngress, findings: readonly Finding[]): Ht
 
 /** Of one refusing task for each service, by its name. */
 async function lookUpListeners(
-  findings: readonly Finding[],
-  { ingressOf, clock }: CheckParts,
+  probes: readonly RouteProbe[],
+  { ingressOf, clock }: CheckDeps,
   signal: AbortSignal,
 ): Promise<ReadonlyMap<string, readonly Listener[]>> {
-  const refusing = findings.flatMap(({ answer: { Service, FaultyTasks } }) =>
+  const refusing = probes.flatMap(({ answer: { Service, FaultyTasks } }) =>
     FaultyTasks.filter(({ Fault }) => Fault === 'refuses').map(task => [Service, task] as const),
   )
   const found = await Promise.allSettled(
@@ -187,26 +197,36 @@ async function lookUpListeners(
 function nodeProblems({ nodes, cluster }: IngressObjects, failures: ReadonlyMap<Node, unknown>): IngressProblem[] {
   const down = nodes.filter(node => isIngressNode(cluster, node) && node.status?.state !== 'ready').map(nameOf)
   const older = [...failures].filter(([, error]) => hasCode(error, 'node-too-old')).map(([node]) => nameOf(node))
-  const silent = [...failures].filter(([, error]) => !hasCode(error, 'node-too-old'))
+  const unreachable = [...failures].filter(([, error]) => !hasCode(error, 'node-too-old'))
   const problem = (names: readonly string[], Level: IngressProblem['Level'], text: string, Remedy: string) =>
-    names.length === 0 ? [] : [{ Level, Message: `no request was made through ${listed(names)}: ${text}`, Remedy }]
+    names.length === 0 ? [] : [{ Level, Message: `no request was made through ${nameList(names)}: ${text}`, Remedy }]
   return [
     ...problem(down, 'error', 'the node is down', 'start it, or take it out of DNS and remove it: shoal node rm NODE'),
     ...problem(
-      silent.map(([node]) => nameOf(node)),
+      unreachable.map(([node]) => nameOf(node)),
       'error',
-      `the node does not answer (${messageOf(silent[0]?.[1])})`,
+      `the node does not answer (${messageOf(unreachable[0]?.[1])})`,
       'check again in some seconds; then see "shoal node ls" and the log of its daemon',
     ),
     ...problem(older, 'hint', 'the node runs Shoal 0.1.0', 'upgrade it'),
   ]
 }
 
-function gaps({ all, planned, made, isLate }: { all: number; planned: number; made: number; isLate: boolean }) {
-  if (!isLate && planned === all) return []
-  const why = isLate ? `in ${CHECK_TIMEOUT_MS / 1000} s` : `(a check makes at most ${CHECK_REQUESTS_MAX})`
+function incompleteCheckProblems({
+  all,
+  planned,
+  made,
+  timedOut,
+}: {
+  all: number
+  planned: number
+  made: number
+  timedOut: boolean
+}) {
+  if (!timedOut && planned === all) return []
+  const why = timedOut ? `in ${CHECK_TIMEOUT_MS / 1000} s` : `(a check makes at most ${CHECK_REQUESTS_MAX})`
   const problem: IngressProblem = {
-    Level: isLate ? 'error' : 'hint',
+    Level: timedOut ? 'error' : 'hint',
     Message: `only ${made} of ${all} requests, one for each route and node, were made ${why}`,
     Remedy: 'check single names: shoal ingress check HOST',
   }

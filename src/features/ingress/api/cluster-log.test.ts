@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { NodeLogPart } from '../node/proxy/read-access-log.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import { SystemClock } from '../../../platform/clock/system-clock.ts'
-import { lastOfNodes } from './cluster-log.ts'
 import type { NodeIngress } from '../node/node-ingress.ts'
+import type { NodeLogBatch } from '../node/proxy/read-access-log.ts'
+import { tailClusterLog } from './cluster-log.ts'
 
 const NODES = 1_000
 const EACH = 50
@@ -19,7 +19,7 @@ test('the last requests of 1,000 nodes are merged by time, and unread nodes are 
       const entries = times.slice(0, tail).map(ms => ({ Time: new Date(ms).toISOString() }))
       count.sent += entries.length
       try {
-        yield { entries, position: { file: 1, offset: node }, dropped: node === 2 ? 7 : 0 } as unknown as NodeLogPart
+        yield { entries, position: { file: 1, offset: node }, dropped: node === 2 ? 7 : 0 } as unknown as NodeLogBatch
       } finally {
         count.open--
       }
@@ -31,7 +31,7 @@ test('the last requests of 1,000 nodes are merged by time, and unread nodes are 
   }))
   const parts = { ingressOf: (id: string) => ({ log: log(Number(id)) }) as NodeIngress, clock: new SystemClock() }
   const request = { target: '', statuses: [], tail: 100 }
-  const { messages, positions, isCut } = await lastOfNodes(nodes, request, parts, new AbortController().signal)
+  const { messages, positions, isTruncated } = await tailClusterLog(nodes, request, parts, new AbortController().signal)
   assert.deepEqual(
     messages.flatMap(({ Entries = [] }) => Entries.map(({ Node }) => Node)),
     nodes.slice(-100).map(({ name }) => name),
@@ -41,6 +41,6 @@ test('the last requests of 1,000 nodes are merged by time, and unread nodes are 
     'the log of node h0 cannot be read: it is down',
     'the log of node h1 cannot be read: it runs Shoal 0.1.0',
   ])
-  assert.deepEqual([positions.size, isCut, count.most], [NODES - 2, true, 32])
+  assert.deepEqual([positions.size, isTruncated, count.most], [NODES - 2, true, 32])
   assert.ok(count.sent < (NODES * EACH) / 5, `later nodes send only what may get into the tail: ${count.sent}`)
 })

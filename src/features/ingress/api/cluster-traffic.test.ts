@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
-import type { LogLine, LogPart } from '../node/proxy/access-log-files.ts'
-import { countRequests } from '../node/proxy/count-requests.ts'
-import { backendNamesOf } from '../node/proxy/route-groups.ts'
 import { make } from '../../../api/codec/codec.ts'
-import type { IngressRoute } from '../model/ingress-json.ts'
 import { FakeClock } from '../../../platform/clock/fake-clock.ts'
+import type { IngressRoute } from '../model.ts'
+import type { LogChunk, LogLine } from '../node/proxy/access-log-files.ts'
+import { countRequests } from '../node/proxy/read-access-log.ts'
+import { backendNamesOf } from '../node/proxy/route-groups.ts'
 import { clusterTraffic } from './cluster-traffic.ts'
 
 const clock = new FakeClock()
@@ -14,13 +14,13 @@ const [SECURE = '', PLAIN = ''] = backendNamesOf('web', { host: 'a.test', path: 
 const ago = (minutes: number): number => clock.nowMs() - minutes * 60_000
 const line = (minutes: number, route: string, status: number, end = '--') =>
   ({ at: ago(minutes), route, status, end }) as LogLine
-const file = (minutes: number, ...lines: readonly LogLine[]): LogPart => ({
+const file = (minutes: number, ...lines: readonly LogLine[]): LogChunk => ({
   lines,
   end: { file: ago(minutes), offset: 0 },
 })
 
 /** @param logs the files of each node, the newest first; undefined: it does not answer */
-async function trafficOf(logs: Readonly<Record<string, readonly LogPart[] | undefined>>) {
+async function trafficOf(logs: Readonly<Record<string, readonly LogChunk[] | undefined>>) {
   const nodes = Object.keys(logs).map(id => make('Node', { id, status: { state: 'ready' } }))
   const ingressOf = (id: string) => ({
     traffic: async () =>

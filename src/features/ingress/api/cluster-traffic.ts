@@ -1,17 +1,16 @@
-import type { NodeTraffic } from '../node/proxy/count-requests.ts'
-import { backendNamesOf } from '../node/proxy/route-groups.ts'
-import type { IngressRoute } from '../model/ingress-json.ts'
-import { TRAFFIC_MINUTES, trafficKey, type IngressTraffic, type RouteTraffic } from '../model/ingress-traffic-json.ts'
 import type { Node } from '../../../api/generated/objects.ts'
-import type { Clock } from '../../../base/clock.ts'
 import { Limiter } from '../../../base/async/limiter.ts'
+import type { Clock } from '../../../base/clock.ts'
 import { Deadline } from '../../../daemon/task-access/deadline.ts'
+import { TRAFFIC_MINUTES, trafficKey, type IngressRoute, type IngressTraffic, type RouteTraffic } from '../model.ts'
 import type { NodeIngress } from '../node/node-ingress.ts'
+import type { NodeTraffic } from '../node/proxy/read-access-log.ts'
+import { backendNamesOf } from '../node/proxy/route-groups.ts'
 
-const NODES_AT_ONCE = 32
+const NODE_CONCURRENCY = 32
 const TIMEOUT_MS = 10_000
 
-export interface TrafficParts {
+export interface TrafficDeps {
   readonly ingressOf: (nodeId: string) => Pick<NodeIngress, 'traffic'>
   readonly clock: Clock
 }
@@ -22,13 +21,13 @@ type Sums = RouteTraffic & Readonly<Record<'Requests' | 'ClientErrors' | 'Server
 export async function clusterTraffic(
   routes: readonly IngressRoute[],
   nodes: readonly Node[],
-  { ingressOf, clock }: TrafficParts,
+  { ingressOf, clock }: TrafficDeps,
   signal: AbortSignal,
 ): Promise<IngressTraffic> {
   const table = new TrafficTable(routes)
   const unread: string[] = []
   let completeForMs = Infinity
-  const limiter = new Limiter(NODES_AT_ONCE)
+  const limiter = new Limiter(NODE_CONCURRENCY)
   using deadline = new Deadline(clock, TIMEOUT_MS, signal)
   const read = async ({ id, status, description }: Node): Promise<void> => {
     const isAsked = status?.state === 'ready' && !deadline.signal.aborted

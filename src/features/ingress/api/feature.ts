@@ -1,25 +1,25 @@
-import type { HttpIngress } from '../model/ingress-json.ts'
+import { isIngressNode } from '../../../api/swarm/http/ingress-settings.ts'
 import { isInScope, overlaps, scopeIn, SHARED_WITH, type StackScope } from '../../../api/swarm/stack-scope.ts'
 import { stackOf } from '../../../api/swarm/stack.ts'
-import { isIngressNode } from '../../../api/swarm/http/ingress-settings.ts'
+import type { FeatureApi, FeatureParts } from '../../../daemon/feature.ts'
 import { ADMIN, ruledRoute, scoped } from '../../../http/access/route-rules.ts'
-import { ingressToJson, type IngressObjects } from './ingress.ts'
 import { control } from '../../../http/convert/rpc-error.ts'
 import { scopeOf } from '../../../http/server/caller.ts'
 import { json } from '../../../http/server/reply.ts'
-import type { FeatureApi, FeatureParts } from '../../../daemon/feature.ts'
-import type { CheckParts } from './check-routes.ts'
-import { ingressOfNodes } from './remote-ingress.ts'
+import type { HttpIngress } from '../model.ts'
+import { ingressOfNodes } from '../node/node-ingress.ts'
+import type { CheckDeps } from './check-routes.ts'
+import { ingressToJson, type IngressObjects } from './status.ts'
 
 /**
  * The routes, certificates and problems of the HTTP ingress, its check and its access log. All are for admins: host
  * names come from labels, which other roles do not see, and the log has clients' addresses and paths with tokens.
  * Deployers see and check their own routes.
  */
-export function httpIngress(parts: Pick<FeatureParts, 'control' | 'clock' | 'taskAccess' | 'ingress'>): FeatureApi {
-  const { control: backend, clock, taskAccess } = parts
-  const ingressOf = ingressOfNodes(taskAccess, parts.ingress)
-  const checkParts = (): CheckParts => ({ ingressOf, clock, selfId: taskAccess.self()?.nodeId })
+export function ingressApi(deps: Pick<FeatureParts, 'control' | 'clock' | 'taskAccess' | 'ingress'>): FeatureApi {
+  const { control: backend, clock, taskAccess } = deps
+  const ingressOf = ingressOfNodes(taskAccess, deps.ingress)
+  const checkDeps = (): CheckDeps => ({ ingressOf, clock, selfId: taskAccess.self()?.nodeId })
   const readObjects = async (signal: AbortSignal): Promise<IngressObjects> => {
     const [{ services, statuses }, nodes, secrets, [cluster]] = await control(
       Promise.all([
@@ -38,18 +38,18 @@ export function httpIngress(parts: Pick<FeatureParts, 'control' | 'clock' | 'tas
         const objects = await readObjects(signal)
         const ingress = ingressToJson(objects, clock.nowMs())
         const scope = scopeOf(request)
-        if (scope !== undefined) return json(ofDeployer(ingress, objects, scope))
+        if (scope !== undefined) return json(visibleToDeployer(ingress, objects, scope))
         if (!query.flag('connect')) return json(ingress)
         const { findClosedPorts } = await import('./check-routes.ts')
-        return json(await findClosedPorts(ingress, objects, checkParts(), signal))
+        return json(await findClosedPorts(ingress, objects, checkDeps(), signal))
       }),
       ruledRoute('POST', '/shoal/ingress/check', scoped(ADMIN), async request => {
         const [{ query, signal }, scope] = [request, scopeOf(request)]
         const objects = await readObjects(signal)
         const whole = ingressToJson(objects, clock.nowMs())
-        const ingress = scope === undefined ? whole : forDeployersCheck(whole, objects, scope)
+        const ingress = scope === undefined ? whole : checkableByDeployer(whole, objects, scope)
         const { checkRoutes } = await import('./check-routes.ts')
-        return json(await checkRoutes(ingress, objects, query.text('host'), checkParts(), signal))
+        return json(await checkRoutes(ingress, objects, query.text('host'), checkDeps(), signal))
       }),
       ruledRoute('GET', '/shoal/ingress/traffic', ADMIN, async ({ signal }) => {
         const objects = await readObjects(signal)
@@ -59,7 +59,7 @@ export function httpIngress(parts: Pick<FeatureParts, 'control' | 'clock' | 'tas
         return json(await clusterTraffic(Routes, nodes, { ingressOf, clock }, signal))
       }),
       ruledRoute('GET', '/shoal/ingress/logs', ADMIN, async request => {
-        const { accessLogReply } = await import('./log-route.ts')
+        const { accessLogReply } = await import('./cluster-log.ts')
         return accessLogReply(request, { control: backend, ingressOf, clock })
       }),
     ],
@@ -67,7 +67,7 @@ export function httpIngress(parts: Pick<FeatureParts, 'control' | 'clock' | 'tas
 }
 
 /** Its own routes, and those that are shared with it, such as the wildcard for previews. */
-function ofDeployer(ingress: HttpIngress, { services }: IngressObjects, scope: StackScope): HttpIngress {
+function visibleToDeployer(ingress: HttpIngress, { services }: IngressObjects, scope: StackScope): HttpIngress {
   const names = services
     .map(({ spec }) => spec?.annotations)
     .filter(each => isInScope(scope, stackOf(each)) || overlaps(scope, scopeIn(each, SHARED_WITH)))
@@ -78,7 +78,7 @@ function ofDeployer(ingress: HttpIngress, { services }: IngressObjects, scope: S
 }
 
 /** Its own routes and their problems, and the nodes, whose addresses its host names must have. */
-function forDeployersCheck(ingress: HttpIngress, objects: IngressObjects, scope: StackScope): HttpIngress {
+function checkableByDeployer(ingress: HttpIngress, objects: IngressObjects, scope: StackScope): HttpIngress {
   const own = objects.services.flatMap(({ spec }) =>
     isInScope(scope, stackOf(spec?.annotations)) ? (spec?.annotations?.name ?? []) : [],
   )
@@ -87,5 +87,5 @@ function forDeployersCheck(ingress: HttpIngress, objects: IngressObjects, scope:
     Service === undefined ? Hosts?.every(host => Routes.some(({ Host }) => Host === host)) : own.includes(Service),
   )
   const Nodes = ingress.Nodes.map(node => ({ ...node, Problem: '' }))
-  return { ...ofDeployer(ingress, objects, scope), Routes, Problems, Nodes }
+  return { ...visibleToDeployer(ingress, objects, scope), Routes, Problems, Nodes }
 }

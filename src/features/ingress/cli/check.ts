@@ -1,17 +1,22 @@
 import { promises as dns } from 'node:dns'
-import { isUnknownRoute } from '../../../client/api-client.ts'
-import type { IngressCheck } from '../model/ingress-check-json.ts'
-import type { HttpIngress, IngressProblem } from '../model/ingress-json.ts'
 import { print, type CliContext } from '../../../cli/cli-context.ts'
 import { command } from '../../../cli/command/command.ts'
 import { text } from '../../../cli/command/flag.ts'
 import { INSPECT_FORMAT, renderObject } from '../../../cli/output/format.ts'
-import { answerTable } from './answer-table.ts'
-import { dnsHints, type LookUp } from './dns-hints.ts'
-import { partOf, readIngress, unknownHost } from './read-ingress.ts'
+import { renderTable } from '../../../cli/output/table.ts'
+import { isUnknownRoute } from '../../../client/api-client.ts'
+import type {
+  HttpIngress,
+  IngressAnswer,
+  IngressCheck,
+  IngressNode,
+  IngressProblem,
+  ServedCertificate,
+} from '../model.ts'
+import { filterByHost, readIngress, unknownHost } from './read-ingress.ts'
 
 const DNS_TIMEOUT_MS = 2_000
-const EXIT_WRONG = 1
+const EXIT_PROBLEMS = 1
 
 export const INGRESS_CHECK = command({
   usage: '[OPTIONS] [HOST]',
@@ -19,7 +24,7 @@ export const INGRESS_CHECK = command({
   flags: { format: text(INSPECT_FORMAT, { short: 'f' }) },
   run: async (context, { words: [host], flags: { format } }) => {
     const ingress = await runCheck(context, host)
-    const part = host === undefined ? ingress : partOf(ingress, host)
+    const part = host === undefined ? ingress : filterByHost(ingress, host)
     const missing: readonly IngressProblem[] =
       host === undefined || part.Routes.length > 0
         ? []
@@ -34,15 +39,17 @@ export const INGRESS_CHECK = command({
             },
           ]
     const hosts = host === undefined ? part.Routes.map(({ Host }) => Host) : [host]
-    const problems = [...missing, ...part.Problems, ...(await dnsHints(hosts, part.Nodes, systemLookUp()))]
+    const problems = [...missing, ...part.Problems, ...(await dnsHints(hosts, part.Nodes, systemDnsLookup()))]
     if (format !== undefined) print(context, renderObject({ ...part, Problems: problems }, format))
     else {
-      if (ingress.Answers.length > 0) print(context, `${answerTable(ingress.Answers)}\n`)
+      if (ingress.Answers.length > 0) print(context, `${probeTable(ingress.Answers)}\n`)
       print(context, describeProblems(part, problems))
     }
-    if (problems.some(({ Level }) => Level === 'error')) context.setExitCode(EXIT_WRONG)
+    if (problems.some(({ Level }) => Level === 'error')) context.setExitCode(EXIT_PROBLEMS)
   },
 })
+
+const NODES_SHOWN = 3
 
 async function runCheck(context: CliContext, host: string | undefined): Promise<IngressCheck> {
   try {
@@ -70,16 +77,84 @@ function describeProblems({ Routes, Nodes }: HttpIngress, problems: readonly Ing
 }
 
 /** Asks the name servers of this machine. */
-function systemLookUp(): LookUp {
+function systemDnsLookup(): DnsLookup {
   const resolver = new dns.Resolver({ timeout: DNS_TIMEOUT_MS, tries: 1 })
   return async host => {
     const answers = await Promise.allSettled([resolver.resolve4(host), resolver.resolve6(host)])
     const found = answers.flatMap(answer => (answer.status === 'fulfilled' ? answer.value : []))
-    const isSilent = answers.some(
+    const hasFailed = answers.some(
       answer =>
         answer.status === 'rejected' &&
         !['ENOTFOUND', 'ENODATA'].includes((answer.reason as NodeJS.ErrnoException).code ?? ''),
     )
-    return found.length === 0 && isSilent ? undefined : found
+    return found.length === 0 && hasFailed ? undefined : found
   }
+}
+
+/** One row for the nodes that got the same, with the longest of their times. */
+function probeTable(answers: readonly IngressAnswer[]): string {
+  const rows = new Map<string, { readonly cells: readonly string[]; readonly of: IngressAnswer[] }>()
+  for (const answer of answers) {
+    const { URL, Status, Task, Service, Certificate } = answer
+    const source = Status === 0 ? '-' : Task === '' ? 'the proxy' : `a task of ${Service}`
+    const cells = [URL, statusText(answer), source, certificateText(Certificate)]
+    const row = rows.get(cells.join('\n')) ?? { cells, of: [] }
+    rows.set(cells.join('\n'), row)
+    row.of.push(answer)
+  }
+  return renderTable(
+    ['URL', 'NODES', 'STATUS', 'TIME', 'ANSWERED BY', 'CERTIFICATE'],
+    [...rows.values()].map(({ cells: [url = '', status = '', ...others], of }) => {
+      const nodes = [...new Set(of.map(({ Node }) => Node))]
+      const more = nodes.length > NODES_SHOWN ? ` +${nodes.length - NODES_SHOWN}` : ''
+      const time = `${Math.max(...of.map(({ DurationMs }) => DurationMs))}ms`
+      return [url, nodes.slice(0, NODES_SHOWN).join(',') + more, status, time, ...others]
+    }),
+  )
+}
+
+function statusText({ Status, IsTimeout, Redirects }: IngressAnswer): string {
+  if (Status === 0) return IsTimeout ? 'timeout' : 'no response'
+  if (Redirects === undefined) return String(Status)
+  if (Redirects.IsLoop) return `${Status} loop`
+  return Redirects.Status === 0 ? `${Status} to ${Redirects.URLs.at(-1) ?? ''}` : `${Status}, then ${Redirects.Status}`
+}
+
+function certificateText(certificate: ServedCertificate | undefined): string {
+  if (certificate === undefined) return '-'
+  const { Issuer, NotAfter, IsTrusted } = certificate
+  return `${Issuer || 'no issuer'}, until ${NotAfter.slice(0, 10)}${IsTrusted ? '' : ', not publicly trusted'}`
+}
+
+/** The addresses of a name; undefined when no name server answers. */
+type DnsLookup = (host: string) => Promise<readonly string[] | undefined>
+
+const DNS_LOOKUPS_MAX = 100
+
+/** Names that lead elsewhere. These are hints, because a load balancer may stand before the nodes. */
+export async function dnsHints(
+  hosts: readonly string[],
+  nodes: readonly IngressNode[],
+  lookUp: DnsLookup,
+): Promise<readonly IngressProblem[]> {
+  const nodeAddresses = nodes.map(({ Addr }) => Addr)
+  const names = [...new Set(hosts)].filter(host => !host.startsWith('*')).slice(0, DNS_LOOKUPS_MAX)
+  const hints = await Promise.all(
+    names.map(async (host): Promise<readonly IngressProblem[]> => {
+      const found = await lookUp(host)
+      if (found === undefined || found.some(address => nodeAddresses.includes(address))) return []
+      const [message, remedy] =
+        found.length === 0
+          ? [
+              'has no address in DNS',
+              `add an A or AAAA record with the public address of a node (${nodeAddresses.join(', ')})`,
+            ]
+          : [
+              `leads to ${found.join(', ')}, which is no node`,
+              'right for a load balancer or a router with port forwarding',
+            ]
+      return [{ Level: 'hint', Message: `${host} ${message}`, Remedy: remedy, Hosts: [host] }]
+    }),
+  )
+  return hints.flat()
 }

@@ -4,14 +4,14 @@ import { runLine } from '../../../../test/support/command-line.ts'
 import { startApi } from '../../../../test/support/fake-api.ts'
 import { fakeBackends } from '../../../../test/support/fake-backends.ts'
 import { make } from '../../../api/codec/codec.ts'
-import type { HttpIngress } from '../model/ingress-json.ts'
 import { HTTP_INGRESS } from '../../../api/swarm/http/ingress-settings.ts'
-import { httpIngress } from '../api/feature.ts'
-import type { NodeIngress } from '../node/node-ingress.ts'
 import { SystemClock } from '../../../platform/clock/system-clock.ts'
-import { dnsHints } from './dns-hints.ts'
+import { ingressApi } from '../api/feature.ts'
+import type { HttpIngress } from '../model.ts'
+import type { NodeIngress } from '../node/node-ingress.ts'
+import { dnsHints } from './check.ts'
 import { logLine } from './logs.ts'
-import { partOf } from './read-ingress.ts'
+import { filterByHost } from './read-ingress.ts'
 
 const NO_NODES = { taskAccess: { self: () => undefined, find: async () => undefined }, ingress: {} as NodeIngress }
 
@@ -23,7 +23,7 @@ test('ingress ls and inspect show the routes of services', async () => {
   await backends.control.create('service', make('ServiceSpec', { annotations: { name: 'web', labels } }))
   const broken = { 'shoal.http': 'a b' }
   await backends.control.create('service', make('ServiceSpec', { annotations: { name: 'bad', labels: broken } }))
-  const { routes } = httpIngress({ ...NO_NODES, control: backends.control, clock: new SystemClock() })
+  const { routes } = ingressApi({ ...NO_NODES, control: backends.control, clock: new SystemClock() })
   await using api = await startApi(backends, routes)
   const list = await runLine(['ingress', 'ls'], api)
   assert.match(list.stdout, /^app\.example\.test +\/ +web +1\/1 +off +ready$/m)
@@ -57,7 +57,7 @@ test('a name without routes of its own is served by those of a wildcard', () => 
   const rest = { ...route, Middlewares: [], RunningTasks: 1, DesiredTasks: 1, State: 'ready' } as const
   const Routes = ['*.example.test', 'app.example.test'].map(Host => ({ Host, ...rest }))
   const ingress: HttpIngress = { IsOn: true, Authority: '', Routes, Certificates: [], Nodes: NODES, Problems: [] }
-  const servedBy = (host: string): readonly string[] => partOf(ingress, host).Routes.map(({ Host }) => Host)
+  const servedBy = (host: string): readonly string[] => filterByHost(ingress, host).Routes.map(({ Host }) => Host)
   assert.deepEqual(servedBy('app.example.test'), ['app.example.test'])
   assert.deepEqual(servedBy('other.example.test'), ['*.example.test'])
   assert.deepEqual(servedBy('a.other.example.test'), [])

@@ -2,7 +2,7 @@ import { print } from '../../../cli/cli-context.ts'
 import { command } from '../../../cli/command/command.ts'
 import { text } from '../../../cli/command/flag.ts'
 import { INSPECT_FORMAT, renderObjects } from '../../../cli/output/format.ts'
-import { partOf, readIngress, unknownHost } from './read-ingress.ts'
+import { filterByHost, readIngress, unknownHost } from './read-ingress.ts'
 
 export const INGRESS_INSPECT = command({
   usage: '[OPTIONS] HOST [HOST...]',
@@ -11,7 +11,7 @@ export const INGRESS_INSPECT = command({
   run: async (context, { words, flags }) => {
     const ingress = await readIngress(context, true)
     const parts = words.map(host => {
-      const part = partOf(ingress, host)
+      const part = filterByHost(ingress, host)
       if (part.Routes.length === 0) throw unknownHost(ingress, host)
       return part
     })

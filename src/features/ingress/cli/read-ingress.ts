@@ -1,10 +1,9 @@
-import { routesOfHost } from '../model/ingress-check-json.ts'
-import type { HttpIngress } from '../model/ingress-json.ts'
 import { wildcardOver } from '../../../api/swarm/http/certificate-names.ts'
-import { closest } from '../../../base/text/closest.ts'
 import { ShoalError } from '../../../base/errors.ts'
+import { closest } from '../../../base/text/closest.ts'
 import type { CliContext } from '../../../cli/cli-context.ts'
 import { keepsStacks } from '../../../cli/stack/deploy/stack-services.ts'
+import { routesOfHost, type HttpIngress } from '../model.ts'
 
 /**
  * @param connect a node also connects to the tasks, to find closed ports
@@ -17,7 +16,7 @@ export async function readIngress(context: CliContext, connect = false): Promise
 }
 
 /** The part of the ingress that serves a host name: its own routes, else those of a wildcard. */
-export function partOf(ingress: HttpIngress, host: string): HttpIngress {
+export function filterByHost(ingress: HttpIngress, host: string): HttpIngress {
   const found = routesOfHost(ingress.Routes, host)
   const served = found[0]?.Host
   const own = ingress.Certificates.filter(({ Host }) => Host === served)

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { make, type Draft } from '../../../api/codec/codec.ts'
-import { ServiceRoutes } from '../../../api/swarm/http/service-routes.ts'
-import type { HttpCertificate, StoreObject } from '../../../api/generated/objects.ts'
 import type { StoreView } from '../../../../manager/store/object-store.ts'
 import { createTestStore } from '../../../../manager/store/test-store.ts'
-import { afterFailure, afterInfo, dueOrders, endedCertificates } from './certificate-plan.ts'
+import { make, type Draft } from '../../../api/codec/codec.ts'
+import type { HttpCertificate, StoreObject } from '../../../api/generated/objects.ts'
+import { ServiceRoutes } from '../../../api/swarm/http/service-routes.ts'
+import { dueOrders, obsoleteCertificates, statusAfterFailure, statusAfterRenewalInfo } from './certificate-plan.ts'
 
 const NOW_MS = 1_700_000_000_000
 const MINUTE_MS = 60_000
@@ -77,7 +77,7 @@ test("failures stay below the limits of Let's Encrypt, and come once a day after
   while (nowMs < NOW_MS + 14 * DAY_MS) {
     triesMs.push(nowMs)
     assert.ok(allowed >= 1, `try ${triesMs.length} is one too many`)
-    status = afterFailure('a.example.test', status, { directory: DIRECTORY, error: 'no', nowMs })
+    status = statusAfterFailure('a.example.test', status, { directory: DIRECTORY, error: 'no', nowMs })
     allowed = Math.min(5, allowed - 1 + (status.nextTryMs - nowMs) / (12 * MINUTE_MS))
     nowMs = status.nextTryMs
   }
@@ -88,7 +88,7 @@ test("failures stay below the limits of Let's Encrypt, and come once a day after
 
 test('a retry time in the message is kept, for all hosts when it is about the account', async () => {
   const failed = (error: string): HttpCertificate =>
-    afterFailure('a.example.test', undefined, { directory: DIRECTORY, error, nowMs: NOW_MS })
+    statusAfterFailure('a.example.test', undefined, { directory: DIRECTORY, error, nowMs: NOW_MS })
   const until = 'retry after 2023-11-15 12:00:00 UTC: see https://letsencrypt.org/docs/rate-limits/'
   const ofHost = failed(`too many certificates (5) already issued for this exact set of identifiers, ${until}`)
   assert.equal(new Date(ofHost.nextTryMs).toISOString(), '2023-11-15T12:00:00.000Z')
@@ -105,7 +105,7 @@ test('another authority is asked at once, and its failures count from the start'
   const valid = { notBeforeMs: NOW_MS, notAfterMs: NOW_MS + 90 * DAY_MS }
   assert.deepEqual(hostsDue(await viewOf(service('a', host), certificate(host, valid)), NOW_MS, other), [host])
   const before = make('HttpCertificate', { host, directory: DIRECTORY, failures: 20, ...valid })
-  const failed = afterFailure(host, before, { directory: other, error: 'no', nowMs: NOW_MS })
+  const failed = statusAfterFailure(host, before, { directory: other, error: 'no', nowMs: NOW_MS })
   assert.deepEqual([failed.failures, failed.notAfterMs], [1, valid.notAfterMs])
   const view = await viewOf(service('a', host), certificate(host, failed))
   assert.deepEqual(hostsDue(view, NOW_MS, other), [])
@@ -122,7 +122,7 @@ test('a certificate without a route is kept until it ends', async () => {
     { secret: { id: 'own', spec: { annotations: { name: 'own' } } } },
   )
   const endedAfter = (days: number): readonly string[] =>
-    endedCertificates(view, new ServiceRoutes(), NOW_MS + days * DAY_MS).map(({ id }) => id)
+    obsoleteCertificates(view, new ServiceRoutes(), NOW_MS + days * DAY_MS).map(({ id }) => id)
   assert.deepEqual(endedAfter(0), [])
   assert.deepEqual(endedAfter(1), ['gone.example.test'])
   assert.deepEqual(endedAfter(2), ['gone.example.test', 'refused.example.test'])
@@ -132,7 +132,7 @@ test('the limit of new orders stops no renewal', async () => {
   const failure = { directory: DIRECTORY, error: 'too many new orders (300)', nowMs: NOW_MS, retryAfterMs: DAY_MS }
   const view = await viewOf(
     ...['a', 'b', 'old'].map(name => service(name, `${name}.example.test`)),
-    certificate('a.example.test', afterFailure('a.example.test', undefined, failure)),
+    certificate('a.example.test', statusAfterFailure('a.example.test', undefined, failure)),
     certificate('old.example.test', { notBeforeMs: NOW_MS - 80 * DAY_MS, notAfterMs: NOW_MS + 10 * DAY_MS }),
   )
   assert.deepEqual(hostsDue(view), ['old.example.test'])
@@ -143,8 +143,11 @@ test('new settings end the pause after a failure, but not a rate limit', async (
   const failure = { directory: DIRECTORY, error: 'no', nowMs: NOW_MS, settings: 'old' }
   const view = await viewOf(
     ...['a', 'b'].map(name => service(name, `${name}.example.test`)),
-    certificate('a.example.test', afterFailure('a.example.test', undefined, { ...failure, cause: 'email' })),
-    certificate('b.example.test', afterFailure('b.example.test', undefined, { ...failure, retryAfterMs: DAY_MS })),
+    certificate('a.example.test', statusAfterFailure('a.example.test', undefined, { ...failure, cause: 'email' })),
+    certificate(
+      'b.example.test',
+      statusAfterFailure('b.example.test', undefined, { ...failure, retryAfterMs: DAY_MS }),
+    ),
   )
   const dueWith = (settings: string): readonly string[] =>
     dueOrders(view, new ServiceRoutes(), DIRECTORY, NOW_MS, settings).map(({ host }) => host)
@@ -156,13 +159,13 @@ test("the authority's window decides, unless it would cause a loop or an expiry"
   const issued = make('HttpCertificate', { host, notBeforeMs: NOW_MS, notAfterMs: NOW_MS + 90 * DAY_MS })
   const firstDueDay = async (startDay: number, endDay: number): Promise<number> => {
     const window = { startMs: NOW_MS + startDay * DAY_MS, endMs: NOW_MS + endDay * DAY_MS }
-    const view = await viewOf(service('a', host), certificate(host, afterInfo(issued, window, NOW_MS)))
+    const view = await viewOf(service('a', host), certificate(host, statusAfterRenewalInfo(issued, window, NOW_MS)))
     return [...Array(100).keys()].findIndex(day => hostsDue(view, NOW_MS + day * DAY_MS).length > 0)
   }
   assert.deepEqual([await firstDueDay(20, 21), await firstDueDay(75, 76)], [21, 76])
   assert.deepEqual([await firstDueDay(-2, -1), await firstDueDay(200, 201)], [1, 81])
   const pauseOf = (retryAfterMs: number): number =>
-    (afterInfo(issued, { retryAfterMs }, NOW_MS).nextInfoMs ?? 0) - NOW_MS
+    (statusAfterRenewalInfo(issued, { retryAfterMs }, NOW_MS).nextInfoMs ?? 0) - NOW_MS
   assert.deepEqual([0, 90 * MINUTE_MS, 9 * DAY_MS].map(pauseOf), [MINUTE_MS, 90 * MINUTE_MS, DAY_MS])
 })
 
@@ -186,6 +189,6 @@ test("a name's own certificate gives way to the wildcard before it ends", async 
     certificate('a.example.test', { notBeforeMs: NOW_MS - 50 * DAY_MS, notAfterMs: NOW_MS + 40 * DAY_MS }),
   )
   const endedAfter = (days: number): readonly string[] =>
-    endedCertificates(view, new ServiceRoutes(), NOW_MS + days * DAY_MS).map(({ id }) => id)
+    obsoleteCertificates(view, new ServiceRoutes(), NOW_MS + days * DAY_MS).map(({ id }) => id)
   assert.deepEqual([endedAfter(0), endedAfter(20), hostsDue(view, NOW_MS + 20 * DAY_MS)], [[], ['a.example.test'], []])
 })

@@ -1,3 +1,5 @@
+import type { StoreView } from '../../../../manager/store/object-store.ts'
+import type { HttpCertificate, Secret } from '../../../api/generated/objects.ts'
 import { isWildcard, wildcardOver } from '../../../api/swarm/http/certificate-names.ts'
 import {
   coversNames,
@@ -8,26 +10,24 @@ import {
   retryTimeOf,
 } from '../../../api/swarm/http/certificate-status.ts'
 import type { ServiceRoutes } from '../../../api/swarm/http/service-routes.ts'
-import type { HttpCertificate, Secret } from '../../../api/generated/objects.ts'
 import { delayAfter } from '../../../base/async/backoff.ts'
 import type { RefusalCause, RenewalInfo } from '../../../base/certificate-authority.ts'
-import type { StoreView } from '../../../../manager/store/object-store.ts'
 
 const SECOND_MS = 1_000
 const MINUTE_MS = 60 * SECOND_MS
 const HOUR_MS = 60 * MINUTE_MS
 /** First failures are often names that were only just entered into DNS, or nodes that do not listen yet. */
-const FIRST_PAUSES_MS = [10 * SECOND_MS, 30 * SECOND_MS, MINUTE_MS, 2 * MINUTE_MS]
+const FIRST_BACKOFFS_MS = [10 * SECOND_MS, 30 * SECOND_MS, MINUTE_MS, 2 * MINUTE_MS]
 /** Let's Encrypt forgives a failure in this time, after five at once. */
-const NEXT_PAUSE_MS = 12 * MINUTE_MS
-const PAUSE_MAX_MS = 12 * HOUR_MS
+const BACKOFF_BASE_MS = 12 * MINUTE_MS
+const BACKOFF_MAX_MS = 12 * HOUR_MS
 /** So many failures take a week. After that, Let's Encrypt wants at most one a day. */
 const FAILURES_OF_A_WEEK = 23
-const LATE_PAUSE_MS = 24 * HOUR_MS
+const DAILY_BACKOFF_MS = 24 * HOUR_MS
 /** The longest period of a limit of Let's Encrypt. */
 const RETRY_AFTER_MAX_MS = 7 * 24 * HOUR_MS
 /** Between two requests for the renewal window (RFC 9773, 4.3). */
-const INFO_PAUSE = { minMs: MINUTE_MS, defaultMs: 6 * HOUR_MS, maxMs: 24 * HOUR_MS }
+const RENEWAL_INFO_INTERVAL = { minMs: MINUTE_MS, defaultMs: 6 * HOUR_MS, maxMs: 24 * HOUR_MS }
 const ERROR_LENGTH_MAX = 1_000
 
 type Objects = Pick<StoreView, 'list' | 'cluster'>
@@ -91,7 +91,12 @@ export function dueOrders(
 }
 
 /** Valid certificates in use whose renewal window must be asked for now. */
-export function dueInfos(view: Objects, routes: ServiceRoutes, directory: string, nowMs: number): readonly Secret[] {
+export function dueRenewalChecks(
+  view: Objects,
+  routes: ServiceRoutes,
+  directory: string,
+  nowMs: number,
+): readonly Secret[] {
   const due = view.list('secret').filter(({ certificate: status }) => {
     if (status === undefined || status.failures > 0 || isOfAnother(status, directory)) return false
     return nowMs >= (status.nextInfoMs ?? 0) && nowMs < renewalTimeMs(status)
@@ -106,7 +111,7 @@ export function dueInfos(view: Objects, routes: ServiceRoutes, directory: string
  * under an issued wildcard goes when it is due, since proxies would prefer it to the wildcard even after its end.
  * @param directory of the authority; a wildcard of another one goes when no route renews it
  */
-export function endedCertificates(
+export function obsoleteCertificates(
   view: Objects,
   routes: ServiceRoutes,
   nowMs: number,
@@ -119,16 +124,16 @@ export function endedCertificates(
       ? isStale(status)
       : coversNames(known.get(wildcardOver(status.host))?.certificate, nowMs) &&
         (isStale(status) || nowMs >= renewalTimeMs(status))
-  const ended = view
+  const obsolete = view
     .list('secret')
-    .filter(({ certificate: status }) => status !== undefined && (nowMs >= lastUseMs(status) || isReplaced(status)))
-  if (ended.length === 0) return []
+    .filter(({ certificate: status }) => status !== undefined && (nowMs >= retainUntilMs(status) || isReplaced(status)))
+  if (obsolete.length === 0) return []
   const wanted = wantedHosts(view, routes, nowMs)
-  return ended.filter(({ certificate }) => !wanted.has(certificate?.host ?? ''))
+  return obsolete.filter(({ certificate }) => !wanted.has(certificate?.host ?? ''))
 }
 
 /** Status after a failed order. Authorities count failures, so the pauses grow. */
-export function afterFailure(
+export function statusAfterFailure(
   host: string,
   before: HttpCertificate | undefined,
   failure: OrderFailure,
@@ -143,7 +148,7 @@ export function afterFailure(
     host,
     notBeforeMs: before?.notBeforeMs ?? 0,
     notAfterMs: before?.notAfterMs ?? 0,
-    nextTryMs: Math.max(nowMs + pauseAfter(failures), limitedUntilMs ?? 0),
+    nextTryMs: Math.max(nowMs + backoffAfter(failures), limitedUntilMs ?? 0),
     failures,
     error: error.slice(0, ERROR_LENGTH_MAX),
     directory,
@@ -154,13 +159,17 @@ export function afterFailure(
 }
 
 /** Status after a request for the renewal window. Without a window, the last one stays in force. */
-export function afterInfo(status: HttpCertificate, info: Partial<RenewalInfo>, nowMs: number): HttpCertificate {
-  const { startMs, endMs, retryAfterMs = INFO_PAUSE.defaultMs } = info
-  const nextInfoMs = nowMs + Math.min(Math.max(retryAfterMs, INFO_PAUSE.minMs), INFO_PAUSE.maxMs)
+export function statusAfterRenewalInfo(
+  status: HttpCertificate,
+  info: Partial<RenewalInfo>,
+  nowMs: number,
+): HttpCertificate {
+  const { startMs, endMs, retryAfterMs = RENEWAL_INFO_INTERVAL.defaultMs } = info
+  const nextInfoMs = nowMs + Math.min(Math.max(retryAfterMs, RENEWAL_INFO_INTERVAL.minMs), RENEWAL_INFO_INTERVAL.maxMs)
   if (startMs === undefined || endMs === undefined) return { ...status, nextInfoMs }
   // The same place for the same window: a new draw at each request would favour its start.
-  const place = fractionOf(`${status.notAfterMs} ${status.host}`)
-  return { ...status, nextInfoMs, renewAtMs: Math.round(startMs + (endMs - startMs) * place) }
+  const fraction = fractionOf(`${status.notAfterMs} ${status.host}`)
+  return { ...status, nextInfoMs, renewAtMs: Math.round(startMs + (endMs - startMs) * fraction) }
 }
 
 function routedHosts(view: Objects, routes: ServiceRoutes): ReadonlySet<string> {
@@ -176,7 +185,7 @@ function secretsByHost(view: Objects): ReadonlyMap<string, Secret> {
 }
 
 /** The pause after a failure outlasts the route, or removing and creating a service would end it. */
-function lastUseMs({ notAfterMs, nextTryMs }: HttpCertificate): number {
+function retainUntilMs({ notAfterMs, nextTryMs }: HttpCertificate): number {
   return Math.max(notAfterMs, nextTryMs)
 }
 
@@ -190,9 +199,9 @@ function hasNewSettings(status: HttpCertificate, settings: string | undefined): 
   return status.settings !== undefined && settings !== undefined && status.settings !== settings
 }
 
-function pauseAfter(failures: number): number {
-  const first = FIRST_PAUSES_MS[failures - 1]
+function backoffAfter(failures: number): number {
+  const first = FIRST_BACKOFFS_MS[failures - 1]
   if (first !== undefined) return first
-  if (failures > FAILURES_OF_A_WEEK) return LATE_PAUSE_MS
-  return delayAfter(failures - FIRST_PAUSES_MS.length, { baseMs: NEXT_PAUSE_MS, maxMs: PAUSE_MAX_MS })
+  if (failures > FAILURES_OF_A_WEEK) return DAILY_BACKOFF_MS
+  return delayAfter(failures - FIRST_BACKOFFS_MS.length, { baseMs: BACKOFF_BASE_MS, maxMs: BACKOFF_MAX_MS })
 }

@@ -1,17 +1,65 @@
+import type { ManagerFeature, ManagerParts } from '../../../../manager/feature/feature.ts'
+import { OWN_HOST, rpc, type Rpc, type RpcPolicy } from '../../../../manager/feature/rpc.ts'
+import type { StoreView } from '../../../../manager/store/object-store.ts'
+import { TaskAccessRelay } from '../../../../manager/task-access/task-access-relay.ts'
+import type { DashboardVisit } from '../../../api/generated/dashboard-relay.ts'
+import { DASHBOARD_RELAY_RPC } from '../../../api/generated/methods.ts'
+import type { SummonRequest, SummonResponse } from '../../../api/generated/relay.ts'
+import { isIngressNode, servedDashboard } from '../../../api/swarm/http/ingress-settings.ts'
+import { channelUntil, type Channel } from '../../../base/async/channel.ts'
 import type { CertificateAuthority } from '../../../base/certificate-authority.ts'
+import { ShoalError } from '../../../base/errors.ts'
 import { createId } from '../../../base/ids.ts'
-import type { ManagerFeature } from '../../../../manager/feature/feature.ts'
-import { CertificateKeeper } from './certificate-keeper.ts'
+import { unaryHandler, type RpcContext } from '../../../base/rpc.ts'
+import { CertificateManager } from './certificate-manager.ts'
+
+/** It needs no leader: the dashboard is wanted most when there is none. */
+const ANY_NODE: RpcPolicy = { callers: 'node', answeredBy: 'here' }
+/** More than the relay has connections. */
+const QUEUE_MAX = 2_000
+/** Who answers: this host's daemon, which has no certificate on its socket. */
+const LOCAL_DAEMON = { nodeId: 'own daemon', role: 'manager', clusterId: '' } as const
 
 /** Certificates of the HTTP ingress. They are stored as secrets, and routes are labels of services. */
 export function ingress(authority: CertificateAuthority | undefined): ManagerFeature {
   return {
     name: 'ingress',
+    rpcs: dashboardRelayRpcs,
     lead: ({ store, clock, random, logger }) => ({
       services:
         authority === undefined
           ? []
-          : [new CertificateKeeper({ store, clock, logger, authority, createId: () => createId(random) })],
+          : [new CertificateManager({ store, clock, logger, authority, createId: () => createId(random) })],
     }),
   }
+}
+
+/** Joins connections from nodes of the HTTP ingress to this host's daemon, which serves the dashboard on them. */
+function dashboardRelayRpcs({ store, clock, random }: ManagerParts): readonly Rpc[] {
+  let daemon: Channel<DashboardVisit> | undefined
+  const summon = async ({ relayId }: SummonRequest, context: RpcContext): Promise<SummonResponse> => {
+    const host = authorizedDashboardHost(store.view(), context)
+    if (daemon?.push({ relayId, host }) !== true)
+      throw new ShoalError('unavailable', 'dashboard-needs-manager', 'the daemon of this manager is not running')
+    return { nodeId: LOCAL_DAEMON.nodeId, hostname: 'of this manager', containerId: '', here: false }
+  }
+  const relay = new TaskAccessRelay({ clock, random, summon: unaryHandler(summon) })
+  return [
+    rpc(DASHBOARD_RELAY_RPC.open, ANY_NODE, (parts, context) => relay.ask(parts, context)),
+    rpc(DASHBOARD_RELAY_RPC.listen, OWN_HOST, (_requests, { signal }) => {
+      daemon?.close()
+      return (daemon = channelUntil<DashboardVisit>(signal, QUEUE_MAX, () => {}))
+    }),
+    rpc(DASHBOARD_RELAY_RPC.answer, OWN_HOST, (parts, context) =>
+      relay.answer(parts, { ...context, identity: LOCAL_DAEMON }),
+    ),
+  ]
+}
+
+/** The daemon believes what these connections say of their clients, so other nodes get none. */
+function authorizedDashboardHost(view: StoreView, { identity }: RpcContext): string {
+  const [cluster, node] = [view.cluster(), view.get('node', identity?.nodeId ?? '')]
+  const host = servedDashboard(cluster)?.host
+  if (host !== undefined && node !== undefined && isIngressNode(cluster, node)) return host
+  throw new ShoalError('failed-precondition', 'dashboard-off', 'the cluster serves no dashboard through this node')
 }

@@ -1,27 +1,33 @@
+import type { StoreView } from '../../../../manager/store/object-store.ts'
 import { make } from '../../../api/codec/codec.ts'
-import { acmeSettings } from '../../../api/swarm/http/acme-settings.ts'
+import type { HttpCertificate, Secret } from '../../../api/generated/objects.ts'
+import { acmeSettings, type AcmeSettings } from '../../../api/swarm/http/acme-settings.ts'
+import { isWildcard } from '../../../api/swarm/http/certificate-names.ts'
 import { isOfAnother } from '../../../api/swarm/http/certificate-status.ts'
-import type { HttpCertificate } from '../../../api/generated/objects.ts'
+import { readDnsCredentials } from '../../../api/swarm/http/dns-providers.ts'
+import { savedText } from '../../../api/swarm/http/htpasswd.ts'
 import { abortable } from '../../../base/async/abort.ts'
 import {
   CertificateRefusal,
+  type AcmeAccount,
   type CertificateAuthority,
   type CertificateOrder,
+  type DnsProvider,
 } from '../../../base/certificate-authority.ts'
 import type { Clock } from '../../../base/clock.ts'
 import { messageOf } from '../../../base/errors.ts'
 import type { Logger } from '../../../base/logger.ts'
-import type { StoreView } from '../../../../manager/store/object-store.ts'
-import { afterFailure, type DueOrder } from './certificate-plan.ts'
-import { bindingOf, dnsPortOwner, dnsProviderOf, settingsVersion, textOf, validationOf } from './order-settings.ts'
+import { statusAfterFailure, type DueOrder } from './certificate-plan.ts'
 
 /** Time for all nodes to get what they answer challenges with. */
-export const SETTLE_MS = 2_000
+export const PROPAGATION_DELAY_MS = 2_000
 const ORDER_MINUTES_MAX = 5
 /** Some providers take a quarter of an hour to publish a record. */
 const PROVIDER_MINUTES_MAX = 30
 
-export interface OrderParts {
+const DNS_PORT = 53
+
+interface OrderDeps {
   /** The state in which the order became due. */
   readonly view: StoreView
   readonly keyPem: string
@@ -29,12 +35,12 @@ export interface OrderParts {
   readonly clock: Clock
   readonly logger: Logger
   /** Stores a status with the answer to a challenge. */
-  readonly keep: (status: HttpCertificate, signal: AbortSignal) => Promise<void>
+  readonly saveStatus: (status: HttpCertificate, signal: AbortSignal) => Promise<void>
 }
 
 /** Makes one order within its time limit. Returns what to store, also after a failure. */
 export async function orderCertificate(
-  { view, keyPem, authority, clock, logger, keep }: OrderParts,
+  { view, keyPem, authority, clock, logger, saveStatus }: OrderDeps,
   due: DueOrder,
   stop: AbortSignal,
 ): Promise<{ readonly status: HttpCertificate; readonly pem?: string }> {
@@ -51,12 +57,12 @@ export async function orderCertificate(
   const present = async (next: ChallengeAnswer): Promise<void> => {
     signal.throwIfAborted()
     answer = next
-    await keep({ ...(secret?.certificate ?? make('HttpCertificate', { host })), ...next }, signal)
-    await clock.sleep(SETTLE_MS, signal)
+    await saveStatus({ ...(secret?.certificate ?? make('HttpCertificate', { host })), ...next }, signal)
+    await clock.sleep(PROPAGATION_DELAY_MS, signal)
   }
   try {
-    const account = { directory, email, keyPem, binding: bindingOf(view, settings) }
-    const issued = await abortable(authority.order(account, orderOf(view, due, present), signal), signal)
+    const account = { directory, email, keyPem, binding: externalAccountBinding(view, settings) }
+    const issued = await abortable(authority.order(account, buildOrder(view, due, present), signal), signal)
     const { notBeforeMs, notAfterMs, pem } = issued
     logger.info('a certificate was issued', { host, notAfterMs })
     return { status: { host, notBeforeMs, notAfterMs, nextTryMs: 0, failures: 0, error: '', directory }, pem }
@@ -64,7 +70,7 @@ export async function orderCertificate(
     stop.throwIfAborted()
     const { reason: cause, retryAfterMs } = err instanceof CertificateRefusal ? err : new CertificateRefusal('')
     const failure = { directory, error: messageOf(err), nowMs: clock.nowMs(), cause, retryAfterMs }
-    const status = afterFailure(host, secret?.certificate, { ...failure, settings: settingsVersion(view) })
+    const status = statusAfterFailure(host, secret?.certificate, { ...failure, settings: settingsVersion(view) })
     logger.warn('a certificate was refused, will try again', { host, nextTryMs: status.nextTryMs, err })
     // The nodes go on serving the record, so that the user can test the delegation.
     return { status: cause === 'delegation' ? { ...status, ...answer } : status }
@@ -76,7 +82,7 @@ export async function orderCertificate(
 type ChallengeAnswer = Pick<HttpCertificate, 'challenge' | 'dnsChallenge'>
 
 /** @throws CertificateRefusal for an order that cannot succeed */
-function orderOf(
+function buildOrder(
   view: StoreView,
   { host, secret }: DueOrder,
   present: (answer: ChallengeAnswer) => Promise<void>,
@@ -86,7 +92,7 @@ function orderOf(
   const order = {
     host,
     profile: settings.profile || undefined,
-    replaces: (isSameAuthority && textOf(secret)) || undefined,
+    replaces: (isSameAuthority && secretText(secret)) || undefined,
   }
   switch (validationOf(host, settings)) {
     case 'http-01':
@@ -102,4 +108,49 @@ function orderOf(
       return { ...order, presentDns: dnsChallenge => present({ dnsChallenge }) }
     }
   }
+}
+
+/** `delegation` and `provider` are DNS-01: served by the ingress nodes, or set by lego. */
+type Validation = 'http-01' | 'tls-alpn-01' | 'delegation' | 'provider'
+
+function validationOf(host: string, { challenge, dnsProvider }: AcmeSettings): Validation {
+  if (challenge !== 'dns-01' && !isWildcard(host)) return challenge
+  return dnsProvider === '' ? 'delegation' : 'provider'
+}
+
+/** Changes whenever the user changes something that orders depend on. Has nothing confidential. */
+export function settingsVersion(view: StoreView): string {
+  const settings = acmeSettings(view.cluster())
+  const secrets = [settings.eabSecret, settings.dnsSecret].map(name => view.findByName('secret', name))
+  return [JSON.stringify(settings), ...secrets.map(secret => secret?.meta?.version), dnsPortOwner(view)].join(' ')
+}
+
+/** Undefined without the secret: an account that is registered needs its binding no more. */
+function externalAccountBinding(view: StoreView, { eabKid, eabSecret }: AcmeSettings): AcmeAccount['binding'] {
+  const hmacKey = savedText(view.findByName('secret', eabSecret)?.spec?.data).trim()
+  return eabKid === '' || hmacKey === '' ? undefined : { kid: eabKid, hmacKey }
+}
+
+/** @throws CertificateRefusal */
+function dnsProviderOf(view: StoreView, { dnsProvider, dnsSecret, dnsResolvers }: AcmeSettings): DnsProvider {
+  const file = view.findByName('secret', dnsSecret)?.spec?.data ?? new Uint8Array()
+  const variables = file.length === 0 ? 'it does not exist, or has no data' : readDnsCredentials(dnsProvider, file)
+  if (typeof variables === 'string') throw new CertificateRefusal(`secret ${dnsSecret}: ${variables}`, 'provider')
+  return { name: dnsProvider, variables, resolvers: dnsResolvers }
+}
+
+/** The service to which the routing mesh leads port 53 of every node. */
+function dnsPortOwner(view: StoreView): string | undefined {
+  const owner = view
+    .list('service')
+    .find(({ spec }) =>
+      spec?.endpoint?.ports.some(
+        ({ publishedPort, publishMode }) => publishedPort === DNS_PORT && publishMode !== 'host',
+      ),
+    )
+  return owner?.spec?.annotations?.name
+}
+
+export function secretText(secret: Secret | undefined): string {
+  return Buffer.from(secret?.spec?.data ?? []).toString()
 }

@@ -1,7 +1,7 @@
 import { UPDATES_RPC } from '../../../api/generated/methods.ts'
 import { TaskGroup } from '../../../base/async/task-group.ts'
 import type { NodeFeature } from '../../../daemon/node-feature.ts'
-import { nodeIngressRoutes } from './node-routes.ts'
+import { nodeIngressRoutes } from './node-ingress.ts'
 import { reportResponses } from './report-responses.ts'
 
 /** Short, because a report of responses is soon outdated. */

@@ -1,7 +1,26 @@
+import { ShoalError } from '../../../base/errors.ts'
+import { askNode } from '../../../daemon/task-access/ask-node.ts'
+import { list, object, STRINGS } from '../../../http/json/shape.ts'
+import { json, type Reply } from '../../../http/server/reply.ts'
+import { route, type Route } from '../../../http/server/route.ts'
+import type { TaskAccessBackend } from '../../../http/task-access/task-access-backend.ts'
+import type { IngressAnswer } from '../model.ts'
 import type { LogPosition } from './proxy/access-log-files.ts'
-import type { NodeTraffic } from './proxy/count-requests.ts'
-import type { LogFilter, NodeLogPart } from './proxy/read-access-log.ts'
-import type { IngressAnswer } from '../model/ingress-check-json.ts'
+import type { LogFilter, NodeLogBatch, NodeTraffic } from './proxy/read-access-log.ts'
+
+const PROBE_REQUEST_SHAPE = object({
+  routes: list(object({ url: 'string', service: 'string', port: 'integer', protocol: 'string' })),
+  connectsOnly: 'boolean',
+  turn: 'integer',
+})
+const LOG_REQUEST_SHAPE = object({
+  target: 'string',
+  statuses: STRINGS,
+  sinceMs: 'number',
+  untilMs: 'number',
+  tail: 'integer',
+  after: object({ file: 'integer', offset: 'integer' }),
+})
 
 /** What managers ask a node about its HTTP ingress: this host directly, others through task access. */
 export interface NodeIngress {
@@ -9,7 +28,7 @@ export interface NodeIngress {
   probe(request: ProbeRequest, signal: AbortSignal): AsyncIterable<ProbeResult>
   /** The TCP sockets on which a task of this node listens. */
   listeners(task: string, signal: AbortSignal): Promise<readonly Listener[]>
-  log(request: LogRequest, signal: AbortSignal): AsyncIterable<NodeLogPart>
+  log(request: LogRequest, signal: AbortSignal): AsyncIterable<NodeLogBatch>
   traffic(signal: AbortSignal): Promise<NodeTraffic>
 }
 
@@ -43,4 +62,50 @@ export interface Listener {
 export interface LogRequest extends LogFilter {
   readonly tail: number
   readonly after?: LogPosition
+}
+
+/**
+ * The routes by which managers ask a node; remote-ingress.ts calls them.
+ * @param guard throws if managers may not look into this node's containers
+ */
+export function nodeIngressRoutes(local: NodeIngress, guard: () => void): readonly Route[] {
+  // With `progress`, a failure becomes the last line.
+  const lines = (values: AsyncIterable<unknown>): Reply => ({ kind: 'lines', values, progress: true })
+  return [
+    route('POST', '/shoal/ingress/probe', async request =>
+      lines(local.probe(await request.json<ProbeRequest>(PROBE_REQUEST_SHAPE), request.signal)),
+    ),
+    route('POST', '/shoal/ingress/log', async request =>
+      lines(local.log(await request.json<LogRequest>(LOG_REQUEST_SHAPE), request.signal)),
+    ),
+    route('POST', '/shoal/ingress/traffic', async request => json(await local.traffic(request.signal))),
+    route('POST', '/shoal/ingress/listeners', async request => {
+      guard()
+      const { task } = await request.json<{ readonly task: string }>(object({ task: 'string' }))
+      return json(await local.listeners(task, request.signal))
+    }),
+  ]
+}
+
+/** The ingress of a node, by its id. Calls throw `node-too-old` for a node of 0.1.0, else `node-unreachable`. */
+export type IngressOf = (nodeId: string) => NodeIngress
+
+export function ingressOfNodes(taskAccess: Pick<TaskAccessBackend, 'find' | 'self'>, local: NodeIngress): IngressOf {
+  return nodeId => {
+    if (taskAccess.self()?.nodeId === nodeId) return local
+    const ask = <T>(name: string, body: object, signal: AbortSignal): AsyncIterable<T> =>
+      askNode(taskAccess, nodeId, { path: `/shoal/ingress/${name}`, body }, signal)
+    return {
+      probe: (request, signal) => ask('probe', request, signal),
+      log: (request, signal) => ask('log', request, signal),
+      traffic: async signal => {
+        for await (const traffic of ask<NodeTraffic>('traffic', {}, signal)) return traffic
+        throw new ShoalError('unavailable', 'node-unreachable', 'it answered nothing')
+      },
+      listeners: async (task, signal) => {
+        for await (const listeners of ask<readonly Listener[]>('listeners', { task }, signal)) return listeners
+        return []
+      },
+    }
+  }
 }

@@ -1,15 +1,15 @@
 import { request, type IncomingMessage } from 'node:http'
 import type { Socket } from 'node:net'
 import { checkServerIdentity, TLSSocket } from 'node:tls'
-import { CHECK_AGENT, TASK_HEADER } from './proxy/access-log.ts'
-import type { FollowedRedirects, ServedCertificate } from '../model/ingress-check-json.ts'
 import { abortable } from '../../../base/async/abort.ts'
 import type { Clock } from '../../../base/clock.ts'
 import { messageOf } from '../../../base/errors.ts'
 import { Deadline } from '../../../daemon/task-access/deadline.ts'
-import { connected, secured, type OpenSocket } from './probe-socket.ts'
+import type { FollowedRedirects, ServedCertificate } from '../model.ts'
+import { startTls, waitForConnect, type OpenSocket } from './probe-socket.ts'
+import { CHECK_USER_AGENT, TASK_HEADER } from './proxy/access-log.ts'
 
-export const OWN_ADDRESS = '127.0.0.1'
+export const LOOPBACK_ADDRESS = '127.0.0.1'
 const REQUEST_TIMEOUT_MS = 10_000
 /** As in browsers. */
 const REDIRECTS_MAX = 20
@@ -19,7 +19,7 @@ const BODY_BYTES_MAX = 1024 * 1024
 const BODY_TIMEOUT_MS = 500
 const TEXT_LENGTH = 200
 
-export interface ProxyProbeParts {
+export interface ProxyProbeDeps {
   readonly open: OpenSocket
   /** Its ports. */
   readonly proxy: { readonly http: number; readonly https: number }
@@ -32,7 +32,7 @@ export interface ProxyProbeParts {
   readonly timeoutMs?: number | undefined
 }
 
-export interface ProxyAnswer {
+export interface ProxyResponse {
   readonly status: number
   readonly error: string
   readonly isTimeout: boolean
@@ -45,15 +45,15 @@ export interface ProxyAnswer {
   readonly redirects?: FollowedRedirects | undefined
 }
 
-interface Hop extends ProxyAnswer {
+interface Hop extends ProxyResponse {
   readonly location?: URL | undefined
   readonly cookies?: readonly string[] | undefined
 }
 
 /** Sends a GET to this node's proxy, as a client without credentials would. Never rejects. */
-export async function askProxy(url: URL, parts: ProxyProbeParts): Promise<ProxyAnswer> {
-  using deadline = new Deadline(parts.clock, parts.timeoutMs ?? REQUEST_TIMEOUT_MS, parts.signal)
-  const first = await get(url, '', parts, deadline)
+export async function probeProxy(url: URL, deps: ProxyProbeDeps): Promise<ProxyResponse> {
+  using deadline = new Deadline(deps.clock, deps.timeoutMs ?? REQUEST_TIMEOUT_MS, deps.signal)
+  const first = await get(url, '', deps, deadline)
   if (first.location === undefined) return first
   const URLs: string[] = []
   // Some applications set a cookie and redirect to the same address.
@@ -72,22 +72,22 @@ export async function askProxy(url: URL, parts: ProxyProbeParts): Promise<ProxyA
     URLs.push(`${at.protocol}//${at.host}${at.pathname}`.slice(0, TEXT_LENGTH))
     const cookie = [...jarOf(at).values()].join('; ')
     const isLoop = seen.has(`${at.href} ${cookie}`) || URLs.length >= REDIRECTS_MAX
-    const isOwn = /^https?:$/.test(at.protocol) && at.port === '' && parts.hosts.has(at.hostname)
-    if (isLoop || !isOwn) return { ...first, redirects: { URLs, Status: 0, IsLoop: isLoop && isOwn } }
+    const isServedHere = /^https?:$/.test(at.protocol) && at.port === '' && deps.hosts.has(at.hostname)
+    if (isLoop || !isServedHere) return { ...first, redirects: { URLs, Status: 0, IsLoop: isLoop && isServedHere } }
     seen.add(`${at.href} ${cookie}`)
-    hop = await get(at, cookie, parts, deadline)
+    hop = await get(at, cookie, deps, deadline)
   }
   return { ...first, redirects: { URLs, Status: hop.status, IsLoop: false } }
 }
 
-async function get(url: URL, cookie: string, parts: ProxyProbeParts, deadline: Deadline): Promise<Hop> {
-  const { clock } = parts
+async function get(url: URL, cookie: string, deps: ProxyProbeDeps, deadline: Deadline): Promise<Hop> {
+  const { clock } = deps
   const startMs = clock.monotonicMs()
   const took = (): number => Math.round(clock.monotonicMs() - startMs)
   let socket: Socket | undefined
   let certificate: ServedCertificate | undefined
   try {
-    socket = await connectTo(url, parts, deadline.signal)
+    socket = await connectTo(url, deps, deadline.signal)
     certificate = socket instanceof TLSSocket ? certificateOf(socket, url.hostname) : undefined
     const response = await abortable(send(socket, url, cookie), deadline.signal)
     const { statusCode: status = 0, headers } = response
@@ -97,13 +97,13 @@ async function get(url: URL, cookie: string, parts: ProxyProbeParts, deadline: D
       ...{ status, error: '', isTimeout: false, durationMs: took(), certificate, cookies },
       address: address?.toString().replace(/:\d+$/, ''),
       location: isRedirect ? new URL(location, url) : undefined,
-      text: await beginningOf(response, clock),
+      text: await readBodyPrefix(response, clock),
     }
   } catch (error) {
-    const said = (error as { readonly reason?: string }).reason ?? messageOf(error)
+    const reason = (error as { readonly reason?: string }).reason ?? messageOf(error)
     return {
       status: 0,
-      error: said.slice(0, TEXT_LENGTH),
+      error: reason.slice(0, TEXT_LENGTH),
       isTimeout: deadline.isOver,
       durationMs: took(),
       text: '',
@@ -116,18 +116,18 @@ async function get(url: URL, cookie: string, parts: ProxyProbeParts, deadline: D
 
 async function connectTo(
   url: URL,
-  { open, proxy, expectsHeader }: ProxyProbeParts,
+  { open, proxy, expectsHeader }: ProxyProbeDeps,
   signal: AbortSignal,
 ): Promise<Socket> {
   const isSecure = url.protocol === 'https:'
-  const socket = await connected(open(OWN_ADDRESS, isSecure ? proxy.https : proxy.http), signal)
+  const socket = await waitForConnect(open(LOOPBACK_ADDRESS, isSecure ? proxy.https : proxy.http), signal)
   if (expectsHeader) await new Promise(resolve => socket.write('PROXY UNKNOWN\r\n', resolve))
-  return isSecure ? secured(socket, url.hostname, ['http/1.1'], signal) : socket
+  return isSecure ? startTls(socket, url.hostname, ['http/1.1'], signal) : socket
 }
 
 async function send(socket: Socket, { host, pathname, search }: URL, cookie: string): Promise<IncomingMessage> {
   return new Promise((resolve, reject) => {
-    const headers = { host, 'user-agent': CHECK_AGENT, accept: '*/*', ...(cookie === '' ? {} : { cookie }) }
+    const headers = { host, 'user-agent': CHECK_USER_AGENT, accept: '*/*', ...(cookie === '' ? {} : { cookie }) }
     request(
       { createConnection: () => socket, path: pathname + search, headers, maxHeaderSize: HEADER_BYTES_MAX },
       resolve,
@@ -137,7 +137,7 @@ async function send(socket: Socket, { host, pathname, search }: URL, cookie: str
   })
 }
 
-async function beginningOf(response: IncomingMessage, clock: Clock): Promise<string> {
+async function readBodyPrefix(response: IncomingMessage, clock: Clock): Promise<string> {
   const timer = clock.after(BODY_TIMEOUT_MS, () => response.destroy())
   let [text, bytes] = ['', 0]
   try {

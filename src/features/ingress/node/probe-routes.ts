@@ -1,20 +1,28 @@
-import type { FaultyTask } from '../model/ingress-check-json.ts'
+import type { Socket } from 'node:net'
 import type { NetworkEndpoint, NetworkTable } from '../../../api/generated/dispatcher.ts'
-import type { Clock } from '../../../base/clock.ts'
-import { parseIp, parseIpSubnet, subnetHas } from '../../../base/ip-address.ts'
+import { abortable } from '../../../base/async/abort.ts'
 import { Limiter } from '../../../base/async/limiter.ts'
 import { Pipe } from '../../../base/async/pipe.ts'
+import type { Clock } from '../../../base/clock.ts'
+import { parseIp, parseIpSubnet, subnetHas } from '../../../base/ip-address.ts'
+import { Deadline } from '../../../daemon/task-access/deadline.ts'
+import type { FaultyTask } from '../model.ts'
 import type { ProbedRoute, ProbeRequest, ProbeResult } from './node-ingress.ts'
-import { askProxy, OWN_ADDRESS, type ProxyAnswer, type ProxyProbeParts } from './probe-proxy.ts'
-import type { OpenSocket } from './probe-socket.ts'
-import { portFault, protocolFault, type TaskProbeParts } from './probe-task.ts'
+import { LOOPBACK_ADDRESS, probeProxy, type ProxyProbeDeps, type ProxyResponse } from './probe-proxy.ts'
+import { startTls, waitForConnect, type OpenSocket } from './probe-socket.ts'
+import { CHECK_USER_AGENT } from './proxy/access-log.ts'
 
-const ROUTES_AT_ONCE = 16
+const ROUTE_CONCURRENCY = 16
 /** Of a route, to which one node connects. */
 const TASKS_MAX = 10
-const NOT_ASKED: ProxyAnswer = { status: 0, error: '', isTimeout: false, durationMs: 0, text: '' }
+const NOT_REQUESTED: ProxyResponse = { status: 0, error: '', isTimeout: false, durationMs: 0, text: '' }
 
-export interface ProbeParts extends Pick<ProxyProbeParts, 'proxy' | 'timeoutMs'> {
+const TASK_TIMEOUT_MS = 4_000
+/** The preface of HTTP/2 and an empty SETTINGS frame (RFC 9113, section 3.4). */
+const H2_PREFACE = 'PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\x04\0\0\0\0\0'
+const H2_SETTINGS = /^\0[^]{2}\x04/
+
+interface ProbeDeps extends Pick<ProxyProbeDeps, 'proxy' | 'timeoutMs'> {
   /** The newest that the proxy has. */
   readonly table: () => NetworkTable
   readonly open: OpenSocket
@@ -24,12 +32,12 @@ export interface ProbeParts extends Pick<ProxyProbeParts, 'proxy' | 'timeoutMs'>
 /** Requests each route from this node's proxy, and connects to its tasks, which guards and retries would hide. */
 export async function* probeRoutes(
   request: ProbeRequest,
-  parts: ProbeParts,
+  deps: ProbeDeps,
   signal: AbortSignal,
 ): AsyncIterable<ProbeResult> {
-  const prober = new RouteProber(request, parts, signal)
-  const limiter = new Limiter(ROUTES_AT_ONCE)
-  const results = new Pipe<ProbeResult>(ROUTES_AT_ONCE)
+  const prober = new RouteProber(request, deps, signal)
+  const limiter = new Limiter(ROUTE_CONCURRENCY)
+  const results = new Pipe<ProbeResult>(ROUTE_CONCURRENCY)
   const all = request.routes.map((route, index) =>
     limiter.run(async () => {
       signal.throwIfAborted()
@@ -49,18 +57,18 @@ export async function* probeRoutes(
 class RouteProber {
   readonly #request: ProbeRequest
   readonly #table: () => NetworkTable
-  readonly #parts: ProxyProbeParts & TaskProbeParts
+  readonly #deps: ProxyProbeDeps & TaskProbeDeps
   /** Routes of a service share its tasks. */
   readonly #faults = new Map<string, Promise<FaultyTask['Fault'] | undefined>>()
   readonly #tasks = new WeakMap<NetworkTable, ReadonlyMap<string, readonly NetworkEndpoint[]>>()
 
-  constructor(request: ProbeRequest, { table, ...parts }: ProbeParts, signal: AbortSignal) {
+  constructor(request: ProbeRequest, { table, ...deps }: ProbeDeps, signal: AbortSignal) {
     this.#request = request
     this.#table = table
     const names = request.routes.map(({ url }) => new URL(url).hostname.replace(/^www\./, ''))
     const hosts = new Set(names.flatMap(name => [name, `www.${name}`]))
-    const expectsHeader = (table().httpIngress?.proxyProtocol ?? []).some(hasOwnAddress)
-    this.#parts = { ...parts, signal, hosts, expectsHeader }
+    const expectsHeader = (table().httpIngress?.proxyProtocol ?? []).some(includesLoopback)
+    this.#deps = { ...deps, signal, hosts, expectsHeader }
   }
 
   async probe(route: ProbedRoute): Promise<Omit<ProbeResult, 'index'>> {
@@ -68,9 +76,9 @@ class RouteProber {
     const all = this.#tasksOf(route.service)
     const start = all.length > TASKS_MAX ? (turn * TASKS_MAX) % all.length : 0
     const tried = [...all.slice(start), ...all.slice(0, start)].slice(0, TASKS_MAX)
-    const answer = connectsOnly ? NOT_ASKED : await askProxy(new URL(route.url), this.#parts)
-    const isInDoubt = !connectsOnly && (answer.address === undefined || answer.status === 400)
-    const faults = await Promise.all(tried.map(task => this.#faultOf(task, route, isInDoubt)))
+    const answer = connectsOnly ? NOT_REQUESTED : await probeProxy(new URL(route.url), this.#deps)
+    const checksProtocol = !connectsOnly && (answer.address === undefined || answer.status === 400)
+    const faults = await Promise.all(tried.map(task => this.#faultOf(task, route, checksProtocol)))
     // A task that an update has stopped meanwhile has no fault.
     const now = this.#tasksOf(route.service)
     const task = [...now, ...all].find(each => addressOf(each) === answer.address)
@@ -100,10 +108,10 @@ class RouteProber {
       return found
     }
     const key = `${target.address} ${port}`
-    const fault = await once(key, () => portFault(target, this.#parts))
+    const fault = await once(key, () => portFault(target, this.#deps))
     if (fault !== undefined || !checksProtocol) return fault
     return once(`${key} ${protocol}`, () =>
-      protocolFault(target, { protocol, host: new URL(url).hostname }, this.#parts),
+      protocolFault(target, { protocol, host: new URL(url).hostname }, this.#deps),
     )
   }
 
@@ -130,8 +138,74 @@ function addressOf({ address, address6 = '' }: NetworkEndpoint): string {
   return address || address6
 }
 
-function hasOwnAddress(addresses: string): boolean {
-  const own = parseIp(OWN_ADDRESS)
-  if (!addresses.includes('/') || own === undefined) return addresses === OWN_ADDRESS
-  return subnetHas(parseIpSubnet(addresses), own)
+function includesLoopback(addresses: string): boolean {
+  const loopback = parseIp(LOOPBACK_ADDRESS)
+  if (!addresses.includes('/') || loopback === undefined) return addresses === LOOPBACK_ADDRESS
+  return subnetHas(parseIpSubnet(addresses), loopback)
+}
+
+interface TaskPort {
+  readonly address: string
+  readonly port: number
+}
+
+interface TaskProbeDeps {
+  readonly open: OpenSocket
+  readonly clock: Clock
+  readonly signal: AbortSignal
+}
+
+/** Undefined if the task accepts a connection. */
+async function portFault(
+  { address, port }: TaskPort,
+  { open, clock, signal }: TaskProbeDeps,
+): Promise<'refuses' | 'unreachable' | undefined> {
+  using deadline = new Deadline(clock, TASK_TIMEOUT_MS, signal)
+  try {
+    await waitForConnect(open(address, port), deadline.signal)
+    return undefined
+  } catch (error) {
+    const { code } = error as NodeJS.ErrnoException
+    if (code === 'ECONNRESET') return undefined
+    return code === 'ECONNREFUSED' ? 'refuses' : 'unreachable'
+  }
+}
+
+/**
+ * Undefined if the task speaks this protocol. No path is requested, since these connections go round the route's
+ * guards.
+ */
+async function protocolFault(
+  { address, port }: TaskPort,
+  { protocol, host }: { readonly protocol: string; readonly host: string },
+  { open, clock, signal }: TaskProbeDeps,
+): Promise<FaultyTask['Fault'] | undefined> {
+  const attempt = async (talk: (socket: Socket, signal: AbortSignal) => Promise<string>): Promise<string> => {
+    using deadline = new Deadline(clock, TASK_TIMEOUT_MS, signal)
+    try {
+      return await talk(await waitForConnect(open(address, port), deadline.signal), deadline.signal)
+    } catch {
+      return ''
+    }
+  }
+  const reply = (text: string): Promise<string> =>
+    attempt((socket, inner) => abortable(firstReply(socket, text), inner))
+  const speaksTls = async (): Promise<boolean> =>
+    (await attempt((socket, inner) => startTls(socket, host, ['h2', 'http/1.1'], inner).then(() => 'yes'))) !== ''
+  const speaksH2 = async (): Promise<boolean> => H2_SETTINGS.test(await reply(H2_PREFACE))
+  if (protocol === 'https' && (await speaksTls())) return undefined
+  if (protocol === 'h2c' && (await speaksH2())) return undefined
+  const request = `OPTIONS * HTTP/1.1\r\nHost: ${host}\r\nUser-Agent: ${CHECK_USER_AGENT}\r\nConnection: close\r\n\r\n`
+  const status = /^HTTP\/1\.\d (\d+)/.exec(await reply(request))?.[1]
+  // Many servers for HTTPS answer plain HTTP with 400.
+  if ((status === undefined || status === '400') && protocol !== 'https' && (await speaksTls())) return 'https'
+  if (status !== undefined) return protocol === 'http' ? undefined : 'http'
+  return protocol !== 'h2c' && (await speaksH2()) ? 'h2c' : 'mute'
+}
+
+async function firstReply(socket: Socket, text: string): Promise<string> {
+  return new Promise(resolve => {
+    socket.once('data', (bytes: Buffer) => resolve(bytes.toString('latin1', 0, 20))).once('close', () => resolve(''))
+    socket.write(text, 'latin1')
+  })
 }

@@ -7,7 +7,7 @@ import { parseIp } from '../../../base/ip-address.ts'
 export type OpenSocket = (address: string, port: number) => Socket
 
 /** Waits for a connection, which lasts until it is closed or the signal aborts. */
-export async function connected(socket: Socket, signal: AbortSignal): Promise<Socket> {
+export async function waitForConnect(socket: Socket, signal: AbortSignal): Promise<Socket> {
   const opened = new Promise<Socket>((resolve, reject) => {
     // A socket that is made of a descriptor has no event for this, but a write waits for the connection.
     socket.on('error', reject).write('', error => (error ? reject(error) : resolve(socket)))
@@ -16,7 +16,7 @@ export async function connected(socket: Socket, signal: AbortSignal): Promise<So
 }
 
 /** Accepts any certificate: the caller wants to see it. */
-export async function secured(
+export async function startTls(
   socket: Socket,
   host: string,
   protocols: readonly string[],

@@ -1,14 +1,22 @@
 import type { NetworkTable } from '../../../api/generated/dispatcher.ts'
 import type { TaskResponses } from '../../../api/generated/updates.ts'
+import { recentSeconds, REPORTED_TASKS_MAX, RESPONSES_KEPT_S } from '../../../api/swarm/recent-responses.ts'
 import type { Clock } from '../../../base/clock.ts'
 import type { Logger } from '../../../base/logger.ts'
-import type { ResponseCounter } from './response-counter.ts'
+import type { AccessLogFiles, LogLine, LogPosition } from './proxy/access-log-files.ts'
+import { RETRY_AFTER_CAUSE, type LoggedRequest } from './proxy/access-log.ts'
+import { statusOf, taskAddressOf } from './proxy/read-access-log.ts'
+import type { TaskNames } from './proxy/task-names.ts'
 
 const INTERVAL_MIN_MS = 500
 /** So that the leader gets at most a hundred reports a second. */
 const INTERVAL_PER_NODE_MS = 10
 
-export interface ReportParts {
+/** HAProxy's termination states of a request for which it got no connection, and of its own refusals. */
+const NO_CONNECTION = /^[sS]C/
+const PROXY_RESPONSE = /^[PL]/
+
+interface ReportDeps {
   readonly ingress: {
     /** Undefined while this host serves no routes. */
     readonly table: NetworkTable | undefined
@@ -22,7 +30,7 @@ export interface ReportParts {
 
 /** Tells the leader the responses of the services whose updates it checks. Does nothing while there is none. */
 export async function reportResponses(
-  { ingress, send, clock, logger }: ReportParts,
+  { ingress, send, clock, logger }: ReportDeps,
   signal: AbortSignal,
 ): Promise<never> {
   for (let counter; ;) {
@@ -42,5 +50,90 @@ export async function reportResponses(
       logger.debug('the responses of tasks are not reported', { err })
     }
     await clock.sleep(Math.max(INTERVAL_MIN_MS, nodes.length * INTERVAL_PER_NODE_MS), signal)
+  }
+}
+
+interface TaskCounts {
+  readonly service: string
+  /** By the second since the epoch. */
+  readonly seconds: Map<number, { total: number; errors: number; refused: number }>
+}
+
+/**
+ * Counts the responses of each task in this node's access log. Unlike HAProxy's counters, that has the time before an
+ * update, and outlasts reloads.
+ */
+export class ResponseCounter {
+  readonly #files: Pick<AccessLogFiles, 'after' | 'backwards'>
+  readonly #names: Pick<TaskNames, 'find' | 'servingAt'>
+  readonly #tasks = new Map<string, TaskCounts>()
+  #position: LogPosition | undefined
+
+  constructor(files: Pick<AccessLogFiles, 'after' | 'backwards'>, names: Pick<TaskNames, 'find' | 'servingAt'>) {
+    this.#files = files
+    this.#names = names
+  }
+
+  /** Reads what is new in the log. @returns the last responses of these services' tasks */
+  async read(services: ReadonlySet<string>, nowMs: number): Promise<readonly TaskResponses[]> {
+    const nowS = Math.floor(nowMs / 1000)
+    await this.#catchUp(nowMs - RESPONSES_KEPT_S * 1000)
+    for (const [task, { seconds }] of this.#tasks) {
+      for (const atS of seconds.keys()) if (atS <= nowS - RESPONSES_KEPT_S) seconds.delete(atS)
+      if (seconds.size === 0) this.#tasks.delete(task)
+    }
+    // Of very many tasks, all nodes choose the same ones: by the random ids that their names end with.
+    const idOf = (task: string): string => task.slice(task.lastIndexOf('.'))
+    return [...this.#tasks]
+      .filter(([, { service }]) => services.has(service))
+      .sort(([a], [b]) => (idOf(a) < idOf(b) ? -1 : 1))
+      .slice(0, REPORTED_TASKS_MAX)
+      .map(([task, { seconds }]) => ({
+        task,
+        seconds: recentSeconds([...seconds].map(([atS, counts]) => ({ ...counts, ageS: Math.max(0, nowS - atS) }))),
+      }))
+  }
+
+  async #catchUp(sinceMs: number): Promise<void> {
+    if (this.#position !== undefined) {
+      for await (const { lines, end } of this.#files.after(this.#position)) {
+        this.#count(lines, sinceMs)
+        this.#position = end
+      }
+      return
+    }
+    for await (const { lines, end } of this.#files.backwards()) {
+      this.#position ??= end
+      this.#count(lines, sinceMs)
+      // A file's number is the time at which it began.
+      if (end.file <= sinceMs) return
+    }
+  }
+
+  #count(lines: readonly LogLine[], sinceMs: number): void {
+    for (const line of lines) {
+      if ('dropped' in line || line.at <= sinceMs || statusOf(line) === 0) continue
+      const address = taskAddressOf(line)
+      // The proxy's own 503 has that header too.
+      if (address !== '' && line.cause === RETRY_AFTER_CAUSE) continue
+      const isRefused = line.status >= 500 && (address === '' || NO_CONNECTION.test(line.end))
+      const task = address === '' ? this.#presumedTask(line) : this.#names.find(address, line.at - line.ms)
+      if (task === undefined) continue
+      const counted: TaskCounts = this.#tasks.get(task.name) ?? { service: task.service, seconds: new Map() }
+      const atS = Math.floor(line.at / 1000)
+      const counts = counted.seconds.get(atS) ?? { total: 0, errors: 0, refused: 0 }
+      this.#tasks.set(task.name, counted)
+      counted.seconds.set(atS, counts)
+      counts.total++
+      if (line.status >= 500) counts.errors++
+      if (isRefused) counts.refused++
+    }
+  }
+
+  /** When all tasks refuse, the log names none of them. */
+  #presumedTask({ status, cause, end, route, at, ms }: LoggedRequest): ReturnType<TaskNames['find']> {
+    const service = /^(.+):/.exec(route)?.[1]
+    const isUnserved = status === 503 && cause !== 'auth' && !PROXY_RESPONSE.test(end)
+    return isUnserved && service !== undefined ? this.#names.servingAt(service, at - ms) : undefined
   }
 }

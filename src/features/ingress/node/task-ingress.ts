@@ -1,13 +1,22 @@
+import { Socket } from 'node:net'
+import type { PortProbe } from '../../../../agent/exec/await-ports.ts'
 import type { IngressProxy } from '../../../../agent/exec/ingress-proxy.ts'
+import type { NetnsSockets } from '../../../../agent/kernel/dns-sockets.ts'
+import type { ChallengeZone } from '../../../../agent/network/dns/challenge-answer.ts'
 import { ChallengeServer } from '../../../../agent/network/dns/challenge-server.ts'
+import type { Secret } from '../../../api/generated/objects.ts'
+import { challengeRecordOf, nameServerOf } from '../../../api/swarm/http/certificate-names.ts'
+import type { Clock } from '../../../base/clock.ts'
 import type { AgentDeps } from '../../../daemon/node-feature.ts'
-import { DashboardDoor } from './dashboard-door.ts'
-import { DashboardHop } from './dashboard-hop.ts'
-import { withDnsChallenges } from './dns-challenges.ts'
-import { ingressPlaces } from './ingress-places.ts'
-import { portProbe } from './port-probe.ts'
+import { Deadline } from '../../../daemon/task-access/deadline.ts'
+import { DashboardListener, DashboardTunnel } from './dashboard-tunnel.ts'
+import { ingressPaths, listenersOf } from './local-ingress.ts'
+import { waitForConnect } from './probe-socket.ts'
 import { HttpIngress } from './proxy/http-ingress.ts'
 import { IngressFiles } from './proxy/ingress-files.ts'
+
+/** Long enough for one lost packet. */
+const CONNECT_TIMEOUT_MS = 1_500
 
 /** What the executor needs of the HTTP ingress. */
 export interface TaskIngress extends AsyncDisposable {
@@ -25,18 +34,18 @@ export function createTaskIngress(deps: AgentDeps, managers: () => readonly stri
   const { execRoot } = deps.config()
   const proxy = createHttpIngress(execRoot, deps)
   const challenges = new ChallengeServer({ clock })
-  const hop = new DashboardHop({ dialer, managers, clock, logger })
-  const door = new DashboardDoor({ ...deps, ...ingressPlaces(execRoot), connect: () => hop.connect() })
+  const tunnel = new DashboardTunnel({ dialer, managers, clock, logger })
+  const listener = new DashboardListener({ ...deps, ...ingressPaths(execRoot), connect: () => tunnel.connect() })
   return {
-    proxy: withDnsChallenges(door.observe(deps.ingress.observe(proxy)), challenges),
-    ports: portProbe({ ...deps, ...ingressPlaces(execRoot) }),
+    proxy: withDnsChallenges(listener.observe(deps.ingress.observe(proxy)), challenges),
+    ports: portProbe({ ...deps, ...ingressPaths(execRoot) }),
     describe: () => ({ httpProblem: proxy.problem, httpFaults: [...proxy.faults, ...challenges.faults] }),
     end: () => proxy.end(),
     async [Symbol.asyncDispose]() {
       await proxy[Symbol.asyncDispose]()
       challenges[Symbol.dispose]()
-      door[Symbol.dispose]()
-      await hop[Symbol.asyncDispose]()
+      listener[Symbol.dispose]()
+      await tunnel[Symbol.asyncDispose]()
     },
   }
 }
@@ -46,7 +55,7 @@ export function createHttpIngress(
   execRoot: string,
   { kernel, monitorPath, clock, logger }: Pick<AgentDeps, 'kernel' | 'monitorPath' | 'clock' | 'logger'>,
 ): HttpIngress {
-  const { folder, netnsOf } = ingressPlaces(execRoot)
+  const { folder, netnsOf } = ingressPaths(execRoot)
   return new HttpIngress({
     kernel,
     files: new IngressFiles(folder, kernel.mounts),
@@ -55,4 +64,54 @@ export function createHttpIngress(
     clock,
     logger,
   })
+}
+
+/** An ingress that also serves the DNS-01 challenges in its secrets. They do not wait for HAProxy. */
+function withDnsChallenges(proxy: IngressProxy, server: ChallengeServer): IngressProxy {
+  return {
+    apply: (table, secrets) => {
+      server.serve(zonesOf(secrets.values()))
+      return proxy.apply(table, secrets)
+    },
+    stop: networkId => {
+      if (networkId === undefined) server.serve([])
+      return proxy.stop(networkId)
+    },
+  }
+}
+
+/** A wildcard and its domain share a zone. */
+function zonesOf(secrets: Iterable<Secret>): readonly ChallengeZone[] {
+  const zones = new Map<string, ChallengeZone>()
+  for (const { certificate } of secrets) {
+    if (certificate?.dnsChallenge === undefined) continue
+    const name = challengeRecordOf(certificate.host)
+    const values = [...(zones.get(name)?.values ?? []), certificate.dnsChallenge]
+    zones.set(name, { name, nameServer: nameServerOf(certificate.host), values })
+  }
+  return [...zones.values()]
+}
+
+function portProbe(deps: {
+  readonly sockets: Pick<NetnsSockets, 'connect'>
+  readonly netnsOf: (networkId: string) => string
+  readonly clock: Clock
+}): PortProbe {
+  return {
+    accepts: async (networkId, address, port, signal) => {
+      using deadline = new Deadline(deps.clock, CONNECT_TIMEOUT_MS, signal)
+      try {
+        const fd = deps.sockets.connect(deps.netnsOf(networkId), address, port)
+        await waitForConnect(new Socket({ fd }), deadline.signal)
+        return true
+      } catch (error) {
+        signal.throwIfAborted()
+        return (error as NodeJS.ErrnoException).code === 'ECONNRESET'
+      }
+    },
+    listeners: async pid =>
+      (await listenersOf(pid).catch(() => [])).map(
+        ({ address, port }) => `${address.includes(':') ? `[${address}]` : address}:${port}`,
+      ),
+  }
 }

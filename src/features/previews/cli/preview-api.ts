@@ -1,3 +1,4 @@
+import type { HttpIngress } from '../../ingress/model.ts'
 import { versionNeeded } from '../../../api/swarm/capability.ts'
 import { isWildcard } from '../../../api/swarm/http/certificate-names.ts'
 import { ShoalError } from '../../../base/errors.ts'

@@ -6,7 +6,7 @@ import { after, before, test } from 'node:test'
 import type { WebSocket } from 'ws'
 import type { AuditEntry } from '../../../../src/api/dashboard/access.ts'
 import { DASHBOARD_PORT } from '../../../../src/api/swarm/http/dashboard-route.ts'
-import { ingressPlaces } from '../../../../src/features/ingress/node/ingress-places.ts'
+import { ingressPaths } from '../../../../src/features/ingress/node/local-ingress.ts'
 import { AcmeServer } from '../../../support/acme-server.ts'
 import { launchBrowser, PHONE, Visitor } from '../../../support/browser.ts'
 import { certificatePair } from '../../../support/certificate-pair.ts'
@@ -152,7 +152,7 @@ test('no service gets a path of its name, and neither a task nor a host reaches 
   )
   const id = await lab.ok(1, 'network', 'inspect', '-f', '{{.Id}}', 'ingress')
   const inProxy = async (...command: readonly string[]): Promise<string> => {
-    const netns = ingressPlaces(`${lab.folder}/h${WORKER}/exec`).netnsOf(id)
+    const netns = ingressPaths(`${lab.folder}/h${WORKER}/exec`).netnsOf(id)
     return (await lab.lab('exec', String(WORKER), 'nsenter', `--net=${netns}`, ...command)).stdout
   }
   const addresses = (await inProxy('ip', '-4', '-o', 'addr')).match(/(?<=inet )[\d.]+/g) ?? []

@@ -7,8 +7,8 @@ import { join } from 'node:path'
 import { after, before, test } from 'node:test'
 import { AccessLogFiles } from '../../../../src/features/ingress/node/proxy/access-log-files.ts'
 import { ProxyControl } from '../../../../agent/haproxy/proxy-control.ts'
-import { backendName } from '../../../../src/features/ingress/node/proxy/proxy-servers.ts'
-import { lastRequests, type NodeLogPart } from '../../../../src/features/ingress/node/proxy/read-access-log.ts'
+import { backendName } from '../../../../src/features/ingress/node/proxy/route-groups.ts'
+import { lastRequests, type NodeLogBatch } from '../../../../src/features/ingress/node/proxy/read-access-log.ts'
 import { SystemClock } from '../../../../src/platform/clock/system-clock.ts'
 import { dispose } from '../../../support/dispose.ts'
 import { IngressWorld } from '../../../support/ingress-world.ts'
@@ -44,14 +44,14 @@ async function get(path: string, host = 'a.test'): Promise<string> {
   return (await run('ip', ['netns', 'exec', world.name, ...curl, '127.0.0.1'])).stdout
 }
 
-async function read(target = ''): Promise<readonly NodeLogPart[]> {
+async function read(target = ''): Promise<readonly NodeLogBatch[]> {
   const sources = { files: new AccessLogFiles(world.files), names: { find: () => undefined }, clock: new SystemClock() }
-  const parts: NodeLogPart[] = []
+  const parts: NodeLogBatch[] = []
   for await (const part of lastRequests(sources, { target, statuses: [] }, Infinity)) parts.push(part)
   return parts
 }
 
-async function untilLogged(beginning: string): Promise<NodeLogPart['entries'][number]> {
+async function untilLogged(beginning: string): Promise<NodeLogBatch['entries'][number]> {
   return eventually(`${beginning} in the log`, SOON_MS, async () =>
     (await read()).flatMap(({ entries }) => entries).find(({ Path }) => Path.startsWith(beginning)),
   )

@@ -5,9 +5,8 @@ import { once } from 'node:events'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { test } from 'node:test'
-import { CertificateKeeper } from '../../../../src/features/ingress/manager/certificate-keeper.ts'
-import { secretNamed } from '../../../../src/features/ingress/manager/certificate-secrets.ts'
-import { textOf } from '../../../../src/features/ingress/manager/order-settings.ts'
+import { CertificateManager, makeSecret } from '../../../../src/features/ingress/manager/certificate-manager.ts'
+import { secretText } from '../../../../src/features/ingress/manager/order-certificate.ts'
 import type { ObjectStore } from '../../../../manager/store/object-store.ts'
 import { createTestStore } from '../../../../manager/store/test-store.ts'
 import { make } from '../../../../src/api/codec/codec.ts'
@@ -54,10 +53,10 @@ class Cluster {
     return cluster
   }
 
-  lead(): CertificateKeeper {
+  lead(): CertificateManager {
     const { clock, logger } = this
     const authority = new AcmeAuthority(async () => this.#pebble.root, clock)
-    const keeper = new CertificateKeeper({ store: this.#store, clock, logger, authority, createId: randomUUID })
+    const keeper = new CertificateManager({ store: this.#store, clock, logger, authority, createId: randomUUID })
     keeper.start()
     return keeper
   }
@@ -71,7 +70,7 @@ class Cluster {
   }
 
   async addSecret(name: string, text: string): Promise<void> {
-    await this.#store.update(tx => tx.create('secret', secretNamed(name, name, Buffer.from(text))))
+    await this.#store.update(tx => tx.create('secret', makeSecret(name, name, Buffer.from(text))))
   }
 
   async serve(...hosts: readonly string[]): Promise<void> {
@@ -100,8 +99,8 @@ class Cluster {
 
   /** Waits for a certificate other than this one. */
   async issued(host: string, before = ''): Promise<string> {
-    await this.status(host, () => textOf(this.secretOf(host)) !== before)
-    return textOf(this.secretOf(host))
+    await this.status(host, () => secretText(this.secretOf(host)) !== before)
+    return secretText(this.secretOf(host))
   }
 }
 
@@ -171,7 +170,7 @@ test('a new leader renews in the window that the authority has moved, and names 
   await using _next = cluster.lead()
   clock.dateMs += 6 * HOUR_MS
   await cluster.status('a.test', ({ renewAtMs = 0 }) => renewAtMs >= startMs && renewAtMs <= startMs + HOUR_MS)
-  assert.equal(textOf(cluster.secretOf('a.test')), first)
+  assert.equal(secretText(cluster.secretOf('a.test')), first)
   clock.dateMs = startMs + HOUR_MS
   await cluster.issued('a.test', first)
   // pebble refuses an id that is not of a certificate of this account.

@@ -8,10 +8,9 @@ import { connect, createServer as createTcpServer, type AddressInfo, type Server
 import { after, before, test } from 'node:test'
 import type { IngressBackend } from '../../../../src/features/ingress/node/proxy/ingress-state.ts'
 import { make } from '../../../../src/api/codec/codec.ts'
-import type { IngressAnswer } from '../../../../src/features/ingress/model/ingress-check-json.ts'
-import type { IngressRoute } from '../../../../src/features/ingress/model/ingress-json.ts'
+import type { IngressAnswer, IngressRoute } from '../../../../src/features/ingress/model.ts'
 import { middlewareNames } from '../../../../src/api/swarm/http/route-parts.ts'
-import { answerProblems } from '../../../../src/features/ingress/api/answer-problems.ts'
+import { probeProblems } from '../../../../src/features/ingress/api/probe-problems.ts'
 import { probeRoutes } from '../../../../src/features/ingress/node/probe-routes.ts'
 import { SystemClock } from '../../../../src/platform/clock/system-clock.ts'
 import { certificatePair } from '../../../support/certificate-pair.ts'
@@ -106,7 +105,7 @@ async function check(
     const answer = { ...result, Node: 'h1', URL: url, Service: service }
     const shown = { Host: host, Service: service, Port: route.port, Protocol: route.protocol, State: 'ready' }
     const finding = { route: { ...shown, Middlewares: middlewareNames(route) } as IngressRoute, answer }
-    const problems = answerProblems([finding], { services: [], listeners: new Map() })
+    const problems = probeProblems([finding], { services: [], listeners: new Map() })
     return { ...answer, said: problems.map(({ Message, Remedy }) => `${Message}: ${Remedy}`).join('\n') }
   }
   throw new Error('no result')

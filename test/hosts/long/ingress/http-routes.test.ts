@@ -4,7 +4,7 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
 import { proxyFiles } from '../../../../src/features/ingress/node/proxy/proxy-config.ts'
-import { ProxyTrials } from '../../../../src/features/ingress/node/proxy/proxy-trials.ts'
+import { ConfigValidator } from '../../../../src/features/ingress/node/proxy/config-validator.ts'
 import { certificatePair } from '../../../support/certificate-pair.ts'
 import { dispose } from '../../../support/dispose.ts'
 import { echoService, underIngressLoad } from '../../../support/ingress-load.ts'
@@ -89,7 +89,7 @@ test('beside a certificate that HAProxy refuses, routes go on changing and a kil
   }
   await add('first.test')
   // As if it had passed its trial.
-  const untried = t.mock.method(ProxyTrials.prototype, 'accepted', async (...args: Parameters<typeof proxyFiles>) =>
+  const untried = t.mock.method(ConfigValidator.prototype, 'accepted', async (...args: Parameters<typeof proxyFiles>) =>
     proxyFiles(...args),
   )
   await assert.rejects(add('weak.test', weakChain), { code: 'http-proxy-failed', message: /weak.test.pem/ })

@@ -4,7 +4,7 @@ import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node
 import { tmpdir } from 'node:os'
 import { dirname, join, resolve } from 'node:path'
 import { after, before, test } from 'node:test'
-import type { HttpIngress } from '../../../../src/features/ingress/model/ingress-json.ts'
+import type { HttpIngress } from '../../../../src/features/ingress/model.ts'
 import type { PreviewJson } from '../../../../src/features/previews/model.ts'
 import { AcmeServer } from '../../../support/acme-server.ts'
 import { dispose } from '../../../support/dispose.ts'

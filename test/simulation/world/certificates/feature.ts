@@ -85,7 +85,7 @@ const SETTINGS: Commands = {
 export const CERTIFICATES: WorldFeature<CertificateObserver> = {
   name: 'certificates',
   share: 0.12,
-  covers: ['ingress', 'dashboard-relay'],
+  covers: ['ingress'],
   decorate: (service, { name: stack }, draft) => (draft.dice.chance(0.8) ? withRoute(service, stack, draft) : service),
   actions: [
     oneOf('ingress setting', 8, SETTINGS),

@@ -16,7 +16,7 @@ export interface LogPosition {
   readonly offset: number
 }
 
-export interface LogPart {
+export interface LogChunk {
   /** Oldest first. */
   readonly lines: readonly LogLine[]
   readonly end: LogPosition
@@ -34,12 +34,12 @@ export class AccessLogFiles {
   }
 
   /** Each file as one part, the newest first. */
-  async *backwards(): AsyncIterable<LogPart> {
+  async *backwards(): AsyncIterable<LogChunk> {
     for (const file of this.#numbers().reverse()) yield this.#read({ file, offset: 0 })
   }
 
   /** What was written after a position. `hasGap`: the position's file has been removed, and lines with it. */
-  async *after(position: LogPosition): AsyncIterable<LogPart & { readonly hasGap: boolean }> {
+  async *after(position: LogPosition): AsyncIterable<LogChunk & { readonly hasGap: boolean }> {
     const numbers = this.#numbers().filter(file => file >= position.file)
     for (const [at, file] of numbers.entries()) {
       const part = this.#read(file === position.file ? position : { file, offset: 0 })
@@ -54,7 +54,7 @@ export class AccessLogFiles {
       .sort((a, b) => a - b)
   }
 
-  #read({ file, offset }: LogPosition): LogPart {
+  #read({ file, offset }: LogPosition): LogChunk {
     const bytes = unlessMissing(() => readFrom(join(this.#folder, `access.${file}.jsonl`), offset)) ?? Buffer.alloc(0)
     const length = bytes.lastIndexOf('\n') + 1
     const lines = bytes.toString('utf8', 0, length).split('\n').flatMap(parseLine)

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { IngressState } from './ingress-state.ts'
 import { forwardAuthRules } from './forward-auth.ts'
-import { SharedParts } from './shared-parts.ts'
+import type { IngressState } from './ingress-state.ts'
+import { SharedConfig } from './rule-helpers.ts'
 
 const STATE: IngressState = {
   backends: [
@@ -41,12 +41,12 @@ const STATE: IngressState = {
 
 /** Protocol, address and port of what is asked. */
 function asked(address: string, serviceName: string): string {
-  const parts = new SharedParts('/x')
+  const shared = new SharedConfig('/x')
   forwardAuthRules(
     { address, responseHeaders: [] },
-    { serviceName, state: STATE, parts, number: 1, path: 'path', bufferBytes: 1 },
+    { serviceName, state: STATE, shared, number: 1, path: 'path', bufferBytes: 1 },
   )
-  const [{ protocol = '', members: [{ port = 0, addresses = [] } = {}] = [] } = {}] = [...parts.deciders.values()]
+  const [{ protocol = '', members: [{ port = 0, addresses = [] } = {}] = [] } = {}] = [...shared.authBackends.values()]
   return `${protocol} ${addresses.join()} ${port}`
 }
 

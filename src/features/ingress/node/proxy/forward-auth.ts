@@ -1,22 +1,31 @@
-import { AUTH_SILENT } from '../../model/ingress-check-json.ts'
 import type { HttpRoute } from '../../../../api/swarm/http/http-route.ts'
 import type { ForwardAuth } from '../../../../api/swarm/http/http-step.ts'
 import { ShoalError } from '../../../../base/errors.ts'
 import { parseIp } from '../../../../base/ip-address.ts'
-import { answer, RETRY_LATER } from './answers.ts'
+import { AUTH_UNAVAILABLE_TEXT } from '../../model.ts'
 import type { IngressBackend, IngressState } from './ingress-state.ts'
-import { search } from './pattern-rules.ts'
-import type { ServerMember } from './proxy-servers.ts'
 import { HEADER_LINES_MAX } from './proxy-settings.ts'
 import { escapedPattern, quoted } from './quote.ts'
-import { NO_REUSE, shortDigest, type Decider, type SharedParts } from './shared-parts.ts'
-import { isSet, type ResponseRule, type StepContext, type StepRules } from './step-rules.ts'
+import { boundedRegex } from './rewrite-rules.ts'
+import type { ServerMember } from './route-groups.ts'
+import {
+  isSet,
+  NO_REUSE,
+  respondWith,
+  RETRY_LATER,
+  shortDigest,
+  type AuthBackend,
+  type ResponseRule,
+  type SharedConfig,
+  type StepContext,
+  type StepRules,
+} from './rule-helpers.ts'
 
-const ANSWER_LIMIT = '30s'
+const AUTH_TIMEOUT = '30s'
 /** Header lines that Lua's client and the decider's section add to a question. */
 const ADDED_LINES = 16
-const METHOD = 'x-shoal-method'
-const UNDECIDED = '!{ var(txn.passed) -m str yes }'
+const METHOD_HEADER = 'x-shoal-method'
+const NOT_AUTHORIZED = '!{ var(txn.passed) -m str yes }'
 
 /**
  * Asks a service about each request, as Traefik does: an answer from 200 to 299 lets it pass, any other goes to the
@@ -24,18 +33,18 @@ const UNDECIDED = '!{ var(txn.passed) -m str yes }'
  * @throws `http-decider-unknown`
  */
 export function forwardAuthRules(auth: ForwardAuth, context: StepContext): StepRules {
-  const { serviceName, state, parts, number } = context
+  const { serviceName, state, shared, number } = context
   const url = new URL(auth.address)
-  const decider = findDecider(url, serviceName, state)
-  parts.deciders.set(decider.name, decider)
+  const authBackend = findAuthBackend(url, serviceName, state)
+  shared.authBackends.set(authBackend.name, authBackend)
   const target = `http://${url.host}${url.pathname}${url.search}`
   const options = optionsOf(auth, context)
   return {
     request: [
       'http-request set-var(txn.passed) str(no)',
-      `http-request lua.ask_decider ${parts.socket(decider.name)} ${quoted(target)} ${quoted(options)}`,
-      `http-request set-var(txn.cause) str(auth) if ${UNDECIDED}`,
-      ...answer(503, `${AUTH_SILENT} Try again in a few seconds.`, UNDECIDED, RETRY_LATER),
+      `http-request lua.ask_decider ${shared.socket(authBackend.name)} ${quoted(target)} ${quoted(options)}`,
+      `http-request set-var(txn.cause) str(auth) if ${NOT_AUTHORIZED}`,
+      ...respondWith(503, `${AUTH_UNAVAILABLE_TEXT} Try again in a few seconds.`, NOT_AUTHORIZED, RETRY_LATER),
     ],
     response: (auth.cookies ?? []).flatMap((name, at) => cookieRules(name, `txn.cookie${number}_${at + 1}`)),
   }
@@ -52,7 +61,7 @@ function optionsOf(auth: ForwardAuth, { number, bufferBytes }: StepContext): str
     forwarded: auth.forwarded,
     method: auth.keepsMethod,
     passed: auth.responseHeaders.join(',').toLowerCase(),
-    pattern: auth.responsePattern === undefined ? undefined : search(auth.responsePattern),
+    pattern: auth.responsePattern === undefined ? undefined : boundedRegex(auth.responsePattern),
     cookies: auth.cookies?.join(','),
     base: auth.resolvesLocation === true ? origin + pathname : undefined,
     signin: auth.signInUrl,
@@ -72,37 +81,37 @@ function cookieRules(name: string, variable: string): readonly ResponseRule[] {
 }
 
 /** The sections through which the proxy asks: they know the tasks, and go on to the next when one is away. */
-export function deciderSection({ name }: Decider, parts: SharedParts, threads: string): readonly string[] {
+export function authBackendSection({ name }: AuthBackend, shared: SharedConfig, threads: string): readonly string[] {
   return [
     `listen ${name}`,
-    `bind ${parts.socket(name)} ${threads}`,
+    `bind ${shared.socket(name)} ${threads}`,
     'no log',
     NO_REUSE,
-    `timeout server ${ANSWER_LIMIT}`,
+    `timeout server ${AUTH_TIMEOUT}`,
     'http-request set-var(txn.sni) req.hdr(host),host_only',
     // Lua's client has only some methods.
-    `http-request set-method %[req.hdr(${METHOD})] if { req.hdr(${METHOD}) -m found }`,
-    `http-request del-header ${METHOD}`,
+    `http-request set-method %[req.hdr(${METHOD_HEADER})] if { req.hdr(${METHOD_HEADER}) -m found }`,
+    `http-request del-header ${METHOD_HEADER}`,
     // Tells the service's own errors from those of the proxy, to which this rule does not apply.
     'http-response set-header x-shoal-decided 1 if { status ge 500 }',
   ]
 }
 
-function findDecider(url: URL, serviceName: string, state: IngressState): Decider {
+function findAuthBackend(url: URL, serviceName: string, state: IngressState): AuthBackend {
   const protocol = url.protocol === 'https:' ? 'https' : 'http'
   const port = Number(url.port || (protocol === 'https' ? 443 : 80))
   const host = url.hostname.replace(/^\[|\]$/g, '')
   const name = `decider-${shortDigest(`${protocol} ${host} ${port} ${serviceName}`)}`
-  if (port === 0) throw unknownDecider(`nothing listens on port 0 of ${host}`)
+  if (port === 0) throw unknownAuthService(`nothing listens on port 0 of ${host}`)
   if (parseIp(host) !== undefined) return { name, protocol, members: [{ port, addresses: [host] }] }
   const addresses = findService(host, serviceName, state)
   if (addresses !== undefined) return { name, protocol, members: [{ port, addresses }] }
-  const own = findRoute(host, url.pathname, state)
-  if (own !== undefined) return { name, ...routeOf(own.route, own.addresses) }
-  throw unknownDecider(`no service with a route or a published port is called ${host}`)
+  const backend = findRoute(host, url.pathname, state)
+  if (backend !== undefined) return { name, ...routeOf(backend.route, backend.addresses) }
+  throw unknownAuthService(`no service with a route or a published port is called ${host}`)
 }
 
-function unknownDecider(text: string): Error {
+function unknownAuthService(text: string): Error {
   return new ShoalError('failed-precondition', 'http-decider-unknown', `${text}, which is to decide about requests`)
 }
 

@@ -1,22 +1,35 @@
+import { isWildcard } from '../../../../api/swarm/http/certificate-names.ts'
+import { TIMEOUT_MAX_MS } from '../../../../api/swarm/http/own-transport.ts'
 import { limitsOrDefaults } from '../../../../api/swarm/http/proxy-limits.ts'
-import { CLIENT, LOG_REQUESTS } from './access-log.ts'
-import { challengeRules } from './acme-challenge.ts'
-import { answer, DETECT_BROWSER, TYPE_OF_ANSWER } from './answers.ts'
-import { expectProxyProtocol, trustForwardedHeaders } from './client-address.ts'
+import { CLIENT_IP, LOG_REQUESTS } from './access-log.ts'
 import type { IngressState } from './ingress-state.ts'
-import { NAME_ROUTE } from './relay.ts'
-import { routeByPath } from './request-path.ts'
-import { REFUSE_MALFORMED } from './request-syntax.ts'
-import { lookUp, PLAIN_ANSWERS } from './route-maps.ts'
-import type { SharedParts } from './shared-parts.ts'
-import { handOver, successorBackends, useSuccessor } from './successor.ts'
-import { HTTPS_SOCKET, tlsAlpnStage } from './tls-alpn.ts'
+import { REFUSE_MALFORMED, routeByPath } from './normalize-request.ts'
+import { lookUp, PLAIN_HTTP_RESPONSES } from './route-maps.ts'
+import {
+  DETECT_BROWSER,
+  joinLines,
+  NO_REUSE,
+  respondWith,
+  SET_ERROR_CONTENT_TYPE,
+  type SharedConfig,
+} from './rule-helpers.ts'
+import { PASS_ROUTE_TO_RELAY } from './transport-rules.ts'
 
 /** Descriptors of the listening sockets that the keeper passes (agent/monitor/listen.c). */
 const HTTP_FD = 3
 const HTTPS_FD = 4
 /** For load balancers, which ask by a node's address. */
 const HEALTH_PATH = '/.well-known/shoal-health'
+
+/** Trusted proxies in a row through which the client is still found. */
+const TRUSTED_HOPS_MAX = 3
+
+/** Who answers the HTTP-01 challenges of a host: `ingress` or `task`. */
+const ACME_MAP = 'acme.map'
+
+const ACME_ALPN_PROTOCOL = 'acme-tls/1'
+/** Socket of the frontend for HTTPS while the TCP stage has port 443. */
+const HTTPS_SOCKET = 'https'
 
 export interface FrontendPaths {
   readonly folder: string
@@ -31,7 +44,7 @@ export interface FrontendPaths {
 export function frontends(
   state: IngressState,
   { folder, listen }: FrontendPaths,
-  parts: SharedParts,
+  shared: SharedConfig,
   { threads, defaults }: { readonly threads: string; readonly defaults: readonly string[] },
 ): readonly string[] {
   const { tlsAlpn } = state
@@ -41,36 +54,36 @@ export function frontends(
   const listener = (address: string, options = ''): readonly string[] => [
     // Else the namespace's short limit for lost tasks would apply to clients.
     `bind ${address} ${threads} tcp-ut ${limitsOrDefaults(state.limits).clientTimeoutMs}ms ${options}`,
-    ...expectProxyProtocol(state, parts),
+    ...expectProxyProtocol(state, shared),
   ]
   const https = listen?.https ?? `fd@${HTTPS_FD}`
   const sections = [
     'frontend http',
     ...listener(listen?.http ?? `fd@${HTTP_FD}`),
-    ...handOver('http', parts, threads),
+    ...handOver('http', shared, threads),
     ...REFUSE_MALFORMED,
-    ...trustForwardedHeaders(state, parts),
-    ...challengeRules(state, parts),
+    ...trustForwardedHeaders(state, shared),
+    ...challengeRules(state, shared),
     ...forwardingHeaders('http', 80),
     ...findBackend(folder, 'http', state),
-    ...PLAIN_ANSWERS,
+    ...PLAIN_HTTP_RESPONSES,
     ...useBackend('http'),
     'frontend https',
     ...(tlsAlpn
-      ? [`bind ${parts.socket(HTTPS_SOCKET)} ${threads} accept-proxy ${certificates}`]
+      ? [`bind ${shared.socket(HTTPS_SOCKET)} ${threads} accept-proxy ${certificates}`]
       : listener(https, certificates)),
-    ...handOver('https', parts, threads),
+    ...handOver('https', shared, threads),
     ...REFUSE_MALFORMED,
-    ...trustForwardedHeaders(state, parts),
+    ...trustForwardedHeaders(state, shared),
     ...forwardingHeaders('https', 443),
     ...findBackend(folder, 'https', state),
     ...useBackend('https'),
   ].map(line => (/^(?:frontend| )/.test(line) ? line : `  ${line}`))
   return [
-    ...(tlsAlpn ? tlsAlpnStage(listener(https), parts, threads) : []),
+    ...(tlsAlpn ? tlsAlpnStage(listener(https), shared, threads) : []),
     ...defaults,
     ...sections,
-    ...successorBackends(parts),
+    ...successorBackends(shared),
   ]
 }
 
@@ -111,8 +124,8 @@ function forwardingHeaders(protocol: 'http' | 'https', port: number): readonly s
     // It names headers that a next proxy would remove: those of this one, too.
     'http-request del-header connection if !{ req.hdr(upgrade) -m found }',
     'http-request set-header Connection Upgrade if { req.hdr(upgrade) -m found }',
-    `http-request set-header X-Forwarded-For %[${CLIENT}]`,
-    `http-request set-header X-Real-Ip %[${CLIENT}]`,
+    `http-request set-header X-Forwarded-For %[${CLIENT_IP}]`,
+    `http-request set-header X-Real-Ip %[${CLIENT_IP}]`,
     `http-request set-var(txn.scheme) str(${protocol})`,
     'http-request set-var(txn.scheme) str(https) if { var(txn.tls) -m found }',
     'http-request set-header X-Forwarded-Proto %[var(txn.scheme)]',
@@ -127,12 +140,130 @@ function useBackend(protocol: 'http' | 'https'): readonly string[] {
   return [
     `http-request set-log-level silent if ${isUnknown} { path ${HEALTH_PATH} }`,
     `http-request return status 200 content-type text/plain string "ok\\n" if ${isUnknown} { path ${HEALTH_PATH} }`,
-    ...answer(404, 'No service has this address.', isUnknown),
-    ...TYPE_OF_ANSWER,
+    ...respondWith(404, 'No service has this address.', isUnknown),
+    ...SET_ERROR_CONTENT_TYPE,
     // It describes the connection to the task, not the client's.
     'http-after-response del-header keep-alive',
-    NAME_ROUTE,
+    PASS_ROUTE_TO_RELAY,
     useSuccessor(protocol),
     'use_backend %[var(txn.to)]',
   ]
+}
+
+/** Rule for a public listener: connections of these load balancers begin with a PROXY protocol header. */
+function expectProxyProtocol({ proxyProtocol }: IngressState, shared: SharedConfig): readonly string[] {
+  if (proxyProtocol.length === 0) return []
+  return [`tcp-request connection expect-proxy layer4 if { ${CLIENT_IP} -f ${shared.list('proxy', proxyProtocol)} }`]
+}
+
+/**
+ * Rules that take the client's address from X-Forwarded-For of trusted proxies, and set `txn.trusted`, and
+ * `txn.tls` if the client used HTTPS there. The header is read from the right, since clients can forge its beginning.
+ */
+function trustForwardedHeaders({ trustedProxies }: IngressState, shared: SharedConfig): readonly string[] {
+  if (trustedProxies.length === 0) return []
+  const isTrusted = `{ ${CLIENT_IP} -f ${shared.list('trusted', trustedProxies)} }`
+  return [
+    `http-request set-var(txn.trusted) bool(true) if ${isTrusted}`,
+    `http-request set-var(txn.tls) bool(true) if ${isTrusted} { req.hdr(x-forwarded-proto,-1) -m str -i https }`,
+    ...Array.from({ length: TRUSTED_HOPS_MAX }, (_, hop) => {
+      const address = `req.hdr_ip(x-forwarded-for,-${hop + 1})`
+      return `http-request set-src ${address} if ${isTrusted} { ${address} -m found }`
+    }),
+  ]
+}
+
+/**
+ * Any node answers for any order: the answer to an HTTP-01 challenge only depends on the key of the account. Tasks
+ * that order their own certificates, such as mail servers, get the challenges of hosts without `tls=auto`. For unknown
+ * hosts the ingress answers, since an order may be faster than the node's table.
+ */
+function challengeRules(
+  { acmeThumbprint: thumbprint, backends }: IngressState,
+  shared: SharedConfig,
+): readonly string[] {
+  if (thumbprint === '') return []
+  const owners = new Map<string, string>()
+  for (const { host, tls } of backends.map(({ route }) => route))
+    if (tls === 'auto' && !isWildcard(host)) owners.set(host, 'ingress')
+    else if (!owners.has(host)) owners.set(host, 'task')
+  shared.files.set(ACME_MAP, joinLines([...owners].map(entry => entry.join(' ')).sort()))
+  const answer = `'%[path,field(4,/)].${thumbprint}'`
+  const isChallenge = String.raw`{ path -m reg '^/\.well-known/acme-challenge/[A-Za-z0-9_-]+$' }`
+  const isOfTask = '{ var(req.acme) -m str task }'
+  const host = 'req.hdr(host),host_only,lower,rtrim(.)'
+  const owner = `map_str(${shared.folder}/${ACME_MAP})`
+  return [
+    `http-request set-var(req.acme) ${host},regsub(^[^.]+,*),${owner} if ${isChallenge}`,
+    `http-request set-var(req.acme) ${host},${owner} if ${isChallenge}`,
+    `http-request return status 200 content-type text/plain lf-string ${answer} if ${isChallenge} !${isOfTask}`,
+  ]
+}
+
+/**
+ * A TCP stage on port 443 that sends ACME's TLS-ALPN-01 validation (RFC 8737) to its own certificates, and all other
+ * connections to the frontend for HTTPS. HAProxy 2.6 cannot choose a certificate by ALPN.
+ * @param listener lines that bind port 443
+ */
+function tlsAlpnStage(listener: readonly string[], shared: SharedConfig, threads: string): readonly string[] {
+  const challenges = `ssl strict-sni crt-list ${shared.folder}/challenges.list alpn ${ACME_ALPN_PROTOCOL}`
+  return [
+    'defaults',
+    '  mode tcp',
+    '  timeout connect 1s',
+    // Shorter limits are those of the frontend behind it.
+    '  timeout client 24h',
+    '  timeout server 24h',
+    '  timeout client-fin 60s',
+    'frontend tls',
+    ...listener.map(line => `  ${line}`),
+    '  tcp-request inspect-delay 10s',
+    '  tcp-request content accept if { req.ssl_hello_type 1 }',
+    `  use_backend to-challenges if { req.ssl_alpn -m str ${ACME_ALPN_PROTOCOL} }`,
+    '  default_backend to-https',
+    'backend to-https',
+    `  server https ${shared.socket(HTTPS_SOCKET)} send-proxy-v2`,
+    'backend to-challenges',
+    `  server challenges ${shared.socket('challenges')}`,
+    'frontend challenges',
+    `  bind ${shared.socket('challenges')} ${threads} ${challenges}`,
+    '  timeout client 10s',
+  ]
+}
+
+type Frontend = 'http' | 'https'
+const FRONTENDS: readonly Frontend[] = ['http', 'https']
+const IS_HANDED_OVER = '{ var(txn.successor) -m found }'
+
+/**
+ * The first lines of a frontend. After a reload the old process still has its idle connections, but only the old tasks
+ * and guards. So it hands their next request to the newest process, unchanged.
+ */
+function handOver(frontend: Frontend, shared: SharedConfig, threads: string): readonly string[] {
+  return [
+    `bind ${shared.socket(`successor-${frontend}`)} ${threads} accept-proxy`,
+    'http-request set-var(txn.successor) bool(true) if { stopping }',
+    `http-request set-log-level silent if ${IS_HANDED_OVER}`,
+    `http-request allow if ${IS_HANDED_OVER}`,
+  ]
+}
+
+/** Goes before the frontend's other `use_backend` rules. */
+function useSuccessor(frontend: Frontend): string {
+  return `use_backend successor-${frontend}-%[fc_http_major] if ${IS_HANDED_OVER}`
+}
+
+/** One for each frontend and version of HTTP. The newest process applies the timeouts. */
+function successorBackends(shared: SharedConfig): readonly string[] {
+  return FRONTENDS.flatMap(frontend =>
+    [1, 2].flatMap(version => [
+      `backend successor-${frontend}-${version}`,
+      `  ${NO_REUSE}`,
+      '  retry-on conn-failure',
+      `  timeout server ${TIMEOUT_MAX_MS}ms`,
+      `  timeout tunnel ${TIMEOUT_MAX_MS}ms`,
+      `  server newest ${shared.socket(`successor-${frontend}`)} send-proxy-v2 pool-max-conn 0` +
+        (version === 2 ? ' proto h2 ws h1' : ''),
+    ]),
+  )
 }

@@ -1,8 +1,7 @@
 import type { Cors, StepOf } from '../../../../api/swarm/http/http-step.ts'
-import { answer } from './answers.ts'
-import { search } from './pattern-rules.ts'
 import { quoted, quotedFormat, removeHeader } from './quote.ts'
-import { isSet, type ResponseRule, type StepContext, type StepRules } from './step-rules.ts'
+import { boundedRegex } from './rewrite-rules.ts'
+import { isSet, respondWith, type ResponseRule, type StepContext, type StepRules } from './rule-helpers.ts'
 
 export function requestHeaderRules({ headers }: StepOf<'requestHeaders'>): readonly string[] {
   return Object.entries(headers).flatMap(([name, value]) => [
@@ -31,22 +30,26 @@ export function responseHeaderRules({ headers, secureIf }: StepOf<'responseHeade
 /** The status is Traefik's. */
 export function allowedHostRules(
   { hosts, headers }: StepOf<'allowedHosts'>,
-  { parts }: StepContext,
+  { shared }: StepContext,
 ): readonly string[] {
   return [
     'http-request set-var(txn.subject) req.fhdr(host)',
     ...headers
       .toReversed()
       .map(name => `http-request set-var(txn.subject) req.fhdr(${name},1) if { req.fhdr(${name},1) -m len gt 0 }`),
-    ...answer(500, 'This host is not allowed.', `!{ var(txn.subject) -m str -i -f ${parts.list('hosts', hosts)} }`),
+    ...respondWith(
+      500,
+      'This host is not allowed.',
+      `!{ var(txn.subject) -m str -i -f ${shared.list('hosts', hosts)} }`,
+    ),
   ]
 }
 
 /** The task is chosen after all rules, so the host is the address of one of them, from the relay's map. */
-export function taskHostRules({ parts }: StepContext): readonly string[] {
+export function taskHostRules({ shared }: StepContext): readonly string[] {
   const [address, port] = [1, 2].map(field => `%[var(txn.task),field(${field},/)]`)
   return [
-    `http-request set-var(txn.task) be_name,map_str(${parts.folder}/relay.map)`,
+    `http-request set-var(txn.task) be_name,map_str(${shared.folder}/relay.map)`,
     `http-request set-header Host ${address}:${port} if ${isSet('txn.task')}`,
     `http-request set-header Host [${address}]:${port} if { var(txn.task) -m sub : }`,
   ]
@@ -89,11 +92,11 @@ export function corsRules(cors: Cors, context: StepContext): StepRules {
 }
 
 /** Sets the variable to the value of `Access-Control-Allow-Origin`, if there is to be one. */
-function originRules(cors: Cors, variable: string, { parts }: StepContext): readonly string[] {
+function originRules(cors: Cors, variable: string, { shared }: StepContext): readonly string[] {
   const origin = 'req.fhdr(origin,1)'
   const tests = [
-    ...(cors.origins.length === 0 ? [] : [`-m str -f ${parts.list('origins', cors.origins)}`]),
-    ...cors.originPatterns.map(pattern => `-m reg ${quoted(search(pattern))}`),
+    ...(cors.origins.length === 0 ? [] : [`-m str -f ${shared.list('origins', cors.origins)}`]),
+    ...cors.originPatterns.map(pattern => `-m reg ${quoted(boundedRegex(pattern))}`),
   ]
   return [
     ...(cors.anyOrigin ? [`http-request set-var(${variable}) ${cors.credentials ? origin : 'str(*)'}`] : []),

@@ -1,34 +1,34 @@
+import { ProxyControl, serverCommands, type ProxyServer } from '../../../../../agent/haproxy/proxy-control.ts'
+import type { Kernel } from '../../../../../agent/kernel/kernel.ts'
 import type { NetworkTable } from '../../../../api/generated/dispatcher.ts'
 import type { Secret } from '../../../../api/generated/objects.ts'
-import type { Clock } from '../../../../base/clock.ts'
-import { messageOf } from '../../../../base/errors.ts'
-import type { Logger } from '../../../../base/logger.ts'
 import { Mutex } from '../../../../base/async/mutex.ts'
 import { poll } from '../../../../base/async/poll.ts'
 import { TaskGroup } from '../../../../base/async/task-group.ts'
-import type { Kernel } from '../../../../../agent/kernel/kernel.ts'
+import type { Clock } from '../../../../base/clock.ts'
+import { messageOf } from '../../../../base/errors.ts'
+import type { Logger } from '../../../../base/logger.ts'
+import { ConfigValidator, proxyFailed, summarizeAlerts } from './config-validator.ts'
 import type { IngressFiles } from './ingress-files.ts'
 import { IngressCache, ingressState, type IngressState } from './ingress-state.ts'
-import { liveCommands } from './live-changes.ts'
-import { ProxyControl, serverCommands, type ProxyServer } from '../../../../../agent/haproxy/proxy-control.ts'
-import { ProxyKeeper } from './proxy-keeper.ts'
-import { proxyFailed, ProxyTrials, reasonIn } from './proxy-trials.ts'
-import { ProxyUpdates } from './proxy-updates.ts'
+import { ProxySupervisor } from './proxy-supervisor.ts'
+import { runtimeCommands } from './runtime-updates.ts'
+import { UpgradeWatcher } from './upgrade-watcher.ts'
 
-const START_LIMIT_MS = 20_000
+const START_TIMEOUT_MS = 20_000
 const POLL_MS = 10
 /** Poll interval for HAProxy's supervisor. HAProxy keeps serving if it dies. */
 const WATCH_MS = 1_000
 /** Minimum interval between reloads: each leaves a process until its last connection ends. */
-const RELOAD_MS = 1_000
+const RELOAD_INTERVAL_MIN_MS = 1_000
 /** Commands of one connection: HAProxy reads a line of at most 16 KiB. */
 const COMMANDS_MAX = 50
-const PROBLEM_MAX = 500
+const PROBLEM_LENGTH_MAX = 500
 const LOG_LINES = 8
 /** Servers that the proxy has, by backend: a restarted daemon keeps their places. */
-const SERVERS = 'servers.json'
+const SERVERS_FILE = 'servers.json'
 /** Exists while the proxy may lack what its files have: the next change then reloads it. */
-const UNFINISHED = 'unfinished'
+const DIRTY_MARKER_FILE = 'unfinished'
 
 type Servers = readonly (readonly [backend: string, servers: readonly ProxyServer[]])[]
 
@@ -49,14 +49,14 @@ export interface HttpIngressOptions {
 export class HttpIngress implements AsyncDisposable {
   readonly #options: HttpIngressOptions
   readonly #control: ProxyControl
-  readonly #keeper: ProxyKeeper
-  readonly #trials: ProxyTrials
-  readonly #updates: ProxyUpdates
+  readonly #supervisor: ProxySupervisor
+  readonly #validator: ConfigValidator
+  readonly #upgrades: UpgradeWatcher
   readonly #cache = new IngressCache()
-  readonly #turns = new Mutex()
+  readonly #mutex = new Mutex()
   readonly #group: TaskGroup
   #isWatched = false
-  #isEnding = false
+  #isShuttingDown = false
   #servers: Servers
   /** What the proxy and its files have; undefined after a failure, and until a restarted daemon has its table. */
   #served: { readonly state: IngressState; readonly digest: string } | undefined
@@ -68,10 +68,10 @@ export class HttpIngress implements AsyncDisposable {
     const { kernel, files, monitorPath, clock, logger } = options
     this.#options = options
     this.#control = new ProxyControl(kernel.processes, files.path('control.sock'))
-    this.#keeper = new ProxyKeeper({ processes: kernel.processes, files, monitorPath, clock })
-    this.#trials = new ProxyTrials(kernel.processes, files)
-    this.#updates = new ProxyUpdates({ processes: kernel.processes, control: this.#control, files, clock, logger })
-    this.#servers = (files.read(SERVERS) as Servers | undefined) ?? []
+    this.#supervisor = new ProxySupervisor({ processes: kernel.processes, files, monitorPath, clock })
+    this.#validator = new ConfigValidator(kernel.processes, files)
+    this.#upgrades = new UpgradeWatcher({ processes: kernel.processes, control: this.#control, files, clock, logger })
+    this.#servers = (files.read(SERVERS_FILE) as Servers | undefined) ?? []
     this.#group = new TaskGroup(logger)
     this.#watch()
   }
@@ -83,7 +83,7 @@ export class HttpIngress implements AsyncDisposable {
 
   /** Single routes that are not served and an update of HAProxy that is not used, each with its cause. */
   get faults(): readonly string[] {
-    return [...this.#faults, ...(this.#keeper.netns === undefined ? [] : this.#updates.faults)]
+    return [...this.#faults, ...(this.#supervisor.netns === undefined ? [] : this.#upgrades.faults)]
   }
 
   /**
@@ -91,9 +91,9 @@ export class HttpIngress implements AsyncDisposable {
    * @throws `http-proxy-missing`, `http-proxy-failed`
    */
   async apply(table: NetworkTable, secrets: ReadonlyMap<string, Secret>): Promise<void> {
-    if (this.#isEnding) return
+    if (this.#isShuttingDown) return
     try {
-      await this.#turns.run(() => this.#serve(table, secrets))
+      await this.#mutex.run(() => this.#serve(table, secrets))
       this.#problem = undefined
     } catch (error) {
       this.#problem = problemOf(error)
@@ -106,14 +106,14 @@ export class HttpIngress implements AsyncDisposable {
    * @param networkId only if it runs in this network
    */
   async stop(networkId?: string): Promise<void> {
-    await this.#turns.run(async () => {
-      if (networkId === undefined || this.#keeper.netns === this.#options.netnsOf(networkId)) await this.#stop()
+    await this.#mutex.run(async () => {
+      if (networkId === undefined || this.#supervisor.netns === this.#options.netnsOf(networkId)) await this.#stop()
     })
   }
 
   /** Ends the proxy for good, before a shutdown. */
   async end(): Promise<void> {
-    this.#isEnding = true
+    this.#isShuttingDown = true
     await this.stop()
   }
 
@@ -127,15 +127,15 @@ export class HttpIngress implements AsyncDisposable {
     const netns = netnsOf(table.networkId)
     this.#served = undefined
     const state = ingressState(table, secrets, this.#cache)
-    if (this.#keeper.netns !== undefined && this.#keeper.netns !== netns) await this.#stop()
-    await this.#keeper.retireOutdated()
+    if (this.#supervisor.netns !== undefined && this.#supervisor.netns !== netns) await this.#stop()
+    await this.#supervisor.killOutdated()
     const before = new Map(this.#servers)
     const paths = { folder: files.folder, controlSocket: this.#control.path }
-    const next = await this.#trials.accepted(state, paths, before)
-    this.#report(next.faults)
+    const next = await this.#validator.accepted(state, paths, before)
+    this.#reportFaults(next.faults)
     const { digest } = next
-    const present = files.has(UNFINISHED) ? undefined : await this.#control.description()
-    await files.write({ [UNFINISHED]: 'x' })
+    const present = files.has(DIRTY_MARKER_FILE) ? undefined : await this.#control.description()
+    await files.write({ [DIRTY_MARKER_FILE]: 'x' })
     const changed = await files.write(withDescription(next.files, digest))
     const load = async (served: string | undefined): Promise<void> => {
       try {
@@ -143,32 +143,32 @@ export class HttpIngress implements AsyncDisposable {
       } catch (error) {
         // A proxy that ends must find files that it can start with.
         await files.restore(changed)
-        this.#trials.distrust()
+        this.#validator.requireFullValidation()
         throw error
       }
     }
-    if (present !== digest || !this.#keeper.isRunning()) await load(present)
+    if (present !== digest || !this.#supervisor.isRunning()) await load(present)
     if (present === digest) {
-      await this.#change(before, next.servers)
+      await this.#updateServers(before, next.servers)
       try {
-        await this.#control.runEach(liveCommands(files.folder, changed, next.files))
+        await this.#control.runEach(runtimeCommands(files.folder, changed, next.files))
       } catch (err) {
         this.#options.logger.info('HAProxy needs a reload for a change', { reason: messageOf(err) })
         await load(undefined)
       }
     }
     this.#servers = [...next.servers]
-    await files.write({ [SERVERS]: JSON.stringify(this.#servers) })
-    await files.removeOne(UNFINISHED)
+    await files.write({ [SERVERS_FILE]: JSON.stringify(this.#servers) })
+    await files.removeOne(DIRTY_MARKER_FILE)
     this.#served = { state, digest }
   }
 
   /** Reloads an updated HAProxy, if that takes all that the running one serves. */
-  async #takeUpdate(): Promise<void> {
-    const [served, netns] = [this.#served, this.#keeper.netns]
+  async #applyUpgrade(): Promise<void> {
+    const [served, netns] = [this.#served, this.#supervisor.netns]
     if (served === undefined || netns === undefined) return
-    await this.#updates.tend(async () => {
-      await this.#trials.recheck(served.state)
+    await this.#upgrades.poll(async () => {
+      await this.#validator.recheck(served.state)
       await this.#load(netns, served.digest, undefined)
     })
   }
@@ -178,26 +178,26 @@ export class HttpIngress implements AsyncDisposable {
     this.#faults = []
     this.#servers = []
     this.#served = undefined
-    await this.#keeper.stop()
+    await this.#supervisor.stop()
     await this.#options.files.remove()
   }
 
   /** Replaces a keeper that was killed and a HAProxy that was updated, until the proxy is stopped. */
   #watch(): void {
-    if (this.#isWatched || this.#keeper.netns === undefined) return
+    if (this.#isWatched || this.#supervisor.netns === undefined) return
     this.#isWatched = true
     const { clock, logger } = this.#options
     this.#group.run('keeper of the HTTP ingress', async signal => {
       try {
-        while (this.#keeper.netns !== undefined) {
-          if (!this.#keeper.isRunning())
-            await this.#turns.run(async () => {
-              const { netns } = this.#keeper
-              if (netns === undefined || this.#keeper.isRunning()) return
+        while (this.#supervisor.netns !== undefined) {
+          if (!this.#supervisor.isRunning())
+            await this.#mutex.run(async () => {
+              const { netns } = this.#supervisor
+              if (netns === undefined || this.#supervisor.isRunning()) return
               logger.warn('the keeper of the HTTP ingress has ended, and gets a successor')
-              await this.#keeper.start(netns, (await this.#control.description()) !== undefined)
+              await this.#supervisor.start(netns, (await this.#control.description()) !== undefined)
             })
-          await this.#turns.run(() => this.#takeUpdate())
+          await this.#mutex.run(() => this.#applyUpgrade())
           await clock.sleep(WATCH_MS, signal)
         }
       } finally {
@@ -207,12 +207,12 @@ export class HttpIngress implements AsyncDisposable {
   }
 
   /** Logs what cannot be served, once. */
-  #report(faults: readonly string[]): void {
+  #reportFaults(faults: readonly string[]): void {
     for (const fault of faults) if (!this.#faults.includes(fault)) this.#options.logger.warn(`HTTP ingress: ${fault}`)
     this.#faults = faults
   }
 
-  async #change(
+  async #updateServers(
     before: ReadonlyMap<string, readonly ProxyServer[]>,
     after: ReadonlyMap<string, readonly ProxyServer[]>,
   ): Promise<void> {
@@ -227,31 +227,32 @@ export class HttpIngress implements AsyncDisposable {
    */
   async #load(netns: string, digest: string, present: string | undefined): Promise<void> {
     const { clock, files } = this.#options
-    const program = this.#updates.installed()
+    const program = this.#upgrades.installed()
     const earlier = await this.#control.serving()
-    const hasProxy = this.#keeper.isRunning() || earlier !== undefined
-    if (!this.#keeper.isRunning()) {
-      await this.#keeper.start(netns, hasProxy)
+    const hasProxy = this.#supervisor.isRunning() || earlier !== undefined
+    if (!this.#supervisor.isRunning()) {
+      await this.#supervisor.start(netns, hasProxy)
       this.#watch()
     }
     if (present === digest) return
     // A new proxy has read them.
     if (hasProxy) {
-      await clock.sleep(Math.max(0, this.#reloadedMs + RELOAD_MS - clock.monotonicMs()))
+      await clock.sleep(Math.max(0, this.#reloadedMs + RELOAD_INTERVAL_MIN_MS - clock.monotonicMs()))
       this.#reloadedMs = clock.monotonicMs()
-      this.#keeper.reload()
+      this.#supervisor.reload()
     }
     const serves = async (): Promise<boolean> => {
       const now = await this.#control.serving()
       return now?.description === digest && now.pid !== earlier?.pid
     }
-    const outcome = await poll(async () => ((await serves()) ? 'serves' : !this.#keeper.isRunning() && 'ended'), {
+    const outcome = await poll(async () => ((await serves()) ? 'serves' : !this.#supervisor.isRunning() && 'ended'), {
       clock,
       intervalMs: POLL_MS,
-      timeoutMs: START_LIMIT_MS,
+      timeoutMs: START_TIMEOUT_MS,
     })
-    if (outcome !== 'serves') throw proxyFailed(reasonIn(files.lastLines('haproxy.log', LOG_LINES), files.folder))
-    await this.#updates.noteLoaded(program)
+    if (outcome !== 'serves')
+      throw proxyFailed(summarizeAlerts(files.lastLines('haproxy.log', LOG_LINES), files.folder))
+    await this.#upgrades.recordLoaded(program)
   }
 }
 
@@ -259,7 +260,7 @@ export class HttpIngress implements AsyncDisposable {
 function problemOf(error: unknown): string {
   return messageOf(error)
     .replaceAll(/ *\(\d+\) */g, ' ')
-    .slice(0, PROBLEM_MAX)
+    .slice(0, PROBLEM_LENGTH_MAX)
 }
 
 /** The running proxy tells this digest, so that a restarted daemon knows what it serves. */

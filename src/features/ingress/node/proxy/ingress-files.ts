@@ -1,17 +1,17 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { mkdir, readdir, rm, stat, truncate } from 'node:fs/promises'
 import { join } from 'node:path'
-import { replaceFile } from '../../../../system/replace-file.ts'
 import type { KernelMounts } from '../../../../../agent/kernel/kernel.ts'
+import { replaceFile } from '../../../../system/replace-file.ts'
 
 const LOG_BYTES_MAX = 1024 * 1024
-const TRIAL = 'trial'
+const STAGING_FOLDER = 'trial'
 
 /** The proxy's files, private keys among them: in a tmpfs, so that they never reach a disk. */
 export class IngressFiles {
   readonly folder: string
   readonly #mounts: Pick<KernelMounts, 'mount' | 'unmount' | 'under'>
-  readonly #known = new Map<string, string>()
+  readonly #cache = new Map<string, string>()
 
   constructor(folder: string, mounts: Pick<KernelMounts, 'mount' | 'unmount' | 'under'>) {
     this.folder = folder
@@ -41,7 +41,7 @@ export class IngressFiles {
   }
 
   async removeOne(name: string): Promise<void> {
-    this.#known.delete(name)
+    this.#cache.delete(name)
     await rm(this.path(name), { force: true })
   }
 
@@ -53,16 +53,16 @@ export class IngressFiles {
     const before = new Map<string, string>()
     await this.#mount()
     for (const [name, text] of Object.entries(files)) {
-      const old = this.#known.get(name) ?? this.#text(name)
+      const old = this.#cache.get(name) ?? this.#text(name)
       if (old === text) {
-        this.#known.set(name, text)
+        this.#cache.set(name, text)
         continue
       }
       if (old !== undefined) before.set(name, old)
       await replaceFile(this.path(name), text, { sync: false })
-      this.#known.set(name, text)
+      this.#cache.set(name, text)
     }
-    if ('certificates.list' in files) await this.#removeOthers(files, before)
+    if ('certificates.list' in files) await this.#removeUnused(files, before)
     await this.#limitLogs()
     return before
   }
@@ -71,28 +71,28 @@ export class IngressFiles {
   async restore(before: ReadonlyMap<string, string>): Promise<void> {
     for (const [name, text] of before) {
       await replaceFile(this.path(name), text, { sync: false })
-      this.#known.set(name, text)
+      this.#cache.set(name, text)
     }
   }
 
-  /** Where `withTrial` puts files: no running or restarted proxy reads them. */
-  get trialFolder(): string {
-    return this.path(TRIAL)
+  /** Where `withStagedFiles` puts files: no running or restarted proxy reads them. */
+  get stagingFolder(): string {
+    return this.path(STAGING_FOLDER)
   }
 
-  async withTrial<T>(files: Readonly<Record<string, string>>, use: () => Promise<T>): Promise<T> {
+  async withStagedFiles<T>(files: Readonly<Record<string, string>>, use: () => Promise<T>): Promise<T> {
     await this.#mount()
-    await mkdir(this.trialFolder, { recursive: true })
+    await mkdir(this.stagingFolder, { recursive: true })
     try {
-      for (const [name, text] of Object.entries(files)) writeFileSync(join(this.trialFolder, name), text)
+      for (const [name, text] of Object.entries(files)) writeFileSync(join(this.stagingFolder, name), text)
       return await use()
     } finally {
-      await rm(this.trialFolder, { recursive: true, force: true })
+      await rm(this.stagingFolder, { recursive: true, force: true })
     }
   }
 
   async remove(): Promise<void> {
-    this.#known.clear()
+    this.#cache.clear()
     if (!existsSync(this.folder)) return
     await this.#mounts.unmount(this.folder)
     await rm(this.folder, { recursive: true, force: true })
@@ -102,7 +102,7 @@ export class IngressFiles {
     if (this.#mounts.under(this.folder).includes(this.folder)) return
     await mkdir(this.folder, { recursive: true, mode: 0o700 })
     await this.#mounts.mount('tmpfs', this.folder, 'tmpfs', 'nosuid,nodev,noexec,mode=0700')
-    this.#known.clear()
+    this.#cache.clear()
   }
 
   #text(name: string): string | undefined {
@@ -110,11 +110,11 @@ export class IngressFiles {
   }
 
   /** Certificates and lists have names of their own. */
-  async #removeOthers(files: Readonly<Record<string, string>>, before: Map<string, string>): Promise<void> {
+  async #removeUnused(files: Readonly<Record<string, string>>, before: Map<string, string>): Promise<void> {
     for (const name of await readdir(this.folder))
       if (/\.(?:pem|list)$/.test(name) && !(name in files)) {
-        before.set(name, this.#known.get(name) ?? this.#text(name) ?? '')
-        this.#known.delete(name)
+        before.set(name, this.#cache.get(name) ?? this.#text(name) ?? '')
+        this.#cache.delete(name)
         await rm(this.path(name), { force: true })
       }
   }

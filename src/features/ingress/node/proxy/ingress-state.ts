@@ -1,5 +1,7 @@
+import { createPrivateKey, X509Certificate } from 'node:crypto'
 import { make } from '../../../../api/codec/codec.ts'
 import type { HttpIngress, NetworkService, NetworkTable } from '../../../../api/generated/dispatcher.ts'
+import type { RouteTimes, Secret } from '../../../../api/generated/objects.ts'
 import {
   DASHBOARD_ADDRESS,
   DASHBOARD_NAME,
@@ -11,11 +13,12 @@ import type { HttpRoute, HttpRoutes } from '../../../../api/swarm/http/http-rout
 import { readHttpRoutes } from '../../../../api/swarm/http/read-http-routes.ts'
 import { settleRoutes, type Claimant, type Settlement } from '../../../../api/swarm/http/settle-routes.ts'
 import { orReason } from '../../../../api/swarm/labels/label-values.ts'
-import type { RouteTimes, Secret } from '../../../../api/generated/objects.ts'
-import { usableCertificate } from './usable-certificate.ts'
 
 /** A leader of 0.1.0 sends none: the ids of the services decide then. */
 const NO_TIMES: RouteTimes = { sinceMs: 0, laterMs: {} }
+
+const RSA_BITS_MIN = 2048
+const CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g
 
 /** What the proxy of this host has to serve. */
 export interface IngressState extends HttpIngress {
@@ -43,7 +46,7 @@ export interface IngressBackend {
   readonly addresses: readonly string[]
 }
 
-export interface IngressService extends Pick<NetworkService, 'names' | 'group' | 'nameInGroup'> {
+interface IngressService extends Pick<NetworkService, 'names' | 'group' | 'nameInGroup'> {
   readonly addresses: readonly string[]
 }
 
@@ -127,8 +130,8 @@ function claimantsOf(
     if (routes.length < read.routes.length) faults.push(`service ${name}: ${takenByDashboard(dashboard?.host ?? '')}`)
     return [{ id, name, routes, times, takesFrom, isReady: addressesOf(service).length > 0 }]
   })
-  const own = { id: DASHBOARD_NAME, name: DASHBOARD_NAME, times: NO_TIMES, isReady: true }
-  return [{ ...own, routes: dashboardRoutes(dashboard) }, ...claimants]
+  const dashboardClaimant = { id: DASHBOARD_NAME, name: DASHBOARD_NAME, times: NO_TIMES, isReady: true }
+  return [{ ...dashboardClaimant, routes: dashboardRoutes(dashboard) }, ...claimants]
 }
 
 /** Those of the authority, but where the route that decides for a host names a secret. */
@@ -148,10 +151,10 @@ function certificatesOf(
   }
   for (const route of claimants.flatMap(({ routes }) => routes)) {
     const { host, tls } = route
-    const decider = settled.certificates.get(host)
+    const owner = settled.certificates.get(host)
     // The certificate of the wildcard serves it.
-    if (decider !== undefined && decider.host !== host) certificates.delete(host)
-    else if (decider === route && typeof tls === 'object') {
+    if (owner !== undefined && owner.host !== host) certificates.delete(host)
+    else if (owner === route && typeof tls === 'object') {
       const pem = cache.certificateIn(secrets.get(tls.secret.toLowerCase()))
       if (pem !== undefined) certificates.set(host, pem)
       else faults.push(lacksCertificate(host, tls.secret))
@@ -166,4 +169,20 @@ function lacksCertificate(host: string, secret: string): string {
 
 function addressesOf({ backends, backends6 }: NetworkService): readonly string[] {
   return backends.length > 0 ? backends : backends6
+}
+
+/**
+ * The certificate, its chain and its key in a file, in plain PEM; undefined if they do not fit together. Whatever else
+ * the file has is left out, since the text also goes over HAProxy's control socket.
+ */
+function usableCertificate(text: string): string | undefined {
+  try {
+    const key = createPrivateKey(text)
+    const chain = (text.match(CERTIFICATE) ?? []).map(pem => new X509Certificate(pem))
+    const bits = key.asymmetricKeyDetails?.modulusLength ?? RSA_BITS_MIN
+    if (bits < RSA_BITS_MIN || chain[0]?.checkPrivateKey(key) !== true) return undefined
+    return [...chain, key.export({ type: 'pkcs8', format: 'pem' })].map(part => part.toString()).join('')
+  } catch {
+    return undefined
+  }
 }

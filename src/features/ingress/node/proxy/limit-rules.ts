@@ -1,5 +1,5 @@
 import type { HttpStep, Rate, RequestSource, StepOf } from '../../../../api/swarm/http/http-step.ts'
-import { answer } from './answers.ts'
+import { respondWith } from './rule-helpers.ts'
 
 /** HAProxy's longest time. */
 const TIME_MAX_MS = 2 ** 31 - 1
@@ -35,7 +35,7 @@ export function limiterRules(step: Limiter, at: number): readonly string[] {
     `http-request track-sc${counter} var(txn.subject),sha1`,
     ...(step.kind === 'rate'
       ? bucketRules(step, counter)
-      : answer(429, 'Too many requests at once. Try again later.', `{ sc_conn_cur(${counter}) gt ${step.max} }`)),
+      : respondWith(429, 'Too many requests at once. Try again later.', `{ sc_conn_cur(${counter}) gt ${step.max} }`)),
   ]
 }
 
@@ -63,7 +63,7 @@ function bucketRules({ requests, periodMs, burst }: Rate, counter: number): read
     `http-request set-var(txn.ahead) sc_get_gpt0(${counter}),sub(txn.now),and(${TICKS_MASK})`,
     `http-request set-var(txn.ahead) int(0) if { sc_get_gpt0(${counter}) eq 0 } || ` +
       `{ var(txn.ahead) -m int gt ${aheadMax + interval + ticks(SKEW_US)} }`,
-    ...answer(
+    ...respondWith(
       429,
       'Too many requests. Try again later.',
       `{ var(txn.ahead) -m int gt ${aheadMax} }`,
@@ -84,6 +84,6 @@ export function bodyRules({ bytes }: StepOf<'bodyMax'>, number: number): readonl
   return [
     // The filter's answer passes only the steps before this one.
     `http-request set-var(txn.body_step) int(${number}) if { var(txn.body_max) -m int eq ${bytes} }`,
-    ...answer(413, 'The request is too large.', `{ req.hdr_val(content-length) gt ${bytes} }`),
+    ...respondWith(413, 'The request is too large.', `{ req.hdr_val(content-length) gt ${bytes} }`),
   ]
 }

@@ -1,34 +1,47 @@
 import type { StickyCookie } from '../../../../api/swarm/http/http-route.ts'
 import type { HttpStep, Maintenance, StepOf } from '../../../../api/swarm/http/http-step.ts'
 import { limitsOrDefaults } from '../../../../api/swarm/http/proxy-limits.ts'
-import { CLIENT } from './access-log.ts'
-import { answer, RETRY_LATER } from './answers.ts'
+import { CLIENT_IP } from './access-log.ts'
+import { loginRules } from './basic-auth.ts'
 import { forwardAuthRules } from './forward-auth.ts'
 import { allowedHostRules, corsRules, requestHeaderRules, responseHeaderRules, taskHostRules } from './header-rules.ts'
 import type { IngressState } from './ingress-state.ts'
 import { bodyFilter, bodyRules, isLimiter, limiterRules, limiterTable } from './limit-rules.ts'
-import { loginRules } from './logins.ts'
-import { addRules, replacePathRules, replaceRegexRules, stripRegexRules, stripRules } from './path-rules.ts'
 import { quoted, removeHeader } from './quote.ts'
-import { pathRedirectRules, regexRedirectRules, toHttps, wwwRules } from './redirect-rules.ts'
+import {
+  addPrefixRules,
+  pathRedirectRules,
+  redirectToHttps,
+  regexRedirectRules,
+  replacePathRules,
+  replaceRegexRules,
+  stripPrefixRules,
+  stripRegexRules,
+  wwwRules,
+} from './rewrite-rules.ts'
 import type { RouteGroup } from './route-groups.ts'
-import type { SharedParts } from './shared-parts.ts'
-import type { StepContext, StepRules } from './step-rules.ts'
+import { respondWith, RETRY_LATER, type SharedConfig, type StepContext, type StepRules } from './rule-helpers.ts'
 
-const CHANGE_PATH: readonly HttpStep['kind'][] = ['strip', 'stripRegex', 'add', 'replacePath', 'replacePathRegex']
+const PATH_CHANGING_STEPS: readonly HttpStep['kind'][] = [
+  'strip',
+  'stripRegex',
+  'add',
+  'replacePath',
+  'replacePathRegex',
+]
 
 /**
  * The rules of a route's backend. `txn.step` tells how far a request came, and so which steps its response passes.
  * @throws ShoalError when a rule cannot be made
  */
-export function middlewareRules(group: RouteGroup, state: IngressState, parts: SharedParts): readonly string[] {
+export function middlewareRules(group: RouteGroup, state: IngressState, shared: SharedConfig): readonly string[] {
   const { steps, serviceName } = group
   const { sticky } = group.route.middlewares
   const bufferBytes = limitsOrDefaults(state.limits).headerBytes
   const rules = steps.map((step, at) => {
     const before = steps.slice(0, at)
-    const path = before.some(({ kind }) => CHANGE_PATH.includes(kind)) ? 'path' : 'var(txn.path)'
-    const context = { number: at + 1, path, serviceName, state, parts, bufferBytes }
+    const path = before.some(({ kind }) => PATH_CHANGING_STEPS.includes(kind)) ? 'path' : 'var(txn.path)'
+    const context = { number: at + 1, path, serviceName, state, shared, bufferBytes }
     const made = isLimiter(step) ? limiterRules(step, before.filter(isLimiter).length) : rulesOf(step, context)
     const { request = [], response = [] } = 'length' in made ? { request: made } : made
     const isReached = `{ var(txn.step) -m int ge ${context.number} }`
@@ -55,7 +68,7 @@ export function middlewareRules(group: RouteGroup, state: IngressState, parts: S
 
 /** Tasks get the path as it was sent, unless a step judges it on its way: then both must see one spelling. */
 function needsNormalPath(steps: readonly HttpStep[]): boolean {
-  const first = steps.findIndex(({ kind }) => CHANGE_PATH.includes(kind))
+  const first = steps.findIndex(({ kind }) => PATH_CHANGING_STEPS.includes(kind))
   return steps.some(
     ({ kind }, at) =>
       ['forwardAuth', 'stripRegex', 'replacePathRegex'].includes(kind) ||
@@ -69,7 +82,11 @@ function rulesOf(
 ): StepRules | readonly string[] {
   switch (step.kind) {
     case 'allow':
-      return answer(step.status ?? 403, 'This address may not enter.', `!${isAmong(step.addresses, context.parts)}`)
+      return respondWith(
+        step.status ?? 403,
+        'This address may not enter.',
+        `!${isClientIn(step.addresses, context.shared)}`,
+      )
     case 'allowedHosts':
       return allowedHostRules(step, context)
     case 'bodyMax':
@@ -79,21 +96,21 @@ function rulesOf(
     case 'forwardAuth':
       return forwardAuthRules(step, context)
     case 'maintenance':
-      return maintenanceRules(step, context.parts)
+      return maintenanceRules(step, context.shared)
     case 'www':
       return wwwRules(step)
     case 'redirectScheme':
-      return toHttps(step.permanent, '{ var(txn.scheme) -m str http }')
+      return redirectToHttps(step.permanent, '{ var(txn.scheme) -m str http }')
     case 'redirectRegex':
       return regexRedirectRules(step, context)
     case 'redirectPaths':
       return pathRedirectRules(step, context)
     case 'strip':
-      return stripRules(step, context)
+      return stripPrefixRules(step, context)
     case 'stripRegex':
       return stripRegexRules(step, context)
     case 'add':
-      return addRules(step)
+      return addPrefixRules(step)
     case 'replacePath':
       return replacePathRules(step)
     case 'replacePathRegex':
@@ -111,25 +128,25 @@ function rulesOf(
   }
 }
 
-function isAmong(addresses: readonly string[], parts: SharedParts): string {
-  return `{ ${CLIENT} -f ${parts.list('allow', addresses)} }`
+function isClientIn(addresses: readonly string[], shared: SharedConfig): string {
+  return `{ ${CLIENT_IP} -f ${shared.list('allow', addresses)} }`
 }
 
-function authRules({ users, realm, userHeader }: StepOf<'auth'>, { state, parts }: StepContext): readonly string[] {
+function authRules({ users, realm, userHeader }: StepOf<'auth'>, { state, shared }: StepContext): readonly string[] {
   return [
-    ...loginRules(users, state, parts, realm),
+    ...loginRules(users, state, shared, realm),
     ...(userHeader === undefined
       ? []
       : [removeHeader(userHeader), `http-request set-header ${quoted(userHeader)} %[http_auth_user]`]),
   ]
 }
 
-function maintenanceRules({ text, except }: Maintenance, parts: SharedParts): readonly string[] {
+function maintenanceRules({ text, except }: Maintenance, shared: SharedConfig): readonly string[] {
   const type = quoted(`text/${text.startsWith('<') ? 'html' : 'plain'}; charset=utf-8`)
   return [
-    `http-request return status 503 content-type ${type} file ${parts.list('page', [text])} ` +
+    `http-request return status 503 content-type ${type} file ${shared.list('page', [text])} ` +
       'hdr Retry-After 60 hdr Cache-Control no-store ' +
-      (except.length === 0 ? 'if TRUE' : `unless ${isAmong(except, parts)}`),
+      (except.length === 0 ? 'if TRUE' : `unless ${isClientIn(except, shared)}`),
   ]
 }
 
@@ -152,7 +169,7 @@ function cookieRules(cookie: StickyCookie, { cookieKey }: IngressState): readonl
 }
 
 /** Instead of the rules that cannot be made: closed, because one of them may protect the service. */
-export const CLOSED: readonly string[] = answer(
+export const FAIL_CLOSED_RULES: readonly string[] = respondWith(
   503,
   'This address cannot be served as its settings say.',
   'TRUE',

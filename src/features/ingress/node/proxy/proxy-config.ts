@@ -1,22 +1,24 @@
 import type { ProxyServer } from '../../../../../agent/haproxy/proxy-control.ts'
 import type { HttpRoute } from '../../../../api/swarm/http/http-route.ts'
 import { limitsOrDefaults } from '../../../../api/swarm/http/proxy-limits.ts'
-import { deciderSection } from './forward-auth.ts'
+import { messageOf } from '../../../../base/errors.ts'
+import { TEXT as LUA_ACTIONS } from './actions.lua.js'
+import { passwordChecks } from './basic-auth.ts'
+import { authBackendSection } from './forward-auth.ts'
 import { frontends, type FrontendPaths } from './frontends.ts'
 import type { IngressState } from './ingress-state.ts'
-import { isLive } from './live-changes.ts'
-import { passwordChecks } from './logins.ts'
-import { TEXT as LUA_ACTIONS } from './actions.lua.js'
+import { FAIL_CLOSED_RULES, middlewareRules } from './middleware-rules.ts'
 import { TEXT as LUA_NO_ANSWER } from './no-answer.lua.js'
-import { CLOSED, middlewareRules } from './middleware-rules.ts'
-import { admit, certificateFile, type CertificateKind, type ProxyPart, type RefusalOf } from './proxy-parts.ts'
-import { serversOf, type ServerGroup } from './proxy-servers.ts'
-import { global, httpDefaults, serverLine, threadsFor } from './proxy-settings.ts'
-import { relayMap, relaySections } from './relay.ts'
-import type { RouteGroup } from './route-groups.ts'
+import { globalSection, httpDefaults, serverLine, threadsFor } from './proxy-settings.ts'
+import { assignServerSlots, routeGroups, type RouteGroup, type ServerGroup } from './route-groups.ts'
 import { routeMaps } from './route-maps.ts'
-import { lines, SharedParts, shortDigest } from './shared-parts.ts'
-import { transportRules } from './transport-rules.ts'
+import { joinLines, SharedConfig, shortDigest } from './rule-helpers.ts'
+import { isRuntimeUpdatable } from './runtime-updates.ts'
+import { relayMap, relaySections, transportRules } from './transport-rules.ts'
+
+/** A file's name has at most 255 bytes, and so may a host's. */
+const HOST_IN_FILE_MAX = 200
+const SUFFIXES = { certificates: '.pem', challenges: '+challenge.pem' }
 
 /** The files of a configuration, by name. */
 export interface ProxyFiles {
@@ -25,7 +27,7 @@ export interface ProxyFiles {
   /** Of all that only a reload changes. */
   readonly digest: string
   /** Routes and certificates, refused ones too. */
-  readonly parts: readonly ProxyPart[]
+  readonly items: readonly ConfigItem[]
   readonly servers: ReadonlyMap<string, readonly ProxyServer[]>
   readonly files: Readonly<Record<string, string>>
   /** What cannot be served, and why: a text for each. */
@@ -46,40 +48,41 @@ interface Section extends ServerGroup {
 /**
  * Renders HAProxy's configuration: a pure function, so that nothing is reloaded when nothing changed.
  * @param before servers of the running configuration, whose places are kept
- * @param refusalOf why a part must be left out
+ * @param rejectionOf why a part must be left out
  */
 export function proxyFiles(
   wanted: IngressState,
   paths: ProxyPaths,
   before: ReadonlyMap<string, readonly ProxyServer[]> = new Map(),
-  refusalOf: RefusalOf = () => undefined,
+  rejectionOf: RejectionOf = () => undefined,
 ): ProxyFiles {
-  const { state, routes, faults, parts: all } = admit(wanted, backendRules, refusalOf)
+  const { state, routes, faults, items } = admit(wanted, backendRules, rejectionOf)
   const groups = routes.map(({ group }) => group)
   const open = routes.flatMap(({ group, isOpen }) => (isOpen ? group : []))
-  const parts = new SharedParts(paths.folder)
+  const shared = new SharedConfig(paths.folder)
   const backends = routes.map(({ group, isOpen }): Section => {
-    if (!isOpen) return { name: group.name, members: [], protocol: 'http', lines: [`backend ${group.name}`, ...CLOSED] }
-    const rules = backendRules(group, state, parts)
+    if (!isOpen)
+      return { name: group.name, members: [], protocol: 'http', lines: [`backend ${group.name}`, ...FAIL_CLOSED_RULES] }
+    const rules = backendRules(group, state, shared)
     return { ...group, protocol: group.route.protocol, lines: [`backend ${group.name}`, ...rules] }
   })
-  const threads = threadsFor(parts.logins.size > 0)
-  const deciders = [...parts.deciders.values()].map((decider): Section => ({
-    ...decider,
-    lines: deciderSection(decider, parts, threads.requests),
+  const threads = threadsFor(shared.logins.size > 0)
+  const authBackends = [...shared.authBackends.values()].map((authBackend): Section => ({
+    ...authBackend,
+    lines: authBackendSection(authBackend, shared, threads.requests),
   }))
-  const checks = passwordChecks(parts, threads.passwords)
-  const sections = [...backends, ...deciders]
-  const servers = new Map(sections.map(section => [section.name, serversOf(section, before.get(section.name))]))
+  const checks = passwordChecks(shared, threads.passwords)
+  const sections = [...backends, ...authBackends]
+  const servers = new Map(sections.map(section => [section.name, assignServerSlots(section, before.get(section.name))]))
   const limits = limitsOrDefaults(state.limits)
   const head = [
-    ...global(paths, open, threads.settings, limits),
-    ...frontends(state, paths, parts, { threads: threads.requests, defaults: httpDefaults(limits) }),
-    ...relaySections(parts, limits, threads.requests),
+    ...globalSection(paths, open, threads.settings, limits),
+    ...frontends(state, paths, shared, { threads: threads.requests, defaults: httpDefaults(limits) }),
+    ...relaySections(shared, limits, threads.requests),
     ...checks,
   ]
   const config = (line: (server: ProxyServer, protocol: HttpRoute['protocol']) => string): string =>
-    lines([
+    joinLines([
       ...head,
       ...sections.flatMap(({ name, protocol, lines: [first = '', ...rules] }) => [
         first,
@@ -91,7 +94,7 @@ export function proxyFiles(
     'actions.lua': LUA_ACTIONS,
     'no-answer.lua': LUA_NO_ANSWER,
     ...relayMap(servers),
-    ...Object.fromEntries(parts.files),
+    ...Object.fromEntries(shared.files),
     ...routeMaps(groups, state),
     ...certificateFiles('certificates.list', 'certificates', state.certificates, paths),
     ...(state.tlsAlpn ? certificateFiles('challenges.list', 'challenges', state.challenges, paths) : {}),
@@ -99,16 +102,16 @@ export function proxyFiles(
   const structure = { 'haproxy.cfg': config(({ name }, protocol) => `${name} ${protocol}`), ...others }
   return {
     structure,
-    digest: shortDigest(JSON.stringify(Object.entries(structure).filter(([name]) => !isLive(name)))),
-    parts: all,
+    digest: shortDigest(JSON.stringify(Object.entries(structure).filter(([name]) => !isRuntimeUpdatable(name)))),
+    items,
     servers,
     files: { 'haproxy.cfg': config(serverLine), ...others },
     faults,
   }
 }
 
-function backendRules(group: RouteGroup, state: IngressState, parts: SharedParts): readonly string[] {
-  return [...middlewareRules(group, state, parts), ...transportRules(group.route, parts)]
+function backendRules(group: RouteGroup, state: IngressState, shared: SharedConfig): readonly string[] {
+  return [...middlewareRules(group, state, shared), ...transportRules(group.route, shared)]
 }
 
 /** A `crt-list`, and a file for each host. */
@@ -119,7 +122,95 @@ function certificateFiles(
   { folder }: ProxyPaths,
 ): Readonly<Record<string, string>> {
   return {
-    [list]: lines([...certificates.keys()].map(host => `${folder}/${certificateFile(host, kind)} ${host}`).sort()),
+    [list]: joinLines([...certificates.keys()].map(host => `${folder}/${certificateFile(host, kind)} ${host}`).sort()),
     ...Object.fromEntries([...certificates].map(([host, pem]) => [certificateFile(host, kind), pem])),
   }
+}
+
+type CertificateKind = keyof typeof SUFFIXES
+
+/** A route or certificate: what can be left out of a configuration alone. */
+interface ConfigItem {
+  /** Changes with all that the part puts into the files, but for the addresses of tasks. */
+  readonly id: string
+  /** First lines of the sections that it brings. */
+  readonly sections: readonly string[]
+  readonly file?: string
+}
+
+type RejectionOf = (itemId: string) => string | undefined
+type Render = (group: RouteGroup, state: IngressState, shared: SharedConfig) => readonly string[]
+
+interface Admitted {
+  /** Without the certificates that are left out. */
+  readonly state: IngressState
+  readonly routes: readonly { readonly group: RouteGroup; readonly isOpen: boolean }[]
+  readonly items: readonly ConfigItem[]
+  readonly faults: readonly string[]
+}
+
+/**
+ * Decides what enters a configuration. What protects a service must not be left out, so a route whose rules cannot be
+ * made or are refused is closed as a whole.
+ */
+function admit(state: IngressState, render: Render, rejectionOf: RejectionOf): Admitted {
+  const items: ConfigItem[] = []
+  const faults = [...state.faults]
+  const reasonFor = (makeItem: () => ConfigItem): string | undefined => {
+    try {
+      const item = makeItem()
+      items.push(item)
+      return rejectionOf(item.id)
+    } catch (error) {
+      return messageOf(error)
+    }
+  }
+  const routes = withUniqueNames(routeGroups(state.backends)).map(group => {
+    const reason = reasonFor(() => routeItem(group, state, render))
+    if (reason !== undefined) faults.push(`${group.serviceName}: ${group.key} is closed: ${reason}`)
+    return { group, isOpen: reason === undefined }
+  })
+  const admitted = (kind: CertificateKind, lack: string): ReadonlyMap<string, string> =>
+    new Map(
+      [...state[kind]].filter(([host, pem]) => {
+        const file = certificateFile(host, kind)
+        const reason = reasonFor(() => ({ id: shortDigest(`${file} ${pem}`), sections: [], file }))
+        if (reason !== undefined) faults.push(`${host} ${lack}: ${reason}`)
+        return reason === undefined
+      }),
+    )
+  const certificates = admitted('certificates', 'has no HTTPS, because of its certificate')
+  const challenges = admitted('challenges', 'cannot answer its ACME challenge, because of its certificate')
+  return { state: { ...state, certificates, challenges }, routes, items, faults }
+}
+
+function certificateFile(host: string, kind: CertificateKind): string {
+  const isPlain = host.length <= HOST_IN_FILE_MAX && !host.startsWith('_.')
+  return `${isPlain ? host.replace('*', '_') : `+${shortDigest(host)}`}${SUFFIXES[kind]}`
+}
+
+/** Renders the route apart from the others, so that it leaves nothing in their shared sections if it is closed. */
+function routeItem(group: RouteGroup, state: IngressState, render: Render): ConfigItem {
+  const isolated = new SharedConfig('')
+  const rules = render(group, state, isolated)
+  return {
+    // The rules name lists and deciding services by digests.
+    id: shortDigest(JSON.stringify([group.name, group.route, rules])),
+    sections: [
+      `backend ${group.name}`,
+      ...[...isolated.authBackends.keys()].map(name => `listen ${name}`),
+      ...[...isolated.logins.keys()].map(name => `userlist ${name}`),
+    ],
+  }
+}
+
+/** Names have only a short digest of host and path, and closing a route would not mend two equal ones. */
+function withUniqueNames(groups: readonly RouteGroup[]): readonly RouteGroup[] {
+  const taken = new Set<string>()
+  return groups.map(group => {
+    let { name } = group
+    while (taken.has(name)) name += '0'
+    taken.add(name)
+    return name === group.name ? group : { ...group, name }
+  })
 }

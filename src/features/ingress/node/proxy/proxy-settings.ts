@@ -3,17 +3,17 @@ import type { ProxyServer } from '../../../../../agent/haproxy/proxy-control.ts'
 import type { HttpLimits } from '../../../../api/generated/dispatcher.ts'
 import type { HttpRoute } from '../../../../api/swarm/http/http-route.ts'
 import { addedHeaderBytes } from '../../../../api/swarm/http/route-parts.ts'
-import { accessLog, type OwnAddresses } from './access-log.ts'
-import { NO_TASK_ANSWER } from './answers.ts'
-import { ACCEPT_UTF8 } from './request-syntax.ts'
+import { accessLog, type AddressOverrides } from './access-log.ts'
+import { ACCEPT_UTF8 } from './normalize-request.ts'
 import type { RouteGroup } from './route-groups.ts'
+import { NO_TASK_RESPONSE } from './rule-helpers.ts'
 
 /**
  * A lost host neither refuses nor closes connections. After one vain attempt a task gets no requests until it accepts
  * connections again. Checks of others are rare: all nodes make them. Idle connections end after some seconds, mostly
  * before the task ends them: a POST could meet that. Only `fastinter` brings the next check forward after a failure.
  */
-const LOSS =
+const HEALTH_CHECK =
   'pool-purge-delay 1s check no-check-ssl inter 5m fastinter 1s downinter 1s rise 1 ' +
   'observe layer4 error-limit 1 on-error mark-down'
 /** Attempts to connect: enough to pass the tasks of a lost host and get to the relay. */
@@ -26,7 +26,7 @@ const THREADS_MAX = 64
 /** Room for the headers that rules add to a request. */
 const REWRITE_BYTES = 4_096
 /** By number: the group is `nogroup` on Debian and `nobody` on Red Hat's systems. */
-const NOBODY = 65_534
+const NOBODY_ID = 65_534
 
 interface Threads {
   readonly settings: readonly string[]
@@ -45,12 +45,12 @@ export function threadsFor(hasLogins: boolean): Threads {
   }
 }
 
-export function global(
+export function globalSection(
   {
     controlSocket,
     folder,
     listen,
-  }: { readonly controlSocket: string; readonly folder: string; readonly listen?: OwnAddresses },
+  }: { readonly controlSocket: string; readonly folder: string; readonly listen?: AddressOverrides },
   groups: readonly RouteGroup[],
   threads: readonly string[],
   limits: HttpLimits,
@@ -58,8 +58,8 @@ export function global(
   const rewriteBytes = REWRITE_BYTES + Math.max(0, ...groups.map(headerBytes))
   return [
     'global',
-    `  uid ${NOBODY}`,
-    `  gid ${NOBODY}`,
+    `  uid ${NOBODY_ID}`,
+    `  gid ${NOBODY_ID}`,
     `  stats socket ${controlSocket} mode 600 level admin expose-fd listeners`,
     '  ssl-default-bind-options ssl-min-ver TLSv1.2 no-tls-tickets',
     '  tune.ssl.default-dh-param 2048',
@@ -104,7 +104,7 @@ export const httpDefaults = (limits: HttpLimits): readonly string[] => [
   '  option http-ignore-probes',
   ...ACCEPT_UTF8.map(line => `  ${line}`),
   `  timeout http-keep-alive ${limits.keepAliveMs}ms`,
-  `  ${NO_TASK_ANSWER}`,
+  `  ${NO_TASK_RESPONSE}`,
 ]
 
 /** Of the headers that a route adds, in thousands, so that small changes need no other buffers. */
@@ -115,8 +115,8 @@ function headerBytes({ steps }: RouteGroup): number {
 export function serverLine({ name, address, port, weight }: ProxyServer, protocol: HttpRoute['protocol']): string {
   const options = protocolOptions(protocol)
   return address === ''
-    ? `${name} 127.0.0.1:1${options} ${LOSS} disabled`
-    : `${name} ${address.includes(':') ? `[${address}]` : address}:${port}${options} weight ${weight} ${LOSS}`
+    ? `${name} 127.0.0.1:1${options} ${HEALTH_CHECK} disabled`
+    : `${name} ${address.includes(':') ? `[${address}]` : address}:${port}${options} weight ${weight} ${HEALTH_CHECK}`
 }
 
 export function protocolOptions(protocol: HttpRoute['protocol']): string {

@@ -1,15 +1,53 @@
-import { matchesStatus, type AccessLogEntry } from '../../model/ingress-log-json.ts'
 import type { Clock } from '../../../../base/clock.ts'
+import { matchesStatus, TRAFFIC_MINUTES, type AccessLogEntry } from '../../model.ts'
 import type { AccessLogFiles, LogLine, LogPosition } from './access-log-files.ts'
 import type { LoggedRequest } from './access-log.ts'
 import type { TaskNames } from './task-names.ts'
-import { terminationText } from './termination-state.ts'
 
-const ENTRIES_AT_ONCE = 1_000
-const FOLLOW_MS = 200
+const BATCH_SIZE = 1_000
+const POLL_INTERVAL_MS = 200
 const UNREADABLE = 'the request is not valid HTTP, or its headers are too large'
 /** A follower gets a part at least this often, so that it can tell a quiet node from a lost one. */
-const QUIET_MS = 2_000
+const HEARTBEAT_MS = 2_000
+
+/** By the first letter of a state: who ended the request. */
+const CAUSES: Readonly<Record<string, string>> = {
+  C: 'the client closed the connection',
+  c: 'the client timed out',
+  S: 'the task closed the connection',
+  s: 'the task timed out',
+  P: 'the proxy ended the request',
+  L: 'the proxy answered',
+  R: 'the proxy ran out of memory, sockets or ports',
+  I: 'the proxy had an internal error',
+  D: 'the task was taken out of the rotation',
+  K: 'the proxy was stopped',
+}
+
+/** By the second letter: how far it had come. */
+const PHASES: Readonly<Record<string, string>> = {
+  R: 'before the request was complete',
+  Q: 'while the request waited for a task',
+  C: 'while the proxy connected to a task',
+  H: 'before the response began',
+  D: 'during the transfer',
+  L: 'during the last bytes of the response',
+}
+
+const STATE_TEXTS: Readonly<Record<string, string>> = {
+  '--': '',
+  LR: 'answered by the proxy',
+  PR: 'refused by the proxy',
+  PH: 'the response of the task is not valid HTTP, or its headers are too large',
+  SC: 'the task refused the connection, or its TLS handshake failed',
+  sC: 'the connection to the task timed out',
+}
+
+const STATE_BY_STATUS: Readonly<Record<number, string>> = { 502: 'SH', 504: 'sH' }
+
+const MINUTE_MS = 60_000
+/** With so many files, the keeper has removed earlier ones (agent/monitor/access-log.c). */
+const FILES_MAX = 8
 
 export interface LogFilter {
   /** A host name, `*.example.com` for all names one level below, or the name of a service; empty: all. */
@@ -21,7 +59,7 @@ export interface LogFilter {
 }
 
 /** What a node sends of its log. */
-export interface NodeLogPart {
+export interface NodeLogBatch {
   readonly entries: readonly Omit<AccessLogEntry, 'Node'>[]
   /** Where following goes on. */
   readonly position: LogPosition
@@ -31,7 +69,7 @@ export interface NodeLogPart {
   readonly hasGap?: boolean
 }
 
-export interface LogSources {
+interface LogSources {
   readonly files: AccessLogFiles
   readonly names: Pick<TaskNames, 'find'>
   readonly clock: Clock
@@ -42,7 +80,7 @@ export async function* lastRequests(
   { files, names }: LogSources,
   filter: LogFilter,
   tail: number,
-): AsyncIterable<NodeLogPart> {
+): AsyncIterable<NodeLogBatch> {
   let position: LogPosition | undefined
   let left = tail
   for await (const { lines, end } of files.backwards()) {
@@ -50,7 +88,7 @@ export async function* lastRequests(
     const { entries, dropped } = select(lines, filter, names)
     const newest = entries.reverse().slice(0, left)
     left -= newest.length
-    yield* inParts({ entries: newest, position, dropped })
+    yield* inBatches({ entries: newest, position, dropped })
     if (left === 0 || (lines[0]?.at ?? Infinity) < (filter.sinceMs ?? 0)) return
   }
   if (position === undefined) yield { entries: [], position: { file: 0, offset: 0 }, dropped: 0 }
@@ -62,7 +100,7 @@ export async function* followRequests(
   filter: LogFilter,
   from: LogPosition,
   signal: AbortSignal,
-): AsyncIterable<NodeLogPart> {
+): AsyncIterable<NodeLogBatch> {
   let position = from
   let sentMs = -Infinity
   for (;;) {
@@ -70,23 +108,23 @@ export async function* followRequests(
       const part = { ...select(lines, filter, names), position: end, hasGap }
       if (part.entries.length > 0 || part.dropped > 0 || hasGap) {
         sentMs = clock.monotonicMs()
-        yield* inParts(part, position)
+        yield* inBatches(part, position)
       }
       position = end
     }
-    if (clock.monotonicMs() - sentMs >= QUIET_MS) {
+    if (clock.monotonicMs() - sentMs >= HEARTBEAT_MS) {
       sentMs = clock.monotonicMs()
       yield { entries: [], position, dropped: 0 }
     }
-    await clock.sleep(FOLLOW_MS, signal)
+    await clock.sleep(POLL_INTERVAL_MS, signal)
   }
 }
 
 /** @param before the position of all parts but the last: a follower that resumes there gets some twice, but all */
-function* inParts(whole: NodeLogPart, before = whole.position): Iterable<NodeLogPart> {
+function* inBatches(whole: NodeLogBatch, before = whole.position): Iterable<NodeLogBatch> {
   let at = 0
-  for (; at + ENTRIES_AT_ONCE < whole.entries.length; at += ENTRIES_AT_ONCE)
-    yield { entries: whole.entries.slice(at, at + ENTRIES_AT_ONCE), position: before, dropped: 0 }
+  for (; at + BATCH_SIZE < whole.entries.length; at += BATCH_SIZE)
+    yield { entries: whole.entries.slice(at, at + BATCH_SIZE), position: before, dropped: 0 }
   yield { ...whole, entries: whole.entries.slice(at) }
 }
 
@@ -114,15 +152,15 @@ function isHost(wanted: string, host: string): boolean {
 }
 
 function entryOf(line: LoggedRequest, names: LogSources['names']): Omit<AccessLogEntry, 'Node'> {
-  const server = known(line.via) || line.task
+  const server = dashToEmpty(line.via) || line.task
   const address = taskAddressOf(line)
   const task = names.find(address, line.at - line.ms)
   return {
     Time: new Date(line.at).toISOString(),
-    Client: known(line.client),
-    Method: known(line.method),
-    Host: known(line.host),
-    Path: known(line.path),
+    Client: dashToEmpty(line.client),
+    Method: dashToEmpty(line.method),
+    Host: dashToEmpty(line.host),
+    Path: dashToEmpty(line.path),
     Status: statusOf(line),
     Bytes: line.bytes,
     DurationMs: Math.max(0, line.ms),
@@ -138,7 +176,7 @@ function entryOf(line: LoggedRequest, names: LogSources['names']): Omit<AccessLo
 
 /** Of the task that answered or was tried last; empty if there was none. */
 export function taskAddressOf({ via, task }: LoggedRequest): string {
-  return /^(.*[.:].*):\d+$/.exec(known(via) || task)?.[1] ?? ''
+  return /^(.*[.:].*):\d+$/.exec(dashToEmpty(via) || task)?.[1] ?? ''
 }
 
 function reasonOf({ cause, end, method, status }: LoggedRequest, hasTask: boolean): string {
@@ -146,11 +184,62 @@ function reasonOf({ cause, end, method, status }: LoggedRequest, hasTask: boolea
   return end === 'PR' && method === '-' ? UNREADABLE : terminationText(end, status, hasTask)
 }
 
-function known(text: string): string {
+function dashToEmpty(text: string): string {
   return text === '-' ? '' : text
 }
 
 /** 0 if the client got no response. HAProxy logs 400 or 503 for one that has left. */
 export function statusOf({ status, end }: LoggedRequest): number {
   return /^C[QCH]/.test(end) ? 0 : Math.max(0, status)
+}
+
+/** HAProxy's termination state (section 8.5 of its configuration manual) in words; empty for the normal end. */
+function terminationText(state: string, status: number, hasTask: boolean): string {
+  // The relay, which takes a request when no task is left, and no-answer.lua hide the state, so the status tells.
+  const isHidden = hasTask ? state.startsWith('L') : state === '--' || state === 'SC'
+  const [cause = '', phase = ''] = (isHidden ? STATE_BY_STATUS[status] : undefined) ?? state
+  if (isHidden && status === 503) return 'no task is running or accepts connections'
+  return STATE_TEXTS[cause + phase] ?? `${CAUSES[cause] ?? `ended in state ${state}`} ${PHASES[phase] ?? ''}`.trim()
+}
+
+/** One minute of a backend. `age` 0 is the last 60 s: the clocks of nodes may differ. */
+type MinuteCounts = readonly [age: number, requests: number, clientErrors: number, serverErrors: number]
+
+export interface NodeTraffic {
+  /** By the name of the backend; only minutes with requests. */
+  readonly backends: Readonly<Record<string, readonly MinuteCounts[]>>
+  /** The log has all requests of this time; absent: of the whole hour. */
+  readonly completeForMs?: number
+}
+
+/** Counts the last hour of the access log, which unlike HAProxy's counters outlasts reloads. */
+export async function countRequests(files: Pick<AccessLogFiles, 'backwards'>, nowMs: number): Promise<NodeTraffic> {
+  const sinceMs = nowMs - TRAFFIC_MINUTES * MINUTE_MS
+  const backends = new Map<string, Map<number, [number, number, number, number]>>()
+  let [droppedMs, beganMs, count] = [0, 0, 0]
+  for await (const { lines, end } of files.backwards()) {
+    for (const line of lines) {
+      if (line.at <= sinceMs) continue
+      if ('dropped' in line) droppedMs = Math.max(droppedMs, line.at)
+      // Only backends of routes have a colon in their names.
+      else if (line.route.includes(':')) {
+        const age = Math.max(0, Math.floor((nowMs - line.at) / MINUTE_MS))
+        const minutes = backends.get(line.route) ?? new Map<number, [number, number, number, number]>()
+        const counts = minutes.get(age) ?? [age, 0, 0, 0]
+        backends.set(line.route, minutes.set(age, counts))
+        const status = statusOf(line)
+        counts[1]++
+        if (status >= 400) counts[status < 500 ? 2 : 3]++
+      }
+    }
+    // A file's number is the time at which it began.
+    beganMs = end.file
+    count++
+    if (beganMs <= sinceMs) break
+  }
+  const gapMs = Math.max(droppedMs, count < FILES_MAX ? 0 : beganMs)
+  return {
+    backends: Object.fromEntries([...backends].map(([name, minutes]) => [name, [...minutes.values()]])),
+    ...(gapMs > sinceMs && { completeForMs: Math.max(0, nowMs - gapMs) }),
+  }
 }

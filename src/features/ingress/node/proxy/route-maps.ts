@@ -1,9 +1,8 @@
 import type { HttpRoute } from '../../../../api/swarm/http/http-route.ts'
-import { answer, RETRY_LATER } from './answers.ts'
 import type { IngressState } from './ingress-state.ts'
-import { toHttps } from './redirect-rules.ts'
+import { redirectToHttps } from './rewrite-rules.ts'
 import { bareRedirect, type RouteGroup } from './route-groups.ts'
-import { lines } from './shared-parts.ts'
+import { joinLines, respondWith, RETRY_LATER } from './rule-helpers.ts'
 
 /** Maps of hosts and paths to backends, for plain HTTP, for HTTPS, and for HTTPS that a load balancer has ended. */
 export function routeMaps(
@@ -13,7 +12,7 @@ export function routeMaps(
   const secured = new Set(certificates.keys())
   const isSecured = ({ host, tls }: HttpRoute): boolean => tls !== 'off' && hasCertificate(secured, host)
   const map = (isExact: boolean, targetOf: (group: RouteGroup) => string | undefined): string =>
-    lines(
+    joinLines(
       groups
         .filter(({ route, isPlain }) => isPlain !== true && (route.exact ?? false) === isExact)
         .flatMap(group => {
@@ -22,8 +21,8 @@ export function routeMaps(
         })
         .sort(),
     )
-  const placeOf = ({ key, route }: RouteGroup): string => `${route.exact === true ? '=' : ''}${key}`
-  const plainNames = new Map(groups.filter(({ isPlain }) => isPlain).map(group => [placeOf(group), group.name]))
+  const matchKeyOf = ({ key, route }: RouteGroup): string => `${route.exact === true ? '=' : ''}${key}`
+  const plainNames = new Map(groups.filter(({ isPlain }) => isPlain).map(group => [matchKeyOf(group), group.name]))
   const plain = (group: RouteGroup): string | undefined => {
     const { name, route, steps } = group
     if (route.isHttpsOnly === true) return isSecured(route) ? 'redirect' : 'https-only'
@@ -32,7 +31,7 @@ export function routeMaps(
     if (route.plain === undefined) return route.redirect ? 'redirect' : name
     const bare = bareRedirect(route.plain)
     return bare === undefined
-      ? plainNames.get(placeOf(group))
+      ? plainNames.get(matchKeyOf(group))
       : `redirect-${bare.permanent ? 'permanent' : 'temporary'}`
   }
   const secure = ({ name, route }: RouteGroup): string | undefined => (isSecured(route) ? name : undefined)
@@ -46,7 +45,7 @@ export function routeMaps(
   }
 }
 
-export function hasCertificate(hosts: ReadonlySet<string>, host: string): boolean {
+function hasCertificate(hosts: ReadonlySet<string>, host: string): boolean {
   return hosts.has(host) || hosts.has(host.replace(/^[^.]+/, '*'))
 }
 
@@ -66,17 +65,17 @@ export function lookUp(to: string, path: string, map: string, condition = ''): r
 }
 
 /** Rules for the targets of the maps for plain HTTP that are no backends. */
-export const PLAIN_ANSWERS: readonly string[] = [
+export const PLAIN_HTTP_RESPONSES: readonly string[] = [
   'http-request redirect code 308 location https://%[var(txn.host)]%[pathq] if { var(txn.to) -m str redirect }',
-  ...toHttps(true, '{ var(txn.to) -m str redirect-permanent }'),
-  ...toHttps(false, '{ var(txn.to) -m str redirect-temporary }'),
-  ...answer(
+  ...redirectToHttps(true, '{ var(txn.to) -m str redirect-permanent }'),
+  ...redirectToHttps(false, '{ var(txn.to) -m str redirect-temporary }'),
+  ...respondWith(
     503,
     'This address asks for passwords, and waits for its certificate.',
     '{ var(txn.to) -m str unsecured }',
     RETRY_LATER,
   ),
-  ...answer(
+  ...respondWith(
     503,
     'This address is served by HTTPS only. It waits for its certificate, or a load balancer has ended TLS.',
     '{ var(txn.to) -m str https-only }',

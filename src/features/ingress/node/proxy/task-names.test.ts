@@ -20,12 +20,12 @@ test('an address names the task that had it at the time, also for the next daemo
   const folder = mkdtempSync(join(tmpdir(), 'shoal-names-'))
   t.after(() => rmSync(folder, { recursive: true }))
   const first = new TaskNames(folder)
-  first.note(tableOf({ a: 'one' }), 10)
-  first.note(tableOf({}), 20)
-  first.note(tableOf({ a: 'two' }), 30)
+  first.record(tableOf({ a: 'one' }), 10)
+  first.record(tableOf({}), 20)
+  first.record(tableOf({ a: 'two' }), 30)
   await first.save()
   const next = new TaskNames(folder)
-  next.note(tableOf({ a: 'two' }), 40)
+  next.record(tableOf({ a: 'two' }), 40)
   assert.deepEqual(
     [25, 35].map(atMs => next.find('a', atMs)?.name),
     ['one', 'two'],
@@ -35,8 +35,8 @@ test('an address names the task that had it at the time, also for the next daemo
 test('the oldest former tasks are forgotten, and running ones never', () => {
   const names = new TaskNames(join(tmpdir(), 'shoal-no-such-folder'))
   const many = Object.fromEntries(Array.from({ length: 5_001 }, (_, at) => [`a${at}`, `t${at}`]))
-  names.note(tableOf({ stays: 'old', ...many }), 1)
-  names.note(tableOf({ stays: 'old', fresh: 'new' }), 2)
+  names.record(tableOf({ stays: 'old', ...many }), 1)
+  names.record(tableOf({ stays: 'old', fresh: 'new' }), 2)
   assert.deepEqual(
     ['stays', 'a0', 'a1', 'fresh'].map(address => names.find(address, 3)?.name),
     ['old', undefined, 't1', 'new'],

@@ -6,7 +6,7 @@ import { replaceFile } from '../../../../system/replace-file.ts'
 
 const FILE = 'task-names.json'
 /** Tasks that are remembered after they have left the table. */
-const FORMER_MAX = 5_000
+const FORMER_TASKS_MAX = 5_000
 
 export interface NamedTask {
   readonly address: string
@@ -29,7 +29,7 @@ export class TaskNames {
   constructor(folder: string) {
     this.#path = join(folder, FILE)
     try {
-      this.#keep(JSON.parse(readFileSync(this.#path, 'utf8')) as readonly NamedTask[])
+      this.#setTasks(JSON.parse(readFileSync(this.#path, 'utf8')) as readonly NamedTask[])
     } catch {
       // No proxy has run since the host was started.
     }
@@ -46,7 +46,7 @@ export class TaskNames {
   }
 
   /** To be called before the proxy gets the table. */
-  note({ services, endpoints }: NetworkTable, nowMs: number): void {
+  record({ services, endpoints }: NetworkTable, nowMs: number): void {
     const routed = new Map(
       services.filter(({ httpLabels }) => Object.keys(httpLabels).length > 0).map(each => [each.serviceId, each.name]),
     )
@@ -62,8 +62,8 @@ export class TaskNames {
     const newestFirst = [...present, ...added].sort((a, b) => b.sinceMs - a.sinceMs)
     this.#serving = groupBy(newestFirst, ({ service }) => service)
     if (added.length === 0) return
-    let excess = this.#tasks.length - present.size - FORMER_MAX
-    this.#keep([...this.#tasks.filter(task => present.has(task) || excess-- <= 0), ...added])
+    let excess = this.#tasks.length - present.size - FORMER_TASKS_MAX
+    this.#setTasks([...this.#tasks.filter(task => present.has(task) || excess-- <= 0), ...added])
     this.#isSaved = false
   }
 
@@ -76,10 +76,10 @@ export class TaskNames {
 
   /** The proxy's folder is gone, and the log with it. */
   clear(): void {
-    this.#keep([])
+    this.#setTasks([])
   }
 
-  #keep(tasks: readonly NamedTask[]): void {
+  #setTasks(tasks: readonly NamedTask[]): void {
     this.#tasks = tasks
     this.#byAddress = new Map()
     for (const task of tasks) this.#byAddress.set(task.address, [...(this.#byAddress.get(task.address) ?? []), task])

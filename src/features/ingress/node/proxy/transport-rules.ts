@@ -1,16 +1,28 @@
+import type { ProxyServer } from '../../../../../agent/haproxy/proxy-control.ts'
+import type { HttpLimits } from '../../../../api/generated/dispatcher.ts'
 import type { HttpRoute } from '../../../../api/swarm/http/http-route.ts'
 import { TIMEOUT_MAX_MS } from '../../../../api/swarm/http/own-transport.ts'
+import { SET_TASK_HEADER } from './access-log.ts'
+import { protocolOptions } from './proxy-settings.ts'
 import { quoted } from './quote.ts'
-import { toRelay } from './relay.ts'
-import type { SharedParts } from './shared-parts.ts'
+import { DETECT_BROWSER, joinLines, NO_REUSE, type SharedConfig } from './rule-helpers.ts'
 
 const TIMEOUT_MS = 3_600_000
 const TUNNEL_TIMEOUT_MS = 86_400_000
 /** Requests a second of a route. For a retry HAProxy copies each whole buffer, which limits its throughput. */
 const RETRY_RATE_MAX = 2_000
 
+/** Name of the relay among a route's servers. */
+const RELAY = 'relay'
+/** Refuses connections, so a route without tasks gets the usual 503. */
+const DEAD_END = '127.0.0.1/1'
+const PROTOCOLS: readonly HttpRoute['protocol'][] = ['http', 'h2c', 'https']
+
+/** Frontends name the route and SNI to the relay in the PROXY header. */
+export const PASS_ROUTE_TO_RELAY = "unique-id-format '%[var(txn.to)] %[var(txn.sni)]'"
+
 /** The last rules of a route's backend: how the request gets to a task, and what happens without an answer. */
-export function transportRules({ protocol, transport = {} }: HttpRoute, parts: SharedParts): readonly string[] {
+export function transportRules({ protocol, transport = {} }: HttpRoute, shared: SharedConfig): readonly string[] {
   const { timeoutMs = TIMEOUT_MS, tunnelTimeoutMs = TUNNEL_TIMEOUT_MS, retry, serverName } = transport
   const name = serverName === undefined ? 'req.hdr(host),host_only' : `str(${quoted(serverName)})`
   const isAffordable = retry === true ? '' : `{ be_sess_rate le ${RETRY_RATE_MAX} } `
@@ -29,6 +41,47 @@ export function transportRules({ protocol, transport = {} }: HttpRoute, parts: S
     'tcp-response content set-var(txn.attempts_left) var(txn.attempts_left),sub(1)',
     'tcp-response content accept if { var(txn.attempts_left) -m int gt 0 } || { status -m found }',
     `tcp-response content lua.no_answer ${timeoutMs}`,
-    ...toRelay(protocol, parts),
+    ...relayServerLine(protocol, shared),
   ]
+}
+
+/**
+ * The backup server of a route. A lost task and one with a full listen queue both ignore a connection, so a request
+ * leaves either after a second. When no task is left, it comes to the relay, which waits for one.
+ */
+function relayServerLine(protocol: HttpRoute['protocol'], shared: SharedConfig): readonly string[] {
+  const options = 'backup send-proxy-v2 proxy-v2-options unique-id pool-max-conn 0'
+  return [`server ${RELAY} ${shared.socket(`relay-${protocol}`)} ${options}${protocol === 'h2c' ? ' proto h2' : ''}`]
+}
+
+/** The route's own backend applies the other timeouts. */
+export function relaySections(shared: SharedConfig, limits: HttpLimits, threads: string): readonly string[] {
+  return PROTOCOLS.flatMap(protocol => [
+    `listen relay-${protocol}`,
+    ...[
+      `bind ${shared.socket(`relay-${protocol}`)} ${threads} accept-proxy`,
+      'no log',
+      NO_REUSE,
+      'retries 0',
+      `timeout connect ${limits.connectTimeoutMs}ms`,
+      ...['client', 'server', 'tunnel'].map(kind => `timeout ${kind} ${TIMEOUT_MAX_MS}ms`),
+      DETECT_BROWSER,
+      `http-request set-var(txn.task) "fc_pp_unique_id,field(1,' '),map_str(${shared.folder}/relay.map,${DEAD_END})"`,
+      `http-request set-var(txn.sni) "fc_pp_unique_id,field(2,' ')"`,
+      'http-request set-dst var(txn.task),field(1,/)',
+      'http-request set-dst-port var(txn.task),field(2,/)',
+      SET_TASK_HEADER,
+      // A full queue can also drop the last packet of the handshake, and then acknowledges no data.
+      `server task 0.0.0.0:0${protocolOptions(protocol)} pool-max-conn 0 tcp-ut ${limits.clientTimeoutMs}ms`,
+    ].map(line => `  ${line}`),
+  ])
+}
+
+/** The task that the relay waits for, by backend. */
+export function relayMap(servers: ReadonlyMap<string, readonly ProxyServer[]>): Readonly<Record<string, string>> {
+  const entries = [...servers].flatMap(([backend, slots]) => {
+    const task = slots.find(({ address, weight }) => address !== '' && weight > 0)
+    return task === undefined ? [] : [`${backend} ${task.address}/${task.port}`]
+  })
+  return { 'relay.map': joinLines(entries.sort()) }
 }

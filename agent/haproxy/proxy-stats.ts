@@ -1,0 +1,71 @@
+import { join } from 'node:path'
+import type { KernelProcesses } from '../kernel/kernel.ts'
+import { ProxyControl } from './proxy-control.ts'
+
+/** Figures of the HTTP ingress on this host since its configuration was last loaded. */
+export interface ProxyStats {
+  readonly connections: number
+  readonly services: ReadonlyMap<string, ServiceStats>
+}
+
+export interface ServiceStats {
+  /** Number of responses by the first digit of their status, such as `2xx`. */
+  readonly responses: ReadonlyMap<string, number>
+  readonly receivedBytes: number
+  readonly sentBytes: number
+}
+
+const [FRONTENDS, BACKENDS] = [1, 2]
+const CODES = ['1xx', '2xx', '3xx', '4xx', '5xx']
+
+/** Undefined while no proxy runs. */
+export async function readProxyStats(
+  processes: Pick<KernelProcesses, 'connect'>,
+  execRoot: string,
+): Promise<ProxyStats | undefined> {
+  const csv = await showStat(processes, execRoot, FRONTENDS + BACKENDS)
+  return csv === undefined ? undefined : parseStats(csv)
+}
+
+/** The number of all responses with a status from 500, without reading each route. Undefined while no proxy runs. */
+export async function readProxyErrors(
+  processes: Pick<KernelProcesses, 'connect'>,
+  execRoot: string,
+): Promise<number | undefined> {
+  const [header, ...rows] = (await showStat(processes, execRoot, FRONTENDS))?.split('\n') ?? []
+  const column = header?.split(',').indexOf('hrsp_5xx')
+  return column === undefined ? undefined : rows.reduce((sum, row) => sum + (Number(row.split(',')[column]) || 0), 0)
+}
+
+async function showStat(
+  processes: Pick<KernelProcesses, 'connect'>,
+  execRoot: string,
+  types: number,
+): Promise<string | undefined> {
+  const control = new ProxyControl(processes, join(execRoot, 'http-ingress', 'control.sock'))
+  return control.run([`show stat -1 ${types} -1`]).catch(() => undefined)
+}
+
+/** Reads HAProxy's table of figures, and adds up those of a service's routes. */
+export function parseStats(csv: string): ProxyStats {
+  const [header = '', ...rows] = csv.split('\n')
+  const columns = header.replace(/^# /, '').split(',')
+  const services = new Map<string, ServiceStats>()
+  let connections = 0
+  for (const row of rows) {
+    const cells = row.split(',')
+    const numberOf = (column: string): number => Number(cells[columns.indexOf(column)] ?? 0) || 0
+    const [proxy = '', kind] = cells
+    if (kind === 'FRONTEND' && /^https?$/.test(proxy)) connections += numberOf('scur')
+    // Only backends of routes have a colon in their names.
+    const service = kind === 'BACKEND' ? /^(.+):/.exec(proxy)?.[1] : undefined
+    if (service === undefined) continue
+    const before = services.get(service)
+    services.set(service, {
+      responses: new Map(CODES.map(code => [code, (before?.responses.get(code) ?? 0) + numberOf(`hrsp_${code}`)])),
+      receivedBytes: (before?.receivedBytes ?? 0) + numberOf('bin'),
+      sentBytes: (before?.sentBytes ?? 0) + numberOf('bout'),
+    })
+  }
+  return { connections, services }
+}

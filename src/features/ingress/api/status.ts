@@ -1,0 +1,274 @@
+import type { ServiceStatus } from '../../../api/generated/control.ts'
+import type { Cluster, Node, Secret, Service } from '../../../api/generated/objects.ts'
+import type { ServiceSpec } from '../../../api/generated/specs.ts'
+import { acmeSettings } from '../../../api/swarm/http/acme-settings.ts'
+import { DASHBOARD_NAME, dashboardOf, dashboardRoutes } from '../../../api/swarm/http/dashboard-route.ts'
+import type { HttpRoute, HttpRoutes } from '../../../api/swarm/http/http-route.ts'
+import { hasHttpIngress, HTTP_NODES, isIngressNode } from '../../../api/swarm/http/ingress-settings.ts'
+import { labelMistakes, meantHosts } from '../../../api/swarm/http/label-mistakes.ts'
+import { faultRemedy } from '../../../api/swarm/http/node-faults.ts'
+import { isRouted } from '../../../api/swarm/http/read-http-routes.ts'
+import { middlewareNames } from '../../../api/swarm/http/route-parts.ts'
+import { ServiceRoutes } from '../../../api/swarm/http/service-routes.ts'
+import { settleRoutes } from '../../../api/swarm/http/settle-routes.ts'
+import { exposureNote, isHidden } from '../../../api/swarm/http/traefik/exposure.ts'
+import type { Labels } from '../../../api/swarm/labels/label-values.ts'
+import type { HttpIngress, IngressNode, IngressProblem, IngressRoute } from '../model.ts'
+import { certificateToJson, routeFault, type RouteContext, type RouteFault } from './route-faults.ts'
+
+/** What the managers know of the HTTP ingress, at one moment. */
+export interface IngressObjects {
+  readonly cluster: Cluster | undefined
+  readonly services: readonly Service[]
+  readonly statuses: readonly ServiceStatus[]
+  readonly nodes: readonly Node[]
+  readonly secrets: readonly Secret[]
+}
+
+/** Routes, certificates and nodes, and what keeps names from answering. Free of secrets' data. */
+export function ingressToJson(objects: IngressObjects, nowMs: number): HttpIngress {
+  const { cluster, secrets } = objects
+  const nodes = objects.nodes.filter(node => isIngressNode(cluster, node))
+  const isOn = hasHttpIngress(cluster)
+  const acme = acmeSettings(cluster)
+  const certificates = secrets.flatMap(({ certificate }) => (certificate?.host ? [certificate] : []))
+  const own = new Map(secrets.map(({ spec, certificate }) => [spec?.annotations?.name ?? '', certificate]))
+  const byHost = new Map(certificates.map(certificate => [certificate.host, certificate]))
+  const state = { isOn, acme, nowMs, certificates: byHost, own }
+  const { routes, problems } = routesOf(objects, state)
+  const ingressNodes = nodes.map(nodeToJson)
+  const faults = faultsOfNodes(nodes, problems)
+  return {
+    IsOn: isOn,
+    Authority: acme.directory,
+    Routes: routes.map(route => (isClosed(route, faults) ? { ...route, State: 'closed' } : route)),
+    Certificates: certificates.map(certificate => certificateToJson(certificate, nowMs)),
+    Nodes: ingressNodes,
+    Problems: [
+      ...(isOn ? ingressNodes.flatMap(nodeProblem) : [INGRESS_OFF_PROBLEM]),
+      ...(nodes.length === 0 ? noNodeProblem(cluster) : []),
+      ...problems,
+      ...[...faults].map(([fault, names]) => faultProblem(fault, names, routes)),
+    ],
+  }
+}
+
+const INGRESS_OFF_PROBLEM: IngressProblem = {
+  Level: 'error',
+  Message: 'the HTTP ingress is off',
+  Remedy: 'turn it on with "shoal swarm update --http-ingress true", with --acme-directory letsencrypt for HTTPS',
+}
+
+function noNodeProblem(cluster: Cluster | undefined): readonly IngressProblem[] {
+  const label = cluster?.spec?.annotations?.labels[HTTP_NODES] ?? ''
+  if (label === '') return []
+  const Remedy = `shoal node update --label-add ${label} NODE, or for all nodes: shoal swarm update --http-nodes ""`
+  return [{ Level: 'error', Message: `no node has the label ${label}, so none serves the HTTP ingress`, Remedy }]
+}
+
+type ClusterContext = Omit<RouteContext, 'service' | 'conflict' | 'standby' | 'runningTasks'>
+
+function routesOf(
+  objects: IngressObjects,
+  state: ClusterContext,
+): { readonly routes: readonly IngressRoute[]; readonly problems: readonly IngressProblem[] } {
+  const { cluster, services, statuses } = objects
+  const counts = new Map(statuses.map(status => [status.serviceId, status]))
+  const known = new ServiceRoutes()
+  const { lost, standby, overruled } = settleRoutes(
+    services.map(service => known.claimant(service, cluster, (counts.get(service.id)?.runningTasks ?? 0) > 0)),
+  )
+  const problems: IngressProblem[] = []
+  const routes = services.flatMap(({ id, spec }): readonly IngressRoute[] => {
+    const { name = '', labels = {} } = spec?.annotations ?? {}
+    if (spec === undefined) return []
+    problems.push(...mistakeProblems(spec, known.of({ spec })))
+    if (!isRouted(labels)) return []
+    problems.push(...labelProblems({ name, labels }, known.read(spec), cluster))
+    const { runningTasks = 0, desiredTasks = 0 } = counts.get(id) ?? {}
+    const found = known.served({ spec }, cluster).map(route => {
+      const conflicts = { conflict: lost.get(route) ?? overruled.get(route), standby: standby.get(route) }
+      return { route, fault: routeFault(route, { ...state, ...conflicts, service: name, runningTasks }) }
+    })
+    problems.push(...faultsToJson(found))
+    return found.map(({ route, fault }) => ({
+      ...routeToJson(route, name),
+      RunningTasks: runningTasks,
+      DesiredTasks: desiredTasks,
+      State: stateOf(route, fault),
+    }))
+  })
+  const dashboard = dashboardOfCluster(objects, state, problems)
+  return { routes: [...dashboard, ...routes].sort((a, b) => keyOf(a).localeCompare(keyOf(b))), problems }
+}
+
+/** The dashboard's route, whose tasks are the managers. Adds its fault to `problems`. */
+function dashboardOfCluster(
+  { cluster, nodes }: IngressObjects,
+  state: ClusterContext,
+  problems: IngressProblem[],
+): readonly IngressRoute[] {
+  const managers = nodes.filter(({ role }) => role === 'manager')
+  return dashboardRoutes(dashboardOf(cluster)).map((route): IngressRoute => {
+    // This manager is one that serves it.
+    const runningTasks = Math.max(1, managers.filter(({ status }) => status?.state === 'ready').length)
+    const fault = routeFault(route, {
+      ...state,
+      conflict: undefined,
+      standby: undefined,
+      service: DASHBOARD_NAME,
+      runningTasks,
+    })
+    problems.push(...faultsToJson([{ route, fault }]))
+    const tasks = { RunningTasks: runningTasks, DesiredTasks: managers.length }
+    return { ...routeToJson(route, DASHBOARD_NAME), ...tasks, State: stateOf(route, fault) }
+  })
+}
+
+function stateOf(route: HttpRoute, fault: RouteFault | undefined): IngressRoute['State'] {
+  if (fault !== undefined && (fault.isHint !== true || fault.state === 'standby')) return fault.state
+  return middlewareNames(route).includes('maintenance') ? 'maintenance' : 'ready'
+}
+
+/** Paths of a host have the same fault: it is told once. */
+function faultsToJson(
+  found: readonly { readonly route: HttpRoute; readonly fault: RouteFault | undefined }[],
+): readonly IngressProblem[] {
+  const hostsOf = new Map<string, { readonly fault: RouteFault; readonly hosts: Set<string> }>()
+  for (const { route, fault } of found) {
+    // All routes wait for an ingress that is off, which is told already.
+    if (fault === undefined || fault.state === 'off') continue
+    const known = hostsOf.get(fault.message) ?? { fault, hosts: new Set() }
+    hostsOf.set(fault.message, known)
+    known.hosts.add(route.host)
+  }
+  return [...hostsOf.values()].map(({ fault, hosts }) => ({
+    Level: fault.isHint === true ? 'hint' : 'error',
+    Message: fault.message,
+    Remedy: fault.remedy,
+    Hosts: [...hosts],
+  }))
+}
+
+function routeToJson(
+  { host, path, exact = false, port, protocol, tls, redirect, middlewares }: HttpRoute,
+  service: string,
+): Omit<IngressRoute, 'RunningTasks' | 'DesiredTasks' | 'State'> {
+  return {
+    Host: host,
+    Path: path,
+    IsExact: exact,
+    Service: service,
+    Port: port,
+    Protocol: protocol,
+    TLS: typeof tls === 'object' ? `secret:${tls.secret}` : tls,
+    Redirect: redirect,
+    // Names alone: their values may be hashes of passwords.
+    Middlewares: middlewareNames({ middlewares }),
+  }
+}
+
+function nodeToJson({ description, status }: Node): IngressNode {
+  return {
+    Hostname: description?.hostname ?? '',
+    Addr: status?.addr ?? '',
+    State: status?.state ?? 'unknown',
+    Problem: description?.httpProblem ?? '',
+  }
+}
+
+function nodeProblem({ Hostname, State, Problem }: IngressNode): readonly IngressProblem[] {
+  if (Problem === '' || State !== 'ready') return []
+  const remedy = 'the node tries again every second; until then point no domain at it'
+  return [{ Level: 'error', Message: `node ${Hostname} does not serve: ${Problem}`, Remedy: remedy }]
+}
+
+/** Faults of single routes with the nodes that have them, but for those that the labels show already. */
+function faultsOfNodes(
+  nodes: readonly Node[],
+  known: readonly IngressProblem[],
+): ReadonlyMap<string, readonly string[]> {
+  const found = new Map<string, readonly string[]>()
+  for (const { description, status } of nodes)
+    for (const fault of status?.state === 'ready' ? (description?.httpFaults ?? []) : [])
+      if (!known.some(({ Message }) => Message.startsWith(fault)))
+        found.set(fault, [...(found.get(fault) ?? []), description?.hostname ?? ''])
+  return found
+}
+
+function faultProblem(fault: string, names: readonly string[], routes: readonly IngressRoute[]): IngressProblem {
+  const hosts = routes.map(({ Host }) => Host).filter(host => fault.includes(host))
+  return {
+    Level: 'error',
+    Message: `${fault} (on ${names.join(', ')})`,
+    Remedy: faultRemedy(fault),
+    ...(hosts.length === 0 ? {} : { Hosts: [...new Set(hosts)] }),
+  }
+}
+
+function isClosed(route: IngressRoute, faults: ReadonlyMap<string, unknown>): boolean {
+  return (
+    ['ready', 'maintenance'].includes(route.State) &&
+    [...faults.keys()].some(fault => fault.includes(`${keyOf(route)} is closed`))
+  )
+}
+
+function keyOf({ Host, Path }: IngressRoute): string {
+  return `${Host}${Path}`
+}
+
+/** Also for services without routes: a mistake may be why they have none. */
+function mistakeProblems(spec: ServiceSpec, routes: readonly HttpRoute[]): readonly IngressProblem[] {
+  const mistakes = labelMistakes(spec)
+  if (mistakes.length === 0) return []
+  const Service = spec.annotations?.name ?? ''
+  const Hosts = [...new Set([...routes.map(({ host }) => host), ...meantHosts(spec)])]
+  return mistakes.map(({ message, remedy }) => ({
+    Level: 'hint',
+    Service,
+    Message: `service ${Service}: ${message}`,
+    Remedy: remedy,
+    Hosts,
+  }))
+}
+
+/**
+ * What is wrong with the HTTP labels of a service, or worth knowing.
+ * @param read a text says why they are invalid
+ */
+function labelProblems(
+  { name, labels }: { readonly name: string; readonly labels: Labels },
+  read: HttpRoutes | string,
+  cluster: Cluster | undefined,
+): readonly IngressProblem[] {
+  const Hosts = typeof read === 'string' ? [] : [...new Set(read.routes.map(({ host }) => host))]
+  const problem = (Level: IngressProblem['Level'], text: string, Remedy: string): IngressProblem => ({
+    Level,
+    Service: name,
+    Message: `service ${name}: ${text}`,
+    Remedy,
+    Hosts,
+  })
+  const note = exposureNote(labels, cluster)
+  const exposure = note === undefined ? [] : [problem('hint', note.message, note.remedy)]
+  if (isHidden(labels, cluster)) return exposure
+  const change = `shoal service update --label-add NAME=VALUE ${name}`
+  if (typeof read === 'string') {
+    const Message = `service ${name} has no routes: ${read}`
+    return [{ Level: 'error', Service: name, Message, Remedy: `correct the label: ${change}` }]
+  }
+  return [
+    ...exposure,
+    ...read.unsupported.map(label =>
+      problem(
+        'error',
+        label.text,
+        `the routes are served without it; replace it as the message says, and remove it: ` +
+          `shoal service update --label-rm ${label.name} ${name}`,
+      ),
+    ),
+    ...read.warnings
+      .filter(warning => note === undefined || !warning.startsWith('label traefik.enable:'))
+      .map(warning => problem('hint', warning, `if that is not what you want, change the labels: ${change}`)),
+  ]
+}

@@ -1,0 +1,234 @@
+import type { ObjectStore, StoreTx, StoreView } from '../../../../manager/store/object-store.ts'
+import { make } from '../../../api/codec/codec.ts'
+import type { HttpCertificate, Secret } from '../../../api/generated/objects.ts'
+import { acmeSettings } from '../../../api/swarm/http/acme-settings.ts'
+import { certificateSecretName, challengeRecordOf } from '../../../api/swarm/http/certificate-names.ts'
+import { hasHttpIngress } from '../../../api/swarm/http/ingress-settings.ts'
+import { ServiceRoutes } from '../../../api/swarm/http/service-routes.ts'
+import { delayAfter } from '../../../base/async/backoff.ts'
+import { TaskGroup } from '../../../base/async/task-group.ts'
+import { CertificateRefusal, type CertificateAuthority, type RenewalInfo } from '../../../base/certificate-authority.ts'
+import type { Clock } from '../../../base/clock.ts'
+import type { Logger } from '../../../base/logger.ts'
+import {
+  dueOrders,
+  dueRenewalChecks,
+  obsoleteCertificates,
+  statusAfterRenewalInfo,
+  wantedHosts,
+  type DueOrder,
+} from './certificate-plan.ts'
+import { orderCertificate, PROPAGATION_DELAY_MS, secretText, settingsVersion } from './order-certificate.ts'
+
+const POLL_INTERVAL_MS = 1_000
+const IDLE_POLL_INTERVAL_MS = 5_000
+const STORE_RETRY = { baseMs: 1_000, maxMs: 30_000 }
+/** For new names, and as many for renewals, so that neither waits for the other. */
+const CONCURRENT_ORDERS_MAX = 4
+/** Renewal windows that are stored together: each change of a secret wakes all nodes. */
+const RENEWAL_INFO_BATCH_SIZE = 20
+/** After a request for a renewal window has failed. */
+const RENEWAL_INFO_RETRY_MS = 3_600_000
+const ACCOUNT_NAME = 'shoal.acme-account'
+
+interface CertificateManagerOptions {
+  readonly store: ObjectStore
+  readonly clock: Clock
+  readonly logger: Logger
+  readonly createId: () => string
+  readonly authority: CertificateAuthority
+}
+
+/**
+ * Orders and renews the certificates of the HTTP ingress, on the leader alone. What it knows is in the store, so a new
+ * leader goes on where the last one stopped.
+ */
+export class CertificateManager implements AsyncDisposable {
+  readonly #options: CertificateManagerOptions
+  readonly #group: TaskGroup
+  readonly #routes = new ServiceRoutes()
+  /** Orders under way, by their DNS record: a wildcard and its domain would overwrite each other's. */
+  readonly #inFlight = new Map<string, DueOrder>()
+
+  constructor(options: CertificateManagerOptions) {
+    this.#options = options
+    this.#group = new TaskGroup(options.logger)
+  }
+
+  start(): void {
+    this.#startLoop('certificates', async signal => {
+      await this.#startOrders(signal)
+      await this.#cleanUp(signal)
+    })
+    this.#startLoop('renewal windows', signal => this.#refreshRenewalWindows(signal))
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.#group[Symbol.asyncDispose]()
+  }
+
+  #startLoop(name: string, step: (signal: AbortSignal) => Promise<void>): void {
+    const { store, clock, logger } = this.#options
+    this.#group.run(name, async signal => {
+      for (;;) {
+        await clock.sleep(
+          acmeDirectoryOf(store.view()) === undefined ? IDLE_POLL_INTERVAL_MS : POLL_INTERVAL_MS,
+          signal,
+        )
+        try {
+          await step(signal)
+        } catch (err) {
+          signal.throwIfAborted()
+          logger.warn(`cannot look after the ${name}, will try again`, { err })
+          await clock.sleep(IDLE_POLL_INTERVAL_MS, signal)
+        }
+      }
+    })
+  }
+
+  async #startOrders(signal: AbortSignal): Promise<void> {
+    const { store, clock } = this.#options
+    const view = store.view()
+    const directory = acmeDirectoryOf(view)
+    if (directory === undefined) return
+    const due = dueOrders(view, this.#routes, directory, clock.nowMs(), settingsVersion(view))
+    if (due.length === 0) return
+    const keyPem = secretText(view.findByName('secret', ACCOUNT_NAME))
+    if (keyPem === '') return this.#createAccount(signal)
+    const saveStatus = (status: HttpCertificate, signal: AbortSignal): Promise<void> =>
+      this.#save(status, undefined, signal)
+    for (const order of due) {
+      const record = challengeRecordOf(order.host)
+      const alike = [...this.#inFlight.values()].filter(({ isRenewal }) => isRenewal === order.isRenewal)
+      if (this.#inFlight.has(record) || alike.length >= CONCURRENT_ORDERS_MAX) continue
+      this.#inFlight.set(record, order)
+      this.#group.run('order a certificate', async signal => {
+        const { status, pem } = await orderCertificate({ ...this.#options, view, keyPem, saveStatus }, order, signal)
+        await this.#save(status, pem, signal)
+        this.#inFlight.delete(record)
+      })
+    }
+  }
+
+  /** Goes on until it is stored: a certificate that is lost would be ordered again at once. */
+  async #save(status: HttpCertificate, pem: string | undefined, signal: AbortSignal): Promise<void> {
+    const { store, clock, logger, createId } = this.#options
+    const id = createId()
+    for (let failures = 1; ; failures++)
+      try {
+        await store.update(tx => putCertificate(tx, status, pem, id), signal)
+        return
+      } catch (err) {
+        signal.throwIfAborted()
+        logger.warn('cannot store a certificate, will try again', { host: status.host, err })
+        await clock.sleep(delayAfter(failures, STORE_RETRY), signal)
+      }
+  }
+
+  async #refreshRenewalWindows(signal: AbortSignal): Promise<void> {
+    const { store, clock } = this.#options
+    const directory = acmeDirectoryOf(store.view())
+    if (directory === undefined) return
+    const fetched: (readonly [Secret, Partial<RenewalInfo>])[] = []
+    for (const secret of dueRenewalChecks(store.view(), this.#routes, directory, clock.nowMs()).slice(
+      0,
+      RENEWAL_INFO_BATCH_SIZE,
+    ))
+      fetched.push([secret, await this.#fetchRenewalWindow(directory, secret, signal)])
+    if (fetched.length === 0) return
+    await store.update(tx => {
+      for (const [before, info] of fetched) {
+        const secret = tx.get('secret', before.id)
+        // It may have been renewed meanwhile.
+        if (secret?.certificate !== undefined && secretText(secret) === secretText(before))
+          tx.update('secret', {
+            ...secret,
+            certificate: statusAfterRenewalInfo(secret.certificate, info, clock.nowMs()),
+          })
+      }
+    }, signal)
+  }
+
+  async #fetchRenewalWindow(directory: string, secret: Secret, signal: AbortSignal): Promise<Partial<RenewalInfo>> {
+    const { authority, logger } = this.#options
+    const host = secret.certificate?.host
+    try {
+      const info = await authority.renewalInfo?.(directory, secretText(secret), signal)
+      if (info?.explanationUrl !== undefined) logger.warn('the authority has moved a renewal', { host, ...info })
+      return info ?? {}
+    } catch (err) {
+      signal.throwIfAborted()
+      logger.info('the authority gave no renewal window, will ask again', { host, err })
+      return {
+        retryAfterMs: (err instanceof CertificateRefusal ? err.retryAfterMs : undefined) ?? RENEWAL_INFO_RETRY_MS,
+      }
+    }
+  }
+
+  /** Removes certificates that have ended, and DNS records that no name waits for, so that the nodes close port 53. */
+  async #cleanUp(signal: AbortSignal): Promise<void> {
+    const { store, clock } = this.#options
+    const nowMs = clock.nowMs()
+    const directory = acmeDirectoryOf(store.view())
+    const obsolete = (view: Pick<StoreView, 'list' | 'cluster'>): readonly Secret[] =>
+      obsoleteCertificates(view, this.#routes, nowMs, directory)
+    const withUnusedChallenge = (view: Pick<StoreView, 'list' | 'cluster'>): readonly Secret[] => {
+      const secrets = view.list('secret').filter(({ certificate }) => certificate?.dnsChallenge !== undefined)
+      if (secrets.length === 0 || directory === undefined) return secrets
+      const wanted = wantedHosts(view, this.#routes, nowMs)
+      return secrets.filter(({ certificate }) => !wanted.has(certificate?.host ?? ''))
+    }
+    if (obsolete(store.view()).length + withUnusedChallenge(store.view()).length === 0) return
+    await store.update(tx => {
+      for (const { id } of obsolete(tx)) tx.remove('secret', id)
+      for (const secret of withUnusedChallenge(tx)) {
+        if (secret.certificate === undefined) continue
+        const { dnsChallenge: _served, ...certificate } = secret.certificate
+        tx.update('secret', { ...secret, certificate })
+      }
+    }, signal)
+  }
+
+  /** Makes the key of the cluster's account, before the first order. */
+  async #createAccount(signal: AbortSignal): Promise<void> {
+    const { store, clock, authority, createId } = this.#options
+    const { keyPem, thumbprint } = await authority.createKey()
+    const id = createId()
+    await store.update(tx => {
+      const cluster = tx.cluster()
+      if (cluster === undefined) return
+      tx.create('secret', makeSecret(id, ACCOUNT_NAME, Buffer.from(keyPem)))
+      tx.update('cluster', { ...cluster, acmeThumbprint: thumbprint })
+    }, signal)
+    // The next look follows a second later.
+    await clock.sleep(PROPAGATION_DELAY_MS - POLL_INTERVAL_MS, signal)
+  }
+}
+
+/** Undefined while no certificates are ordered. */
+function acmeDirectoryOf(view: StoreView): string | undefined {
+  return hasHttpIngress(view.cluster()) ? acmeSettings(view.cluster()).directory || undefined : undefined
+}
+
+/**
+ * Stores the status of a host's certificate.
+ * @param pem absent: the secret keeps its data
+ * @param id for a new secret
+ */
+function putCertificate(tx: StoreTx, status: HttpCertificate, pem: string | undefined, id: string): void {
+  const present = tx.list('secret').find(({ certificate }) => certificate?.host === status.host)
+  const data = pem === undefined ? (present?.spec?.data ?? new Uint8Array()) : Buffer.from(pem)
+  if (present !== undefined) {
+    const { annotations } = present.spec ?? {}
+    tx.update('secret', { ...present, spec: make('SecretSpec', { annotations, data }), certificate: status })
+    return
+  }
+  const name = certificateSecretName(status.host)
+  // A user may have a secret of this name.
+  const free = tx.findByName('secret', name) === undefined ? name : `${name}.${id}`
+  tx.create('secret', { ...makeSecret(id, free, data), certificate: status })
+}
+
+export function makeSecret(id: string, name: string, data: Uint8Array): Secret {
+  return make('Secret', { id, spec: make('SecretSpec', { annotations: { name, labels: {} }, data }) })
+}

@@ -1,0 +1,111 @@
+import { htpasswdLines, readHtpasswd } from '../../../../api/swarm/http/htpasswd.ts'
+import type { Users } from '../../../../api/swarm/http/http-step.ts'
+import { ShoalError } from '../../../../base/errors.ts'
+import type { IngressState } from './ingress-state.ts'
+import { quoted, quotedFormat } from './quote.ts'
+import { NO_REUSE, respondWith, RETRY_LATER, shortDigest, type SharedConfig } from './rule-helpers.ts'
+
+/** Formats that crypt(3) checks. The C library knows neither that of `htpasswd -m` nor that of `-s`. */
+const CRYPT_HASH = /^\$(?:2[abxy]|[156])\$/
+const NON_CRYPT_HASH = /^(?:\$apr1\$|\{SHA\})/
+const SOCKET = 'passwords'
+const CACHED_LOGINS_MAX = 20_000
+/** Wrong logins of a client address: more would keep others from logging in. */
+const FAILED_LOGINS_MAX = 20
+const FAIL_WINDOW_S = 10
+const CLIENTS_MAX = 100_000
+
+/**
+ * Asks for a name and password. Checking a password may take some 100 ms, so another thread does it (`passwordChecks`),
+ * and the digest of a right login is remembered until it was not used for an hour.
+ * @throws ShoalError `http-users-missing`
+ */
+export function loginRules(
+  auth: Users,
+  { secrets }: IngressState,
+  shared: SharedConfig,
+  realm = 'shoal',
+): readonly string[] {
+  const lines = 'users' in auth ? auth.users : htpasswdLines(secrets.get(auth.secret.toLowerCase()) ?? '')
+  const users = readHtpasswd(lines)
+  if (users.length === 0)
+    throw new ShoalError('failed-precondition', 'http-users-missing', 'no user of this route has a usable password')
+  const list = shortDigest(JSON.stringify(users))
+  shared.logins.set(list, users)
+  const isKnown = '{ var(txn.login),in_table(logins) }'
+  const isRight = '{ var(txn.right) -m str yes }'
+  return [
+    // Of several headers, the task might read another one than the proxy.
+    'http-request deny status 400 if { req.fhdr_cnt(authorization) gt 1 }',
+    'http-request set-var(txn.credentials) req.fhdr(authorization)',
+    `http-request set-var(txn.login) str(${list}),concat(:,txn.credentials),sha2(256)`,
+    'http-request set-var(txn.right) str(no)',
+    `http-request set-var(txn.right) str(yes) if ${isKnown}`,
+    `http-request lua.check_login ${shared.socket(SOCKET)} ${list} if !${isKnown} { var(txn.credentials) -m found }`,
+    ...respondWith(
+      503,
+      'Logins cannot be checked now. Try again in a few seconds.',
+      '{ var(txn.right) -m str busy }',
+      RETRY_LATER,
+    ),
+    ...respondWith(
+      429,
+      'Too many wrong logins. Try again in some seconds.',
+      '{ var(txn.right) -m str many }',
+      ` hdr Retry-After ${FAIL_WINDOW_S}`,
+    ),
+    ...respondWith(
+      401,
+      'Log in with a name and password.',
+      `!${isRight}`,
+      ` hdr WWW-Authenticate ${quotedFormat(`Basic realm=${JSON.stringify(realm)}`)}`,
+    ),
+    // So that it is remembered while it is used.
+    'http-request track-sc1 var(txn.login) table logins',
+  ]
+}
+
+/** The sections that check passwords, on a thread of their own. */
+export function passwordChecks(shared: SharedConfig, thread: string): readonly string[] {
+  if (shared.logins.size === 0) return []
+  const lists = [...shared.logins]
+  const others = lists.flatMap(([list, users]) =>
+    users
+      .filter(({ hash }) => NON_CRYPT_HASH.test(hash))
+      .map(({ name, hash }) => `${list}:${Buffer.from(name).toString('hex').toUpperCase()} ${hash}`),
+  )
+  const paths = lists.map(([list]) => `/${list}`)
+  const isRight = 'http-request return status 200 hdr X-Shoal-Login %[path]'
+  return [
+    'backend logins',
+    `  stick-table type binary len 32 size ${CACHED_LOGINS_MAX} expire 1h`,
+    'backend wrong-logins',
+    `  stick-table type ipv6 size ${CLIENTS_MAX} expire ${FAIL_WINDOW_S}s store gpc0_rate(${FAIL_WINDOW_S}s)`,
+    ...lists.flatMap(([list, users]) => [
+      `userlist ${list}`,
+      ...users
+        .filter(({ hash }) => CRYPT_HASH.test(hash))
+        .map(({ name, hash }) => `  user ${quoted(name)} password ${quoted(hash)}`),
+    ]),
+    'frontend passwords',
+    `  bind ${shared.socket(SOCKET)} ${thread}`,
+    '  no log',
+    `  ${NO_REUSE}`,
+    // A proxy from before a reload may ask for a list that has changed.
+    `  http-request return status 404 unless { path -f ${shared.list('logins', paths)} }`,
+    '  http-request set-var(txn.list) path,field(2,/)',
+    '  http-request set-var(txn.credentials) req.hdr(authorization)',
+    '  http-request set-var(txn.login) var(txn.list),concat(:,txn.credentials),sha2(256)',
+    `  ${isRight} if { var(txn.login),in_table(logins) }`,
+    '  http-request track-sc2 req.hdr_ip(x-client),ipmask(32,64) table wrong-logins',
+    `  http-request return status 429 if { sc_gpc0_rate(2) ge ${FAILED_LOGINS_MAX} }`,
+    ...lists.map(([list]) => `  http-request set-var(txn.right) str(yes) if { path /${list} } { http_auth(${list}) }`),
+    '  http-request set-var(txn.user) http_auth_user,hex',
+    `  http-request set-var(txn.hash) var(txn.list),concat(:,txn.user),map_str(${shared.list('passwords', others)})`,
+    '  http-request set-var(txn.right) lua.is_password if { var(txn.hash) -m found }',
+    '  http-request track-sc1 var(txn.login) table logins if { var(txn.right) -m str yes }',
+    `  ${isRight} if { var(txn.right) -m str yes }`,
+    '  http-request sc-inc-gpc0(2)',
+    '  http-request return status 401',
+  ]
+}

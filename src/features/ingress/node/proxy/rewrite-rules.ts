@@ -1,0 +1,171 @@
+import type { PathRedirect, Rewrite, StepOf } from '../../../../api/swarm/http/http-step.ts'
+import { normalPath } from '../../../../api/swarm/http/normal-path.ts'
+import type { Pcre } from '../../../../base/go-regexp/go-regexp-pcre.ts'
+import { escapedFormat, quoted, quotedFormat } from './quote.ts'
+import { isSet, QUERY, respondWith, type StepContext } from './rule-helpers.ts'
+
+const IS_CHANGED = isSet('txn.result')
+/** Without `/api`, `/api../x` would leave the folder that the task serves. */
+const SET_PATH: readonly string[] = [
+  `http-request set-path '/%[var(txn.result),regsub(^/,)]' if ${IS_CHANGED}`,
+  String.raw`http-request deny status 400 if ${IS_CHANGED} { path -m reg -i '/(\.|%2e){1,2}(/|$)' }`,
+]
+const ADD_PREFIX_HEADER = `http-request add-header X-Forwarded-Prefix %[var(txn.prefix)] if ${IS_CHANGED}`
+const ADD_REPLACED_PATH_HEADER = 'http-request add-header X-Replaced-Path %[path]'
+/** Sets `txn.result` to the path without the prefix in `txn.prefix`. A path has no space. */
+const CUT_PREFIX: readonly string[] = [
+  `http-request set-var-fmt(txn.result) '%[var(txn.prefix)] %[path]' if ${IS_CHANGED}`,
+  String.raw`http-request set-var(txn.result) 'var(txn.result),regsub("^(\S*)\x20\1",)' if ${IS_CHANGED}`,
+  ADD_PREFIX_HEADER,
+  ...SET_PATH,
+]
+
+const ORIGIN = '%[var(txn.scheme)]://%[req.hdr(host)]'
+
+/**
+ * Go matches in linear time, PCRE may not, and a long URL would hold up a thread. It gives up after some milliseconds.
+ * Its limit counts for one start position, so each search is anchored, and only for characters that are given back.
+ */
+const MATCH_LIMIT = String.raw`(*LIMIT_MATCH=1000000)(*NO_AUTO_POSSESS)\A`
+
+/** What follows the prefix stays as it was sent. */
+export function stripPrefixRules({ prefixes }: StepOf<'strip'>, { path, shared }: StepContext): readonly string[] {
+  // A map finds the longest prefix. That is the first, once those behind a shorter one are left out.
+  const reachable: string[] = []
+  for (const prefix of prefixes.map(normalPath))
+    if (!reachable.some(shorter => prefix.startsWith(shorter))) reachable.push(prefix)
+  const find = `map_beg(${shared.list(
+    'strip',
+    reachable.map(prefix => `${prefix} ${prefix}`),
+  )})`
+  const has = (fetch: string): string => `{ ${fetch},${find} -m found }`
+  return [
+    ...(path === 'path' ? [] : [`http-request set-path %[${path}] if ${has(path)} !${has('path')}`]),
+    'http-request unset-var(txn.result)',
+    `http-request set-var(txn.result) path,${find}`,
+    `http-request set-var(txn.prefix) var(txn.result) if ${IS_CHANGED}`,
+    ...CUT_PREFIX,
+  ]
+}
+
+export function stripRegexRules({ patterns }: StepOf<'stripRegex'>, { bufferBytes }: StepContext): readonly string[] {
+  return [
+    'http-request unset-var(txn.prefix)',
+    'http-request set-var(txn.subject) path',
+    ...patterns.flatMap(({ source }) => {
+      const pattern = { source: `(${source}).*`, isAnchored: true, isSingle: true, lengthMin: 0, groups: [] }
+      return [
+        ...rewriteRules({ pattern, template: [1] }, bufferBytes),
+        `http-request set-var(txn.prefix) var(txn.result) if !${isSet('txn.prefix')} { var(txn.result) -m len gt 0 }`,
+      ]
+    }),
+    'http-request unset-var(txn.result)',
+    'http-request set-var(txn.result) var(txn.prefix)',
+    ...CUT_PREFIX,
+  ]
+}
+
+export function addPrefixRules({ prefix }: StepOf<'add'>): readonly string[] {
+  return [`http-request set-path ${quoted(`${escapedFormat(prefix.replace(/\/+$/, ''))}%[path]`)}`]
+}
+
+export function replacePathRules({ path }: StepOf<'replacePath'>): readonly string[] {
+  return [ADD_REPLACED_PATH_HEADER, `http-request set-path ${quotedFormat(path)}`]
+}
+
+export function replaceRegexRules({ rewrite }: StepOf<'replacePathRegex'>, context: StepContext): readonly string[] {
+  return [
+    'http-request set-var(txn.subject) path',
+    ...rewriteRules(rewrite, context.bufferBytes),
+    `${ADD_REPLACED_PATH_HEADER} if ${IS_CHANGED}`,
+    ...SET_PATH,
+  ]
+}
+
+/** As in Traefik: other methods get the codes that make clients keep them. @param location a log format */
+function redirect(location: string, permanent: boolean, condition: string): readonly string[] {
+  const rule = (code: number): string =>
+    `http-request redirect code ${code} location ${quoted(location)} if ${condition}`
+  return [`${rule(permanent ? 301 : 302)} { method GET }`, rule(permanent ? 308 : 307)]
+}
+
+export function redirectToHttps(permanent: boolean, condition: string): readonly string[] {
+  return redirect('https://%[var(txn.host)]%[pathq]', permanent, condition)
+}
+
+export function wwwRules({ change }: StepOf<'www'>): readonly string[] {
+  const host = change === 'add' ? 'www.%[var(txn.host)]' : String.raw`%[var(txn.host),regsub(^www\.,)]`
+  return [`http-request redirect code 308 location '%[var(txn.scheme)]://${host}%[pathq]'`]
+}
+
+export function regexRedirectRules(
+  { rewrite, permanent }: StepOf<'redirectRegex'>,
+  { path, bufferBytes }: StepContext,
+): readonly string[] {
+  const isChanged = `${isSet('txn.result')} !{ var(txn.result),strcmp(txn.subject) eq 0 }`
+  return [
+    `http-request set-var-fmt(txn.subject) ${quoted(`${ORIGIN}%[${path}]${QUERY}`)}`,
+    ...rewriteRules(rewrite, bufferBytes),
+    ...redirect('%[var(txn.result)]', permanent, isChanged),
+  ]
+}
+
+export function pathRedirectRules({ redirects }: StepOf<'redirectPaths'>, { path }: StepContext): readonly string[] {
+  return redirects.flatMap(each =>
+    redirect(
+      locationOf(each, path),
+      each.permanent,
+      `{ ${path} -m ${each.isPrefix ? 'beg' : 'str'} ${quoted(each.from)} }`,
+    ),
+  )
+}
+
+/** With the host, or the rest of a path could make `//another.host` of it. */
+function locationOf({ from, to, keepsRest }: PathRedirect, path: string): string {
+  const rest = keepsRest ? `%[${path},bytes(${from.length})]` : ''
+  return `${to.startsWith('/') ? ORIGIN : ''}${escapedFormat(to)}${rest}${/[?#]/.test(to) ? '' : QUERY}`
+}
+
+function unanchored({ source, isAnchored }: Pcre, start = ''): string {
+  return `${isAnchored ? '' : `(?:.*?)${start}`}(?:${source})`
+}
+
+/** A regular expression for HAProxy that finds the pattern, unless that takes too long. */
+export function boundedRegex(pattern: Pcre): string {
+  return MATCH_LIMIT + unanchored(pattern, '\\K')
+}
+
+/**
+ * Sets `txn.result` to `txn.subject` with the replacements, or unsets it if the pattern does not match. A subject that
+ * is too long to tell is refused: the rule may be there to keep clients from a path.
+ */
+function rewriteRules(rewrite: Rewrite, bufferBytes: number): readonly string[] {
+  const { pattern, template } = rewrite
+  const matches = (regex: string): string => `{ var(txn.subject) -m reg ${quoted(regex)} }`
+  const mayMatch = isSet('txn.result')
+  const replacement = template.map(part => (typeof part === 'number' ? `\\${part}` : hexEscaped(part))).join('')
+  const converter = `regsub("${boundedRegex(pattern)}",${replacement}${pattern.isSingle ? '' : ',g'})`
+  return [
+    'http-request unset-var(txn.result)',
+    `http-request set-var(txn.result) bool(true) unless ${matches(`${MATCH_LIMIT}(?!${unanchored(pattern)})`)}`,
+    ...respondWith(
+      414,
+      'The address is too long.',
+      `${mayMatch} { var(txn.subject) -m len gt ${subjectMax(rewrite, bufferBytes)} }`,
+    ),
+    ...respondWith(414, 'The address is too long.', `${mayMatch} !${matches(boundedRegex(pattern))}`),
+    `http-request set-var(txn.result) ${quoted(`var(txn.subject),${converter}`)} if ${mayMatch}`,
+  ]
+}
+
+/** `regsub` does not check the size of what it makes, and cuts a replacement at half a buffer. */
+function subjectMax({ pattern, template }: Rewrite, bufferBytes: number): number {
+  const copies = Math.max(1, template.filter(part => typeof part === 'number').length)
+  const added = template.filter(part => typeof part === 'string').join('').length
+  const room = bufferBytes / 2
+  return Math.floor(pattern.isSingle ? (room - added) / copies : room / (copies + added / pattern.lengthMin))
+}
+
+function hexEscaped(text: string): string {
+  return text.replaceAll(/\W/g, character => `\\x${character.charCodeAt(0).toString(16)}`)
+}

@@ -1,0 +1,104 @@
+import { readFileSync, statSync } from 'node:fs'
+import type { ProxyControl } from '../../../../../agent/haproxy/proxy-control.ts'
+import type { KernelProcesses } from '../../../../../agent/kernel/kernel.ts'
+import { UPDATE_FAULT } from '../../../../api/swarm/http/node-faults.ts'
+import { delayAfter } from '../../../../base/async/backoff.ts'
+import type { Clock } from '../../../../base/clock.ts'
+import { messageOf } from '../../../../base/errors.ts'
+import type { Logger } from '../../../../base/logger.ts'
+import type { IngressFiles } from './ingress-files.ts'
+
+const POLL_INTERVAL_MS = 5_000
+const BACKOFF = { baseMs: 15_000, maxMs: 600_000 }
+/** The program file that the proxy was last loaded from. */
+const RECORD_FILE = 'program.json'
+
+interface UpgradeWatcherOptions {
+  readonly processes: Pick<KernelProcesses, 'findProgram'>
+  readonly control: Pick<ProxyControl, 'serving'>
+  readonly files: IngressFiles
+  readonly clock: Clock
+  readonly logger: Logger
+}
+
+/**
+ * Notices that HAProxy or one of its libraries was updated. Nothing else would bring a security fix to the running
+ * proxy: it outlives the daemon, and is no service that a package or needrestart restarts.
+ */
+export class UpgradeWatcher {
+  readonly #options: UpgradeWatcherOptions
+  #lastChanges = ''
+  #failures = 0
+  #nextPollMs = 0
+  #retryAtMs = 0
+  #lastError: string | undefined
+
+  constructor(options: UpgradeWatcherOptions) {
+    this.#options = options
+  }
+
+  /** Why the installed HAProxy does not serve. */
+  get faults(): readonly string[] {
+    return this.#lastError === undefined ? [] : [`${UPDATE_FAULT}: ${this.#lastError}`]
+  }
+
+  /** Names the file that a start or reload would execute now. */
+  installed(): string {
+    const path = this.#options.processes.findProgram('haproxy')
+    const file = path === undefined ? undefined : statSync(path, { throwIfNoEntry: false })
+    return file === undefined ? 'no haproxy' : `${path} (inode ${file.ino}, ${file.mtime.toISOString()})`
+  }
+
+  /** @param program what `installed` said before the proxy was started or reloaded */
+  async recordLoaded(program: string): Promise<void> {
+    await this.#options.files.write({ [RECORD_FILE]: JSON.stringify(program) })
+  }
+
+  /**
+   * Cheap, and to be called often.
+   * @param replace leaves the running proxy alone if it throws
+   */
+  async poll(replace: () => Promise<void>): Promise<void> {
+    const { clock, logger } = this.#options
+    if (clock.monotonicMs() < this.#nextPollMs) return
+    const [before, now] = [this.#lastChanges, await this.#changes()]
+    this.#lastChanges = now
+    this.#nextPollMs = clock.monotonicMs() + POLL_INTERVAL_MS
+    if (now !== before) this.#failures = this.#retryAtMs = 0
+    if (now === '') this.#lastError = undefined
+    // While files still change, a package may be half installed.
+    if (now === '' || now !== before || clock.monotonicMs() < this.#retryAtMs) return
+    try {
+      await replace()
+      this.#lastError = undefined
+      logger.info('HAProxy was updated on this host, and is reloaded', { changed: now })
+    } catch (error) {
+      this.#lastError = messageOf(error)
+      logger.warn(UPDATE_FAULT, { reason: this.#lastError })
+      this.#retryAtMs = clock.monotonicMs() + delayAfter(++this.#failures, BACKOFF)
+    }
+  }
+
+  /** The installed files that the proxy does not run; empty if there is none. */
+  async #changes(): Promise<string> {
+    const { control, files } = this.#options
+    const pid = (await control.serving())?.pid
+    if (pid === undefined) return ''
+    const program = this.installed()
+    return [...(files.read(RECORD_FILE) === program ? [] : [program]), ...replacedLibraries(mapsOf(pid))].join(', ')
+  }
+}
+
+/** @param maps a process's /proc/PID/maps. Shared memory and PCRE's compiled code count as deleted there too. */
+export function replacedLibraries(maps: string): readonly string[] {
+  const paths = [...maps.matchAll(/^\S+ r-xp [^/\n]*(\/.*\.so\b.*) \(deleted\)$/gm)].map(([, path = '']) => path)
+  return [...new Set(paths)]
+}
+
+function mapsOf(pid: number): string {
+  try {
+    return readFileSync(`/proc/${pid}/maps`, 'utf8')
+  } catch {
+    return '' // It has just ended.
+  }
+}
