@@ -1,7 +1,7 @@
 import { ShoalError } from '../../src/base/errors.ts'
 import type { KernelProcesses } from '../kernel/kernel.ts'
 
-/** A place for a task in a backend. Free ones have no address. */
+/** A server slot of an HAProxy backend, which holds one task. A free slot has an empty address. */
 export interface ProxyServer {
   readonly name: string
   readonly address: string
@@ -9,7 +9,7 @@ export interface ProxyServer {
   readonly weight: number
 }
 
-/** HAProxy's control socket: one connection for each group of commands. */
+/** Client for HAProxy's runtime API (the control socket). Opens one connection for each batch of commands. */
 export class ProxyControl {
   readonly #processes: Pick<KernelProcesses, 'connect'>
   readonly path: string
@@ -19,7 +19,10 @@ export class ProxyControl {
     this.path = path
   }
 
-  /** @throws `connect-failed` while no proxy runs */
+  /**
+   * Sends the commands and returns HAProxy's output.
+   * @throws `connect-failed` if HAProxy is not running
+   */
   async run(commands: readonly string[]): Promise<string> {
     const connection = await this.#processes.connect(this.path)
     try {
@@ -33,8 +36,8 @@ export class ProxyControl {
   }
 
   /**
-   * Runs commands of which some come with the text of a file.
-   * @throws `http-proxy-failed` if the proxy refuses one
+   * Runs commands one at a time, since some carry a file as their payload.
+   * @throws `http-proxy-failed` if HAProxy rejects a command
    */
   async runEach(commands: readonly string[]): Promise<void> {
     for (const command of commands) {
@@ -69,8 +72,8 @@ export class ProxyControl {
 }
 
 /**
- * Commands that bring the places of a backend from one state to another. New tasks come before old ones go, or there
- * would be none for a moment.
+ * Runtime API commands that update a backend's server slots. New tasks are added before old tasks are removed, so that
+ * the backend is never empty.
  */
 export function serverCommands(
   backend: string,

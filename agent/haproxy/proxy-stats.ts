@@ -2,7 +2,7 @@ import { join } from 'node:path'
 import type { KernelProcesses } from '../kernel/kernel.ts'
 import { ProxyControl } from './proxy-control.ts'
 
-/** Figures of the HTTP ingress on this host since its configuration was last loaded. */
+/** HAProxy's statistics on this host, counted since the last reload. */
 export interface ProxyStats {
   readonly connections: number
   readonly services: ReadonlyMap<string, ServiceStats>
@@ -18,7 +18,7 @@ export interface ServiceStats {
 const [FRONTENDS, BACKENDS] = [1, 2]
 const CODES = ['1xx', '2xx', '3xx', '4xx', '5xx']
 
-/** Undefined while no proxy runs. */
+/** Reads the statistics of this host's HAProxy; undefined if HAProxy is not running. */
 export async function readProxyStats(
   processes: Pick<KernelProcesses, 'connect'>,
   execRoot: string,
@@ -27,7 +27,7 @@ export async function readProxyStats(
   return csv === undefined ? undefined : parseStats(csv)
 }
 
-/** The number of all responses with a status from 500, without reading each route. Undefined while no proxy runs. */
+/** Reads the total number of 5xx responses, without the per-route statistics. Undefined if HAProxy is not running. */
 export async function readProxyErrors(
   processes: Pick<KernelProcesses, 'connect'>,
   execRoot: string,
@@ -46,7 +46,7 @@ async function showStat(
   return control.run([`show stat -1 ${types} -1`]).catch(() => undefined)
 }
 
-/** Reads HAProxy's table of figures, and adds up those of a service's routes. */
+/** Parses the CSV output of `show stat`, and sums the routes of each service. */
 export function parseStats(csv: string): ProxyStats {
   const [header = '', ...rows] = csv.split('\n')
   const columns = header.replace(/^# /, '').split(',')

@@ -5,9 +5,9 @@ export interface HttpIngress {
   readonly IsOn: boolean
   /** URL of the ACME directory from which certificates are ordered; empty: none are. */
   readonly Authority: string
-  /** While the ingress is off: those that it would serve. */
+  /** All routes, listed even while the ingress is off. */
   readonly Routes: readonly IngressRoute[]
-  /** Of the authority, without their data. */
+  /** Status of the ACME certificates, without PEM data. */
   readonly Certificates: readonly IngressCertificate[]
   readonly Nodes: readonly IngressNode[]
   readonly Problems: readonly IngressProblem[]
@@ -16,12 +16,12 @@ export interface HttpIngress {
 export interface IngressRoute {
   readonly Host: string
   readonly Path: string
-  /** The path alone, nothing below it. */
+  /** Whether the path must match exactly, rather than as a prefix. */
   readonly IsExact: boolean
   readonly Service: string
   readonly Port: number
   readonly Protocol: string
-  /** `auto`: a certificate of the authority; `off`; or `secret:NAME`. */
+  /** TLS mode: `auto` (an ACME certificate), `off`, or `secret:NAME`. */
   readonly TLS: string
   readonly Redirect: boolean
   /** Names of the middlewares in effect. */
@@ -38,7 +38,7 @@ export type IngressState =
   | 'off'
   | 'closed'
   | 'conflict'
-  /** The other service of a takeover serves it. */
+  /** The route is being moved between two services, and the other service serves it now. */
   | 'standby'
   | 'no task'
   /** The tasks refuse connections. Only with `connect=1`, and in a check. */
@@ -53,15 +53,15 @@ export type IngressState =
 
 export interface IngressCertificate {
   readonly Host: string
-  /** Absent: none was issued yet. */
+  /** Start of the validity period; absent if no certificate has been issued yet. */
   readonly NotBefore?: string
   readonly NotAfter?: string
-  /** When its renewal is due; absent while orders fail. */
+  /** When the certificate will be renewed; absent while orders fail. */
   readonly RenewAt?: string
-  /** Orders that failed since the last certificate, the authority's last message, and the time of the next order. */
+  /** Number of failed orders since the last issued certificate. `Error` is the CA's last message. */
   readonly Failures: number
   readonly Error: string
-  /** Absent after a failure: that order is under way. */
+  /** Time of the next retry after a failure; absent while that retry is running. */
   readonly NextTry?: string
   /** Kind of the last failure, such as `limit`; absent: the validation failed, or unknown. */
   readonly Cause?: string
@@ -71,38 +71,38 @@ export interface IngressNode {
   readonly Hostname: string
   readonly Addr: string
   readonly State: string
-  /** Why it does not serve; empty: it does. */
+  /** Why the node does not serve the ingress; empty if the node is healthy. */
   readonly Problem: string
 }
 
 export interface IngressProblem {
-  /** A `hint` leaves names answering. */
+  /** Severity. With a `hint`, requests are still served. */
   readonly Level: 'error' | 'hint'
   readonly Message: string
   readonly Remedy: string
-  /** Absent: all of them, or names that cannot be read. */
+  /** The affected host names; absent if all are affected, or if invalid labels hide the names. */
   readonly Hosts?: readonly string[]
   /** The service whose labels are the cause. */
   readonly Service?: string
 }
 
-/** Shoal extension: response of POST /shoal/ingress/check. `Problems` includes those that the requests have shown. */
+/** Shoal extension: response of POST /shoal/ingress/check. `Problems` includes the problems that probes found. */
 export interface IngressCheck extends HttpIngress {
   readonly Answers: readonly IngressAnswer[]
 }
 
-/** What a node got when it sent a GET for a route to its own proxy. */
+/** The result of a probe: a GET for one route, sent by a node to its local proxy. */
 export interface IngressAnswer {
   readonly Node: string
   readonly URL: string
   readonly Service: string
-  /** 0: no response came, and `Error` says why. */
+  /** HTTP status; 0 if there was no response, in which case `Error` says why. */
   readonly Status: number
   readonly Error: string
   readonly IsTimeout: boolean
-  /** Until the headers of the response. */
+  /** Time until the response headers arrived. */
   readonly DurationMs: number
-  /** Name of the task that has answered; empty: the proxy has. */
+  /** Name of the task that responded; empty if the proxy itself responded. */
   readonly Task: string
   /** The beginning of an error message of the proxy. */
   readonly Message: string
@@ -117,14 +117,14 @@ export interface ServedCertificate {
   readonly Issuer: string
   readonly NotAfter: string
   readonly CoversHost: boolean
-  /** By the root certificates of the node. */
+  /** Whether the node's root certificates trust the certificate. */
   readonly IsTrusted: boolean
 }
 
 export interface FollowedRedirects {
-  /** Without queries. Only those to the names that are checked are followed, at the node's own proxy. */
+  /** Redirect targets, without queries. Only redirects to the checked hosts are followed, through the local proxy. */
   readonly URLs: readonly string[]
-  /** Of the last URL; 0: it was not requested, or gave no response. */
+  /** HTTP status of the last URL; 0 if it was not requested or did not respond. */
   readonly Status: number
   readonly IsLoop: boolean
 }
@@ -132,11 +132,11 @@ export interface FollowedRedirects {
 export interface FaultyTask {
   readonly Name: string
   readonly NodeID: string
-  /** `unreachable`: no connection in time; `mute`: no reply in any protocol; else the protocol that it speaks. */
+  /** `unreachable`: connecting timed out. `mute`: no reply in any protocol. A protocol: what the task really speaks. */
   readonly Fault: 'refuses' | 'unreachable' | 'mute' | 'http' | 'https' | 'h2c'
 }
 
-/** The routes that serve a host name: its own, else those of a wildcard. */
+/** The routes that serve a host name: exact matches, or else the routes of a matching wildcard. */
 export function routesOfHost(routes: readonly IngressRoute[], host: string): readonly IngressRoute[] {
   const wanted = host.toLowerCase().replace(/\.$/, '')
   const routesFor = (name: string): readonly IngressRoute[] => routes.filter(({ Host }) => Host === name)
@@ -144,36 +144,36 @@ export function routesOfHost(routes: readonly IngressRoute[], host: string): rea
   return own.length === 0 ? routesFor(wanted.replace(/^[^.]+/, '*')) : own
 }
 
-/** How the proxy's answer begins when the service of `forward-auth` gives none. */
+/** Start of the proxy's error message when the `forward-auth` service does not respond. */
 export const AUTH_UNAVAILABLE_TEXT = 'The authentication service does not answer.'
 
 /** Shoal extension: a line of the response of GET /shoal/ingress/logs. */
 export interface AccessLogMessage {
-  /** Oldest first. */
+  /** Log entries, oldest first. */
   readonly Entries?: readonly AccessLogEntry[]
   readonly Warning?: AccessLogWarning
 }
 
-/** Requests are missing from the response. */
+/** A warning that the returned log is incomplete. */
 export interface AccessLogWarning {
   readonly Message: string
   /** Host name of a node whose log cannot be read. */
   readonly UnreadNode?: string
 }
 
-/** A request. Texts that are not known are empty. */
+/** One request in the access log. Unknown string fields are empty. */
 export interface AccessLogEntry {
-  /** When it ended, by the node's clock: RFC 3339 in UTC, with milliseconds. */
+  /** When the request finished, by the node's clock: RFC 3339 in UTC, with milliseconds. */
   readonly Time: string
   readonly Node: string
   readonly Client: string
   readonly Method: string
   readonly Host: string
-  /** Without the query. */
+  /** Request path, without the query string. */
   readonly Path: string
-  /** 0: the client got no response. */
+  /** HTTP status; 0 if the client got no response. */
   readonly Status: number
-  /** Of the response, with its headers. */
+  /** Response size, including headers. */
   readonly Bytes: number
   readonly DurationMs: number
   readonly Service: string
@@ -181,9 +181,9 @@ export interface AccessLogEntry {
   readonly Task: string
   readonly TaskAddr: string
   readonly Retries: number
-  /** HAProxy's two letters. */
+  /** HAProxy's two-letter termination state. */
   readonly TerminationState: string
-  /** The same in words; empty if a task has answered and the client got all of it. */
+  /** The termination state in words; empty if the client received a task's complete response. */
   readonly Reason: string
 }
 
@@ -200,7 +200,7 @@ export function matchesStatus(pattern: string, status: number): boolean {
 
 /** Shoal extension: response of GET /shoal/ingress/traffic. The last hour, from the access logs of all nodes. */
 export interface IngressTraffic {
-  /** Those that had requests. Services that share a route have one entry. */
+  /** The routes that received requests. Services that share a route have one entry. */
   readonly Routes: readonly RouteTraffic[]
   /** The log of a busy node lacks requests before this time, in RFC 3339. */
   readonly CompleteSince?: string
@@ -208,19 +208,19 @@ export interface IngressTraffic {
   readonly UnreadNodes: readonly string[]
 }
 
-/** Each list has a number for each minute, the oldest first. */
+/** Request counts of one route. Each array has one count per minute, oldest first. */
 export interface RouteTraffic {
   readonly Host: string
   readonly Path: string
   readonly IsExact: boolean
   readonly Requests: readonly number[]
-  /** Status 4xx. */
+  /** Responses with status 4xx. */
   readonly ClientErrors: readonly number[]
-  /** Status 5xx, of tasks and of the proxy. */
+  /** Responses with status 5xx, from tasks or from the proxy. */
   readonly ServerErrors: readonly number[]
 }
 
-/** The same for a route and its traffic. */
+/** The key that matches a route with its traffic counts. */
 export function trafficKey({ Host, Path, IsExact }: Pick<RouteTraffic, 'Host' | 'Path' | 'IsExact'>): string {
   return `${IsExact ? '=' : ''}${Host}${Path}`
 }

@@ -10,7 +10,7 @@ import { CauseAndRemedy, ProblemLine, ProblemList } from '../../dashboard/page/p
 import type { HttpIngress, IngressCertificate, IngressTraffic, RouteTraffic } from './model.ts'
 
 const POLL_MS = 5_000
-/** Each node reads its access log for it. */
+/** Poll interval for traffic counts. Long, because each poll makes every node read its access log. */
 const TRAFFIC_POLL_MS = 20_000
 const ADDRESSES_POLL_MS = 20_000
 const ROWS_MAX = 200
@@ -26,7 +26,7 @@ export function useAddresses(): (service: ServiceRow) => readonly string[] {
   ]
 }
 
-/** Which names answer, with which certificate, and how well? */
+/** The dashboard's Routes page: the state, certificate and recent traffic of each route. */
 export function RoutesView(): VNode {
   const { session } = useDashboard()
   const [filter, setFilter] = useState('')
@@ -131,7 +131,7 @@ function Expiry({ time }: { readonly time: string }): VNode {
   )
 }
 
-/** A bar for each minute; its lower part are the errors of the server. */
+/** A bar chart of requests per minute. The lower part of each bar shows 5xx responses. */
 function Bars({ traffic: { Requests, ServerErrors } }: { readonly traffic: RouteTraffic }): VNode {
   const top = Math.max(1, ...Requests)
   const path = (counts: readonly number[]): string =>

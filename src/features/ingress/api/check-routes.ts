@@ -16,29 +16,29 @@ import type { IngressOf, Listener } from '../node/node-ingress.ts'
 import { allTasksRefuse, probeProblems, nameList, type RouteProbe } from './probe-problems.ts'
 import type { IngressObjects } from './status.ts'
 
-/** Of one check. With more routes times nodes, each route is requested through some of the nodes. */
+/** Maximum requests per check. If routes times nodes exceeds this, each route is probed from only some nodes. */
 const CHECK_REQUESTS_MAX = 5_000
 const CHECK_TIMEOUT_MS = 60_000
 const NODE_CONCURRENCY = 64
-/** Between two results of a node: a request, and the connections to the route's tasks. */
+/** Maximum wait for a node's next probe result, which takes one request plus connections to the route's tasks. */
 const NODE_TIMEOUT_MS = 30_000
-/** How long a list waits to learn of closed ports. */
+/** How long `ingress ls` and `ingress inspect` wait for the detection of closed ports. */
 const LIST_TIMEOUT_MS = 2_000
-/** Services for which a task's listening ports are looked up. */
+/** Maximum number of services for which a task's listening ports are looked up. */
 const LOOKUPS_MAX = 64
 const LOOKUP_TIMEOUT_MS = 5_000
-/** Takes the place of a wildcard's star. */
+/** Replaces the `*` of a wildcard host in the probed URL. */
 const WILDCARD_SUBSTITUTE = 'shoal-check'
 const NOT_SERVED: readonly IngressState[] = ['off', 'conflict', 'standby', 'no task']
 
 export interface CheckDeps {
   readonly ingressOf: IngressOf
-  /** This host's id as a node. */
+  /** The id of the local node. */
   readonly selfId: string | undefined
   readonly clock: Clock
 }
 
-/** Requests the routes of a host name, or all, through the nodes, and adds what that shows. */
+/** Probes the routes of `host` (all routes if empty) from the ingress nodes, and adds the results to the status. */
 export async function checkRoutes(
   ingress: HttpIngress,
   objects: IngressObjects,
@@ -87,7 +87,10 @@ export async function checkRoutes(
   }
 }
 
-/** Lets one node connect to the tasks of all routes. What it cannot tell in a moment is left to the check. */
+/**
+ * Marks routes whose tasks refuse connections, as seen from one node. Gives up quickly, and leaves slower diagnoses to
+ * `ingress check`.
+ */
 export async function findClosedPorts(
   ingress: HttpIngress,
   objects: IngressObjects,
@@ -115,7 +118,10 @@ export async function findClosedPorts(
   return { ...withClosedPorts(ingress, probes), Problems: [...ingress.Problems, ...problems] }
 }
 
-/** The routes of each node: all of them if the limit allows, else some, so that every node and route has its turn. */
+/**
+ * Assigns routes to the nodes that probe them. Each node gets all routes if the request limit allows, and otherwise a
+ * rotating subset, so that every node and route is covered.
+ */
 function distributeRoutes<T>(routes: readonly T[], nodes: number): readonly (readonly T[])[] {
   const each = Math.min(routes.length, Math.max(1, Math.floor(CHECK_REQUESTS_MAX / nodes)))
   return Array.from({ length: nodes }, (_, node) => {
@@ -157,12 +163,12 @@ function urlOf({ Host, Path, TLS, State }: IngressRoute, asked: string): string 
   return `${hasCertificate ? 'https' : 'http'}://${host}${Path.replace(/[?#]/g, encodeURIComponent)}`
 }
 
-/** Also leaves out the few names that no client could put into a URL. */
+/** Whether a route is served and can be probed. Excludes the few host names that are invalid in a URL. */
 function isServed(route: IngressRoute): boolean {
   return !NOT_SERVED.includes(route.State) && URL.canParse(urlOf(route, ''))
 }
 
-/** A node that reports a problem is named for that already. */
+/** The ingress nodes to probe from. Skips nodes that report an ingress problem, which is already listed. */
 function servingNodes({ nodes, cluster }: IngressObjects): readonly Node[] {
   return nodes.filter(
     node => isIngressNode(cluster, node) && node.status?.state === 'ready' && !node.description?.httpProblem,
@@ -176,7 +182,7 @@ function withClosedPorts(ingress: HttpIngress, probes: readonly RouteProbe[]): H
   return { ...ingress, Routes: ingress.Routes.map(marked) }
 }
 
-/** Of one refusing task for each service, by its name. */
+/** For each service with tasks that refuse connections, fetches the listening sockets of one such task. */
 async function lookUpListeners(
   probes: readonly RouteProbe[],
   { ingressOf, clock }: CheckDeps,

@@ -19,9 +19,9 @@ const NODE_CONCURRENCY = 32
 const NODE_TIMEOUT_MS = 15_000
 const BATCH_SIZE = 1_000
 
-/** Each takes one of the manager's connections to other nodes for as long as it is followed. */
+/** Maximum nodes for `ingress logs --follow`. Each followed node occupies one of the manager's connections. */
 const FOLLOWED_NODES_MAX = 200
-/** Entries wait this long for earlier ones of other nodes. */
+/** How long log entries are buffered, so that earlier entries from other nodes can be sorted in. */
 const MERGE_DELAY_MS = 400
 const BUFFERED_ENTRIES_MAX = 50_000
 const RETRY_MS = 2_000
@@ -100,15 +100,15 @@ interface ClusterLogDeps {
 }
 
 interface LastRequests {
-  /** The warnings, and then the entries by time. */
+  /** Warnings first, then log entries in time order. */
   readonly messages: readonly AccessLogMessage[]
-  /** Of the nodes that were read, by id. */
+  /** The log position reached on each node that could be read, by node id. */
   readonly positions: ReadonlyMap<string, LogPosition>
   /** More requests match than `tail`. */
   readonly isTruncated: boolean
 }
 
-/** The last matching requests of all nodes. It holds twice `tail` of them at most, however many nodes there are. */
+/** Reads the last `tail` matching requests across all nodes. Buffers at most twice that many, for any cluster size. */
 export async function tailClusterLog(
   nodes: readonly LogNode[],
   { tail, ...filter }: LogFilter & { readonly tail: number },
@@ -119,7 +119,7 @@ export async function tailClusterLog(
   const messages: AccessLogMessage[] = []
   // Newest first.
   let entries: AccessLogEntry[] = []
-  /** Once the tail is full, nothing older gets into it. */
+  /** Cutoff time, set once `tail` entries are collected: older entries cannot be part of the result. */
   let oldest = ''
   const trim = (): void => {
     entries.sort((a, b) => byTime(b, a))
@@ -130,7 +130,7 @@ export async function tailClusterLog(
   const read = async (node: LogNode): Promise<void> => {
     const sinceMs = oldest === '' ? filter.sinceMs : Date.parse(oldest)
     let dropped = 0
-    // One more shows whether there are more.
+    // Request one extra entry, to detect truncation.
     for await (const batch of readNodeLog(node, { ...filter, sinceMs, tail: tail + 1 }, deps, signal)) {
       positions.set(node.id, batch.position)
       dropped += batch.dropped
@@ -151,7 +151,10 @@ export async function tailClusterLog(
   return { messages: [...messages, ...batchEntries(entries.reverse())], positions, isTruncated: oldest !== '' }
 }
 
-/** @throws ShoalError when the node is not ready, or is silent for too long */
+/**
+ * Streams the access log of one node.
+ * @throws ShoalError if the node is not ready or times out
+ */
 async function* readNodeLog(
   { id, state }: LogNode,
   request: LogRequest,
@@ -198,7 +201,7 @@ interface LogFollowerDeps extends ClusterLogDeps {
   readonly listNodes: (signal: AbortSignal) => Promise<readonly LogNode[]>
 }
 
-/** Follows the logs of nodes, also of those that come back or join, and merges them by time. */
+/** Follows the access logs of nodes, including nodes that recover or join later, and merges them by time. */
 class LogFollower {
   readonly #filter: LogFilter
   readonly #deps: LogFollowerDeps
@@ -208,14 +211,17 @@ class LogFollower {
   #nodes = new Map<string, LogNode>()
   #buffered: AccessLogEntry[] = []
 
-  /** @param startMs of nodes without a position, requests from this time on are shown */
+  /** @param startMs the time from which to show requests of nodes that have no known log position */
   constructor(filter: LogFilter, startMs: number, deps: LogFollowerDeps) {
     this.#filter = filter
     this.#startMs = startMs
     this.#deps = deps
   }
 
-  /** @param positions of the nodes that could be read; the caller has warned of the others */
+  /**
+   * Streams new log entries.
+   * @param positions where to resume on each readable node; the caller has already warned about the other nodes
+   */
   async *follow(
     nodes: readonly LogNode[],
     positions: ReadonlyMap<string, LogPosition>,
@@ -246,7 +252,7 @@ class LogFollower {
   async #watchNodes(signal: AbortSignal): Promise<void> {
     for (;;) {
       await this.#deps.clock.sleep(LIST_NODES_MS, signal)
-      // Without a leader the nodes stay as they were.
+      // Keep the previous node list while there is no leader.
       const nodes = await this.#deps.listNodes(signal).catch(() => [...this.#nodes.values()])
       this.#nodes = new Map(nodes.map(node => [node.id, node]))
       for (const { id } of nodes) if (!this.#followed.has(id)) this.#start(id, undefined, false, signal)
@@ -255,7 +261,7 @@ class LogFollower {
 
   #start(id: string, position: LogPosition | undefined, isWarned: boolean, signal: AbortSignal): void {
     this.#followed.add(id)
-    // It rejects only when the signal aborts.
+    // The promise rejects only when the signal aborts.
     this.#followNode(id, position, isWarned, signal).catch(() => undefined)
   }
 
@@ -276,7 +282,7 @@ class LogFollower {
           after = batch.position
           this.#warnings.push(...lossWarnings(node, batch))
           this.#buffered.push(...entriesOf(node, batch))
-          // A slow client holds up the reading, and the rest stays in the node's files.
+          // Backpressure: pause for a slow client, and leave unread entries in the node's files.
           await poll(() => this.#buffered.length < BUFFERED_ENTRIES_MAX, { clock, intervalMs: MERGE_DELAY_MS, signal })
         }
       } catch (error) {

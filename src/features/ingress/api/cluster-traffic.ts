@@ -17,7 +17,10 @@ export interface TrafficDeps {
 
 type Sums = RouteTraffic & Readonly<Record<'Requests' | 'ClientErrors' | 'ServerErrors', number[]>>
 
-/** Adds up the requests of the routes. @param nodes those of the HTTP ingress */
+/**
+ * Sums the request counts of each route over all nodes.
+ * @param nodes the nodes that serve the HTTP ingress
+ */
 export async function clusterTraffic(
   routes: readonly IngressRoute[],
   nodes: readonly Node[],
@@ -50,7 +53,7 @@ export async function clusterTraffic(
 }
 
 class TrafficTable {
-  /** By the name of a backend. */
+  /** Routes by HAProxy backend name. */
   readonly #routes: ReadonlyMap<string, IngressRoute>
   readonly #sums = new Map<string, Sums>()
 

@@ -12,9 +12,9 @@ import type { CheckDeps } from './check-routes.ts'
 import { ingressToJson, type IngressObjects } from './status.ts'
 
 /**
- * The routes, certificates and problems of the HTTP ingress, its check and its access log. All are for admins: host
- * names come from labels, which other roles do not see, and the log has clients' addresses and paths with tokens.
- * Deployers see and check their own routes.
+ * API routes for the status, check, traffic and access log of the HTTP ingress. They need the admin role: host names
+ * come from labels, which other roles cannot see, and the log contains client addresses and paths with tokens.
+ * Deployers may list and check their own routes.
  */
 export function ingressApi(deps: Pick<FeatureParts, 'control' | 'clock' | 'taskAccess' | 'ingress'>): FeatureApi {
   const { control: backend, clock, taskAccess } = deps
@@ -66,7 +66,7 @@ export function ingressApi(deps: Pick<FeatureParts, 'control' | 'clock' | 'taskA
   }
 }
 
-/** Its own routes, and those that are shared with it, such as the wildcard for previews. */
+/** Limits the status to a deployer's own routes and routes shared with them, such as the wildcard for previews. */
 function visibleToDeployer(ingress: HttpIngress, { services }: IngressObjects, scope: StackScope): HttpIngress {
   const names = services
     .map(({ spec }) => spec?.annotations)
@@ -77,7 +77,7 @@ function visibleToDeployer(ingress: HttpIngress, { services }: IngressObjects, s
   return { IsOn: ingress.IsOn, Authority: ingress.Authority, Routes, Certificates, Nodes: [], Problems: [] }
 }
 
-/** Its own routes and their problems, and the nodes, whose addresses its host names must have. */
+/** Limits a check to a deployer's own routes and their problems. Keeps the nodes' addresses, for the DNS check. */
 function checkableByDeployer(ingress: HttpIngress, objects: IngressObjects, scope: StackScope): HttpIngress {
   const own = objects.services.flatMap(({ spec }) =>
     isInScope(scope, stackOf(spec?.annotations)) ? (spec?.annotations?.name ?? []) : [],

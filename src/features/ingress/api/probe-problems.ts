@@ -11,7 +11,7 @@ import {
 import type { Listener } from '../node/node-ingress.ts'
 
 const NAMES_SHOWN = 5
-/** Guards that can refuse with 404. */
+/** Middlewares that may deny a request with status 404. */
 const MIDDLEWARES_WITH_404 = ['forwardAuth', 'allow']
 
 export interface RouteProbe {
@@ -21,7 +21,7 @@ export interface RouteProbe {
 
 interface ProbeContext {
   readonly services: readonly Service[]
-  /** Of one refusing task, by the name of its service. */
+  /** By service name: the listening sockets of one task that refuses connections. */
   readonly listeners: ReadonlyMap<string, readonly Listener[]>
 }
 
@@ -31,13 +31,13 @@ interface Fault {
   readonly isHint?: boolean
 }
 
-/** The faults that requests have shown, each once, with the nodes that met it. */
+/** Turns probe results into problems. Each problem is reported once, and lists the nodes that saw it. */
 export function probeProblems(probes: readonly RouteProbe[], context: ProbeContext): readonly IngressProblem[] {
   const labels = new Map(context.services.map(({ spec }) => [spec?.annotations?.name, spec?.annotations?.labels ?? {}]))
   const found = new Map<string, Fault & { nodes: Set<string>; hosts: Set<string>; tasks: Set<string> }>()
   for (const { route, answer } of probes) {
     const known = { labels: labels.get(route.Service) ?? {}, listeners: context.listeners.get(route.Service) }
-    // A task that is too busy for the request is too busy for the other connections.
+    // If the request timed out, an unresponsive task is merely busy: report the timeout, not a wrong protocol.
     const tasks = faultyTasks({ route, answer }).filter(({ Fault }) => Fault !== 'mute' || !answer.IsTimeout)
     const faults =
       tasks.length > 0
@@ -65,13 +65,13 @@ export function allTasksRefuse(probe: RouteProbe): boolean {
   return refusing.length > 0 && refusing.length === probe.answer.TasksTried
 }
 
-/** A route that only redirects needs no task, and its port is often a dummy. */
+/** The tasks that failed a probe. Empty for a redirect-only route, which needs no task and often has a dummy port. */
 function faultyTasks({ route: { Middlewares }, answer: { Status, FaultyTasks } }: RouteProbe): readonly FaultyTask[] {
   const redirects = Middlewares.includes('www') || (Middlewares.includes('redirectRegex') && Status < 400)
   return redirects ? [] : FaultyTasks
 }
 
-/** The first few, and the number of the others. */
+/** Lists the first few names, followed by "and N more". */
 export function nameList(names: readonly string[]): string {
   const shown = [...names].sort().slice(0, NAMES_SHOWN).join(', ')
   return names.length > NAMES_SHOWN ? `${shown} and ${names.length - NAMES_SHOWN} more` : shown
@@ -139,7 +139,10 @@ function isLoopback(address: string): boolean {
   return address === '::1' || /^(?:::ffff:)?127\./.test(address)
 }
 
-/** In the service's own kind of labels: `shoal.http.port` is not for Traefik's routers. */
+/**
+ * The command that corrects a route's port or protocol. Uses the label style that the service already has, because
+ * `shoal.http.port` does not apply to Traefik routers.
+ */
 function labelFix(
   { Service, Port }: IngressRoute,
   { labels }: ServiceInfo,
@@ -162,7 +165,7 @@ function authFault(route: IngressRoute, answer: IngressAnswer, { labels }: Servi
   const origins = (typeof read === 'string' ? [] : read.routes)
     .filter(({ host, path }) => host === route.Host && path === route.Path)
     .flatMap(({ middlewares: { steps = [] } }) => steps)
-    // The rest of the address may hold a token.
+    // Show only the origin: the rest of the URL may contain a token.
     .flatMap(step => (step.kind === 'forwardAuth' ? new URL(step.address).origin : []))
   const which = origins.length === 0 ? '' : ` at ${[...new Set(origins)].join(' or ')}`
   return {
@@ -173,7 +176,7 @@ function authFault(route: IngressRoute, answer: IngressAnswer, { labels }: Servi
   }
 }
 
-/** Guards, redirects and a missing page are no faults. */
+/** Diagnoses the response to a probe. Denied access, a redirect and the application's own 404 are not faults. */
 function responseFault({ Host, Service, State, Middlewares }: IngressRoute, answer: IngressAnswer): Fault | undefined {
   const { URL, Status, Task, Redirects, Certificate } = answer
   const seeLog = `see "shoal ingress logs ${Host}"`
@@ -199,7 +202,7 @@ function responseFault({ Host, Service, State, Middlewares }: IngressRoute, answ
       message: `${URL} redirects to ${Redirects.URLs.at(-1) ?? ''}, which got ${Redirects.Status}`,
       remedy: seeLog,
     }
-  // A route in another state has its problem already.
+  // For a route in any other state, a problem has already been reported.
   if (State !== 'ready' && State !== 'maintenance') return undefined
   if (Status === 0)
     return {

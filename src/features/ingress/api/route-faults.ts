@@ -9,20 +9,20 @@ import type { RefusalCause } from '../../../base/certificate-authority.ts'
 import { timeText } from '../../../http/convert/json-value.ts'
 import type { IngressCertificate, IngressState } from '../model.ts'
 
-/** What a route needs to answer. */
+/** The cluster and service state that determines whether a route can serve requests. */
 export interface RouteContext {
   readonly isOn: boolean
   readonly acme: AcmeSettings
   readonly nowMs: number
-  /** Of the authority, by host. */
+  /** ACME certificates by host name. */
   readonly certificates: ReadonlyMap<string, HttpCertificate>
-  /** All secrets by name, with the validity of those that are certificates. */
+  /** All secrets by name. The value has the validity period if the secret is a certificate. */
   readonly own: ReadonlyMap<string, HttpCertificate | undefined>
   readonly service: string
   readonly runningTasks: number
-  /** Why another service has the route, or the certificate of its host. */
+  /** Explanation, if another service owns this route or determines the certificate of its host. */
   readonly conflict: string | undefined
-  /** Why the other service of a takeover serves it. */
+  /** Explanation, if the route is being moved between two services and the other service serves it now. */
   readonly standby: string | undefined
 }
 
@@ -30,11 +30,11 @@ export interface RouteFault {
   readonly state: Exclude<IngressState, 'ready'>
   readonly message: string
   readonly remedy: string
-  /** The route answers all the same. */
+  /** Only a warning: the route still serves requests. */
   readonly isHint?: boolean
 }
 
-/** The first reason why a route does not answer. */
+/** The first reason why a route cannot serve requests, if any. */
 export function routeFault(route: HttpRoute, state: RouteContext): RouteFault | undefined {
   const { isOn, conflict, standby, runningTasks, service } = state
   const { tls } = route
@@ -89,7 +89,7 @@ function userCertificateFault(host: string, secret: string, { own, nowMs }: Rout
 type CertificateContext = Pick<RouteContext, 'acme' | 'certificates' | 'own' | 'nowMs'>
 
 const RATE_LIMITED_TEXT = 'waits for a rate limit of the authority'
-/** Causes that are not the authority's decision. */
+/** Causes of a failed order that are technical failures, not refusals by the CA. */
 const NON_REFUSAL_CAUSES: readonly RefusalCause[] = ['unreachable', 'directory', 'dns-port', 'provider', 'propagation']
 
 /** Why a host with `tls=auto` has no certificate, or will not get its next one. */
@@ -98,7 +98,7 @@ export function certificateFault(host: string, state: CertificateContext): Route
   const authority = acme.directory
   const wildcard = certificates.get(wildcardOver(host))
   const own = certificates.get(host)
-  // The wildcard's own route tells of its failures.
+  // A wildcard certificate covers this host. Its failures are reported for the wildcard's route.
   if (wildcard !== own && coversNames(wildcard, nowMs)) return undefined
   const endMs = Math.max(own?.notAfterMs ?? 0, own?.notAfterMs ? 0 : (wildcard?.notAfterMs ?? 0))
   const failed = own !== undefined && own.failures > 0 ? own : undefined
@@ -124,7 +124,7 @@ export function certificateFault(host: string, state: CertificateContext): Route
   return {
     state: endMs === 0 ? 'ordering' : 'expired',
     message: `the certificate of ${host} ${endMs === 0 ? 'is being ordered' : 'has expired'}`,
-    remedy: 'wait some seconds, and look again',
+    remedy: 'wait a few seconds, and check again',
   }
 }
 
@@ -141,7 +141,7 @@ export function certificateToJson(certificate: HttpCertificate, nowMs: number): 
   }
 }
 
-/** The pause after a failure is over. Its message is left out, since the user may have corrected the cause. */
+/** The fault shown while a failed order is retried. Omits the last error, since the user may have fixed the cause. */
 function retryInProgressFault(host: string, endMs: number, nowMs: number): RouteFault {
   const isValid = endMs > nowMs
   return {
@@ -154,7 +154,10 @@ function retryInProgressFault(host: string, endMs: number, nowMs: number): Route
   }
 }
 
-/** @param endMs of the certificate that the host is served with */
+/**
+ * The fault shown during the backoff after a failed order.
+ * @param endMs expiry of the certificate that the host is served with
+ */
 function failedOrderFault(status: HttpCertificate, endMs: number, state: CertificateContext): RouteFault {
   const { host, nextTryMs, notAfterMs } = status
   const cause = refusalCauseOf(status)

@@ -16,7 +16,7 @@ import type { Labels } from '../../../api/swarm/labels/label-values.ts'
 import type { HttpIngress, IngressNode, IngressProblem, IngressRoute } from '../model.ts'
 import { certificateToJson, routeFault, type RouteContext, type RouteFault } from './route-faults.ts'
 
-/** What the managers know of the HTTP ingress, at one moment. */
+/** A snapshot of the cluster objects from which the ingress status is computed. */
 export interface IngressObjects {
   readonly cluster: Cluster | undefined
   readonly services: readonly Service[]
@@ -25,7 +25,7 @@ export interface IngressObjects {
   readonly secrets: readonly Secret[]
 }
 
-/** Routes, certificates and nodes, and what keeps names from answering. Free of secrets' data. */
+/** Builds the ingress status: routes, certificates, nodes and problems. Contains no secret data. */
 export function ingressToJson(objects: IngressObjects, nowMs: number): HttpIngress {
   const { cluster, secrets } = objects
   const nodes = objects.nodes.filter(node => isIngressNode(cluster, node))
@@ -110,7 +110,7 @@ function dashboardOfCluster(
 ): readonly IngressRoute[] {
   const managers = nodes.filter(({ role }) => role === 'manager')
   return dashboardRoutes(dashboardOf(cluster)).map((route): IngressRoute => {
-    // This manager is one that serves it.
+    // At least one manager is running: the one that handles this request.
     const runningTasks = Math.max(1, managers.filter(({ status }) => status?.state === 'ready').length)
     const fault = routeFault(route, {
       ...state,
@@ -130,13 +130,13 @@ function stateOf(route: HttpRoute, fault: RouteFault | undefined): IngressRoute[
   return middlewareNames(route).includes('maintenance') ? 'maintenance' : 'ready'
 }
 
-/** Paths of a host have the same fault: it is told once. */
+/** Converts route faults to problems. Merges duplicates, since the paths of one host often share a fault. */
 function faultsToJson(
   found: readonly { readonly route: HttpRoute; readonly fault: RouteFault | undefined }[],
 ): readonly IngressProblem[] {
   const hostsOf = new Map<string, { readonly fault: RouteFault; readonly hosts: Set<string> }>()
   for (const { route, fault } of found) {
-    // All routes wait for an ingress that is off, which is told already.
+    // A disabled ingress is reported once, not for each route.
     if (fault === undefined || fault.state === 'off') continue
     const known = hostsOf.get(fault.message) ?? { fault, hosts: new Set() }
     hostsOf.set(fault.message, known)
@@ -163,7 +163,7 @@ function routeToJson(
     Protocol: protocol,
     TLS: typeof tls === 'object' ? `secret:${tls.secret}` : tls,
     Redirect: redirect,
-    // Names alone: their values may be hashes of passwords.
+    // Only the names: a middleware's settings may contain password hashes.
     Middlewares: middlewareNames({ middlewares }),
   }
 }
@@ -183,7 +183,7 @@ function nodeProblem({ Hostname, State, Problem }: IngressNode): readonly Ingres
   return [{ Level: 'error', Message: `node ${Hostname} does not serve: ${Problem}`, Remedy: remedy }]
 }
 
-/** Faults of single routes with the nodes that have them, but for those that the labels show already. */
+/** Maps each route fault reported by nodes to those nodes' names. Skips faults already found in the labels. */
 function faultsOfNodes(
   nodes: readonly Node[],
   known: readonly IngressProblem[],
@@ -217,7 +217,7 @@ function keyOf({ Host, Path }: IngressRoute): string {
   return `${Host}${Path}`
 }
 
-/** Also for services without routes: a mistake may be why they have none. */
+/** Hints about likely label mistakes. Covers services without routes too, since a mistake may be the reason. */
 function mistakeProblems(spec: ServiceSpec, routes: readonly HttpRoute[]): readonly IngressProblem[] {
   const mistakes = labelMistakes(spec)
   if (mistakes.length === 0) return []
@@ -233,8 +233,8 @@ function mistakeProblems(spec: ServiceSpec, routes: readonly HttpRoute[]): reado
 }
 
 /**
- * What is wrong with the HTTP labels of a service, or worth knowing.
- * @param read a text says why they are invalid
+ * Errors and hints for the HTTP labels of a service.
+ * @param read the parsed routes, or an error message if the labels are invalid
  */
 function labelProblems(
   { name, labels }: { readonly name: string; readonly labels: Labels },

@@ -32,7 +32,7 @@ export const INGRESS_CHECK = command({
             {
               Level: 'error',
               Message: unknownHost(ingress, host).message,
-              // Such as routers that the cluster keeps private.
+              // Labels can name the host without creating a route, as with Traefik routers that are not exposed.
               Remedy: part.Problems.some(({ Hosts }) => Hosts !== undefined)
                 ? 'a service has labels for it: see below'
                 : `give one the labels shoal.http=${host} and shoal.http.port=PORT`,
@@ -76,7 +76,7 @@ function describeProblems({ Routes, Nodes }: HttpIngress, problems: readonly Ing
   return [...texts, `Nothing is wrong: ${[...names].join(', ') || 'no name'} on ${serving.length} node(s).`].join('\n')
 }
 
-/** Asks the name servers of this machine. */
+/** A DNS lookup that uses this machine's name servers. */
 function systemDnsLookup(): DnsLookup {
   const resolver = new dns.Resolver({ timeout: DNS_TIMEOUT_MS, tries: 1 })
   return async host => {
@@ -91,7 +91,7 @@ function systemDnsLookup(): DnsLookup {
   }
 }
 
-/** One row for the nodes that got the same, with the longest of their times. */
+/** Renders the probe results. Nodes with the same result share a row, which shows the slowest time. */
 function probeTable(answers: readonly IngressAnswer[]): string {
   const rows = new Map<string, { readonly cells: readonly string[]; readonly of: IngressAnswer[] }>()
   for (const answer of answers) {
@@ -126,12 +126,12 @@ function certificateText(certificate: ServedCertificate | undefined): string {
   return `${Issuer || 'no issuer'}, until ${NotAfter.slice(0, 10)}${IsTrusted ? '' : ', not publicly trusted'}`
 }
 
-/** The addresses of a name; undefined when no name server answers. */
+/** Resolves a host name to its addresses; undefined if no name server responds. */
 type DnsLookup = (host: string) => Promise<readonly string[] | undefined>
 
 const DNS_LOOKUPS_MAX = 100
 
-/** Names that lead elsewhere. These are hints, because a load balancer may stand before the nodes. */
+/** Reports host names that do not resolve to a node. Only hints, because a load balancer may front the nodes. */
 export async function dnsHints(
   hosts: readonly string[],
   nodes: readonly IngressNode[],
@@ -150,7 +150,7 @@ export async function dnsHints(
               `add an A or AAAA record with the public address of a node (${nodeAddresses.join(', ')})`,
             ]
           : [
-              `leads to ${found.join(', ')}, which is no node`,
+              `leads to ${found.join(', ')}, which is not a node`,
               'right for a load balancer or a router with port forwarding',
             ]
       return [{ Level: 'hint', Message: `${host} ${message}`, Remedy: remedy, Hosts: [host] }]

@@ -48,7 +48,10 @@ test('names that lead to no node are hints, and silent name servers are none', a
   const hints = await dnsHints(['*.example.test', ...Object.keys(answers)], NODES, async host => answers[host])
   assert.deepEqual(
     hints.map(({ Level, Message }) => `${Level}: ${Message}`),
-    ['hint: away.example.test leads to 192.0.2.9, which is no node', 'hint: none.example.test has no address in DNS'],
+    [
+      'hint: away.example.test leads to 192.0.2.9, which is not a node',
+      'hint: none.example.test has no address in DNS',
+    ],
   )
 })
 

@@ -64,7 +64,7 @@ export const INGRESS_LOGS = command({
   },
 })
 
-/** No error: the log also has removed services, and requests for names that nothing serves. */
+/** Warns if no route matches the target. Not an error: the log also covers removed services and unknown hosts. */
 async function warnOfUnknown(context: CliContext, target: string | undefined): Promise<void> {
   const { Routes } = await readIngress(context)
   if (target === undefined || Routes.some(({ Service }) => Service === target)) return
@@ -79,7 +79,7 @@ function rendererOf(format: string | undefined): (entry: AccessLogEntry) => stri
   return entry => template.render(valueOfJson(entry))
 }
 
-/** The first nine fields are always there and have no spaces, so that a client cannot forge the later ones. */
+/** Formats a log entry. The first nine fields are never empty and have no spaces, so a client cannot forge fields. */
 export function logLine(entry: AccessLogEntry): string {
   const { Time, Node, Client, Method, Host, Path, Status, Bytes, DurationMs, Service, Task, Reason, Retries } = entry
   const fields = [Time, Node, Client, Method, Host + Path, Status, `${Bytes}B`, `${DurationMs}ms`, Task || Service]

@@ -6,7 +6,8 @@ import { keepsStacks } from '../../../cli/stack/deploy/stack-services.ts'
 import { routesOfHost, type HttpIngress } from '../model.ts'
 
 /**
- * @param connect a node also connects to the tasks, to find closed ports
+ * Fetches the ingress status.
+ * @param connect also have a node connect to the tasks, to find closed ports
  * @throws ShoalError `not-supported` for Docker's managers
  */
 export async function readIngress(context: CliContext, connect = false): Promise<HttpIngress> {
@@ -15,7 +16,7 @@ export async function readIngress(context: CliContext, connect = false): Promise
   return context.api().get<HttpIngress>('/shoal/ingress', { connect })
 }
 
-/** The part of the ingress that serves a host name: its own routes, else those of a wildcard. */
+/** Narrows the ingress status to one host name: its exact routes, or else those of a matching wildcard. */
 export function filterByHost(ingress: HttpIngress, host: string): HttpIngress {
   const found = routesOfHost(ingress.Routes, host)
   const served = found[0]?.Host
@@ -25,7 +26,7 @@ export function filterByHost(ingress: HttpIngress, host: string): HttpIngress {
     ...ingress,
     Routes: found,
     Certificates: own.length > 0 ? own : shared,
-    // Labels that cannot be read may be those of this name.
+    // If the host has no route, keep problems about invalid labels, which may have been meant for this host.
     Problems: ingress.Problems.filter(({ Hosts, Service }) =>
       Hosts === undefined
         ? Service === undefined || served === undefined

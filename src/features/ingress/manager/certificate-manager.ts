@@ -23,11 +23,11 @@ import { orderCertificate, PROPAGATION_DELAY_MS, secretText, settingsVersion } f
 const POLL_INTERVAL_MS = 1_000
 const IDLE_POLL_INTERVAL_MS = 5_000
 const STORE_RETRY = { baseMs: 1_000, maxMs: 30_000 }
-/** For new names, and as many for renewals, so that neither waits for the other. */
+/** Maximum concurrent ACME orders. New names and renewals are counted separately, so neither starves the other. */
 const CONCURRENT_ORDERS_MAX = 4
-/** Renewal windows that are stored together: each change of a secret wakes all nodes. */
+/** Number of renewal windows stored in one transaction. Batched because each change of a secret wakes all nodes. */
 const RENEWAL_INFO_BATCH_SIZE = 20
-/** After a request for a renewal window has failed. */
+/** Retry delay after a failed request for a certificate's renewal window. */
 const RENEWAL_INFO_RETRY_MS = 3_600_000
 const ACCOUNT_NAME = 'shoal.acme-account'
 
@@ -40,14 +40,16 @@ interface CertificateManagerOptions {
 }
 
 /**
- * Orders and renews the certificates of the HTTP ingress, on the leader alone. What it knows is in the store, so a new
- * leader goes on where the last one stopped.
+ * Orders and renews the ACME certificates of the HTTP ingress. Runs only on the leader. All state is in the store, so a
+ * new leader resumes where the previous leader stopped.
  */
 export class CertificateManager implements AsyncDisposable {
   readonly #options: CertificateManagerOptions
   readonly #group: TaskGroup
   readonly #routes = new ServiceRoutes()
-  /** Orders under way, by their DNS record: a wildcard and its domain would overwrite each other's. */
+  /**
+   * Running orders, keyed by DNS challenge record: a wildcard and its base domain would overwrite each other's record.
+   */
   readonly #inFlight = new Map<string, DueOrder>()
 
   constructor(options: CertificateManagerOptions) {
@@ -79,7 +81,7 @@ export class CertificateManager implements AsyncDisposable {
           await step(signal)
         } catch (err) {
           signal.throwIfAborted()
-          logger.warn(`cannot look after the ${name}, will try again`, { err })
+          logger.warn(`cannot reconcile the ${name}, will try again`, { err })
           await clock.sleep(IDLE_POLL_INTERVAL_MS, signal)
         }
       }
@@ -110,7 +112,7 @@ export class CertificateManager implements AsyncDisposable {
     }
   }
 
-  /** Goes on until it is stored: a certificate that is lost would be ordered again at once. */
+  /** Stores an order's result, retrying until it succeeds: a lost certificate would be ordered again immediately. */
   async #save(status: HttpCertificate, pem: string | undefined, signal: AbortSignal): Promise<void> {
     const { store, clock, logger, createId } = this.#options
     const id = createId()
@@ -139,7 +141,7 @@ export class CertificateManager implements AsyncDisposable {
     await store.update(tx => {
       for (const [before, info] of fetched) {
         const secret = tx.get('secret', before.id)
-        // It may have been renewed meanwhile.
+        // Skip a certificate that was renewed in the meantime.
         if (secret?.certificate !== undefined && secretText(secret) === secretText(before))
           tx.update('secret', {
             ...secret,
@@ -165,7 +167,7 @@ export class CertificateManager implements AsyncDisposable {
     }
   }
 
-  /** Removes certificates that have ended, and DNS records that no name waits for, so that the nodes close port 53. */
+  /** Removes obsolete certificates, and DNS-01 records that are no longer needed, so that the nodes close port 53. */
   async #cleanUp(signal: AbortSignal): Promise<void> {
     const { store, clock } = this.#options
     const nowMs = clock.nowMs()
@@ -189,7 +191,7 @@ export class CertificateManager implements AsyncDisposable {
     }, signal)
   }
 
-  /** Makes the key of the cluster's account, before the first order. */
+  /** Creates the key of the cluster's ACME account, before the first order. */
   async #createAccount(signal: AbortSignal): Promise<void> {
     const { store, clock, authority, createId } = this.#options
     const { keyPem, thumbprint } = await authority.createKey()
@@ -200,20 +202,20 @@ export class CertificateManager implements AsyncDisposable {
       tx.create('secret', makeSecret(id, ACCOUNT_NAME, Buffer.from(keyPem)))
       tx.update('cluster', { ...cluster, acmeThumbprint: thumbprint })
     }, signal)
-    // The next look follows a second later.
+    // Wait for the key's thumbprint to reach the nodes. The next poll interval makes up the rest of the delay.
     await clock.sleep(PROPAGATION_DELAY_MS - POLL_INTERVAL_MS, signal)
   }
 }
 
-/** Undefined while no certificates are ordered. */
+/** The ACME directory URL; undefined if the ingress is off or no CA is configured. */
 function acmeDirectoryOf(view: StoreView): string | undefined {
   return hasHttpIngress(view.cluster()) ? acmeSettings(view.cluster()).directory || undefined : undefined
 }
 
 /**
  * Stores the status of a host's certificate.
- * @param pem absent: the secret keeps its data
- * @param id for a new secret
+ * @param pem the new certificate; if undefined, the secret keeps its data
+ * @param id the id to use if a secret has to be created
  */
 function putCertificate(tx: StoreTx, status: HttpCertificate, pem: string | undefined, id: string): void {
   const present = tx.list('secret').find(({ certificate }) => certificate?.host === status.host)

@@ -16,26 +16,26 @@ import type { RefusalCause, RenewalInfo } from '../../../base/certificate-author
 const SECOND_MS = 1_000
 const MINUTE_MS = 60 * SECOND_MS
 const HOUR_MS = 60 * MINUTE_MS
-/** First failures are often names that were only just entered into DNS, or nodes that do not listen yet. */
+/** Short delays for the first retries: early failures often mean a fresh DNS record, or nodes not listening yet. */
 const FIRST_BACKOFFS_MS = [10 * SECOND_MS, 30 * SECOND_MS, MINUTE_MS, 2 * MINUTE_MS]
-/** Let's Encrypt forgives a failure in this time, after five at once. */
+/** Base of the exponential backoff. After a burst of five, Let's Encrypt allows one failure in this interval. */
 const BACKOFF_BASE_MS = 12 * MINUTE_MS
 const BACKOFF_MAX_MS = 12 * HOUR_MS
-/** So many failures take a week. After that, Let's Encrypt wants at most one a day. */
+/** Number of failures after a week of retries. From then on, Let's Encrypt wants at most one attempt a day. */
 const FAILURES_OF_A_WEEK = 23
 const DAILY_BACKOFF_MS = 24 * HOUR_MS
-/** The longest period of a limit of Let's Encrypt. */
+/** Cap on the CA's Retry-After: the longest rate limit window of Let's Encrypt. */
 const RETRY_AFTER_MAX_MS = 7 * 24 * HOUR_MS
-/** Between two requests for the renewal window (RFC 9773, 4.3). */
+/** Interval between requests for a certificate's renewal window (RFC 9773, 4.3). */
 const RENEWAL_INFO_INTERVAL = { minMs: MINUTE_MS, defaultMs: 6 * HOUR_MS, maxMs: 24 * HOUR_MS }
 const ERROR_LENGTH_MAX = 1_000
 
 type Objects = Pick<StoreView, 'list' | 'cluster'>
 
-/** An order that is due. */
+/** A certificate that must be ordered now. */
 export interface DueOrder {
   readonly host: string
-  /** Absent: the first order. */
+  /** The secret that stores the certificate and its status; undefined before the first order. */
   readonly secret: Secret | undefined
   /** The host has had a certificate. */
   readonly isRenewal: boolean
@@ -47,25 +47,25 @@ export interface OrderFailure {
   readonly nowMs: number
   readonly cause?: RefusalCause | undefined
   readonly retryAfterMs?: number | undefined
-  /** See `settingsVersion`. */
+  /** Fingerprint of the ACME settings that the order used; see `settingsVersion`. */
   readonly settings?: string
 }
 
-/** Hosts that need a certificate of their own from the cluster's authority. */
+/** Hosts that need their own ACME certificate, because no wildcard certificate covers them. */
 export function wantedHosts(view: Objects, routes: ServiceRoutes, nowMs: number): ReadonlySet<string> {
   const routed = routedHosts(view, routes)
   const known = secretsByHost(view)
   const isUnderWildcard = (host: string): boolean => {
     const status = known.get(wildcardOver(host))?.certificate
-    // It also waits for the wildcard's first order.
+    // A host also counts as covered while the wildcard's first order is pending.
     return coversNames(status, nowMs) || (routed.has(wildcardOver(host)) && (status?.failures ?? 0) === 0)
   }
   return new Set([...routed].filter(host => isWildcard(host) || !isUnderWildcard(host)))
 }
 
 /**
- * Certificates that must be ordered now: those that end first, and of new names those that have failed least.
- * @param directory of the authority; the certificates of another one are replaced
+ * The certificates to order now, sorted by earliest expiry and then by fewest failures.
+ * @param directory the CA's directory URL; certificates from another CA are replaced
  * @param settings see `settingsVersion`
  */
 export function dueOrders(
@@ -90,7 +90,7 @@ export function dueOrders(
   return due.sort((a, b) => of(a, 'notAfterMs') - of(b, 'notAfterMs') || of(a, 'failures') - of(b, 'failures'))
 }
 
-/** Valid certificates in use whose renewal window must be asked for now. */
+/** Valid certificates in use whose renewal window (ACME Renewal Information) must be fetched now. */
 export function dueRenewalChecks(
   view: Objects,
   routes: ServiceRoutes,
@@ -107,9 +107,10 @@ export function dueRenewalChecks(
 }
 
 /**
- * Certificates to remove. One without a route stays until it ends, so that a service that comes back finds it. One
- * under an issued wildcard goes when it is due, since proxies would prefer it to the wildcard even after its end.
- * @param directory of the authority; a wildcard of another one goes when no route renews it
+ * The certificates to delete. A certificate without a route is kept until it expires, in case its service returns. A
+ * certificate covered by a wildcard is deleted when its renewal is due, since HAProxy would prefer it to the wildcard
+ * even after expiry.
+ * @param directory the CA's directory URL; a wildcard from another CA is deleted if no route renews it
  */
 export function obsoleteCertificates(
   view: Objects,
@@ -132,7 +133,7 @@ export function obsoleteCertificates(
   return obsolete.filter(({ certificate }) => !wanted.has(certificate?.host ?? ''))
 }
 
-/** Status after a failed order. Authorities count failures, so the pauses grow. */
+/** The certificate's status after a failed order. Retries back off, because CAs rate-limit failures. */
 export function statusAfterFailure(
   host: string,
   before: HttpCertificate | undefined,
@@ -158,7 +159,9 @@ export function statusAfterFailure(
   }
 }
 
-/** Status after a request for the renewal window. Without a window, the last one stays in force. */
+/**
+ * The certificate's status after fetching its renewal window. If the CA gave none, the previous window still applies.
+ */
 export function statusAfterRenewalInfo(
   status: HttpCertificate,
   info: Partial<RenewalInfo>,
@@ -167,7 +170,7 @@ export function statusAfterRenewalInfo(
   const { startMs, endMs, retryAfterMs = RENEWAL_INFO_INTERVAL.defaultMs } = info
   const nextInfoMs = nowMs + Math.min(Math.max(retryAfterMs, RENEWAL_INFO_INTERVAL.minMs), RENEWAL_INFO_INTERVAL.maxMs)
   if (startMs === undefined || endMs === undefined) return { ...status, nextInfoMs }
-  // The same place for the same window: a new draw at each request would favour its start.
+  // Pick a stable point in the window: a new random draw at each request would favour the window's start.
   const fraction = fractionOf(`${status.notAfterMs} ${status.host}`)
   return { ...status, nextInfoMs, renewAtMs: Math.round(startMs + (endMs - startMs) * fraction) }
 }
@@ -184,7 +187,7 @@ function secretsByHost(view: Objects): ReadonlyMap<string, Secret> {
   return known
 }
 
-/** The pause after a failure outlasts the route, or removing and creating a service would end it. */
+/** How long a certificate without a route is kept. Includes the backoff, so recreating a service cannot reset that. */
 function retainUntilMs({ notAfterMs, nextTryMs }: HttpCertificate): number {
   return Math.max(notAfterMs, nextTryMs)
 }

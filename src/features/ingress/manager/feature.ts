@@ -13,14 +13,17 @@ import { createId } from '../../../base/ids.ts'
 import { unaryHandler, type RpcContext } from '../../../base/rpc.ts'
 import { CertificateManager } from './certificate-manager.ts'
 
-/** It needs no leader: the dashboard is wanted most when there is none. */
+/** Any node may call, and any manager responds: the dashboard is needed most when there is no leader. */
 const ANY_NODE: RpcPolicy = { callers: 'node', answeredBy: 'here' }
-/** More than the relay has connections. */
+/** Maximum queued connection notifications; exceeds the relay's connection limit. */
 const QUEUE_MAX = 2_000
-/** Who answers: this host's daemon, which has no certificate on its socket. */
+/** Stand-in identity for the local daemon, which presents no certificate on the Unix socket. */
 const LOCAL_DAEMON = { nodeId: 'own daemon', role: 'manager', clusterId: '' } as const
 
-/** Certificates of the HTTP ingress. They are stored as secrets, and routes are labels of services. */
+/**
+ * The ingress on managers: ACME certificates and the dashboard relay. It has no stored types of its own, since
+ * certificates are secrets and routes are service labels.
+ */
 export function ingress(authority: CertificateAuthority | undefined): ManagerFeature {
   return {
     name: 'ingress',
@@ -34,7 +37,7 @@ export function ingress(authority: CertificateAuthority | undefined): ManagerFea
   }
 }
 
-/** Joins connections from nodes of the HTTP ingress to this host's daemon, which serves the dashboard on them. */
+/** RPCs that relay dashboard connections from ingress nodes to this manager's daemon, which serves the dashboard. */
 function dashboardRelayRpcs({ store, clock, random }: ManagerParts): readonly Rpc[] {
   let daemon: Channel<DashboardVisit> | undefined
   const summon = async ({ relayId }: SummonRequest, context: RpcContext): Promise<SummonResponse> => {
@@ -56,7 +59,10 @@ function dashboardRelayRpcs({ store, clock, random }: ManagerParts): readonly Rp
   ]
 }
 
-/** The daemon believes what these connections say of their clients, so other nodes get none. */
+/**
+ * Returns the dashboard's host name if the caller is an ingress node. Other nodes are rejected, because the daemon
+ * trusts the client information forwarded on these connections.
+ */
 function authorizedDashboardHost(view: StoreView, { identity }: RpcContext): string {
   const [cluster, node] = [view.cluster(), view.get('node', identity?.nodeId ?? '')]
   const host = servedDashboard(cluster)?.host

@@ -19,26 +19,26 @@ import { messageOf } from '../../../base/errors.ts'
 import type { Logger } from '../../../base/logger.ts'
 import { statusAfterFailure, type DueOrder } from './certificate-plan.ts'
 
-/** Time for all nodes to get what they answer challenges with. */
+/** Time allowed for ACME challenge data to reach all nodes. */
 export const PROPAGATION_DELAY_MS = 2_000
 const ORDER_MINUTES_MAX = 5
-/** Some providers take a quarter of an hour to publish a record. */
+/** Order timeout with a DNS provider. Some providers take a quarter of an hour to publish a record. */
 const PROVIDER_MINUTES_MAX = 30
 
 const DNS_PORT = 53
 
 interface OrderDeps {
-  /** The state in which the order became due. */
+  /** Snapshot of the store from when the order became due. */
   readonly view: StoreView
   readonly keyPem: string
   readonly authority: CertificateAuthority
   readonly clock: Clock
   readonly logger: Logger
-  /** Stores a status with the answer to a challenge. */
+  /** Stores a status that contains a challenge response, from where it reaches the nodes. */
   readonly saveStatus: (status: HttpCertificate, signal: AbortSignal) => Promise<void>
 }
 
-/** Makes one order within its time limit. Returns what to store, also after a failure. */
+/** Runs one ACME order with a timeout. Returns the status to store, also after a failure. */
 export async function orderCertificate(
   { view, keyPem, authority, clock, logger, saveStatus }: OrderDeps,
   due: DueOrder,
@@ -81,7 +81,10 @@ export async function orderCertificate(
 
 type ChallengeAnswer = Pick<HttpCertificate, 'challenge' | 'dnsChallenge'>
 
-/** @throws CertificateRefusal for an order that cannot succeed */
+/**
+ * Builds the order for the configured challenge type.
+ * @throws CertificateRefusal if the order cannot succeed
+ */
 function buildOrder(
   view: StoreView,
   { host, secret }: DueOrder,
@@ -110,7 +113,7 @@ function buildOrder(
   }
 }
 
-/** `delegation` and `provider` are DNS-01: served by the ingress nodes, or set by lego. */
+/** ACME challenge method. DNS-01 records are served by the ingress nodes (`delegation`) or set by lego (`provider`). */
 type Validation = 'http-01' | 'tls-alpn-01' | 'delegation' | 'provider'
 
 function validationOf(host: string, { challenge, dnsProvider }: AcmeSettings): Validation {
@@ -118,20 +121,23 @@ function validationOf(host: string, { challenge, dnsProvider }: AcmeSettings): V
   return dnsProvider === '' ? 'delegation' : 'provider'
 }
 
-/** Changes whenever the user changes something that orders depend on. Has nothing confidential. */
+/** A fingerprint that changes with any setting that orders depend on. Contains nothing confidential. */
 export function settingsVersion(view: StoreView): string {
   const settings = acmeSettings(view.cluster())
   const secrets = [settings.eabSecret, settings.dnsSecret].map(name => view.findByName('secret', name))
   return [JSON.stringify(settings), ...secrets.map(secret => secret?.meta?.version), dnsPortOwner(view)].join(' ')
 }
 
-/** Undefined without the secret: an account that is registered needs its binding no more. */
+/** The ACME external account binding. Undefined if its secret is missing, which is fine for a registered account. */
 function externalAccountBinding(view: StoreView, { eabKid, eabSecret }: AcmeSettings): AcmeAccount['binding'] {
   const hmacKey = savedText(view.findByName('secret', eabSecret)?.spec?.data).trim()
   return eabKid === '' || hmacKey === '' ? undefined : { kid: eabKid, hmacKey }
 }
 
-/** @throws CertificateRefusal */
+/**
+ * The configured DNS provider with its credentials.
+ * @throws CertificateRefusal if the credentials are missing or invalid
+ */
 function dnsProviderOf(view: StoreView, { dnsProvider, dnsSecret, dnsResolvers }: AcmeSettings): DnsProvider {
   const file = view.findByName('secret', dnsSecret)?.spec?.data ?? new Uint8Array()
   const variables = file.length === 0 ? 'it does not exist, or has no data' : readDnsCredentials(dnsProvider, file)
@@ -139,7 +145,7 @@ function dnsProviderOf(view: StoreView, { dnsProvider, dnsSecret, dnsResolvers }
   return { name: dnsProvider, variables, resolvers: dnsResolvers }
 }
 
-/** The service to which the routing mesh leads port 53 of every node. */
+/** The name of the service that publishes port 53 through the routing mesh, if any. */
 function dnsPortOwner(view: StoreView): string | undefined {
   const owner = view
     .list('service')

@@ -15,12 +15,12 @@ import type { RpcDialer } from '../../../base/rpc.ts'
 import { RelayStream } from '../../../daemon/task-access/relay-stream.ts'
 
 const CONNECTIONS_MAX = 1_024
-/** For the proxy to close its side after the manager has. */
+/** How long HAProxy gets to close its side of a connection after the manager has closed. */
 const LINGER_MS = 5_000
 
-/** For a manager's daemon to take a connection; then the next one is asked. */
+/** How long a manager's daemon gets to accept a connection before the next manager is tried. */
 const ACCEPT_TIMEOUT_MS = 3_000
-/** A manager that has failed is asked last for this long. */
+/** How long a manager is tried last after it has failed. */
 const FAILURE_PENALTY_MS = 60_000
 const NO_MANAGER = 'No manager of the cluster answers. Try again in a few seconds.\n'
 const NO_MANAGER_RESPONSE =
@@ -36,7 +36,7 @@ interface DashboardListenerDeps {
 }
 
 /**
- * Takes the dashboard's requests from this host's proxy. It listens on the loopback interface of the proxy's network
+ * Accepts dashboard connections from the local HAProxy. Listens on the loopback interface of HAProxy's network
  * namespace, which neither containers nor the host's users can reach.
  */
 export class DashboardListener implements Disposable {
@@ -48,14 +48,14 @@ export class DashboardListener implements Disposable {
     this.#deps = deps
   }
 
-  /** The same proxy; the door is open while its table has the dashboard. */
+  /** Wraps the proxy, so that the listener is open whenever the applied network table has a dashboard host. */
   observe(proxy: IngressProxy): IngressProxy {
     return {
       apply: async (table, secrets) => {
         try {
           this.#reconcile(table.networkId, table.httpIngress?.dashboard?.host)
         } finally {
-          // The routes of services do not depend on the door.
+          // Apply the services' routes even if the listener failed.
           await proxy.apply(table, secrets)
         }
       },
@@ -66,7 +66,7 @@ export class DashboardListener implements Disposable {
     }
   }
 
-  /** Also ends open pages and terminals. */
+  /** Stops listening, and disconnects open dashboard pages and terminals. */
   [Symbol.dispose](): void {
     this.#open?.server.close()
     this.#open = undefined
@@ -81,14 +81,14 @@ export class DashboardListener implements Disposable {
     const { fd } = sockets.bind(netnsOf(networkId), 'tcp', DASHBOARD_ADDRESS, DASHBOARD_PORT)
     const server = createServer({ noDelay: true }, socket => this.#accept(socket))
     server.maxConnections = CONNECTIONS_MAX
-    server.on('error', err => logger.warn('cannot take a connection for the dashboard', { err })).listen({ fd })
+    server.on('error', err => logger.warn('cannot accept a connection for the dashboard', { err })).listen({ fd })
     this.#open = { server, networkId, host }
   }
 
   #accept(socket: Socket): void {
     this.#sockets.add(socket)
     socket.on('error', () => socket.destroy()).on('close', () => this.#sockets.delete(socket))
-    // The proxy's checks send nothing, and concern no manager.
+    // Connect to a manager only once data arrives: HAProxy's health checks send none.
     socket.once('data', (first: Buffer) => {
       const manager = this.#deps.connect()
       manager.on('error', () => socket.destroy())
@@ -102,13 +102,13 @@ export class DashboardListener implements Disposable {
 
 interface DashboardTunnelDeps {
   readonly dialer: RpcDialer
-  /** Addresses, the best first. */
+  /** Manager addresses in order of preference. */
   readonly managers: () => readonly string[]
   readonly clock: Clock
   readonly logger: Logger
 }
 
-/** Carries the proxy's connections for the dashboard to a manager, in the cluster's mutual TLS. */
+/** Tunnels dashboard connections from HAProxy to a manager, over the cluster's mutual TLS. */
 export class DashboardTunnel implements AsyncDisposable {
   readonly #deps: DashboardTunnelDeps
   readonly #pool: ManagerWays
@@ -119,7 +119,7 @@ export class DashboardTunnel implements AsyncDisposable {
     this.#pool = new ManagerWays(deps.dialer, deps.clock)
   }
 
-  /** A connection to the first manager that takes it. If none does, it answers 503 itself. */
+  /** Opens a stream to the first manager that accepts. If none does, the stream yields a 503 response. */
   connect(): Duplex {
     return new RelayStream({ lingers: false, open: (parts, signal) => this.#relay(parts, signal) })
   }
@@ -143,7 +143,7 @@ export class DashboardTunnel implements AsyncDisposable {
     yield make('RelayPart', { data: Buffer.from(NO_MANAGER_RESPONSE) })
   }
 
-  /** Sends nothing of the request before the daemon is there, so no request reaches two managers. */
+  /** Relays through one manager. Holds back the request until the daemon accepts, so it never reaches two managers. */
   async *#relayVia(
     address: string,
     parts: AsyncIterable<RelayPart>,

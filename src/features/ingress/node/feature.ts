@@ -4,7 +4,7 @@ import type { NodeFeature } from '../../../daemon/node-feature.ts'
 import { nodeIngressRoutes } from './node-ingress.ts'
 import { reportResponses } from './report-responses.ts'
 
-/** Short, because a report of responses is soon outdated. */
+/** Timeout for sending response counts to the leader. Short, because the counts are soon outdated. */
 const REPORT_TIMEOUT_MS = 2_000
 
 /** Reports the response codes of tasks to the leader, and serves this node's access log, traffic and probes. */

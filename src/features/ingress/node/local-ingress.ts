@@ -27,13 +27,13 @@ import { ResponseCounter } from './report-responses.ts'
 const TASK_LABEL = 'com.docker.swarm.task.id'
 
 const LISTENERS_MAX = 20
-/** The address of a row of /proc/net/tcp whose state is LISTEN. */
+/** Matches the local address and port of a row of /proc/net/tcp in state LISTEN. */
 const LISTENING = /^ *\d+: ([0-9A-F]+):([0-9A-F]{4}) \S+ 0A /gm
-/** Where containers find the daemon's name server. */
+/** Address of the embedded DNS server inside containers. */
 const NAME_SERVER = '127.0.0.11'
 
 interface LocalIngressDeps {
-  /** Of the proxy's files. */
+  /** HAProxy's runtime folder. */
   readonly folder: string
   readonly netnsOf: (networkId: string) => string
   readonly sockets: Pick<NetnsSockets, 'connect'>
@@ -42,7 +42,7 @@ interface LocalIngressDeps {
   readonly logger: Logger
 }
 
-/** Probes the HTTP ingress of this host, and reads its access log. It does nothing until it is asked. */
+/** Probes this node's HTTP ingress and reads its access log, on demand. Does no background work. */
 export class LocalIngress implements NodeIngress {
   readonly #deps: LocalIngressDeps
   readonly #names: TaskNames
@@ -63,7 +63,7 @@ export class LocalIngress implements NodeIngress {
     return this.#table
   }
 
-  /** For one caller. */
+  /** Waits until a new network table has been applied. Supports only one waiter. */
   async untilNewTable(signal: AbortSignal): Promise<void> {
     await this.#newTables.ready(signal)
     this.#newTables.take()
@@ -73,7 +73,7 @@ export class LocalIngress implements NodeIngress {
     return new ResponseCounter(new AccessLogFiles(this.#deps.folder), this.#names)
   }
 
-  /** The same proxy; this object learns of the tables that it gets. */
+  /** Wraps the proxy to record each network table that is applied. */
   observe(proxy: IngressProxy): IngressProxy {
     const { clock, logger } = this.#deps
     return {
@@ -82,7 +82,7 @@ export class LocalIngress implements NodeIngress {
         await proxy.apply(table, ...others)
         this.#table = table
         this.#newTables.add('table')
-        await this.#names.save().catch((err: unknown) => logger.debug('the names of tasks are not saved', { err }))
+        await this.#names.save().catch((err: unknown) => logger.debug('cannot save the task names', { err }))
       },
       stop: async networkId => {
         await proxy.stop(networkId)
@@ -122,7 +122,7 @@ export class LocalIngress implements NodeIngress {
   }
 }
 
-/** The folder of a host's proxy, and the network namespace in which it runs. */
+/** The paths of HAProxy's runtime folder and network namespace. */
 export function ingressPaths(execRoot: string): {
   readonly folder: string
   readonly netnsOf: (networkId: string) => string
@@ -135,7 +135,7 @@ export function ingressPaths(execRoot: string): {
 
 /** The TCP sockets that listen in the network namespace of a process. */
 export async function listenersOf(pid: number): Promise<readonly Listener[]> {
-  // A kernel without IPv6 has no second file.
+  // A kernel without IPv6 has no tcp6 file.
   const tables = await Promise.all([
     readFile(`/proc/${pid}/net/tcp`, 'latin1'),
     readFile(`/proc/${pid}/net/tcp6`, 'latin1').catch(() => ''),

@@ -22,9 +22,12 @@ const LOG_REQUEST_SHAPE = object({
   after: object({ file: 'integer', offset: 'integer' }),
 })
 
-/** What managers ask a node about its HTTP ingress: this host directly, others through task access. */
+/** Diagnostics of one node's ingress. A manager calls its own node directly, and others over the task access relay. */
 export interface NodeIngress {
-  /** Results come as they are ready, in any order. @throws ShoalError `ingress-not-loaded` (unavailable) */
+  /**
+   * Probes routes, and yields the results as they complete, in any order.
+   * @throws ShoalError `ingress-not-loaded` (unavailable)
+   */
   probe(request: ProbeRequest, signal: AbortSignal): AsyncIterable<ProbeResult>
   /** The TCP sockets on which a task of this node listens. */
   listeners(task: string, signal: AbortSignal): Promise<readonly Listener[]>
@@ -36,11 +39,11 @@ export interface ProbeRequest {
   readonly routes: readonly ProbedRoute[]
   /** Only connect to the tasks: no application gets a request. */
   readonly connectsOnly: boolean
-  /** The node's number among those that are asked: of many tasks, each node tries others. */
+  /** The node's index among the probing nodes, so that each node samples different tasks of a large service. */
   readonly turn: number
 }
 
-/** It names no address: a node connects only to its own proxy, and to the tasks that its table has for the service. */
+/** A route to probe. Has no address: a node connects only to its local proxy and to tasks in its own network table. */
 export interface ProbedRoute {
   readonly url: string
   readonly service: string
@@ -49,7 +52,7 @@ export interface ProbedRoute {
 }
 
 export interface ProbeResult extends Omit<IngressAnswer, 'Node' | 'URL' | 'Service'> {
-  /** Of the route in the request. */
+  /** Index of the route in `ProbeRequest.routes`. */
   readonly index: number
 }
 
@@ -58,18 +61,18 @@ export interface Listener {
   readonly port: number
 }
 
-/** The last `tail` requests, the newest first; with `after`, those that follow it, without an end. */
+/** Asks for the last `tail` log entries, newest first; or, with `after`, to follow the log from that position. */
 export interface LogRequest extends LogFilter {
   readonly tail: number
   readonly after?: LogPosition
 }
 
 /**
- * The routes by which managers ask a node; remote-ingress.ts calls them.
- * @param guard throws if managers may not look into this node's containers
+ * The HTTP routes that expose a node's NodeIngress to managers. `ingressOfNodes` is the client.
+ * @param guard throws if managers may not inspect this node's containers
  */
 export function nodeIngressRoutes(local: NodeIngress, guard: () => void): readonly Route[] {
-  // With `progress`, a failure becomes the last line.
+  // With `progress`, an error is sent as the last line of the stream.
   const lines = (values: AsyncIterable<unknown>): Reply => ({ kind: 'lines', values, progress: true })
   return [
     route('POST', '/shoal/ingress/probe', async request =>
@@ -87,7 +90,7 @@ export function nodeIngressRoutes(local: NodeIngress, guard: () => void): readon
   ]
 }
 
-/** The ingress of a node, by its id. Calls throw `node-too-old` for a node of 0.1.0, else `node-unreachable`. */
+/** Returns a client for a node's ingress. Failed calls throw `node-too-old` (Shoal 0.1.0) or `node-unreachable`. */
 export type IngressOf = (nodeId: string) => NodeIngress
 
 export function ingressOfNodes(taskAccess: Pick<TaskAccessBackend, 'find' | 'self'>, local: NodeIngress): IngressOf {

@@ -11,17 +11,17 @@ import { CHECK_USER_AGENT, TASK_HEADER } from './proxy/access-log.ts'
 
 export const LOOPBACK_ADDRESS = '127.0.0.1'
 const REQUEST_TIMEOUT_MS = 10_000
-/** As in browsers. */
+/** Maximum redirects to follow, the same as in browsers. */
 const REDIRECTS_MAX = 20
 const HEADER_BYTES_MAX = 1024 * 1024
-/** A short body is read to its end, so that neither the task nor the log sees a broken request. */
+/** Bodies up to this size are read completely, so that neither the task nor the log sees an aborted request. */
 const BODY_BYTES_MAX = 1024 * 1024
 const BODY_TIMEOUT_MS = 500
 const TEXT_LENGTH = 200
 
 export interface ProxyProbeDeps {
   readonly open: OpenSocket
-  /** Its ports. */
+  /** The ports on which the proxy listens. */
   readonly proxy: { readonly http: number; readonly https: number }
   /** The proxy expects a PROXY protocol header from this host. */
   readonly expectsHeader: boolean
@@ -37,7 +37,7 @@ export interface ProxyResponse {
   readonly error: string
   readonly isTimeout: boolean
   readonly durationMs: number
-  /** Of the task that has answered. */
+  /** Address of the task that responded. */
   readonly address?: string | undefined
   /** The beginning of the body. */
   readonly text: string
@@ -146,7 +146,7 @@ async function readBodyPrefix(response: IncomingMessage, clock: Clock): Promise<
       if ((bytes += chunk.length) > BODY_BYTES_MAX) break
     }
   } catch {
-    // The status has come.
+    // Ignore errors in the body: the status has already arrived.
   }
   timer.cancel()
   return text

@@ -13,7 +13,7 @@ import { startTls, waitForConnect, type OpenSocket } from './probe-socket.ts'
 import { CHECK_USER_AGENT } from './proxy/access-log.ts'
 
 const ROUTE_CONCURRENCY = 16
-/** Of a route, to which one node connects. */
+/** Maximum tasks per route that one node connects to. */
 const TASKS_MAX = 10
 const NOT_REQUESTED: ProxyResponse = { status: 0, error: '', isTimeout: false, durationMs: 0, text: '' }
 
@@ -23,13 +23,16 @@ const H2_PREFACE = 'PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\x04\0\0\0\0\0'
 const H2_SETTINGS = /^\0[^]{2}\x04/
 
 interface ProbeDeps extends Pick<ProxyProbeDeps, 'proxy' | 'timeoutMs'> {
-  /** The newest that the proxy has. */
+  /** Returns the latest network table applied to the proxy. */
   readonly table: () => NetworkTable
   readonly open: OpenSocket
   readonly clock: Clock
 }
 
-/** Requests each route from this node's proxy, and connects to its tasks, which guards and retries would hide. */
+/**
+ * Requests each route through the local proxy. Also connects to the route's tasks directly, since access control and
+ * retries would hide broken tasks.
+ */
 export async function* probeRoutes(
   request: ProbeRequest,
   deps: ProbeDeps,
@@ -42,7 +45,7 @@ export async function* probeRoutes(
     limiter.run(async () => {
       signal.throwIfAborted()
       const result = await prober.probe(route)
-      // What an abort has cut short says nothing about the route.
+      // Discard the result of an aborted probe, which says nothing about the route.
       signal.throwIfAborted()
       await results.put({ ...result, index })
     }),
@@ -58,7 +61,7 @@ class RouteProber {
   readonly #request: ProbeRequest
   readonly #table: () => NetworkTable
   readonly #deps: ProxyProbeDeps & TaskProbeDeps
-  /** Routes of a service share its tasks. */
+  /** Cached results of task probes, since the routes of a service share its tasks. */
   readonly #faults = new Map<string, Promise<FaultyTask['Fault'] | undefined>>()
   readonly #tasks = new WeakMap<NetworkTable, ReadonlyMap<string, readonly NetworkEndpoint[]>>()
 
@@ -79,7 +82,7 @@ class RouteProber {
     const answer = connectsOnly ? NOT_REQUESTED : await probeProxy(new URL(route.url), this.#deps)
     const checksProtocol = !connectsOnly && (answer.address === undefined || answer.status === 400)
     const faults = await Promise.all(tried.map(task => this.#faultOf(task, route, checksProtocol)))
-    // A task that an update has stopped meanwhile has no fault.
+    // Ignore tasks that a rolling update stopped during the probe.
     const now = this.#tasksOf(route.service)
     const task = [...now, ...all].find(each => addressOf(each) === answer.address)
     return {
@@ -115,7 +118,7 @@ class RouteProber {
     )
   }
 
-  /** Those that get requests. */
+  /** The service's tasks that receive traffic. */
   #tasksOf(service: string): readonly NetworkEndpoint[] {
     const table = this.#table()
     const tasks = this.#tasks.get(table) ?? servingTasks(table)
@@ -155,7 +158,7 @@ interface TaskProbeDeps {
   readonly signal: AbortSignal
 }
 
-/** Undefined if the task accepts a connection. */
+/** Checks that a task accepts TCP connections. Returns undefined if it does. */
 async function portFault(
   { address, port }: TaskPort,
   { open, clock, signal }: TaskProbeDeps,
@@ -172,8 +175,8 @@ async function portFault(
 }
 
 /**
- * Undefined if the task speaks this protocol. No path is requested, since these connections go round the route's
- * guards.
+ * Checks that a task speaks the route's protocol, and returns undefined if it does. Requests no path, because these
+ * connections bypass the route's access control.
  */
 async function protocolFault(
   { address, port }: TaskPort,

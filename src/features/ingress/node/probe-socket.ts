@@ -9,13 +9,13 @@ export type OpenSocket = (address: string, port: number) => Socket
 /** Waits for a connection, which lasts until it is closed or the signal aborts. */
 export async function waitForConnect(socket: Socket, signal: AbortSignal): Promise<Socket> {
   const opened = new Promise<Socket>((resolve, reject) => {
-    // A socket that is made of a descriptor has no event for this, but a write waits for the connection.
+    // A socket created from a file descriptor emits no 'connect' event, but a write waits for the connection.
     socket.on('error', reject).write('', error => (error ? reject(error) : resolve(socket)))
   })
   return whileOpen(socket, opened, signal)
 }
 
-/** Accepts any certificate: the caller wants to see it. */
+/** Performs the TLS handshake. Accepts any certificate, so that the caller can inspect it. */
 export async function startTls(
   socket: Socket,
   host: string,
@@ -31,8 +31,8 @@ export async function startTls(
 }
 
 /**
- * Node crashes if a TLS socket is destroyed while OpenSSL reports the end of the handshake, and promises continue
- * within that report. So callers go on, and sockets are closed, in a later turn.
+ * Waits for `opened`, and closes the socket when the signal aborts. Both are deferred to a later turn of the event
+ * loop: Node crashes if a TLS socket is destroyed inside OpenSSL's handshake callback, where promises would resume.
  */
 async function whileOpen<T>(socket: Socket, opened: Promise<T>, signal: AbortSignal): Promise<T> {
   const close = (): void => void setImmediate(() => socket.destroy())
@@ -40,7 +40,7 @@ async function whileOpen<T>(socket: Socket, opened: Promise<T>, signal: AbortSig
   signal.addEventListener('abort', close, { once: true })
   socket.once('close', () => signal.removeEventListener('abort', close))
   const settled = opened.finally(() => new Promise(resolve => setImmediate(resolve)))
-  // It may fail after the signal has aborted.
+  // Avoid an unhandled rejection if connecting fails after the abort.
   settled.catch(() => undefined)
   return abortable(settled, signal)
 }

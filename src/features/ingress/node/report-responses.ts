@@ -9,16 +9,16 @@ import { statusOf, taskAddressOf } from './proxy/read-access-log.ts'
 import type { TaskNames } from './proxy/task-names.ts'
 
 const INTERVAL_MIN_MS = 500
-/** So that the leader gets at most a hundred reports a second. */
+/** The report interval grows by this much per node, so that the leader gets at most a hundred reports a second. */
 const INTERVAL_PER_NODE_MS = 10
 
-/** HAProxy's termination states of a request for which it got no connection, and of its own refusals. */
+/** HAProxy's termination states for a failed connection to a task, and for a response by the proxy itself. */
 const NO_CONNECTION = /^[sS]C/
 const PROXY_RESPONSE = /^[PL]/
 
 interface ReportDeps {
   readonly ingress: {
-    /** Undefined while this host serves no routes. */
+    /** The applied network table; undefined while this host serves no routes. */
     readonly table: NetworkTable | undefined
     untilNewTable(signal: AbortSignal): Promise<void>
     newCounter(): Pick<ResponseCounter, 'read'>
@@ -28,7 +28,7 @@ interface ReportDeps {
   readonly logger: Logger
 }
 
-/** Tells the leader the responses of the services whose updates it checks. Does nothing while there is none. */
+/** Reports response counts to the leader, for services whose rolling update it monitors. Idle at other times. */
 export async function reportResponses(
   { ingress, send, clock, logger }: ReportDeps,
   signal: AbortSignal,
@@ -47,7 +47,7 @@ export async function reportResponses(
       if (tasks.length > 0) await send(tasks, signal)
     } catch (err) {
       signal.throwIfAborted()
-      logger.debug('the responses of tasks are not reported', { err })
+      logger.debug('cannot report response counts', { err })
     }
     await clock.sleep(Math.max(INTERVAL_MIN_MS, nodes.length * INTERVAL_PER_NODE_MS), signal)
   }
@@ -55,13 +55,13 @@ export async function reportResponses(
 
 interface TaskCounts {
   readonly service: string
-  /** By the second since the epoch. */
+  /** Response counts by Unix time in seconds. */
   readonly seconds: Map<number, { total: number; errors: number; refused: number }>
 }
 
 /**
- * Counts the responses of each task in this node's access log. Unlike HAProxy's counters, that has the time before an
- * update, and outlasts reloads.
+ * Counts each task's responses from this node's access log. Unlike HAProxy's counters, the log covers the time before a
+ * rolling update, and survives reloads.
  */
 export class ResponseCounter {
   readonly #files: Pick<AccessLogFiles, 'after' | 'backwards'>
@@ -74,7 +74,7 @@ export class ResponseCounter {
     this.#names = names
   }
 
-  /** Reads what is new in the log. @returns the last responses of these services' tasks */
+  /** Reads new log lines, and returns the recent response counts of these services' tasks. */
   async read(services: ReadonlySet<string>, nowMs: number): Promise<readonly TaskResponses[]> {
     const nowS = Math.floor(nowMs / 1000)
     await this.#catchUp(nowMs - RESPONSES_KEPT_S * 1000)
@@ -82,7 +82,7 @@ export class ResponseCounter {
       for (const atS of seconds.keys()) if (atS <= nowS - RESPONSES_KEPT_S) seconds.delete(atS)
       if (seconds.size === 0) this.#tasks.delete(task)
     }
-    // Of very many tasks, all nodes choose the same ones: by the random ids that their names end with.
+    // If there are too many tasks, all nodes pick the same sample, by sorting on the random id in the task name.
     const idOf = (task: string): string => task.slice(task.lastIndexOf('.'))
     return [...this.#tasks]
       .filter(([, { service }]) => services.has(service))
@@ -105,7 +105,7 @@ export class ResponseCounter {
     for await (const { lines, end } of this.#files.backwards()) {
       this.#position ??= end
       this.#count(lines, sinceMs)
-      // A file's number is the time at which it began.
+      // A log file's number is its creation time.
       if (end.file <= sinceMs) return
     }
   }
@@ -114,7 +114,7 @@ export class ResponseCounter {
     for (const line of lines) {
       if ('dropped' in line || line.at <= sinceMs || statusOf(line) === 0) continue
       const address = taskAddressOf(line)
-      // The proxy's own 503 has that header too.
+      // Skip a task's planned maintenance. The address is checked because the proxy's own 503 also has Retry-After.
       if (address !== '' && line.cause === RETRY_AFTER_CAUSE) continue
       const isRefused = line.status >= 500 && (address === '' || NO_CONNECTION.test(line.end))
       const task = address === '' ? this.#presumedTask(line) : this.#names.find(address, line.at - line.ms)
@@ -130,7 +130,7 @@ export class ResponseCounter {
     }
   }
 
-  /** When all tasks refuse, the log names none of them. */
+  /** The task to which a 503 is attributed when all tasks refused the connection and the log names none. */
   #presumedTask({ status, cause, end, route, at, ms }: LoggedRequest): ReturnType<TaskNames['find']> {
     const service = /^(.+):/.exec(route)?.[1]
     const isUnserved = status === 503 && cause !== 'auth' && !PROXY_RESPONSE.test(end)

@@ -15,7 +15,7 @@ import { waitForConnect } from './probe-socket.ts'
 import { HttpIngress } from './proxy/http-ingress.ts'
 import { IngressFiles } from './proxy/ingress-files.ts'
 
-/** Long enough for one lost packet. */
+/** Timeout for connecting to a task's port; allows for one lost packet. */
 const CONNECT_TIMEOUT_MS = 1_500
 
 /** What the executor needs of the HTTP ingress. */
@@ -50,7 +50,7 @@ export function createTaskIngress(deps: AgentDeps, managers: () => readonly stri
   }
 }
 
-/** The HTTP ingress of this host, as its last daemon left it. */
+/** Creates the controller of this host's HAProxy, which takes over a proxy left running by the previous daemon. */
 export function createHttpIngress(
   execRoot: string,
   { kernel, monitorPath, clock, logger }: Pick<AgentDeps, 'kernel' | 'monitorPath' | 'clock' | 'logger'>,
@@ -66,7 +66,7 @@ export function createHttpIngress(
   })
 }
 
-/** An ingress that also serves the DNS-01 challenges in its secrets. They do not wait for HAProxy. */
+/** Wraps the proxy to also serve the DNS-01 challenges found in the secrets, without waiting for HAProxy. */
 function withDnsChallenges(proxy: IngressProxy, server: ChallengeServer): IngressProxy {
   return {
     apply: (table, secrets) => {
@@ -80,7 +80,7 @@ function withDnsChallenges(proxy: IngressProxy, server: ChallengeServer): Ingres
   }
 }
 
-/** A wildcard and its domain share a zone. */
+/** The DNS zones for pending challenges. A wildcard and its base domain share a zone. */
 function zonesOf(secrets: Iterable<Secret>): readonly ChallengeZone[] {
   const zones = new Map<string, ChallengeZone>()
   for (const { certificate } of secrets) {

@@ -2,7 +2,7 @@ import { closeSync, fstatSync, openSync, readdirSync, readSync } from 'node:fs'
 import { join } from 'node:path'
 import type { LoggedRequest } from './access-log.ts'
 
-/** A line that the keeper writes in place of those that it could not take in time. */
+/** A marker that HAProxy's supervisor writes in place of log lines that it dropped under load. */
 export interface DroppedLines {
   readonly at: number
   readonly dropped: number
@@ -10,21 +10,22 @@ export interface DroppedLines {
 
 export type LogLine = LoggedRequest | DroppedLines
 
-/** The place after a whole line. File 0 is before all files. */
+/** A position in the access log, at the end of a line. File 0 is before all files. */
 export interface LogPosition {
   readonly file: number
   readonly offset: number
 }
 
 export interface LogChunk {
-  /** Oldest first. */
+  /** Log entries, oldest first. */
   readonly lines: readonly LogLine[]
   readonly end: LogPosition
 }
 
 /**
- * The files in which the keeper collects the access log (agent/monitor/access-log.c). They are small and in memory, and
- * are read synchronously: while many containers start, the thread pool can be busy for longer than an update monitors.
+ * Reads the access log files that HAProxy's supervisor writes (agent/monitor/access-log.c). They are small and in a
+ * tmpfs, and are read synchronously: while many containers start, the thread pool can be busy for longer than the
+ * monitor period of a rolling update.
  */
 export class AccessLogFiles {
   readonly #folder: string
@@ -33,12 +34,12 @@ export class AccessLogFiles {
     this.#folder = folder
   }
 
-  /** Each file as one part, the newest first. */
+  /** Yields each log file as one chunk, newest file first. */
   async *backwards(): AsyncIterable<LogChunk> {
     for (const file of this.#numbers().reverse()) yield this.#read({ file, offset: 0 })
   }
 
-  /** What was written after a position. `hasGap`: the position's file has been removed, and lines with it. */
+  /** Yields the lines after a position. `hasGap` means that lines were lost because their file was rotated away. */
   async *after(position: LogPosition): AsyncIterable<LogChunk & { readonly hasGap: boolean }> {
     const numbers = this.#numbers().filter(file => file >= position.file)
     for (const [at, file] of numbers.entries()) {
@@ -62,7 +63,7 @@ export class AccessLogFiles {
   }
 }
 
-/** Skips what a full disk has cut, and the lines of a proxy of 0.1.0. */
+/** Parses a log line. Skips lines truncated by a full disk, and lines in the format of Shoal 0.1.0. */
 function parseLine(text: string): readonly LogLine[] {
   if (text === '') return []
   try {
@@ -83,7 +84,7 @@ function readFrom(path: string, offset: number): Buffer {
   }
 }
 
-/** The keeper removes old files, and the folder goes with the ingress. */
+/** Ignores ENOENT: old log files are rotated away, and the folder is removed when the ingress stops. */
 function unlessMissing<T>(read: () => T): T | undefined {
   try {
     return read()

@@ -1,31 +1,31 @@
-/** The client's address. IPv4 ones come as IPv6 from a socket for both. */
+/** HAProxy expression for the client's address. The mask unwraps IPv4-mapped addresses from a dual-stack socket. */
 export const CLIENT_IP = 'src,ipmask(32,128)'
 
-/** The client of `shoal ingress check`. */
+/** The User-Agent of the probes of `shoal ingress check`. */
 export const CHECK_USER_AGENT = 'shoal-ingress-check'
-/** Address and port of the task that has answered: the relay tells the frontend, and that tells the check alone. */
+/** Response header with the task's address and port. The relay sends it to the frontend; only probes get to see it. */
 export const TASK_HEADER = 'shoal-task'
-/** A rule of this kind does not apply to the proxy's own answers. */
+/** Rule that sets TASK_HEADER. `http-response` rules do not apply to responses that HAProxy generates. */
 export const SET_TASK_HEADER = `http-response set-header ${TASK_HEADER} %si:%sp`
 
-/** The cause of a 503 with Retry-After: from a task, that is the sign of planned maintenance. */
+/** The logged cause for a 503 with Retry-After. From a task, such a response indicates planned maintenance. */
 export const RETRY_AFTER_CAUSE = 'retry-after'
 
-/** Where the keeper collects the log (agent/monitor/access-log.c), in the proxy's own network namespace. */
+/** Where the supervisor receives log lines (agent/monitor/access-log.c), in HAProxy's network namespace. */
 const LOG_COLLECTOR_ADDRESS = '127.0.0.1:514'
 const RING_BYTES = 4 * 1024 * 1024
-/** Room for the longest texts, with six bytes for each of theirs. */
+/** Maximum length of a log line. Fits the longest fields even if JSON escaping turns each byte into six. */
 const LINE_BYTES = 8_192
 const LOGGED_PATH_BYTES = 1_000
 
-/** Of a proxy without a keeper. */
+/** Addresses for an HAProxy that runs without the supervisor, as in validation and tests. */
 export interface AddressOverrides {
   readonly http: string
-  /** A UDP address; absent: no log is sent. */
+  /** UDP address for the access log; if absent, no log is sent. */
   readonly log?: string
 }
 
-/** Ends the section `global`: the log's address, and a ring that the control socket's `show events access` prints. */
+/** The last lines of the `global` section: the log target, and a ring buffer for `show events access`. */
 export function accessLog(overrides: AddressOverrides | undefined): readonly string[] {
   const address = overrides === undefined ? LOG_COLLECTOR_ADDRESS : overrides.log
   return [
@@ -37,30 +37,30 @@ export function accessLog(overrides: AddressOverrides | undefined): readonly str
   ]
 }
 
-/** A line of the log. HAProxy writes `-` for a text that it does not have. */
+/** A raw line of the access log. HAProxy writes `-` for a missing string. */
 export interface LoggedRequest {
   readonly time: string
   readonly client: string
   readonly method: string
   readonly host: string
   readonly path: string
-  /** -1: the client got none. */
+  /** HTTP status; -1 if the client got no response. */
   readonly status: number
   readonly bytes: number
   readonly ms: number
   /** The backend, or the frontend if the request got no further. */
   readonly route: string
-  /** Address and port of the server; no address for the relay (relay.ts). */
+  /** Address and port of the backend server. The relay (transport-rules.ts) has no address. */
   readonly task: string
-  /** The same of the task that has answered the relay. */
+  /** Address and port of the responding task, if the request went through the relay. */
   readonly via: string
   /** The end of the request, in milliseconds since the epoch. */
   readonly at: number
   /** HAProxy's termination state. */
   readonly end: string
-  /** With `+` if another task was tried. */
+  /** Number of retries, prefixed with `+` if another task was tried. */
   readonly retries: string
-  /** `auth`: the authentication service did not answer; or RETRY_AFTER_CAUSE. */
+  /** Cause of a 503: `auth` if the authentication service did not respond, or RETRY_AFTER_CAUSE. */
   readonly cause?: string
 }
 

@@ -5,19 +5,19 @@ import type { IngressState } from './ingress-state.ts'
 import { quoted, quotedFormat } from './quote.ts'
 import { NO_REUSE, respondWith, RETRY_LATER, shortDigest, type SharedConfig } from './rule-helpers.ts'
 
-/** Formats that crypt(3) checks. The C library knows neither that of `htpasswd -m` nor that of `-s`. */
+/** Password hash formats that crypt(3) can verify. It does not support those of `htpasswd -m` and `htpasswd -s`. */
 const CRYPT_HASH = /^\$(?:2[abxy]|[156])\$/
 const NON_CRYPT_HASH = /^(?:\$apr1\$|\{SHA\})/
 const SOCKET = 'passwords'
 const CACHED_LOGINS_MAX = 20_000
-/** Wrong logins of a client address: more would keep others from logging in. */
+/** Maximum failed logins per client address and period, so that one client cannot monopolize password checking. */
 const FAILED_LOGINS_MAX = 20
 const FAIL_WINDOW_S = 10
 const CLIENTS_MAX = 100_000
 
 /**
- * Asks for a name and password. Checking a password may take some 100 ms, so another thread does it (`passwordChecks`),
- * and the digest of a right login is remembered until it was not used for an hour.
+ * Rules for HTTP basic auth. Verifying a password can take 100 ms or more, so a separate thread does it
+ * (`passwordChecks`), and a digest of valid credentials is cached until it has been unused for an hour.
  * @throws ShoalError `http-users-missing`
  */
 export function loginRules(
@@ -35,7 +35,7 @@ export function loginRules(
   const isKnown = '{ var(txn.login),in_table(logins) }'
   const isRight = '{ var(txn.right) -m str yes }'
   return [
-    // Of several headers, the task might read another one than the proxy.
+    // Reject duplicate Authorization headers: the task might read a different one than the proxy.
     'http-request deny status 400 if { req.fhdr_cnt(authorization) gt 1 }',
     'http-request set-var(txn.credentials) req.fhdr(authorization)',
     `http-request set-var(txn.login) str(${list}),concat(:,txn.credentials),sha2(256)`,
@@ -60,7 +60,7 @@ export function loginRules(
       `!${isRight}`,
       ` hdr WWW-Authenticate ${quotedFormat(`Basic realm=${JSON.stringify(realm)}`)}`,
     ),
-    // So that it is remembered while it is used.
+    // Refresh the login's cache entry on each use.
     'http-request track-sc1 var(txn.login) table logins',
   ]
 }
@@ -91,7 +91,7 @@ export function passwordChecks(shared: SharedConfig, thread: string): readonly s
     `  bind ${shared.socket(SOCKET)} ${thread}`,
     '  no log',
     `  ${NO_REUSE}`,
-    // A proxy from before a reload may ask for a list that has changed.
+    // An old HAProxy process, still draining after a reload, may ask for a user list that no longer exists.
     `  http-request return status 404 unless { path -f ${shared.list('logins', paths)} }`,
     '  http-request set-var(txn.list) path,field(2,/)',
     '  http-request set-var(txn.credentials) req.hdr(authorization)',

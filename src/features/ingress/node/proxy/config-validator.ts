@@ -6,31 +6,31 @@ import type { IngressFiles } from './ingress-files.ts'
 import type { IngressState } from './ingress-state.ts'
 import { proxyFiles, type ProxyFiles, type ProxyPaths } from './proxy-config.ts'
 
-/** A check binds nothing, but has none of the keeper's sockets. */
+/** Placeholder addresses for `haproxy -c`, which does not inherit the listening sockets and never binds these. */
 const PLACEHOLDER_ADDRESSES = { http: '127.0.0.1:80', https: '127.0.0.1:443' }
 const CONFIG = 'haproxy.cfg'
 const REASON_MAX = 1_000
 const ALERT = /^\[ALERT\][^:]*: (?:config : )?/
 const SUMMARY = /Error\(s\) found in configuration|Fatal errors found in configuration/
 
-/** What HAProxy has said to a configuration that it refuses. */
+/** HAProxy's errors for a configuration that it rejects. */
 interface Rejection {
   readonly reason: string
-  /** Reasons by the ids of the parts whose lines it names. */
+  /** Error messages by the id of the route or certificate that they point to. */
   readonly blamed: ReadonlyMap<string, string>
 }
 
 /**
- * Lets HAProxy check each route and certificate before it enters the proxy's files, since it refuses a configuration
- * only as a whole. Its verdict on a part is kept until that part changes.
+ * Validates each route and certificate with `haproxy -c` before it goes live, since one invalid item would make HAProxy
+ * reject the whole configuration. An item's result is cached until the item changes.
  */
 export class ConfigValidator {
   readonly #processes: Pick<KernelProcesses, 'run'>
   readonly #files: IngressFiles
   readonly #passed = new Set<string>()
-  /** Reasons, by the id of a part. */
+  /** Rejection reasons by item id. */
   readonly #rejected = new Map<string, string>()
-  /** Of the last configuration that passed. */
+  /** Digest of the last configuration that passed validation. */
   #digest: string | undefined
   #isIncremental = true
 
@@ -40,8 +40,8 @@ export class ConfigValidator {
   }
 
   /**
-   * The files for a state, with the routes closed and the certificates left out that HAProxy refuses.
-   * @throws `http-proxy-missing`; `http-proxy-failed` if it refuses a configuration without any of them too
+   * Renders a configuration that HAProxy accepts: rejected routes return 503, and rejected certificates are omitted.
+   * @throws `http-proxy-missing`; `http-proxy-failed` if HAProxy rejects even a configuration without any items
    */
   async accepted(
     state: IngressState,
@@ -57,7 +57,7 @@ export class ConfigValidator {
     if (fresh.length === 0 && next.digest === this.#digest) return next
     if (this.#digest === undefined) await this.#requireSupportedVersion()
     const rejectedBefore = this.#rejected.size
-    // Loading all certificates and passwords again would double the time of a reload.
+    // Normally validate only new items: loading all certificates and passwords again would double the reload time.
     await this.#validate(state, this.#isIncremental ? fresh : [...this.#passed, ...fresh])
     if (this.#rejected.size > rejectedBefore) next = render()
     this.#digest = next.digest
@@ -65,14 +65,16 @@ export class ConfigValidator {
     return next
   }
 
-  /** HAProxy has not loaded what passed: parts may be at fault only together, so the next trial has them all. */
+  /**
+   * Makes the next validation cover all items. Called after a failed load, since items may be invalid only together.
+   */
   requireFullValidation(): void {
     this.#digest = undefined
     this.#isIncremental = false
   }
 
   /**
-   * Has the HAProxy that is installed now check all that an earlier one has passed.
+   * Validates all previously accepted items again, with the HAProxy binary that is installed now.
    * @throws `http-proxy-missing`, `http-proxy-failed`
    */
   async recheck(state: IngressState): Promise<void> {
@@ -81,14 +83,14 @@ export class ConfigValidator {
     if (rejection !== undefined) throw proxyFailed(rejection.reason)
   }
 
-  /** An old HAProxy may take the configuration, and fail only at requests. */
+  /** Throws if HAProxy is too old. An old version may accept the configuration and then fail on requests. */
   async #requireSupportedVersion(): Promise<void> {
     const reason = await whyTooOld(this.#processes, 'haproxy')
     if (reason !== undefined)
       throw proxyMissing(`${reason}, or serve from other nodes (shoal swarm update --http-nodes)`)
   }
 
-  /** Of parts that are refused only together, the earlier ones pass. */
+  /** Marks each item as passed or rejected. If items conflict with each other, the earlier items pass. */
   async #validate(state: IngressState, ids: readonly string[]): Promise<void> {
     const rejection = await this.#checkItems(state, ids)
     const general = rejection === undefined || ids.length === 0 ? rejection : await this.#checkItems(state, [])
@@ -96,7 +98,9 @@ export class ConfigValidator {
     for (const id of rejection === undefined ? ids : await this.#bisect(state, [], ids, rejection)) this.#passed.add(id)
   }
 
-  /** Refuses those of the suspects that HAProxy does not take beside the good parts; returns all good ones. */
+  /**
+   * Finds and rejects the suspects that HAProxy does not accept together with the good items. Returns all good items.
+   */
   async #bisect(
     state: IngressState,
     good: readonly string[],
@@ -117,15 +121,15 @@ export class ConfigValidator {
     return this.#bisect(state, await this.#bisect(state, good, rest.slice(0, half)), rest.slice(half))
   }
 
-  /** Has HAProxy check a configuration with these parts, and all others closed. */
+  /** Validates a configuration in which only these routes and certificates are enabled. */
   async #checkItems(state: IngressState, ids: readonly string[]): Promise<Rejection | undefined> {
     const folder = this.#files.stagingFolder
     const open = new Set(ids)
     const paths = { folder, controlSocket: `${folder}/c.sock`, listen: PLACEHOLDER_ADDRESSES }
-    const rendered = proxyFiles(state, paths, new Map(), id => (open.has(id) ? undefined : 'not on trial'))
+    const rendered = proxyFiles(state, paths, new Map(), id => (open.has(id) ? undefined : 'not being validated'))
     const output = await this.#files.withStagedFiles(rendered.files, async () => {
       const first = await this.#checkFile(`${folder}/${CONFIG}`)
-      // One that ends without a reason may have been killed.
+      // Retry once if HAProxy failed without an alert, since the process may have been killed.
       return first?.some(line => ALERT.test(line)) === false ? this.#checkFile(`${folder}/${CONFIG}`) : first
     })
     return output === undefined
@@ -133,7 +137,7 @@ export class ConfigValidator {
       : { reason: summarizeAlerts(output, folder), blamed: blame(output, rendered, folder) }
   }
 
-  /** What HAProxy prints if it refuses the file. */
+  /** Runs `haproxy -c`. Returns the output if the file is invalid. */
   async #checkFile(path: string): Promise<readonly string[] | undefined> {
     try {
       const { code, stdout, stderr } = await this.#processes.run(['haproxy', '-c', '-f', path])
@@ -165,12 +169,12 @@ export function summarizeAlerts(output: readonly string[], folder: string): stri
     .replaceAll(`${folder}/`, '')
     .replaceAll(/(?:parsing )?\[haproxy\.cfg:\d+\] ?:? ?/g, '')
     .replaceAll(/error detected in \w+ '[^']*' /g, '')
-    // It quotes whole rules, and says only then what is wrong with them.
+    // Shorten long words: HAProxy quotes a whole rule before it says what is wrong.
     .replaceAll(/(\S{40})\S{20,}/g, '$1…')
   return text.slice(0, REASON_MAX) || 'it ends without a message'
 }
 
-/** The parts that alerts name by a line in one of their sections, or by their file. */
+/** Attributes HAProxy's alerts to routes and certificates, by line number or file name. */
 function blame(output: readonly string[], { files, items }: ProxyFiles, folder: string): ReadonlyMap<string, string> {
   const config = (files[CONFIG] ?? '').split('\n')
   const blamed = new Map<string, string>()

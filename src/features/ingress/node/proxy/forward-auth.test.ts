@@ -39,7 +39,7 @@ const STATE: IngressState = {
   faults: [],
 }
 
-/** Protocol, address and port of what is asked. */
+/** Protocol, address and port of the auth service. */
 function asked(address: string, serviceName: string): string {
   const shared = new SharedConfig('/x')
   forwardAuthRules(

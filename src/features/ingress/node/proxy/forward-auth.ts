@@ -22,15 +22,15 @@ import {
 } from './rule-helpers.ts'
 
 const AUTH_TIMEOUT = '30s'
-/** Header lines that Lua's client and the decider's section add to a question. */
+/** Number of header lines reserved for what the Lua client and the auth backend add to an auth request. */
 const ADDED_LINES = 16
 const METHOD_HEADER = 'x-shoal-method'
 const NOT_AUTHORIZED = '!{ var(txn.passed) -m str yes }'
 
 /**
- * Asks a service about each request, as Traefik does: an answer from 200 to 299 lets it pass, any other goes to the
- * client.
- * @throws `http-decider-unknown`
+ * Rules for forward authentication, as in Traefik: a 2xx from the auth service lets the request pass, and any other
+ * response is returned to the client.
+ * @throws `http-decider-unknown` if the auth service cannot be found
  */
 export function forwardAuthRules(auth: ForwardAuth, context: StepContext): StepRules {
   const { serviceName, state, shared, number } = context
@@ -50,7 +50,7 @@ export function forwardAuthRules(auth: ForwardAuth, context: StepContext): StepR
   }
 }
 
-/** For `ask_decider` in actions.lua: `NAME=VALUE`, separated by spaces, which no value has. */
+/** Encodes the options of `ask_decider` in actions.lua as space-separated `NAME=VALUE`. No value contains a space. */
 function optionsOf(auth: ForwardAuth, { number, bufferBytes }: StepContext): string {
   const { origin, pathname } = new URL(auth.address)
   return Object.entries({
@@ -71,7 +71,7 @@ function optionsOf(auth: ForwardAuth, { number, bufferBytes }: StepContext): str
     .join(' ')
 }
 
-/** The cookie of the deciding service replaces the task's. */
+/** Rules that copy a cookie from the auth service to the response, replacing the task's cookie of that name. */
 function cookieRules(name: string, variable: string): readonly ResponseRule[] {
   const pattern = quoted(`^${escapedPattern(name)}=.*`)
   return [
@@ -80,7 +80,7 @@ function cookieRules(name: string, variable: string): readonly ResponseRule[] {
   ]
 }
 
-/** The sections through which the proxy asks: they know the tasks, and go on to the next when one is away. */
+/** The internal `listen` section that sends auth requests to the auth service's tasks, and fails over between them. */
 export function authBackendSection({ name }: AuthBackend, shared: SharedConfig, threads: string): readonly string[] {
   return [
     `listen ${name}`,
@@ -89,10 +89,10 @@ export function authBackendSection({ name }: AuthBackend, shared: SharedConfig, 
     NO_REUSE,
     `timeout server ${AUTH_TIMEOUT}`,
     'http-request set-var(txn.sni) req.hdr(host),host_only',
-    // Lua's client has only some methods.
+    // The Lua HTTP client supports only some methods, so the real method arrives in a header.
     `http-request set-method %[req.hdr(${METHOD_HEADER})] if { req.hdr(${METHOD_HEADER}) -m found }`,
     `http-request del-header ${METHOD_HEADER}`,
-    // Tells the service's own errors from those of the proxy, to which this rule does not apply.
+    // Distinguishes the auth service's errors from HAProxy's own, to which this rule does not apply.
     'http-response set-header x-shoal-decided 1 if { status ge 500 }',
   ]
 }
@@ -115,7 +115,10 @@ function unknownAuthService(text: string): Error {
   return new ShoalError('failed-precondition', 'http-decider-unknown', `${text}, which is to decide about requests`)
 }
 
-/** The route that has the path, so that a service with another path of the host does not decide; else the oldest. */
+/**
+ * Finds the route for an auth URL. Prefers the longest matching path, so that a service on another path of the host
+ * does not authenticate requests. Falls back to the host's oldest route.
+ */
 function findRoute(host: string, path: string, { backends }: IngressState): IngressBackend | undefined {
   const all = backends.filter(({ route }) => route.host === host)
   const [longest] = all
@@ -124,7 +127,7 @@ function findRoute(host: string, path: string, { backends }: IngressState): Ingr
   return longest ?? all[0]
 }
 
-/** A public name of this ingress: its tasks are asked directly. */
+/** The servers for an auth URL that this ingress serves itself: auth requests go directly to the route's tasks. */
 function routeOf(
   { port, protocol }: HttpRoute,
   addresses: readonly string[],
@@ -132,7 +135,10 @@ function routeOf(
   return { protocol, members: [{ port, addresses }] }
 }
 
-/** By its short name in the stack of the asking service, its full name or alias, or its short name in another stack. */
+/**
+ * Resolves the auth service to task addresses. Tries a short name in the protected service's stack, then a full name or
+ * alias, then a unique short name in another stack.
+ */
 function findService(host: string, serviceName: string, { services }: IngressState): readonly string[] | undefined {
   const isHost = (name: string | undefined): boolean => name?.toLowerCase() === host.toLowerCase()
   const group = services.find(({ names }) => names.includes(serviceName))?.group

@@ -15,25 +15,25 @@ import {
 } from './rule-helpers.ts'
 import { PASS_ROUTE_TO_RELAY } from './transport-rules.ts'
 
-/** Descriptors of the listening sockets that the keeper passes (agent/monitor/listen.c). */
+/** File descriptors of the listening sockets inherited from the supervisor (agent/monitor/listen.c). */
 const HTTP_FD = 3
 const HTTPS_FD = 4
-/** For load balancers, which ask by a node's address. */
+/** Health check path for external load balancers, which request it by a node's address. */
 const HEALTH_PATH = '/.well-known/shoal-health'
 
-/** Trusted proxies in a row through which the client is still found. */
+/** Maximum number of chained trusted proxies through which the client address is resolved. */
 const TRUSTED_HOPS_MAX = 3
 
-/** Who answers the HTTP-01 challenges of a host: `ingress` or `task`. */
+/** Map file that says who answers a host's HTTP-01 challenges: `ingress` or `task`. */
 const ACME_MAP = 'acme.map'
 
 const ACME_ALPN_PROTOCOL = 'acme-tls/1'
-/** Socket of the frontend for HTTPS while the TCP stage has port 443. */
+/** Internal socket of the HTTPS frontend, used while the TLS-ALPN-01 stage owns port 443. */
 const HTTPS_SOCKET = 'https'
 
 export interface FrontendPaths {
   readonly folder: string
-  /** Addresses instead of the inherited sockets. */
+  /** Addresses to bind instead of using the inherited sockets. */
   readonly listen?: { readonly http: string; readonly https: string; readonly log?: string }
 }
 
@@ -52,7 +52,7 @@ export function frontends(
   const isStrict = state.trustedProxies.length + state.proxyProtocol.length === 0 || state.certificates.size === 0
   const certificates = `ssl${isStrict ? ' strict-sni' : ''} crt-list ${folder}/certificates.list alpn h2,http/1.1`
   const listener = (address: string, options = ''): readonly string[] => [
-    // Else the namespace's short limit for lost tasks would apply to clients.
+    // Without `tcp-ut`, the namespace's short TCP timeout, meant to detect dead tasks, would apply to clients.
     `bind ${address} ${threads} tcp-ut ${limitsOrDefaults(state.limits).clientTimeoutMs}ms ${options}`,
     ...expectProxyProtocol(state, shared),
   ]
@@ -94,14 +94,14 @@ function findBackend(folder: string, protocol: 'http' | 'https', { trustedProxie
     ...LOG_REQUESTS,
     DETECT_BROWSER,
     'http-request set-var(txn.host) req.hdr(host),host_only,lower,rtrim(.)',
-    // Else a part of the host could pass for a path.
+    // Reject a slash in the Host header, which the route lookup would take for the start of the path.
     'http-request deny status 400 if { var(txn.host) -m sub / }',
     'http-request set-var(txn.any) var(txn.host),regsub(^[^.]+,*)',
     'http-request set-var(txn.method) method',
     ...routeByPath((to, path, condition = '') =>
       mayBeSecure
         ? [
-            // A load balancer has ended TLS: a redirect to HTTPS would never end.
+            // A load balancer has terminated TLS, so a redirect to HTTPS would loop.
             ...lookUp(to, path, `${folder}/offloaded`, `${condition} { var(txn.tls) -m found }`),
             ...lookUp(to, path, `${folder}/http`, `${condition} !{ var(${to}) -m found }`),
           ]
@@ -110,7 +110,7 @@ function findBackend(folder: string, protocol: 'http' | 'https', { trustedProxie
   ]
 }
 
-/** Headers by which a proxy tells of the client. Tasks trust them, so only a trusted proxy may send its own. */
+/** Rules that set X-Forwarded-* and related headers. Tasks trust these, so only a trusted proxy may supply them. */
 function forwardingHeaders(protocol: 'http' | 'https', port: number): readonly string[] {
   const isTrusted = '{ var(txn.trusted) -m found }'
   const lacks = (header: string): string => `!{ req.fhdr(${header}) -m found }`
@@ -119,9 +119,9 @@ function forwardingHeaders(protocol: 'http' | 'https', port: number): readonly s
     "http-request del-header '^x(_forwarded.|-forwarded_|_real.ip$|-real_ip$)' -m reg " + `if ${isTrusted}`,
     'http-request del-header keep-alive',
     'http-request del-header proxy-connection',
-    // Within a connection that a task turns into HTTP/2, no request would be judged any more.
+    // Block h2c upgrades: requests inside the upgraded connection would bypass all rules.
     'http-request del-header upgrade if { req.hdr(upgrade) -m sub -i h2c }',
-    // It names headers that a next proxy would remove: those of this one, too.
+    // A client could list our forwarding headers in Connection, and the next proxy would strip them.
     'http-request del-header connection if !{ req.hdr(upgrade) -m found }',
     'http-request set-header Connection Upgrade if { req.hdr(upgrade) -m found }',
     `http-request set-header X-Forwarded-For %[${CLIENT_IP}]`,
@@ -142,7 +142,7 @@ function useBackend(protocol: 'http' | 'https'): readonly string[] {
     `http-request return status 200 content-type text/plain string "ok\\n" if ${isUnknown} { path ${HEALTH_PATH} }`,
     ...respondWith(404, 'No service has this address.', isUnknown),
     ...SET_ERROR_CONTENT_TYPE,
-    // It describes the connection to the task, not the client's.
+    // Keep-Alive describes the connection to the task, not the connection to the client.
     'http-after-response del-header keep-alive',
     PASS_ROUTE_TO_RELAY,
     useSuccessor(protocol),
@@ -150,7 +150,7 @@ function useBackend(protocol: 'http' | 'https'): readonly string[] {
   ]
 }
 
-/** Rule for a public listener: connections of these load balancers begin with a PROXY protocol header. */
+/** Rule that requires a PROXY protocol header on connections from the configured load balancers. */
 function expectProxyProtocol({ proxyProtocol }: IngressState, shared: SharedConfig): readonly string[] {
   if (proxyProtocol.length === 0) return []
   return [`tcp-request connection expect-proxy layer4 if { ${CLIENT_IP} -f ${shared.list('proxy', proxyProtocol)} }`]
@@ -174,9 +174,9 @@ function trustForwardedHeaders({ trustedProxies }: IngressState, shared: SharedC
 }
 
 /**
- * Any node answers for any order: the answer to an HTTP-01 challenge only depends on the key of the account. Tasks
- * that order their own certificates, such as mail servers, get the challenges of hosts without `tls=auto`. For unknown
- * hosts the ingress answers, since an order may be faster than the node's table.
+ * Rules that answer ACME HTTP-01 challenges. Any node can answer for any order, since the response depends only on the
+ * account key. Challenges for hosts without `tls=auto` go to the tasks, which may order their own certificates, as mail
+ * servers do. The ingress answers for unknown hosts, since a challenge may arrive before the route does.
  */
 function challengeRules(
   { acmeThumbprint: thumbprint, backends }: IngressState,
@@ -211,7 +211,7 @@ function tlsAlpnStage(listener: readonly string[], shared: SharedConfig, threads
     'defaults',
     '  mode tcp',
     '  timeout connect 1s',
-    // Shorter limits are those of the frontend behind it.
+    // The HTTPS frontend behind this stage enforces the real, shorter timeouts.
     '  timeout client 24h',
     '  timeout server 24h',
     '  timeout client-fin 60s',
@@ -236,8 +236,8 @@ const FRONTENDS: readonly Frontend[] = ['http', 'https']
 const IS_HANDED_OVER = '{ var(txn.successor) -m found }'
 
 /**
- * The first lines of a frontend. After a reload the old process still has its idle connections, but only the old tasks
- * and guards. So it hands their next request to the newest process, unchanged.
+ * Frontend rules that forward requests from an old HAProxy process to the newest, unchanged. After a reload the old
+ * process keeps its idle connections, but its tasks and access rules are outdated. These rules must come first.
  */
 function handOver(frontend: Frontend, shared: SharedConfig, threads: string): readonly string[] {
   return [
@@ -248,12 +248,14 @@ function handOver(frontend: Frontend, shared: SharedConfig, threads: string): re
   ]
 }
 
-/** Goes before the frontend's other `use_backend` rules. */
+/** Rule that routes a handed-over request to the newest HAProxy process. Must precede other `use_backend` rules. */
 function useSuccessor(frontend: Frontend): string {
   return `use_backend successor-${frontend}-%[fc_http_major] if ${IS_HANDED_OVER}`
 }
 
-/** One for each frontend and version of HTTP. The newest process applies the timeouts. */
+/**
+ * Backends that lead to the newest HAProxy process, per frontend and HTTP version. That process applies the timeouts.
+ */
 function successorBackends(shared: SharedConfig): readonly string[] {
   return FRONTENDS.flatMap(frontend =>
     [1, 2].flatMap(version => [

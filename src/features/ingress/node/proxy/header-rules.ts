@@ -27,7 +27,7 @@ export function responseHeaderRules({ headers, secureIf }: StepOf<'responseHeade
   }
 }
 
-/** The status is Traefik's. */
+/** Rules that reject hosts outside the allow list, with status 500 as in Traefik. */
 export function allowedHostRules(
   { hosts, headers }: StepOf<'allowedHosts'>,
   { shared }: StepContext,
@@ -45,7 +45,10 @@ export function allowedHostRules(
   ]
 }
 
-/** The task is chosen after all rules, so the host is the address of one of them, from the relay's map. */
+/**
+ * Rules that set the Host header to a task's address. HAProxy picks the server only after all rules, so the address
+ * comes from the relay's map and may belong to another task of the route.
+ */
 export function taskHostRules({ shared }: StepContext): readonly string[] {
   const [address, port] = [1, 2].map(field => `%[var(txn.task),field(${field},/)]`)
   return [
@@ -55,7 +58,7 @@ export function taskHostRules({ shared }: StepContext): readonly string[] {
   ]
 }
 
-/** Answers preflight requests itself, and tells browsers in all responses which origin may read them. */
+/** CORS rules: respond to preflight requests, and add the allowed origin to all responses. */
 export function corsRules(cors: Cors, context: StepContext): StepRules {
   const [origin = '', preflight = ''] = ['origin', 'preflight'].map(name => `txn.${name}${context.number}`)
   const set = (name: string, words: readonly string[], condition?: string): readonly ResponseRule[] =>

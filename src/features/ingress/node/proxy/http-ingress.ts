@@ -21,13 +21,13 @@ const POLL_MS = 10
 const WATCH_MS = 1_000
 /** Minimum interval between reloads: each leaves a process until its last connection ends. */
 const RELOAD_INTERVAL_MIN_MS = 1_000
-/** Commands of one connection: HAProxy reads a line of at most 16 KiB. */
+/** Maximum commands per control socket connection: HAProxy reads a line of at most 16 KiB. */
 const COMMANDS_MAX = 50
 const PROBLEM_LENGTH_MAX = 500
 const LOG_LINES = 8
-/** Servers that the proxy has, by backend: a restarted daemon keeps their places. */
+/** File with the server slots of each backend, so that a restarted daemon keeps tasks in their slots. */
 const SERVERS_FILE = 'servers.json'
-/** Exists while the proxy may lack what its files have: the next change then reloads it. */
+/** Marker file that exists while HAProxy may be out of sync with its files. It makes the next change a reload. */
 const DIRTY_MARKER_FILE = 'unfinished'
 
 type Servers = readonly (readonly [backend: string, servers: readonly ProxyServer[]])[]
@@ -58,7 +58,7 @@ export class HttpIngress implements AsyncDisposable {
   #isWatched = false
   #isShuttingDown = false
   #servers: Servers
-  /** What the proxy and its files have; undefined after a failure, and until a restarted daemon has its table. */
+  /** The last applied state. Undefined after a failure, and until a restarted daemon receives its network table. */
   #served: { readonly state: IngressState; readonly digest: string } | undefined
   #reloadedMs = -Infinity
   #problem: string | undefined
@@ -81,7 +81,7 @@ export class HttpIngress implements AsyncDisposable {
     return this.#problem
   }
 
-  /** Single routes that are not served and an update of HAProxy that is not used, each with its cause. */
+  /** Messages about individual routes that are not served, and about an HAProxy upgrade that could not be applied. */
   get faults(): readonly string[] {
     return [...this.#faults, ...(this.#supervisor.netns === undefined ? [] : this.#upgrades.faults)]
   }
@@ -102,8 +102,8 @@ export class HttpIngress implements AsyncDisposable {
   }
 
   /**
-   * Ends the proxy; requests under way get two seconds.
-   * @param networkId only if it runs in this network
+   * Stops HAProxy. In-flight requests get two seconds.
+   * @param networkId stop only if HAProxy runs in this network
    */
   async stop(networkId?: string): Promise<void> {
     await this.#mutex.run(async () => {
@@ -111,13 +111,13 @@ export class HttpIngress implements AsyncDisposable {
     })
   }
 
-  /** Ends the proxy for good, before a shutdown. */
+  /** Stops HAProxy and ignores further tables, before the machine shuts down. */
   async end(): Promise<void> {
     this.#isShuttingDown = true
     await this.stop()
   }
 
-  /** The proxy goes on. */
+  /** Stops the background work, and leaves HAProxy running. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.#group[Symbol.asyncDispose]()
   }
@@ -141,7 +141,7 @@ export class HttpIngress implements AsyncDisposable {
       try {
         await this.#load(netns, digest, served)
       } catch (error) {
-        // A proxy that ends must find files that it can start with.
+        // Roll back, so that HAProxy finds working files if it is restarted.
         await files.restore(changed)
         this.#validator.requireFullValidation()
         throw error
@@ -163,7 +163,7 @@ export class HttpIngress implements AsyncDisposable {
     this.#served = { state, digest }
   }
 
-  /** Reloads an updated HAProxy, if that takes all that the running one serves. */
+  /** Reloads into an upgraded HAProxy binary, provided that it accepts the whole running configuration. */
   async #applyUpgrade(): Promise<void> {
     const [served, netns] = [this.#served, this.#supervisor.netns]
     if (served === undefined || netns === undefined) return
@@ -182,19 +182,19 @@ export class HttpIngress implements AsyncDisposable {
     await this.#options.files.remove()
   }
 
-  /** Replaces a keeper that was killed and a HAProxy that was updated, until the proxy is stopped. */
+  /** Starts the loop that restarts a dead supervisor and applies HAProxy upgrades, until the proxy is stopped. */
   #watch(): void {
     if (this.#isWatched || this.#supervisor.netns === undefined) return
     this.#isWatched = true
     const { clock, logger } = this.#options
-    this.#group.run('keeper of the HTTP ingress', async signal => {
+    this.#group.run('watch the HAProxy supervisor', async signal => {
       try {
         while (this.#supervisor.netns !== undefined) {
           if (!this.#supervisor.isRunning())
             await this.#mutex.run(async () => {
               const { netns } = this.#supervisor
               if (netns === undefined || this.#supervisor.isRunning()) return
-              logger.warn('the keeper of the HTTP ingress has ended, and gets a successor')
+              logger.warn('the HAProxy supervisor has exited, restarting it')
               await this.#supervisor.start(netns, (await this.#control.description()) !== undefined)
             })
           await this.#mutex.run(() => this.#applyUpgrade())
@@ -206,7 +206,7 @@ export class HttpIngress implements AsyncDisposable {
     })
   }
 
-  /** Logs what cannot be served, once. */
+  /** Records the current route faults, and logs the new ones. */
   #reportFaults(faults: readonly string[]): void {
     for (const fault of faults) if (!this.#faults.includes(fault)) this.#options.logger.warn(`HTTP ingress: ${fault}`)
     this.#faults = faults
@@ -222,8 +222,8 @@ export class HttpIngress implements AsyncDisposable {
   }
 
   /**
-   * Starts the proxy with the written files, or lets it read them again, and waits until it serves them.
-   * @param present digest of what a proxy serves now; undefined: none runs, or it must be reloaded
+   * Starts or reloads HAProxy, and waits until it serves the written configuration.
+   * @param present digest of the running configuration; undefined if HAProxy is not running, or to force a reload
    */
   async #load(netns: string, digest: string, present: string | undefined): Promise<void> {
     const { clock, files } = this.#options
@@ -235,7 +235,7 @@ export class HttpIngress implements AsyncDisposable {
       this.#watch()
     }
     if (present === digest) return
-    // A new proxy has read them.
+    // A freshly started HAProxy has already read the files, and needs no reload.
     if (hasProxy) {
       await clock.sleep(Math.max(0, this.#reloadedMs + RELOAD_INTERVAL_MIN_MS - clock.monotonicMs()))
       this.#reloadedMs = clock.monotonicMs()
@@ -256,14 +256,16 @@ export class HttpIngress implements AsyncDisposable {
   }
 }
 
-/** Without HAProxy's process ids: a node registers anew when its description changes. */
+/** The error text for the node's description. Strips process ids, since each change makes the node register again. */
 function problemOf(error: unknown): string {
   return messageOf(error)
     .replaceAll(/ *\(\d+\) */g, ' ')
     .slice(0, PROBLEM_LENGTH_MAX)
 }
 
-/** The running proxy tells this digest, so that a restarted daemon knows what it serves. */
+/**
+ * Embeds the digest as HAProxy's `description`, from which a restarted daemon learns which configuration is running.
+ */
 function withDescription(files: Readonly<Record<string, string>>, digest: string): Readonly<Record<string, string>> {
   const config = files['haproxy.cfg'] ?? ''
   return { ...files, 'haproxy.cfg': config.replace('global\n', `global\n  description ${digest}\n`) }

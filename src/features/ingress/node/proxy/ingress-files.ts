@@ -22,7 +22,7 @@ export class IngressFiles {
     return join(this.folder, name)
   }
 
-  /** Undefined if it does not exist or is damaged. */
+  /** Reads a JSON file; undefined if the file is missing or corrupt. */
   read(name: string): unknown {
     try {
       return JSON.parse(readFileSync(this.path(name), 'utf8'))
@@ -31,7 +31,7 @@ export class IngressFiles {
     }
   }
 
-  /** Of a log; none if it does not exist. */
+  /** The last lines of a log file; empty if the file is missing. */
   lastLines(name: string, count: number): readonly string[] {
     return existsSync(this.path(name)) ? readFileSync(this.path(name), 'utf8').trim().split('\n').slice(-count) : []
   }
@@ -46,8 +46,8 @@ export class IngressFiles {
   }
 
   /**
-   * Replaces whole files; writes only those that changed.
-   * @returns earlier texts of those that were replaced or removed
+   * Replaces the files whose content has changed.
+   * @returns the previous content of the files that were replaced or removed
    */
   async write(files: Readonly<Record<string, string>>): Promise<ReadonlyMap<string, string>> {
     const before = new Map<string, string>()
@@ -67,7 +67,7 @@ export class IngressFiles {
     return before
   }
 
-  /** Takes back a write, given its result. Files that it created stay, and nothing refers to them. */
+  /** Rolls back a `write`, given its result. Newly created files remain, unreferenced. */
   async restore(before: ReadonlyMap<string, string>): Promise<void> {
     for (const [name, text] of before) {
       await replaceFile(this.path(name), text, { sync: false })
@@ -75,7 +75,7 @@ export class IngressFiles {
     }
   }
 
-  /** Where `withStagedFiles` puts files: no running or restarted proxy reads them. */
+  /** The folder for configurations under validation. A running or restarted HAProxy never reads it. */
   get stagingFolder(): string {
     return this.path(STAGING_FOLDER)
   }
@@ -109,7 +109,7 @@ export class IngressFiles {
     return this.has(name) ? readFileSync(this.path(name), 'utf8') : undefined
   }
 
-  /** Certificates and lists have names of their own. */
+  /** Removes the certificate and list files that the new configuration no longer uses. */
   async #removeUnused(files: Readonly<Record<string, string>>, before: Map<string, string>): Promise<void> {
     for (const name of await readdir(this.folder))
       if (/\.(?:pem|list)$/.test(name) && !(name in files)) {
@@ -119,7 +119,7 @@ export class IngressFiles {
       }
   }
 
-  /** HAProxy writes a line for each backend at each reload. It appends, so a log may be emptied meanwhile. */
+  /** Truncates oversized logs, which grow by a line per backend at each reload. Safe because HAProxy appends. */
   async #limitLogs(): Promise<void> {
     for (const name of await readdir(this.folder))
       if (name.endsWith('.log') && (await stat(this.path(name))).size > LOG_BYTES_MAX) await truncate(this.path(name))

@@ -14,27 +14,27 @@ import { readHttpRoutes } from '../../../../api/swarm/http/read-http-routes.ts'
 import { settleRoutes, type Claimant, type Settlement } from '../../../../api/swarm/http/settle-routes.ts'
 import { orReason } from '../../../../api/swarm/labels/label-values.ts'
 
-/** A leader of 0.1.0 sends none: the ids of the services decide then. */
+/** Default route timestamps, since a leader on Shoal 0.1.0 sends none. Service ids then decide route conflicts. */
 const NO_TIMES: RouteTimes = { sinceMs: 0, laterMs: {} }
 
 const RSA_BITS_MIN = 2048
 const CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g
 
-/** What the proxy of this host has to serve. */
+/** The desired state of this node's HAProxy. */
 export interface IngressState extends HttpIngress {
-  /** The oldest first. */
+  /** The routes to serve, oldest first. */
   readonly backends: readonly IngressBackend[]
   /** Certificates with their chains and keys in PEM, by host name. */
   readonly certificates: ReadonlyMap<string, string>
-  /** Validation certificates of TLS-ALPN-01 challenges, likewise. */
+  /** Validation certificates for TLS-ALPN-01 challenges in PEM, by host name. */
   readonly challenges: ReadonlyMap<string, string>
-  /** The same on all nodes, so that a client with a sticky cookie meets its task through each of them. */
+  /** Key for sticky cookies. The same on all nodes, so that a client reaches the same task through any node. */
   readonly cookieKey: string
-  /** Texts of the secrets that this node has, by name in lower case. */
+  /** Contents of the secrets that this node has, by lower-case name. */
   readonly secrets: ReadonlyMap<string, string>
-  /** What has an address on the ingress network, and so can decide about requests. */
+  /** The services on the ingress network, which can be targets of forward authentication. */
   readonly services: readonly IngressService[]
-  /** What cannot be served, and why: a text for each. */
+  /** One message for each route or certificate that cannot be served. */
   readonly faults: readonly string[]
 }
 
@@ -50,12 +50,12 @@ interface IngressService extends Pick<NetworkService, 'names' | 'group' | 'nameI
   readonly addresses: readonly string[]
 }
 
-/** Results for the objects of earlier tables: with 1,000 services, reading all again takes half a second. */
+/** Caches parsed labels and certificates across network tables: parsing 1,000 services takes half a second. */
 export class IngressCache {
   readonly #routes = new WeakMap<NetworkService, HttpRoutes | string>()
   readonly #pems = new WeakMap<Secret, string | undefined>()
 
-  /** A text says why the labels are invalid. */
+  /** The service's parsed routes, or an error message if its labels are invalid. */
   routesOf(service: NetworkService): HttpRoutes | string {
     const ports = service.ports.map(({ targetPort }) => targetPort)
     const read = this.#routes.get(service) ?? orReason(() => readHttpRoutes(service.httpLabels, { ports }))
@@ -63,7 +63,7 @@ export class IngressCache {
     return read
   }
 
-  /** Undefined if the secret has no certificate with its key. */
+  /** The secret's certificate and key in PEM; undefined if the secret has no usable pair. */
   certificateIn(secret: Secret | undefined): string | undefined {
     if (secret === undefined) return undefined
     if (!this.#pems.has(secret)) this.#pems.set(secret, usableCertificate(savedText(secret.spec?.data)))
@@ -71,7 +71,7 @@ export class IngressCache {
   }
 }
 
-/** The routes in a table of the ingress network, and the certificates that this node has for them. */
+/** Computes the desired proxy state from the ingress network's table and this node's secrets. */
 export function ingressState(
   table: NetworkTable,
   secrets: ReadonlyMap<string, Secret>,
@@ -112,7 +112,7 @@ export function ingressState(
   }
 }
 
-/** The services, and the dashboard, which has its host to itself. */
+/** Everything that claims routes: the services, and the dashboard, whose host name no service may use. */
 function claimantsOf(
   { services, httpIngress }: NetworkTable,
   cache: IngressCache,
@@ -134,7 +134,7 @@ function claimantsOf(
   return [{ ...dashboardClaimant, routes: dashboardRoutes(dashboard) }, ...claimants]
 }
 
-/** Those of the authority, but where the route that decides for a host names a secret. */
+/** The certificate for each host: the ACME certificate, unless the route that owns the host's TLS names a secret. */
 function certificatesOf(
   claimants: readonly Claimant[],
   settled: Settlement,
@@ -152,7 +152,7 @@ function certificatesOf(
   for (const route of claimants.flatMap(({ routes }) => routes)) {
     const { host, tls } = route
     const owner = settled.certificates.get(host)
-    // The certificate of the wildcard serves it.
+    // The wildcard's certificate covers this host.
     if (owner !== undefined && owner.host !== host) certificates.delete(host)
     else if (owner === route && typeof tls === 'object') {
       const pem = cache.certificateIn(secrets.get(tls.secret.toLowerCase()))
@@ -172,8 +172,8 @@ function addressesOf({ backends, backends6 }: NetworkService): readonly string[]
 }
 
 /**
- * The certificate, its chain and its key in a file, in plain PEM; undefined if they do not fit together. Whatever else
- * the file has is left out, since the text also goes over HAProxy's control socket.
+ * Extracts the certificate, chain and key as plain PEM; undefined if they do not match. Drops all other content, since
+ * the result is also sent over HAProxy's control socket.
  */
 function usableCertificate(text: string): string | undefined {
   try {

@@ -1,12 +1,12 @@
 import type { HttpStep, Rate, RequestSource, StepOf } from '../../../../api/swarm/http/http-step.ts'
 import { respondWith } from './rule-helpers.ts'
 
-/** HAProxy's longest time. */
+/** The longest duration that HAProxy accepts. */
 const TIME_MAX_MS = 2 ** 31 - 1
 const CLIENTS_MAX = 100_000
-/** Logins have counter 1. */
+/** The HAProxy stick counters available for limits. Basic auth uses counter 1. */
 const COUNTERS = [0, 2]
-/** A table stores times in 32 bits. A bucket takes a small part of them, to tell the past from the future. */
+/** Maximum span of a token bucket in ticks: a small part of the stored 32 bits, so that wraparound can be detected. */
 const TICKS_MAX = 2 ** 28
 const TICKS_MASK = 2 ** 32 - 1
 /** How far the clocks of threads may differ. */
@@ -18,7 +18,7 @@ export function isLimiter(step: HttpStep): step is Limiter {
   return step.kind === 'rate' || step.kind === 'inFlight'
 }
 
-/** A backend has one table; the key of each entry begins with the number of its counter. */
+/** The stick table for a route's limits. A backend can have only one, so keys are prefixed with the counter number. */
 export function limiterTable(limiters: readonly Limiter[]): readonly string[] {
   if (limiters.length === 0) return []
   const fillsMs = limiters.map(step => (step.kind === 'rate' ? (step.periodMs * step.burst) / step.requests : 0))
@@ -26,7 +26,10 @@ export function limiterTable(limiters: readonly Limiter[]): readonly string[] {
   return [`stick-table type binary len 20 size ${CLIENTS_MAX} expire ${expireMs}ms store gpt0,conn_cur`]
 }
 
-/** @param at its place among the limiters of the route */
+/**
+ * Rules for one rate or concurrency limit.
+ * @param at the limit's index among the route's limits
+ */
 export function limiterRules(step: Limiter, at: number): readonly string[] {
   const counter = COUNTERS[at]
   if (counter === undefined) throw new RangeError(`a route has at most ${COUNTERS.length} limits on requests`)
@@ -39,7 +42,9 @@ export function limiterRules(step: Limiter, at: number): readonly string[] {
   ]
 }
 
-/** A subscriber has a whole /64 of IPv6 addresses. */
+/**
+ * The expression that identifies a client. IPv6 clients default to their /64, since a subscriber has a whole prefix.
+ */
 function sourceOf(per: RequestSource = { ipv6Prefix: 64 }): string {
   return 'header' in per ? `req.fhdr(${per.header},1)` : `src,ipmask(32,${per.ipv6Prefix})`
 }
@@ -54,7 +59,7 @@ function bucketRules({ requests, periodMs, burst }: Rate, counter: number): read
   const tickUs = Math.ceil(fillUs / TICKS_MAX)
   const ticks = (us: number): number => Math.round(us / tickUs)
   const interval = Math.max(1, ticks(intervalUs))
-  // Traefik holds back a request that is this much too early. Here it passes at once.
+  // Tolerance for slightly early requests. Traefik delays such a request; here it passes immediately.
   const slackUs = Math.min(intervalUs / 2, 500_000)
   const aheadMax = Math.min(interval * (burst - 1), 2 * TICKS_MAX) + ticks(slackUs)
   const retryS = Math.min(Math.ceil(intervalUs / 1_000_000), 3_600)
@@ -73,7 +78,7 @@ function bucketRules({ requests, periodMs, burst }: Rate, counter: number): read
   ]
 }
 
-/** A body without a known length is counted on its way by a filter, and its connection ended at the limit. */
+/** Enables the Lua filter that counts a body of unknown length, and closes the connection at the size limit. */
 export function bodyFilter(limits: readonly StepOf<'bodyMax'>[]): readonly string[] {
   if (limits.length === 0) return []
   const max = Math.min(...limits.map(({ bytes }) => bytes))
@@ -82,7 +87,7 @@ export function bodyFilter(limits: readonly StepOf<'bodyMax'>[]): readonly strin
 
 export function bodyRules({ bytes }: StepOf<'bodyMax'>, number: number): readonly string[] {
   return [
-    // The filter's answer passes only the steps before this one.
+    // Record the step, so that the filter's error response passes through only the earlier middlewares.
     `http-request set-var(txn.body_step) int(${number}) if { var(txn.body_max) -m int eq ${bytes} }`,
     ...respondWith(413, 'The request is too large.', `{ req.hdr_val(content-length) gt ${bytes} }`),
   ]

@@ -31,8 +31,9 @@ const PATH_CHANGING_STEPS: readonly HttpStep['kind'][] = [
 ]
 
 /**
- * The rules of a route's backend. `txn.step` tells how far a request came, and so which steps its response passes.
- * @throws ShoalError when a rule cannot be made
+ * Renders a route's middlewares (steps) as backend rules. `txn.step` records how far a request got, and so which
+ * middlewares apply to its response.
+ * @throws ShoalError if a rule cannot be rendered
  */
 export function middlewareRules(group: RouteGroup, state: IngressState, shared: SharedConfig): readonly string[] {
   const { steps, serviceName } = group
@@ -66,7 +67,10 @@ export function middlewareRules(group: RouteGroup, state: IngressState, shared: 
   ]
 }
 
-/** Tasks get the path as it was sent, unless a step judges it on its way: then both must see one spelling. */
+/**
+ * Whether tasks get the normalized path instead of the original. Needed if a middleware decides by the path, since the
+ * middleware and the task must then see the same path.
+ */
 function needsNormalPath(steps: readonly HttpStep[]): boolean {
   const first = steps.findIndex(({ kind }) => PATH_CHANGING_STEPS.includes(kind))
   return steps.some(
@@ -150,14 +154,14 @@ function maintenanceRules({ text, except }: Maintenance, shared: SharedConfig): 
   ]
 }
 
-/** HAProxy compresses last, and only the responses of tasks. */
+/** Rules for gzip compression. HAProxy compresses after all other rules, and only responses from tasks. */
 function compression(steps: readonly StepOf<'compress'>[]): readonly string[] {
   if (steps.length === 0) return []
   const types = new Set(steps.flatMap(step => step.types))
   return ['filter compression', 'compression algo gzip', ...[...types].map(type => `compression type ${quoted(type)}`)]
 }
 
-/** The cookie is a digest of the task's address, so it needs no table. */
+/** Rules for sticky sessions. The cookie is a digest of the task's address, so no stick table is needed. */
 function cookieRules(cookie: StickyCookie, { cookieKey }: IngressState): readonly string[] {
   const { name, secure, httpOnly, attributes = [] } = cookie
   const flags = [...(secure ? ['secure'] : []), ...(httpOnly ? ['httponly'] : [])]
@@ -168,7 +172,9 @@ function cookieRules(cookie: StickyCookie, { cookieKey }: IngressState): readonl
   ]
 }
 
-/** Instead of the rules that cannot be made: closed, because one of them may protect the service. */
+/**
+ * Rules that return 503 for a route whose real rules are invalid. Fails closed, since those may protect the service.
+ */
 export const FAIL_CLOSED_RULES: readonly string[] = respondWith(
   503,
   'This address cannot be served as its settings say.',

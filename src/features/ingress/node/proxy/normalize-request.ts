@@ -1,14 +1,14 @@
-/** Other paths have one spelling and one reading. */
+/** Condition for paths that may need normalization. All other paths are unambiguous. */
 const NEEDS_NORMALIZING = String.raw`{ path -m reg '//|/\.|[^\w.~!$&()*+,=:@/-]' }`
-/** `OPTIONS *` has none. */
+/** Condition that the request has a path, which `OPTIONS *` does not. */
 const HAS_PATH = '{ var(txn.sent) -m found }'
 const HAS_DOT_SEGMENT = String.raw`{ var(txn.sent) -m reg -i '/(\.|%2e){1,2}(/|$)' }`
-/** Escapes UTF-8 and the other characters that labels have only as escapes. */
+/** Converter that percent-encodes UTF-8 and the other characters that are always encoded in route paths. */
 const ESCAPE = "url_enc,regsub('%(?=[89A-F]|22|3[CE]|5[BDE]|60|7[BCD])',%25,g),url_dec"
-/** Decodes the characters that labels may have as they are, and the backslash. */
+/** Converter that decodes the backslash, and the characters that route paths may contain literally. */
 const DECODE = "regsub('%(?!2[146-9A-CF]|3[ABD]|40|5C)',%25,g),url_dec"
 
-/** HAProxy refuses unescaped UTF-8 in a URL, which curl and small devices send, unless it is told to check less. */
+/** Relaxes HAProxy's request parsing to allow unescaped UTF-8 in URLs, which curl and small devices send. */
 export const ACCEPT_UTF8: readonly string[] = [
   '.if version_atleast(3.1)',
   'option accept-unsafe-violations-in-http-request',
@@ -17,12 +17,12 @@ export const ACCEPT_UTF8: readonly string[] = [
   '.endif',
 ]
 
-/** A NUL byte, or a name that is no token. */
+/** Matches headers with a NUL byte, or with a name that is not a valid HTTP token. */
 const BAD_HEADER = String.raw`\x00|(?m)^[\w!#$%&\x27*+.^\x60|~-]*+[^:\r]`
 const IS_HTTP1 = '{ fc_http_major eq 1 }'
 const IS_ABSOLUTE = '{ var(txn.authority) -m found }'
 
-/** The other checks that this option turns off. Without them, proxy and task could read one request differently. */
+/** Restores the other checks that ACCEPT_UTF8 disables, so that proxy and task cannot parse a request differently. */
 export const REFUSE_MALFORMED: readonly string[] = [
   `http-request deny status 400 if ${IS_HTTP1} { req.hdrs -m reg '${BAD_HEADER}' }`,
   `http-request deny status 400 if { url -m sub '#' } || ${IS_HTTP1} !{ req.ver 1.1 1.0 }`,
@@ -31,18 +31,18 @@ export const REFUSE_MALFORMED: readonly string[] = [
   `http-request set-uri %[pathq] if ${IS_ABSOLUTE} { path -m found }`,
 ]
 
-/** Rules that set a variable to the backend for the path in another. */
+/** Returns rules that look up the path in variable `path`, and store its backend in variable `to`. */
 type BackendLookup = (to: string, path: string, condition?: string) => readonly string[]
 
 /**
- * Sets `txn.to` to the backend of the normalized path, `txn.path`, or `/%61dmin` would miss the route of `/admin` and
- * what protects it. `normalPath` does the same for paths of labels.
+ * Rules that set `txn.to` to the backend for the normalized path, `txn.path`. Without normalization, `/%61dmin` would
+ * bypass the route `/admin` and its access control. `normalPath` normalizes the paths in labels the same way.
  */
 export function routeByPath(lookUp: BackendLookup): readonly string[] {
   return [
     'http-request set-var(txn.path) path',
     ...lookUp('txn.to', 'txn.path'),
-    // The rest of the frontend is for odd paths and for the proxy's own answers, whose targets have no colon.
+    // Fast path. The remaining rules handle unusual paths, and HAProxy's own responses, whose targets have no colon.
     `http-request allow if { var(txn.to) -m sub : } !${NEEDS_NORMALIZING}`,
     ...NORMALIZE,
     'http-request unset-var(txn.to)',
@@ -55,7 +55,7 @@ export function routeByPath(lookUp: BackendLookup): readonly string[] {
 const NORMALIZE: readonly string[] = [
   'http-request set-var(txn.sent) path',
   `http-request set-var(txn.query) "pathq,regsub('^[^?]*',)"`,
-  // The first two change the query too.
+  // The first two normalizers also change the query string.
   ...[
     'percent-decode-unreserved',
     'percent-to-uppercase',
@@ -67,8 +67,8 @@ const NORMALIZE: readonly string[] = [
 ]
 
 /**
- * Some programs decode a path before they split it, take backslashes for slashes and drop parameters: `/x%2Fy` can be
- * one name or two. A path that has another route when it is read like that is refused.
+ * Rules that reject a path which an application could read as belonging to another route. Some programs decode before
+ * splitting, treat backslashes as slashes, or drop parameters: `/x%2Fy` can be one segment or two.
  */
 function rejectAmbiguousPath(lookUp: BackendLookup): readonly string[] {
   const isOdd = '{ var(txn.other) -m found }'
@@ -83,8 +83,8 @@ function rejectAmbiguousPath(lookUp: BackendLookup): readonly string[] {
 }
 
 /**
- * Signatures cover the path and query as they were sent, so tasks get those. They get the normalized path only where
- * one that takes it literally would serve what belongs to another route.
+ * Rules that restore the original path and query, which request signatures cover. The path stays normalized only if a
+ * task that reads the original literally would serve content of another route.
  */
 function restoreOriginalPath(lookUp: BackendLookup): readonly string[] {
   return [

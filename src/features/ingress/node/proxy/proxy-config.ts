@@ -16,21 +16,21 @@ import { joinLines, SharedConfig, shortDigest } from './rule-helpers.ts'
 import { isRuntimeUpdatable } from './runtime-updates.ts'
 import { relayMap, relaySections, transportRules } from './transport-rules.ts'
 
-/** A file's name has at most 255 bytes, and so may a host's. */
+/** Longest host name used verbatim in a file name. Both may have 255 bytes, which would leave no room for a suffix. */
 const HOST_IN_FILE_MAX = 200
 const SUFFIXES = { certificates: '.pem', challenges: '+challenge.pem' }
 
-/** The files of a configuration, by name. */
+/** A rendered HAProxy configuration. */
 export interface ProxyFiles {
-  /** Changes of these need a reload, others of `servers` go over the control socket. */
+  /** The files without server addresses and weights, which are updated through the control socket. */
   readonly structure: Readonly<Record<string, string>>
-  /** Of all that only a reload changes. */
+  /** Digest of everything that needs a reload to change. */
   readonly digest: string
-  /** Routes and certificates, refused ones too. */
+  /** All routes and certificates, including rejected ones. */
   readonly items: readonly ConfigItem[]
   readonly servers: ReadonlyMap<string, readonly ProxyServer[]>
   readonly files: Readonly<Record<string, string>>
-  /** What cannot be served, and why: a text for each. */
+  /** One message for each route or certificate that cannot be served. */
   readonly faults: readonly string[]
 }
 
@@ -46,9 +46,9 @@ interface Section extends ServerGroup {
 }
 
 /**
- * Renders HAProxy's configuration: a pure function, so that nothing is reloaded when nothing changed.
- * @param before servers of the running configuration, whose places are kept
- * @param rejectionOf why a part must be left out
+ * Renders HAProxy's configuration. A pure function, so that unchanged input causes no reload.
+ * @param before the server slots of the running configuration; tasks keep their slots
+ * @param rejectionOf returns the reason, if a route or certificate must be left out
  */
 export function proxyFiles(
   wanted: IngressState,
@@ -129,11 +129,11 @@ function certificateFiles(
 
 type CertificateKind = keyof typeof SUFFIXES
 
-/** A route or certificate: what can be left out of a configuration alone. */
+/** A route or certificate: the unit that can be validated and left out of a configuration individually. */
 interface ConfigItem {
-  /** Changes with all that the part puts into the files, but for the addresses of tasks. */
+  /** Digest of everything that the item contributes to the configuration, except task addresses. */
   readonly id: string
-  /** First lines of the sections that it brings. */
+  /** Header lines of the configuration sections that the item adds. */
   readonly sections: readonly string[]
   readonly file?: string
 }
@@ -142,7 +142,7 @@ type RejectionOf = (itemId: string) => string | undefined
 type Render = (group: RouteGroup, state: IngressState, shared: SharedConfig) => readonly string[]
 
 interface Admitted {
-  /** Without the certificates that are left out. */
+  /** The desired state without the rejected certificates. */
   readonly state: IngressState
   readonly routes: readonly { readonly group: RouteGroup; readonly isOpen: boolean }[]
   readonly items: readonly ConfigItem[]
@@ -150,8 +150,8 @@ interface Admitted {
 }
 
 /**
- * Decides what enters a configuration. What protects a service must not be left out, so a route whose rules cannot be
- * made or are refused is closed as a whole.
+ * Decides which routes and certificates enter the configuration. A route with any invalid or rejected rule is closed
+ * entirely (503), since omitting one rule could remove the service's protection.
  */
 function admit(state: IngressState, render: Render, rejectionOf: RejectionOf): Admitted {
   const items: ConfigItem[] = []
@@ -189,12 +189,12 @@ function certificateFile(host: string, kind: CertificateKind): string {
   return `${isPlain ? host.replace('*', '_') : `+${shortDigest(host)}`}${SUFFIXES[kind]}`
 }
 
-/** Renders the route apart from the others, so that it leaves nothing in their shared sections if it is closed. */
+/** Renders a route in isolation, so that a rejected route leaves nothing behind in the shared sections. */
 function routeItem(group: RouteGroup, state: IngressState, render: Render): ConfigItem {
   const isolated = new SharedConfig('')
   const rules = render(group, state, isolated)
   return {
-    // The rules name lists and deciding services by digests.
+    // The rules refer to lists and auth backends by digest, so the id covers those too.
     id: shortDigest(JSON.stringify([group.name, group.route, rules])),
     sections: [
       `backend ${group.name}`,
@@ -204,7 +204,7 @@ function routeItem(group: RouteGroup, state: IngressState, render: Render): Conf
   }
 }
 
-/** Names have only a short digest of host and path, and closing a route would not mend two equal ones. */
+/** Makes backend names unique. Their short digests can collide, and even a closed route needs a distinct name. */
 function withUniqueNames(groups: readonly RouteGroup[]): readonly RouteGroup[] {
   const taken = new Set<string>()
   return groups.map(group => {

@@ -9,23 +9,24 @@ import type { RouteGroup } from './route-groups.ts'
 import { NO_TASK_RESPONSE } from './rule-helpers.ts'
 
 /**
- * A lost host neither refuses nor closes connections. After one vain attempt a task gets no requests until it accepts
- * connections again. Checks of others are rare: all nodes make them. Idle connections end after some seconds, mostly
- * before the task ends them: a POST could meet that. Only `fastinter` brings the next check forward after a failure.
+ * Server options that detect a dead host, which neither refuses nor closes connections. After one failed attempt, a
+ * task is marked down until it accepts connections again. Healthy tasks are checked rarely, because every node checks
+ * them. Idle connections are closed after a few seconds, usually before the task closes them, which could race with a
+ * POST. `fastinter` is needed to bring the next check forward after a failure.
  */
 const HEALTH_CHECK =
   'pool-purge-delay 1s check no-check-ssl inter 5m fastinter 1s downinter 1s rise 1 ' +
   'observe layer4 error-limit 1 on-error mark-down'
-/** Attempts to connect: enough to pass the tasks of a lost host and get to the relay. */
+/** Connection retries: enough to skip the tasks of a dead host and reach the backup server. */
 const CONNECT_RETRIES = 15
 export const HEADER_LINES_MAX = 1_000
-/** HAProxy's own bookkeeping in a buffer, for usual numbers of lines. */
+/** Buffer space for HAProxy's own bookkeeping, for a typical number of header lines. */
 const LINE_OVERHEAD_BYTES = 1_024
-/** HAProxy has no more. */
+/** The most threads that HAProxy supports. */
 const THREADS_MAX = 64
 /** Room for the headers that rules add to a request. */
 const REWRITE_BYTES = 4_096
-/** By number: the group is `nogroup` on Debian and `nobody` on Red Hat's systems. */
+/** User and group id of HAProxy. Numeric, because the group is `nogroup` on Debian and `nobody` on Red Hat. */
 const NOBODY_ID = 65_534
 
 interface Threads {
@@ -34,7 +35,7 @@ interface Threads {
   readonly passwords: string
 }
 
-/** Checking passwords has a thread of its own, or it would hold up all requests of another. */
+/** Assigns HAProxy's threads. Password checks get a dedicated thread, so that they do not block other requests. */
 export function threadsFor(hasLogins: boolean): Threads {
   if (!hasLogins) return { settings: [], requests: '', passwords: '' }
   const count = Math.min(availableParallelism(), THREADS_MAX - 1)
@@ -67,7 +68,7 @@ export function globalSection(
     // HAProxy takes at most half of a buffer for rewriting.
     `  tune.bufsize ${rewriteBytes + Math.max(limits.headerBytes + LINE_OVERHEAD_BYTES, rewriteBytes)}`,
     `  tune.http.maxhdr ${HEADER_LINES_MAX}`,
-    // A client sends no more in one round trip: the default of 64 KiB makes uploads slow over long ways.
+    // The window caps the bytes per round trip: the default of 64 KiB makes uploads slow on high-latency links.
     '  tune.h2.initial-window-size 1048576',
     `  hard-stop-after ${limits.drainTimeoutMs}ms`,
     '  expose-experimental-directives',
@@ -84,30 +85,30 @@ export const httpDefaults = (limits: HttpLimits): readonly string[] => [
   '  mode http',
   '  option redispatch 1',
   '  option idle-close-on-response',
-  // Else tasks would work on for clients that have left, and get their requests again.
+  // Otherwise tasks would keep working for disconnected clients, and those requests would be retried.
   '  option abortonclose',
-  // Else each part of a stream waits 200 ms for more.
+  // Otherwise each chunk of a stream is delayed by 200 ms.
   '  option http-no-delay',
   `  retries ${CONNECT_RETRIES}`,
   '  retry-on conn-failure empty-response',
-  // Notices a lost host that had already got the request.
+  // TCP keepalive detects a host that dies after receiving the request.
   '  option srvtcpka',
   '  srvtcpka-idle 5s',
   '  srvtcpka-intvl 1s',
   '  srvtcpka-cnt 3',
   '  timeout connect 1s',
   `  timeout client ${limits.clientTimeoutMs}ms`,
-  // Routes have their own.
+  // Only a fallback: each route sets its own server timeout.
   '  timeout server 1m',
   `  timeout http-request ${limits.headerTimeoutMs}ms`,
-  // Browsers open connections ahead, and would show the 408 of an unused one.
+  // Browsers preconnect, and would display the 408 sent on an unused connection.
   '  option http-ignore-probes',
   ...ACCEPT_UTF8.map(line => `  ${line}`),
   `  timeout http-keep-alive ${limits.keepAliveMs}ms`,
   `  ${NO_TASK_RESPONSE}`,
 ]
 
-/** Of the headers that a route adds, in thousands, so that small changes need no other buffers. */
+/** Size of the headers that a route adds, rounded to whole KiB so that small changes do not resize the buffers. */
 function headerBytes({ steps }: RouteGroup): number {
   return Math.floor(addedHeaderBytes(steps) / 1_024) * 1_024
 }

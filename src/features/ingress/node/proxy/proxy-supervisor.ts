@@ -8,17 +8,17 @@ const SIGHUP = 1
 const SIGKILL = 9
 const SIGTERM = 15
 const POLL_MS = 10
-/** More than the keeper waits for its proxy (agent/monitor/listen.c). */
+/** How long to wait for the supervisor to exit; longer than it waits for HAProxy (agent/monitor/listen.c). */
 const STOP_TIMEOUT_MS = 6_000
 const RECORD_FILE = 'keeper.json'
 const PROXY_PID = 'haproxy.pid'
 
-/** What a restarted daemon must know. */
+/** Identifies the running supervisor. Saved to a file, so that a restarted daemon finds the process. */
 interface SupervisorRecord {
   readonly netns: string
   readonly pid: number
   readonly startTicks: number
-  /** Absent for a keeper of 0.1.0. */
+  /** Whether the supervisor collects the access log; absent if Shoal 0.1.0 started it. */
   readonly collectsLog?: true
 }
 
@@ -29,7 +29,10 @@ interface ProxySupervisorOptions {
   readonly clock: Clock
 }
 
-/** The process that keeps the listening sockets and runs HAProxy (agent/monitor/listen.c). It outlives the daemon. */
+/**
+ * Controls the supervisor process (agent/monitor/listen.c), which holds the listening sockets and runs HAProxy. That
+ * process outlives the daemon.
+ */
 export class ProxySupervisor {
   readonly #options: ProxySupervisorOptions
   #record: SupervisorRecord | undefined
@@ -48,25 +51,28 @@ export class ProxySupervisor {
     return this.#record !== undefined && this.#isAlive(this.#record)
   }
 
-  /** @param hasProxy a proxy still runs without its keeper: the new one adopts it */
+  /**
+   * Starts the supervisor.
+   * @param hasProxy an orphaned HAProxy is still running, which the new supervisor adopts
+   */
   async start(netns: string, hasProxy: boolean): Promise<void> {
     const { processes, files, monitorPath } = this.#options
     const [config, pidFile] = [files.path('haproxy.cfg'), files.path(PROXY_PID)]
     const adopted = hasProxy ? ['--adopt', String(files.read(PROXY_PID))] : []
-    // Without shared pools, large buffers go back to the kernel and are faulted in again, for a tenth of the CPU time.
+    // Without -dMglobal, large buffers go back to the kernel and are faulted in again, costing a tenth of the CPU time.
     const program = ['haproxy', '-W', '-db', '-dMglobal', '-p', pidFile, '-f', config]
     const { pid, control } = processes.spawnMonitor(
       [monitorPath, '--listen', netns, ...PORTS.map(String), ...adopted, '--log', files.folder, '--', ...program],
       { stderrPath: files.path('haproxy.log') },
     )
-    // The keeper sends one byte when it takes signals, and the connection closes when it ends.
+    // The supervisor sends one byte once it handles signals. The connection closes if it exits.
     const started = new Promise(resolve => control.on('error', resolve).once('data', resolve).once('close', resolve))
     this.#record = { netns, pid, startTicks: processes.startTicks(pid) ?? 0, collectsLog: true }
     await files.write({ [RECORD_FILE]: JSON.stringify(this.#record) })
     await started
   }
 
-  /** Kills a keeper of an earlier version. Its proxy serves on, and the next `start` adopts it. */
+  /** Kills a supervisor from an earlier Shoal version. HAProxy keeps serving, and the next `start` adopts it. */
   async killOutdated(): Promise<void> {
     const { processes, clock } = this.#options
     const record = this.#record
@@ -75,12 +81,12 @@ export class ProxySupervisor {
     await poll(() => !this.#isAlive(record), { clock, intervalMs: POLL_MS, timeoutMs: STOP_TIMEOUT_MS })
   }
 
-  /** Lets the proxy read its files again. Returns false if no keeper runs. */
+  /** Makes HAProxy reload its configuration. Returns false if the supervisor is not running. */
   reload(): boolean {
     return this.isRunning() && this.#options.processes.kill(this.#record?.pid ?? 0, SIGHUP)
   }
 
-  /** Ends the proxy and resolves when it is gone. */
+  /** Stops the supervisor and HAProxy, and waits for the exit. */
   async stop(): Promise<void> {
     const { processes, clock } = this.#options
     const record = this.#record

@@ -1,8 +1,8 @@
 import { ShoalError } from '../../../../base/errors.ts'
 
 /**
- * A word of HAProxy's configuration that holds exactly this text. Strong quotes take everything literally but the quote
- * itself and the end of the line, which no word can hold.
+ * Quotes a string as one argument in HAProxy's configuration. Single quotes keep everything literal except the quote
+ * itself and line breaks, which no argument can contain.
  * @throws `http-text-refused` (invalid-argument)
  */
 export function quoted(text: string): string {
@@ -15,12 +15,12 @@ export function quoted(text: string): string {
   return `'${text.replaceAll("'", `'"'"'`)}'`
 }
 
-/** The same where HAProxy expands log formats, which begin with a percent sign. */
+/** Like `quoted`, for arguments in which HAProxy expands `%` log-format expressions. */
 export function quotedFormat(text: string): string {
   return quoted(escapedFormat(text))
 }
 
-/** A text as a part of a log format. */
+/** Escapes literal text for use in an HAProxy log-format string. */
 export function escapedFormat(text: string): string {
   return text.replaceAll('%', '%%')
 }
@@ -30,7 +30,7 @@ export function escapedPattern(text: string): string {
   return text.replaceAll(/[\\^$.*+?()[\]{}|/]/g, '\\$&')
 }
 
-/** Many programs take `X_User` for `X-User`, so a client must not send either. */
+/** Rule that removes a request header in its dash and underscore spellings: many programs read `X_User` as `X-User`. */
 export function removeHeader(name: string): string {
   const pattern = escapedPattern(name.toLowerCase()).replaceAll(/[-_]/g, '[-_]')
   return `http-request del-header ${quoted(`^${pattern}$`)} -m reg`

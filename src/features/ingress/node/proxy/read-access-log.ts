@@ -7,10 +7,10 @@ import type { TaskNames } from './task-names.ts'
 const BATCH_SIZE = 1_000
 const POLL_INTERVAL_MS = 200
 const UNREADABLE = 'the request is not valid HTTP, or its headers are too large'
-/** A follower gets a part at least this often, so that it can tell a quiet node from a lost one. */
+/** Interval of empty batches while following the log, so that the reader can tell an idle node from a dead node. */
 const HEARTBEAT_MS = 2_000
 
-/** By the first letter of a state: who ended the request. */
+/** Meaning of the first letter of HAProxy's termination state: who ended the request. */
 const CAUSES: Readonly<Record<string, string>> = {
   C: 'the client closed the connection',
   c: 'the client timed out',
@@ -24,7 +24,7 @@ const CAUSES: Readonly<Record<string, string>> = {
   K: 'the proxy was stopped',
 }
 
-/** By the second letter: how far it had come. */
+/** Meaning of the second letter of HAProxy's termination state: how far the request got. */
 const PHASES: Readonly<Record<string, string>> = {
   R: 'before the request was complete',
   Q: 'while the request waited for a task',
@@ -46,26 +46,26 @@ const STATE_TEXTS: Readonly<Record<string, string>> = {
 const STATE_BY_STATUS: Readonly<Record<number, string>> = { 502: 'SH', 504: 'sH' }
 
 const MINUTE_MS = 60_000
-/** With so many files, the keeper has removed earlier ones (agent/monitor/access-log.c). */
+/** Number of log files kept (agent/monitor/access-log.c). With this many, older files have been rotated away. */
 const FILES_MAX = 8
 
 export interface LogFilter {
   /** A host name, `*.example.com` for all names one level below, or the name of a service; empty: all. */
   readonly target: string
-  /** Such as `404` and `5xx`; empty: all. */
+  /** Status patterns such as `404` and `5xx`; empty matches all. */
   readonly statuses: readonly string[]
   readonly sinceMs?: number | undefined
   readonly untilMs?: number | undefined
 }
 
-/** What a node sends of its log. */
+/** A batch of access log entries that a node sends to a manager. */
 export interface NodeLogBatch {
   readonly entries: readonly Omit<AccessLogEntry, 'Node'>[]
-  /** Where following goes on. */
+  /** The log position from which to resume. */
   readonly position: LogPosition
   /** Number of requests that were not logged. */
   readonly dropped: number
-  /** Lines were removed before the follower had them. */
+  /** Whether lines were rotated away before they could be read. */
   readonly hasGap?: boolean
 }
 
@@ -75,7 +75,7 @@ interface LogSources {
   readonly clock: Clock
 }
 
-/** The last matching requests, the newest first. Yields at least one part. */
+/** Reads the last matching requests, newest first. Yields at least one batch. */
 export async function* lastRequests(
   { files, names }: LogSources,
   filter: LogFilter,
@@ -120,7 +120,10 @@ export async function* followRequests(
   }
 }
 
-/** @param before the position of all parts but the last: a follower that resumes there gets some twice, but all */
+/**
+ * Splits a large batch.
+ * @param before the resume position of all batches but the last, so that resuming repeats entries and loses none
+ */
 function* inBatches(whole: NodeLogBatch, before = whole.position): Iterable<NodeLogBatch> {
   let at = 0
   for (; at + BATCH_SIZE < whole.entries.length; at += BATCH_SIZE)
@@ -164,7 +167,7 @@ function entryOf(line: LoggedRequest, names: LogSources['names']): Omit<AccessLo
     Status: statusOf(line),
     Bytes: line.bytes,
     DurationMs: Math.max(0, line.ms),
-    // A backend that services share has the name of the first.
+    // Prefer the task's service: a backend shared by several services is named after the first.
     Service: task?.service ?? /^(.+):/.exec(line.route)?.[1] ?? '',
     Task: task?.name ?? '',
     TaskAddr: address === '' ? '' : server,
@@ -174,7 +177,7 @@ function entryOf(line: LoggedRequest, names: LogSources['names']): Omit<AccessLo
   }
 }
 
-/** Of the task that answered or was tried last; empty if there was none. */
+/** Address of the task that responded or was tried last; empty if there was none. */
 export function taskAddressOf({ via, task }: LoggedRequest): string {
   return /^(.*[.:].*):\d+$/.exec(dashToEmpty(via) || task)?.[1] ?? ''
 }
@@ -188,27 +191,27 @@ function dashToEmpty(text: string): string {
   return text === '-' ? '' : text
 }
 
-/** 0 if the client got no response. HAProxy logs 400 or 503 for one that has left. */
+/** The status that the client received, or 0 for none. HAProxy itself logs 400 or 503 for a disconnected client. */
 export function statusOf({ status, end }: LoggedRequest): number {
   return /^C[QCH]/.test(end) ? 0 : Math.max(0, status)
 }
 
 /** HAProxy's termination state (section 8.5 of its configuration manual) in words; empty for the normal end. */
 function terminationText(state: string, status: number, hasTask: boolean): string {
-  // The relay, which takes a request when no task is left, and no-answer.lua hide the state, so the status tells.
+  // The relay (the backup server) and no-answer.lua mask the real state, so infer it from the status.
   const isHidden = hasTask ? state.startsWith('L') : state === '--' || state === 'SC'
   const [cause = '', phase = ''] = (isHidden ? STATE_BY_STATUS[status] : undefined) ?? state
   if (isHidden && status === 503) return 'no task is running or accepts connections'
   return STATE_TEXTS[cause + phase] ?? `${CAUSES[cause] ?? `ended in state ${state}`} ${PHASES[phase] ?? ''}`.trim()
 }
 
-/** One minute of a backend. `age` 0 is the last 60 s: the clocks of nodes may differ. */
+/** A backend's counts for one minute. `age` 0 is the last 60 s; it is relative because node clocks may differ. */
 type MinuteCounts = readonly [age: number, requests: number, clientErrors: number, serverErrors: number]
 
 export interface NodeTraffic {
-  /** By the name of the backend; only minutes with requests. */
+  /** Counts by backend name. Minutes without requests are omitted. */
   readonly backends: Readonly<Record<string, readonly MinuteCounts[]>>
-  /** The log has all requests of this time; absent: of the whole hour. */
+  /** How far back the log is complete; absent if it covers the whole hour. */
   readonly completeForMs?: number
 }
 
@@ -232,7 +235,7 @@ export async function countRequests(files: Pick<AccessLogFiles, 'backwards'>, no
         if (status >= 400) counts[status < 500 ? 2 : 3]++
       }
     }
-    // A file's number is the time at which it began.
+    // A log file's number is its creation time.
     beganMs = end.file
     count++
     if (beganMs <= sinceMs) break

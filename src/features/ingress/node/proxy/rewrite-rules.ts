@@ -5,7 +5,7 @@ import { escapedFormat, quoted, quotedFormat } from './quote.ts'
 import { isSet, QUERY, respondWith, type StepContext } from './rule-helpers.ts'
 
 const IS_CHANGED = isSet('txn.result')
-/** Without `/api`, `/api../x` would leave the folder that the task serves. */
+/** Rules that apply a rewritten path and reject dot segments: stripping `/api` from `/api../x` is a path traversal. */
 const SET_PATH: readonly string[] = [
   `http-request set-path '/%[var(txn.result),regsub(^/,)]' if ${IS_CHANGED}`,
   String.raw`http-request deny status 400 if ${IS_CHANGED} { path -m reg -i '/(\.|%2e){1,2}(/|$)' }`,
@@ -23,14 +23,14 @@ const CUT_PREFIX: readonly string[] = [
 const ORIGIN = '%[var(txn.scheme)]://%[req.hdr(host)]'
 
 /**
- * Go matches in linear time, PCRE may not, and a long URL would hold up a thread. It gives up after some milliseconds.
- * Its limit counts for one start position, so each search is anchored, and only for characters that are given back.
+ * Regex prefix that makes PCRE give up after a few milliseconds. Unlike Go, PCRE backtracks, so a long URL could block
+ * a thread. The limit applies per start position, hence the anchor, and counts only backtracked characters.
  */
 const MATCH_LIMIT = String.raw`(*LIMIT_MATCH=1000000)(*NO_AUTO_POSSESS)\A`
 
-/** What follows the prefix stays as it was sent. */
+/** Rules that strip a path prefix. The rest of the path keeps its original encoding. */
 export function stripPrefixRules({ prefixes }: StepOf<'strip'>, { path, shared }: StepContext): readonly string[] {
-  // A map finds the longest prefix. That is the first, once those behind a shorter one are left out.
+  // The first matching prefix must win, but a map finds the longest. So drop prefixes that an earlier one shadows.
   const reachable: string[] = []
   for (const prefix of prefixes.map(normalPath))
     if (!reachable.some(shorter => prefix.startsWith(shorter))) reachable.push(prefix)
@@ -82,7 +82,10 @@ export function replaceRegexRules({ rewrite }: StepOf<'replacePathRegex'>, conte
   ]
 }
 
-/** As in Traefik: other methods get the codes that make clients keep them. @param location a log format */
+/**
+ * Redirect rules. As in Traefik, GET gets 301 or 302, and other methods get 308 or 307, which preserve the method.
+ * @param location an HAProxy log-format string
+ */
 function redirect(location: string, permanent: boolean, condition: string): readonly string[] {
   const rule = (code: number): string =>
     `http-request redirect code ${code} location ${quoted(location)} if ${condition}`
@@ -120,7 +123,7 @@ export function pathRedirectRules({ redirects }: StepOf<'redirectPaths'>, { path
   )
 }
 
-/** With the host, or the rest of a path could make `//another.host` of it. */
+/** The Location of a path redirect. Includes the host, so that a crafted path cannot yield `//another.host`. */
 function locationOf({ from, to, keepsRest }: PathRedirect, path: string): string {
   const rest = keepsRest ? `%[${path},bytes(${from.length})]` : ''
   return `${to.startsWith('/') ? ORIGIN : ''}${escapedFormat(to)}${rest}${/[?#]/.test(to) ? '' : QUERY}`
@@ -136,8 +139,8 @@ export function boundedRegex(pattern: Pcre): string {
 }
 
 /**
- * Sets `txn.result` to `txn.subject` with the replacements, or unsets it if the pattern does not match. A subject that
- * is too long to tell is refused: the rule may be there to keep clients from a path.
+ * Rules that set `txn.result` to the rewritten `txn.subject`, or unset it if the pattern does not match. A subject that
+ * is too long to evaluate is rejected, because the rewrite may be meant to keep clients away from a path.
  */
 function rewriteRules(rewrite: Rewrite, bufferBytes: number): readonly string[] {
   const { pattern, template } = rewrite
@@ -158,7 +161,9 @@ function rewriteRules(rewrite: Rewrite, bufferBytes: number): readonly string[] 
   ]
 }
 
-/** `regsub` does not check the size of what it makes, and cuts a replacement at half a buffer. */
+/**
+ * The longest input that is safe to rewrite: `regsub` does not check its output size, and truncates at half a buffer.
+ */
 function subjectMax({ pattern, template }: Rewrite, bufferBytes: number): number {
   const copies = Math.max(1, template.filter(part => typeof part === 'number').length)
   const added = template.filter(part => typeof part === 'string').join('').length

@@ -6,15 +6,15 @@ import { sharedSteps } from '../../../../api/swarm/http/own-steps.ts'
 import { sha256Hex } from '../../../../system/sha256.ts'
 import type { IngressBackend } from './ingress-state.ts'
 
-/** Routes with one host and path, which share the requests by their weights. */
+/** The routes with the same host and path. They form one backend, and split the traffic by weight. */
 export interface RouteGroup extends ServerGroup {
-  /** Host and path, as the proxy's maps have them. */
+  /** Host and path, as the key in HAProxy's map files. */
   readonly key: string
-  /** Of the first service by name: its settings count. */
+  /** The route of the alphabetically first service, whose settings apply to the whole group. */
   readonly route: HttpRoute
   readonly serviceName: string
   readonly steps: readonly HttpStep[]
-  /** Whether this is the backend for the `plain` of a route. */
+  /** Whether this is a route's separate backend for plain HTTP (`route.plain`). */
   readonly isPlain?: boolean
 }
 
@@ -79,7 +79,7 @@ export function bareRedirect({ middlewares: { steps = [] } }: HttpTarget): StepO
   return first?.kind === 'redirectScheme' ? first : undefined
 }
 
-/** Managers refuse a second service without weights. If one is there all the same, the first keeps the route. */
+/** The services that share a route. Managers reject sharing without weights; if it occurs anyway, the first wins. */
 function effectiveMembers(members: readonly IngressBackend[]): readonly IngressBackend[] {
   const isShared = members.every(({ route }) => route.middlewares.weight !== undefined)
   return isShared ? [...members].sort(byName) : members.filter(({ serviceId }) => serviceId === members[0]?.serviceId)
@@ -89,7 +89,7 @@ function byName(a: IngressBackend, b: IngressBackend): number {
   return a.serviceName < b.serviceName ? -1 : a.serviceName > b.serviceName ? 1 : 0
 }
 
-/** What the servers of a backend are made of. */
+/** The name of a backend, and the tasks that become its servers. */
 export interface ServerGroup {
   readonly name: string
   readonly members: readonly ServerMember[]
@@ -106,15 +106,15 @@ const SLOTS_MIN = 4
 const WEIGHT_MAX = 256
 const WEIGHT_DEFAULT = 100
 
-/** Unique for a host and path, and readable in logs and metrics. */
+/** The backend name for a route: unique per host and path, and readable in logs and metrics. */
 export function backendName(serviceName: string, key: string): string {
   const digest = sha256Hex(key).slice(0, 8)
   return `${serviceName.replaceAll(/[^A-Za-z0-9_.-]/g, '_')}:${digest}`
 }
 
 /**
- * Gives each task a place in its backend. Tasks keep their place, and new ones get a free place, so that most changes
- * need no reload; servers that are added at run time would have no sticky cookie.
+ * Assigns each task a server slot in its backend. Existing tasks keep their slot and new tasks take a free slot, so
+ * most changes need no reload. Slots are preallocated because servers added at run time get no sticky cookie.
  */
 export function assignServerSlots(group: ServerGroup, before: readonly ProxyServer[] = []): readonly ProxyServer[] {
   const wanted = wantedServers(group)
@@ -134,12 +134,12 @@ export function assignServerSlots(group: ServerGroup, before: readonly ProxyServ
   })
 }
 
-/** Twice as many as tasks, as a power of two: during an update old and new tasks are there at once. */
+/** Number of server slots: twice the tasks, rounded up to a power of two, since an update runs old and new tasks. */
 function slotCountFor(count: number): number {
   return count === 0 ? SLOTS_MIN : 2 ** Math.ceil(Math.log2(count * 2))
 }
 
-/** A service's weight is shared by its tasks, whatever their number. */
+/** One server for each task. A service's weight is divided among its tasks. */
 function wantedServers({ members }: ServerGroup): readonly Omit<ProxyServer, 'name'>[] {
   const shares = members.map(({ weight, addresses }) =>
     weight === undefined ? undefined : weight / Math.max(1, addresses.length),
@@ -151,7 +151,7 @@ function wantedServers({ members }: ServerGroup): readonly Omit<ProxyServer, 'na
   })
 }
 
-/** HAProxy's weights end at 256. */
+/** Scales a task's share of the traffic to HAProxy's weight range, which goes up to 256. */
 function serverWeight(share: number | undefined, highest: number): number {
   if (share === undefined || highest === 0) return WEIGHT_DEFAULT
   return share === 0 ? 0 : Math.max(1, Math.round((share / highest) * WEIGHT_MAX))

@@ -4,7 +4,7 @@ import { redirectToHttps } from './rewrite-rules.ts'
 import { bareRedirect, type RouteGroup } from './route-groups.ts'
 import { joinLines, respondWith, RETRY_LATER } from './rule-helpers.ts'
 
-/** Maps of hosts and paths to backends, for plain HTTP, for HTTPS, and for HTTPS that a load balancer has ended. */
+/** Map files from host and path to backend: for plain HTTP, for HTTPS, and for TLS terminated by a load balancer. */
 export function routeMaps(
   groups: readonly RouteGroup[],
   { certificates, trustedProxies }: IngressState,
@@ -26,7 +26,7 @@ export function routeMaps(
   const plain = (group: RouteGroup): string | undefined => {
     const { name, route, steps } = group
     if (route.isHttpsOnly === true) return isSecured(route) ? 'redirect' : 'https-only'
-    // Passwords would be readable on their way.
+    // Without a certificate, serve plain HTTP, unless basic auth would then send passwords in clear text.
     if (route.redirect && !isSecured(route)) return steps.some(({ kind }) => kind === 'auth') ? 'unsecured' : name
     if (route.plain === undefined) return route.redirect ? 'redirect' : name
     const bare = bareRedirect(route.plain)
@@ -49,7 +49,7 @@ function hasCertificate(hosts: ReadonlySet<string>, host: string): boolean {
   return hosts.has(host) || hosts.has(host.replace(/^[^.]+/, '*'))
 }
 
-/** For the host, else for its wildcard: the path itself, else its longest prefix. */
+/** Rules that look up a backend: the exact host before its wildcard, and the exact path before the longest prefix. */
 export function lookUp(to: string, path: string, map: string, condition = ''): readonly string[] {
   return ['txn.host', 'txn.any'].flatMap(host =>
     [`map_str(${map}-exact.map)`, `map_beg(${map}.map)`].map(
@@ -64,7 +64,7 @@ export function lookUp(to: string, path: string, map: string, condition = ''): r
   )
 }
 
-/** Rules for the targets of the maps for plain HTTP that are no backends. */
+/** Rules for the plain HTTP map entries that stand for a redirect or an error instead of a backend. */
 export const PLAIN_HTTP_RESPONSES: readonly string[] = [
   'http-request redirect code 308 location https://%[var(txn.host)]%[pathq] if { var(txn.to) -m str redirect }',
   ...redirectToHttps(true, '{ var(txn.to) -m str redirect-permanent }'),

@@ -5,21 +5,21 @@ import { quoted } from './quote.ts'
 import type { ServerGroup } from './route-groups.ts'
 
 /**
- * For sections that the proxy itself asks: HAProxy 2.6 does not tell idle connections to different sockets apart, and
- * would send the next question to any of them.
+ * Disables connection reuse for internal sections. HAProxy 2.6 confuses idle connections to different sockets, and
+ * would send the next request to any of them.
  */
 export const NO_REUSE = 'option httpclose'
 
 const HTML_PREFIX = '<!doctype html><meta charset=utf-8><meta name=viewport content=width=device-width><title>'
 
-/** Set for clients that want a page: browsers. */
+/** Rule that sets `txn.html` for clients that accept HTML. */
 export const DETECT_BROWSER = 'http-request set-var(txn.html) bool(true) if { req.hdr(accept) -m sub text/html }'
 
-/** What the rules of a step are made with. */
+/** The inputs for rendering one step (middleware) of a route. */
 export interface StepContext {
-  /** Its place among the steps of the route, from 1. */
+  /** The step's position in the route, counted from 1. */
   readonly number: number
-  /** Fetches the path in the one spelling that the step is to judge. */
+  /** HAProxy expression for the form of the path that this step must match against. */
   readonly path: string
   readonly serviceName: string
   readonly state: IngressState
@@ -49,25 +49,25 @@ interface User {
   readonly hash: string
 }
 
-/** A service that is asked about requests. */
+/** The backend of a forward authentication service. */
 export interface AuthBackend extends ServerGroup {
   readonly protocol: HttpRoute['protocol']
 }
 
-/** Files and sections that the rules of backends refer to. Equal ones are there once. */
+/** Collects and deduplicates the files and configuration sections that backend rules refer to. */
 export class SharedConfig {
   readonly folder: string
   readonly files = new Map<string, string>()
   /** Lists of users, by their digest. */
   readonly logins = new Map<string, readonly User[]>()
-  /** Services that decide about requests, by the name of their backend. */
+  /** Forward authentication backends by name. */
   readonly authBackends = new Map<string, AuthBackend>()
 
   constructor(folder: string) {
     this.folder = folder
   }
 
-  /** A list of words for `-f`; returns its path. */
+  /** Adds a pattern file for HAProxy's `-f` flag, and returns its path. */
   list(kind: string, words: readonly string[]): string {
     const text = words.map(word => `${word}\n`).join('')
     const name = `${kind}-${shortDigest(text)}.list`
@@ -75,7 +75,7 @@ export class SharedConfig {
     return `${this.folder}/${name}`
   }
 
-  /** Address of a socket within this proxy; the network namespace is its own. */
+  /** Address of an internal abstract socket, which is private to HAProxy's network namespace. */
   socket(name: string): string {
     return `abns@shoal-${shortDigest(this.folder)}-${name}`
   }
@@ -90,7 +90,7 @@ export function joinLines(texts: readonly string[]): string {
   return texts.map(text => `${text}\n`).join('')
 }
 
-/** Answers from the proxy itself, as a page for browsers and as a line for programs. */
+/** Rules that make HAProxy respond itself: with HTML for browsers, and plain text for other clients. */
 export function respondWith(status: number, text: string, condition: string, headers = ''): readonly string[] {
   const rule = (type: string, body: string, also: string): string =>
     `http-request return status ${status} content-type ${type} string ${body}${headers} if ${also}${condition}`
@@ -104,14 +104,14 @@ export function respondWith(status: number, text: string, condition: string, hea
   ]
 }
 
-/** Says when to try again. */
+/** Response headers that ask the client to retry shortly, and not to cache the error. */
 export const RETRY_LATER = ' hdr Retry-After 5 hdr Cache-Control no-store'
 
 const NO_TASK = 'The service is starting, or has no running task. Try again in a few seconds.'
-/** Marks the answers whose type is still to be set. */
+/** Internal header that marks error responses whose Content-Type is still to be set. */
 const MARKER = 'x-shoal-answer'
 
-/** What a client gets when no task takes the request: the proxy has one such answer for all its backends. */
+/** The 503 response for a request that no task accepts. All backends share it. */
 export const NO_TASK_RESPONSE =
   `http-error status 503 content-type text/plain lf-string ` +
   `'%[var(txn.html),bool,iif(${HTML_PREFIX}503</title><p>,)]${NO_TASK}'"\\n"${RETRY_LATER} hdr ${MARKER} 1`

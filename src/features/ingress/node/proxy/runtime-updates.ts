@@ -1,14 +1,14 @@
 const CERTIFICATE_LISTS = ['certificates.list', 'challenges.list']
 
-/** Files whose new content HAProxy takes over its control socket: certificates, their lists, and maps. */
+/** Whether a file can be updated through HAProxy's runtime API, without a reload: certificates, crt-lists and maps. */
 export function isRuntimeUpdatable(name: string): boolean {
   return /\.(?:pem|map)$/.test(name) || CERTIFICATE_LISTS.includes(name)
 }
 
 /**
- * Commands that bring a running proxy from the old content of its files to the new one, in order: a host has its
- * certificate for as long as a map redirects to it.
- * @param before earlier texts of the files that changed, by name
+ * Runtime API commands that apply changed files to a running HAProxy. Certificates are added first and removed last, so
+ * that no map redirects to a host without a certificate.
+ * @param before the previous content of the changed files, by name
  */
 export function runtimeCommands(
   folder: string,
@@ -40,7 +40,7 @@ export function runtimeCommands(
   return [...added, ...changed, ...removed]
 }
 
-/** An empty line ends the certificate. */
+/** Commands that replace a certificate. Drops empty lines, which would terminate the payload. */
 function certificateCommands(path: string, pem: string): readonly string[] {
   const lines = pem.split(/\r?\n/).filter(line => line.trim() !== '')
   return [`set ssl cert ${path} <<\n${lines.join('\n')}\n`, `commit ssl cert ${path}`]
@@ -57,7 +57,7 @@ function mapCommands(path: string, old: string, text: string): readonly string[]
   ]
 }
 
-/** A path may have semicolons, which separate commands. */
+/** Escapes a command argument. URL paths may contain semicolons, which separate commands. */
 function escapeArgument(text: string): string {
   return text.replaceAll(/[\\; ]/g, '\\$&')
 }

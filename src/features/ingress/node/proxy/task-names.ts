@@ -5,21 +5,21 @@ import { groupBy } from '../../../../base/group-by.ts'
 import { replaceFile } from '../../../../system/replace-file.ts'
 
 const FILE = 'task-names.json'
-/** Tasks that are remembered after they have left the table. */
+/** Maximum number of tasks remembered after they have left the network table. */
 const FORMER_TASKS_MAX = 5_000
 
 export interface NamedTask {
   readonly address: string
   readonly name: string
   readonly service: string
-  /** When the proxy learnt of it. */
+  /** When the task was added to the proxy. */
   readonly sinceMs: number
 }
 
-/** Which task had an address at some time. The access log has only addresses, and those are used again. */
+/** History of which task had which IP address. The access log records only addresses, and addresses are reused. */
 export class TaskNames {
   readonly #path: string
-  /** Oldest first. */
+  /** Current and former tasks, oldest first. */
   #tasks: readonly NamedTask[] = []
   #byAddress = new Map<string, NamedTask[]>()
   /** The tasks of the last table, by their service. */
@@ -45,7 +45,7 @@ export class TaskNames {
     return this.#serving.get(service)?.find(({ sinceMs }) => sinceMs <= atMs)
   }
 
-  /** To be called before the proxy gets the table. */
+  /** Records the tasks of a network table. Call this before the table is applied to the proxy. */
   record({ services, endpoints }: NetworkTable, nowMs: number): void {
     const routed = new Map(
       services.filter(({ httpLabels }) => Object.keys(httpLabels).length > 0).map(each => [each.serviceId, each.name]),
@@ -67,14 +67,14 @@ export class TaskNames {
     this.#isSaved = false
   }
 
-  /** For the next daemon. To be called while the proxy's folder exists. */
+  /** Saves the history, so that it survives a daemon restart. The proxy's folder must exist. */
   async save(): Promise<void> {
     if (this.#isSaved) return
     await replaceFile(this.#path, JSON.stringify(this.#tasks), { sync: false })
     this.#isSaved = true
   }
 
-  /** The proxy's folder is gone, and the log with it. */
+  /** Forgets all tasks, once the proxy's folder and access log have been removed. */
   clear(): void {
     this.#setTasks([])
   }

@@ -9,19 +9,19 @@ import { DETECT_BROWSER, joinLines, NO_REUSE, type SharedConfig } from './rule-h
 
 const TIMEOUT_MS = 3_600_000
 const TUNNEL_TIMEOUT_MS = 86_400_000
-/** Requests a second of a route. For a retry HAProxy copies each whole buffer, which limits its throughput. */
+/** Requests per second above which a route stops retrying by default: HAProxy copies a buffer per retryable request. */
 const RETRY_RATE_MAX = 2_000
 
-/** Name of the relay among a route's servers. */
+/** Server name of the relay: a route's backup server, which waits for a task when all tasks are marked down. */
 const RELAY = 'relay'
-/** Refuses connections, so a route without tasks gets the usual 503. */
+/** An address that refuses connections, so that a route without tasks gets the usual 503. */
 const DEAD_END = '127.0.0.1/1'
 const PROTOCOLS: readonly HttpRoute['protocol'][] = ['http', 'h2c', 'https']
 
-/** Frontends name the route and SNI to the relay in the PROXY header. */
+/** Frontend setting that passes the route and SNI to the relay in the PROXY protocol header. */
 export const PASS_ROUTE_TO_RELAY = "unique-id-format '%[var(txn.to)] %[var(txn.sni)]'"
 
-/** The last rules of a route's backend: how the request gets to a task, and what happens without an answer. */
+/** The last rules of a route's backend: timeouts, retries and the backup server. */
 export function transportRules({ protocol, transport = {} }: HttpRoute, shared: SharedConfig): readonly string[] {
   const { timeoutMs = TIMEOUT_MS, tunnelTimeoutMs = TUNNEL_TIMEOUT_MS, retry, serverName } = transport
   const name = serverName === undefined ? 'req.hdr(host),host_only' : `str(${quoted(serverName)})`
@@ -31,12 +31,12 @@ export function transportRules({ protocol, transport = {} }: HttpRoute, shared: 
     `timeout server ${timeoutMs}ms`,
     `timeout tunnel ${tunnelTimeoutMs}ms`,
     ...(protocol === 'https' ? [`http-request set-var(txn.sni) ${name}`] : []),
-    // A task that ends without an answer may have done the work.
+    // Default to one attempt: a task that closes without responding may still have processed the request.
     'http-request set-var(txn.attempts_left) int(1)',
     ...(retry === false ? [] : [`http-request set-var(txn.attempts_left) int(2) if ${isRepeatable}`]),
     'http-request disable-l7-retry if { var(txn.attempts_left) -m int eq 1 }',
     'http-request set-var(txn.began_ms) date(0,ms)',
-    // These run for each attempt. HAProxy would retry as often as it connects, though the request may kill its tasks.
+    // These rules count attempts. HAProxy would otherwise use all connection retries on a request that crashes tasks.
     `tcp-response inspect-delay ${TIMEOUT_MAX_MS}ms`,
     'tcp-response content set-var(txn.attempts_left) var(txn.attempts_left),sub(1)',
     'tcp-response content accept if { var(txn.attempts_left) -m int gt 0 } || { status -m found }',
@@ -46,15 +46,15 @@ export function transportRules({ protocol, transport = {} }: HttpRoute, shared: 
 }
 
 /**
- * The backup server of a route. A lost task and one with a full listen queue both ignore a connection, so a request
- * leaves either after a second. When no task is left, it comes to the relay, which waits for one.
+ * Adds the relay as a route's backup server. A dead task and a task with a full listen queue both ignore connections,
+ * so HAProxy gives up on either after a second. When no task is left, the relay takes the request and waits longer.
  */
 function relayServerLine(protocol: HttpRoute['protocol'], shared: SharedConfig): readonly string[] {
   const options = 'backup send-proxy-v2 proxy-v2-options unique-id pool-max-conn 0'
   return [`server ${RELAY} ${shared.socket(`relay-${protocol}`)} ${options}${protocol === 'h2c' ? ' proto h2' : ''}`]
 }
 
-/** The route's own backend applies the other timeouts. */
+/** The relay's `listen` sections. They limit only the connect time; the route's backend applies the other timeouts. */
 export function relaySections(shared: SharedConfig, limits: HttpLimits, threads: string): readonly string[] {
   return PROTOCOLS.flatMap(protocol => [
     `listen relay-${protocol}`,
@@ -71,13 +71,13 @@ export function relaySections(shared: SharedConfig, limits: HttpLimits, threads:
       'http-request set-dst var(txn.task),field(1,/)',
       'http-request set-dst-port var(txn.task),field(2,/)',
       SET_TASK_HEADER,
-      // A full queue can also drop the last packet of the handshake, and then acknowledges no data.
+      // `tcp-ut`, because a full listen queue can also drop the handshake's last packet, and then acknowledges no data.
       `server task 0.0.0.0:0${protocolOptions(protocol)} pool-max-conn 0 tcp-ut ${limits.clientTimeoutMs}ms`,
     ].map(line => `  ${line}`),
   ])
 }
 
-/** The task that the relay waits for, by backend. */
+/** The map file that gives, for each backend, the task to which the relay connects. */
 export function relayMap(servers: ReadonlyMap<string, readonly ProxyServer[]>): Readonly<Record<string, string>> {
   const entries = [...servers].flatMap(([backend, slots]) => {
     const task = slots.find(({ address, weight }) => address !== '' && weight > 0)

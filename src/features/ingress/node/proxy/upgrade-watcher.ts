@@ -10,7 +10,7 @@ import type { IngressFiles } from './ingress-files.ts'
 
 const POLL_INTERVAL_MS = 5_000
 const BACKOFF = { baseMs: 15_000, maxMs: 600_000 }
-/** The program file that the proxy was last loaded from. */
+/** File that records which binary the running HAProxy was loaded from. */
 const RECORD_FILE = 'program.json'
 
 interface UpgradeWatcherOptions {
@@ -22,8 +22,8 @@ interface UpgradeWatcherOptions {
 }
 
 /**
- * Notices that HAProxy or one of its libraries was updated. Nothing else would bring a security fix to the running
- * proxy: it outlives the daemon, and is no service that a package or needrestart restarts.
+ * Detects that HAProxy or one of its libraries was upgraded. Nothing else would apply a security fix to the running
+ * proxy: it outlives the daemon, and is not a system service that a package or needrestart restarts.
  */
 export class UpgradeWatcher {
   readonly #options: UpgradeWatcherOptions
@@ -37,26 +37,29 @@ export class UpgradeWatcher {
     this.#options = options
   }
 
-  /** Why the installed HAProxy does not serve. */
+  /** Why the newly installed HAProxy is not in use; empty unless an upgrade failed. */
   get faults(): readonly string[] {
     return this.#lastError === undefined ? [] : [`${UPDATE_FAULT}: ${this.#lastError}`]
   }
 
-  /** Names the file that a start or reload would execute now. */
+  /** Identifies the HAProxy binary that a start or reload would execute now. */
   installed(): string {
     const path = this.#options.processes.findProgram('haproxy')
     const file = path === undefined ? undefined : statSync(path, { throwIfNoEntry: false })
     return file === undefined ? 'no haproxy' : `${path} (inode ${file.ino}, ${file.mtime.toISOString()})`
   }
 
-  /** @param program what `installed` said before the proxy was started or reloaded */
+  /**
+   * Records which binary is running.
+   * @param program the result of `installed` from before the start or reload
+   */
   async recordLoaded(program: string): Promise<void> {
     await this.#options.files.write({ [RECORD_FILE]: JSON.stringify(program) })
   }
 
   /**
-   * Cheap, and to be called often.
-   * @param replace leaves the running proxy alone if it throws
+   * Checks for an upgrade and applies it. Throttled, so frequent calls are cheap.
+   * @param replace switches to the new binary; must leave the running proxy untouched if it throws
    */
   async poll(replace: () => Promise<void>): Promise<void> {
     const { clock, logger } = this.#options
@@ -66,7 +69,7 @@ export class UpgradeWatcher {
     this.#nextPollMs = clock.monotonicMs() + POLL_INTERVAL_MS
     if (now !== before) this.#failures = this.#retryAtMs = 0
     if (now === '') this.#lastError = undefined
-    // While files still change, a package may be half installed.
+    // Wait until two polls agree: while files are still changing, a package may be half installed.
     if (now === '' || now !== before || clock.monotonicMs() < this.#retryAtMs) return
     try {
       await replace()
@@ -79,7 +82,7 @@ export class UpgradeWatcher {
     }
   }
 
-  /** The installed files that the proxy does not run; empty if there is none. */
+  /** Lists the binary and libraries that were replaced since HAProxy loaded them; empty if there are none. */
   async #changes(): Promise<string> {
     const { control, files } = this.#options
     const pid = (await control.serving())?.pid
@@ -89,7 +92,10 @@ export class UpgradeWatcher {
   }
 }
 
-/** @param maps a process's /proc/PID/maps. Shared memory and PCRE's compiled code count as deleted there too. */
+/**
+ * The loaded shared libraries that have been deleted from disk.
+ * @param maps the content of /proc/PID/maps, which also shows shared memory and PCRE's compiled code as deleted
+ */
 export function replacedLibraries(maps: string): readonly string[] {
   const paths = [...maps.matchAll(/^\S+ r-xp [^/\n]*(\/.*\.so\b.*) \(deleted\)$/gm)].map(([, path = '']) => path)
   return [...new Set(paths)]
@@ -99,6 +105,6 @@ function mapsOf(pid: number): string {
   try {
     return readFileSync(`/proc/${pid}/maps`, 'utf8')
   } catch {
-    return '' // It has just ended.
+    return '' // The process has just exited.
   }
 }
