@@ -32,7 +32,7 @@ import { refuseOldNftables, refuseUnfitSystem } from './host-fitness.ts'
 import { ingressPaths, LocalIngress } from '../features/ingress/node/local-ingress.ts'
 import { createLoadSampler } from './load/create-load.ts'
 import type { LoadSampler } from './load/load-sampler.ts'
-import { OwnLogs } from '../features/log-retention/node/own-logs.ts'
+import { LocalLogs } from '../features/log-retention/node/node-logs.ts'
 import type { DaemonMetrics } from './metrics/daemon-metrics.ts'
 import { MetricsServer } from './metrics/metrics-server.ts'
 import { HostBuilds } from '../features/cluster-images/node/host-builds.ts'
@@ -60,7 +60,7 @@ export interface Host {
   readonly imageBlobs: ImageBlobs
   readonly builds: HostBuilds
   readonly ingress: LocalIngress
-  readonly ownLogs: OwnLogs
+  readonly ownLogs: LocalLogs
   /** Hands a part to the daemon, which disposes all in reverse order. */
   readonly own: <T extends AsyncDisposable>(part: T) => T
 }
@@ -115,7 +115,7 @@ export async function openHost(
     clock,
     logger,
   })
-  const ownLogs = new OwnLogs({ kept: engine.keptLogs, processes: kernel.processes, folder: config.execRoot, clock })
+  const ownLogs = new LocalLogs({ kept: engine.keptLogs, processes: kernel.processes, folder: config.execRoot, clock })
   const builds = own(new HostBuilds(engine, { config, clock, logger }))
   const base = { ...given, builds, ownLogs, clock, random, kernel, sockets, kv, id }
   return { ...base, engine, attachments, metrics, audit, selfCheck, work, disks, sampler, imageBlobs, ingress }

@@ -8,10 +8,10 @@ import type { SendAlert } from './alerts/manager/delivery.ts'
 import type { ReadBlob } from './cluster-images/manager/blob-server.ts'
 import { DISK_CLEANUP } from './disk-cleanup/manager/needed-images.ts'
 import type { ManagerFeature } from '../../manager/feature/feature.ts'
-import { FOLLOW } from './git-sync/manager/feature.ts'
+import { GIT_SYNC } from './git-sync/manager/feature.ts'
 import { ingress } from './ingress/manager/feature.ts'
 import { IMAGE_UPDATES } from './image-updates/manager/feature.ts'
-import { ONE_OFFS } from './one-off-tasks/manager/feature.ts'
+import { ONE_OFF_TASKS } from './one-off-tasks/manager/feature.ts'
 import { PREVIEWS } from './previews/manager/feature.ts'
 import { clusterImages } from './cluster-images/manager/feature.ts'
 import { SHARED_LAYERS } from './layer-sharing/manager/feature.ts'
@@ -33,10 +33,10 @@ export function managerFeatures(io: ManagerIo = {}): readonly ManagerFeature[] {
     ACCESS,
     alerts(io.network === undefined ? io.sendAlert : lazySender(io.network, io.network.clock)),
     DISK_CLEANUP,
-    FOLLOW,
+    GIT_SYNC,
     ingress(io.certificateAuthority),
     IMAGE_UPDATES,
-    ONE_OFFS,
+    ONE_OFF_TASKS,
     PREVIEWS,
     clusterImages(io.readBlob),
     SHARED_LAYERS,

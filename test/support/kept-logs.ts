@@ -8,7 +8,7 @@ import type { Hit } from '../../src/features/log-retention/node/search/block-sca
 import {
   searchLogs,
   type LogSearch,
-  type SearchParts,
+  type SearchDeps,
 } from '../../src/features/log-retention/node/search/search-logs.ts'
 import { createLinuxKernel } from '../../agent/kernel/linux/linux-kernel.ts'
 import type { Compressor } from '../../src/base/compressor.ts'
@@ -91,7 +91,7 @@ export class KeptLogsFixture {
     await this.kept.settled()
   }
 
-  search(search: Partial<LogSearch>, more: Partial<SearchParts> = {}): AsyncIterable<readonly Hit[]> {
+  search(search: Partial<LogSearch>, more: Partial<SearchDeps> = {}): AsyncIterable<readonly Hit[]> {
     const { kept, clock } = this
     const onProblem = (problem: string): void => void this.problems.push(problem)
     return searchLogs(
@@ -101,7 +101,7 @@ export class KeptLogsFixture {
     )
   }
 
-  async hits(search: Partial<LogSearch>, more?: Partial<SearchParts>): Promise<readonly Hit[]> {
+  async hits(search: Partial<LogSearch>, more?: Partial<SearchDeps>): Promise<readonly Hit[]> {
     const all: (readonly Hit[])[] = []
     for await (const hits of this.search(search, more)) all.push(hits)
     return all.flat()

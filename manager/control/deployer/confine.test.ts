@@ -11,7 +11,7 @@ import {
   refusalOf,
   serviceSpec,
 } from '../../../test/support/deployer-world.ts'
-import { TOKEN } from '../../../src/features/access/manager/kinds.ts'
+import { TOKEN } from '../../../src/features/access/manager/records.ts'
 
 const DATA = Buffer.from('x')
 const SHARED = { 'shoal.shared-with': 'blog, shop*' }

@@ -1,10 +1,10 @@
 import type { VNode } from 'preact'
-import { FOLLOWS_PATH, shortId, type FollowJson, type FollowState } from './model/json.ts'
 import { useDashboard, useMay } from '../../dashboard/page/dashboard.ts'
 import { Dialog } from '../../dashboard/page/dialog.tsx'
 import { Button } from '../../dashboard/page/parts.tsx'
 import { usePoll } from '../../dashboard/page/polling.ts'
 import { request } from '../../dashboard/page/session.ts'
+import { FOLLOWS_PATH, shortId, type FollowJson, type FollowState } from './model/json.ts'
 
 const POLL_MS = 3_000
 const TONES: Readonly<Record<FollowState, string>> = {

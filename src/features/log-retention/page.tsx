@@ -1,6 +1,5 @@
 import type { VNode } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
-import type { FoundLine } from './model.ts'
 import { levelOf, withoutEscapes } from '../../dashboard/model/log-lines.ts'
 import {
   FOUND_MAX,
@@ -16,6 +15,7 @@ import { useDashboard } from '../../dashboard/page/dashboard.ts'
 import { Choice, Heading } from '../../dashboard/page/parts.tsx'
 import { requestText } from '../../dashboard/page/session.ts'
 import { colourOf, logsLink, searchLink } from '../../dashboard/page/views/logs.tsx'
+import type { FoundLine } from './model.ts'
 
 const PERIODS = Object.keys(SEARCH_PERIODS) as LogSearch['period'][]
 
@@ -28,7 +28,7 @@ export function SearchView(): VNode {
   const [draft, setDraft] = useState(search)
   const [round, setRound] = useState(0)
   useEffect(() => setDraft(search), [location.hash])
-  const { found, error } = useFound(search, round)
+  const { found, error } = useSearchResult(search, round)
   const change = (part: Partial<LogSearch>): void => setDraft(before => ({ ...before, ...part }))
   const submit = (): void => {
     const link = searchLink({ ...draft, until: '' })
@@ -105,18 +105,18 @@ export function SearchView(): VNode {
 }
 
 /** Leaving the view, or another search, ends the search on the nodes. */
-function useFound(search: LogSearch, round: number): Result {
+function useSearchResult(search: LogSearch, round: number): Result {
   const { session, feed } = useDashboard()
   const [result, setResult] = useState<Result>({})
   useEffect(() => {
     setResult({})
     if (search.name === '') return undefined
-    const life = new AbortController()
-    const show = (next: Result): void => void (life.signal.aborted || setResult(next))
-    requestText(session, searchPath(search, feed.nowMs()), life.signal)
+    const controller = new AbortController()
+    const show = (next: Result): void => void (controller.signal.aborted || setResult(next))
+    requestText(session, searchPath(search, feed.nowMs()), controller.signal)
       .then(answer => show({ found: readFound(answer) }))
       .catch((error: Error) => show({ error: error.message }))
-    return () => life.abort()
+    return () => controller.abort()
   }, [JSON.stringify(search), round])
   return result
 }

@@ -1,17 +1,17 @@
 import { make } from '../../api/codec/codec.ts'
 import { ONE_OFFS_RPC } from '../../api/generated/methods.ts'
-import type { OneOffJson, OneOffRequestJson } from './model.ts'
-import { versionNeeded } from '../../api/swarm/capability.ts'
 import type { Task } from '../../api/generated/objects.ts'
 import type { CreateOneOffRequest } from '../../api/generated/one-offs.ts'
+import { versionNeeded } from '../../api/swarm/capability.ts'
 import { isTaskLive, stateOf } from '../../api/swarm/task-state.ts'
 import { ShoalError } from '../../base/errors.ts'
-import { ADMIN, admin, ruledRoute } from '../../http/access/route-rules.ts'
+import { managerCaller } from '../../daemon/api/call-manager.ts'
+import type { FeatureApi, FeatureParts } from '../../daemon/feature.ts'
+import { admin, ADMIN, ruledRoute } from '../../http/access/route-rules.ts'
 import { list, object, STRINGS } from '../../http/json/shape.ts'
 import { json } from '../../http/server/reply.ts'
 import type { Handler } from '../../http/server/route.ts'
-import { managerCaller } from '../../daemon/api/call-manager.ts'
-import type { FeatureApi, FeatureParts } from '../../daemon/feature.ts'
+import type { OneOffJson, OneOffRequestJson } from './model.ts'
 
 const REQUEST = object({
   Cmd: STRINGS,
@@ -31,27 +31,27 @@ const REQUEST = object({
 const CONSOLE_SIZE_MAX = 65_535
 
 /** Tasks that run another command with a service's spec, once. Their streams are those of their containers. */
-export function oneOffs({ swarm, control }: Pick<FeatureParts, 'swarm' | 'control'>): FeatureApi {
+export function oneOffTasksApi({ swarm, control }: Pick<FeatureParts, 'swarm' | 'control'>): FeatureApi {
   const call = managerCaller(swarm, () => {
     const message = `one-off tasks need ${versionNeeded('one-off-tasks')} on all managers: upgrade the leader`
     return new ShoalError('failed-precondition', 'managers-outdated', message)
   })
-  const about =
+  const taskHandler =
     (method: typeof ONE_OFFS_RPC.start): Handler =>
     async ({ params: { id = '' }, signal }) =>
       json(toJson((await call(method, { id }, signal)).task))
   return {
     routes: [
       ruledRoute('POST', '/shoal/services/{id}/run', admin('task run'), async request => {
-        const asked = fromJson(request.params.id ?? '', await request.json<OneOffRequestJson>(REQUEST))
-        return json(toJson((await call(ONE_OFFS_RPC.create, asked, request.signal)).task), 201)
+        const creation = fromJson(request.params.id ?? '', await request.json<OneOffRequestJson>(REQUEST))
+        return json(toJson((await call(ONE_OFFS_RPC.create, creation, request.signal)).task), 201)
       }),
       ruledRoute('GET', '/shoal/one-offs', ADMIN, async ({ signal }) =>
         json((await control.list('task', { runtime: ['one-off'] }, signal)).map(toJson)),
       ),
-      ruledRoute('POST', '/shoal/one-offs/{id}/start', admin('task start'), about(ONE_OFFS_RPC.start)),
-      ruledRoute('POST', '/shoal/one-offs/{id}/renew', ADMIN, about(ONE_OFFS_RPC.renew)),
-      ruledRoute('DELETE', '/shoal/one-offs/{id}', admin('task remove'), about(ONE_OFFS_RPC.remove)),
+      ruledRoute('POST', '/shoal/one-offs/{id}/start', admin('task start'), taskHandler(ONE_OFFS_RPC.start)),
+      ruledRoute('POST', '/shoal/one-offs/{id}/renew', ADMIN, taskHandler(ONE_OFFS_RPC.renew)),
+      ruledRoute('DELETE', '/shoal/one-offs/{id}', admin('task remove'), taskHandler(ONE_OFFS_RPC.remove)),
     ],
   }
 }

@@ -2,44 +2,44 @@ import type { Duplex } from 'node:stream'
 import { supports, versionNeeded } from '../../api/swarm/capability.ts'
 import { stateOf } from '../../api/swarm/task-state.ts'
 import { ShoalError } from '../../base/errors.ts'
+import type { FeatureApi, FeatureParts } from '../../daemon/feature.ts'
 import { admin, ruledRoute } from '../../http/access/route-rules.ts'
 import type { ApiRequest } from '../../http/server/api-request.ts'
 import { forwardRequest } from '../../http/server/forward-request.ts'
 import { readText } from '../../http/server/json-body.ts'
 import type { Reply } from '../../http/server/reply.ts'
 import { joinStreams } from '../../system/join-streams.ts'
-import type { FeatureApi, FeatureParts } from '../../daemon/feature.ts'
-import { TUNNEL_PROTOCOL, tunnelReply } from './node/container-ports.ts'
+import { TUNNEL_PROTOCOL, tunnelReply } from './node.ts'
 
-type Parts = Pick<FeatureParts, 'control' | 'taskAccess' | 'engine' | 'sockets' | 'clock'>
+type Deps = Pick<FeatureParts, 'control' | 'taskAccess' | 'engine' | 'sockets' | 'clock'>
 
 /** Tunnels to the TCP ports of a task on any node (D-865). */
-export function portForward(parts: Parts): FeatureApi {
+export function portForwardApi(deps: Deps): FeatureApi {
   return {
     routes: [
-      ruledRoute('POST', '/shoal/tasks/{id}/port-forward', admin('task port-forward'), request => open(parts, request)),
+      ruledRoute('POST', '/shoal/tasks/{id}/port-forward', admin('task port-forward'), request => open(deps, request)),
     ],
   }
 }
 
-async function open(parts: Parts, request: ApiRequest): Promise<Reply> {
+async function open(deps: Deps, request: ApiRequest): Promise<Reply> {
   const { params, signal } = request
   if (request.header('upgrade')?.toLowerCase() !== TUNNEL_PROTOCOL)
     throw new ShoalError('invalid-argument', 'bad-header', `a tunnel needs the header Upgrade: ${TUNNEL_PROTOCOL}`)
-  const task = await parts.control.get('task', params.id ?? '', signal)
+  const task = await deps.control.get('task', params.id ?? '', signal)
   const containerId = task.status?.container?.containerId ?? ''
   if (containerId === '' || !['starting', 'running'].includes(stateOf(task)))
     throw new ShoalError('conflict', 'not-running', `task ${params.id} is not running: its state is ${stateOf(task)}`)
-  const node = await parts.control.get('node', task.nodeId, signal)
+  const node = await deps.control.get('node', task.nodeId, signal)
   if (!supports(node, 'port-forward')) {
     const message = `node ${node.description?.hostname} needs ${versionNeeded('port-forward')} to forward ports`
     throw new ShoalError('conflict', 'node-too-old', message)
   }
-  const connection = (await parts.taskAccess.find({ nodeId: task.nodeId }, signal))?.connection
-  return connection === undefined ? tunnelReply(parts, containerId) : passOn(connection, containerId)
+  const connection = (await deps.taskAccess.find({ nodeId: task.nodeId }, signal))?.connection
+  return connection === undefined ? tunnelReply(deps, containerId) : proxyToNode(connection, containerId)
 }
 
-async function passOn(connection: Duplex, containerId: string): Promise<Reply> {
+async function proxyToNode(connection: Duplex, containerId: string): Promise<Reply> {
   const answer = await forwardRequest(connection, {
     method: 'POST',
     path: `/shoal/containers/${containerId}/port-forward`,

@@ -7,7 +7,7 @@ import { print, printError, type CliContext } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
 import { toggle } from '../../command/flag.ts'
 import { parseInput } from '../../command/parse.ts'
-import { warnOfFollow } from '../../../features/git-sync/cli/follow-api.ts'
+import { warnIfFollowed } from '../../../features/git-sync/cli/follow-api.ts'
 import { removeStack } from '../../stack/deploy/remove-stack.ts'
 import { ofStack } from '../../stack/deploy/stack-services.ts'
 import { nameInFile } from '../../up/deployed-facts.ts'
@@ -42,7 +42,7 @@ export const COMPOSE_DOWN = command({
     for (const volume of volumes)
       if (volume.isDataFolder) print(context, `Keeping volume ${volume.name}: ${KEPT}`)
       else await removeVolume(context, volume)
-    await warnOfFollow(context, stack)
+    await warnIfFollowed(context, stack)
   },
 })
 

@@ -2,7 +2,7 @@ import type { ResolveImage } from '../../../compose/convert/pin-images.ts'
 import { projectFolder } from '../../../compose/load/load-stack.ts'
 import type { CliContext } from '../../cli-context.ts'
 import type { FlagValues } from '../../command/flag.ts'
-import { warnOfFollow } from '../../../features/git-sync/cli/follow-api.ts'
+import { warnIfFollowed } from '../../../features/git-sync/cli/follow-api.ts'
 import { buildImages } from '../../stack/build-images.ts'
 import { deployRequest, type DeployOptions } from '../../stack/deploy/deploy-to-shoal.ts'
 import { stackFiles } from '../../stack/load-for-command.ts'
@@ -24,7 +24,7 @@ export async function buildAndDeploy(
 ): Promise<void> {
   const folder = projectFolder({ files: stackFiles(context, flags), folder: process.cwd() })
   const start = await readState(context, name)
-  await warnOfFollow(context, name)
+  await warnIfFollowed(context, name)
   const stack = await readStack(context, name, flags, async model => {
     const project = await readProject(context, name, withImageNames(name, model), { folder, keepsMeanings: true })
     return storeProject(context, project)

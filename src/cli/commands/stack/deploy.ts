@@ -1,7 +1,7 @@
 import { ShoalError } from '../../../base/errors.ts'
 import { command } from '../../command/command.ts'
 import { text, toggle } from '../../command/flag.ts'
-import { warnOfFollow } from '../../../features/git-sync/cli/follow-api.ts'
+import { warnIfFollowed } from '../../../features/git-sync/cli/follow-api.ts'
 import { tellUnbuilt } from '../../stack/build-images.ts'
 import { deployRequest } from '../../stack/deploy/deploy-to-shoal.ts'
 import { readPlan } from '../../stack/deploy/plan-file.ts'
@@ -67,7 +67,7 @@ export const STACK_DEPLOY = command({
     tellUnbuilt(context, stack.builds)
     const request = await pinRequest(context, name, stack, { ...options, resolveImage })
     if (stack.isShoal) {
-      await warnOfFollow(context, name)
+      await warnIfFollowed(context, name)
       return deployRequest(context, name, request, options).catch((error: unknown) => {
         throw withFilePlaces(error, name, stack.model)
       })

@@ -4,7 +4,7 @@ import { printError } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
 import { text, toggle } from '../../command/flag.ts'
 import { forEach } from '../../command/for-each.ts'
-import { warnOfFollow } from '../../../features/git-sync/cli/follow-api.ts'
+import { warnIfFollowed } from '../../../features/git-sync/cli/follow-api.ts'
 import { removeStack } from '../../stack/deploy/remove-stack.ts'
 import { listPreviews } from '../../../features/previews/cli/preview-api.ts'
 
@@ -23,7 +23,7 @@ export const STACK_REMOVE = command({
       if (preview === undefined || (await listPreviews(context)).some(isMeant))
         await removeStack(context, stack, !flags.detach)
       else printError(context, `The stack ${name} has no preview "${preview}"`)
-      await warnOfFollow(context, stack)
+      await warnIfFollowed(context, stack)
       return undefined
     }),
 })

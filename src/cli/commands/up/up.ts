@@ -10,7 +10,7 @@ import { clusterKey } from '../../../compose/project/cluster-names.ts'
 import { print, printError, type CliContext } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
 import { badUsage } from '../../command/parse.ts'
-import { warnOfFollow } from '../../../features/git-sync/cli/follow-api.ts'
+import { warnIfFollowed } from '../../../features/git-sync/cli/follow-api.ts'
 import { needStacks, stackServices } from '../../stack/deploy/stack-services.ts'
 import { withImageNames } from '../../stack/name-images.ts'
 import { withPauseAfter } from '../../stack/pause-after.ts'
@@ -105,7 +105,7 @@ export async function up(cluster: Cluster, source: Source, flags: UpOptions, che
       checkout === undefined ? readOrigin(context, source.folder, variables) : undefined,
       readIngress(context),
       context.api().get<SystemInfo>('/info'),
-      checkout === undefined && !isPreview ? warnOfFollow(context, stack) : undefined,
+      checkout === undefined && !isPreview ? warnIfFollowed(context, stack) : undefined,
     ]),
   )
   const checkBuilt = await checkout?.check(project)

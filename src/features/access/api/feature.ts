@@ -1,36 +1,36 @@
 import { ROOT_BUNDLES, systemRoots } from '../../../../agent/engine/registry/system-roots.ts'
 import { proxiesOf } from '../../../daemon/config/proxies.ts'
 import type { FeatureApi, FeatureParts } from '../../../daemon/feature.ts'
-import { createAccessStore } from '../node/access-store.ts'
-import type { Issuers } from '../node/issuers.ts'
-import { invitationRoutes } from './invitation-routes.ts'
-import { createInvitationsBackend } from './invitations-backend.ts'
+import type { OidcIssuers } from '../node/issuers.ts'
+import { createAccessStore } from './access-store.ts'
+import { createInvitationsBackend, invitationRoutes } from './invitation-routes.ts'
 import { signOnRoutes } from './sign-on-routes.ts'
 import { tokenRoutes } from './token-routes.ts'
 import { trustRoutes } from './trust-routes.ts'
 
 /** Tokens, the exchange of CI jobs' OIDC tokens, and single sign-on. The gates admit their holders. */
-export function access(
-  parts: Pick<FeatureParts, 'swarm' | 'dashboardOrigin' | 'live' | 'clock' | 'random'>,
+export function accessApi(
+  deps: Pick<FeatureParts, 'swarm' | 'dashboardOrigin' | 'live' | 'clock' | 'random'>,
 ): FeatureApi {
-  const { swarm, live, clock, random } = parts
+  const { swarm, live, clock, random } = deps
   const network = {
     proxies: async () => proxiesOf(live.current, process.env),
     roots: () => systemRoots([process.env['SSL_CERT_FILE'] ?? '', ...ROOT_BUNDLES]),
   }
-  let loaded: Promise<Issuers> | undefined
-  const issuers = () => (loaded ??= import('../node/issuers.ts').then(({ Issuers }) => new Issuers(network, clock)))
-  const oidc = { store: createAccessStore(parts), issuers, clock, random }
+  let loaded: Promise<OidcIssuers> | undefined
+  const issuers = () =>
+    (loaded ??= import('../node/issuers.ts').then(({ OidcIssuers }) => new OidcIssuers(network, clock)))
+  const oidc = { store: createAccessStore(deps), issuers, clock, random }
   const invitations = createInvitationsBackend({
     manager: () => swarm.manager(),
     untilManagerAnswers: () => swarm.untilManagerAnswers(),
-    origin: parts.dashboardOrigin,
+    origin: deps.dashboardOrigin,
     random,
     clock,
   })
   return {
     routes: [
-      ...tokenRoutes(oidc.store, parts),
+      ...tokenRoutes(oidc.store, deps),
       ...trustRoutes(oidc),
       ...signOnRoutes(oidc),
       ...invitationRoutes(invitations),

@@ -4,13 +4,13 @@ import type { AccessState, SignOn } from '../../../api/generated/access.ts'
 import { messageOf, ShoalError } from '../../../base/errors.ts'
 import { createId } from '../../../base/ids.ts'
 import { signGrant } from '../../../dashboard/gate/grants.ts'
-import { ADMIN, admin, ANYONE, ruledRoute, type RuledRoute } from '../../../http/access/route-rules.ts'
+import { admin, ADMIN, ANYONE, ruledRoute, type RuledRoute } from '../../../http/access/route-rules.ts'
 import { object, STRING_MAP, STRINGS } from '../../../http/json/shape.ts'
 import type { ApiRequest } from '../../../http/server/api-request.ts'
 import { errorReply } from '../../../http/server/http-status.ts'
 import { empty, json, type Reply } from '../../../http/server/reply.ts'
-import { badSetting, checkedIssuer, checkedLifetime } from './access-values.ts'
-import { gateOrigin, type OidcParts } from '../node/oidc-parts.ts'
+import { gateOrigin, type OidcDeps } from './access-store.ts'
+import { badSetting, validateIssuer, validateLifetime } from './validation.ts'
 
 export const SESSION_DAYS_MAX = 30
 const SETTINGS = object({
@@ -22,11 +22,11 @@ const CALLBACK_PATH = `${SIGN_ON_PATH}/callback`
 const COOKIE = '__Host-shoal-sign-on'
 const COOKIE_SECONDS = 600
 /** The page takes the link at once, and it may stay in the browser's history. */
-const LINK_MS = 60_000
+const LINK_LIFETIME_MS = 60_000
 
 /** The settings of single sign-on, and its way through the browser. */
-export function signOnRoutes(parts: OidcParts): RuledRoute[] {
-  const { store, issuers, random } = parts
+export function signOnRoutes(deps: OidcDeps): RuledRoute[] {
+  const { store, issuers, random } = deps
   const describe = (state: AccessState): Reply => json({ ...toJson(settingsOf(state)), Origin: store.originOf(state) })
   const signIn = { ...ANYONE, action: 'sso sign-in', isName: () => false }
   return [
@@ -42,30 +42,37 @@ export function signOnRoutes(parts: OidcParts): RuledRoute[] {
       return empty(204)
     }),
     ruledRoute('GET', SIGN_ON_PATH, ANYONE, async ({ signal }) =>
-      json({ IsOn: (await store.own(signal)).signOn !== undefined }),
+      json({ IsOn: (await store.getLocal(signal)).signOn !== undefined }),
     ),
-    ruledRoute('GET', `${SIGN_ON_PATH}/start`, ANYONE, request => begin(parts, request).catch(errorPage)),
-    ruledRoute('GET', CALLBACK_PATH, signIn, request => end(parts, request).catch(errorPage)),
+    ruledRoute('GET', `${SIGN_ON_PATH}/start`, ANYONE, request => startSignIn(deps, request).catch(errorPage)),
+    ruledRoute('GET', CALLBACK_PATH, signIn, request => handleCallback(deps, request).catch(errorPage)),
   ]
 }
 
-async function begin({ store, issuers }: OidcParts, request: ApiRequest): Promise<Reply> {
+async function startSignIn({ store, issuers }: OidcDeps, request: ApiRequest): Promise<Reply> {
   const callback = `${gateOrigin(request)}${CALLBACK_PATH}`
-  const settings = settingsOf(await store.own(request.signal))
+  const settings = settingsOf(await store.getLocal(request.signal))
   const { url, secrets } = await (await import('../node/sign-on.ts')).beginSignOn(await issuers(), settings, callback)
   return redirect(url, secrets)
 }
 
-async function end({ store, issuers, clock }: OidcParts, request: ApiRequest): Promise<Reply> {
+async function handleCallback({ store, issuers, clock }: OidcDeps, request: ApiRequest): Promise<Reply> {
   const returned = new URL(`${gateOrigin(request)}${CALLBACK_PATH}`)
   for (const name of ['code', 'state', 'iss', 'error', 'error_description'])
     if (request.query.text(name) !== '') returned.searchParams.set(name, request.query.text(name))
   const [, secrets = ''] = new RegExp(`(?:^|; *)${COOKIE}=([^;]*)`).exec(request.header('cookie') ?? '') ?? []
-  const state = await store.own(request.signal)
+  const state = await store.getLocal(request.signal)
   const settings = settingsOf(state)
-  const person = await (await import('../node/sign-on.ts')).endSignOn(await issuers(), settings, { returned, secrets })
+  const person = await (
+    await import('../node/sign-on.ts')
+  ).completeSignOn(await issuers(), settings, { returned, secrets })
   const nowMs = clock.nowMs()
-  const grant = { ...person, untilMs: nowMs + settings.lifetimeMs, linkUntilMs: nowMs + LINK_MS, ids: [settings.id] }
+  const grant = {
+    ...person,
+    untilMs: nowMs + settings.lifetimeMs,
+    linkUntilMs: nowMs + LINK_LIFETIME_MS,
+    ids: [settings.id],
+  }
   return redirect(`/#${signGrant(state.key, 'link', grant)}`, '')
 }
 
@@ -96,10 +103,14 @@ function fromJson({ ClientID = '', Roles = {}, GroupsClaim = '', ...body }: Part
     if (group === '' || group.includes('*')) throw badSetting('name each group in full')
   }
   return {
-    ...{ issuer: checkedIssuer(body.Issuer), clientId: ClientID.trim(), clientSecret: body.ClientSecret?.trim() ?? '' },
+    ...{
+      issuer: validateIssuer(body.Issuer),
+      clientId: ClientID.trim(),
+      clientSecret: body.ClientSecret?.trim() ?? '',
+    },
     scopes: [...new Set(['openid', 'profile', 'email', ...(body.Scopes ?? [])])],
     ...{ groupsClaim: GroupsClaim.trim() || 'groups', roles: Roles },
-    lifetimeMs: checkedLifetime(body.Seconds, SESSION_DAYS_MAX),
+    lifetimeMs: validateLifetime(body.Seconds, SESSION_DAYS_MAX),
   }
 }
 

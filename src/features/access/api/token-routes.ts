@@ -3,14 +3,14 @@ import { ROLES, type ApiRole } from '../../../api/dashboard/access.ts'
 import { TOKEN_PREFIX, type CreatedToken, type TokenJson, type TokenRequest } from '../../../api/engine/access-json.ts'
 import type { AccessToken } from '../../../api/generated/access.ts'
 import { createId } from '../../../base/ids.ts'
-import { ADMIN, admin, ruledRoute, type RuledRoute } from '../../../http/access/route-rules.ts'
+import type { FeatureParts } from '../../../daemon/feature.ts'
+import { admin, ADMIN, ruledRoute, type RuledRoute } from '../../../http/access/route-rules.ts'
 import { timeText } from '../../../http/convert/json-value.ts'
 import { object, STRINGS } from '../../../http/json/shape.ts'
 import { empty, json } from '../../../http/server/reply.ts'
 import { sha256 } from '../../../system/sha256.ts'
-import type { FeatureParts } from '../../../daemon/feature.ts'
-import type { AccessStore } from '../node/access-store.ts'
-import { badSetting, checkedLifetime, checkedName, checkedStacks, noSuch } from './access-values.ts'
+import type { AccessStore } from './access-store.ts'
+import { badSetting, notFound, validateLifetime, validateName, validateStacks } from './validation.ts'
 
 export const TOKEN_DAYS_MAX = 366
 const TOKEN_BYTES = 32
@@ -33,8 +33,8 @@ export function tokenRoutes(
       const Token = `${TOKEN_PREFIX}${Buffer.from(random.bytes(TOKEN_BYTES)).toString('hex')}`
       const createdAtMs = clock.nowMs()
       const token = make('AccessToken', {
-        ...{ id: createId(random), name: checkedName(body.Name), digest: sha256(Token), ...rightsOf(body) },
-        ...{ createdAtMs, expiresAtMs: createdAtMs + checkedLifetime(body.Seconds, TOKEN_DAYS_MAX) },
+        ...{ id: createId(random), name: validateName(body.Name), digest: sha256(Token), ...roleAndStacks(body) },
+        ...{ createdAtMs, expiresAtMs: createdAtMs + validateLifetime(body.Seconds, TOKEN_DAYS_MAX) },
       })
       const state = await store.change({ token }, request.signal)
       return json({ ...toJson(token), Token, Origin: store.originOf(state) } satisfies CreatedToken, 201)
@@ -44,16 +44,16 @@ export function tokenRoutes(
       const removedIds = (await store.get(signal)).tokens
         .filter(({ id, name, digest }) => given === id || given === name || sha256(given).equals(digest))
         .map(({ id }) => id)
-      if (removedIds.length === 0) throw noSuch('token', isName(given) ? given : 'with this value')
+      if (removedIds.length === 0) throw notFound('token', isName(given) ? given : 'with this value')
       await store.change({ removedIds }, signal)
       return empty(204)
     }),
   ]
 }
 
-function rightsOf({ Role, Stacks = [] }: Partial<TokenRequest>): Pick<AccessToken, 'role' | 'stacks'> {
+function roleAndStacks({ Role, Stacks = [] }: Partial<TokenRequest>): Pick<AccessToken, 'role' | 'stacks'> {
   const role: string = Role ?? ''
-  if (role === '' || role === 'deployer') return { role: 'deployer', stacks: checkedStacks(Stacks) }
+  if (role === '' || role === 'deployer') return { role: 'deployer', stacks: validateStacks(Stacks) }
   if (!ROLES.some(each => each === role)) throw badSetting(`the role must be deployer, ${ROLES.join(', ')}`)
   if (Stacks.length > 0) throw badSetting(`the role ${role} is for the whole cluster; only a deployer has stacks`)
   return { role, stacks: [] }

@@ -9,7 +9,7 @@ import { badUsage } from '../../../cli/command/parse.ts'
 export const STACK_FLAG = { stack: texts("A stack that may be deployed; it may end in *, as 'shop-*' for previews") }
 
 /** In seconds. */
-export function lifetime(what: string, initial: string): Flag<number> {
+export function lifetimeFlag(what: string, initial: string): Flag<number> {
   const read = (given: string): number | undefined => {
     const ns = parseDurationWithDaysNs(given.trim())
     return ns === undefined ? undefined : Math.ceil(ns / 1e9)
@@ -19,12 +19,12 @@ export function lifetime(what: string, initial: string): Flag<number> {
 }
 
 /** A flag that is repeated, or has commas. */
-export function listOf(values: readonly string[]): readonly string[] {
+export function splitCommas(values: readonly string[]): readonly string[] {
   return values.flatMap(value => value.split(',').map(each => each.trim()))
 }
 
 /** @param at which "=" divides: the names of groups may have some, and the values of claims */
-export function pairsOf(flag: string, values: readonly string[], at: 'first' | 'last'): Record<string, string> {
+export function parsePairs(flag: string, values: readonly string[], at: 'first' | 'last'): Record<string, string> {
   const pairs = new Map<string, string>()
   for (const value of values) {
     const place = at === 'first' ? value.indexOf('=') : value.lastIndexOf('=')
@@ -37,7 +37,7 @@ export function pairsOf(flag: string, values: readonly string[], at: 'first' | '
 }
 
 /** @returns the address for examples */
-export function tellIfClosed(context: CliContext, { Origin }: GateJson): string {
+export function originOrWarn(context: CliContext, { Origin }: GateJson): string {
   if (Origin !== '') return Origin
   printError(
     context,
@@ -47,7 +47,7 @@ export function tellIfClosed(context: CliContext, { Origin }: GateJson): string 
 }
 
 /** A pattern that is meant for previews also matches other stacks whose names begin alike. */
-export async function tellMatchedStacks(context: CliContext, patterns: readonly string[]): Promise<void> {
+export async function printMatchedStacks(context: CliContext, patterns: readonly string[]): Promise<void> {
   const wildcards = patterns.filter(pattern => pattern.endsWith('*'))
   if (wildcards.length === 0) return
   const stacks = await context.api().get<readonly StackSummary[]>('/shoal/stacks')

@@ -1,14 +1,14 @@
 import { readFile } from 'node:fs/promises'
 import { SIGN_ON_PATH, type GateJson, type SignOnJson } from '../../../api/engine/access-json.ts'
-import { decodeText } from '../../../base/text/decode-text.ts'
 import { humanDuration } from '../../../base/duration.ts'
 import { messageOf } from '../../../base/errors.ts'
+import { decodeText } from '../../../base/text/decode-text.ts'
 import { ask, askHidden } from '../../../cli/ask.ts'
 import { print, type CliContext } from '../../../cli/cli-context.ts'
 import { command } from '../../../cli/command/command.ts'
 import { text, texts } from '../../../cli/command/flag.ts'
 import { badUsage } from '../../../cli/command/parse.ts'
-import { lifetime, listOf, pairsOf, tellIfClosed } from './access-flags.ts'
+import { lifetimeFlag, originOrWarn, parsePairs, splitCommas } from './access-flags.ts'
 
 const PATH = '/shoal/sso'
 
@@ -24,14 +24,14 @@ export const SSO_SET = command({
     group: texts('A group and its role, such as ops=admin; people without such a group cannot sign in'),
     'groups-claim': text('The claim with the groups (default groups); email gives roles to single people'),
     scope: texts('A scope to ask for beside openid, profile and email, such as groups'),
-    for: lifetime('a session ends', '8h'),
+    for: lifetimeFlag('a session ends', '8h'),
   },
   run: async (context, { flags }) => {
     if (flags.issuer === undefined || flags['client-id'] === undefined)
       throw badUsage('give --issuer, --client-id and --group')
     const body = {
       ...{ Issuer: flags.issuer, ClientID: flags['client-id'], GroupsClaim: flags['groups-claim'] },
-      ...{ Roles: pairsOf('--group', flags.group, 'last'), Scopes: listOf(flags.scope), Seconds: flags.for },
+      ...{ Roles: parsePairs('--group', flags.group, 'last'), Scopes: splitCommas(flags.scope), Seconds: flags.for },
       ClientSecret: await readSecret(context, flags['client-secret-file']),
     }
     show(context, await context.api().json('PUT', PATH, { body }))
@@ -59,7 +59,7 @@ function show(context: CliContext, settings: SignOnJson & GateJson): void {
   const rows = [
     ['Issuer', settings.Issuer],
     ['Client', settings.ClientID],
-    ['Redirect URI', `${tellIfClosed(context, settings)}${SIGN_ON_PATH}/callback`],
+    ['Redirect URI', `${originOrWarn(context, settings)}${SIGN_ON_PATH}/callback`],
     ['Scopes', settings.Scopes.join(' ')],
     ['Sessions last', humanDuration(settings.Seconds * 1000)],
     ...Object.entries(settings.Roles).map(([group, role]) => [`Role ${role}`, `${settings.GroupsClaim} has ${group}`]),

@@ -6,7 +6,7 @@ import { text, toggle } from '../../../cli/command/flag.ts'
 import { forEach } from '../../../cli/command/for-each.ts'
 import { badUsage } from '../../../cli/command/parse.ts'
 import { FORMAT_HELP, renderList } from '../../../cli/output/list.ts'
-import { lifetime, listOf, STACK_FLAG, tellIfClosed, tellMatchedStacks } from './access-flags.ts'
+import { lifetimeFlag, originOrWarn, printMatchedStacks, splitCommas, STACK_FLAG } from './access-flags.ts'
 
 const PATH = '/shoal/tokens'
 
@@ -16,17 +16,17 @@ export const TOKEN_CREATE = command({
   flags: {
     ...STACK_FLAG,
     role: text('A role for the whole cluster instead: viewer, operator or admin'),
-    for: lifetime('the token expires', '90d'),
+    for: lifetimeFlag('the token expires', '90d'),
   },
   run: async (context, { words: [Name = ''], flags }) => {
     if (flags.stack.length === 0 && flags.role === undefined) throw badUsage('give --stack NAME, or --role')
-    const request = { Name, Role: flags.role, Stacks: listOf(flags.stack), Seconds: flags.for }
+    const request = { Name, Role: flags.role, Stacks: splitCommas(flags.stack), Seconds: flags.for }
     const token = await context.api().post<CreatedToken>(PATH, request)
     print(context, token.Token)
     const rights = token.Role === 'deployer' ? `may deploy ${token.Stacks.join(', ')}` : `is ${token.Role}`
     printError(context, `Its holder ${rights} until ${token.ExpiresAt.slice(0, 16).replace('T', ' ')} UTC.`)
-    await tellMatchedStacks(context, token.Stacks)
-    printError(context, `It is not shown again. Set it as SHOAL_TOKEN, with SHOAL_HOST=${tellIfClosed(context, token)}`)
+    await printMatchedStacks(context, token.Stacks)
+    printError(context, `It is not shown again. Set it as SHOAL_TOKEN, with SHOAL_HOST=${originOrWarn(context, token)}`)
   },
 })
 

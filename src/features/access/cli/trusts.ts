@@ -5,7 +5,7 @@ import { text, texts, toggle } from '../../../cli/command/flag.ts'
 import { forEach } from '../../../cli/command/for-each.ts'
 import { badUsage } from '../../../cli/command/parse.ts'
 import { FORMAT_HELP, renderList } from '../../../cli/output/list.ts'
-import { lifetime, listOf, pairsOf, STACK_FLAG, tellIfClosed, tellMatchedStacks } from './access-flags.ts'
+import { lifetimeFlag, originOrWarn, parsePairs, printMatchedStacks, splitCommas, STACK_FLAG } from './access-flags.ts'
 
 const PATH = '/shoal/trusts'
 const ISSUERS = new Map([
@@ -21,7 +21,7 @@ export const TRUST_ADD = command({
     claim: texts('A claim that the token must have, such as repository=acme/shop; * stands for any text'),
     ...STACK_FLAG,
     audience: text("The audience that the token must have (default: the dashboard's https:// address)"),
-    for: lifetime("a job's access ends", '1h'),
+    for: lifetimeFlag("a job's access ends", '1h'),
   },
   run: async (context, { words: [Name = ''], flags }) => {
     if (flags.issuer === undefined || flags.stack.length === 0) throw badUsage('give --issuer, --claim and --stack')
@@ -31,12 +31,12 @@ export const TRUST_ADD = command({
         Issuer: ISSUERS.get(flags.issuer.trim().toLowerCase()) ?? flags.issuer,
         Audience: flags.audience ?? '',
       },
-      ...{ Claims: pairsOf('--claim', flags.claim, 'first'), Stacks: listOf(flags.stack), Seconds: flags.for },
+      ...{ Claims: parsePairs('--claim', flags.claim, 'first'), Stacks: splitCommas(flags.stack), Seconds: flags.for },
     }
     const trust = await context.api().post<TrustJson & GateJson>(PATH, request)
-    const origin = tellIfClosed(context, trust)
+    const origin = originOrWarn(context, trust)
     print(context, `Jobs of ${trust.Issuer} with ${claimsText(trust)} may deploy ${trust.Stacks.join(', ')}.`)
-    await tellMatchedStacks(context, trust.Stacks)
+    await printMatchedStacks(context, trust.Stacks)
     print(context, `They need SHOAL_HOST=${origin}, and an OIDC token for the audience ${trust.Audience || origin}`)
   },
 })

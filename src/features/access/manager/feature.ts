@@ -1,17 +1,16 @@
 import { isDeepStrictEqual } from 'node:util'
-import { ACCESS_RPC, DASHBOARD_KEY_RPC } from '../../../api/generated/methods.ts'
-import type { AccessState } from '../../../api/generated/access.ts'
-import { channelUntil } from '../../../base/async/channel.ts'
-import { ShoalError } from '../../../base/errors.ts'
-import type { Random } from '../../../base/random.ts'
-import { cancellationOf } from '../../../base/rpc.ts'
-import { TaskGroup } from '../../../base/async/task-group.ts'
 import type { FeatureParts, ManagerFeature } from '../../../../manager/feature/feature.ts'
 import { MANAGER_READ, MANAGER_WRITE, OWN_HOST, rpc, unaryRpc } from '../../../../manager/feature/rpc.ts'
 import { followStore } from '../../../../manager/store/follow-store.ts'
 import type { StoreCommit, StoreTx } from '../../../../manager/store/object-store.ts'
-import { TOKEN, TRUST } from './kinds.ts'
-import { ACCESS_KINDS, accessOf, changeAccess, removeInvitations } from './records.ts'
+import type { AccessState } from '../../../api/generated/access.ts'
+import { ACCESS_RPC, DASHBOARD_KEY_RPC } from '../../../api/generated/methods.ts'
+import { channelUntil } from '../../../base/async/channel.ts'
+import { TaskGroup } from '../../../base/async/task-group.ts'
+import { ShoalError } from '../../../base/errors.ts'
+import type { Random } from '../../../base/random.ts'
+import { cancellationOf } from '../../../base/rpc.ts'
+import { ACCESS_KINDS, changeAccess, readAccessState, removeInvitations, TOKEN, TRUST } from './records.ts'
 
 const KEY_BYTES = 32
 /** A reader that is further behind gets an error, and watches again. */
@@ -25,19 +24,19 @@ export const ACCESS: ManagerFeature = {
     ...TRUST.list(view).map(({ value }) => ({ who: `the trust ${value.name}`, stacks: value.stacks })),
   ],
   kinds: ACCESS_KINDS,
-  rpcs: parts => [
-    unaryRpc(ACCESS_RPC.get, MANAGER_READ, () => accessOf(parts.store.view())),
+  rpcs: deps => [
+    unaryRpc(ACCESS_RPC.get, MANAGER_READ, () => readAccessState(deps.store.view())),
     unaryRpc(ACCESS_RPC.change, MANAGER_WRITE, (request, context) =>
-      parts.store.update(tx => {
-        changeAccess(tx, request, parts.clock.nowMs())
-        return withKey(tx, parts.random, false)
+      deps.store.update(tx => {
+        changeAccess(tx, request, deps.clock.nowMs())
+        return ensureSigningKey(tx, deps.random, false)
       }, cancellationOf(context)),
     ),
-    rpc(ACCESS_RPC.watch, OWN_HOST, (_requests, { signal }) => watchAccess(parts, signal)),
+    rpc(ACCESS_RPC.watch, OWN_HOST, (_requests, { signal }) => watchAccess(deps, signal)),
     unaryRpc(DASHBOARD_KEY_RPC.get, MANAGER_READ, ({ renew }, context) =>
-      parts.store.update(tx => {
+      deps.store.update(tx => {
         if (renew) removeInvitations(tx)
-        const { key, host } = withKey(tx, parts.random, renew)
+        const { key, host } = ensureSigningKey(tx, deps.random, renew)
         return { key, ...(host !== '' && { host }) }
       }, cancellationOf(context)),
     ),
@@ -45,16 +44,16 @@ export const ACCESS: ManagerFeature = {
 }
 
 /** The key is stored in the cluster object. */
-function withKey(tx: StoreTx, random: Random, renew: boolean): AccessState {
+function ensureSigningKey(tx: StoreTx, random: Random, renew: boolean): AccessState {
   const cluster = tx.cluster()
   if (cluster === undefined) throw new ShoalError('unavailable', 'not-leader', 'the cluster is still being created')
   if (renew || cluster.dashboardKey === undefined)
     tx.update('cluster', { ...cluster, dashboardKey: random.bytes(KEY_BYTES) })
-  return accessOf(tx)
+  return readAccessState(tx)
 }
 
-async function* watchAccess(parts: FeatureParts, signal: AbortSignal): AsyncIterable<AccessState> {
-  await using following = new TaskGroup(parts.logger)
+async function* watchAccess(deps: FeatureParts, signal: AbortSignal): AsyncIterable<AccessState> {
+  await using following = new TaskGroup(deps.logger)
   const states = channelUntil<AccessState>(signal, QUEUE_MAX, () => {})
   let seen: { readonly key: unknown } | undefined
   const onCommit = ({ view, changes }: StoreCommit): void => {
@@ -67,8 +66,8 @@ async function* watchAccess(parts: FeatureParts, signal: AbortSignal): AsyncIter
     )
       return
     seen = { key: cluster.dashboardKey }
-    states.push(accessOf(view))
+    states.push(readAccessState(view))
   }
-  following.run('follow who has access', stop => followStore(parts, onCommit, stop))
+  following.run('follow who has access', stop => followStore(deps, onCommit, stop))
   yield* states
 }

@@ -1,17 +1,21 @@
+import type { StoreTx, StoreView } from '../../../../manager/store/object-store.ts'
+import { resourceKind, type ResourceKind } from '../../../../manager/store/resource-kind.ts'
 import type { AccessState, ChangeAccessRequest } from '../../../api/generated/access.ts'
 import { servedDashboard } from '../../../api/swarm/http/ingress-settings.ts'
 import { ShoalError } from '../../../base/errors.ts'
-import { TOKEN, TRUST } from './kinds.ts'
-import type { StoreTx, StoreView } from '../../../../manager/store/object-store.ts'
-import { resourceKind, type ResourceKind } from '../../../../manager/store/resource-kind.ts'
 
 /** So long an expired token is listed, for whoever looks for the cause of a failed job. */
-const EXPIRED_KEPT_MS = 30 * 86_400_000
+const EXPIRED_RETENTION_MS = 30 * 86_400_000
+const TOKENS_MAX = 2_000
+const TRUSTS_MAX = 500
+
+export const TOKEN = resourceKind({ type: 'token', message: 'AccessToken', countMax: TOKENS_MAX, bytesMax: 8_192 })
+export const TRUST = resourceKind({ type: 'trust', message: 'Trust', countMax: TRUSTS_MAX, bytesMax: 16_384 })
 
 const SIGN_ON = resourceKind({ type: 'sign-on', message: 'SignOn', countMax: 1, bytesMax: 65_536 })
 export const ACCESS_KINDS = [TOKEN, TRUST, SIGN_ON] as const
 
-export function accessOf(view: StoreView): AccessState {
+export function readAccessState(view: StoreView): AccessState {
   const valuesOf = <T>(kind: ResourceKind<T>): readonly T[] => kind.list(view).map(({ value }) => value)
   const [signOn] = valuesOf(SIGN_ON)
   return {
@@ -32,18 +36,18 @@ export function changeAccess(
   for (const kind of ACCESS_KINDS) for (const id of removedIds) if (kind.get(tx, id) !== undefined) kind.remove(tx, id)
   if (token !== undefined) {
     // A person may have several invitations.
-    const isNamesake = (other: typeof token): boolean =>
+    const hasSameName = (other: typeof token): boolean =>
       other.name === token.name && other.id !== token.id && other.digest.length > 0 && token.digest.length > 0
     for (const { name, value } of TOKEN.list(tx)) {
-      const keptMs = value.digest.length === 0 || isNamesake(value) ? 0 : EXPIRED_KEPT_MS
+      const keptMs = value.digest.length === 0 || hasSameName(value) ? 0 : EXPIRED_RETENTION_MS
       if (value.expiresAtMs + keptMs <= nowMs) TOKEN.remove(tx, name)
-      else if (isNamesake(value)) throw taken('token', token.name)
+      else if (hasSameName(value)) throw nameConflict('token', token.name)
     }
     TOKEN.put(tx, token.id, token)
   }
   if (trust !== undefined) {
     if (TRUST.list(tx).some(({ value }) => value.name === trust.name && value.id !== trust.id))
-      throw taken('trust', trust.name)
+      throw nameConflict('trust', trust.name)
     TRUST.put(tx, trust.id, trust)
   }
   if (signOn === undefined) return
@@ -56,7 +60,7 @@ export function removeInvitations(tx: StoreTx): void {
   for (const { name, value } of TOKEN.list(tx)) if (value.digest.length === 0) TOKEN.remove(tx, name)
 }
 
-function taken(command: string, name: string): ShoalError {
+function nameConflict(command: string, name: string): ShoalError {
   const message = `the name ${name} is taken; choose another, or remove it first: shoal ${command} rm ${name}`
   return new ShoalError('already-exists', 'name-conflict', message)
 }

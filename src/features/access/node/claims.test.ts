@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
-import { checkPatterns, matchesAll } from './claims.ts'
+import { matchesAll, validateClaimPatterns } from './claims.ts'
 
 const each = (...all: Record<string, string>[]) => all
 const GITHUB = 'https://token.actions.githubusercontent.com'
@@ -13,9 +13,13 @@ test('a trust must name the owner at an issuer that anybody can use', () => {
     { ref: 'refs/heads/main' },
     { sub: '' },
   ))
-    assert.throws(() => checkPatterns(GITHUB, patterns), { code: 'bad-access-setting' }, JSON.stringify(patterns))
+    assert.throws(
+      () => validateClaimPatterns(GITHUB, patterns),
+      { code: 'bad-access-setting' },
+      JSON.stringify(patterns),
+    )
   for (const patterns of each({ repository: 'acme/*' }, { sub: 'repo:acme/shop:*' }, { repository_id: '7' }))
-    checkPatterns(GITHUB, patterns)
+    validateClaimPatterns(GITHUB, patterns)
 })
 
 test('all claims must match whole, as texts, in lists and in objects', () => {

@@ -1,4 +1,4 @@
-import { badSetting } from '../api/access-values.ts'
+import { badSetting } from '../api/validation.ts'
 
 export type Claims = Readonly<Record<string, unknown>>
 type Patterns = Readonly<Record<string, string>>
@@ -13,7 +13,7 @@ const SHARED_ISSUERS: Readonly<Record<string, readonly string[]>> = {
 }
 
 /** @throws ShoalError `bad-access-setting` for patterns that would admit strangers */
-export function checkPatterns(issuer: string, patterns: Patterns): void {
+export function validateClaimPatterns(issuer: string, patterns: Patterns): void {
   const entries = Object.entries(patterns)
   const empty = entries.find(([name, pattern]) => name === '' || pattern === '')
   if (empty !== undefined) throw badSetting(`the claim "${empty[0]}" needs a name and a value; is its variable set?`)
@@ -29,12 +29,12 @@ export function checkPatterns(issuer: string, patterns: Patterns): void {
 
 export function matchesAll(patterns: Patterns, claims: Claims): boolean {
   return Object.entries(patterns).every(([name, pattern]) =>
-    valuesOf(claims, name).some(each => matches(pattern, each)),
+    claimValues(claims, name).some(each => matches(pattern, each)),
   )
 }
 
 /** The values of a claim or of a list. A name with dots may lead into objects, as Keycloak's `realm_access.roles`. */
-export function valuesOf(claims: Claims, name: string): readonly string[] {
+export function claimValues(claims: Claims, name: string): readonly string[] {
   const member = (object: unknown, key: string): unknown =>
     typeof object === 'object' && object !== null && Object.hasOwn(object, key) ? (object as Claims)[key] : undefined
   const value = member(claims, name) ?? name.split('.').reduce(member, claims)

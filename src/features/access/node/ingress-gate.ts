@@ -1,17 +1,17 @@
 import { withRelayId } from '../../../../agent/task-access.ts'
 import { make } from '../../../api/codec/codec.ts'
-import { DASHBOARD_RELAY_RPC } from '../../../api/generated/methods.ts'
 import type { AccessState } from '../../../api/generated/access.ts'
 import type { DashboardVisit } from '../../../api/generated/dashboard-relay.ts'
+import { DASHBOARD_RELAY_RPC } from '../../../api/generated/methods.ts'
 import type { RelayPart } from '../../../api/generated/relay.ts'
 import { abortable } from '../../../base/async/abort.ts'
 import { createLatch } from '../../../base/async/latch.ts'
-import type { RpcClient } from '../../../base/rpc.ts'
 import { TaskGroup } from '../../../base/async/task-group.ts'
+import type { RpcClient } from '../../../base/rpc.ts'
+import { RelayStream } from '../../../daemon/task-access/relay-stream.ts'
 import { Gate } from '../../../dashboard/gate/gate.ts'
 import { TeamSessions } from '../../../dashboard/gate/team-sessions.ts'
-import { RelayStream } from '../../../daemon/task-access/relay-stream.ts'
-import { followAccess, gateParts, type TeamAccessParts } from './team-access.ts'
+import { commonGateDeps, watchAccessState, type TeamAccessDeps } from './team-access.ts'
 
 /** The gate behind the HTTP ingress: the same invitations, roles and guards as on a port of its own. */
 export class IngressGate implements AsyncDisposable {
@@ -20,27 +20,27 @@ export class IngressGate implements AsyncDisposable {
   readonly #hasState = createLatch()
   #host = ''
 
-  constructor(parts: Omit<TeamAccessParts, 'live'>) {
-    const sessions = new TeamSessions(parts.clock)
+  constructor(deps: Omit<TeamAccessDeps, 'live'>) {
+    const sessions = new TeamSessions(deps.clock)
     this.#gate = new Gate({
-      ...gateParts(sessions, parts),
+      ...commonGateDeps(sessions, deps),
       isBehindIngress: true,
       isOwnName: name => name === this.#host,
     })
-    this.#work = new TaskGroup(parts.logger)
+    this.#work = new TaskGroup(deps.logger)
     const use = (state: AccessState | undefined): void => {
       sessions.use(state)
       this.#hasState.open()
     }
-    this.#work.run('follow who has access', signal => followAccess({ use }, parts, signal))
+    this.#work.run('follow who has access', signal => watchAccessState({ use }, deps, signal))
   }
 
   answer(manager: RpcClient, { relayId, host }: DashboardVisit): void {
     this.#host = host
     this.#work.run('take a connection for the dashboard', async signal => {
       await abortable(this.#hasState.opened, signal)
-      const open = (parts: AsyncIterable<RelayPart>, life: AbortSignal): AsyncIterable<RelayPart> =>
-        manager.stream(DASHBOARD_RELAY_RPC.answer, withRelayId(relayId, withGreeting(parts)), { signal: life })
+      const open = (parts: AsyncIterable<RelayPart>, streamSignal: AbortSignal): AsyncIterable<RelayPart> =>
+        manager.stream(DASHBOARD_RELAY_RPC.answer, withRelayId(relayId, withGreeting(parts)), { signal: streamSignal })
       this.#gate.accept(new RelayStream({ open, lingers: true }))
     })
   }

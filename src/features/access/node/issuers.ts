@@ -9,7 +9,7 @@ import type { Claims } from './claims.ts'
 
 const TIMEOUT_MS = 10_000
 /** How long a discovery document is kept; and a failure, so that strangers cannot make the daemon ask without pause. */
-const KEPT_MS = { answer: 3_600_000, failure: 2_000 }
+const CACHE_TTL_MS = { answer: 3_600_000, failure: 2_000 }
 const CLOCK_TOLERANCE_S = 60
 
 interface Issuer {
@@ -22,10 +22,10 @@ interface FetchOptions {
 }
 
 /** The OIDC providers that admins have named: their discovery documents and keys. */
-export class Issuers {
+export class OidcIssuers {
   readonly #network: Network
   readonly #clock: Clock
-  readonly #known = new Map<string, { untilMs: number; readonly issuer: Promise<Issuer> }>()
+  readonly #cache = new Map<string, { untilMs: number; readonly issuer: Promise<Issuer> }>()
 
   constructor(settings: NetworkSettings, clock: Clock) {
     this.#network = new Network(settings)
@@ -63,13 +63,13 @@ export class Issuers {
   readonly fetch = async (address: string, { headers, body }: FetchOptions): Promise<Response> => {
     const url = new URL(address)
     if (url.protocol !== 'https:') throw failed(url.origin, 'is not served by HTTPS')
-    const way = { network: this.#network, signal: AbortSignal.timeout(TIMEOUT_MS) }
+    const transport = { network: this.#network, signal: AbortSignal.timeout(TIMEOUT_MS) }
     const content = {
       headers: Object.fromEntries(new Headers(headers)),
       ...(body instanceof URLSearchParams && { body: body.toString() }),
     }
-    const answer = await sendRequest(way, url, content).catch((error: unknown) => {
-      if (way.signal.aborted) throw failed(url.origin, `has not answered in ${TIMEOUT_MS / 1000} s`)
+    const answer = await sendRequest(transport, url, content).catch((error: unknown) => {
+      if (transport.signal.aborted) throw failed(url.origin, `has not answered in ${TIMEOUT_MS / 1000} s`)
       const { error: reason, serverMessage = '' } = connectionFailure(error, url.origin)
       throw new ShoalError('unavailable', 'issuer-failed', `${reason} ${serverMessage}`.trim(), { cause: error })
     })
@@ -79,12 +79,12 @@ export class Issuers {
 
   #find(url: string): Promise<Issuer> {
     const nowMs = this.#clock.monotonicMs()
-    for (const [key, { untilMs }] of this.#known) if (untilMs < nowMs) this.#known.delete(key)
-    const known = this.#known.get(url)
+    for (const [key, { untilMs }] of this.#cache) if (untilMs < nowMs) this.#cache.delete(key)
+    const known = this.#cache.get(url)
     if (known !== undefined) return known.issuer
-    const entry = { untilMs: nowMs + KEPT_MS.answer, issuer: this.#discover(url) }
-    entry.issuer.catch(() => (entry.untilMs = this.#clock.monotonicMs() + KEPT_MS.failure))
-    this.#known.set(url, entry)
+    const entry = { untilMs: nowMs + CACHE_TTL_MS.answer, issuer: this.#discover(url) }
+    entry.issuer.catch(() => (entry.untilMs = this.#clock.monotonicMs() + CACHE_TTL_MS.failure))
+    this.#cache.set(url, entry)
     return entry.issuer
   }
 
@@ -97,7 +97,7 @@ export class Issuers {
     const { issuer, jwks_uri: keysUrl = '' } = metadata ?? {}
     if (metadata === undefined || !URL.canParse(keysUrl)) throw failed(address, 'is no discovery document')
     if (issuer !== bare && issuer !== `${bare}/`) throw failed(address, `is that of the issuer ${issuer}; use that`)
-    const options = { [customFetch]: this.fetch, timeoutDuration: TIMEOUT_MS, cooldownDuration: KEPT_MS.failure }
+    const options = { [customFetch]: this.fetch, timeoutDuration: TIMEOUT_MS, cooldownDuration: CACHE_TTL_MS.failure }
     return { metadata, keys: createRemoteJWKSet(new URL(keysUrl), options) }
   }
 }

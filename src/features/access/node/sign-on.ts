@@ -4,15 +4,15 @@ import { ROLES, type Role } from '../../../api/dashboard/access.ts'
 import type { SignOn } from '../../../api/generated/access.ts'
 import { messageOf, ShoalError } from '../../../base/errors.ts'
 import { printableLine } from '../../../base/text/printable.ts'
-import { valuesOf, type Claims } from './claims.ts'
-import type { Issuers } from './issuers.ts'
+import { claimValues, type Claims } from './claims.ts'
+import type { OidcIssuers } from './issuers.ts'
 
 const NAME_MAX = 100
 const GROUPS_SHOWN = 20
 
 /** @returns the provider's page, and the secrets that the browser must bring back */
 export async function beginSignOn(
-  issuers: Issuers,
+  issuers: OidcIssuers,
   settings: SignOn,
   callback: string,
 ): Promise<{ readonly url: string; readonly secrets: string }> {
@@ -28,8 +28,8 @@ export async function beginSignOn(
  * @param returned the address to which the provider has sent the browser
  * @throws ShoalError `sign-on-failed` (unauthenticated)
  */
-export async function endSignOn(
-  issuers: Issuers,
+export async function completeSignOn(
+  issuers: OidcIssuers,
   settings: SignOn,
   { returned, secrets }: { readonly returned: URL; readonly secrets: string },
 ): Promise<{ readonly name: string; readonly role: Role }> {
@@ -40,31 +40,40 @@ export async function endSignOn(
   try {
     const checks = { expectedState, expectedNonce, pkceCodeVerifier }
     const tokens = await oidc.authorizationCodeGrant(configuration, returned, checks)
-    const own = tokens.claims() as oidc.IDToken
+    const idToken = tokens.claims() as oidc.IDToken
     // Many providers have groups and names only there.
-    const asks = valuesOf(own, settings.groupsClaim).length === 0 && configuration.serverMetadata().userinfo_endpoint
-    claims = { ...(asks ? await oidc.fetchUserInfo(configuration, tokens.access_token, own.sub) : {}), ...own }
+    const needsUserInfo =
+      claimValues(idToken, settings.groupsClaim).length === 0 && configuration.serverMetadata().userinfo_endpoint
+    claims = {
+      ...(needsUserInfo ? await oidc.fetchUserInfo(configuration, tokens.access_token, idToken.sub) : {}),
+      ...idToken,
+    }
   } catch (error) {
     throw failed(reasonOf(error))
   }
-  const [name = ''] = ['preferred_username', 'email', 'sub'].flatMap(each => valuesOf(claims, each))
+  const [name = ''] = ['preferred_username', 'email', 'sub'].flatMap(each => claimValues(claims, each))
   return { name: printableLine(name).slice(0, NAME_MAX), role: roleOf(settings, claims) }
 }
 
 /** The highest role of a person's groups. */
 function roleOf({ groupsClaim, roles }: SignOn, claims: Claims): Role {
-  if (groupsClaim === 'email' && !valuesOf(claims, 'email_verified').includes('true'))
+  if (groupsClaim === 'email' && !claimValues(claims, 'email_verified').includes('true'))
     throw failed('the provider has not verified your email address')
-  const groups = valuesOf(claims, groupsClaim)
-  const plain = (group: string): string => (groupsClaim === 'email' ? group.toLowerCase() : group)
-  const own = Object.entries(roles).flatMap(([group, given]) => (groups.map(plain).includes(plain(group)) ? given : []))
-  const role = ROLES.findLast(each => own.includes(each))
+  const groups = claimValues(claims, groupsClaim)
+  const normalize = (group: string): string => (groupsClaim === 'email' ? group.toLowerCase() : group)
+  const granted = Object.entries(roles).flatMap(([group, given]) =>
+    groups.map(normalize).includes(normalize(group)) ? given : [],
+  )
+  const role = ROLES.findLast(each => granted.includes(each))
   if (role !== undefined) return role
   if (groups.length === 0) throw failed(`the provider has sent no claim "${groupsClaim}"; it may need another scope`)
   throw failed(`none of your groups has a role: ${groups.slice(0, GROUPS_SHOWN).join(', ')}`)
 }
 
-async function configure(issuers: Issuers, { issuer, clientId, clientSecret }: SignOn): Promise<oidc.Configuration> {
+async function configure(
+  issuers: OidcIssuers,
+  { issuer, clientId, clientSecret }: SignOn,
+): Promise<oidc.Configuration> {
   const metadata = await issuers.describe(issuer)
   const takesPost = metadata.token_endpoint_auth_methods_supported?.includes('client_secret_post') === true
   const login =

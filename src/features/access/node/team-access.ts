@@ -1,25 +1,25 @@
 import { readFileSync } from 'node:fs'
 import { hostname } from 'node:os'
 import { ACCESS_RPC } from '../../../api/generated/methods.ts'
+import { TaskGroup } from '../../../base/async/task-group.ts'
 import type { Clock } from '../../../base/clock.ts'
 import { messageOf } from '../../../base/errors.ts'
 import type { Logger } from '../../../base/logger.ts'
 import { streamOf, type RpcClient } from '../../../base/rpc.ts'
-import { TaskGroup } from '../../../base/async/task-group.ts'
-import type { GateParts } from '../../../dashboard/gate/gate.ts'
-import { TeamSessions } from '../../../dashboard/gate/team-sessions.ts'
-import { findPageFolder } from '../../../dashboard/gate/page-files.ts'
-import { TeamGate, type KeyPair } from '../../../dashboard/gate/team-gate.ts'
-import type { RecordCall } from '../../../http/access/access-check.ts'
-import type { HttpServer } from '../../../http/server/http-server.ts'
 import type { DaemonConfig } from '../../../daemon/config/daemon-config.ts'
 import type { LiveConfig } from '../../../daemon/config/live-config.ts'
 import { badConfig } from '../../../daemon/config/settings/setting-types.ts'
+import type { GateParts } from '../../../dashboard/gate/gate.ts'
+import { findPageFolder } from '../../../dashboard/gate/page-files.ts'
+import { TeamGate, type KeyPair } from '../../../dashboard/gate/team-gate.ts'
+import { TeamSessions } from '../../../dashboard/gate/team-sessions.ts'
+import type { RecordCall } from '../../../http/access/access-check.ts'
+import type { HttpServer } from '../../../http/server/http-server.ts'
 
 /** Interval for checking whether this host has become a manager, and for reconnecting to its manager. */
 const RECONNECT_MS = 500
 
-export interface TeamAccessParts {
+export interface TeamAccessDeps {
   readonly live: Pick<LiveConfig, 'current' | 'onReload'>
   readonly server: Pick<HttpServer, 'serve'>
   /** This host's manager; undefined if it has none. */
@@ -37,11 +37,11 @@ export interface TeamAccess extends AsyncDisposable {
 /** Serves the dashboard to invited people. @throws ShoalError `bad-daemon-config`, `address-in-use` */
 export async function openTeamAccess(
   { host, port }: NonNullable<DaemonConfig['dashboard']>,
-  parts: TeamAccessParts,
+  deps: TeamAccessDeps,
 ): Promise<TeamAccess> {
-  const { live, clock, logger } = parts
+  const { live, clock, logger } = deps
   const sessions = new TeamSessions(clock)
-  const team = withKeyPair(live.current, pair => new TeamGate(pair, gateParts(sessions, parts)))
+  const team = withKeyPair(live.current, pair => new TeamGate(pair, commonGateDeps(sessions, deps)))
   const bound = await team.gate.listen(host, port)
   live.onReload(config => {
     try {
@@ -51,7 +51,7 @@ export async function openTeamAccess(
     }
   })
   const work = new TaskGroup(logger)
-  work.run('follow who has access', signal => followAccess(sessions, parts, signal))
+  work.run('follow who has access', signal => watchAccessState(sessions, deps, signal))
   return {
     origin: () => {
       const name = team.nameForLinks([host, hostname()]) ?? hostname()
@@ -65,9 +65,9 @@ export async function openTeamAccess(
 }
 
 /** What the gates of a daemon share: visitors call its API in their roles, and sign-ins go to its audit log. */
-export function gateParts(
+export function commonGateDeps(
   sessions: TeamSessions,
-  { server, record }: Pick<TeamAccessParts, 'server' | 'record'>,
+  { server, record }: Pick<TeamAccessDeps, 'server' | 'record'>,
 ): Omit<GateParts, 'isOwnName'> {
   return {
     sessions,
@@ -95,9 +95,9 @@ function withKeyPair<T>({ dashboardCertFile, dashboardKeyFile }: DaemonConfig, u
   }
 }
 
-export async function followAccess(
+export async function watchAccessState(
   sessions: Pick<TeamSessions, 'use'>,
-  { manager, clock, logger }: Pick<TeamAccessParts, 'manager' | 'clock' | 'logger'>,
+  { manager, clock, logger }: Pick<TeamAccessDeps, 'manager' | 'clock' | 'logger'>,
   signal: AbortSignal,
 ): Promise<void> {
   for (; ; await clock.sleep(RECONNECT_MS, signal)) {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { streamOf } from '../../../base/rpc.ts'
-import { isSigned } from './webhook.ts'
+import { hasValidSignature } from './webhook.ts'
 
 const delivery = (headers: Readonly<Record<string, string>>, ...body: readonly (string | Buffer)[]) => ({
   header: (name: string) => headers[name],
@@ -10,8 +10,8 @@ const delivery = (headers: Readonly<Record<string, string>>, ...body: readonly (
 
 test("the example of GitHub's manual is accepted in pieces, and no other body", async () => {
   const headers = { 'x-hub-signature-256': 'sha256=757107ea0eb2509fc211221cce984b8a37570b6d7586c22c46f4379c8b043e17' }
-  assert(await isSigned(delivery(headers, 'Hello, ', 'World!'), "It's a Secret to Everybody"))
-  assert(!(await isSigned(delivery(headers, 'Hello, World?'), "It's a Secret to Everybody")))
+  assert(await hasValidSignature(delivery(headers, 'Hello, ', 'World!'), "It's a Secret to Everybody"))
+  assert(!(await hasValidSignature(delivery(headers, 'Hello, World?'), "It's a Secret to Everybody")))
 })
 
 test('the example of Standard Webhooks is accepted, and no other id', async () => {
@@ -21,12 +21,12 @@ test('the example of Standard Webhooks is accepted, and no other id', async () =
     'webhook-signature': 'v1,g0hM9SsE+OTPJTGt/tmIKtSyZlE3uFJELVlNIOLJ1OE=',
   }
   const [secret, body] = ['whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw', '{"test": 2432232314}']
-  assert(await isSigned(delivery(headers, body), secret))
-  assert(!(await isSigned(delivery({ ...headers, 'webhook-id': 'other' }, body), secret)))
+  assert(await hasValidSignature(delivery(headers, body), secret))
+  assert(!(await hasValidSignature(delivery({ ...headers, 'webhook-id': 'other' }, body), secret)))
 })
 
 test('a stack without a secret takes no empty token, and a body has a limit', async () => {
-  assert(!(await isSigned(delivery({ 'x-gitlab-token': '' }), '')))
+  assert(!(await hasValidSignature(delivery({ 'x-gitlab-token': '' }), '')))
   const large = delivery({ 'x-gitea-signature': '00' }, Buffer.alloc(25 * 2 ** 20), 'x')
-  await assert.rejects(isSigned(large, 'secret'), { code: 'body-too-large' })
+  await assert.rejects(hasValidSignature(large, 'secret'), { code: 'body-too-large' })
 })

@@ -16,19 +16,19 @@ type Delivery = Pick<ApiRequest, 'header'> & { readonly body: AsyncIterable<Uint
  * delivery only causes a look at the branch.
  * @throws ShoalError `body-too-large`
  */
-export async function isSigned(delivery: Delivery, secret: string): Promise<boolean> {
+export async function hasValidSignature(delivery: Delivery, secret: string): Promise<boolean> {
   if (secret === '') return false
   const header = (name: string): string => delivery.header(name) ?? ''
   const standard = header('webhook-signature')
   if (standard !== '') {
     const hmac = createHmacSha256(Buffer.from(secret.slice(SECRET_PREFIX.length), 'base64'))
     const digest = await digestOf(delivery, hmac.update(`${header('webhook-id')}.${header('webhook-timestamp')}.`))
-    return standard.split(' ').some(each => isSame(each, `v1,${digest.toString('base64')}`))
+    return standard.split(' ').some(each => timingSafeEquals(each, `v1,${digest.toString('base64')}`))
   }
   const hex = HEX_HEADERS.map(header).find(value => value !== '')
-  if (hex === undefined) return isSame(header('x-gitlab-token'), secret)
+  if (hex === undefined) return timingSafeEquals(header('x-gitlab-token'), secret)
   const digest = await digestOf(delivery, createHmacSha256(Buffer.from(secret)))
-  return isSame(hex.replace(/^sha256=/, '').toLowerCase(), digest.toString('hex'))
+  return timingSafeEquals(hex.replace(/^sha256=/, '').toLowerCase(), digest.toString('hex'))
 }
 
 async function digestOf({ body }: Delivery, hmac: ReturnType<typeof createHmacSha256>): Promise<Buffer> {
@@ -42,6 +42,6 @@ async function digestOf({ body }: Delivery, hmac: ReturnType<typeof createHmacSh
 }
 
 /** The time that it takes says nothing about the secret. */
-function isSame(given: string, expected: string): boolean {
+function timingSafeEquals(given: string, expected: string): boolean {
   return sha256(given).equals(sha256(expected))
 }

@@ -2,31 +2,37 @@
 import { existsSync, realpathSync } from 'node:fs'
 import { dirname, join, relative } from 'node:path'
 import { Writable } from 'node:stream'
-import { OUTPUT_LENGTH_MAX, type CheckoutOrder } from '../model/follow-order.ts'
 import type { SyncResult } from '../../../api/generated/follow.ts'
 import { someNames } from '../../../api/swarm/trouble/new-trouble.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import { maskValues } from '../../../base/text/mask-values.ts'
-import { composeVariables, findComposeFiles, findDockerfile } from '../../../compose/load/find-files.ts'
-import type { StackModel } from '../../../compose/model.ts'
-import { isWithin } from '../../../compose/project/local-tree.ts'
 import { printError, type CliContext } from '../../../cli/cli-context.ts'
 import { command } from '../../../cli/command/command.ts'
+import { UP_FLAGS, type UpFlags, type UpOptions } from '../../../cli/commands/up/up-flags.ts'
+import { up } from '../../../cli/commands/up/up.ts'
 import { explainFileError } from '../../../cli/file-error.ts'
-import { readInputs, type CommitInputs } from './commit-inputs.ts'
-import { explainFailure, missingImage, UNSET, UNSET_IN_VALUE } from './explain-failure.ts'
-import { refuseOtherFiles, resultOf } from './judge-commit.ts'
 import { describeImage } from '../../../cli/registry/describe-image.ts'
 import { registryAuth } from '../../../cli/registry/pull-image.ts'
-import type { SopsFiles } from '../../../compose/sops/sops-files.ts'
-import { sopsFilesOf } from '../../../cli/stack/sops-files.ts'
 import { convertBuilds } from '../../../cli/stack/convert-builds.ts'
 import { readStdin } from '../../../cli/stack/load-for-command.ts'
+import { sopsFilesOf } from '../../../cli/stack/sops-files.ts'
 import { changedContext, openCluster } from '../../../cli/up/choose-cluster.ts'
 import { findSource, type Source } from '../../../cli/up/find-source.ts'
 import { connectionLost, isOutage } from '../../../cli/up/reconnect.ts'
-import { UP_FLAGS, type UpFlags, type UpOptions } from '../../../cli/commands/up/up-flags.ts'
-import { up } from '../../../cli/commands/up/up.ts'
+import { composeVariables, findComposeFiles, findDockerfile } from '../../../compose/load/find-files.ts'
+import type { StackModel } from '../../../compose/model.ts'
+import { isWithin } from '../../../compose/project/local-tree.ts'
+import type { SopsFiles } from '../../../compose/sops/sops-files.ts'
+import { OUTPUT_LENGTH_MAX, type DeployRequest } from '../model/deploy-request.ts'
+import { readInputs, type CommitInputs } from './commit-inputs.ts'
+import {
+  checkSameSourceFiles,
+  explainFailure,
+  missingImage,
+  resultOf,
+  UNSET_IN_ENV_FILE_WARNING,
+  UNSET_VARIABLE_WARNING,
+} from './sync-result.ts'
 
 const AUTH_VARIABLE = 'DOCKER_AUTH_CONFIG'
 /** In the place of the flags that the messages of `shoal up` name. */
@@ -35,7 +41,7 @@ const HINTS: Readonly<Record<string, string>> = {
 }
 
 /** What is known of a commit so far. It is part of the result also if the deployment fails. */
-interface Resolved {
+interface ResolvedInputs {
   readonly files: string[]
   readonly digests: string[]
 }
@@ -48,7 +54,7 @@ export const DEPLOY_CHECKOUT = command({
   words: [0, 0],
   flags: {},
   run: async given => {
-    const order = JSON.parse(Buffer.from(await readStdin(given)).toString()) as CheckoutOrder
+    const deployment = JSON.parse(Buffer.from(await readStdin(given)).toString()) as DeployRequest
     let output = ''
     const tail = new Writable({
       write: (chunk: Buffer, _encoding, done) => {
@@ -56,8 +62,8 @@ export const DEPLOY_CHECKOUT = command({
         done()
       },
     })
-    const environment = { ...variablesOf(order), [AUTH_VARIABLE]: order.registryAuth }
-    const sops = { ageKey: order.ageIdentity, values: new Set<string>() }
+    const environment = { ...variablesOf(deployment), [AUTH_VARIABLE]: deployment.registryAuth }
+    const sops = { ageKey: deployment.ageIdentity, values: new Set<string>() }
     const context = changedContext(given, {
       stdout: tail,
       stderr: tail,
@@ -65,8 +71,8 @@ export const DEPLOY_CHECKOUT = command({
       sops,
       setExitCode: () => undefined,
     })
-    const resolved: Resolved = { files: [], digests: [] }
-    const result = await deploy(context, order, resolved).catch((thrown: unknown) => {
+    const resolved: ResolvedInputs = { files: [], digests: [] }
+    const result = await deploy(context, deployment, resolved).catch((thrown: unknown) => {
       if (thrown instanceof Unchanged) return { isUnchanged: true }
       const error = isOutage(thrown) ? connectionLost(thrown) : thrown
       printError(context, explainFileError(error))
@@ -79,33 +85,37 @@ export const DEPLOY_CHECKOUT = command({
 })
 
 /** All that the files can read. */
-function variablesOf({ commit }: CheckoutOrder): Readonly<Record<string, string>> {
+function variablesOf({ commit }: DeployRequest): Readonly<Record<string, string>> {
   return { HOME: '/nonexistent', SHOAL_COMMIT: commit.id }
 }
 
-async function deploy(context: CliContext, order: CheckoutOrder, resolved: Resolved): Promise<Partial<SyncResult>> {
-  const { commit, missingImage: image } = order
+async function deploy(
+  context: CliContext,
+  deployment: DeployRequest,
+  resolved: ResolvedInputs,
+): Promise<Partial<SyncResult>> {
+  const { commit, missingImage: image } = deployment
   // Spares the stack a deployment and a rollback for each attempt.
   if (image !== '' && (await describeImage(context, image, await registryAuth(context, image))) === undefined) {
     printError(context, `The registry of ${image} does not answer with it yet`)
     return missingImage(image)
   }
   using cluster = await openCluster(context)
-  const [flags, sops] = [flagsOf(order), sopsFilesOf(context)]
-  const source = await sops.run(() => sourceOf(order, sops))
-  resolved.files.push(...namesOf(source))
+  const [flags, sops] = [flagsOf(deployment), sopsFilesOf(context)]
+  const source = await sops.run(() => sourceOf(deployment, sops))
+  resolved.files.push(...relativePaths(source))
   const compare = (digest: string): void => {
     resolved.digests.push(digest)
-    if (order.digests.includes(digest)) throw new Unchanged()
+    if (deployment.digests.includes(digest)) throw new Unchanged()
   }
   const outcome = await up({ ...cluster, title: 'this cluster' }, source, flags, {
     commit: { ID: commit.id, Subject: commit.subject },
-    variables: variablesOf(order),
+    variables: variablesOf(deployment),
     check: async project => {
-      refuseUnset(project.model)
-      refuseCredentials(order.stack, project.model)
-      const inputs = await readInputs(project, order.tree, order.ageIdentity, context.signal)
-      refuseIncomplete(order, inputs)
+      rejectUnsetVariables(project.model)
+      rejectRegistryAuthInBuilds(deployment.stack, project.model)
+      const inputs = await readInputs(project, deployment.tree, deployment.ageIdentity, context.signal)
+      rejectIncompleteCheckout(deployment, inputs)
       compare(inputs.digest)
       return request => compare(inputs.digestAfterBuild(request))
     },
@@ -114,11 +124,11 @@ async function deploy(context: CliContext, order: CheckoutOrder, resolved: Resol
 }
 
 /** From the followed folder. */
-function namesOf({ files }: Source): readonly string[] {
+function relativePaths({ files }: Source): readonly string[] {
   return files.map(file => relative(process.cwd(), file))
 }
 
-function flagsOf({ stack, source, registryAuth: auth }: CheckoutOrder): UpOptions {
+function flagsOf({ stack, source, registryAuth: auth }: DeployRequest): UpOptions {
   const initial = Object.fromEntries(Object.entries(UP_FLAGS).map(([name, flag]) => [name, flag.initial])) as UpFlags
   return {
     ...initial,
@@ -137,13 +147,13 @@ function flagsOf({ stack, source, registryAuth: auth }: CheckoutOrder): UpOption
 }
 
 /** Enters the followed folder. A file in a folder above it is another stack's. */
-function sourceOf(order: CheckoutOrder, sops: SopsFiles): Source {
-  const { tree, source } = order
+function sourceOf(deployment: DeployRequest, sops: SopsFiles): Source {
+  const { tree, source } = deployment
   const folder = join(tree, source.folder)
   const nothing = (what: string): Error => new ShoalError('not-found', 'nothing-to-deploy', `the commit has ${what}`)
   if (!existsSync(folder) || !isWithin(tree, realpathSync(folder))) throw nothing(`no folder ${source.folder}`)
   process.chdir(folder)
-  const [here, variables] = [process.cwd(), variablesOf(order)]
+  const [here, variables] = [process.cwd(), variablesOf(deployment)]
   const settings = composeVariables(here, variables, source.envFiles, sops)
   if (source.files.length > 0 || settings['COMPOSE_FILE']) return findSource(here, variables, { ...source, sops })
   const hasCompose = findComposeFiles(here).files.some(file => dirname(file) === here)
@@ -151,12 +161,12 @@ function sourceOf(order: CheckoutOrder, sops: SopsFiles): Source {
   if (!hasCompose && dockerfile === undefined)
     throw nothing(`no compose.yaml and no Dockerfile in ${relative(tree, here) || 'its top folder'}`)
   const found = findSource(here, variables, { ...source, sops, files: hasCompose ? [] : [dockerfile ?? ''] })
-  refuseOtherFiles(order, namesOf(found), found.isDockerfile)
+  checkSameSourceFiles(deployment, relativePaths(found), found.isDockerfile)
   return found
 }
 
 /** Submodules and files of Git LFS are not fetched. Those that only other stacks use do not matter. */
-function refuseIncomplete({ tree, unfetched }: CheckoutOrder, inputs: CommitInputs): void {
+function rejectIncompleteCheckout({ tree, unfetched }: DeployRequest, inputs: CommitInputs): void {
   const needed = unfetched.filter(path => isWithin(process.cwd(), join(tree, path)) || inputs.uses(join(tree, path)))
   if (needed.length === 0) return
   const message =
@@ -166,16 +176,16 @@ function refuseIncomplete({ tree, unfetched }: CheckoutOrder, inputs: CommitInpu
 }
 
 /** Nobody reads the warning, and a `.env` that git ignores would blank every password. */
-function refuseUnset({ warnings }: StackModel): void {
-  const unset = warnings.filter(warning => warning.includes(UNSET))
-  const remedy = unset.some(warning => warning.includes(UNSET_IN_VALUE))
+function rejectUnsetVariables({ warnings }: StackModel): void {
+  const unset = warnings.filter(warning => warning.includes(UNSET_VARIABLE_WARNING))
+  const remedy = unset.some(warning => warning.includes(UNSET_IN_ENV_FILE_WARNING))
     ? `A followed stack refuses that. Put a value that contains a "$", such as a password hash, in single quotes`
     : 'A followed stack refuses that: commit the .env, encrypted, or write ${NAME:-} for an empty value'
   if (unset.length > 0) throw new ShoalError('invalid-argument', 'bad-stack-file', [...unset, remedy].join('\n'))
 }
 
 /** Builds take arguments and secrets from the command's own variables. */
-function refuseCredentials(stack: string, model: StackModel): void {
+function rejectRegistryAuthInBuilds(stack: string, model: StackModel): void {
   const asked = convertBuilds({ stack, model, isShoal: true }).flatMap(({ flags }) => [
     flags['build-arg'],
     flags.secret,

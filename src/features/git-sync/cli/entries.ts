@@ -1,5 +1,5 @@
 import type { Entry } from '../../../cli/command/command.ts'
-import { CHECKOUT_COMMAND } from '../model/follow-order.ts'
+import { CHECKOUT_COMMAND } from '../model/deploy-request.ts'
 
 export const GIT_SYNC_ENTRIES: readonly Entry[] = [
   {

@@ -1,12 +1,12 @@
-import { isUnknownRoute } from '../../../client/api-client.ts'
-import { FOLLOWS_PATH, type FollowJson } from '../model/json.ts'
 import { versionNeeded } from '../../../api/swarm/capability.ts'
 import { hasCode, ShoalError } from '../../../base/errors.ts'
 import { printError, type CliContext } from '../../../cli/cli-context.ts'
 import { keepsStacks } from '../../../cli/stack/deploy/stack-services.ts'
+import { isUnknownRoute } from '../../../client/api-client.ts'
+import { FOLLOWS_PATH, type FollowJson } from '../model/json.ts'
 
 /** Calls a route of followed stacks. @throws ShoalError `managers-outdated` where there is none */
-export async function askFollows<T>(context: CliContext, method: string, path: string, body?: unknown): Promise<T> {
+export async function callFollowApi<T>(context: CliContext, method: string, path: string, body?: unknown): Promise<T> {
   try {
     return await context.api().json<T>(method, path, { body, signal: context.signal })
   } catch (error) {
@@ -17,11 +17,11 @@ export async function askFollows<T>(context: CliContext, method: string, path: s
 }
 
 export async function listFollows(context: CliContext): Promise<readonly FollowJson[]> {
-  return askFollows(context, 'GET', FOLLOWS_PATH)
+  return callFollowApi(context, 'GET', FOLLOWS_PATH)
 }
 
 /** For a manual deployment or removal. The stack keeps following: its keys may be the only ones to its secrets. */
-export async function warnOfFollow(context: CliContext, stack: string): Promise<void> {
+export async function warnIfFollowed(context: CliContext, stack: string): Promise<void> {
   try {
     const follow = (await keepsStacks(context)) && (await listFollows(context)).find(({ Stack }) => Stack === stack)
     if (!follow) return

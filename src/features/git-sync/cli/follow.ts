@@ -1,19 +1,19 @@
-import type { FollowJson, FollowRequest, FollowResponse } from '../model/json.ts'
-import { readGitSource } from '../model/git-source.ts'
-import { decodeText } from '../../../base/text/decode-text.ts'
-import { ShoalError } from '../../../base/errors.ts'
 import { poll } from '../../../base/async/poll.ts'
+import { ShoalError } from '../../../base/errors.ts'
+import { decodeText } from '../../../base/text/decode-text.ts'
 import { askHidden, confirm } from '../../../cli/ask.ts'
 import { print, printError, type CliContext } from '../../../cli/cli-context.ts'
 import { command } from '../../../cli/command/command.ts'
 import { duration, text, texts, toggle, type FlagValues } from '../../../cli/command/flag.ts'
 import { badUsage } from '../../../cli/command/parse.ts'
 import { readNamedFile } from '../../../cli/files.ts'
-import { askFollows } from './follow-api.ts'
 import { fact, facts } from '../../../cli/output/facts.ts'
 import { CredentialStore, serverAddress } from '../../../cli/registry/credential-store.ts'
 import { pathOf } from '../../../cli/stack/deploy/stack-services.ts'
 import { readStdin } from '../../../cli/stack/load-for-command.ts'
+import { parseGitSource } from '../model/git-source.ts'
+import type { FollowJson, FollowRequest, FollowResponse } from '../model/json.ts'
+import { callFollowApi } from './follow-api.ts'
 
 const FIRST_CHECK = { intervalMs: 200, timeoutMs: 10_000 }
 
@@ -44,9 +44,9 @@ export const STACK_FOLLOW = command({
   run: async (context, { words: [stack = '', repository = ''], flags }) => {
     if (![undefined, 'text', 'json'].includes(flags.format)) throw badUsage('--format is text or json')
     // An address with a password is not even sent.
-    readGitSource(repository)
+    parseGitSource(repository)
     const request = { Repository: repository, ...optionsOf(flags), ...(await credentialsOf(context, flags)) }
-    const answer = await askFollows<FollowResponse>(context, 'PUT', pathOf(stack, 'follow'), request)
+    const answer = await callFollowApi<FollowResponse>(context, 'PUT', pathOf(stack, 'follow'), request)
     print(context, flags.format === 'json' ? JSON.stringify(answer) : instructionsOf(answer))
     if (flags.format !== 'json') await warnIfUnreachable(context, answer)
   },
@@ -55,7 +55,7 @@ export const STACK_FOLLOW = command({
 /** Waits for the leader's first poll. Its failure is only a warning: the key or the branch may be added later. */
 async function warnIfUnreachable(context: CliContext, { Stack, Checks }: FollowResponse): Promise<void> {
   const checked = async (): Promise<FollowJson | undefined> => {
-    const follow = await askFollows<FollowJson>(context, 'GET', pathOf(Stack, 'follow'))
+    const follow = await callFollowApi<FollowJson>(context, 'GET', pathOf(Stack, 'follow'))
     return follow.State !== 'pending' || follow.Checks > Checks ? follow : undefined
   }
   const follow = await poll(checked, { ...FIRST_CHECK, clock: context.clock, signal: context.signal })
@@ -67,7 +67,7 @@ export const STACK_UNFOLLOW = command({
   words: [1, 1],
   flags: { force: toggle('Do not ask', { short: 'f' }) },
   run: async (context, { words: [stack = ''], flags }) => {
-    const { Repository, AgeRecipient } = await askFollows<FollowJson>(context, 'GET', pathOf(stack, 'follow'))
+    const { Repository, AgeRecipient } = await callFollowApi<FollowJson>(context, 'GET', pathOf(stack, 'follow'))
     const loss = `The keys of ${stack} are deleted for good. Files encrypted only for ${AgeRecipient} are lost.`
     printError(context, loss)
     if (!flags.force && !(await confirm(context, 'Go on?')))
@@ -76,7 +76,7 @@ export const STACK_UNFOLLOW = command({
         'not-confirmed',
         'nothing was changed; if this is intended, add --force',
       )
-    await askFollows(context, 'DELETE', pathOf(stack, 'follow'))
+    await callFollowApi(context, 'DELETE', pathOf(stack, 'follow'))
     print(context, `The stack ${stack} no longer follows ${Repository}. Its services stay as they are`)
   },
 })

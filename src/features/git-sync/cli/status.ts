@@ -1,19 +1,22 @@
-import { shortId, type FollowJson } from '../model/json.ts'
-import { print } from '../../../cli/cli-context.ts'
+import type { StackCommit } from '../../../api/engine/stack-json.ts'
+import { goDuration, humanDuration } from '../../../base/duration.ts'
+import { print, type CliContext } from '../../../cli/cli-context.ts'
 import { command } from '../../../cli/command/command.ts'
 import { text } from '../../../cli/command/flag.ts'
-import { askFollows, listFollows } from './follow-api.ts'
-import { checkedText, followText } from './show-follow.ts'
+import { fact, facts } from '../../../cli/output/facts.ts'
 import { FORMAT_HELP, renderList } from '../../../cli/output/list.ts'
 import { pathOf } from '../../../cli/stack/deploy/stack-services.ts'
+import { shortId, type FollowJson } from '../model/json.ts'
+import { callFollowApi, listFollows } from './follow-api.ts'
 
 export const STACK_STATUS = command({
   usage: '[OPTIONS] [STACK]',
   words: [0, 1],
   flags: { format: text(FORMAT_HELP) },
   run: async (context, { words: [stack], flags }) => {
-    const one = stack === undefined ? undefined : await askFollows<FollowJson>(context, 'GET', pathOf(stack, 'follow'))
-    if (one !== undefined && flags.format === undefined) return print(context, followText(context, one))
+    const one =
+      stack === undefined ? undefined : await callFollowApi<FollowJson>(context, 'GET', pathOf(stack, 'follow'))
+    if (one !== undefined && flags.format === undefined) return print(context, formatStatus(context, one))
     const rows = (one === undefined ? await listFollows(context) : [one]).map(follow => ({
       Stack: follow.Stack,
       Repository: follow.Repository,
@@ -21,7 +24,7 @@ export const STACK_STATUS = command({
       Commit: follow.Deployed === undefined ? '' : shortId(follow.Deployed),
       CommitID: follow.Deployed?.ID ?? '',
       HeadID: follow.Head?.ID ?? '',
-      Checked: checkedText(context, follow),
+      Checked: formatLastPoll(context, follow),
       Reason: follow.Reason,
       DeployKey: follow.DeployKey,
       AgeRecipient: follow.AgeRecipient,
@@ -37,3 +40,50 @@ export const STACK_STATUS = command({
     print(context, renderList({ columns, rows }, flags))
   },
 })
+
+export function formatCommit(commit: StackCommit | undefined): string {
+  return commit === undefined ? '' : `${shortId(commit)} ${commit.Subject}`.trim()
+}
+
+function formatLastPoll({ clock }: CliContext, { CheckedAt }: FollowJson): string {
+  return CheckedAt === undefined ? '' : `${humanDuration(clock.nowMs() - Date.parse(CheckedAt))} ago`
+}
+
+/** All that is known of a followed stack, a fact on each line. */
+function formatStatus(context: CliContext, follow: FollowJson): string {
+  const { Head, Deployed, RetryAt, Output = '' } = follow
+  return [
+    ...fact('Stack', follow.Stack),
+    ...fact('Repository', follow.Repository),
+    ...fact('State', follow.State),
+    ...fact('Reason', follow.Reason),
+    ...fact('Remedy', follow.Remedy),
+    ...fact('Deployed', formatCommit(Deployed)),
+    ...fact('Last commit', Head?.ID === Deployed?.ID ? '' : formatCommit(Head)),
+    ...facts('Drift', follow.Drift),
+    ...fact('Next attempt', RetryAt),
+    ...fact('Checked', formatLastPoll(context, follow)),
+    ...fact('Options', optionsOf(follow).join(' ')),
+    ...fact('Deploy key', follow.DeployKey),
+    ...facts('Host keys', follow.HostKeys),
+    ...fact('Age recipient', follow.AgeRecipient),
+    ...facts('Output of the last attempt', Output === '' ? [] : Output.split('\n')),
+  ].join('\n')
+}
+
+/** As flags of `shoal stack follow`, which takes all of them anew each time. */
+function optionsOf(follow: FollowJson): readonly string[] {
+  const lists = { file: follow.Files, 'env-file': follow.EnvFiles, profile: follow.Profiles, host: follow.Hosts }
+  const switches = {
+    prune: follow.Prune,
+    yes: follow.Yes,
+    trusted: follow.Trusted,
+    'plan-only': follow.PlanOnly,
+    'allow-incomplete': follow.AllowIncomplete,
+  }
+  return [
+    `--interval ${goDuration(follow.IntervalSeconds * 1e9)}`,
+    ...Object.entries(lists).flatMap(([name, values]) => values.map(value => `--${name} ${value}`)),
+    ...Object.entries(switches).flatMap(([name, isOn]) => (isOn ? `--${name}` : [])),
+  ]
+}

@@ -1,16 +1,16 @@
-import type { FollowJson, FollowState, SyncRequest, SyncResponse } from '../model/json.ts'
-import { ShoalError } from '../../../base/errors.ts'
 import { poll } from '../../../base/async/poll.ts'
+import { ShoalError } from '../../../base/errors.ts'
 import { print, printError, type CliContext } from '../../../cli/cli-context.ts'
 import { command } from '../../../cli/command/command.ts'
 import { text, toggle } from '../../../cli/command/flag.ts'
-import { askFollows } from './follow-api.ts'
-import { commitText } from './show-follow.ts'
 import { pathOf } from '../../../cli/stack/deploy/stack-services.ts'
 import { reconnecting } from '../../../cli/up/reconnect.ts'
+import type { FollowJson, FollowState, SyncRequest, SyncResponse } from '../model/json.ts'
+import { callFollowApi } from './follow-api.ts'
+import { formatCommit } from './status.ts'
 
 const POLL_MS = 300
-const GOOD: readonly FollowState[] = ['synced', 'drifted']
+const DEPLOYED_STATES: readonly FollowState[] = ['synced', 'drifted']
 
 export const STACK_SYNC = command({
   usage: '[OPTIONS] STACK',
@@ -24,20 +24,20 @@ export const STACK_SYNC = command({
   run: async (context, { words: [stack = ''], flags }) => {
     if (flags.commit?.trim() === '') throw failure('--commit is empty. Check that its variable is set')
     const request: SyncRequest = { Commit: flags.commit ?? '', Prune: flags.prune, Yes: flags.yes }
-    const { Number: number } = await askFollows<SyncResponse>(context, 'POST', pathOf(stack, 'sync'), request)
+    const { Number: number } = await callFollowApi<SyncResponse>(context, 'POST', pathOf(stack, 'sync'), request)
     if (!flags.wait && flags.commit === undefined)
       return print(context, `The leader syncs ${stack} now. To see the result: shoal stack status ${stack}`)
-    const follow = await untilAnswered(context, stack, number)
+    const follow = await waitForSync(context, stack, number)
     const { State, Reason, Remedy, Refusal, Output = '', Deployed } = follow
     if (State === 'unreachable') throw failure(`${Reason}\n${Remedy}`)
     if (follow.Answered === number && Refusal !== '') throw failure(`The stack ${stack} was not synced. ${Refusal}`)
     print(context, Output)
-    if (!GOOD.includes(State)) throw failure(`${Reason}\n${Remedy}`)
+    if (!DEPLOYED_STATES.includes(State)) throw failure(`${Reason}\n${Remedy}`)
     // A later sync has taken the place of this one.
     if (follow.Answered > number && Deployed?.ID.startsWith(flags.commit?.trim().toLowerCase() ?? '') !== true)
-      throw failure(`The stack ${stack} is at ${commitText(Deployed)}, and not at ${flags.commit}`)
+      throw failure(`The stack ${stack} is at ${formatCommit(Deployed)}, and not at ${flags.commit}`)
     if (Reason !== '') printError(context, `${Reason} ${Remedy}`.trim())
-    print(context, `${stack} is at ${commitText(Deployed)}`)
+    print(context, `${stack} is at ${formatCommit(Deployed)}`)
   },
 })
 
@@ -46,19 +46,19 @@ function failure(message: string): Error {
 }
 
 /** A commit that was pushed meanwhile is waited for too, since it replaces the result. */
-async function untilAnswered(context: CliContext, stack: string, number: number): Promise<FollowJson> {
-  let told = ''
-  const look = async (): Promise<FollowJson | undefined> => {
+async function waitForSync(context: CliContext, stack: string, number: number): Promise<FollowJson> {
+  let printedCommit = ''
+  const check = async (): Promise<FollowJson | undefined> => {
     const follow = await reconnecting(context, async () =>
-      askFollows<FollowJson>(context, 'GET', pathOf(stack, 'follow')),
+      callFollowApi<FollowJson>(context, 'GET', pathOf(stack, 'follow')),
     )
     const { State, Head, Deployed } = follow
     if (follow.Answered >= number && State !== 'syncing' && State !== 'pending') return follow
-    if (State === 'syncing' && Head !== undefined && Head.ID !== Deployed?.ID && Head.ID !== told) {
-      told = Head.ID
-      printError(context, `Waiting for ${commitText(Head)}`)
+    if (State === 'syncing' && Head !== undefined && Head.ID !== Deployed?.ID && Head.ID !== printedCommit) {
+      printedCommit = Head.ID
+      printError(context, `Waiting for ${formatCommit(Head)}`)
     }
     return undefined
   }
-  return (await poll(look, { clock: context.clock, intervalMs: POLL_MS, signal: context.signal })) as FollowJson
+  return (await poll(check, { clock: context.clock, intervalMs: POLL_MS, signal: context.signal })) as FollowJson
 }

@@ -1,13 +1,13 @@
-import type { FollowedStack } from '../../../api/generated/follow.ts'
-import { AFTER_FAILURE, stackOf } from '../../../api/swarm/stack.ts'
 import { fingerprintsOf } from '../../../../manager/stack/fingerprints.ts'
 import { currentContent } from '../../../../manager/stack/revisions.ts'
-import { FOLLOWED } from './records.ts'
 import type { StoreChange, StoreView } from '../../../../manager/store/object-store.ts'
 import type { Decision, Reconciler } from '../../../../manager/store/reconciler.ts'
+import type { FollowedStack } from '../../../api/generated/follow.ts'
+import { AFTER_FAILURE, stackOf } from '../../../api/swarm/stack.ts'
+import { FOLLOWED } from './records.ts'
 
 /** Notes what others change of followed stacks. It repairs nothing. Key: a stack's name. */
-export class DriftNoter implements Reconciler {
+export class DriftDetector implements Reconciler {
   readonly name = 'drift-noter'
 
   decide(view: StoreView, key: string, nowMs: number): Decision {

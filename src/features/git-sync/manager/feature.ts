@@ -1,77 +1,77 @@
+import type { FeatureWork, ManagerFeature, ManagerParts } from '../../../../manager/feature/feature.ts'
+import { MANAGER_READ, MANAGER_WRITE, OWN_HOST, rpc, unaryRpc, type Rpc } from '../../../../manager/feature/rpc.ts'
+import { MINUTE_MS, type Finding, type Scene } from '../../../../manager/troubles/finding.ts'
 import { FOLLOWS_RPC } from '../../../api/generated/methods.ts'
 import { servedDashboard } from '../../../api/swarm/http/ingress-settings.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import { cancellationOf } from '../../../base/rpc.ts'
-import type { FeatureWork, ManagerFeature, ManagerParts } from '../../../../manager/feature/feature.ts'
-import { MANAGER_READ, MANAGER_WRITE, OWN_HOST, rpc, unaryRpc, type Rpc } from '../../../../manager/feature/rpc.ts'
-import { followFindings } from './problems.ts'
-import { FOLLOWED } from './records.ts'
-import { DriftNoter } from './drift.ts'
-import { FollowBoard, watchJobs } from './follow-board.ts'
-import { followedStack, orderSync, putFollow } from './put-follow.ts'
+import { driftStatus, failureStatus, outageStatus, type StatusSummary } from '../model/status.ts'
+import { DriftDetector } from './drift.ts'
+import { FOLLOWED, getFollowedStack, putFollow, requestSync } from './records.ts'
 import { reportHead, reportSync } from './sync-runs.ts'
+import { SyncState, watchJobs } from './sync-state.ts'
 
-interface FollowWork extends FeatureWork {
-  readonly board: FollowBoard
+interface GitSyncWork extends FeatureWork {
+  readonly state: SyncState
 }
 
 /** Stacks that follow a git repository. The leader's daemon fetches and deploys them: src/features/git-sync/node. */
-export const FOLLOW: ManagerFeature<FollowWork> = {
+export const GIT_SYNC: ManagerFeature<GitSyncWork> = {
   name: 'git-sync',
-  findProblems: followFindings,
+  findProblems: findSyncProblems,
   deployers: view =>
     FOLLOWED.list(view).map(({ name, value }) => ({
       who: 'a followed repository',
       stacks: value.source?.isTrusted ? [] : [name],
     })),
   kinds: [FOLLOWED],
-  lead: parts => {
-    const board = new FollowBoard(parts)
-    return { board, services: [board], reconcilers: [new DriftNoter()] }
+  lead: deps => {
+    const state = new SyncState(deps)
+    return { state, services: [state], reconcilers: [new DriftDetector()] }
   },
-  rpcs: (parts, work) => [...forUsers(parts, work), ...forOwnDaemon(parts, work)],
+  rpcs: (deps, work) => [...userRpcs(deps, work), ...localDaemonRpcs(deps, work)],
 }
 
-function forUsers({ store }: ManagerParts, work: () => FollowWork): readonly Rpc[] {
+function userRpcs({ store }: ManagerParts, work: () => GitSyncWork): readonly Rpc[] {
   return [
     unaryRpc(FOLLOWS_RPC.put, MANAGER_WRITE, async (request, context) => {
       await store.update(tx => putFollow(tx, request), cancellationOf(context))
-      const followed = followedStack(store.view(), request.name)
+      const followed = getFollowedStack(store.view(), request.name)
       return {
-        status: work().board.statusOf(request.name, followed),
+        status: work().state.statusOf(request.name, followed),
         webhookSecret: followed.keys?.webhookSecret ?? '',
         dashboardHost: servedDashboard(store.view().cluster())?.host ?? '',
       }
     }),
     unaryRpc(FOLLOWS_RPC.remove, MANAGER_WRITE, async ({ name }, context) => {
       await store.update(tx => {
-        followedStack(tx, name)
+        getFollowedStack(tx, name)
         FOLLOWED.remove(tx, name)
       }, cancellationOf(context))
-      work().board.forget(name)
+      work().state.forget(name)
       return {}
     }),
     unaryRpc(FOLLOWS_RPC.list, MANAGER_READ, ({ name }) => {
-      const all = name === '' ? FOLLOWED.list(store.view()) : [{ name, value: followedStack(store.view(), name) }]
-      return { stacks: all.map(each => work().board.statusOf(each.name, each.value)) }
+      const all = name === '' ? FOLLOWED.list(store.view()) : [{ name, value: getFollowedStack(store.view(), name) }]
+      return { stacks: all.map(each => work().state.statusOf(each.name, each.value)) }
     }),
     unaryRpc(FOLLOWS_RPC.order, MANAGER_WRITE, (request, context) =>
-      store.update(tx => orderSync(tx, request), cancellationOf(context)),
+      store.update(tx => requestSync(tx, request), cancellationOf(context)),
     ),
     unaryRpc(FOLLOWS_RPC.nudge, MANAGER_WRITE, ({ name }) => {
-      followedStack(store.view(), name)
-      work().board.nudge(name)
+      getFollowedStack(store.view(), name)
+      work().state.recordWebhook(name)
       return {}
     }),
   ]
 }
 
 /** Reports are not forwarded, so the daemon of a former leader cannot make any. */
-function forOwnDaemon(parts: ManagerParts, work: () => FollowWork): readonly Rpc[] {
-  const { store, clock } = parts
-  const boardNow = (): FollowBoard | undefined => {
+function localDaemonRpcs(deps: ManagerParts, work: () => GitSyncWork): readonly Rpc[] {
+  const { store, clock } = deps
+  const currentState = (): SyncState | undefined => {
     try {
-      return work().board
+      return work().state
     } catch (error) {
       if (error instanceof ShoalError) return undefined
       throw error
@@ -82,11 +82,11 @@ function forOwnDaemon(parts: ManagerParts, work: () => FollowWork): readonly Rpc
     unaryRpc(FOLLOWS_RPC.readWebhookSecret, OWN_HOST, ({ name }) => ({
       secret: FOLLOWED.get(store.view(), name)?.value.keys?.webhookSecret ?? '',
     })),
-    rpc(FOLLOWS_RPC.watch, OWN_HOST, (_requests, { signal }) => watchJobs(parts, boardNow, signal)),
+    rpc(FOLLOWS_RPC.watch, OWN_HOST, (_requests, { signal }) => watchJobs(deps, currentState, signal)),
     unaryRpc(FOLLOWS_RPC.reportHead, OWN_HOST, async (request, context) => {
-      const [{ board }, nowMs] = [work(), clock.nowMs()]
+      const [{ state }, nowMs] = [work(), clock.nowMs()]
       const answer = await store.update(tx => reportHead(tx, request, nowMs), cancellationOf(context))
-      if (!request.begins) board.noteCheck(request.name)
+      if (!request.begins) state.recordPoll(request.name)
       return answer
     }),
     unaryRpc(FOLLOWS_RPC.reportSync, OWN_HOST, async (request, context) => {
@@ -95,4 +95,39 @@ function forOwnDaemon(parts: ManagerParts, work: () => FollowWork): readonly Rpc
       return {}
     }),
   ]
+}
+
+/** Followed stacks that are not as their branches have them. A user's rollback is no trouble. */
+function findSyncProblems({ view }: Scene): readonly Finding[] {
+  return FOLLOWED.list(view).flatMap(({ name, value: followed }) => {
+    const { run, result, resultCommit, resultSinceMs, sourceErrorSinceMs, driftSinceMs } = followed
+    const found = (summary: StatusSummary | undefined, rest: Pick<Finding, 'kind' | 'title'> & Partial<Finding>) => {
+      const common = { key: name, subject: { type: 'stack', id: name, name }, holdMs: 0 }
+      return summary === undefined ? [] : [{ ...common, cause: summary.reason, remedy: summary.remedy, ...rest }]
+    }
+    return [
+      ...found(outageStatus(name, followed), {
+        kind: 'repository-unreachable',
+        title: followed.isRefError
+          ? `The stack ${name} cannot follow its branch or tag`
+          : `The repository of stack ${name} cannot be read`,
+        sinceMs: sourceErrorSinceMs,
+        tellAfterMs: 5 * MINUTE_MS,
+      }),
+      ...found(run?.heldBy ? undefined : failureStatus(name, followed), {
+        kind: 'sync-failed',
+        // Each version of the stack that fails is reported once, however many commits have it.
+        key: `${name}@${(result?.digests.at(-1) ?? resultCommit?.id)?.slice(0, 7)}`,
+        title: `The stack ${name} is not at its last commit`,
+        sinceMs: resultSinceMs,
+        tellAfterMs: run?.retryAtMs ? 2 * MINUTE_MS : 0,
+      }),
+      ...found(driftStatus(name, followed), {
+        kind: 'stack-drifted',
+        title: `The stack ${name} differs from its repository`,
+        sinceMs: driftSinceMs,
+        tellAfterMs: 5 * MINUTE_MS,
+      }),
+    ]
+  })
 }

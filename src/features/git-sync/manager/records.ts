@@ -1,4 +1,10 @@
+import { isSameContent } from '../../../../manager/stack/same-content.ts'
+import type { StoreTx, StoreView } from '../../../../manager/store/object-store.ts'
 import { resourceKind } from '../../../../manager/store/resource-kind.ts'
+import { make } from '../../../api/codec/codec.ts'
+import type { FollowedStack, OrderSyncRequest, PutFollowRequest, SyncOrder } from '../../../api/generated/follow.ts'
+import { outOfScope } from '../../../api/swarm/stack-scope.ts'
+import { ShoalError } from '../../../base/errors.ts'
 
 /** Named by the stack. */
 export const FOLLOWED = resourceKind({
@@ -7,3 +13,43 @@ export const FOLLOWED = resourceKind({
   countMax: 200,
   bytesMax: 320 * 1024,
 })
+
+/** @throws ShoalError `not-followed` */
+export function getFollowedStack(view: StoreView, name: string): FollowedStack {
+  const followed = FOLLOWED.get(view, name)?.value
+  if (followed !== undefined) return followed
+  throw new ShoalError('not-found', 'not-followed', `the stack ${name} follows no repository`)
+}
+
+/** Makes a stack follow a source, or changes how it does. Its keys stay, and credentials never go to another server. */
+export function putFollow(tx: StoreTx, request: PutFollowRequest): void {
+  const old = FOLLOWED.get(tx, request.name)?.value
+  const isSameServer = old?.login?.server === request.login?.server
+  const settings = {
+    source: make('FollowSource', request.source ?? {}),
+    keys: make('FollowKeys', { ...request.keys, ...nonEmptyFields(old?.keys) }),
+    login: make('FollowLogin', { ...(isSameServer && old?.login), ...nonEmptyFields(request.login) }),
+    registryAuth: request.registryAuth || (old?.registryAuth ?? ''),
+  }
+  const isSame = isSameContent(old, { ...old, ...settings })
+  if (isSame && old?.intervalMs === request.intervalMs) return
+  // The version keeps a new record's number apart from those of a removed one.
+  const newGeneration = isSame ? {} : { generation: Math.max(tx.version, (old?.generation ?? 0) + 1), sourceError: '' }
+  const [before, now] = [old?.source, settings.source]
+  const files = before?.folder === now.folder && before.files.join() === now.files.join() ? (old?.files ?? []) : []
+  FOLLOWED.put(tx, request.name, { ...old, ...settings, ...newGeneration, files, intervalMs: request.intervalMs })
+}
+
+/** @throws ShoalError `not-followed`, `out-of-scope` */
+export function requestSync(tx: StoreTx, { name, order: requested, isScoped }: OrderSyncRequest): SyncOrder {
+  const followed = getFollowedStack(tx, name)
+  if (isScoped && followed.source?.isTrusted === true)
+    throw outOfScope(`the stack ${name} is deployed with an admin's rights, so only admins can sync it`)
+  const order = make('SyncOrder', { ...requested, number: (followed.order?.number ?? 0) + 1 })
+  FOLLOWED.put(tx, name, { ...followed, order })
+  return order
+}
+
+function nonEmptyFields<T extends object>(fields: T | undefined): Partial<T> {
+  return Object.fromEntries(Object.entries(fields ?? {}).filter(([, value]) => value !== '')) as Partial<T>
+}

@@ -1,11 +1,10 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { make, type Draft } from '../../../api/codec/codec.ts'
-import { verdictOf } from '../model/follow-state.ts'
-import type { PutFollowRequest, ReportHeadRequest, SyncResult } from '../../../api/generated/follow.ts'
-import { FOLLOWED } from './records.ts'
 import { createTestStore } from '../../../../manager/store/test-store.ts'
-import { followedStack, orderSync, putFollow } from './put-follow.ts'
+import { make, type Draft } from '../../../api/codec/codec.ts'
+import type { PutFollowRequest, ReportHeadRequest, SyncResult } from '../../../api/generated/follow.ts'
+import { summarizeStatus } from '../model/status.ts'
+import { FOLLOWED, getFollowedStack, putFollow, requestSync } from './records.ts'
 import { reportHead, reportSync } from './sync-runs.ts'
 
 const name = 'shop'
@@ -13,7 +12,7 @@ const name = 'shop'
 async function following() {
   const { store } = await createTestStore({ objects: [{ cluster: { id: 'c' } }] })
   const time = { nowMs: 1_000 }
-  const record = () => followedStack(store.view(), name)
+  const record = () => getFollowedStack(store.view(), name)
   const put = (more: Draft<PutFollowRequest> = {}) =>
     store.update(tx => putFollow(tx, make('PutFollowRequest', { name, source: { remote: 'a:b' }, ...more })))
   await put()
@@ -23,7 +22,7 @@ async function following() {
   }
   return {
     ...{ store, time, record, put, report },
-    state: () => verdictOf(name, record(), false).state,
+    state: () => summarizeStatus(name, record(), false).state,
     begins: async (id: string, order?: number) =>
       (await report({ head: { id }, begins: true, ...(order !== undefined && { order }) })).run !== undefined,
     end: (result: Draft<SyncResult>, generation = record().generation) =>
@@ -36,7 +35,7 @@ async function following() {
       await store.update(tx => reportSync(tx, { name, generation: record().generation, result: ended }, time.nowMs))
       return !isUnchanged
     },
-    order: (isScoped = false) => store.update(tx => orderSync(tx, { name, isScoped })),
+    order: (isScoped = false) => store.update(tx => requestSync(tx, { name, isScoped })),
   }
 }
 

@@ -1,6 +1,8 @@
 /** Which commit of a followed stack is deployed when. A look that finds nothing new writes nothing. */
+import { fingerprintsOf } from '../../../../manager/stack/fingerprints.ts'
+import { currentContent } from '../../../../manager/stack/revisions.ts'
+import type { StoreTx, StoreView } from '../../../../manager/store/object-store.ts'
 import { make } from '../../../api/codec/codec.ts'
-import { hasFailed } from '../model/follow-state.ts'
 import type {
   FollowedStack,
   ReportHeadRequest,
@@ -13,12 +15,10 @@ import type {
 } from '../../../api/generated/follow.ts'
 import type { StackCommit, StackRevision } from '../../../api/generated/objects.ts'
 import { delayAfter } from '../../../base/async/backoff.ts'
-import { fingerprintsOf } from '../../../../manager/stack/fingerprints.ts'
-import { currentContent } from '../../../../manager/stack/revisions.ts'
-import { FOLLOWED } from './records.ts'
-import type { StoreTx, StoreView } from '../../../../manager/store/object-store.ts'
+import { ANY_COMPOSE_FILE } from '../model/deploy-request.ts'
+import { hasFailed } from '../model/status.ts'
 import { withDrift } from './drift.ts'
-import { withResolvedRef } from './first-resolved.ts'
+import { FOLLOWED } from './records.ts'
 
 const RETRY = { baseMs: 10_000, maxMs: 15 * 60_000 }
 const RETRIES_MAX: Readonly<Record<SyncResult['retry'], number>> = { never: 0, twice: 2, always: Infinity }
@@ -29,14 +29,14 @@ export function reportHead(tx: StoreTx, request: ReportHeadRequest, nowMs: numbe
   if (stored?.generation !== request.generation) return make('ReportHeadResponse', {})
   // An order is answered only by a look that began after it.
   const order = stored.order?.number === request.order && request.order > stored.answered ? stored.order : undefined
-  const refusal = head === undefined ? sourceError : refusalOf(order, head)
+  const refusal = head === undefined ? sourceError : commitMismatch(order, head)
   const answer = order !== undefined && refusal !== '' ? { answered: order.number, refusal } : undefined
   const resolved = withResolvedRef(stored, request.ref)
   const followed = withDrift(tx, name, resolved, nowMs)
   const run = head && dueRun(followed, head, answer === undefined ? order : undefined, nowMs)
   const begun = run !== undefined && request.begins ? begin(followed, run) : undefined
   // A server may list its branches and still fail each fetch.
-  const outage = run !== undefined && !request.begins ? undefined : outageNews(followed, request, nowMs)
+  const outage = run !== undefined && !request.begins ? undefined : sourceErrorUpdate(followed, request, nowMs)
   if (resolved !== stored || (answer ?? begun ?? outage) !== undefined)
     FOLLOWED.put(tx, name, { ...followed, ...answer, ...begun, ...outage })
   if (run === undefined) return make('ReportHeadResponse', {})
@@ -97,7 +97,7 @@ function afterAttempt(
 ): FollowedStack {
   const failures = hasFailed(result) ? run.failures + 1 : 0
   const isRetried = failures > 0 && failures <= RETRIES_MAX[result.retry]
-  const isSameNews = run.failures > 0 && failures > 0
+  const isRepeatedFailure = run.failures > 0 && failures > 0
   const ended = { ...run, isRunning: false, failures, retryAtMs: isRetried ? nowMs + delayAfter(failures, RETRY) : 0 }
   return make('FollowedStack', {
     ...followed,
@@ -105,9 +105,9 @@ function afterAttempt(
     run: ended,
     result,
     resultCommit: run.commit,
-    resultSinceMs: isSameNews ? followed.resultSinceMs : nowMs,
+    resultSinceMs: isRepeatedFailure ? followed.resultSinceMs : nowMs,
     ...(result.outcome === 'synced' && { synced: run.commit }),
-    ...((result.outcome === 'synced' || result.hasTouched || hasLeftRevision(view, name, run, result)) && {
+    ...((result.outcome === 'synced' || result.hasTouched || hasCreatedRevision(view, name, run, result)) && {
       fingerprints: baselineOf(view, name, result),
       files: result.files,
       lastDeployment: { run: ended, result, commit: run.commit, endedAtMs: nowMs },
@@ -116,11 +116,11 @@ function afterAttempt(
 }
 
 /** An attempt that was replaced or lost its connection does not know that it has changed the stack. The store does. */
-function hasLeftRevision(view: StoreView, name: string, run: SyncRun, { digests }: SyncResult): boolean {
-  const isOwn = ({ commit, message, createdAtMs }: StackRevision): boolean =>
+function hasCreatedRevision(view: StoreView, name: string, run: SyncRun, { digests }: SyncResult): boolean {
+  const isFromRun = ({ commit, message, createdAtMs }: StackRevision): boolean =>
     commit?.id === run.commit?.id && message === '' && createdAtMs >= run.beganAtMs
   // Without digests, this attempt has ended before it read the files.
-  return digests.length > 0 && view.get('stack', name)?.revisions.some(isOwn) === true
+  return digests.length > 0 && view.get('stack', name)?.revisions.some(isFromRun) === true
 }
 
 function dueRun(
@@ -137,12 +137,12 @@ function dueRun(
   return isOpen && (run.heldBy === 0 || order !== undefined) ? { ...run, isRunning: true } : undefined
 }
 
-function refusalOf(order: SyncOrder | undefined, { id }: StackCommit): string {
+function commitMismatch(order: SyncOrder | undefined, { id }: StackCommit): string {
   return order === undefined || id.startsWith(order.commit) ? '' : `the branch is at ${id}, not at ${order.commit}`
 }
 
 /** Errors that differ only in times, ports or addresses are the same. */
-function outageNews(
+function sourceErrorUpdate(
   followed: FollowedStack,
   { sourceError, isRefError }: ReportHeadRequest,
   nowMs: number,
@@ -159,4 +159,19 @@ function outageNews(
 function baselineOf(view: StoreView, name: string, { revision }: SyncResult): FollowedStack['fingerprints'] {
   const kept = view.get('stack', name)?.revisions.find(({ number }) => number === revision)
   return fingerprintsOf(kept ?? currentContent(view, name))
+}
+
+/** The record with the full name of its branch or tag; the same object if it has that name already. */
+function withResolvedRef(followed: FollowedStack, ref: string): FollowedStack {
+  if (ref === '' || ref === followed.resolvedRef) return followed
+  const isOfOldVersion = followed.resolvedRef === '' && followed.run?.generation === followed.generation
+  return { ...followed, resolvedRef: ref, ...(isOfOldVersion && { files: filesInOutput(followed) }) }
+}
+
+/** Shoal 0.2.0 stored the names of a stack's files only in the output of its last attempt. */
+function filesInOutput({ synced, result }: FollowedStack): readonly string[] {
+  if (synced === undefined || result === undefined) return []
+  const named = /^Deploying (.+) as the stack \S+ to this cluster$/m.exec(result.output)?.[1]
+  // An attempt that waits for --yes may be the one that fell back to the Dockerfile.
+  return named === undefined || result.outcome === 'unconfirmed' ? [ANY_COMPOSE_FILE] : named.split(' and ')
 }

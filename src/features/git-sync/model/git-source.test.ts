@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { gitSourceText, readGitSource } from './git-source.ts'
+import { formatGitSource, parseGitSource } from './git-source.ts'
 
 test('addresses are read as forges show them', () => {
   const cases = {
@@ -13,10 +13,10 @@ test('addresses are read as forges show them', () => {
     'https://ada@example.com/acme/ops#main': ['https://example.com/acme/ops#main', 'https://example.com:443'],
   }
   for (const [given, expected] of Object.entries(cases)) {
-    const source = readGitSource(given)
-    assert.deepEqual([gitSourceText(source), source.server.origin], expected)
+    const source = parseGitSource(given)
+    assert.deepEqual([formatGitSource(source), source.server.origin], expected)
   }
-  assert.equal(readGitSource('https://ada@example.com/ops').username, 'ada')
+  assert.equal(parseGitSource('https://ada@example.com/ops').username, 'ada')
 })
 
 test('local paths, other transports, options and credentials are refused without being repeated', () => {
@@ -34,7 +34,7 @@ test('local paths, other transports, options and credentials are refused without
   ]
   for (const text of refused)
     assert.throws(
-      () => readGitSource(text),
+      () => parseGitSource(text),
       (error: Error) => error.message.startsWith('invalid address') && !error.message.includes('hunter2'),
       text,
     )

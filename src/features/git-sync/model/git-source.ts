@@ -1,12 +1,12 @@
-import { ShoalError } from '../../../base/errors.ts'
 import type { FollowSource } from '../../../api/generated/follow.ts'
+import { ShoalError } from '../../../base/errors.ts'
 
 const LENGTH_MAX = 1_000
 const SCP_STYLE = /^(?:(\w[\w.-]*)@)?(\w[\w.-]+|\[[0-9a-f:]+\]):(?!\/\/)([^-:].*)$/i
 const HOST = /^(\w[\w.-]*|\[[0-9a-f:]+\])$/
 /** What git does not allow in the name of a branch. */
 const BAD_REF = /^[-/.]|[\s~^:?*[\\]|\.\.|@\{|\/\/|[/.]$/
-const FORMS = 'write git@HOST:PATH, ssh://… or https://…, and after it #BRANCH or #BRANCH:FOLDER if needed'
+const SYNTAX_HINT = 'write git@HOST:PATH, ssh://… or https://…, and after it #BRANCH or #BRANCH:FOLDER if needed'
 
 export interface GitServer {
   readonly scheme: 'ssh' | 'https'
@@ -27,28 +27,30 @@ export interface GitSource extends Pick<FollowSource, 'remote' | 'ref' | 'folder
  * Reads `URL[#BRANCH[:FOLDER]]`. Messages do not repeat the text, which may have a password.
  * @throws ShoalError `bad-repository`
  */
-export function readGitSource(given: string): GitSource {
+export function parseGitSource(given: string): GitSource {
   const text = given.trim()
-  if (text.length > LENGTH_MAX) throw bad(`it is longer than ${LENGTH_MAX} characters`)
+  if (text.length > LENGTH_MAX) throw badRepository(`it is longer than ${LENGTH_MAX} characters`)
   const [address = '', fragment = ''] = text.split(/#(.*)/s)
   const [ref = '', path = ''] = fragment.split(/:(.*)/s)
-  if (/[\0-\x1f\x7f]/.test(text) || /\s/.test(address)) throw bad(`it has a blank or a control character; ${FORMS}`)
-  if (BAD_REF.test(ref)) throw bad('what follows the # is no name of a branch or tag')
+  if (/[\0-\x1f\x7f]/.test(text) || /\s/.test(address))
+    throw badRepository(`it has a blank or a control character; ${SYNTAX_HINT}`)
+  if (BAD_REF.test(ref)) throw badRepository('what follows the # is no name of a branch or tag')
   const names = path.split(/[/\\]/).filter(name => name !== '' && name !== '.')
-  if (names.includes('..')) throw bad('the folder must be in the repository')
-  return { ...readRemote(address), ref, folder: names.join('/') }
+  if (names.includes('..')) throw badRepository('the folder must be in the repository')
+  return { ...parseRemote(address), ref, folder: names.join('/') }
 }
 
-export function gitSourceText({ remote, ref, folder }: Pick<FollowSource, 'remote' | 'ref' | 'folder'>): string {
+export function formatGitSource({ remote, ref, folder }: Pick<FollowSource, 'remote' | 'ref' | 'folder'>): string {
   return `${remote}${ref === '' && folder === '' ? '' : `#${ref}`}${folder === '' ? '' : `:${folder}`}`
 }
 
-function readRemote(address: string): Pick<GitSource, 'remote' | 'server' | 'username'> {
+function parseRemote(address: string): Pick<GitSource, 'remote' | 'server' | 'username'> {
   const [, , host, path = ''] = SCP_STYLE.exec(address) ?? []
   if (host !== undefined && !path.includes('@'))
     return { remote: address, server: serverOf('ssh', host, ''), username: '' }
-  if (/^(http|git):\/\//i.test(address)) throw bad('whoever is on the way could deploy over it; use https:// or SSH')
-  if (!/^(https|ssh):\/\//i.test(address) || !URL.canParse(address)) throw bad(FORMS)
+  if (/^(http|git):\/\//i.test(address))
+    throw badRepository('whoever is on the way could deploy over it; use https:// or SSH')
+  if (!/^(https|ssh):\/\//i.test(address) || !URL.canParse(address)) throw badRepository(SYNTAX_HINT)
   const url = new URL(address)
   const scheme = url.protocol === 'ssh:' ? 'ssh' : 'https'
   // Forges take a token in the place of the user's name too.
@@ -58,8 +60,10 @@ function readRemote(address: string): Pick<GitSource, 'remote' | 'server' | 'use
     !/^(\w[\w.-]{0,31})?$/.test(url.username) ||
     /^glpat-/.test(url.username)
   )
-    throw bad('it is shown to viewers, so it can have no password, token or query; use --username and --password-stdin')
-  if (!HOST.test(url.hostname) || url.pathname.length < 2) throw bad(FORMS)
+    throw badRepository(
+      'it is shown to viewers, so it can have no password, token or query; use --username and --password-stdin',
+    )
+  if (!HOST.test(url.hostname) || url.pathname.length < 2) throw badRepository(SYNTAX_HINT)
   const username = scheme === 'https' ? url.username : ''
   if (scheme === 'https') url.username = ''
   return { remote: url.href, server: serverOf(scheme, url.hostname, url.port), username }
@@ -70,6 +74,6 @@ function serverOf(scheme: GitServer['scheme'], name: string, given: string): Git
   return { scheme, host: host.replace(/^\[|\]$/g, ''), port, origin: `${scheme}://${host}:${port}` }
 }
 
-function bad(problem: string): ShoalError {
+function badRepository(problem: string): ShoalError {
   return new ShoalError('invalid-argument', 'bad-repository', `invalid address of a repository: ${problem}`)
 }

@@ -3,12 +3,12 @@ import { join } from 'node:path'
 import type { FollowedStack } from '../../../api/generated/follow.ts'
 import type { StackCommit } from '../../../api/generated/objects.ts'
 import { plainOutput } from '../../../base/text/printable.ts'
-import { CHECKOUT_BYTES_MAX, git, tooLarge, type GitCall, type GitParts } from './git.ts'
+import { CHECKOUT_BYTES_MAX, git, tooLarge, type GitDeps, type GitOptions } from './git.ts'
 import { candidateRefs, isCommitId, resolveRef, type Head } from './resolve-ref.ts'
 import { SANDBOX_USER } from './sandbox.ts'
 
-const LIST_MS = 30_000
-const FETCH_MS = 600_000
+const LS_REMOTE_TIMEOUT_MS = 30_000
+const FETCH_TIMEOUT_MS = 600_000
 const FILES_MAX = 100_000
 /** Each fetch adds one. With more, the next one begins anew. */
 const PACKS_MAX = 50
@@ -17,24 +17,24 @@ const SUBMODULE_MODE = '160000'
 /** Keeps the next fetch small: the server learns from it what is here. */
 const HEAD_REF = 'refs/heads/followed'
 /** Where sandboxes have the files. */
-export const TREE = '/repository'
+export const WORK_TREE_PATH = '/repository'
 
 /** The last commit of a followed branch in a folder of this host. Only what has changed is fetched and written. */
 export class Checkout implements AsyncDisposable {
   /** The files, with an empty `.git` that marks the top for `shoal up`. */
   readonly tree: string
   readonly #folder: string
-  readonly #parts: GitParts
+  readonly #deps: GitDeps
   readonly #followed: FollowedStack
   /** False also after git was interrupted, which leaves locks. */
   #isUsable = false
   #fetched: Head | undefined
 
-  constructor(folder: string, followed: FollowedStack, parts: GitParts) {
+  constructor(folder: string, followed: FollowedStack, deps: GitDeps) {
     this.tree = join(folder, 'tree')
     this.#folder = folder
     this.#followed = followed
-    this.#parts = parts
+    this.#deps = deps
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -54,12 +54,15 @@ export class Checkout implements AsyncDisposable {
     // These flags keep a forge from sending the refs of all its pull requests.
     const kinds = names.every(name => /^refs\/(heads|tags)\//.test(name)) ? ['--heads', '--tags'] : []
     const args = ['ls-remote', ...kinds, '--', remote, ...names.flatMap(name => [name, `${name}^{}`])]
-    return resolveRef(followed, await git(this.#parts, args, { signal, limitMs: LIST_MS, remote: followed }))
+    return resolveRef(
+      followed,
+      await git(this.#deps, args, { signal, timeoutMs: LS_REMOTE_TIMEOUT_MS, remote: followed }),
+    )
   }
 
   /** @returns the commit, which may be newer than `head` @throws the errors of git() */
   async fetch(head: Head, signal: AbortSignal): Promise<StackCommit> {
-    if (!this.#isUsable || (await this.#isOvergrown())) await this.#beginAnew(head, signal)
+    if (!this.#isUsable || (await this.#exceedsPackLimits())) await this.#reinitialize(head, signal)
     const { remote = '' } = this.#followed.source ?? {}
     const only = ['-q', '--depth=1', '--no-tags', '--no-recurse-submodules', '--no-write-fetch-head']
     const stored = head.ref.startsWith('refs/tags/') ? 'refs/tags/followed' : HEAD_REF
@@ -77,7 +80,7 @@ export class Checkout implements AsyncDisposable {
    */
   async write({ id }: StackCommit, signal: AbortSignal): Promise<readonly string[]> {
     // Before anything is written: a small pack can name the same tree a billion times.
-    const entries = namesIn(await this.#git(['ls-tree', '-r', '-t', '-l', '-z', id], signal))
+    const entries = splitAtNul(await this.#git(['ls-tree', '-r', '-t', '-l', '-z', id], signal))
     if (entries.length > FILES_MAX) throw tooLarge(`it has more than ${FILES_MAX} files and folders`)
     const bytes = entries.reduce((sum, entry) => sum + (Number(/^\S+ blob \S+ +(\d+)/.exec(entry)?.[1]) || 0), 0)
     if (bytes > CHECKOUT_BYTES_MAX) throw tooLarge('its files have more than 1 GiB')
@@ -87,11 +90,11 @@ export class Checkout implements AsyncDisposable {
     const hasAttributes = entries.some(entry => entry.endsWith('.gitattributes'))
     return [
       ...entries.filter(entry => entry.startsWith(SUBMODULE_MODE)).map(pathOf),
-      ...(hasAttributes ? namesIn(await this.#git(['ls-files', '-z', ':(attr:filter=lfs)'], signal)) : []),
+      ...(hasAttributes ? splitAtNul(await this.#git(['ls-files', '-z', ':(attr:filter=lfs)'], signal)) : []),
     ]
   }
 
-  async #beginAnew({ id }: Head, signal: AbortSignal): Promise<void> {
+  async #reinitialize({ id }: Head, signal: AbortSignal): Promise<void> {
     await this[Symbol.asyncDispose]()
     await mkdir(this.#folder, { recursive: true, mode: 0o700 })
     for (const path of [join(this.#folder, 'git'), this.tree, join(this.tree, '.git')]) {
@@ -102,7 +105,7 @@ export class Checkout implements AsyncDisposable {
     await this.#git(['init', '-q', '--template=', '--initial-branch=none', format], signal)
   }
 
-  async #isOvergrown(): Promise<boolean> {
+  async #exceedsPackLimits(): Promise<boolean> {
     const folder = join(this.#folder, 'git/objects/pack')
     const packs = (await readdir(folder).catch(() => undefined))?.filter(name => name.endsWith('.pack'))
     if (packs === undefined || packs.length > PACKS_MAX) return true
@@ -110,19 +113,23 @@ export class Checkout implements AsyncDisposable {
     return sizes.reduce((sum, size) => sum + size, 0) > CHECKOUT_BYTES_MAX
   }
 
-  async #git(args: readonly string[], signal: AbortSignal, more: Pick<GitCall, 'remote'> = {}): Promise<string> {
+  async #git(args: readonly string[], signal: AbortSignal, more: Pick<GitOptions, 'remote'> = {}): Promise<string> {
     const mounts = [
       { from: join(this.#folder, 'git'), at: '/git', isWritable: true },
-      { from: this.tree, at: TREE, isWritable: true },
+      { from: this.tree, at: WORK_TREE_PATH, isWritable: true },
     ]
     this.#isUsable = false
-    const call = { signal, limitMs: FETCH_MS, mounts, ...more }
-    const output = await git(this.#parts, ['-C', TREE, '--git-dir=/git', `--work-tree=${TREE}`, ...args], call)
+    const call = { signal, timeoutMs: FETCH_TIMEOUT_MS, mounts, ...more }
+    const output = await git(
+      this.#deps,
+      ['-C', WORK_TREE_PATH, '--git-dir=/git', `--work-tree=${WORK_TREE_PATH}`, ...args],
+      call,
+    )
     this.#isUsable = true
     return output
   }
 }
 
-function namesIn(output: string): readonly string[] {
+function splitAtNul(output: string): readonly string[] {
   return output.split('\0').slice(0, -1)
 }

@@ -5,15 +5,15 @@ import type { Socket } from 'node:net'
 import { basename, dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { make } from '../../../api/codec/codec.ts'
-import { CHECKOUT_COMMAND, type CheckoutOrder } from '../model/follow-order.ts'
 import type { SyncResult } from '../../../api/generated/follow.ts'
 import type { Clock } from '../../../base/clock.ts'
 import type { Caller } from '../../../http/server/caller.ts'
 import type { HttpServer } from '../../../http/server/http-server.ts'
-import { TREE } from './checkout.ts'
+import { CHECKOUT_COMMAND, type DeployRequest } from '../model/deploy-request.ts'
+import { WORK_TREE_PATH } from './checkout.ts'
 import { runInSandbox, SANDBOX_USER, type Mount } from './sandbox.ts'
 
-const DEPLOY_MS = 2 * 3_600_000
+const DEPLOY_TIMEOUT_MS = 2 * 3_600_000
 const HEAP_MIB_MAX = 1_024
 const RESULT_BYTES_MAX = 2 ** 20
 const HEADER_BYTES_MAX = 256 * 1024
@@ -21,7 +21,7 @@ const SOCKET = '/api.sock'
 /** What Node.js needs; the last one where it is Debian's. */
 const LIBRARIES = ['/lib', '/lib64', '/usr/lib', '/usr/lib64', '/usr/share/nodejs']
 
-export interface DeployParts {
+export interface DeployDeps {
   readonly server: Pick<HttpServer, 'serve'>
   /** For Sandbox. Sockets are made beside it. */
   readonly root: string
@@ -33,32 +33,35 @@ export interface DeployParts {
  * @throws the signal's reason
  */
 export async function deployCheckout(
-  parts: DeployParts,
+  deps: DeployDeps,
   tree: string,
-  order: Omit<CheckoutOrder, 'tree'>,
+  request: Omit<DeployRequest, 'tree'>,
   signal: AbortSignal,
 ): Promise<SyncResult> {
-  const rights = order.source.isTrusted
+  const rights = request.source.isTrusted
     ? { role: 'admin' as const }
-    : { role: 'deployer' as const, stacks: [order.stack] }
-  await using api = await serveAs({ ...rights, via: 'git', name: () => `commit ${order.commit.id.slice(0, 7)}` }, parts)
-  const { main, mounts } = commandLine()
+    : { role: 'deployer' as const, stacks: [request.stack] }
+  await using api = await serveApiAs(
+    { ...rights, via: 'git', name: () => `commit ${request.commit.id.slice(0, 7)}` },
+    deps,
+  )
+  const { main, mounts } = locateCli()
   const node = [process.execPath, '--no-warnings', `--max-old-space-size=${HEAP_MIB_MAX}`, '--', main]
   const sandbox = {
-    root: parts.root,
-    mounts: [...mounts, { from: tree, at: TREE }, { from: api.path, at: SOCKET }],
+    root: deps.root,
+    mounts: [...mounts, { from: tree, at: WORK_TREE_PATH }, { from: api.path, at: SOCKET }],
     hasNetwork: false,
   }
-  const late = new AbortController()
-  const timer = parts.clock.after(DEPLOY_MS, () => late.abort())
+  const timeout = new AbortController()
+  const timer = deps.clock.after(DEPLOY_TIMEOUT_MS, () => timeout.abort())
   try {
     const { status, stdout, stderr } = await runInSandbox(
       [...node, '-H', `unix://${SOCKET}`, CHECKOUT_COMMAND],
       sandbox,
       {
-        signal: AbortSignal.any([signal, late.signal]),
+        signal: AbortSignal.any([signal, timeout.signal]),
         stdoutBytesMax: RESULT_BYTES_MAX,
-        input: JSON.stringify({ ...order, tree: TREE } satisfies CheckoutOrder),
+        input: JSON.stringify({ ...request, tree: WORK_TREE_PATH } satisfies DeployRequest),
       },
     )
     if (status === 0) return make('SyncResult', JSON.parse(stdout) as Partial<SyncResult>)
@@ -68,16 +71,16 @@ export async function deployCheckout(
       retry: 'twice',
     })
   } catch (error) {
-    if (!late.signal.aborted) throw error
+    if (!timeout.signal.aborted) throw error
     return make('SyncResult', { reason: 'The build or the rollout has not ended within two hours.' })
   } finally {
     timer.cancel()
   }
 }
 
-async function serveAs(
+async function serveApiAs(
   caller: Caller,
-  { server, root }: DeployParts,
+  { server, root }: DeployDeps,
 ): Promise<AsyncDisposable & { readonly path: string }> {
   const folder = await mkdtemp(`${root}-`)
   const path = join(folder, 's')
@@ -102,14 +105,14 @@ async function serveAs(
 }
 
 /** The command line of this daemon's build, from `dist` or `bundle`. */
-function commandLine(): { readonly main: string; readonly mounts: readonly Mount[] } {
+function locateCli(): { readonly main: string; readonly mounts: readonly Mount[] } {
   const build = fileURLToPath(new URL('../../../..', import.meta.url)).replace(/\/$/, '')
   const top = dirname(build)
   const starter = join(top, 'deploy/bin/cli.cjs')
   // npm may have put the packages above ours.
   const packages = [join(top, 'node_modules'), dirname(top)].find(folder => existsSync(join(folder, 'koffi'))) ?? []
-  const own = [process.execPath, build, starter, join(top, 'package.json'), packages].flat()
-  const paths = [...LIBRARIES, ...own]
+  const shoalPaths = [process.execPath, build, starter, join(top, 'package.json'), packages].flat()
+  const paths = [...LIBRARIES, ...shoalPaths]
   const outermost = paths.filter(path => !paths.some(other => path.startsWith(`${other}/`)))
   return {
     main: basename(build) === 'bundle' ? starter : join(build, 'src/cli/main.js'),

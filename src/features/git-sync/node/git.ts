@@ -12,23 +12,23 @@ const MEMORY_BYTES_MAX = 2 * 2 ** 30
 const OUTPUT_BYTES_MAX = 16 * 2 ** 20
 const ERROR_LENGTH_MAX = 600
 /** The programs of the host, its certificate authorities, and what finds addresses. */
-export const SYSTEM: readonly Mount[] = [
+export const SYSTEM_MOUNTS: readonly Mount[] = [
   ...['/usr', '/bin', '/lib', '/lib64', '/etc/alternatives', '/etc/ssl/certs', '/etc/pki/ca-trust'],
   ...['/etc/pki/tls/certs', '/etc/crypto-policies', '/etc/resolv.conf', '/etc/hosts'],
 ].map(from => ({ from }))
-const SSH = [
+const SSH_COMMAND = [
   'ssh -F none -i /keys/deploy -o IdentitiesOnly=yes -o BatchMode=yes -o ConnectTimeout=15 -o ServerAliveInterval=15',
   '-o UserKnownHostsFile=/keys/hosts -o StrictHostKeyChecking=yes -o CheckHostIP=no -o UpdateHostKeys=no',
 ].join(' ')
-const SETTINGS = [
+const GIT_CONFIG = [
   '[core]\nhooksPath = /dev/null\nlogAllRefUpdates = false\nfsync = none',
   '[fetch]\nunpackLimit = 1\n[gc]\nauto = 0\n[maintenance]\nauto = false\n[pack]\nthreads = 1',
   '[http]\nlowSpeedLimit = 1000\nlowSpeedTime = 60',
 ]
 /** Lines that git and ssh add to every failure. */
-const CHATTER = /^(@|fatal: Could not read from remote|Please make sure|and the repository exists|hint:)/
+const BOILERPLATE = /^(@|fatal: Could not read from remote|Please make sure|and the repository exists|hint:)/
 
-export interface GitParts {
+export interface GitDeps {
   /** For Sandbox. */
   readonly root: string
   readonly clock: Clock
@@ -39,9 +39,9 @@ export interface GitParts {
   }
 }
 
-export interface GitCall {
+export interface GitOptions {
   readonly signal: AbortSignal
-  readonly limitMs: number
+  readonly timeoutMs: number
   readonly mounts?: readonly Mount[]
   /** Absent: it gets neither a network nor keys. */
   readonly remote?: Pick<FollowedStack, 'keys' | 'login'>
@@ -52,15 +52,15 @@ export interface GitCall {
  * @returns what it prints
  * @throws ShoalError `git-failed` (unavailable) with git's words, `git-missing`, `checkout-too-large`
  */
-export async function git(parts: GitParts, args: readonly string[], call: GitCall): Promise<string> {
-  const { remote, mounts = [], limitMs } = call
+export async function git(deps: GitDeps, args: readonly string[], options: GitOptions): Promise<string> {
+  const { remote, mounts = [], timeoutMs } = options
   const sandbox: Sandbox = {
-    root: parts.root,
-    mounts: [...SYSTEM, ...mounts],
+    root: deps.root,
+    mounts: [...SYSTEM_MOUNTS, ...mounts],
     files: {
       '/etc/nsswitch.conf': 'hosts: files dns\n',
-      '/keys/config': `${SETTINGS.join('\n')}\n`,
-      ...(remote && filesOf(remote, parts)),
+      '/keys/config': `${GIT_CONFIG.join('\n')}\n`,
+      ...(remote && credentialFiles(remote, deps)),
     },
     hasNetwork: remote !== undefined,
     limits: [`--fsize=${CHECKOUT_BYTES_MAX}`, `--data=${MEMORY_BYTES_MAX}`],
@@ -69,17 +69,17 @@ export async function git(parts: GitParts, args: readonly string[], call: GitCal
       GIT_CONFIG_GLOBAL: '/keys/login',
       GIT_TERMINAL_PROMPT: '0',
       GIT_ALLOW_PROTOCOL: 'https:ssh',
-      GIT_SSH_COMMAND: SSH,
+      GIT_SSH_COMMAND: SSH_COMMAND,
       GIT_SSH_VARIANT: 'ssh',
-      no_proxy: `localhost,127.0.0.0/8,::1,${parts.proxies().none ?? ''}`,
+      no_proxy: `localhost,127.0.0.0/8,::1,${deps.proxies().none ?? ''}`,
     },
   }
-  const late = new AbortController()
-  const timer = parts.clock.after(limitMs, () =>
-    late.abort(failed(`git has not ended within ${goDuration(limitMs * 1e6)}`)),
+  const timeout = new AbortController()
+  const timer = deps.clock.after(timeoutMs, () =>
+    timeout.abort(failed(`git has not ended within ${goDuration(timeoutMs * 1e6)}`)),
   )
   try {
-    const signal = AbortSignal.any([call.signal, late.signal])
+    const signal = AbortSignal.any([options.signal, timeout.signal])
     return outputOf(await runInSandbox(['git', ...args], sandbox, { signal, stdoutBytesMax: OUTPUT_BYTES_MAX }))
   } finally {
     timer.cancel()
@@ -90,7 +90,7 @@ export function tooLarge(what: string): ShoalError {
   return new ShoalError('resource-exhausted', 'checkout-too-large', `the commit is too large: ${what}`)
 }
 
-export function missing(program: 'git' | 'ssh'): ShoalError {
+export function programMissing(program: 'git' | 'ssh'): ShoalError {
   const message = `${program} is not installed on the manager: ${howToInstall(program)}`
   return new ShoalError('failed-precondition', 'git-missing', message)
 }
@@ -98,17 +98,20 @@ export function missing(program: 'git' | 'ssh'): ShoalError {
 function outputOf({ status, stdout, stderr }: ProgramResult): string {
   if (Buffer.byteLength(stdout) > OUTPUT_BYTES_MAX) throw tooLarge('git lists too many names')
   if (status === 0) return stdout
-  if (/failed to execute git/.test(stderr)) throw missing('git')
-  if (/ssh: (command )?not found/.test(stderr)) throw missing('ssh')
+  if (/failed to execute git/.test(stderr)) throw programMissing('git')
+  if (/ssh: (command )?not found/.test(stderr)) throw programMissing('ssh')
   if (/died of signal 25|File too large/.test(stderr)) throw tooLarge('it has more than 1 GiB')
   if (/Host key verification failed/.test(stderr)) throw failed("the server's host key is not the pinned one")
-  const lines = stderr.split(/[\r\n]+/).filter(line => !CHATTER.test(line))
+  const lines = stderr.split(/[\r\n]+/).filter(line => !BOILERPLATE.test(line))
   const text = lines.map(line => line.replace(/^(fatal|error): /i, '')).join(' ')
   throw failed(text.slice(-ERROR_LENGTH_MAX) || `git has ended with status ${status}`)
 }
 
 /** The credential helper gives the password only to the server that it is for, also after a redirect. */
-function filesOf({ keys, login }: Pick<FollowedStack, 'keys' | 'login'>, { proxies }: GitParts): Sandbox['files'] {
+function credentialFiles(
+  { keys, login }: Pick<FollowedStack, 'keys' | 'login'>,
+  { proxies }: GitDeps,
+): Sandbox['files'] {
   const { server = '', knownHosts = '', caCertificates = '', username = '', password = '' } = login ?? {}
   if (server.startsWith('ssh:')) return { '/keys/deploy': keys?.deployKey ?? '', '/keys/hosts': knownHosts }
   const { http, https = http } = proxies()

@@ -7,14 +7,14 @@ export interface Head {
   readonly id: string
 }
 
-type Known = Pick<FollowedStack, 'source' | 'resolvedRef' | 'synced'>
+type RefState = Pick<FollowedStack, 'source' | 'resolvedRef' | 'synced'>
 
 export function isCommitId(ref: string): boolean {
   return /^([0-9a-f]{40}|[0-9a-f]{64})$/.test(ref)
 }
 
 /** The full names that a stack may follow. A short name keeps the meaning that it had when it was first found. */
-export function candidateRefs({ source, resolvedRef }: Known): readonly string[] {
+export function candidateRefs({ source, resolvedRef }: RefState): readonly string[] {
   const ref = source?.ref || 'HEAD'
   if (ref === 'HEAD' || ref.startsWith('refs/')) return [ref]
   const both = [`refs/heads/${ref}`, `refs/tags/${ref}`]
@@ -25,7 +25,7 @@ export function candidateRefs({ source, resolvedRef }: Known): readonly string[]
  * @param listed the output of `git ls-remote`
  * @throws ShoalError `unresolved-ref` if the repository has none of the candidates, or a branch and a tag
  */
-export function resolveRef(followed: Known, listed: string): Head {
+export function resolveRef(followed: RefState, listed: string): Head {
   const ids = new Map(listed.split('\n').map(line => line.split('\t').reverse() as [string, string]))
   const names = candidateRefs(followed)
   const found = names.flatMap(ref => {

@@ -7,7 +7,7 @@ export const SANDBOX_USER = 65_533
 const PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin'
 const DEVICES = ['/dev/null', '/dev/urandom']
 /** With the daemon all ends: each process kills the next one when it dies. `unshare` itself would ignore SIGTERM. */
-const DYING = ['setpriv', '--pdeathsig', 'KILL']
+const DIE_WITH_PARENT = ['setpriv', '--pdeathsig', 'KILL']
 const NAMESPACES = ['unshare', '--mount', '--ipc', '--pid', '--fork', '--kill-child']
 
 export interface Mount {
@@ -40,17 +40,27 @@ export async function runInSandbox(
 ): Promise<ProgramResult> {
   const { root, hasNetwork, environment, folder = '/', limits = [] } = sandbox
   mkdirSync(root, { recursive: true, mode: 0o700 })
-  const outer = [...DYING, 'sh', '-c', '"$@"; exit', 'sh', ...DYING, 'prlimit', '--core=0', ...limits]
+  const outer = [
+    ...DIE_WITH_PARENT,
+    'sh',
+    '-c',
+    '"$@"; exit',
+    'sh',
+    ...DIE_WITH_PARENT,
+    'prlimit',
+    '--core=0',
+    ...limits,
+  ]
   const inner = [...NAMESPACES, ...(hasNetwork ? [] : ['--net']), 'sh', '-c', SANDBOX, 'sandbox']
   return runProgram([...outer, ...inner, root, String(SANDBOX_USER), folder, ...command], {
     ...options,
     environment: { PATH, HOME: '/nonexistent', ...environment },
     folder: '/',
-    input: `${linesOf(sandbox).join('\n')}\n\n${options.input ?? ''}`,
+    input: `${encodeFiles(sandbox).join('\n')}\n\n${options.input ?? ''}`,
   })
 }
 
-function linesOf({ root, mounts, files }: Sandbox): readonly string[] {
+function encodeFiles({ root, mounts, files }: Sandbox): readonly string[] {
   const wanted: readonly Mount[] = [...mounts, ...DEVICES.map(from => ({ from }))]
   const present = wanted.filter(({ from }) => existsSync(from))
   const field = (path: string): string =>

@@ -13,10 +13,10 @@ import { SystemClock } from '../../../platform/clock/system-clock.ts'
 import { MemoryLogger } from '../../../platform/log/memory-logger.ts'
 import { MemoryNetwork } from '../../../platform/rpc/memory-rpc.ts'
 import { ACCESS } from '../../access/manager/feature.ts'
-import { serveIngressVisits } from '../../access/node/ingress-visits.ts'
 import { ingress } from '../manager/feature.ts'
 import { DashboardTunnel } from './dashboard-tunnel.ts'
 import test, { type TestContext } from 'node:test'
+import { serveIngressVisits } from '../../access/node/feature.ts'
 
 const HOST = 'shoal.example.test'
 

@@ -1,15 +1,14 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { make } from '../../../api/codec/codec.ts'
-import type { LogSearchMessage } from '../model.ts'
-import { CAPABILITY } from '../../../api/swarm/capability.ts'
 import type { Node } from '../../../api/generated/objects.ts'
+import { CAPABILITY } from '../../../api/swarm/capability.ts'
 import { untilAborted } from '../../../base/async/abort.ts'
 import { FakeClock } from '../../../platform/clock/fake-clock.ts'
-import { beginSearch } from './cluster-logs.ts'
-import { keptAlive } from './kept-alive.ts'
-import { lastLines } from './merge-lines.ts'
-import type { NodeLogs, SearchPart } from '../node/node-logs.ts'
+import type { LogSearchMessage } from '../model.ts'
+import type { NodeLogs, SearchChunk } from '../node/node-logs.ts'
+import { lastLines, startSearch } from './cluster-logs.ts'
+import { withKeepAlive } from './keep-alive.ts'
 
 const SEARCH = { services: ['web'], stack: '', task: '', pattern: '', ignoreCase: false }
 const SIGNAL = new AbortController().signal
@@ -18,12 +17,12 @@ function node(id: string, state: 'ready' | 'down' = 'ready', capability = CAPABI
   return make('Node', { id, status: { state }, description: { hostname: id, capability } })
 }
 
-function part(...times: readonly number[]): SearchPart {
+function part(...times: readonly number[]): SearchChunk {
   const task = { Stream: 'stdout', Service: 'web', ServiceID: '', Slot: '1', TaskID: 't' } as const
   return { lines: times.map(time => ({ ...task, Time: String(time).padStart(9, '0'), Text: String(time) })) }
 }
 
-function cluster(searches: Record<string, (signal: AbortSignal) => AsyncIterable<SearchPart>>) {
+function cluster(searches: Record<string, (signal: AbortSignal) => AsyncIterable<SearchChunk>>) {
   const logsOf = (id: string): NodeLogs => ({
     async *search(_, signal) {
       yield { hasLogs: true }
@@ -57,7 +56,7 @@ test('lines are merged by time, and nodes that are down, too old, broken or sile
     },
   })
   const nodes = [node('a'), node('b'), node('silent'), node('off', 'down'), node('old', 'ready', 3)]
-  const { warnings, messages } = await beginSearch(nodes, SEARCH, parts, SIGNAL)
+  const { warnings, messages } = await startSearch(nodes, SEARCH, parts, SIGNAL)
   assert.deepEqual(
     warnings.map(({ Message }) => Message),
     ['no answer from node off: it is down', 'no answer from node old: it needs Shoal 0.2.0 or later'],
@@ -84,7 +83,7 @@ test('a node is read only as far as the client reads, and ends when it stops', a
       }
     },
   })
-  for await (const { Lines } of (await beginSearch([node('a')], SEARCH, parts, SIGNAL)).messages)
+  for await (const { Lines } of (await startSearch([node('a')], SEARCH, parts, SIGNAL)).messages)
     if (Lines?.[0]?.Text === '2') break
   assert.deepEqual(state, { made: 3, isEnded: true })
 })
@@ -98,7 +97,7 @@ test('the last lines are those of the whole cluster', async () => {
       yield part(2, 3, 4)
     },
   })
-  const { messages } = await beginSearch([node('a'), node('b')], SEARCH, parts, SIGNAL)
+  const { messages } = await startSearch([node('a'), node('b')], SEARCH, parts, SIGNAL)
   assert.deepEqual(await read(lastLines(messages, 3)), ['4@b', '5@a', '6@a'])
 })
 
@@ -110,7 +109,7 @@ test('a search without matches shows that it lives, and is aborted when its read
     await untilAborted(signal)
     isEnded = true
   }
-  const values = keptAlive(quiet, 'alive', clock, SIGNAL)
+  const values = withKeepAlive(quiet, 'alive', clock, SIGNAL)
   assert.equal((await values.next()).value, 'first')
   const next = values.next()
   await clock.advance(2000)

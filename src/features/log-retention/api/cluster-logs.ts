@@ -1,25 +1,33 @@
-import type { LogSearch } from '../node/search/search-logs.ts'
-import type { LogPurge, LogSearchMessage, LogWarning } from '../model.ts'
-import { supports, versionNeeded } from '../../../api/swarm/capability.ts'
+import { byLineTime } from '../../../../agent/engine/log/kept/line-time.ts'
 import type { Node } from '../../../api/generated/objects.ts'
+import { supports, versionNeeded } from '../../../api/swarm/capability.ts'
+import { Limiter } from '../../../base/async/limiter.ts'
 import type { Clock } from '../../../base/clock.ts'
 import { hasCode, messageOf } from '../../../base/errors.ts'
-import { Limiter } from '../../../base/async/limiter.ts'
 import { Deadline } from '../../../daemon/task-access/deadline.ts'
-import { mergeByTime } from './merge-lines.ts'
+import type { FoundLine, LogPurge, LogSearchMessage, LogWarning } from '../model.ts'
 import type { NodeLogs } from '../node/node-logs.ts'
+import type { LogSearch } from '../node/search/search-logs.ts'
 
-const NODES_AT_ONCE = 32
+const CONCURRENT_NODES_MAX = 32
 const NODE_TIMEOUT_MS = 15_000
 /** A purge sends nothing before it is done. */
 const PURGE_TIMEOUT_MS = 60_000
+const TAIL_BYTES_MAX = 32 * 1024 ** 2
+const MESSAGE_LINES_MAX = 500
 
-export interface ClusterLogParts {
+interface Source {
+  readonly messages: AsyncIterator<LogSearchMessage>
+  /** Empty at its end. */
+  lines: readonly FoundLine[]
+}
+
+export interface ClusterLogDeps {
   readonly logsOf: (nodeId: string) => NodeLogs
   readonly clock: Clock
 }
 
-export interface BegunSearch {
+export interface RunningSearch {
   /** Whether any node has a log of these services. */
   readonly hasLogs: boolean
   /** On the nodes that cannot be asked. */
@@ -28,21 +36,21 @@ export interface BegunSearch {
 }
 
 /** Asks all nodes, since the managers do not know where removed tasks ran. Resolves when each has begun or failed. */
-export async function beginSearch(
+export async function startSearch(
   nodes: readonly Node[],
   search: LogSearch,
-  { logsOf, clock }: ClusterLogParts,
+  { logsOf, clock }: ClusterLogDeps,
   signal: AbortSignal,
-): Promise<BegunSearch> {
+): Promise<RunningSearch> {
   const sources: AsyncIterable<LogSearchMessage>[] = []
-  const warnings = await onEach(nodes, async node => {
-    const parts = timed(inner => logsOf(node.id).search(search, inner), clock, NODE_TIMEOUT_MS, signal)
-    if ((await parts.next()).value?.hasLogs !== true) return void (await parts.return())
-    const place = { Node: nameOf(node), NodeID: node.id }
+  const warnings = await forEachNode(nodes, async node => {
+    const chunks = withIdleTimeout(inner => logsOf(node.id).search(search, inner), clock, NODE_TIMEOUT_MS, signal)
+    if ((await chunks.next()).value?.hasLogs !== true) return void (await chunks.return())
+    const nodeFields = { Node: nameOf(node), NodeID: node.id }
     async function* messages(): AsyncIterable<LogSearchMessage> {
       try {
-        for await (const { lines, problem } of parts) {
-          if (lines !== undefined) yield { Lines: lines.map(line => Object.assign(line, place)) }
+        for await (const { lines, problem } of chunks) {
+          if (lines !== undefined) yield { Lines: lines.map(line => Object.assign(line, nodeFields)) }
           if (problem !== undefined) yield { Warnings: [warning(node, 'damaged', problem)] }
         }
       } catch (error) {
@@ -59,12 +67,17 @@ export async function beginSearch(
 export async function purgeOnNodes(
   nodes: readonly Node[],
   service: string,
-  { logsOf, clock }: ClusterLogParts,
+  { logsOf, clock }: ClusterLogDeps,
   signal: AbortSignal,
 ): Promise<{ readonly hadLogs: boolean; readonly purge: LogPurge }> {
   const sum = { hadLogs: false, bytes: 0, running: 0 }
-  const warnings = await onEach(nodes, async ({ id }) => {
-    for await (const done of timed(inner => logsOf(id).purge(service, inner), clock, PURGE_TIMEOUT_MS, signal)) {
+  const warnings = await forEachNode(nodes, async ({ id }) => {
+    for await (const done of withIdleTimeout(
+      inner => logsOf(id).purge(service, inner),
+      clock,
+      PURGE_TIMEOUT_MS,
+      signal,
+    )) {
       sum.hadLogs ||= done.hadLogs
       sum.bytes += done.bytes
       sum.running += done.running
@@ -75,18 +88,24 @@ export async function purgeOnNodes(
 }
 
 /** Resolves with a warning for each node that is unfit, or whose work failed. */
-async function onEach(nodes: readonly Node[], work: (node: Node) => Promise<void>): Promise<readonly LogWarning[]> {
-  const limiter = new Limiter(NODES_AT_ONCE)
+async function forEachNode(
+  nodes: readonly Node[],
+  work: (node: Node) => Promise<void>,
+): Promise<readonly LogWarning[]> {
+  const limiter = new Limiter(CONCURRENT_NODES_MAX)
   const outcomes = await Promise.all(
     // A node that has never connected has run no task.
     nodes
       .filter(({ description }) => description !== undefined)
-      .map(async node => unfit(node) ?? limiter.run(() => work(node)).catch((error: unknown) => failure(node, error))),
+      .map(
+        async node =>
+          reasonToSkip(node) ?? limiter.run(() => work(node)).catch((error: unknown) => failure(node, error)),
+      ),
   )
   return outcomes.flatMap(outcome => outcome ?? []).sort((a, b) => a.Node.localeCompare(b.Node))
 }
 
-function unfit(node: Node): LogWarning | undefined {
+function reasonToSkip(node: Node): LogWarning | undefined {
   // After an election a node's state is unknown for a moment, and it may well answer.
   if (node.status?.state === 'down') return warning(node, 'down', 'it is down')
   return supports(node, 'log-search') ? undefined : tooOld(node)
@@ -114,7 +133,7 @@ function nameOf({ id, description }: Node): string {
 }
 
 /** Fails when the node is silent for too long. The time that the reader takes does not count. */
-async function* timed<T>(
+async function* withIdleTimeout<T>(
   open: (signal: AbortSignal) => AsyncIterable<T>,
   clock: Clock,
   limitMs: number,
@@ -126,4 +145,65 @@ async function* timed<T>(
     yield value
     deadline.restart()
   }
+}
+
+/** Merges sources whose lines come by time. Holds one message of each. */
+async function* mergeByTime(all: readonly AsyncIterable<LogSearchMessage>[]): AsyncIterable<LogSearchMessage> {
+  let sources = all.map((each): Source => ({ messages: each[Symbol.asyncIterator](), lines: [] }))
+  try {
+    for (;;) {
+      const Warnings = (await Promise.all(sources.map(refill))).flat()
+      if (Warnings.length > 0) yield { Warnings }
+      sources = sources.filter(({ lines }) => lines.length > 0)
+      if (sources.length === 0) return
+      const complete = sources.map(({ lines }) => lines.at(-1)?.Time ?? '').reduce((a, b) => (a < b ? a : b))
+      yield* toMessages(sources.flatMap(source => take(source, complete)).sort((a, b) => byLineTime(a.Time, b.Time)))
+    }
+  } finally {
+    await Promise.allSettled(sources.map(async ({ messages }) => messages.return?.()))
+  }
+}
+
+/** Only the last lines; warnings at once. */
+export async function* lastLines(
+  messages: AsyncIterable<LogSearchMessage>,
+  count: number,
+): AsyncIterable<LogSearchMessage> {
+  let last: readonly FoundLine[] = []
+  let isCut = false
+  for await (const { Lines = [], Warnings } of messages) {
+    if (Warnings !== undefined) yield { Warnings }
+    let bytes = 0
+    const all = [...last, ...Lines]
+    const wanted = all.slice(Math.max(0, all.length - count))
+    last = wanted.slice(wanted.findLastIndex(({ Text }) => (bytes += Text.length) > TAIL_BYTES_MAX) + 1)
+    isCut = last.length < count && (isCut || last.length < wanted.length)
+  }
+  if (isCut) {
+    const Message = `the lines are so long that only the last ${last.length} are shown`
+    yield { Warnings: [{ Message, Node: '', Reason: 'damaged' }] }
+  }
+  yield* toMessages(last)
+}
+
+async function refill(source: Source): Promise<readonly LogWarning[]> {
+  const warnings: LogWarning[] = []
+  while (source.lines.length === 0) {
+    const next = await source.messages.next()
+    if (next.done === true) break
+    source.lines = next.value.Lines ?? []
+    warnings.push(...(next.value.Warnings ?? []))
+  }
+  return warnings
+}
+
+function take(source: Source, until: string): readonly FoundLine[] {
+  const { lines } = source
+  const count = lines.findLastIndex(({ Time }) => Time <= until) + 1
+  source.lines = lines.slice(count)
+  return lines.slice(0, count)
+}
+
+function* toMessages(lines: readonly FoundLine[]): Iterable<LogSearchMessage> {
+  for (let at = 0; at < lines.length; at += MESSAGE_LINES_MAX) yield { Lines: lines.slice(at, at + MESSAGE_LINES_MAX) }
 }

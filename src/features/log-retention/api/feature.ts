@@ -1,13 +1,13 @@
+import type { FeatureApi, FeatureParts } from '../../../daemon/feature.ts'
+import { askNode } from '../../../daemon/task-access/ask-node.ts'
 import { deployerControl } from '../../../http/access/deployer-control.ts'
 import { admin, ruledRoute, scoped, VIEWER } from '../../../http/access/route-rules.ts'
 import { scopeOf } from '../../../http/server/caller.ts'
-import type { FeatureApi, FeatureParts } from '../../../daemon/feature.ts'
-import { askNode } from '../../../daemon/task-access/ask-node.ts'
-import type { LogRouteParts } from './log-routes.ts'
 import type { NodeLogs } from '../node/node-logs.ts'
+import type { LogRouteDeps } from './log-routes.ts'
 
 /** Searches and purges the logs of services. A search sees only the lines' text, which viewers may read anyway. */
-export function logs(given: Pick<FeatureParts, 'control' | 'clock' | 'taskAccess' | 'ownLogs'>): FeatureApi {
+export function logRetentionApi(given: Pick<FeatureParts, 'control' | 'clock' | 'taskAccess' | 'ownLogs'>): FeatureApi {
   const { control, clock, taskAccess, ownLogs } = given
   const logsOf = (nodeId: string): NodeLogs =>
     taskAccess.self()?.nodeId === nodeId
@@ -17,16 +17,16 @@ export function logs(given: Pick<FeatureParts, 'control' | 'clock' | 'taskAccess
           purge: (service, signal) =>
             askNode(taskAccess, nodeId, { path: '/shoal/logs/purge', body: { service } }, signal),
         }
-  const parts: LogRouteParts = { control, clock, logsOf }
+  const deps: LogRouteDeps = { control, clock, logsOf }
   return {
     routes: [
       ruledRoute('GET', '/shoal/logs', scoped(VIEWER), async request => {
         const scope = scopeOf(request)
         const confined = scope && deployerControl(control, scope)
-        return (await import('./log-routes.ts')).searchReply(request, parts, confined)
+        return (await import('./log-routes.ts')).searchReply(request, deps, confined)
       }),
       ruledRoute('DELETE', '/shoal/logs/{name}', admin('service purge-logs'), async request =>
-        (await import('./log-routes.ts')).purgeReply(request, parts),
+        (await import('./log-routes.ts')).purgeReply(request, deps),
       ),
     ],
   }

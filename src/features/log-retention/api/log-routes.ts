@@ -1,8 +1,5 @@
 import { EARLIEST, LATEST, lineTime, type LineTime } from '../../../../agent/engine/log/kept/line-time.ts'
 import { isTrue } from '../../../../agent/engine/log/read-option.ts'
-import type { LogSearch } from '../node/search/search-logs.ts'
-import type { LogSelection } from '../node/search/source-queue.ts'
-import { SEARCH_TAIL_MAX, type LogSearchMessage, type LogWarning } from '../model.ts'
 import type { Service } from '../../../api/generated/objects.ts'
 import type { Driver } from '../../../api/generated/specs.ts'
 import { STACK_LABEL } from '../../../api/swarm/stack.ts'
@@ -13,19 +10,21 @@ import type { ControlBackend } from '../../../http/routes/control-backend.ts'
 import type { ApiRequest } from '../../../http/server/api-request.ts'
 import type { Query } from '../../../http/server/query.ts'
 import { json, type Reply } from '../../../http/server/reply.ts'
-import { beginSearch, purgeOnNodes, type ClusterLogParts } from './cluster-logs.ts'
-import { keptAlive } from './kept-alive.ts'
-import { lastLines } from './merge-lines.ts'
+import { SEARCH_TAIL_MAX, type LogSearchMessage, type LogWarning } from '../model.ts'
+import type { LogSearch } from '../node/search/search-logs.ts'
+import type { LogSelection } from '../node/search/source-queue.ts'
+import { lastLines, purgeOnNodes, startSearch, type ClusterLogDeps } from './cluster-logs.ts'
+import { withKeepAlive } from './keep-alive.ts'
 
 const SELECTORS = ['service', 'stack', 'task'] as const
 /** They need no cache. The daemon's default, without a name, is usually one of them. */
 const FILE_DRIVERS = ['', 'json-file', 'local']
 
-export interface LogRouteParts extends ClusterLogParts {
+export interface LogRouteDeps extends ClusterLogDeps {
   readonly control: Pick<ControlBackend, 'get' | 'list'>
 }
 
-interface Selected extends LogSelection {
+interface ResolvedSelection extends LogSelection {
   /** For messages: "service web". */
   readonly name: string
   /** The managers know it. */
@@ -36,22 +35,17 @@ interface Selected extends LogSelection {
 /** Answers GET /shoal/logs. @param confined what a deployer sees */
 export async function searchReply(
   { query, signal }: ApiRequest,
-  parts: LogRouteParts,
-  confined?: LogRouteParts['control'],
+  deps: LogRouteDeps,
+  confined?: LogRouteDeps['control'],
 ): Promise<Reply> {
   const filter = await filterOf(query)
-  const { name, exists, unreadable, ...selection } = await selectionOf(query, confined ?? parts.control, signal)
+  const { name, exists, unreadable, ...selection } = await selectionOf(query, confined ?? deps.control, signal)
   // The name alone does not tell whose a removed service was.
   if (confined !== undefined && !exists) throw new ShoalError('not-found', 'no-such-logs', `there is no ${name}`)
-  const nodes = await control(parts.control.list('node', {}, signal))
+  const nodes = await control(deps.control.list('node', {}, signal))
   const stop = new AbortController()
   const search = { ...selection, ...filter }
-  const { hasLogs, warnings, messages } = await beginSearch(
-    nodes,
-    search,
-    parts,
-    AbortSignal.any([signal, stop.signal]),
-  )
+  const { hasLogs, warnings, messages } = await startSearch(nodes, search, deps, AbortSignal.any([signal, stop.signal]))
   if (!exists && !hasLogs) throw noLogs(name, warnings)
   async function* all(inner: AbortSignal): AsyncIterable<LogSearchMessage> {
     inner.addEventListener('abort', () => stop.abort(), { once: true })
@@ -59,15 +53,15 @@ export async function searchReply(
     yield Warnings.length === 0 ? {} : { Warnings }
     yield* filter.tail === undefined ? messages : lastLines(messages, filter.tail)
   }
-  return { kind: 'lines', values: keptAlive(all, {}, parts.clock, signal), progress: false }
+  return { kind: 'lines', values: withKeepAlive(all, {}, deps.clock, signal), progress: false }
 }
 
 /** Answers DELETE /shoal/logs/{name}. */
-export async function purgeReply({ params, signal }: ApiRequest, parts: LogRouteParts): Promise<Reply> {
+export async function purgeReply({ params, signal }: ApiRequest, deps: LogRouteDeps): Promise<Reply> {
   const ref = params['name'] ?? ''
-  const { name, exists, services } = await serviceOf(ref, parts.control, signal)
-  const nodes = await control(parts.control.list('node', {}, signal))
-  const { hadLogs, purge } = await purgeOnNodes(nodes, services[0] ?? ref, parts, signal)
+  const { name, exists, services } = await serviceOf(ref, deps.control, signal)
+  const nodes = await control(deps.control.list('node', {}, signal))
+  const { hadLogs, purge } = await purgeOnNodes(nodes, services[0] ?? ref, deps, signal)
   if (!exists && !hadLogs) throw noLogs(name, purge.Warnings)
   return json(purge)
 }
@@ -94,7 +88,11 @@ function timeOf(query: Query, name: string): LineTime | undefined {
   return second < 0 ? EARLIEST : second * 1000 > Date.parse(LATEST) ? LATEST : lineTime({ second, ns })
 }
 
-async function selectionOf(query: Query, backend: LogRouteParts['control'], signal: AbortSignal): Promise<Selected> {
+async function selectionOf(
+  query: Query,
+  backend: LogRouteDeps['control'],
+  signal: AbortSignal,
+): Promise<ResolvedSelection> {
   const [given, ...others] = SELECTORS.flatMap(kind => query.all(kind).map(ref => ({ kind, ref })))
   if (given === undefined || given.ref === '' || others.length > 0)
     throw badParameter(`give one of the parameters ${SELECTORS.join(', ')}`)
@@ -104,31 +102,42 @@ async function selectionOf(query: Query, backend: LogRouteParts['control'], sign
   if (kind === 'task') {
     const task = await lookup(backend.get('task', ref, signal))
     const service = task.serviceAnnotations?.name ?? ''
-    const unreadable = whyUnreadable(service, task.logDriver ?? task.spec?.logDriver)
+    const unreadable = logDriverWarnings(service, task.logDriver ?? task.spec?.logDriver)
     return { name, exists: true, services: [service], stack: '', task: task.id, unreadable }
   }
   const found = await control(backend.list('service', { label: [`${STACK_LABEL}=${ref}`] }, signal))
   const services = found.map(({ spec }) => spec?.annotations?.name ?? '')
-  return { name, exists: found.length > 0, services, stack: ref, task: '', unreadable: found.flatMap(unreadableOf) }
+  return {
+    name,
+    exists: found.length > 0,
+    services,
+    stack: ref,
+    task: '',
+    unreadable: found.flatMap(serviceLogWarnings),
+  }
 }
 
 /** A removed service goes by its name alone. */
-async function serviceOf(ref: string, backend: LogRouteParts['control'], signal: AbortSignal): Promise<Selected> {
+async function serviceOf(
+  ref: string,
+  backend: LogRouteDeps['control'],
+  signal: AbortSignal,
+): Promise<ResolvedSelection> {
   const service = await lookup(backend.get('service', ref, signal)).catch((error: unknown) => {
     if (!(error instanceof ShoalError) || error.kind !== 'not-found') throw error
     return undefined
   })
   const services = [service?.spec?.annotations?.name ?? ref]
-  const unreadable = service === undefined ? [] : unreadableOf(service)
+  const unreadable = service === undefined ? [] : serviceLogWarnings(service)
   return { name: `service ${ref}`, exists: service !== undefined, services, stack: '', task: '', unreadable }
 }
 
-function unreadableOf({ spec }: Service): readonly LogWarning[] {
-  return whyUnreadable(spec?.annotations?.name ?? '', spec?.task?.logDriver)
+function serviceLogWarnings({ spec }: Service): readonly LogWarning[] {
+  return logDriverWarnings(spec?.annotations?.name ?? '', spec?.task?.logDriver)
 }
 
 /** Without a word, such a service would look like one without a matching line. */
-function whyUnreadable(service: string, driver: Driver | undefined): readonly LogWarning[] {
+function logDriverWarnings(service: string, driver: Driver | undefined): readonly LogWarning[] {
   const isUncached = !FILE_DRIVERS.includes(driver?.name ?? '') && isTrue(driver?.options['cache-disabled'])
   if (driver?.name !== 'none' && !isUncached) return []
   const why = isUncached ? 'the log option cache-disabled' : 'the log driver none'

@@ -1,11 +1,11 @@
-import { isUnknownRoute } from '../../../client/api-client.ts'
-import type { LogPurge } from '../model.ts'
 import { versionNeeded } from '../../../api/swarm/capability.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import { humanSize } from '../../../base/human-size.ts'
 import { printError } from '../../../cli/cli-context.ts'
 import { command } from '../../../cli/command/command.ts'
 import { forEach } from '../../../cli/command/for-each.ts'
+import { isUnknownRoute } from '../../../client/api-client.ts'
+import type { LogPurge } from '../model.ts'
 
 const EXIT_INCOMPLETE = 1
 

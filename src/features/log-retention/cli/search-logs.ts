@@ -1,5 +1,3 @@
-import { isUnknownRoute } from '../../../client/api-client.ts'
-import { SEARCH_TAIL_MAX, type FoundLine, type LogSearchMessage } from '../model.ts'
 import { versionNeeded } from '../../../api/swarm/capability.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import { jsonLines } from '../../../base/text/json-lines.ts'
@@ -10,6 +8,8 @@ import { badUsage } from '../../../cli/command/parse.ts'
 import { shortId } from '../../../cli/output/human.ts'
 import type { ServiceLogOptions } from '../../../cli/output/service-log.ts'
 import { writeOutput } from '../../../cli/output/write-output.ts'
+import { isUnknownRoute } from '../../../client/api-client.ts'
+import { SEARCH_TAIL_MAX, type FoundLine, type LogSearchMessage } from '../model.ts'
 
 const EXIT_INCOMPLETE = 1
 

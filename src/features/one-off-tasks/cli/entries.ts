@@ -4,12 +4,12 @@ export const ONE_OFF_TASK_ENTRIES: readonly Entry[] = [
   {
     names: ['task ls', 'task list'],
     summary: 'List one-off tasks',
-    load: async () => (await import('./list.ts')).TASK_LIST,
+    load: async () => (await import('./list-remove.ts')).TASK_LIST,
   },
   {
     names: ['task rm', 'task remove'],
     summary: 'Stop and remove one-off tasks',
-    load: async () => (await import('./remove.ts')).TASK_REMOVE,
+    load: async () => (await import('./list-remove.ts')).TASK_REMOVE,
   },
   {
     names: ['task run'],

@@ -1,4 +1,3 @@
-import type { OneOffJson, OneOffRequestJson } from '../model.ts'
 import { messageOf } from '../../../base/errors.ts'
 import { splitWords } from '../../../base/text/split-words.ts'
 import { printError, type CliContext } from '../../../cli/cli-context.ts'
@@ -6,10 +5,10 @@ import { command, type Input } from '../../../cli/command/command.ts'
 import { count, text, texts, toggle } from '../../../cli/command/flag.ts'
 import { badUsage } from '../../../cli/command/parse.ts'
 import { environmentOf } from '../../../cli/container/key-value-files.ts'
-import { Attendance, type Outcome } from './attend.ts'
-import { OneOff } from './one-off.ts'
 import { runExitCode } from '../../../cli/output/run-exit-code.ts'
 import { consoleSize } from '../../../cli/terminal/window.ts'
+import type { OneOffJson, OneOffRequestJson } from '../model.ts'
+import { OneOffClient, OneOffSession, type Outcome } from './session.ts'
 
 const EXIT_NOT_RUN = 125
 
@@ -38,9 +37,9 @@ export const TASK_RUN = command({
     const streams = { hasTerminal: input.flags.tty, hasInput: input.flags.interactive }
     try {
       const path = `/shoal/services/${encodeURIComponent(input.words[0] ?? '')}/run`
-      const task = new OneOff(context, await context.api().post<OneOffJson>(path, body))
-      await using attendance = new Attendance(context, task, streams)
-      context.setExitCode(exitCodeOf(context, await attendance.run()))
+      const task = new OneOffClient(context, await context.api().post<OneOffJson>(path, body))
+      await using session = new OneOffSession(context, task, streams)
+      context.setExitCode(exitCodeOf(context, await session.run()))
     } catch (error) {
       if (error === context.signal.reason) throw error
       const message = messageOf(error)
@@ -85,8 +84,8 @@ function entrypointOf(given: string): readonly string[] {
 }
 
 /** A dump with a gap must not pass for a whole one. */
-function exitCodeOf(context: CliContext, { exitCode, wasCut }: Outcome): number {
-  if (!wasCut) return exitCode
+function exitCodeOf(context: CliContext, { exitCode, wasInterrupted }: Outcome): number {
+  if (!wasInterrupted) return exitCode
   printError(context, `The command ended with status ${exitCode}, but some of its input or output may be lost.`)
   return exitCode === 0 && context.stdout.isTTY !== true ? EXIT_NOT_RUN : exitCode
 }

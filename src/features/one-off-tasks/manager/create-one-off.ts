@@ -1,24 +1,35 @@
-import { make } from '../../../api/codec/codec.ts'
-import { versionNeeded, withVersions } from '../../../api/swarm/capability.ts'
-import type { Service, Task } from '../../../api/generated/objects.ts'
-import { isOneOff } from '../../../api/swarm/one-off.ts'
-import type { CreateOneOffRequest } from '../../../api/generated/one-offs.ts'
-import { isTaskDesired, isTaskLive } from '../../../api/swarm/task-state.ts'
-import { GROUP_PREFIX } from '../../../api/swarm/validate-cluster-volume.ts'
-import { mountSettings } from '../../../api/swarm/volume/sticky-mounts.ts'
-import { SINGLE_WRITER_LABEL, storedVolumeSettings } from '../../../api/swarm/volume/volume-labels.ts'
-import { ShoalError } from '../../../base/errors.ts'
 import { findObject } from '../../../../manager/store/find-object.ts'
 import type { StoreTx, StoreView } from '../../../../manager/store/object-store.ts'
 import { managersWithout } from '../../../../manager/store/outdated-managers.ts'
-import { chooseReplica } from './choose-replica.ts'
-import { oneOffSpec } from './one-off-spec.ts'
+import { isPrimary } from '../../../../manager/store/volume-records.ts'
+import { make } from '../../../api/codec/codec.ts'
+import type { Service, Task } from '../../../api/generated/objects.ts'
+import type { CreateOneOffRequest } from '../../../api/generated/one-offs.ts'
+import type { ContainerSpec, NetworkAttachmentConfig, TaskSpec } from '../../../api/generated/specs.ts'
+import { versionNeeded, withVersions } from '../../../api/swarm/capability.ts'
+import { networksOf } from '../../../api/swarm/defaults.ts'
+import { isOneOff } from '../../../api/swarm/one-off.ts'
+import { isAboutServices, readConstraint } from '../../../api/swarm/parse-constraint.ts'
+import { isTaskDesired, isTaskLive, serviceMode } from '../../../api/swarm/task-state.ts'
+import { GROUP_PREFIX } from '../../../api/swarm/validate-cluster-volume.ts'
+import { isNamedBy, isSticky, mountSettings, plainVolumeMounts } from '../../../api/swarm/volume/sticky-mounts.ts'
+import { SINGLE_WRITER_LABEL, storedVolumeSettings, volumeName } from '../../../api/swarm/volume/volume-labels.ts'
+import { ShoalError } from '../../../base/errors.ts'
 
 const ONE_OFFS_MAX = 100
 /** Of the command and the variables, which are stored. */
 const REQUEST_CHARACTERS_MAX = 256 * 1024
 /** Servers that take their files for their own. Their locks do not work across containers, or are missing. */
 const DATABASE_SERVER = /(?:^|\/)(?:postgres|mysqld|mariadbd|mongod|redis-server|valkey-server)$/
+/** Labels by which a proxy that watches containers would send requests to it. */
+const ROUTING_LABEL = /^(traefik|caddy)\b/i
+
+/** The replica whose data a one-off task gets. */
+interface Replica {
+  readonly slot: number
+  /** Empty: the scheduler chooses, and follows the slot's sticky volumes. */
+  readonly nodeId: string
+}
 
 /**
  * Stores a one-off task, which waits at `ready`.
@@ -31,7 +42,7 @@ export function createOneOff(
 ): Task {
   refuseOldManagers(tx)
   const service = findObject(tx, 'service', request.service)
-  const why = whyBeyondLimits(tx, request) ?? whyUnsafe(tx, service, request)
+  const why = limitViolation(tx, request) ?? dataSafetyViolation(tx, service, request)
   if (why !== undefined) throw new ShoalError('failed-precondition', 'one-off-refused', why)
   const { slot, nodeId } = chooseReplica(tx, service, request)
   const annotations = service.spec?.annotations ?? make('Annotations', {})
@@ -65,7 +76,7 @@ function refuseOldManagers(view: StoreView): void {
   )
 }
 
-function whyBeyondLimits(
+function limitViolation(
   view: StoreView,
   { entrypoint, args, env, user, dir }: CreateOneOffRequest,
 ): string | undefined {
@@ -78,7 +89,7 @@ function whyBeyondLimits(
     : `the cluster has ${ONE_OFFS_MAX} one-off tasks, which is the limit; \`shoal task ls\` lists them`
 }
 
-function whyUnsafe(view: StoreView, service: Service, request: CreateOneOffRequest): string | undefined {
+function dataSafetyViolation(view: StoreView, service: Service, request: CreateOneOffRequest): string | undefined {
   const mounts = service.spec?.task?.container?.mounts ?? []
   const grouped = mounts.find(({ type, source }) => type === 'cluster' && source.startsWith(GROUP_PREFIX))
   if (grouped !== undefined)
@@ -97,4 +108,127 @@ function whyUnsafe(view: StoreView, service: Service, request: CreateOneOffReque
     `a second ${program} on ${written.source} would corrupt the database; scale the service to 0 first, use ` +
     `--read-only-volumes, or add the label ${SINGLE_WRITER_LABEL}=false`
   )
+}
+
+/**
+ * Chooses among the slots that have a task or data, since the scheduler would give any other a new volume.
+ * @throws ShoalError `one-off-refused` (failed-precondition), `object-not-found`
+ */
+function chooseReplica(view: StoreView, service: Service, request: CreateOneOffRequest): Replica {
+  const nodeId = request.node === '' ? '' : findObject(view, 'node', request.node).id
+  const [tasks, stored] = [tasksOf(view, service), replicasWithData(view, service)]
+  const known = [...stored.filter(({ slot }) => tasks.some(task => task.slot === slot)), ...tasks, ...stored]
+  const fitting = known.filter(({ slot }) => slot === (request.slot ?? slot))
+  if (request.slot !== undefined && fitting.length === 0)
+    throw new ShoalError(
+      'failed-precondition',
+      'one-off-refused',
+      `service ${service.spec?.annotations?.name} has neither a task nor data in slot ${request.slot}`,
+    )
+  const { slot } = fitting.find(each => each.nodeId === nodeId) ?? fitting[0] ?? { slot: firstSlotOf(service) }
+  if (nodeId !== '' || !hasFilesOnNode(service) || stored.some(each => each.slot === slot)) return { slot, nodeId }
+  return { slot, nodeId: tasks.find(task => task.slot === slot && task.nodeId !== '')?.nodeId ?? '' }
+}
+
+/** Those that are wanted first, then by slot, then the newest. */
+function tasksOf(view: StoreView, service: Service): readonly Task[] {
+  const rank = (task: Task): number => Number(isTaskDesired(task) && isTaskLive(task))
+  const age = ({ meta }: Task): number => meta?.createdAtMs ?? 0
+  return view
+    .tasksOfService(service.id)
+    .filter(({ desiredState }) => desiredState !== 'remove')
+    .toSorted((a, b) => rank(b) - rank(a) || a.slot - b.slot || age(b) - age(a))
+}
+
+/** The slots that are bound to sticky volumes, the primary volume's first. */
+function replicasWithData(view: StoreView, service: Service): readonly Replica[] {
+  const mounts = plainVolumeMounts(service, service.spec?.task).filter(mount => isSticky(service, mount))
+  if (mounts.length === 0) return []
+  const name = service.spec?.annotations?.name
+  return view
+    .list('volume')
+    .filter(volume => mounts.some(mount => isNamedBy(mount, volumeName(volume))))
+    .flatMap(volume => volume.users.filter(user => user.service === name).map(({ slot }) => ({ ...volume, slot })))
+    .sort((a, b) => Number(isPrimary(b)) - Number(isPrimary(a)) || a.slot - b.slot)
+}
+
+/** Whether it mounts files of its node that the scheduler does not follow. */
+function hasFilesOnNode(service: Service): boolean {
+  const sticky = plainVolumeMounts(service, service.spec?.task).filter(mount => isSticky(service, mount))
+  return (service.spec?.task?.container?.mounts ?? []).some(
+    mount => mount.type === 'bind' || (mount.type === 'volume' && mount.source !== '' && !sticky.includes(mount)),
+  )
+}
+
+function firstSlotOf(service: Service): number {
+  return serviceMode(service) === 'replicated' ? 1 : 0
+}
+
+/**
+ * The service's template with the request's command, and without what makes a task a replica: names, fixed addresses,
+ * the health check, hooks, restarts, and claims to a place.
+ * @param nodeId the only node that may run it; empty: any that suits the service
+ */
+function oneOffSpec(view: StoreView, service: Service, request: CreateOneOffRequest, nodeId: string): TaskSpec {
+  const spec = service.spec?.task ?? make('TaskSpec', {})
+  const { resources, placement = make('Placement', {}) } = spec
+  const constraints = placement.constraints.filter(text => {
+    const constraint = readConstraint(text)
+    return constraint === undefined || !isAboutServices(constraint)
+  })
+  return {
+    ...spec,
+    container: containerOf(spec.container ?? make('ContainerSpec', {}), request),
+    networks: attachmentsOf(view, service),
+    restart: make('RestartPolicy', { condition: 'none' }),
+    placement: {
+      ...placement,
+      constraints: nodeId === '' ? constraints : [...constraints, `node.id==${nodeId}`],
+      preferences: [],
+      replicasMax: 0,
+    },
+    // The node of its data may have no room for another replica. Devices are still reserved, or it would get none.
+    ...(resources?.reservations !== undefined && {
+      resources: { ...resources, reservations: { ...resources.reservations, nanoCpus: 0, memoryBytes: 0 } },
+    }),
+  }
+}
+
+function containerOf(spec: ContainerSpec, request: CreateOneOffRequest): ContainerSpec {
+  const replaced = new Set(request.env.map(variableName))
+  return {
+    ...spec,
+    command: request.entrypoint.length > 0 ? request.entrypoint : spec.command,
+    args: request.args,
+    env: [...spec.env.filter(entry => !replaced.has(variableName(entry))), ...request.env.map(escapeTemplate)],
+    user: request.user || spec.user,
+    dir: request.dir || spec.dir,
+    tty: request.tty,
+    openStdin: request.openStdin,
+    ...(request.init && { init: true }),
+    // With `hostname: db`, a client of db would connect to itself.
+    hostname: '',
+    healthcheck: make('HealthConfig', { test: ['NONE'] }),
+    labels: Object.fromEntries(Object.entries(spec.labels).filter(([name]) => !ROUTING_LABEL.test(name))),
+    mounts: spec.mounts.map(mount =>
+      request.readOnlyVolumes && mount.type !== 'tmpfs' && mount.source !== '' ? { ...mount, readOnly: true } : mount,
+    ),
+    ...(spec.host !== undefined && { host: { ...spec.host, aliases: [], hostIps: {}, postStart: [], preStop: [] } }),
+  }
+}
+
+function attachmentsOf(view: StoreView, { spec }: Service): readonly NetworkAttachmentConfig[] {
+  return networksOf(spec)
+    .filter(({ target }) => view.get('network', target)?.spec?.ingress !== true)
+    .map(network => ({ ...network, aliases: [], addresses: [] }))
+}
+
+function variableName(entry: string): string {
+  return entry.split('=', 1)[0] ?? ''
+}
+
+/** Nodes expand the values of a spec's variables as templates; those of a request are text. */
+function escapeTemplate(entry: string): string {
+  const at = variableName(entry).length
+  return entry.slice(0, at) + entry.slice(at).replace(/\{{2,}/g, braces => `{{"${braces}"}}`)
 }

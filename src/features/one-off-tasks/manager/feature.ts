@@ -1,3 +1,6 @@
+import type { FeatureWork, ManagerFeature } from '../../../../manager/feature/feature.ts'
+import { MANAGER_READ, MANAGER_WRITE, unaryRpc } from '../../../../manager/feature/rpc.ts'
+import type { StoreTx, StoreView } from '../../../../manager/store/object-store.ts'
 import { ONE_OFFS_RPC } from '../../../api/generated/methods.ts'
 import type { Task } from '../../../api/generated/objects.ts'
 import { isOneOff } from '../../../api/swarm/one-off.ts'
@@ -5,9 +8,6 @@ import { compareTaskStates } from '../../../api/swarm/task-state.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import { createId } from '../../../base/ids.ts'
 import { cancellationOf } from '../../../base/rpc.ts'
-import type { FeatureWork, ManagerFeature } from '../../../../manager/feature/feature.ts'
-import { MANAGER_READ, MANAGER_WRITE, unaryRpc } from '../../../../manager/feature/rpc.ts'
-import type { StoreTx, StoreView } from '../../../../manager/store/object-store.ts'
 import { createOneOff } from './create-one-off.ts'
 import { OneOffReaper } from './one-off-reaper.ts'
 
@@ -16,7 +16,7 @@ interface OneOffWork extends FeatureWork {
 }
 
 /** Tasks that run another command with a service's spec, once. */
-export const ONE_OFFS: ManagerFeature<OneOffWork> = {
+export const ONE_OFF_TASKS: ManagerFeature<OneOffWork> = {
   name: 'one-off-tasks',
   lead: () => {
     const reaper = new OneOffReaper()
@@ -28,7 +28,7 @@ export const ONE_OFFS: ManagerFeature<OneOffWork> = {
       return { task: await store.update(tx => createOneOff(tx, request, made), cancellationOf(context)) }
     }),
     unaryRpc(ONE_OFFS_RPC.start, MANAGER_WRITE, async ({ id }, context) => ({
-      task: await store.update(tx => desire(tx, id, 'running'), cancellationOf(context)),
+      task: await store.update(tx => setDesiredState(tx, id, 'running'), cancellationOf(context)),
     })),
     unaryRpc(ONE_OFFS_RPC.renew, MANAGER_READ, ({ id }) => {
       const task = findOneOff(store.view(), id)
@@ -36,12 +36,12 @@ export const ONE_OFFS: ManagerFeature<OneOffWork> = {
       return { task }
     }),
     unaryRpc(ONE_OFFS_RPC.remove, MANAGER_WRITE, async ({ id }, context) => ({
-      task: await store.update(tx => desire(tx, id, 'remove'), cancellationOf(context)),
+      task: await store.update(tx => setDesiredState(tx, id, 'remove'), cancellationOf(context)),
     })),
   ],
 }
 
-function desire(tx: StoreTx, ref: string, desiredState: 'running' | 'remove'): Task {
+function setDesiredState(tx: StoreTx, ref: string, desiredState: 'running' | 'remove'): Task {
   const task = findOneOff(tx, ref)
   if (compareTaskStates(task.desiredState, desiredState) >= 0) return task
   tx.update('task', { ...task, desiredState })

@@ -1,9 +1,9 @@
-import type { Task } from '../../../api/generated/objects.ts'
-import { isOneOff, ONE_OFF_LEASE_MS } from '../../../api/swarm/one-off.ts'
-import { isAtMost, isTaskDesired, stateOf } from '../../../api/swarm/task-state.ts'
 import type { StoreChange, StoreView } from '../../../../manager/store/object-store.ts'
 import type { Decision, Reconciler } from '../../../../manager/store/reconciler.ts'
 import { volumesOfTask } from '../../../../manager/store/volume-records.ts'
+import type { Task } from '../../../api/generated/objects.ts'
+import { isOneOff, ONE_OFF_LEASE_MS } from '../../../api/swarm/one-off.ts'
+import { isAtMost, isTaskDesired, stateOf } from '../../../api/swarm/task-state.ts'
 
 /**
  * Removes the one-off tasks that have lost their client, unless their command is under way without a terminal (D-864),
@@ -34,11 +34,11 @@ export class OneOffReaper implements Reconciler {
     const task = view.get('task', id)
     if (task === undefined) this.#renewedMs.delete(id)
     if (task === undefined || task.desiredState === 'remove') return { writes: [] }
-    if (isTaskDesired(task) && hasLostData(view, task)) return desire(task, 'shutdown')
+    if (isTaskDesired(task) && hasLostData(view, task)) return setDesiredState(task, 'shutdown')
     if (!this.#renewedMs.has(id)) this.renew(id, nowMs)
     if (!needsClient(task)) return { writes: [] }
     const endMs = (this.#renewedMs.get(id) ?? nowMs) + ONE_OFF_LEASE_MS
-    return nowMs < endMs ? { writes: [], wakeAtMs: endMs } : desire(task, 'remove')
+    return nowMs < endMs ? { writes: [], wakeAtMs: endMs } : setDesiredState(task, 'remove')
   }
 }
 
@@ -54,6 +54,6 @@ function hasLostData(view: StoreView, task: Task): boolean {
   return volumesOfTask(view, task).some(volume => volume.nodeId !== task.nodeId || volume.move?.phase === 'finishing')
 }
 
-function desire(task: Task, desiredState: 'shutdown' | 'remove'): Decision {
+function setDesiredState(task: Task, desiredState: 'shutdown' | 'remove'): Decision {
   return { writes: [{ action: 'update', kind: 'task', object: { ...task, desiredState } }] }
 }

@@ -1,12 +1,12 @@
 /** Where one-off tasks go, through the leader's real loops, and when they are removed. */
 import assert from 'node:assert/strict'
 import test from 'node:test'
+import { createTestStore } from '../../../../manager/store/test-store.ts'
+import { stickyService, VolumeWorld } from '../../../../test/support/volume-world.ts'
 import { make, type Draft } from '../../../api/codec/codec.ts'
 import type { Task } from '../../../api/generated/objects.ts'
-import { ONE_OFF_LEASE_MS } from '../../../api/swarm/one-off.ts'
 import type { CreateOneOffRequest } from '../../../api/generated/one-offs.ts'
-import { stickyService, VolumeWorld } from '../../../../test/support/volume-world.ts'
-import { createTestStore } from '../../../../manager/store/test-store.ts'
+import { ONE_OFF_LEASE_MS } from '../../../api/swarm/one-off.ts'
 import { createOneOff } from './create-one-off.ts'
 import { OneOffReaper } from './one-off-reaper.ts'
 

@@ -1,17 +1,17 @@
 import type { Http2Stream } from 'node:http2'
 import type { Task } from '../../../api/engine/swarm-json.ts'
-import { hasCode, messageOf, ShoalError } from '../../../base/errors.ts'
 import { poll } from '../../../base/async/poll.ts'
-import { Tunnel } from '../../../platform/tunnel/tunnel.ts'
+import { hasCode, messageOf, ShoalError } from '../../../base/errors.ts'
 import { printError, type CliContext } from '../../../cli/cli-context.ts'
+import { Tunnel } from '../../../platform/tunnel/tunnel.ts'
 
 /** How long a new connection waits for a task: one that has crashed is back after some seconds. */
 const TASK_WAIT_MS = 30_000
 const RETRY_MS = 500
 /** Answers that no waiting changes. */
-const FINAL = /needs the role|swarm-task-access|to forward ports|page not found/
+const PERMANENT_ERROR = /needs the role|swarm-task-access|to forward ports|page not found/
 
-interface Way {
+interface TaskTunnel {
   readonly taskId: string
   /** As `db.1`. */
   readonly name: string
@@ -23,9 +23,9 @@ export class ServiceTunnel implements Disposable {
   readonly #context: CliContext
   /** A name, which outlasts the removal of a stack. */
   readonly #service: string
-  #way: Way | undefined
+  #target: TaskTunnel | undefined
   /** Shared by all connections that wait. */
-  #search: Promise<Way> | undefined
+  #search: Promise<TaskTunnel> | undefined
 
   constructor(context: CliContext, service: string) {
     this.#context = context
@@ -40,61 +40,62 @@ export class ServiceTunnel implements Disposable {
   /** @throws ShoalError as open(), `port-unreachable`, `tunnel-broken` */
   async connect(port: number): Promise<Http2Stream> {
     const endMs = this.#context.clock.monotonicMs() + TASK_WAIT_MS
-    let way = this.#way?.tunnel.isOpen === true ? this.#way : await this.#find()
+    let target = this.#target?.tunnel.isOpen === true ? this.#target : await this.#find()
     for (;;) {
       try {
-        return await way.tunnel.connect(port)
+        return await target.tunnel.connect(port)
       } catch (error) {
         const isClosedPort = hasCode(error, 'port-unreachable') && /TCP port/.test(messageOf(error))
         // The managers hear of a container's end a moment later.
         if (!isClosedPort) await this.#context.clock.sleep(RETRY_MS, this.#context.signal)
         const next = await this.#find()
-        if ((next === way && isClosedPort) || this.#context.clock.monotonicMs() > endMs)
-          throw new ShoalError('unavailable', 'port-unreachable', `task ${way.name}: ${messageOf(error)}`)
-        way = next
+        if ((next === target && isClosedPort) || this.#context.clock.monotonicMs() > endMs)
+          throw new ShoalError('unavailable', 'port-unreachable', `task ${target.name}: ${messageOf(error)}`)
+        target = next
       }
     }
   }
 
   [Symbol.dispose](): void {
-    this.#way?.tunnel.destroy()
+    this.#target?.tunnel.destroy()
   }
 
-  #find(): Promise<Way> {
-    return (this.#search ??= this.#searchWay().finally(() => (this.#search = undefined)))
+  #find(): Promise<TaskTunnel> {
+    return (this.#search ??= this.#waitForTask().finally(() => (this.#search = undefined)))
   }
 
-  async #searchWay(): Promise<Way> {
+  async #waitForTask(): Promise<TaskTunnel> {
     const { clock, signal } = this.#context
     let why = ''
-    const attempt = async (): Promise<Way | undefined> => {
+    const attempt = async (): Promise<TaskTunnel | undefined> => {
       try {
         return await this.#choose()
       } catch (error) {
         signal.throwIfAborted()
-        if (FINAL.test(messageOf(error))) throw error
+        if (PERMANENT_ERROR.test(messageOf(error))) throw error
         if (why === '') printError(this.#context, `Waiting: ${messageOf(error)}`)
         why = messageOf(error)
         return undefined
       }
     }
-    const way = await poll(attempt, { clock, signal, intervalMs: RETRY_MS, timeoutMs: TASK_WAIT_MS })
-    if (way === undefined) throw new ShoalError('unavailable', 'no-running-task', why)
-    return way
+    const target = await poll(attempt, { clock, signal, intervalMs: RETRY_MS, timeoutMs: TASK_WAIT_MS })
+    if (target === undefined) throw new ShoalError('unavailable', 'no-running-task', why)
+    return target
   }
 
   /** Stays with its task while that runs: the replicas of a database do not have the same data. */
-  async #choose(): Promise<Way> {
-    const [tasks, old] = [await this.#runningTasks(), this.#way]
+  async #choose(): Promise<TaskTunnel> {
+    const [tasks, old] = [await this.#runningTasks(), this.#target]
     if (old?.tunnel.isOpen === true && tasks.some(({ ID }) => ID === old.taskId)) return old
     const rank = (task: Task): number => (this.#nameOf(task) === old?.name ? -1 : (task.Slot ?? 0))
     let failure: unknown = new ShoalError('unavailable', 'no-running-task', `${this.#service} has no running task`)
     for (const task of tasks.toSorted((a, b) => rank(a) - rank(b))) {
       try {
-        const way = (this.#way = await this.#openTo(task))
+        const target = (this.#target = await this.#openTo(task))
         old?.tunnel.retire()
-        if (old?.taskId !== way.taskId) printError(this.#context, `Connections go to task ${way.name}.${way.taskId}`)
-        return way
+        if (old?.taskId !== target.taskId)
+          printError(this.#context, `Connections go to task ${target.name}.${target.taskId}`)
+        return target
       } catch (error) {
         failure = error
       }
@@ -109,14 +110,14 @@ export class ServiceTunnel implements Disposable {
       signal: AbortSignal.any([this.#context.signal, AbortSignal.timeout(TASK_WAIT_MS)]),
     })
     // The filter takes the name of a removed service for the beginning of another's id.
-    const own = tasks.filter(({ Name }) => Name?.startsWith(`${this.#service}.`))
-    const wanted = own.filter(({ DesiredState }) => DesiredState === 'running' || DesiredState === 'complete')
+    const serviceTasks = tasks.filter(({ Name }) => Name?.startsWith(`${this.#service}.`))
+    const wanted = serviceTasks.filter(({ DesiredState }) => DesiredState === 'running' || DesiredState === 'complete')
     const running = wanted.filter(({ Status }) => Status?.State === 'running')
     // One that never turns healthy is worth a look too.
     return running.length > 0 ? running : wanted.filter(({ Status }) => Status?.State === 'starting')
   }
 
-  async #openTo(task: Task): Promise<Way> {
+  async #openTo(task: Task): Promise<TaskTunnel> {
     const [taskId, name] = [task.ID ?? '', this.#nameOf(task)]
     // By its whole name, which the audit log then has.
     const path = `/shoal/tasks/${encodeURIComponent(task.Name || taskId)}/port-forward`

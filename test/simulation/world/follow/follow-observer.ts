@@ -2,11 +2,16 @@ import { FOLLOWED } from '../../../../src/features/git-sync/manager/records.ts'
 import type { StoreView } from '../../../../manager/store/object-store.ts'
 import { FOLLOWS_RPC, TROUBLES_RPC } from '../../../../src/api/generated/methods.ts'
 import type { FollowState } from '../../../../src/features/git-sync/model/json.ts'
-import { driftOf, failureOf, outageOf, verdictOf } from '../../../../src/features/git-sync/model/follow-state.ts'
+import {
+  driftStatus,
+  failureStatus,
+  outageStatus,
+  summarizeStatus,
+} from '../../../../src/features/git-sync/model/status.ts'
 import type { FollowedStack } from '../../../../src/api/generated/follow.ts'
 import type { StackRevision } from '../../../../src/api/generated/objects.ts'
 import { AFTER_FAILURE } from '../../../../src/api/swarm/stack.ts'
-import { followToJson } from '../../../../src/features/git-sync/api/follow-json.ts'
+import { followToJson } from '../../../../src/features/git-sync/api/feature.ts'
 import type { Commit, Observer } from '../feature.ts'
 import type { Daemon } from '../host.ts'
 import { ALERTS } from '../status/feature.ts'
@@ -55,7 +60,7 @@ export class FollowObserver implements Observer {
       if (FOLLOWED.get(view, name) === undefined) for (const map of [this.#deployed, this.#sources]) map.delete(name)
     for (const { name, value: followed } of FOLLOWED.list(view)) {
       const old = FOLLOWED.get(before, name)?.value
-      const problem = outageOf(name, followed) ?? failureOf(name, followed) ?? driftOf(name, followed)
+      const problem = outageStatus(name, followed) ?? failureStatus(name, followed) ?? driftStatus(name, followed)
       if (problem !== undefined) this.#world.observerOf(ALERTS).noteCause()
       const known = before.get('stack', name)?.revisions.at(-1)?.number ?? 0
       for (const revision of view.get('stack', name)?.revisions ?? [])
@@ -69,7 +74,7 @@ export class FollowObserver implements Observer {
 
   pending(): string | undefined {
     for (const { name, value: followed } of FOLLOWED.list(this.#world.view)) {
-      const { state } = verdictOf(name, followed, false)
+      const { state } = summarizeStatus(name, followed, false)
       const isBehind = followed.run?.commit?.id !== this.repository.head.id
       if (isBehind || ['pending', 'syncing', 'unreachable'].includes(state))
         return `the followed stack ${name} is ${state} at ${followed.run?.commit?.subject}`
@@ -117,7 +122,7 @@ export class FollowObserver implements Observer {
 
   #onResult(view: StoreView, name: string, followed: FollowedStack): void {
     const { run, result, resultCommit, generation } = followed
-    const { state, reason } = verdictOf(name, followed, false)
+    const { state, reason } = summarizeStatus(name, followed, false)
     this.#world.log(`  ${name} is ${state} at ${run?.commit?.subject}. ${reason}`)
     this.#world.count(`followed stack: ${state}`)
     if (state === 'synced') this.#checkSynced(view, name, run?.commit)

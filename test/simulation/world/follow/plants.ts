@@ -5,7 +5,7 @@ export const FOLLOW_PLANTS: readonly Plant[] = [
     name: 'compose-file-gone',
     what: 'a commit without the Compose file deploys the bare Dockerfile over the stack',
     invariant: 'FollowsGit',
-    edits: [{ file: 'src/features/git-sync/cli/judge-commit.ts', from: 'files.length === 0 ||', to: 'true ||' }],
+    edits: [{ file: 'src/features/git-sync/cli/sync-result.ts', from: 'files.length === 0 ||', to: 'true ||' }],
   },
   {
     name: 'other-folder-undoes-rollback',

@@ -1,16 +1,20 @@
 /** The daemon's followers, with a modelled repository in place of git, and `shoal up` without its sandbox. */
 import { make } from '../../../../src/api/codec/codec.ts'
-import type { CheckoutOrder } from '../../../../src/features/git-sync/model/follow-order.ts'
+import type { DeployRequest } from '../../../../src/features/git-sync/model/deploy-request.ts'
 import type { SyncResult } from '../../../../src/api/generated/follow.ts'
 import { ShoalError } from '../../../../src/base/errors.ts'
 import type { RpcClient } from '../../../../src/base/rpc.ts'
-import { explainFailure, missingImage } from '../../../../src/features/git-sync/cli/explain-failure.ts'
-import { refuseOtherFiles, resultOf } from '../../../../src/features/git-sync/cli/judge-commit.ts'
+import {
+  checkSameSourceFiles,
+  explainFailure,
+  missingImage,
+  resultOf,
+} from '../../../../src/features/git-sync/cli/sync-result.ts'
 import { describeImage } from '../../../../src/cli/registry/describe-image.ts'
 import { connectionLost, isOutage } from '../../../../src/cli/up/reconnect.ts'
 import { createControlBackend } from '../../../../src/daemon/api/control-client.ts'
-import { runFollowJobs, type JobParts } from '../../../../src/features/git-sync/node/follow-stacks.ts'
-import { Follower, type Workspace } from '../../../../src/features/git-sync/node/follower.ts'
+import { runSyncJobs, type SyncJobDeps } from '../../../../src/features/git-sync/node/feature.ts'
+import { GitSyncer, type Workspace } from '../../../../src/features/git-sync/node/git-syncer.ts'
 import type { Head } from '../../../../src/features/git-sync/node/resolve-ref.ts'
 import { deployerControl } from '../../../../src/http/access/deployer-control.ts'
 import { commitToJson } from '../../../../src/http/convert/stack.ts'
@@ -32,9 +36,9 @@ class Unchanged extends Error {}
 export function startFollowers(daemon: Daemon, repository: Repository): void {
   const manager = daemon.dialer.dial(daemon.host.manager.localAddress)
   const parts = { ...daemon, repository, manager }
-  const follow: JobParts['follow'] = async (job, shared) =>
-    new Follower(job, { checkout: checkoutOf(parts), deploy: (order, signal) => deploy(parts, order, signal) }, shared)
-  void runFollowJobs({ ...daemon, manager: () => manager, follow }, new AbortController().signal)
+  const follow: SyncJobDeps['follow'] = async (job, shared) =>
+    new GitSyncer(job, { checkout: checkoutOf(parts), deploy: (order, signal) => deploy(parts, order, signal) }, shared)
+  void runSyncJobs({ ...daemon, manager: () => manager, follow }, new AbortController().signal)
 }
 
 function checkoutOf({ world, clock, repository }: Parts): Workspace['checkout'] {
@@ -62,7 +66,7 @@ function checkoutOf({ world, clock, repository }: Parts): Workspace['checkout'] 
 }
 
 /** Takes the steps of src/features/git-sync/cli/deploy-checkout.ts. */
-async function deploy(parts: Parts, order: Omit<CheckoutOrder, 'tree'>, signal: AbortSignal): Promise<SyncResult> {
+async function deploy(parts: Parts, order: Omit<DeployRequest, 'tree'>, signal: AbortSignal): Promise<SyncResult> {
   const { world, clock, repository, manager } = parts
   const { stack, source, commit } = order
   const admin = createControlBackend({
@@ -76,7 +80,7 @@ async function deploy(parts: Parts, order: Omit<CheckoutOrder, 'tree'>, signal: 
       return missingImage(order.missingImage)
     const folder = repository.folderOf(stack, commit)
     if (folder === undefined) throw new ShoalError('not-found', 'nothing-to-deploy', 'the commit has no such folder')
-    refuseOtherFiles(order, [folder.source], folder.source === 'Dockerfile')
+    checkSameSourceFiles(order, [folder.source], folder.source === 'Dockerfile')
     resolved.files.push(folder.source)
     const check = (): void => {
       resolved.digests.push(contentKeyOf(folder))

@@ -1,7 +1,7 @@
-import type { Clock } from '../../../../base/clock.ts'
 import { MarkReader } from '../../../../../agent/engine/log/kept/line-block.ts'
 import type { LineTime } from '../../../../../agent/engine/log/kept/line-time.ts'
 import type { LoggedTask } from '../../../../../agent/engine/log/kept/task-log.ts'
+import type { Clock } from '../../../../base/clock.ts'
 import { overlaps, type SourceBlock, type TimeRange } from './block-source.ts'
 import type { LineMatcher } from './line-matcher.ts'
 import type { SourceQueue } from './source-queue.ts'
@@ -11,11 +11,11 @@ const ROUND_HIT_BYTES = 2 * 1024 ** 2
 const ROUND_MARK_BYTES = 6 * 1024 ** 2
 const ROUND_MS = 1000
 /** The memory of a hit, or of a block that awaits its matches, beside text and marks. */
-const OBJECT_BYTES = 200
+const OBJECT_OVERHEAD_BYTES = 200
 /** Above the buffers of Node's streams, so that they read only one load ahead of the one that they write. */
-const LOAD_BYTES = 256 * 1024
+const BATCH_BYTES = 256 * 1024
 /** Loads take turns in these buffers: fresh memory for each would cost as much as decompressing it. */
-const BUFFERS = 4
+const BUFFER_COUNT = 4
 
 export interface Hit {
   readonly time: LineTime
@@ -25,18 +25,18 @@ export interface Hit {
 }
 
 export function bytesOfHit({ text }: Hit): number {
-  return text.length + OBJECT_BYTES
+  return text.length + OBJECT_OVERHEAD_BYTES
 }
 
 /** A block that the matcher has got. */
-interface Sent extends Pick<SourceBlock, 'task' | 'first' | 'marks'> {
+interface SubmittedBlock extends Pick<SourceBlock, 'task' | 'first' | 'marks'> {
   /** The numbers of its first line in the round, and of the line after its last. */
   readonly from: number
   readonly to: number
 }
 
 interface Round {
-  readonly sent: Sent[]
+  readonly sent: SubmittedBlock[]
   readonly isOver: () => boolean
   markBytes: number
 }
@@ -76,62 +76,67 @@ export class BlockScanner {
       isOver: () => !hasMore() || isFull() || (round.sent.length > 0 && this.#clock.monotonicMs() > endMs),
     }
     const markOf = markFinder(round.sent)
-    const loads = this.#loads(queue, round, range, signal)
+    const batches = this.#batches(queue, round, range, signal)
     try {
       await this.#matcher.run(
-        loads,
+        batches,
         (line, bytes, from, to) => {
           const mark = markOf(line)
           if (mark === undefined || mark.time < range.since || mark.time >= range.until) return
           hits.push({ time: mark.time, isError: mark.isError, task: mark.task, text: bytes.toString('utf8', from, to) })
-          hitBytes += to - from + OBJECT_BYTES
+          hitBytes += to - from + OBJECT_OVERHEAD_BYTES
         },
         signal,
       )
     } finally {
       // A matcher that fails leaves a read under way, whose file must stay open until it ends.
-      await loads.return()
+      await batches.return()
     }
     return hits
   }
 
-  async *#loads(queue: SourceQueue, round: Round, range: TimeRange, signal: AbortSignal): AsyncGenerator<Buffer, void> {
-    for (let turn = 0; !round.isOver(); turn = (turn + 1) % BUFFERS) {
+  async *#batches(
+    queue: SourceQueue,
+    round: Round,
+    range: TimeRange,
+    signal: AbortSignal,
+  ): AsyncGenerator<Buffer, void> {
+    for (let index = 0; !round.isOver(); index = (index + 1) % BUFFER_COUNT) {
       let length = 0
-      while (length < LOAD_BYTES && !round.isOver()) {
+      while (length < BATCH_BYTES && !round.isOver()) {
         signal.throwIfAborted()
         const block = await queue.next(signal)
         if (block === undefined || !overlaps(block, range)) continue
         const { task, first, marks, lines, textBytes } = block
-        if (!(await block.fill(this.#room(turn, length, textBytes)))) {
+        if (!(await block.fill(this.#reserve(index, length, textBytes)))) {
           this.#onProblem(`a part of the kept log of ${task.service} is damaged`)
           continue
         }
         const from = round.sent.at(-1)?.to ?? 0
         round.sent.push({ task, first, marks, from, to: from + lines })
-        round.markBytes += marks.length + 2 * OBJECT_BYTES
+        round.markBytes += marks.length + 2 * OBJECT_OVERHEAD_BYTES
         length += textBytes
       }
       if (length === 0) return
-      yield this.#room(turn, 0, length)
-      if (length < LOAD_BYTES) return
+      yield this.#reserve(index, 0, length)
+      if (length < BATCH_BYTES) return
     }
   }
 
   /** `length` bytes from `offset` of a buffer, which grows and keeps what is before them. */
-  #room(turn: number, offset: number, length: number): Buffer {
-    let buffer = this.#buffers[turn] ?? Buffer.alloc(0)
+  #reserve(index: number, offset: number, length: number): Buffer {
+    let buffer = this.#buffers[index] ?? Buffer.alloc(0)
     if (buffer.length < offset + length) {
-      const grown = Buffer.allocUnsafe(offset + length + LOAD_BYTES)
+      const grown = Buffer.allocUnsafe(offset + length + BATCH_BYTES)
       buffer.copy(grown, 0, 0, offset)
-      this.#buffers[turn] = buffer = grown
+      this.#buffers[index] = buffer = grown
     }
     return buffer.subarray(offset, offset + length)
   }
 }
 
 /** For rising line numbers. */
-function markFinder(sent: readonly Sent[]): (line: number) => Omit<Hit, 'text'> | undefined {
+function markFinder(sent: readonly SubmittedBlock[]): (line: number) => Omit<Hit, 'text'> | undefined {
   let at = 0
   let marks: MarkReader | undefined
   return line => {

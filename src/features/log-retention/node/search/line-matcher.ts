@@ -1,8 +1,8 @@
 import { closeSync, openSync, unlinkSync, writeFile, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import type { KernelProcesses } from '../../../../../agent/kernel/kernel.ts'
 import { ShoalError } from '../../../../base/errors.ts'
 import type { GrepPattern } from '../../../../base/go-regexp/go-regexp-grep.ts'
-import type { KernelProcesses } from '../../../../../agent/kernel/kernel.ts'
 
 const NEWLINE = 0x0a
 const COLON = 0x3a
@@ -51,7 +51,7 @@ export class GrepMatcher implements LineMatcher {
       rest = readNumbered(Buffer.concat([rest, chunk]), onMatch)
     }
     const { code, stderr } = await this.#processes
-      .run(this.#argv, { input, onStdout, onSpawn: offerToOomKiller, signal, fd: this.#pattern, env: { LC_ALL: 'C' } })
+      .run(this.#argv, { input, onStdout, onSpawn: raiseOomScore, signal, fd: this.#pattern, env: { LC_ALL: 'C' } })
       .finally(() => signal.throwIfAborted())
     // 1: no line matches.
     if (code > 1) {
@@ -66,7 +66,7 @@ export class GrepMatcher implements LineMatcher {
 }
 
 /** It would inherit the daemon's protection, and tasks would be killed for a search. */
-function offerToOomKiller(pid: number): void {
+function raiseOomScore(pid: number): void {
   writeFile(`/proc/${pid}/oom_score_adj`, '1000', () => undefined)
 }
 

@@ -1,5 +1,3 @@
-import type { Clock } from '../../../../base/clock.ts'
-import type { KernelProcesses } from '../../../../../agent/kernel/kernel.ts'
 import type { KeptLogs } from '../../../../../agent/engine/log/kept/kept-logs.ts'
 import {
   byLineTime,
@@ -8,6 +6,8 @@ import {
   lineTimeOfMs,
   type LineTime,
 } from '../../../../../agent/engine/log/kept/line-time.ts'
+import type { KernelProcesses } from '../../../../../agent/kernel/kernel.ts'
+import type { Clock } from '../../../../base/clock.ts'
 import { BlockScanner, bytesOfHit, type Hit } from './block-scanner.ts'
 import type { Direction, TimeRange } from './block-source.ts'
 import { ALL_LINES, GrepMatcher, type LineMatcher } from './line-matcher.ts'
@@ -27,7 +27,7 @@ export interface LogSearch extends LogSelection {
   readonly tail?: number | undefined
 }
 
-export interface SearchParts {
+export interface SearchDeps {
   readonly kept: KeptLogs
   readonly processes: Pick<KernelProcesses, 'run'>
   /** For a temporary file. */
@@ -44,41 +44,41 @@ export interface SearchParts {
  */
 export async function* searchLogs(
   search: LogSearch,
-  parts: SearchParts,
+  deps: SearchDeps,
   signal: AbortSignal,
 ): AsyncGenerator<readonly Hit[], void> {
-  using matcher = await matcherOf(search, parts)
-  const passes = new Passes(search, parts, new BlockScanner(matcher, parts.clock, parts.onProblem), signal)
+  using matcher = await matcherOf(search, deps)
+  const passes = new SearchPasses(search, deps, new BlockScanner(matcher, deps.clock, deps.onProblem), signal)
   const range = { since: search.since ?? EARLIEST, until: search.until ?? LATEST }
   if (search.tail !== undefined) {
     yield await passes.last(search.tail, range)
     return
   }
   // Further passes must not chase a task that writes faster than they read.
-  const until = search.until ?? lineTimeOfMs(parts.clock.nowMs() + 1)
+  const until = search.until ?? lineTimeOfMs(deps.clock.nowMs() + 1)
   let since = yield* passes.forwards(range)
   while (since !== undefined) since = yield* passes.forwards({ since, until })
 }
 
-async function matcherOf({ pattern, ignoreCase }: LogSearch, parts: SearchParts): Promise<LineMatcher> {
+async function matcherOf({ pattern, ignoreCase }: LogSearch, deps: SearchDeps): Promise<LineMatcher> {
   if (pattern === '') return ALL_LINES
   const { toGrepPattern } = await import('../../../../base/go-regexp/go-regexp-grep.ts')
-  return new GrepMatcher(toGrepPattern(pattern, ignoreCase), parts.processes, parts.folder)
+  return new GrepMatcher(toGrepPattern(pattern, ignoreCase), deps.processes, deps.folder)
 }
 
-class Passes {
+class SearchPasses {
   readonly #search: LogSearch
-  readonly #parts: SearchParts
+  readonly #deps: SearchDeps
   readonly #scanner: BlockScanner
   readonly #signal: AbortSignal
   readonly #heldBytesMax: number
 
-  constructor(search: LogSearch, parts: SearchParts, scanner: BlockScanner, signal: AbortSignal) {
+  constructor(search: LogSearch, deps: SearchDeps, scanner: BlockScanner, signal: AbortSignal) {
     this.#search = search
-    this.#parts = parts
+    this.#deps = deps
     this.#scanner = scanner
     this.#signal = signal
-    this.#heldBytesMax = parts.heldBytesMax ?? HELD_BYTES_MAX
+    this.#heldBytesMax = deps.heldBytesMax ?? HELD_BYTES_MAX
   }
 
   /**
@@ -122,12 +122,12 @@ class Passes {
       isCut = held.length < count && (isCut || held.length < last.length)
       if (isCut || held.length === count) range = { ...range, since: held[0]?.time ?? range.since }
     }
-    if (isCut) this.#parts.onProblem(`its lines are so long that only the last ${held.length} are shown`)
+    if (isCut) this.#deps.onProblem(`its lines are so long that only the last ${held.length} are shown`)
     return held
   }
 
   #queue(range: TimeRange, direction: Direction, tail?: number): SourceQueue {
-    const { kept, onProblem } = this.#parts
+    const { kept, onProblem } = this.#deps
     return new SourceQueue({ kept, selection: this.#search, range, direction, tail, onProblem })
   }
 }

@@ -1,17 +1,17 @@
-import { messageOf } from '../../../../base/errors.ts'
 import type { KeptLogs } from '../../../../../agent/engine/log/kept/kept-logs.ts'
 import { EARLIEST, LATEST, type LineTime } from '../../../../../agent/engine/log/kept/line-time.ts'
 import { readHeader } from '../../../../../agent/engine/log/kept/segment-file.ts'
 import { TaskLogReader, type LoggedTask, type TaskLog } from '../../../../../agent/engine/log/kept/task-log.ts'
+import { messageOf } from '../../../../base/errors.ts'
 import {
   ContainerSource,
   overlaps,
+  SegmentSource,
   type BlockSource,
   type Direction,
   type SourceBlock,
   type TimeRange,
 } from './block-source.ts'
-import { SegmentSource } from './segment-source.ts'
 
 /** Whose lines a search reads. */
 export interface LogSelection {
@@ -74,7 +74,7 @@ export class SourceQueue implements AsyncDisposable {
           direction,
           compressor,
           onDamage,
-          room: length => this.#room(length),
+          scratchBuffer: length => this.#reserve(length),
           isWanted: block => overlaps(block, range) && isSelected(block.task, selection) && !opened.has(block.task.id),
         })
         await this.#add(source)
@@ -113,7 +113,7 @@ export class SourceQueue implements AsyncDisposable {
     await this.#add(new ContainerSource(reader, log.task, { since, until, tail }, direction))
   }
 
-  #room(length: number): Buffer {
+  #reserve(length: number): Buffer {
     if (this.#buffer.length < length) this.#buffer = Buffer.allocUnsafe(2 * length)
     return this.#buffer.subarray(0, length)
   }

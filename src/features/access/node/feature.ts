@@ -2,7 +2,7 @@ import { DASHBOARD_RELAY_RPC } from '../../../api/generated/methods.ts'
 import { streamOf } from '../../../base/rpc.ts'
 import type { NodeFeature } from '../../../daemon/node-feature.ts'
 import type { IngressGate } from './ingress-gate.ts'
-import type { TeamAccessParts } from './team-access.ts'
+import type { TeamAccessDeps } from './team-access.ts'
 
 /** Serves the dashboard to visitors that arrive through the HTTP ingress. */
 export const ACCESS_NODE: NodeFeature = {
@@ -16,8 +16,8 @@ const RECONNECT_MS = 2_000
  * Serves the dashboard on the connections that nodes of the HTTP ingress open at this host's manager, until the signal
  * aborts. The gate is loaded for the first one.
  */
-export async function serveIngressVisits(parts: Omit<TeamAccessParts, 'live'>, signal: AbortSignal): Promise<void> {
-  const { manager, clock, logger } = parts
+export async function serveIngressVisits(deps: Omit<TeamAccessDeps, 'live'>, signal: AbortSignal): Promise<void> {
+  const { manager, clock, logger } = deps
   let gate: IngressGate | undefined
   try {
     for (; ; await clock.sleep(RECONNECT_MS, signal)) {
@@ -25,7 +25,7 @@ export async function serveIngressVisits(parts: Omit<TeamAccessParts, 'live'>, s
       if (client === undefined) continue
       try {
         for await (const visit of client.stream(DASHBOARD_RELAY_RPC.listen, streamOf({}), { signal })) {
-          gate ??= new (await import('./ingress-gate.ts')).IngressGate(parts)
+          gate ??= new (await import('./ingress-gate.ts')).IngressGate(deps)
           gate.answer(client, visit)
         }
       } catch (err) {

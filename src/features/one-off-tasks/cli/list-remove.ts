@@ -1,10 +1,11 @@
-import type { OneOffJson } from '../model.ts'
 import type { Node } from '../../../api/engine/swarm-json.ts'
 import { humanDuration } from '../../../base/duration.ts'
 import { print } from '../../../cli/cli-context.ts'
 import { command } from '../../../cli/command/command.ts'
 import { text, toggle } from '../../../cli/command/flag.ts'
+import { forEach } from '../../../cli/command/for-each.ts'
 import { FORMAT_HELP, renderList } from '../../../cli/output/list.ts'
+import type { OneOffJson } from '../model.ts'
 
 const COMMAND_SHOWN_MAX = 40
 
@@ -39,3 +40,14 @@ function shortened(line: string): string {
   const characters = Array.from(line.replace(/\s+/g, ' '))
   return characters.slice(0, COMMAND_SHOWN_MAX).join('') + (characters.length > COMMAND_SHOWN_MAX ? '…' : '')
 }
+
+export const TASK_REMOVE = command({
+  usage: 'TASK [TASK...]',
+  words: [1],
+  flags: {},
+  run: async (context, { words }) =>
+    forEach(context, words, async ref => {
+      await context.api().delete(`/shoal/one-offs/${encodeURIComponent(ref)}`)
+      return ref
+    }),
+})

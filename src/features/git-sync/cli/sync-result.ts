@@ -1,7 +1,9 @@
 import type { SyncResult } from '../../../api/generated/follow.ts'
-import { sentence } from '../../../api/swarm/trouble/new-trouble.ts'
+import { sentence, someNames } from '../../../api/swarm/trouble/new-trouble.ts'
 import { messageOf, ShoalError } from '../../../base/errors.ts'
 import { Unconfirmed, type Risk } from '../../../cli/up/check-plan.ts'
+import type { Outcome } from '../../../cli/up/roll-out.ts'
+import { ANY_COMPOSE_FILE, type DeployRequest } from '../model/deploy-request.ts'
 
 /** What the network, a registry or a proxy says while it is away or overloaded. */
 const OUTAGE = /dial tcp|ECONN|connection reset|time(d )?out|too ?many ?requests|\b(429|50[0234]) [A-Z]/i
@@ -9,9 +11,9 @@ const RUN_FAILED = /did not complete successfully|returned a non-zero code/
 const NO_IMAGE = /No such image: ([^\s"]+?)[.,;:)]?(?:[\s"]|$)/
 
 /** In the warning of `shoal up`. */
-export const UNSET = ' is not set and counts as empty'
+export const UNSET_VARIABLE_WARNING = ' is not set and counts as empty'
 /** In the same warning for a line of an environment file, where the "$" is often part of a password. */
-export const UNSET_IN_VALUE = ` has a variable that${UNSET}`
+export const UNSET_IN_ENV_FILE_WARNING = ` has a variable that${UNSET_VARIABLE_WARNING}`
 const RISKS: Readonly<Record<Risk['kind'], string>> = {
   foreign: "It has none of the stack's services.",
   variables: 'A variable that had a value is no longer set.',
@@ -43,9 +45,10 @@ export function explainFailure(error: unknown): Failure {
         : // Its steps may download something too.
           { reason: 'A build has failed.', retry: 'twice' }
     case 'bad-stack-file': {
-      if (text.includes(UNSET_IN_VALUE))
+      if (text.includes(UNSET_IN_ENV_FILE_WARNING))
         return { reason: 'A value in an environment file has a "$" that is read as a variable. Single quotes keep it.' }
-      if (text.includes(UNSET)) return { reason: 'Its files use a variable that is not set. Is the .env in git?' }
+      if (text.includes(UNSET_VARIABLE_WARNING))
+        return { reason: 'Its files use a variable that is not set. Is the .env in git?' }
       if (text.includes(AGE_KEY)) return { reason: "A file is not encrypted for the stack's age recipient." }
       const place = /^[\w./-]{1,100}:\d+:\d+(?=:)/m.exec(text)?.[0]
       return { reason: `Its files are refused${place === undefined ? '' : `, first at ${place}`}.` }
@@ -89,4 +92,29 @@ function rolloutFailure(text: string, cause: string): Failure {
   if (target === undefined) return { ...what, hasTouched: true }
   const reason = `${what.reason} The stack was rolled back to revision ${target}.`
   return { ...what, outcome: 'rolled-back', reason, hasTouched: true }
+}
+
+/**
+ * A file that appears or vanishes changes what `shoal up` reads by default, and nobody is there to notice.
+ * @param found the files that this commit would be deployed from
+ * @throws ShoalError `source-changed`
+ */
+export function checkSameSourceFiles(
+  { files }: Pick<DeployRequest, 'files'>,
+  found: readonly string[],
+  isDockerfile: boolean,
+): void {
+  const isAny = files[0] === ANY_COMPOSE_FILE
+  if (files.length === 0 || (isAny ? !isDockerfile : found.join() === files.join())) return
+  const message =
+    `the stack is deployed from ${isAny ? 'a Compose file' : files.join(' and ')}, but this commit would be deployed ` +
+    `from ${found.join(' and ')}. If that is intended, repeat "shoal stack follow" with -f ${found.join(' -f ')}`
+  throw new ShoalError('failed-precondition', 'source-changed', message)
+}
+
+/** The result of a `shoal up` that has ended without an error. */
+export function resultOf({ hasChanges, revision, orphans }: Outcome, isDryRun: boolean): Partial<SyncResult> {
+  if (hasChanges && isDryRun) return { outcome: 'planned' }
+  const reason = orphans.length === 0 ? '' : `No longer in the files, and left running: ${someNames(orphans)}.`
+  return { outcome: 'synced', revision, reason }
 }

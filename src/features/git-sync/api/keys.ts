@@ -1,10 +1,10 @@
 import { generateIdentity, identityToRecipient } from 'age-encryption'
 import type { FollowKeys } from '../../../api/generated/follow.ts'
-import type { GitServer } from '../model/git-source.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import type { Random } from '../../../base/random.ts'
 import { isStartError, runProgram } from '../../../system/run-program.ts'
-import { missing, SYSTEM } from '../node/git.ts'
+import type { GitServer } from '../model/git-source.ts'
+import { programMissing, SYSTEM_MOUNTS } from '../node/git.ts'
 import { runInSandbox } from '../node/sandbox.ts'
 import { SECRET_PREFIX } from './webhook.ts'
 
@@ -14,7 +14,7 @@ const SCAN_SECONDS = 10
 const KEYGEN = 'ssh-keygen -q -t ed25519 -N "" -C "$0" -f /tmp/key && cat /tmp/key.pub /tmp/key'
 
 /** New keys for a stack. ssh-keygen needs a file, and a sandbox has one in memory. @throws ShoalError `git-missing` */
-export async function makeKeys(
+export async function generateKeys(
   stack: string,
   { scheme }: GitServer,
   { root, random, signal }: { readonly root: string; readonly random: Random; readonly signal: AbortSignal },
@@ -28,10 +28,10 @@ export async function makeKeys(
   if (scheme !== 'ssh') return { ...keys, deployKey: '', publicKey: '' }
   const { status, stdout, stderr } = await runInSandbox(
     ['sh', '-c', KEYGEN, `shoal-${stack}`],
-    { root, mounts: SYSTEM, hasNetwork: false },
+    { root, mounts: SYSTEM_MOUNTS, hasNetwork: false },
     { signal, stdoutBytesMax: OUTPUT_BYTES_MAX },
   )
-  if (/ssh-keygen: (command )?not found/.test(stderr)) throw missing('ssh')
+  if (/ssh-keygen: (command )?not found/.test(stderr)) throw programMissing('ssh')
   if (status !== 0) throw new ShoalError('unavailable', 'git-failed', `cannot make a deploy key: ${stderr}`)
   const [publicKey = '', deployKey = ''] = stdout.split(/\n(.*)/s)
   return { ...keys, deployKey, publicKey }
@@ -41,7 +41,7 @@ export async function makeKeys(
 export async function scanHostKeys({ host, port }: GitServer, signal: AbortSignal): Promise<string> {
   const command = ['ssh-keyscan', '-T', String(SCAN_SECONDS), '-p', String(port), '-t', 'ed25519,ecdsa,rsa', '--', host]
   const { stdout } = await runProgram(command, { signal, stdoutBytesMax: OUTPUT_BYTES_MAX }).catch((error: unknown) => {
-    throw isStartError(error) ? missing('ssh') : error
+    throw isStartError(error) ? programMissing('ssh') : error
   })
   const lines = stdout.split('\n').filter(line => line !== '' && !line.startsWith('#'))
   if (lines.length > 0) return `${lines.sort().join('\n')}\n`

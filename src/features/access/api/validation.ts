@@ -5,12 +5,12 @@ import { ShoalError } from '../../../base/errors.ts'
 export const STACKS_MAX = 50
 const NAME = /^[a-zA-Z0-9][a-zA-Z0-9_.-]{0,63}$/
 
-export function checkedName(name = ''): string {
+export function validateName(name = ''): string {
   if (NAME.test(name)) return name
   throw badSetting('the name must be 1 to 64 letters, digits or _.-, such as ci')
 }
 
-export function checkedStacks(stacks: readonly string[] = []): StackScope {
+export function validateStacks(stacks: readonly string[] = []): StackScope {
   const wrong = stacks.find(pattern => !STACK_PATTERN.test(pattern))
   if (wrong !== undefined) throw badSetting(`"${wrong}" is no name of a stack; only its end may be *, as in 'shop-*'`)
   if (stacks.length === 0 || stacks.length > STACKS_MAX) throw badSetting(`name 1 to ${STACKS_MAX} stacks`)
@@ -18,13 +18,13 @@ export function checkedStacks(stacks: readonly string[] = []): StackScope {
 }
 
 /** @returns milliseconds */
-export function checkedLifetime(seconds: number | undefined, daysMax: number): number {
+export function validateLifetime(seconds: number | undefined, daysMax: number): number {
   if (seconds !== undefined && seconds >= 1 && seconds <= daysMax * 86_400) return seconds * 1000
   throw badSetting(`it must last between one second and ${daysMax === 1 ? '24 hours' : `${daysMax} days`}`)
 }
 
 /** Also from the address of its discovery document, which consoles often show. */
-export function checkedIssuer(given = ''): string {
+export function validateIssuer(given = ''): string {
   const text = given.trim().replace(/\/\.well-known\/openid-configuration$/, '')
   if (/^https:\/\/[^\s?#@]+$/.test(text) && URL.canParse(text)) return text
   throw badSetting('the issuer must be an https:// address, such as https://token.actions.githubusercontent.com')
@@ -34,6 +34,6 @@ export function badSetting(message: string): ShoalError {
   return new ShoalError('invalid-argument', 'bad-access-setting', message)
 }
 
-export function noSuch(what: string, name: string): ShoalError {
+export function notFound(what: string, name: string): ShoalError {
   return new ShoalError('not-found', 'no-such-access', `there is no ${what} ${name}; "shoal ${what} ls" lists them`)
 }

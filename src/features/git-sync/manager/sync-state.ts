@@ -1,27 +1,27 @@
+import type { FeatureParts, LeaderService } from '../../../../manager/feature/feature.ts'
+import { followStore } from '../../../../manager/store/follow-store.ts'
+import type { StoreCommit } from '../../../../manager/store/object-store.ts'
+import { stackObjects } from '../../../../manager/store/stack-objects.ts'
 import { make } from '../../../api/codec/codec.ts'
 import type { FollowedStack, FollowJobs, FollowStatus } from '../../../api/generated/follow.ts'
 import { TaskGroup } from '../../../base/async/task-group.ts'
 import { Wakeup } from '../../../base/async/wakeup.ts'
-import type { FeatureParts, LeaderService } from '../../../../manager/feature/feature.ts'
-import { stackObjects } from '../../../../manager/store/stack-objects.ts'
 import { FOLLOWED } from './records.ts'
-import { followStore } from '../../../../manager/store/follow-store.ts'
-import type { StoreCommit } from '../../../../manager/store/object-store.ts'
 
 /** While stacks are followed, a manager that does not lead looks this often whether it does now. */
-const LEADER_LOOK_MS = 500
+const LEADERSHIP_POLL_MS = 500
 
-type Parts = Pick<FeatureParts, 'store' | 'clock' | 'logger'>
+type Deps = Pick<FeatureParts, 'store' | 'clock' | 'logger'>
 
 /** What the leader keeps of followed stacks in memory alone, so that polls and webhooks write nothing. */
-export class FollowBoard implements LeaderService {
-  readonly #parts: Parts
+export class SyncState implements LeaderService {
+  readonly #deps: Deps
   readonly #counts = new Map<string, { nudges: number; checks: number; checkedAtMs: number }>()
   readonly #listeners = new Set<() => void>()
   #hasEnded = false
 
-  constructor(parts: Parts) {
-    this.#parts = parts
+  constructor(deps: Deps) {
+    this.#deps = deps
   }
 
   start(): void {
@@ -30,17 +30,17 @@ export class FollowBoard implements LeaderService {
 
   async [Symbol.asyncDispose](): Promise<void> {
     this.#hasEnded = true
-    this.#tell()
+    this.#notify()
   }
 
-  nudge(name: string): void {
-    this.#of(name).nudges++
-    this.#tell()
+  recordWebhook(name: string): void {
+    this.#countersOf(name).nudges++
+    this.#notify()
   }
 
-  noteCheck(name: string): void {
-    this.#of(name).checks++
-    this.#of(name).checkedAtMs = this.#parts.clock.nowMs()
+  recordPoll(name: string): void {
+    this.#countersOf(name).checks++
+    this.#countersOf(name).checkedAtMs = this.#deps.clock.nowMs()
   }
 
   forget(name: string): void {
@@ -48,7 +48,7 @@ export class FollowBoard implements LeaderService {
   }
 
   statusOf(name: string, followed: FollowedStack): FollowStatus {
-    const view = this.#parts.store.view()
+    const view = this.#deps.store.view()
     const { lastDeployment: _, ...shown } = followed
     const { keys, login, run } = shown
     const revisions = view.get('stack', name)?.revisions ?? []
@@ -64,17 +64,17 @@ export class FollowBoard implements LeaderService {
         fingerprints: {},
       },
       deployed: services.length === 0 ? undefined : deployed,
-      checks: this.#of(name).checks,
-      checkedAtMs: this.#of(name).checkedAtMs,
+      checks: this.#countersOf(name).checks,
+      checkedAtMs: this.#countersOf(name).checkedAtMs,
       isPaused: services.some(({ updateStatus }) => updateStatus?.state.endsWith('paused')),
     })
   }
 
   /** None once this leadership has ended. */
   jobs(): FollowJobs['jobs'] {
-    return (this.#hasEnded ? [] : FOLLOWED.list(this.#parts.store.view())).map(({ name, value }) => {
+    return (this.#hasEnded ? [] : FOLLOWED.list(this.#deps.store.view())).map(({ name, value }) => {
       const { result: _, lastDeployment: __, ...needed } = value
-      return { name, followed: { ...needed, fingerprints: {} }, nudges: this.#of(name).nudges }
+      return { name, followed: { ...needed, fingerprints: {} }, nudges: this.#countersOf(name).nudges }
     })
   }
 
@@ -84,11 +84,11 @@ export class FollowBoard implements LeaderService {
     return { [Symbol.dispose]: () => void this.#listeners.delete(listener) }
   }
 
-  #tell(): void {
+  #notify(): void {
     for (const listener of this.#listeners) listener()
   }
 
-  #of(name: string) {
+  #countersOf(name: string) {
     const counts = this.#counts.get(name) ?? { nudges: 0, checks: 0, checkedAtMs: 0 }
     this.#counts.set(name, counts)
     return counts
@@ -100,28 +100,28 @@ export class FollowBoard implements LeaderService {
  * @param boardNow undefined while this manager does not lead
  */
 export async function* watchJobs(
-  parts: Parts,
-  boardNow: () => FollowBoard | undefined,
+  deps: Deps,
+  currentState: () => SyncState | undefined,
   signal: AbortSignal,
 ): AsyncIterable<FollowJobs> {
-  await using following = new TaskGroup(parts.logger)
-  const wakeup = new Wakeup(parts.clock)
-  const news = { count: 0 }
+  await using following = new TaskGroup(deps.logger)
+  const wakeup = new Wakeup(deps.clock)
+  const wakeups = { count: 0 }
   const wake = (): void => {
-    news.count++
+    wakeups.count++
     wakeup.wake()
   }
   const onCommit = ({ changes }: StoreCommit): void => {
     if (changes === 'all' || changes.some(change => FOLLOWED.namesIn(change).length > 0)) wake()
   }
-  following.run('watch the followed stacks', stop => followStore(parts, onCommit, stop))
+  following.run('watch the followed stacks', stop => followStore(deps, onCommit, stop))
   for (let hadJobs = false; ;) {
-    const [board, seen] = [boardNow(), news.count]
-    using _ = board?.listen(wake)
-    const jobs = board?.jobs() ?? []
+    const [state, seen] = [currentState(), wakeups.count]
+    using _ = state?.listen(wake)
+    const jobs = state?.jobs() ?? []
     if (hadJobs || jobs.length > 0) yield { jobs }
     hadJobs = jobs.length > 0
-    const mayLead = !hadJobs && parts.store.view().resourcesOfType(FOLLOWED.type).length > 0
-    if (news.count === seen) await wakeup.wait(signal, mayLead ? LEADER_LOOK_MS : undefined)
+    const mayLead = !hadJobs && deps.store.view().resourcesOfType(FOLLOWED.type).length > 0
+    if (wakeups.count === seen) await wakeup.wait(signal, mayLead ? LEADERSHIP_POLL_MS : undefined)
   }
 }

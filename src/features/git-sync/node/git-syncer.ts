@@ -1,7 +1,4 @@
-import { Alarm } from '../../../base/async/alarm.ts'
 import { make } from '../../../api/codec/codec.ts'
-import { FOLLOWS_RPC } from '../../../api/generated/methods.ts'
-import type { CheckoutOrder } from '../model/follow-order.ts'
 import type {
   FollowedStack,
   FollowJob,
@@ -9,25 +6,28 @@ import type {
   ReportHeadResponse,
   SyncResult,
 } from '../../../api/generated/follow.ts'
+import { FOLLOWS_RPC } from '../../../api/generated/methods.ts'
 import type { StackCommit } from '../../../api/generated/objects.ts'
 import { sentence } from '../../../api/swarm/trouble/new-trouble.ts'
 import { abortable } from '../../../base/async/abort.ts'
+import { Alarm } from '../../../base/async/alarm.ts'
 import { delayAfter } from '../../../base/async/backoff.ts'
+import type { Limiter } from '../../../base/async/limiter.ts'
+import { TaskGroup } from '../../../base/async/task-group.ts'
 import type { Clock } from '../../../base/clock.ts'
 import { hasCode, messageOf } from '../../../base/errors.ts'
-import type { Limiter } from '../../../base/async/limiter.ts'
 import type { Logger } from '../../../base/logger.ts'
 import type { RpcClient } from '../../../base/rpc.ts'
-import { TaskGroup } from '../../../base/async/task-group.ts'
+import type { DeployRequest } from '../model/deploy-request.ts'
 import { Checkout } from './checkout.ts'
-import { deployCheckout, type DeployParts } from './deploy-checkout.ts'
-import type { GitParts } from './git.ts'
+import { deployCheckout, type DeployDeps } from './deploy-checkout.ts'
+import type { GitDeps } from './git.ts'
 
 /** Between two looks, however many webhooks come. */
-const PAUSE_MS = 500
+const POLL_GAP_MIN_MS = 500
 const RETRY_BASE_MS = 2_000
 
-export interface FollowerParts {
+export interface GitSyncerDeps {
   readonly manager: RpcClient
   readonly clock: Clock
   readonly logger: Logger
@@ -39,57 +39,53 @@ export interface FollowerParts {
 /** What a follower does outside this process: git, and `shoal up` for a fetched commit. */
 export interface Workspace {
   readonly checkout: Pick<Checkout, 'fetched' | 'findHead' | 'fetch' | 'write'> & AsyncDisposable
-  deploy(order: Omit<CheckoutOrder, 'tree'>, signal: AbortSignal): Promise<SyncResult>
+  deploy(order: Omit<DeployRequest, 'tree'>, signal: AbortSignal): Promise<SyncResult>
 }
 
 /** A follower whose clone is in this folder. */
-export function followInFolder(
-  job: FollowJob,
-  folder: string,
-  parts: FollowerParts & GitParts & DeployParts,
-): Follower {
-  const checkout = new Checkout(folder, job.followed ?? make('FollowedStack', {}), parts)
-  const deploy: Workspace['deploy'] = (order, signal) => deployCheckout(parts, checkout.tree, order, signal)
-  return new Follower(job, { checkout, deploy }, parts)
+export function createGitSyncer(job: FollowJob, folder: string, deps: GitSyncerDeps & GitDeps & DeployDeps): GitSyncer {
+  const checkout = new Checkout(folder, job.followed ?? make('FollowedStack', {}), deps)
+  const deploy: Workspace['deploy'] = (order, signal) => deployCheckout(deps, checkout.tree, order, signal)
+  return new GitSyncer(job, { checkout, deploy }, deps)
 }
 
 /** Keeps one stack at its branch, for one generation of its record. One deployment at a time, and none is queued. */
-export class Follower implements AsyncDisposable {
+export class GitSyncer implements AsyncDisposable {
   readonly generation: number
-  readonly #parts: FollowerParts
+  readonly #deps: GitSyncerDeps
   readonly #name: string
   readonly #checkout: Workspace['checkout']
   readonly #workspace: Workspace
   readonly #group: TaskGroup
   readonly #alarm: Alarm
   #followed: FollowedStack
-  #nudges: number
+  #webhookCount: number
   /** The number of webhooks at the last look. */
-  #seenNudges: number
+  #seenWebhookCount: number
 
   constructor(
     { name, followed = make('FollowedStack', {}), nudges }: FollowJob,
     workspace: Workspace,
-    parts: FollowerParts,
+    deps: GitSyncerDeps,
   ) {
     this.generation = followed.generation
-    this.#parts = parts
+    this.#deps = deps
     this.#name = name
     this.#followed = followed
-    this.#nudges = this.#seenNudges = nudges
+    this.#webhookCount = this.#seenWebhookCount = nudges
     this.#workspace = workspace
     this.#checkout = workspace.checkout
-    this.#alarm = new Alarm(parts.clock)
-    this.#group = new TaskGroup(parts.logger)
-    this.#group.run(`follow the repository of ${name}`, signal => this.#work(signal))
+    this.#alarm = new Alarm(deps.clock)
+    this.#group = new TaskGroup(deps.logger)
+    this.#group.run(`follow the repository of ${name}`, signal => this.#run(signal))
   }
 
   update({ followed = this.#followed, nudges }: FollowJob): void {
     const reasons = ({ order, intervalMs, run }: FollowedStack): string =>
       [order?.number, intervalMs, run?.retryAtMs ?? 0].join()
-    if (nudges !== this.#nudges || reasons(followed) !== reasons(this.#followed)) this.#alarm.ring()
+    if (nudges !== this.#webhookCount || reasons(followed) !== reasons(this.#followed)) this.#alarm.ring()
     this.#followed = followed
-    this.#nudges = nudges
+    this.#webhookCount = nudges
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -97,18 +93,18 @@ export class Follower implements AsyncDisposable {
     await this.#checkout[Symbol.asyncDispose]()
   }
 
-  async #work(signal: AbortSignal): Promise<void> {
-    const { clock, logger } = this.#parts
+  async #run(signal: AbortSignal): Promise<void> {
+    const { clock, logger } = this.#deps
     for (let failures = 0; ;) {
       const beganMs = clock.monotonicMs()
-      const isRead = await this.#look(signal).catch((err: unknown) => {
+      const isRead = await this.#poll(signal).catch((err: unknown) => {
         signal.throwIfAborted()
         logger.warn('cannot follow a repository now, trying again', { stack: this.#name, err })
         return false
       })
       failures = isRead ? 0 : failures + 1
       await this.#alarm.wait(this.#waitMs(failures), signal)
-      await clock.sleep(Math.max(0, beganMs + PAUSE_MS - clock.monotonicMs()), signal)
+      await clock.sleep(Math.max(0, beganMs + POLL_GAP_MIN_MS - clock.monotonicMs()), signal)
     }
   }
 
@@ -116,16 +112,16 @@ export class Follower implements AsyncDisposable {
     const { intervalMs, run } = this.#followed
     if (failures > 0) return delayAfter(failures, { baseMs: RETRY_BASE_MS, maxMs: intervalMs })
     const isRetried = run !== undefined && run.retryAtMs > 0 && run.heldBy === 0
-    return isRetried ? Math.min(intervalMs, Math.max(0, run.retryAtMs - this.#parts.clock.nowMs())) : intervalMs
+    return isRetried ? Math.min(intervalMs, Math.max(0, run.retryAtMs - this.#deps.clock.nowMs())) : intervalMs
   }
 
   /** @returns false if the repository could not be read */
-  async #look(signal: AbortSignal): Promise<boolean> {
-    const { manager, fetches, deployments, logger } = this.#parts
+  async #poll(signal: AbortSignal): Promise<boolean> {
+    const { manager, fetches, deployments, logger } = this.#deps
     const about = { name: this.#name, generation: this.generation }
     const order = this.#followed.order?.number ?? 0
-    const report = async (news: Partial<ReportHeadRequest>) =>
-      manager.unary(FOLLOWS_RPC.reportHead, make('ReportHeadRequest', { ...about, order, ...news }), { signal })
+    const report = async (fields: Partial<ReportHeadRequest>) =>
+      manager.unary(FOLLOWS_RPC.reportHead, make('ReportHeadRequest', { ...about, order, ...fields }), { signal })
     const read = async <T>(work: () => Promise<T>): Promise<T | undefined> =>
       abortable(
         fetches.run(async () => (signal.aborted ? undefined : work())),
@@ -136,15 +132,15 @@ export class Follower implements AsyncDisposable {
         return undefined
       })
     // After a webhook there is probably a commit, and fetching at once saves a login.
-    const known = this.#seenNudges === this.#nudges ? undefined : this.#checkout.fetched
-    this.#seenNudges = this.#nudges
-    const early = known && (await read(() => this.#checkout.fetch(known, signal)))
+    const known = this.#seenWebhookCount === this.#webhookCount ? undefined : this.#checkout.fetched
+    this.#seenWebhookCount = this.#webhookCount
+    const prefetched = known && (await read(() => this.#checkout.fetch(known, signal)))
     const head = known
-      ? early && { ...known, id: early.id }
+      ? prefetched && { ...known, id: prefetched.id }
       : await read(() => this.#checkout.findHead(this.#followed, signal))
     if (head === undefined) return false
     if ((await report({ head: { id: head.id, subject: '' }, ref: head.ref })).run === undefined) return true
-    const commit = early ?? (await read(() => this.#checkout.fetch(head, signal)))
+    const commit = prefetched ?? (await read(() => this.#checkout.fetch(head, signal)))
     if (commit === undefined) return false
     const due = await report({ head: commit, begins: true })
     if (due.run === undefined) return true

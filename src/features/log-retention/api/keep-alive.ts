@@ -1,14 +1,14 @@
 import type { Clock } from '../../../base/clock.ts'
 
-const QUIET_MS = 2000
+const KEEP_ALIVE_INTERVAL_MS = 2000
 
 /**
  * The values of `open`, with `filler` whenever none has come for a while, so that a search without matches is not taken
  * for a lost connection. The signal of `open` also aborts when the reader stops.
  */
-export async function* keptAlive<T>(
+export async function* withKeepAlive<T>(
   open: (signal: AbortSignal) => AsyncIterable<T>,
-  filler: T,
+  heartbeat: T,
   clock: Clock,
   signal: AbortSignal,
 ): AsyncGenerator<T, void> {
@@ -16,9 +16,9 @@ export async function* keptAlive<T>(
   const values = open(AbortSignal.any([signal, stop.signal]))[Symbol.asyncIterator]()
   try {
     for (let next = values.next(); ;) {
-      const result = await within(next, clock)
+      const result = await resultOrTimeout(next, clock)
       if (result?.done === true) return
-      yield result === undefined ? filler : result.value
+      yield result === undefined ? heartbeat : result.value
       if (result !== undefined) next = values.next()
     }
   } finally {
@@ -27,9 +27,9 @@ export async function* keptAlive<T>(
   }
 }
 
-async function within<T>(work: Promise<T>, clock: Clock): Promise<T | undefined> {
+async function resultOrTimeout<T>(work: Promise<T>, clock: Clock): Promise<T | undefined> {
   return new Promise((resolve, reject) => {
-    const timer = clock.after(QUIET_MS, () => resolve(undefined))
+    const timer = clock.after(KEEP_ALIVE_INTERVAL_MS, () => resolve(undefined))
     void work.then(resolve, reject).finally(() => timer.cancel())
   })
 }

@@ -1,9 +1,9 @@
 import type { NodeFeature } from '../../../daemon/node-feature.ts'
-import type { LogSearch } from './search/search-logs.ts'
 import { object, STRINGS } from '../../../http/json/shape.ts'
 import type { Reply } from '../../../http/server/reply.ts'
 import { route, type Route } from '../../../http/server/route.ts'
 import type { NodeLogs } from './node-logs.ts'
+import type { LogSearch } from './search/search-logs.ts'
 
 /** Searches and purges the logs that this node has kept. */
 export const LOG_RETENTION_NODE: NodeFeature = { routes: ({ ownLogs }) => nodeLogRoutes(ownLogs) }
@@ -20,16 +20,16 @@ const SEARCH = object({
 })
 
 /** The routes by which managers ask a node. Like service logs, they do not depend on "swarm-task-access". */
-export function nodeLogRoutes(own: NodeLogs): readonly Route[] {
+export function nodeLogRoutes(logs: NodeLogs): readonly Route[] {
   // With `progress`, a failure becomes the last line.
   const lines = (values: AsyncIterable<unknown>): Reply => ({ kind: 'lines', values, progress: true })
   return [
     route('POST', '/shoal/logs/search', async request =>
-      lines(own.search(await request.json<LogSearch>(SEARCH), request.signal)),
+      lines(logs.search(await request.json<LogSearch>(SEARCH), request.signal)),
     ),
     route('POST', '/shoal/logs/purge', async request => {
       const { service } = await request.json<{ readonly service: string }>(object({ service: 'string' }))
-      return lines(own.purge(service, request.signal))
+      return lines(logs.purge(service, request.signal))
     }),
   ]
 }

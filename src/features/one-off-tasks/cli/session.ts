@@ -1,20 +1,30 @@
 import type { Duplex, Readable } from 'node:stream'
 import type { ContainerInspectResponse, ContainerWaitResponse } from '../../../api/engine/engine-json.ts'
-import type { OneOffJson } from '../model.ts'
-import { messageOf, type ShoalError } from '../../../base/errors.ts'
-import { jsonLines } from '../../../base/text/json-lines.ts'
 import { poll } from '../../../base/async/poll.ts'
+import { messageOf, ShoalError } from '../../../base/errors.ts'
+import { jsonLines } from '../../../base/text/json-lines.ts'
 import { printError, type CliContext } from '../../../cli/cli-context.ts'
 import { forwardSignals } from '../../../cli/terminal/signals.ts'
 import { talk } from '../../../cli/terminal/talk.ts'
 import { followWindow } from '../../../cli/terminal/window.ts'
-import { failure, hasEnded, OUTAGE_LIMIT_MS, RETRY_MS, type OneOff } from './one-off.ts'
+import type { OneOffJson } from '../model.ts'
 
 /** They end a terminal. Docker's ctrl-p,ctrl-q would hold back the key for a console's history. */
 const ESCAPE_KEYS = 'ctrl-],ctrl-],ctrl-]'
 const EXIT_HUNG_UP = 129
+/** While something is waited for, and otherwise. */
+const POLL_MS = 100
+const RENEW_MS = 5_000
+const RETRY_MS = 500
+/** An election takes seconds. */
+const OUTAGE_TIMEOUT_MS = 60_000
+/** Longer than a task that is being replaced needs to stop, by default. */
+const BLOCKED_TIMEOUT_MS = 15_000
+const PROGRESS_DELAY_MS = 2_000
+const REMOVAL_TIMEOUT_MS = 5_000
+const LIVE_STATES = ['new', 'pending', 'assigned', 'accepted', 'preparing', 'ready', 'starting', 'running']
 
-export interface Streams {
+export interface StreamOptions {
   readonly hasTerminal: boolean
   readonly hasInput: boolean
 }
@@ -22,7 +32,7 @@ export interface Streams {
 export interface Outcome {
   readonly exitCode: number
   /** The connection broke: output may be missing, and input without a terminal has ended there. */
-  readonly wasCut: boolean
+  readonly wasInterrupted: boolean
 }
 
 interface Attachment {
@@ -34,21 +44,21 @@ interface Attachment {
 }
 
 /** A client's stay with its one-off task. Disposal removes the task, unless its command may be under way. */
-export class Attendance implements AsyncDisposable {
+export class OneOffSession implements AsyncDisposable {
   readonly #context: CliContext
-  readonly #task: OneOff
-  readonly #streams: Streams
-  readonly #life = new AbortController()
-  readonly #kept: Promise<void>
+  readonly #task: OneOffClient
+  readonly #streams: StreamOptions
+  readonly #abort = new AbortController()
+  readonly #renewing: Promise<void>
   /** API route of the container. */
   #path = ''
-  #isUnderWay = false
+  #mayBeRunning = false
 
-  constructor(context: CliContext, task: OneOff, streams: Streams) {
+  constructor(context: CliContext, task: OneOffClient, streams: StreamOptions) {
     this.#context = context
     this.#task = task
     this.#streams = streams
-    this.#kept = task.keep(this.#life.signal)
+    this.#renewing = task.keepAlive(this.#abort.signal)
   }
 
   /**
@@ -57,7 +67,7 @@ export class Attendance implements AsyncDisposable {
    */
   async run(): Promise<Outcome> {
     const [context, api] = [this.#context, this.#context.api()]
-    const ready = await this.#task.untilState('ready', context.signal)
+    const ready = await this.#task.waitForState('ready', context.signal)
     if (hasEnded(ready)) throw failureOf(ready)
     const path = (this.#path = `/containers/${ready.ContainerID}`)
     const first = await this.#attach('next-exit', this.#streams.hasInput)
@@ -77,27 +87,27 @@ export class Attendance implements AsyncDisposable {
     })
     using _notice = this.#streams.hasTerminal ? undefined : this.#noticeAtExit()
     // Output flows while the managers still hear of the start.
-    const [start, end] = await Promise.allSettled([started, this.#converse(first)])
+    const [start, end] = await Promise.allSettled([started, this.#pipeStreams(first)])
     if (start.status === 'rejected') throw start.reason
     if (end.status === 'rejected') throw end.reason
-    return end.value === undefined ? await this.#recover() : { exitCode: end.value, wasCut: false }
+    return end.value === undefined ? await this.#recover() : { exitCode: end.value, wasInterrupted: false }
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    this.#life.abort(new Error('the client leaves'))
-    await this.#kept
-    if (!this.#isUnderWay) await this.#task.remove()
+    this.#abort.abort(new Error('the client leaves'))
+    await this.#renewing
+    if (!this.#mayBeRunning) await this.#task.remove()
   }
 
   /** For an exit in the middle, as when the reader of the output has gone. */
   #noticeAtExit(): Disposable {
     const { name } = this.#task
-    const tell = (status: number): void => {
+    const printNotice = (status: number): void => {
       if (status !== EXIT_HUNG_UP)
         printError(this.#context, `${name} runs to its end. To stop it: shoal task rm ${name}`)
     }
-    process.once('exit', tell)
-    return { [Symbol.dispose]: () => void process.off('exit', tell) }
+    process.once('exit', printNotice)
+    return { [Symbol.dispose]: () => void process.off('exit', printNotice) }
   }
 
   /** Until the command has begun, ctrl-C gives the task up. */
@@ -105,7 +115,7 @@ export class Attendance implements AsyncDisposable {
     const { signal } = this.#context
     try {
       await this.#task.start(signal)
-      const task = await this.#task.untilState('running', signal)
+      const task = await this.#task.waitForState('running', signal)
       if (hasEnded(task) && task.ExitCode === undefined) throw failureOf(task)
     } catch (error) {
       const state = await this.#state().catch(() => undefined)
@@ -114,12 +124,12 @@ export class Attendance implements AsyncDisposable {
   }
 
   /** @returns the exit status; undefined if the connection broke */
-  async #converse({ stream, hasInput, exitCode, close }: Attachment): Promise<number | undefined> {
+  async #pipeStreams({ stream, hasInput, exitCode, close }: Attachment): Promise<number | undefined> {
     const options = { ...this.#streams, hasInput, detachKeys: ESCAPE_KEYS }
-    const talked = talk(this.#context, stream, options).catch(() => 'broken' as const)
+    const piped = talk(this.#context, stream, options).catch(() => 'broken' as const)
     // An earlier attachment has paused it.
     if (hasInput) this.#context.stdin.resume()
-    const end = await talked
+    const end = await piped
     const status = end === 'ended' ? await exitCode : undefined
     close()
     if (end === 'detached') throw failure(`${this.#task.name} was ended by the escape keys`)
@@ -130,18 +140,18 @@ export class Attendance implements AsyncDisposable {
   async #recover(): Promise<Outcome> {
     const { hasInput, hasTerminal } = this.#streams
     for (;;) {
-      this.#isUnderWay = true
+      this.#mayBeRunning = true
       printError(this.#context, `The connection to ${this.#task.name} broke; attaching again.`)
-      const found = await this.#find(hasInput && hasTerminal)
-      this.#isUnderWay = false
-      const exitCode = typeof found === 'number' ? found : await this.#converse(found)
-      if (exitCode !== undefined) return { exitCode, wasCut: true }
+      const found = await this.#reattach(hasInput && hasTerminal)
+      this.#mayBeRunning = false
+      const exitCode = typeof found === 'number' ? found : await this.#pipeStreams(found)
+      if (exitCode !== undefined) return { exitCode, wasInterrupted: true }
     }
   }
 
   /** @returns the exit status if the command has ended meanwhile */
-  async #find(hasInput: boolean): Promise<Attachment | number> {
-    const [{ clock }, { signal }] = [this.#context, this.#life]
+  async #reattach(hasInput: boolean): Promise<Attachment | number> {
+    const [{ clock }, { signal }] = [this.#context, this.#abort]
     let last: unknown
     const attempt = async (): Promise<Attachment | number | undefined> => {
       let attachment: Attachment | undefined
@@ -155,13 +165,13 @@ export class Attendance implements AsyncDisposable {
       } catch (error) {
         attachment?.close()
         last = error
-        const task = await this.#task.look(signal)
+        const task = await this.#task.renewLease(signal)
         if (hasEnded(task) && task.ExitCode === undefined) throw failureOf(task)
         return task.ExitCode
       }
     }
     await clock.sleep(RETRY_MS)
-    const found = await poll(attempt, { clock, intervalMs: RETRY_MS, timeoutMs: OUTAGE_LIMIT_MS, signal })
+    const found = await poll(attempt, { clock, intervalMs: RETRY_MS, timeoutMs: OUTAGE_TIMEOUT_MS, signal })
     if (found !== undefined) return found
     throw failure(`${messageOf(last)}\n${this.#task.name} may still run: \`shoal task ls\` shows it`)
   }
@@ -196,4 +206,92 @@ async function exitCodeIn(answer: Readable): Promise<number | undefined> {
 
 function failureOf({ Name, State, Error: error }: OneOffJson): ShoalError {
   return failure(error || `${Name} was stopped: its state is ${State}`)
+}
+
+function hasEnded({ State }: OneOffJson): boolean {
+  return !LIVE_STATES.includes(State)
+}
+
+/** A one-off task, for the client that made it. Each look at it renews its lease. */
+export class OneOffClient {
+  readonly name: string
+  readonly #context: CliContext
+  readonly #path: string
+
+  constructor(context: CliContext, { ID, Name }: OneOffJson) {
+    this.#context = context
+    this.#path = `/shoal/one-offs/${ID}`
+    this.name = Name
+  }
+
+  async start(signal: AbortSignal): Promise<void> {
+    await this.#call('start', signal)
+  }
+
+  async renewLease(signal: AbortSignal): Promise<OneOffJson> {
+    return this.#call('renew', signal)
+  }
+
+  /**
+   * Waits until the task has come so far, or has ended, and says what it waits for.
+   * @throws ShoalError `one-off-failed` if an obstacle lasts
+   */
+  async waitForState(state: 'ready' | 'running', signal: AbortSignal): Promise<OneOffJson> {
+    const { clock } = this.#context
+    const beganMs = clock.monotonicMs()
+    let [clearMs, printed] = [beganMs, '']
+    for (; ; await clock.sleep(POLL_MS, signal)) {
+      const task = await this.renewLease(signal)
+      if (hasEnded(task) || LIVE_STATES.indexOf(task.State) >= LIVE_STATES.indexOf(state)) return task
+      const nowMs = clock.monotonicMs()
+      if (task.Error === '') clearMs = nowMs
+      if (nowMs - clearMs > BLOCKED_TIMEOUT_MS) throw failure(task.Error)
+      const reason = task.Error || (task.State === 'preparing' ? 'its node gets the image' : printed)
+      if (reason !== printed && nowMs - beganMs > PROGRESS_DELAY_MS)
+        printError(this.#context, `Waiting: ${(printed = reason)}`)
+    }
+  }
+
+  /** Renews the lease until the signal, whatever fails meanwhile. */
+  async keepAlive(signal: AbortSignal): Promise<void> {
+    const renew = async (): Promise<false> => this.renewLease(signal).then(returnFalse, returnFalse)
+    await poll(renew, { clock: this.#context.clock, intervalMs: RENEW_MS, signal }).catch(returnFalse)
+  }
+
+  /** If this fails, the task goes when its lease ends. */
+  async remove(): Promise<void> {
+    const signal = AbortSignal.timeout(REMOVAL_TIMEOUT_MS)
+    await this.#context.api().json('DELETE', this.#path, { signal }).catch(returnFalse)
+  }
+
+  /** Both calls can be repeated, so they outlast a change of the leader. */
+  async #call(action: 'start' | 'renew', signal: AbortSignal): Promise<OneOffJson> {
+    let last: unknown
+    const attempt = async (): Promise<OneOffJson | undefined> => {
+      try {
+        return await this.#context.api().json<OneOffJson>('POST', `${this.#path}/${action}`, { signal })
+      } catch (error) {
+        signal.throwIfAborted()
+        if (error instanceof ShoalError && error.kind === 'not-found') throw failure(`${this.name} was removed`)
+        last = error
+        return undefined
+      }
+    }
+    const task = await poll(attempt, {
+      clock: this.#context.clock,
+      intervalMs: RETRY_MS,
+      timeoutMs: OUTAGE_TIMEOUT_MS,
+      signal,
+    })
+    if (task !== undefined) return task
+    throw failure(`${messageOf(last)}\n${this.name} may still run: \`shoal task ls\` shows it`)
+  }
+}
+
+function failure(message: string): ShoalError {
+  return new ShoalError('failed-precondition', 'one-off-failed', message)
+}
+
+function returnFalse(): false {
+  return false
 }

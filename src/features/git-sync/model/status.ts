@@ -1,37 +1,37 @@
 /** What a followed stack's record means, in words for viewers: for its status and its troubles. */
-import type { FollowState } from './json.ts'
 import type { FollowedStack, SyncResult } from '../../../api/generated/follow.ts'
 import { safeError, someNames } from '../../../api/swarm/trouble/new-trouble.ts'
+import type { FollowState } from './json.ts'
 
-export interface Verdict {
+export interface StatusSummary {
   readonly state: FollowState
   readonly reason: string
   readonly remedy: string
 }
 
 /** The most urgent thing to say. */
-export function verdictOf(name: string, followed: FollowedStack, isPaused: boolean): Verdict {
+export function summarizeStatus(name: string, followed: FollowedStack, isPaused: boolean): StatusSummary {
   const { run, generation, order, answered } = followed
-  const plain = (state: FollowState): Verdict => ({ state, reason: '', remedy: '' })
-  const outage = outageOf(name, followed)
+  const plain = (state: FollowState): StatusSummary => ({ state, reason: '', remedy: '' })
+  const outage = outageStatus(name, followed)
   if (outage !== undefined) return outage
   if (run === undefined || run.generation !== generation) return plain('pending')
   if ((run.isRunning && run.heldBy === 0) || (order?.number ?? 0) > answered) return plain('syncing')
-  const paused: Verdict = {
+  const paused: StatusSummary = {
     state: 'paused',
     reason: 'The update of a service is paused, so not all of its tasks run this commit.',
     remedy: `Go on with "shoal service resume", or back with "shoal stack rollback ${name}".`,
   }
   return (
-    holdOf(name, followed) ??
-    failureOf(name, followed) ??
-    planOf(name, followed) ??
-    driftOf(name, followed) ??
+    rollbackHoldStatus(name, followed) ??
+    failureStatus(name, followed) ??
+    plannedStatus(name, followed) ??
+    driftStatus(name, followed) ??
     (isPaused ? paused : { ...plain('synced'), reason: followed.result?.reason ?? '' })
   )
 }
 
-export function outageOf(name: string, { sourceError, isRefError }: FollowedStack): Verdict | undefined {
+export function outageStatus(name: string, { sourceError, isRefError }: FollowedStack): StatusSummary | undefined {
   if (sourceError === '') return undefined
   if (isRefError)
     return {
@@ -51,23 +51,27 @@ export function outageOf(name: string, { sourceError, isRefError }: FollowedStac
   return { state: 'unreachable', reason: safeError(`The repository cannot be read: ${sourceError}`), remedy }
 }
 
-export function failureOf(name: string, { result, resultCommit, run }: FollowedStack): Verdict | undefined {
+export function failureStatus(name: string, { result, resultCommit, run }: FollowedStack): StatusSummary | undefined {
   if (result === undefined || !hasFailed(result)) return undefined
   const commit = resultCommit?.id.slice(0, 7) ?? ''
-  const look = `See the details with "shoal stack status ${name}".`
+  const detailsHint = `See the details with "shoal stack status ${name}".`
   const reason = `Commit ${commit} is not deployed. ${result.reason}`
   if (result.outcome === 'unconfirmed') {
     const flags = run?.order?.prunes === true ? '--prune --yes' : '--yes'
     const newest = run?.commit?.id.slice(0, 7) ?? commit
-    const remedy = `${look} If it is intended: "shoal stack sync ${name} --commit ${newest} ${flags}".`
+    const remedy = `${detailsHint} If it is intended: "shoal stack sync ${name} --commit ${newest} ${flags}".`
     return { state: 'unconfirmed', reason, remedy }
   }
   const isRetried = run !== undefined && run.retryAtMs > 0 && run.heldBy === 0
   const next = isRetried ? 'It is tried again.' : `Push a correction, or try again with "shoal stack sync ${name}".`
-  return { state: result.outcome === 'rolled-back' ? 'rolled back' : 'failed', reason, remedy: `${look} ${next}` }
+  return {
+    state: result.outcome === 'rolled-back' ? 'rolled back' : 'failed',
+    reason,
+    remedy: `${detailsHint} ${next}`,
+  }
 }
 
-export function driftOf(name: string, { drift }: FollowedStack): Verdict | undefined {
+export function driftStatus(name: string, { drift }: FollowedStack): StatusSummary | undefined {
   if (drift.length === 0) return undefined
   return {
     state: 'drifted',
@@ -82,13 +86,13 @@ export function hasFailed({ outcome }: SyncResult): boolean {
   return outcome !== 'synced' && outcome !== 'planned'
 }
 
-function holdOf(name: string, { run }: FollowedStack): Verdict | undefined {
+function rollbackHoldStatus(name: string, { run }: FollowedStack): StatusSummary | undefined {
   if (!run?.heldBy) return undefined
   const reason = `Revision ${run.heldBy} is a rollback, which holds until the next commit that changes this stack.`
   return { state: 'held', reason, remedy: `Push a correction, or end it with "shoal stack sync ${name}".` }
 }
 
-function planOf(name: string, { result, resultCommit }: FollowedStack): Verdict | undefined {
+function plannedStatus(name: string, { result, resultCommit }: FollowedStack): StatusSummary | undefined {
   if (result?.outcome !== 'planned') return undefined
   const commit = resultCommit?.id.slice(0, 7) ?? ''
   const remedy = `Deploy it with "shoal stack sync ${name} --commit ${commit}".`

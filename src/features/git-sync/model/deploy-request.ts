@@ -7,7 +7,7 @@ export const OUTPUT_LENGTH_MAX = 16_000
 /** In `files`, for a stack of 0.2.0 whose record does not name its Compose files. */
 export const ANY_COMPOSE_FILE = '*'
 
-export interface CheckoutOrder {
+export interface DeployRequest {
   readonly stack: string
   readonly source: FollowSource
   readonly commit: StackCommit

@@ -1,42 +1,61 @@
 import { Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
-import type { Engine } from '../../../../agent/engine/engine.ts'
-import type { NetnsSockets } from '../../../../agent/kernel/dns-sockets.ts'
-import type { Clock } from '../../../base/clock.ts'
-import { ShoalError } from '../../../base/errors.ts'
-import type { Reply } from '../../../http/server/reply.ts'
+import type { Engine } from '../../../agent/engine/engine.ts'
+import type { NetnsSockets } from '../../../agent/kernel/dns-sockets.ts'
+import type { Clock } from '../../base/clock.ts'
+import { ShoalError } from '../../base/errors.ts'
+import type { NodeFeature } from '../../daemon/node-feature.ts'
+import type { Reply } from '../../http/server/reply.ts'
+import { route, type Route } from '../../http/server/route.ts'
 
 export const TUNNEL_PROTOCOL = 'h2c'
 /** For a program that listens, but whose queue of connections is full. */
 const CONNECT_TIMEOUT_MS = 10_000
 
-export interface ContainerPortParts {
+export interface ContainerPortDeps {
   readonly engine: Pick<Engine, 'containers'>
   readonly sockets: Pick<NetnsSockets, 'connect'>
   readonly clock: Clock
 }
 
+/** Connects tunnels to the ports of this node's tasks. */
+export const PORT_FORWARD_NODE: NodeFeature = {
+  routes: (deps, guard) => [nodePortForwardRoute(deps, { guard, isOfTask: deps.isOfTask })],
+}
+
+/** The node's end of a tunnel that a manager passes on. */
+function nodePortForwardRoute(
+  deps: ContainerPortDeps,
+  { guard, isOfTask }: { readonly guard: () => void; readonly isOfTask: (containerId: string) => boolean },
+): Route {
+  return route('POST', '/shoal/containers/{id}/port-forward', ({ params: { id = '' } }) => {
+    guard()
+    if (!isOfTask(id)) throw new ShoalError('not-found', 'no-such-container', `No such container: ${id}`)
+    return tunnelReply(deps, id)
+  })
+}
+
 /** Turns a request's connection into a tunnel to the ports of a container on this host. */
-export async function tunnelReply(parts: ContainerPortParts, containerId: string): Promise<Reply> {
-  await runningContainer(parts, containerId)
-  const { serveTunnel } = await import('../../../platform/tunnel/serve-tunnel.ts')
+export async function tunnelReply(deps: ContainerPortDeps, containerId: string): Promise<Reply> {
+  await runningContainer(deps, containerId)
+  const { serveTunnel } = await import('../../platform/tunnel/serve-tunnel.ts')
   const take = (connection: Duplex): void =>
-    serveTunnel(connection, port => connectInside(parts, containerId, port), parts.clock)
+    serveTunnel(connection, port => connectInside(deps, containerId, port), deps.clock)
   return { kind: 'upgrade', protocol: TUNNEL_PROTOCOL, take }
 }
 
 /** From within its network namespace, so that it also reaches programs that listen only on the loopback. */
-async function connectInside(parts: ContainerPortParts, containerId: string, port: number): Promise<Socket> {
-  const { pid, addresses } = await runningContainer(parts, containerId)
+async function connectInside(deps: ContainerPortDeps, containerId: string, port: number): Promise<Socket> {
+  const { pid, addresses } = await runningContainer(deps, containerId)
   for (const address of ['127.0.0.1', '::1', ...addresses]) {
-    const socket = await tryAddress(parts, `/proc/${pid}/ns/net`, address, port)
+    const socket = await tryAddress(deps, `/proc/${pid}/ns/net`, address, port)
     if (socket !== undefined) return socket
   }
   throw new ShoalError('unavailable', 'port-unreachable', `nothing listens on TCP port ${port}`)
 }
 
 async function runningContainer(
-  { engine }: ContainerPortParts,
+  { engine }: ContainerPortDeps,
   containerId: string,
 ): Promise<{ readonly pid: number; readonly addresses: readonly string[] }> {
   const { State, NetworkSettings } = await engine.containers.inspect(containerId)
@@ -51,7 +70,7 @@ async function runningContainer(
 
 /** Undefined if nothing listens there. */
 async function tryAddress(
-  { sockets, clock }: ContainerPortParts,
+  { sockets, clock }: ContainerPortDeps,
   netns: string,
   address: string,
   port: number,

@@ -3,12 +3,12 @@ import type { AccessState, Trust } from '../../../api/generated/access.ts'
 import { printableLine } from '../../../base/text/printable.ts'
 import { signGrant } from '../../../dashboard/gate/grants.ts'
 import { timeText } from '../../../http/convert/json-value.ts'
-import { matchesAll, valuesOf, type Claims } from './claims.ts'
-import { badToken, type Issuers } from './issuers.ts'
+import { claimValues, matchesAll, type Claims } from './claims.ts'
+import { badToken, type OidcIssuers } from './issuers.ts'
 
 const NAME_MAX = 200
 
-export interface Exchange {
+export interface ExchangeInput {
   readonly idToken: string
   /** Of the gate that was asked. */
   readonly origin: string
@@ -19,20 +19,20 @@ export interface Exchange {
  * Gives a CI job the stacks of all trusts that its OIDC token matches. Nothing is stored.
  * @throws ShoalError `bad-id-token` (unauthenticated), `issuer-failed`
  */
-export async function exchange(
-  issuers: Issuers,
+export async function exchangeToken(
+  issuers: OidcIssuers,
   { key, trusts }: AccessState,
-  { idToken, origin, nowMs }: Exchange,
+  { idToken, origin, nowMs }: ExchangeInput,
 ): Promise<ExchangedToken> {
   const issuer = issuers.issuerOf(idToken)
   // Before any request, or a token could send the daemon anywhere.
   const ofIssuer = trusts.filter(trust => trust.issuer === issuer)
-  if (ofIssuer.length === 0) throw badToken(`its issuer ${shown(issuer)} is not trusted; see "shoal trust add"`)
+  if (ofIssuer.length === 0) throw badToken(`its issuer ${sanitize(issuer)} is not trusted; see "shoal trust add"`)
   const claims = await issuers.verify(idToken, issuer)
-  const audiences = valuesOf(claims, 'aud').map(withoutSlash)
+  const audiences = claimValues(claims, 'aud').map(withoutSlash)
   const addressed = ofIssuer.filter(({ audience }) => audiences.includes(withoutSlash(audience || origin)))
   if (addressed.length === 0)
-    throw badToken(`its audience is ${shown(audiences.join(', '))}, not ${origin} or the one that the trust names`)
+    throw badToken(`its audience is ${sanitize(audiences.join(', '))}, not ${origin} or the one that the trust names`)
   const matched = addressed.filter(trust => matchesAll(trust.claims, claims))
   if (matched.length === 0) throw badToken(`no trust matches ${comparedClaims(addressed, claims)}`)
   const untilMs = nowMs + Math.min(...matched.map(({ lifetimeMs }) => lifetimeMs))
@@ -44,22 +44,22 @@ export async function exchange(
 /** The token's own values, not those that the trusts want. */
 function comparedClaims(trusts: readonly Trust[], claims: Claims): string {
   const names = new Set(trusts.flatMap(trust => Object.keys(trust.claims)))
-  const values = [...names].map(name => `${name}=${shown(valuesOf(claims, name).join()) || '(none)'}`).join(' ')
-  const isComplete = [...names].every(name => valuesOf(claims, name).length > 0)
+  const values = [...names].map(name => `${name}=${sanitize(claimValues(claims, name).join()) || '(none)'}`).join(' ')
+  const isComplete = [...names].every(name => claimValues(claims, name).length > 0)
   return isComplete ? values : `${values}; the job's claims are ${printableLine(Object.keys(claims).join(', '))}`
 }
 
 /** For the audit log: the repository and the run, as GitHub and GitLab call them. */
 function nameOf(claims: Claims): string {
-  const first = (...names: readonly string[]): string | undefined => names.flatMap(name => valuesOf(claims, name))[0]
+  const first = (...names: readonly string[]): string | undefined => names.flatMap(name => claimValues(claims, name))[0]
   const run = first('run_id', 'pipeline_id')
-  return shown(`${first('repository', 'project_path', 'sub') ?? 'unknown'}${run === undefined ? '' : `#${run}`}`)
+  return sanitize(`${first('repository', 'project_path', 'sub') ?? 'unknown'}${run === undefined ? '' : `#${run}`}`)
 }
 
 function withoutSlash(text: string): string {
   return text.replace(/\/$/, '')
 }
 
-function shown(text: string): string {
+function sanitize(text: string): string {
   return printableLine(text).slice(0, NAME_MAX)
 }
