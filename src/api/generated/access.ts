@@ -15,8 +15,9 @@ export interface AccessToken {
 }
 
 /**
- * The payload of the stored kind `trust`: OIDC tokens with these claims are exchanged for a deployer's, which names
- * the id. claims: patterns with `*`. audience: empty for the address of the gate.
+ * The payload of the stored kind `trust`: a rule that lets OIDC tokens with these claims be exchanged for a deployer
+ * token, which references the rule's id.
+ * claims: patterns with `*`. audience: empty for the dashboard's HTTPS address.
  */
 export interface Trust {
   readonly id: string
@@ -28,7 +29,10 @@ export interface Trust {
   readonly lifetimeMs: number
 }
 
-/** The payload of the stored kind `sign-on`, of which there is one. Sessions name the id. roles: by group. */
+/**
+ * Single sign-on settings: the payload of the singleton stored kind `sign-on`. Sessions reference the id.
+ * roles: maps a group to its role.
+ */
 export interface SignOn {
   readonly id: string
   readonly issuer: string
@@ -53,7 +57,7 @@ export interface AccessState {
   readonly signOn?: SignOn
 }
 
-/** removed_ids: of any of the three kinds; those that are gone already are no error. */
+/** removed_ids: ids of tokens, trusts or sign-on settings to delete. Unknown ids are ignored. */
 export interface ChangeAccessRequest {
   readonly token?: AccessToken
   readonly trust?: Trust

@@ -2,9 +2,11 @@
 import type { StackCommit } from './objects.ts'
 
 /**
- * remote: for git, without credentials. ref: a branch or tag; empty: the default branch. folder: in the repository.
- * files to is_agreed: the flags of `shoal up`. is_trusted: it deploys as an admin, not as a deployer of the stack.
- * may_be_incomplete: submodules and files of Git LFS, which are not fetched, are no reason to refuse a commit.
+ * Where a stack is deployed from, and with which options.
+ * remote: the git URL, without credentials. ref: a branch or tag; empty for the default branch.
+ * folder: a path in the repository. files to is_agreed: the flags of `shoal up`; is_agreed is --yes.
+ * is_trusted: deploy with the admin role instead of the stack's deployer role.
+ * may_be_incomplete: accept commits with submodules or Git LFS files, although these are not fetched.
  */
 export interface FollowSource {
   readonly remote: string
@@ -21,7 +23,7 @@ export interface FollowSource {
   readonly mayBeIncomplete: boolean
 }
 
-/** Made once for a stack. deploy_key: in OpenSSH's format; empty until the repository is reached by SSH. */
+/** A stack's keys, generated once. deploy_key: in OpenSSH's format; empty until the stack follows an SSH URL. */
 export interface FollowKeys {
   readonly deployKey: string
   readonly publicKey: string
@@ -30,7 +32,7 @@ export interface FollowKeys {
   readonly webhookSecret: string
 }
 
-/** How the repository's server is recognised and logged in to. server: its scheme, host and port. */
+/** Trust anchors and credentials for the git server. server: its scheme, host and port. */
 export interface FollowLogin {
   readonly server: string
   readonly knownHosts: string
@@ -39,7 +41,9 @@ export interface FollowLogin {
   readonly password: string
 }
 
-/** A `stack sync`. commit: the first digits of the only commit that it is meant for; empty: any. */
+/**
+ * A manual sync request (`stack sync`). commit: an id prefix that the branch head must have; empty for any commit.
+ */
 export interface SyncOrder {
   readonly number: number
   readonly commit: string
@@ -52,12 +56,14 @@ export type SyncOutcome = 'failed' | 'synced' | 'planned' | 'rolled-back' | 'unc
 export type SyncRetry = 'never' | 'twice' | 'always'
 
 /**
- * reason: a sentence for viewers. output: the end of what `shoal up` has printed, for admins and the stack's deployers.
- * revision: the one that runs the commit. missing_image: the next attempt deploys only once its registry has it.
- * has_touched: a failed attempt has changed the stack. files: its Compose files or Dockerfile, from the followed
- * folder.
- * digests: of what the commit asks for; the first with the contexts of its builds, the second with the built images.
- * is_unchanged: a digest is one of the last deployment's, so nothing was deployed.
+ * The result of one attempt to deploy a commit.
+ * reason: a sentence that is safe for viewers. output: the tail of `shoal up`'s output, for admins and deployers.
+ * revision: the stack revision that runs the commit.
+ * missing_image: an image that must appear in its registry before the next attempt deploys.
+ * has_touched: the attempt failed after changing the stack.
+ * files: the Compose files or Dockerfile, relative to the followed folder.
+ * digests: hashes of the desired state; the first covers the build contexts, the second the built images.
+ * is_unchanged: a digest matched the last deployment, so nothing was deployed.
  */
 export interface SyncResult {
   readonly outcome: SyncOutcome
@@ -73,8 +79,8 @@ export interface SyncResult {
 }
 
 /**
- * The attempts to deploy one commit. order: absent if nobody has asked for them. began_at_ms: of the first one.
- * retry_at_ms: 0: never. held_by: the revision of a rollback that a user has made since.
+ * All attempts to deploy one commit. order: the manual sync request, if any. began_at_ms: start of the first attempt.
+ * retry_at_ms: 0 for no retry. held_by: the revision of a later manual rollback, which suspends retries.
  */
 export interface SyncRun {
   readonly commit?: StackCommit
@@ -87,7 +93,7 @@ export interface SyncRun {
   readonly heldBy: number
 }
 
-/** A run that has reached the stack's services, whether or not they started. */
+/** A sync run that was applied to the stack's services, whether or not they started. */
 export interface SyncDeployment {
   readonly run?: SyncRun
   readonly result?: SyncResult
@@ -97,12 +103,14 @@ export interface SyncDeployment {
 
 /**
  * The payload of the stored kind `followed-stack`, named by the stack.
- * generation: changes with all that can make the same commit end otherwise. registry_auth: as docker's config.json.
- * order: the last one. answered: the number of the last one that has ended. refusal: why that one was not carried out.
- * result: of the last attempt that has ended, for result_commit. synced: the last commit that was seen to run.
- * fingerprints: of the stack's objects as the last deployment left them, by "KIND NAME". drift: those that differ now.
- * resolved_ref: the full name that source.ref had when it was first found. files: those of the first deployment.
- * is_ref_error: the repository can be read, and source_error is about source.ref.
+ * generation: changes with every setting that could give the same commit a different result.
+ * registry_auth: in the format of docker's config.json. order: the latest manual sync request.
+ * answered: the number of the latest finished sync request. refusal: why that request was rejected.
+ * result: the latest finished attempt, which was for result_commit. synced: the last successfully deployed commit.
+ * fingerprints: hashes of the stack's objects after the last deployment, by "KIND NAME".
+ * drift: the objects whose hashes differ now. resolved_ref: the full name that source.ref first resolved to.
+ * files: the Compose files or Dockerfile of the first deployment.
+ * is_ref_error: the repository is reachable, and source_error is about source.ref.
  */
 export interface FollowedStack {
   readonly source?: FollowSource
@@ -131,8 +139,8 @@ export interface FollowedStack {
 }
 
 /**
- * keys: used where the stack has none yet. login: its empty fields stay as they are, while the server is the same.
- * registry_auth: empty: as it is.
+ * Creates or updates a followed stack. keys: used only where the stack has none yet.
+ * login: empty fields keep their stored values, unless the server changes. registry_auth: empty keeps the stored value.
  */
 export interface PutFollowRequest {
   readonly name: string
@@ -145,7 +153,7 @@ export interface PutFollowRequest {
 
 /**
  * followed: without private keys, passwords and fingerprints. deployed: the commit of the newest revision that has one.
- * checks, checked_at_ms: the looks at the branch under this leader. is_paused: the update of a service is paused.
+ * checks, checked_at_ms: count and last time of polls under this leader. is_paused: a service's update is paused.
  */
 export interface FollowStatus {
   readonly name: string
@@ -162,7 +170,7 @@ export interface PutFollowResponse {
   readonly dashboardHost: string
 }
 
-/** name: empty in List: all. */
+/** name: a stack. In List, an empty name selects all stacks. */
 export interface FollowName {
   readonly name: string
 }
@@ -185,7 +193,7 @@ export interface WebhookSecret {
   readonly secret: string
 }
 
-/** nudges: the webhooks under this leader. */
+/** A stack for the leader's daemon to sync. nudges: the number of webhooks that this leader has received for it. */
 export interface FollowJob {
   readonly name: string
   readonly followed?: FollowedStack
@@ -194,14 +202,14 @@ export interface FollowJob {
 
 export interface WatchFollowsRequest {}
 
-/** All jobs; none while this manager does not lead. */
+/** All stacks to sync; empty while this manager is not the leader. */
 export interface FollowJobs {
   readonly jobs: readonly FollowJob[]
 }
 
 /**
- * A look at the branch, which has found head or source_error. order: the newest number that was known before it.
- * begins: head is fetched, and is deployed now if it is due. ref: the full name of the branch or tag at head.
+ * The result of polling the branch: head or source_error. order: the newest sync request known before the poll.
+ * begins: head has been fetched, and the daemon deploys it now if needed. ref: the full name of the branch or tag.
  */
 export interface ReportHeadRequest {
   readonly name: string
@@ -215,7 +223,8 @@ export interface ReportHeadRequest {
 }
 
 /**
- * run: absent if nothing is due. files: as in FollowedStack. digests: a commit that has one of them is not deployed.
+ * run: absent if there is nothing to deploy. files: as in FollowedStack.
+ * digests: the last deployment's input digests; a commit that matches one is skipped.
  */
 export interface ReportHeadResponse {
   readonly run?: SyncRun

@@ -4,9 +4,9 @@ import type { Task } from './objects.ts'
 /** Fields that are absent or empty keep the service's value. */
 export interface CreateOneOffRequest {
   readonly service: string
-  /** one empty word: none, not even the image's */
+  /** a single empty string clears it, including the image's */
   readonly entrypoint: readonly string[]
-  /** always replace the service's */
+  /** always replace the service's arguments */
   readonly args: readonly string[]
   readonly env: readonly string[]
   readonly user: string

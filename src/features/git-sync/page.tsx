@@ -26,14 +26,14 @@ export function useFollows(): readonly FollowJson[] {
   return usePoll<readonly FollowJson[]>(useDashboard().session, FOLLOWS_PATH, POLL_MS).value ?? []
 }
 
-/** Which commit does a stack run, and why not the last one? */
+/** Shows a stack's deployed commit, its sync state with the reason, and a Sync button. */
 export function FollowLine({ follow }: { readonly follow: FollowJson | undefined }): VNode | null {
   const { session, showDialog, showNotice } = useDashboard()
   const maySync = useMay('admin')
   if (follow === undefined) return null
   const { Stack, Repository, State, Reason, Deployed, Head, Output } = follow
   const sync = async (): Promise<void> => {
-    // A plan is approved for its commit alone.
+    // Approving a plan must deploy only the commit that was planned.
     const body = State === 'planned' ? { Commit: Head?.ID } : {}
     await request(session, 'POST', `/shoal/stacks/${encodeURIComponent(Stack)}/sync`, body)
     showNotice(`syncing ${Stack}`)
@@ -41,7 +41,7 @@ export function FollowLine({ follow }: { readonly follow: FollowJson | undefined
   const ask = (): void =>
     showDialog(
       <Dialog title={`Sync ${Stack}?`} action="Sync" onSubmit={sync}>
-        <p>The last commit of {Repository} is deployed. That takes back a rollback, and changes by other means.</p>
+        <p>The last commit of {Repository} is deployed. This reverts any rollback and manual changes.</p>
         {Output && (
           <pre class="text" role="group" aria-label="Output of the last attempt" tabIndex={0}>
             {Output}

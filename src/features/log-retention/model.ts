@@ -6,14 +6,14 @@ export interface FoundLine {
   /** RFC 3339 in UTC with nine decimals, so that times sort as text. */
   readonly Time: string
   readonly Stream: 'stdout' | 'stderr'
-  /** Without the line feed. */
+  /** The log line, without its newline. */
   readonly Text: string
   readonly Service: string
   readonly ServiceID: string
-  /** The task's number; for a global service its node's id. */
+  /** The task's slot number; for a global service, the node id. */
   readonly Slot: string
   readonly TaskID: string
-  /** The host name. */
+  /** The host name of the node that ran the task. */
   readonly Node: string
   readonly NodeID: string
 }
@@ -28,7 +28,7 @@ export interface LogWarning {
   readonly Reason: 'down' | 'too-old' | 'failed' | 'damaged' | 'unreadable'
 }
 
-/** Lines come by time, the oldest first. A message without members only keeps the connection alive. */
+/** One message of a search response. Lines are sorted oldest first. An empty message is a keep-alive. */
 export interface LogSearchMessage {
   readonly Lines?: readonly FoundLine[]
   readonly Warnings?: readonly LogWarning[]
@@ -37,7 +37,7 @@ export interface LogSearchMessage {
 export interface LogPurge {
   readonly Service: string
   readonly SpaceReclaimed: number
-  /** Running tasks, whose own log files still have their earlier lines. */
+  /** Number of running tasks. Their log files are not purged, and still contain earlier lines. */
   readonly RunningTasks: number
   readonly Warnings: readonly LogWarning[]
 }

@@ -21,7 +21,7 @@ const PERIODS = Object.keys(SEARCH_PERIODS) as LogSearch['period'][]
 
 type Result = { readonly found?: Found; readonly error?: string }
 
-/** What did it say back then, also if it is gone? The search is in the address, so that it can be copied. */
+/** The log search view, which also covers removed services. The query is kept in the URL, so that it can be shared. */
 export function SearchView(): VNode {
   const { overview } = useDashboard()
   const search = readSearch(new URLSearchParams(location.hash.replace(/^[^?]*/, '')))
@@ -104,7 +104,7 @@ export function SearchView(): VNode {
   )
 }
 
-/** Leaving the view, or another search, ends the search on the nodes. */
+/** Runs a search. Leaving the view or starting another search cancels it on the nodes. */
 function useSearchResult(search: LogSearch, round: number): Result {
   const { session, feed } = useDashboard()
   const [result, setResult] = useState<Result>({})

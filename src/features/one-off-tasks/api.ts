@@ -27,10 +27,13 @@ const REQUEST = object({
   Node: 'string',
   Slot: 'integer',
 })
-/** A terminal's size has 16 bits. */
+/** Maximum rows or columns of a terminal, which are 16-bit numbers. */
 const CONSOLE_SIZE_MAX = 65_535
 
-/** Tasks that run another command with a service's spec, once. Their streams are those of their containers. */
+/**
+ * API routes for one-off tasks, which run a command once with a service's spec. Input and output go through the
+ * ordinary container attach route.
+ */
 export function oneOffTasksApi({ swarm, control }: Pick<FeatureParts, 'swarm' | 'control'>): FeatureApi {
   const call = managerCaller(swarm, () => {
     const message = `one-off tasks need ${versionNeeded('one-off-tasks')} on all managers: upgrade the leader`

@@ -1,14 +1,14 @@
 /** The body of POST /shoal/services/{id}/run. Absent fields keep the service's value, except `Cmd`. */
 export interface OneOffRequestJson {
   readonly Cmd?: readonly string[]
-  /** `[""]`: none, not even the image's. */
+  /** Overrides the entrypoint. `[""]` clears it, including the image's. */
   readonly Entrypoint?: readonly string[]
   readonly Env?: readonly string[]
   readonly User?: string
   readonly WorkingDir?: string
   readonly Tty?: boolean
   readonly OpenStdin?: boolean
-  /** Rows and columns. */
+  /** Initial terminal size, as rows and columns. */
   readonly ConsoleSize?: readonly number[]
   readonly Init?: boolean
   readonly ReadOnlyVolumes?: boolean
@@ -18,19 +18,19 @@ export interface OneOffRequestJson {
 
 export interface OneOffJson {
   readonly ID: string
-  /** Also that of its container. */
+  /** The name of the task and of its container. */
   readonly Name: string
   readonly Service: string
   readonly NodeID: string
   readonly Command: readonly string[]
   readonly CreatedAt: string
-  /** As of tasks. */
+  /** A Swarm task state, such as `running`. */
   readonly State: string
   readonly IsRemoving: boolean
-  /** Why it waits, or has failed. */
+  /** Why the task is blocked or has failed. */
   readonly Error: string
-  /** Empty before the state `ready`. */
+  /** The container's id; empty until the task is `ready`. */
   readonly ContainerID: string
-  /** Absent unless its command has begun and ended by itself. */
+  /** The command's exit status; absent unless the command has started and exited on its own. */
   readonly ExitCode?: number
 }

@@ -13,7 +13,7 @@ import { TUNNEL_PROTOCOL, tunnelReply } from './node.ts'
 
 type Deps = Pick<FeatureParts, 'control' | 'taskAccess' | 'engine' | 'sockets' | 'clock'>
 
-/** Tunnels to the TCP ports of a task on any node (D-865). */
+/** The API route that opens a tunnel to the TCP ports of a task on any node (D-865). */
 export function portForwardApi(deps: Deps): FeatureApi {
   return {
     routes: [

@@ -9,7 +9,7 @@ import type { Reply } from '../../http/server/reply.ts'
 import { route, type Route } from '../../http/server/route.ts'
 
 export const TUNNEL_PROTOCOL = 'h2c'
-/** For a program that listens, but whose queue of connections is full. */
+/** Timeout for connecting to a container's port. Reached when a program listens but its accept queue is full. */
 const CONNECT_TIMEOUT_MS = 10_000
 
 export interface ContainerPortDeps {
@@ -23,7 +23,7 @@ export const PORT_FORWARD_NODE: NodeFeature = {
   routes: (deps, guard) => [nodePortForwardRoute(deps, { guard, isOfTask: deps.isOfTask })],
 }
 
-/** The node's end of a tunnel that a manager passes on. */
+/** The node-to-node route that terminates a tunnel proxied by a manager. */
 function nodePortForwardRoute(
   deps: ContainerPortDeps,
   { guard, isOfTask }: { readonly guard: () => void; readonly isOfTask: (containerId: string) => boolean },
@@ -44,7 +44,7 @@ export async function tunnelReply(deps: ContainerPortDeps, containerId: string):
   return { kind: 'upgrade', protocol: TUNNEL_PROTOCOL, take }
 }
 
-/** From within its network namespace, so that it also reaches programs that listen only on the loopback. */
+/** Connects to a port from inside the container's network namespace, which also reaches loopback-only listeners. */
 async function connectInside(deps: ContainerPortDeps, containerId: string, port: number): Promise<Socket> {
   const { pid, addresses } = await runningContainer(deps, containerId)
   for (const address of ['127.0.0.1', '::1', ...addresses]) {
@@ -68,7 +68,7 @@ async function runningContainer(
   return { pid: State.Pid, addresses: addresses.flat() }
 }
 
-/** Undefined if nothing listens there. */
+/** Connects to one address in a network namespace. Returns undefined if nothing listens there. */
 async function tryAddress(
   { sockets, clock }: ContainerPortDeps,
   netns: string,
@@ -89,7 +89,7 @@ async function tryAddress(
       socket.destroy()
     })
     socket.on('error', () => undefined)
-    // Node has no event for a descriptor that is connecting; an empty write ends with the outcome.
+    // Node emits no connect event for an adopted descriptor, so an empty write is used to learn the outcome.
     socket.write(Buffer.alloc(0), error => {
       timer.cancel()
       resolve(error ? undefined : socket)

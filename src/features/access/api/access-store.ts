@@ -10,17 +10,17 @@ import type { OidcIssuers } from '../node/issuers.ts'
 
 export interface OidcDeps extends Pick<FeatureParts, 'clock' | 'random'> {
   readonly store: AccessStore
-  /** Loads the libraries at the first call. */
+  /** Returns the OIDC client. Its libraries are loaded on the first call. */
   readonly issuers: () => Promise<OidcIssuers>
 }
 
-/** The managers' records of who has access. */
+/** Client for the tokens, trusts and SSO settings that the managers store. */
 export interface AccessStore {
   get(signal: AbortSignal): Promise<AccessState>
-  /** As this host's manager has them: people must be able to sign in while there is no leader. */
+  /** Reads the local manager's copy, so that people can sign in while there is no leader. */
   getLocal(signal: AbortSignal): Promise<AccessState>
   change(request: Partial<ChangeAccessRequest>, signal: AbortSignal): Promise<AccessState>
-  /** Where the cluster takes tokens; empty if this manager knows of no gate. */
+  /** The HTTPS origin at which the cluster accepts tokens; empty if this manager knows of none. */
   originOf(state: AccessState): string
 }
 
@@ -38,7 +38,10 @@ export function createAccessStore(deps: Pick<FeatureParts, 'swarm' | 'dashboardO
   }
 }
 
-/** The address at which a public route was called. Only a gate has checked the header Host. */
+/**
+ * The origin at which a public route was called. Throws unless the request came through the dashboard's HTTPS server,
+ * since only that server validates the Host header.
+ */
 export function gateOrigin(request: ApiRequest): string {
   if (request.caller?.via === 'dashboard') return new URL(`https://${request.header('host')}`).origin
   throw new ShoalError('not-found', 'page-not-found', "this is served only at the dashboard's HTTPS address")

@@ -8,7 +8,10 @@ import { signOnRoutes } from './sign-on-routes.ts'
 import { tokenRoutes } from './token-routes.ts'
 import { trustRoutes } from './trust-routes.ts'
 
-/** Tokens, the exchange of CI jobs' OIDC tokens, and single sign-on. The gates admit their holders. */
+/**
+ * API routes for tokens, invitations, OIDC token exchange and single sign-on. The credentials that they issue are
+ * checked in src/dashboard/gate.
+ */
 export function accessApi(
   deps: Pick<FeatureParts, 'swarm' | 'dashboardOrigin' | 'live' | 'clock' | 'random'>,
 ): FeatureApi {

@@ -16,10 +16,10 @@ import { empty, json } from '../../../http/server/reply.ts'
 const NAME = /^[\p{L}\p{N}][\p{L}\p{N}_.@+-]{0,63}$/u
 const SECONDS_MAX = 366 * 86_400
 interface InvitationsDeps {
-  /** @throws ShoalError if this host is no manager */
+  /** Returns the client of the local manager. @throws ShoalError if this host is not a manager */
   readonly manager: () => RpcClient
   readonly untilManagerAnswers: () => Promise<void>
-  /** Of this daemon's dashboard; undefined if it serves none. */
+  /** The origin of this daemon's dashboard; undefined if it serves none. */
   readonly origin: () => string | undefined
   readonly clock: Clock
   readonly random: Random
@@ -27,7 +27,7 @@ interface InvitationsDeps {
 
 export interface InvitationsBackend {
   invite(guest: { readonly name: string; readonly role: Role }, forMs: number, signal: AbortSignal): Promise<Invitation>
-  /** Ends all invitations and their sessions, at all managers. */
+  /** Revokes all invitations and their sessions, on all managers. */
   revokeAll(signal: AbortSignal): Promise<void>
 }
 
@@ -57,7 +57,10 @@ export function createInvitationsBackend(deps: InvitationsDeps): InvitationsBack
     await deps.untilManagerAnswers()
     return deps.manager().unary(DASHBOARD_KEY_RPC.get, { renew }, { signal })
   }
-  /** Older managers store no invitations, and theirs can only be revoked all at once. */
+  /**
+   * Stores an invitation and returns its id. Older managers cannot store invitations; then no id is returned, and the
+   * invitation can only be revoked together with all others.
+   */
   const store = async (token: AccessToken, signal: AbortSignal): Promise<readonly string[]> => {
     try {
       await deps.manager().unary(ACCESS_RPC.change, { token, removedIds: [] }, { signal })

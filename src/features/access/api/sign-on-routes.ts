@@ -18,13 +18,13 @@ const SETTINGS = object({
   ...{ Scopes: STRINGS, Roles: STRING_MAP, Seconds: 'integer' },
 })
 const CALLBACK_PATH = `${SIGN_ON_PATH}/callback`
-/** The prefix keeps other hosts of the domain, such as previews, from setting it. */
+/** Cookie for the OIDC flow's state. `__Host-` keeps other hosts of the domain, such as previews, from setting it. */
 const COOKIE = '__Host-shoal-sign-on'
 const COOKIE_SECONDS = 600
-/** The page takes the link at once, and it may stay in the browser's history. */
+/** Lifetime of the sign-in link. Short, because the page redeems it at once and it may stay in the browser history. */
 const LINK_LIFETIME_MS = 60_000
 
-/** The settings of single sign-on, and its way through the browser. */
+/** Routes for the single sign-on settings, and for the browser's sign-in flow. */
 export function signOnRoutes(deps: OidcDeps): RuledRoute[] {
   const { store, issuers, random } = deps
   const describe = (state: AccessState): Reply => json({ ...toJson(settingsOf(state)), Origin: store.originOf(state) })
@@ -76,14 +76,14 @@ async function handleCallback({ store, issuers, clock }: OidcDeps, request: ApiR
   return redirect(`/#${signGrant(state.key, 'link', grant)}`, '')
 }
 
-/** @param secrets empty: removes the cookie */
+/** Redirects the browser and sets the state cookie. Empty `secrets` delete the cookie. */
 function redirect(Location: string, secrets: string): Reply {
   const seconds = secrets === '' ? 0 : COOKIE_SECONDS
   const cookie = `${COOKIE}=${secrets}; Max-Age=${seconds}; Path=/; Secure; HttpOnly; SameSite=Lax`
   return { kind: 'empty', status: 303, headers: { Location, 'Set-Cookie': cookie } }
 }
 
-/** A person reads it. */
+/** Renders an error as plain text, since a person sees it in the browser. */
 function errorPage(error: unknown): Reply {
   const body = `${messageOf(error)}\n\nOpen the dashboard's address to try again.\n`
   const headers = { 'Content-Type': 'text/plain; charset=utf-8' }

@@ -15,10 +15,10 @@ import { badSetting, notFound, validateLifetime, validateName, validateStacks } 
 export const TOKEN_DAYS_MAX = 366
 const TOKEN_BYTES = 32
 const REQUEST = object({ Name: 'string', Role: 'string', Stacks: STRINGS, Seconds: 'integer' })
-/** Somebody may paste the token where its name belongs. */
+/** Whether the text is a name and safe to log. A user may paste the token itself in place of its name. */
 const isName = (text: string): boolean => !text.startsWith(TOKEN_PREFIX)
 
-/** Tokens and invitations, which are listed and revoked together. */
+/** Routes that create, list and revoke tokens. Invitations are listed and revoked here too. */
 export function tokenRoutes(
   store: AccessStore,
   { clock, random }: Pick<FeatureParts, 'clock' | 'random'>,

@@ -15,7 +15,7 @@ const TRUST = object({
 const EXCHANGE = object({ IDToken: 'string' })
 const EXCHANGE_BYTES_MAX = 32 * 1024
 
-/** The issuers whose CI jobs may deploy, and the exchange of their tokens. */
+/** Routes that manage trusts (rules for which CI jobs may deploy), and exchange a job's OIDC token for an API token. */
 export function trustRoutes({ store, issuers, clock, random }: OidcDeps): RuledRoute[] {
   return [
     ruledRoute('GET', '/shoal/trusts', ADMIN, async ({ signal }) => {

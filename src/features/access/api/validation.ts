@@ -1,4 +1,4 @@
-/** Checks of what admins give for tokens, trusts and single sign-on. All throw `bad-access-setting`. */
+/** Validation of the settings for tokens, trusts and single sign-on. Invalid values throw `bad-access-setting`. */
 import { STACK_PATTERN, type StackScope } from '../../../api/swarm/stack-scope.ts'
 import { ShoalError } from '../../../base/errors.ts'
 
@@ -12,18 +12,19 @@ export function validateName(name = ''): string {
 
 export function validateStacks(stacks: readonly string[] = []): StackScope {
   const wrong = stacks.find(pattern => !STACK_PATTERN.test(pattern))
-  if (wrong !== undefined) throw badSetting(`"${wrong}" is no name of a stack; only its end may be *, as in 'shop-*'`)
+  if (wrong !== undefined)
+    throw badSetting(`"${wrong}" is not the name of a stack; only its end may be *, as in 'shop-*'`)
   if (stacks.length === 0 || stacks.length > STACKS_MAX) throw badSetting(`name 1 to ${STACKS_MAX} stacks`)
   return [...new Set(stacks)]
 }
 
-/** @returns milliseconds */
+/** Checks a lifetime given in seconds, and returns it in milliseconds. */
 export function validateLifetime(seconds: number | undefined, daysMax: number): number {
   if (seconds !== undefined && seconds >= 1 && seconds <= daysMax * 86_400) return seconds * 1000
   throw badSetting(`it must last between one second and ${daysMax === 1 ? '24 hours' : `${daysMax} days`}`)
 }
 
-/** Also from the address of its discovery document, which consoles often show. */
+/** Checks an issuer URL. Also accepts the URL of the discovery document, which providers' consoles often show. */
 export function validateIssuer(given = ''): string {
   const text = given.trim().replace(/\/\.well-known\/openid-configuration$/, '')
   if (/^https:\/\/[^\s?#@]+$/.test(text) && URL.canParse(text)) return text

@@ -8,7 +8,7 @@ import { badUsage } from '../../../cli/command/parse.ts'
 
 export const STACK_FLAG = { stack: texts("A stack that may be deployed; it may end in *, as 'shop-*' for previews") }
 
-/** In seconds. */
+/** A duration flag for a credential's lifetime. Its value is in seconds. */
 export function lifetimeFlag(what: string, initial: string): Flag<number> {
   const read = (given: string): number | undefined => {
     const ns = parseDurationWithDaysNs(given.trim())
@@ -18,12 +18,12 @@ export function lifetimeFlag(what: string, initial: string): Flag<number> {
   return { value: 'duration', help, initial: read(initial) ?? 0, read, rule: 'a duration such as 12h or 30d' }
 }
 
-/** A flag that is repeated, or has commas. */
+/** Flattens the values of a flag that can be repeated or comma-separated. */
 export function splitCommas(values: readonly string[]): readonly string[] {
   return values.flatMap(value => value.split(',').map(each => each.trim()))
 }
 
-/** @param at which "=" divides: the names of groups may have some, and the values of claims */
+/** Parses NAME=VALUE flags. @param at which "=" to split at, since group names and claim values may contain "=" */
 export function parsePairs(flag: string, values: readonly string[], at: 'first' | 'last'): Record<string, string> {
   const pairs = new Map<string, string>()
   for (const value of values) {
@@ -36,7 +36,7 @@ export function parsePairs(flag: string, values: readonly string[], at: 'first' 
   return Object.fromEntries(pairs)
 }
 
-/** @returns the address for examples */
+/** Returns the cluster's HTTPS address for use in examples. If there is none, warns and returns a placeholder. */
 export function originOrWarn(context: CliContext, { Origin }: GateJson): string {
   if (Origin !== '') return Origin
   printError(
@@ -46,7 +46,7 @@ export function originOrWarn(context: CliContext, { Origin }: GateJson): string 
   return 'https://HOST'
 }
 
-/** A pattern that is meant for previews also matches other stacks whose names begin alike. */
+/** Prints the stacks that wildcards match, since a pattern meant for previews also matches others with that prefix. */
 export async function printMatchedStacks(context: CliContext, patterns: readonly string[]): Promise<void> {
   const wildcards = patterns.filter(pattern => pattern.endsWith('*'))
   if (wildcards.length === 0) return

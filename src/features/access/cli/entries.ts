@@ -33,7 +33,7 @@ export const ACCESS_ENTRIES: readonly Entry[] = [
   },
   {
     names: ['trust rm', 'trust remove'],
-    summary: 'Remove trusts, and revoke the tokens that they have given',
+    summary: 'Remove trusts, and revoke the tokens issued through them',
     load: async () => (await import('./trusts.ts')).TRUST_REMOVE,
   },
   {

@@ -17,13 +17,13 @@ export const SSO_SET = command({
   words: [0, 0],
   flags: {
     issuer: text("The provider's https:// address", { value: 'url' }),
-    'client-id': text('The id of the client that the provider has for the dashboard'),
+    'client-id': text('OIDC client id of the dashboard'),
     'client-secret-file': text("A file with the client's secret, or - for standard input (default: a public client)", {
       value: 'file',
     }),
     group: texts('A group and its role, such as ops=admin; people without such a group cannot sign in'),
     'groups-claim': text('The claim with the groups (default groups); email gives roles to single people'),
-    scope: texts('A scope to ask for beside openid, profile and email, such as groups'),
+    scope: texts('A scope to request in addition to openid, profile and email, such as groups'),
     for: lifetimeFlag('a session ends', '8h'),
   },
   run: async (context, { flags }) => {

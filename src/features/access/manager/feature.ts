@@ -13,7 +13,7 @@ import { cancellationOf } from '../../../base/rpc.ts'
 import { ACCESS_KINDS, changeAccess, readAccessState, removeInvitations, TOKEN, TRUST } from './records.ts'
 
 const KEY_BYTES = 32
-/** A reader that is further behind gets an error, and watches again. */
+/** Maximum number of updates buffered for a watcher. A slower watcher gets an error and reconnects. */
 const QUEUE_MAX = 64
 
 /** Tokens, trusted issuers, single sign-on, and the key that signs links and sessions. */
@@ -43,7 +43,7 @@ export const ACCESS: ManagerFeature = {
   ],
 }
 
-/** The key is stored in the cluster object. */
+/** Creates the signing key in the cluster object if it is missing, or rotates it if `renew` is set. */
 function ensureSigningKey(tx: StoreTx, random: Random, renew: boolean): AccessState {
   const cluster = tx.cluster()
   if (cluster === undefined) throw new ShoalError('unavailable', 'not-leader', 'the cluster is still being created')
@@ -68,6 +68,6 @@ async function* watchAccess(deps: FeatureParts, signal: AbortSignal): AsyncItera
     seen = { key: cluster.dashboardKey }
     states.push(readAccessState(view))
   }
-  following.run('follow who has access', stop => followStore(deps, onCommit, stop))
+  following.run('watch access records', stop => followStore(deps, onCommit, stop))
   yield* states
 }

@@ -4,7 +4,7 @@ import type { AccessState, ChangeAccessRequest } from '../../../api/generated/ac
 import { servedDashboard } from '../../../api/swarm/http/ingress-settings.ts'
 import { ShoalError } from '../../../base/errors.ts'
 
-/** So long an expired token is listed, for whoever looks for the cause of a failed job. */
+/** How long an expired token stays listed, to help diagnose a failed CI job. */
 const EXPIRED_RETENTION_MS = 30 * 86_400_000
 const TOKENS_MAX = 2_000
 const TRUSTS_MAX = 500
@@ -27,7 +27,10 @@ export function readAccessState(view: StoreView): AccessState {
   }
 }
 
-/** A repeated request has the same ids, and so the same result. @throws ShoalError `name-conflict` */
+/**
+ * Adds or removes tokens, trusts and SSO settings. Idempotent, because a retried request carries the same ids.
+ * @throws ShoalError `name-conflict`
+ */
 export function changeAccess(
   tx: StoreTx,
   { token, trust, signOn, removedIds }: ChangeAccessRequest,
@@ -55,7 +58,7 @@ export function changeAccess(
   SIGN_ON.put(tx, signOn.id, signOn)
 }
 
-/** A new key ends all signed links. */
+/** Deletes all invitation records. Called on key rotation, which invalidates their signed links. */
 export function removeInvitations(tx: StoreTx): void {
   for (const { name, value } of TOKEN.list(tx)) if (value.digest.length === 0) TOKEN.remove(tx, name)
 }

@@ -3,7 +3,10 @@ import { badSetting } from '../api/validation.ts'
 export type Claims = Readonly<Record<string, unknown>>
 type Patterns = Readonly<Record<string, string>>
 
-/** Anybody can have a token from these, so a rule must say whose project it means. */
+/**
+ * Public issuers, with the claims that identify a project's owner. Anyone can get a token from these issuers, so a
+ * trust must constrain one of the claims.
+ */
 const SHARED_ISSUERS: Readonly<Record<string, readonly string[]>> = {
   'https://token.actions.githubusercontent.com': [
     ...['repository', 'repository_id', 'repository_owner', 'repository_owner_id'],
@@ -12,7 +15,7 @@ const SHARED_ISSUERS: Readonly<Record<string, readonly string[]>> = {
   'https://gitlab.com': ['project_path', 'project_id', 'namespace_path', 'namespace_id', 'sub'],
 }
 
-/** @throws ShoalError `bad-access-setting` for patterns that would admit strangers */
+/** Rejects claim patterns that would match other people's CI jobs. @throws ShoalError `bad-access-setting` */
 export function validateClaimPatterns(issuer: string, patterns: Patterns): void {
   const entries = Object.entries(patterns)
   const empty = entries.find(([name, pattern]) => name === '' || pattern === '')
@@ -24,7 +27,7 @@ export function validateClaimPatterns(issuer: string, patterns: Patterns): void 
   const namesOwner = ([name, pattern]: readonly [string, string]): boolean =>
     owners?.includes(name) === true && /^[^*]+$|^[^*]+\//.test(pattern)
   if (owners !== undefined && !entries.some(namesOwner))
-    throw badSetting(`anybody has jobs at ${issuer}; name the owner in one of these claims: ${owners.join(', ')}`)
+    throw badSetting(`anybody can run jobs at ${issuer}; name the owner in one of these claims: ${owners.join(', ')}`)
 }
 
 export function matchesAll(patterns: Patterns, claims: Claims): boolean {
@@ -33,7 +36,7 @@ export function matchesAll(patterns: Patterns, claims: Claims): boolean {
   )
 }
 
-/** The values of a claim or of a list. A name with dots may lead into objects, as Keycloak's `realm_access.roles`. */
+/** Returns a claim's values as a list. A dotted name can be a nested path, such as Keycloak's `realm_access.roles`. */
 export function claimValues(claims: Claims, name: string): readonly string[] {
   const member = (object: unknown, key: string): unknown =>
     typeof object === 'object' && object !== null && Object.hasOwn(object, key) ? (object as Claims)[key] : undefined
@@ -41,7 +44,7 @@ export function claimValues(claims: Claims, name: string): readonly string[] {
   return [value].flat().flatMap(each => (['string', 'number', 'boolean'].includes(typeof each) ? String(each) : []))
 }
 
-/** Without a regular expression, which many stars could make slow. */
+/** Matches a pattern with `*` wildcards. Avoids regular expressions, which many wildcards could make slow. */
 function matches(pattern: string, text: string): boolean {
   const [head = '', ...parts] = pattern.split('*')
   const tail = parts.pop()

@@ -13,8 +13,8 @@ export const ACCESS_NODE: NodeFeature = {
 const RECONNECT_MS = 2_000
 
 /**
- * Serves the dashboard on the connections that nodes of the HTTP ingress open at this host's manager, until the signal
- * aborts. The gate is loaded for the first one.
+ * Serves the dashboard on connections that ingress nodes relay to this host's manager, until the signal aborts. The
+ * server code is loaded on the first connection.
  */
 export async function serveIngressVisits(deps: Omit<TeamAccessDeps, 'live'>, signal: AbortSignal): Promise<void> {
   const { manager, clock, logger } = deps
@@ -29,7 +29,7 @@ export async function serveIngressVisits(deps: Omit<TeamAccessDeps, 'live'>, sig
           gate.answer(client, visit)
         }
       } catch (err) {
-        logger.debug('the wait for visits of the dashboard ended', { err })
+        logger.debug('the stream of dashboard connections ended', { err })
       }
     }
   } finally {

@@ -13,7 +13,7 @@ import { Gate } from '../../../dashboard/gate/gate.ts'
 import { TeamSessions } from '../../../dashboard/gate/team-sessions.ts'
 import { commonGateDeps, watchAccessState, type TeamAccessDeps } from './team-access.ts'
 
-/** The gate behind the HTTP ingress: the same invitations, roles and guards as on a port of its own. */
+/** Serves the dashboard behind the HTTP ingress, with the same authentication and roles as on a dedicated port. */
 export class IngressGate implements AsyncDisposable {
   readonly #gate: Gate
   readonly #work: TaskGroup
@@ -32,7 +32,7 @@ export class IngressGate implements AsyncDisposable {
       sessions.use(state)
       this.#hasState.open()
     }
-    this.#work.run('follow who has access', signal => watchAccessState({ use }, deps, signal))
+    this.#work.run('watch access records', signal => watchAccessState({ use }, deps, signal))
   }
 
   answer(manager: RpcClient, { relayId, host }: DashboardVisit): void {
@@ -51,7 +51,7 @@ export class IngressGate implements AsyncDisposable {
   }
 }
 
-/** The node waits for a first part, before it sends its request. */
+/** Prepends an empty message to the relay stream. The ingress node waits for it before sending its request. */
 async function* withGreeting(parts: AsyncIterable<RelayPart>): AsyncIterable<RelayPart> {
   yield make('RelayPart', {})
   yield* parts

@@ -8,7 +8,10 @@ import { Network, type NetworkSettings } from '../../../daemon/outbound/network.
 import type { Claims } from './claims.ts'
 
 const TIMEOUT_MS = 10_000
-/** How long a discovery document is kept; and a failure, so that strangers cannot make the daemon ask without pause. */
+/**
+ * How long OIDC discovery results are cached. Failures are cached too, so that unauthenticated callers cannot make the
+ * daemon flood the issuer.
+ */
 const CACHE_TTL_MS = { answer: 3_600_000, failure: 2_000 }
 const CLOCK_TOLERANCE_S = 60
 
@@ -21,7 +24,7 @@ interface FetchOptions {
   readonly body?: unknown
 }
 
-/** The OIDC providers that admins have named: their discovery documents and keys. */
+/** Fetches and caches the discovery documents and signing keys of the configured OIDC providers. */
 export class OidcIssuers {
   readonly #network: Network
   readonly #clock: Clock
@@ -32,17 +35,20 @@ export class OidcIssuers {
     this.#clock = clock
   }
 
-  /** Its `issuer` is exactly as tokens have it. @throws ShoalError `issuer-failed` */
+  /**
+   * Returns the discovery document. Its `issuer` is spelled exactly as in tokens.
+   * @throws ShoalError `issuer-failed`
+   */
   async describe(url: string): Promise<ServerMetadata> {
     return (await this.#find(url)).metadata
   }
 
-  /** Who claims to have signed a token. @throws ShoalError `bad-id-token` */
+  /** Reads a token's `iss` claim without verifying it. @throws ShoalError `bad-id-token` */
   issuerOf(token: string): string {
     try {
       return String(decodeJwt(token).iss)
     } catch {
-      throw badToken('it is no JWT')
+      throw badToken('it is not a JWT')
     }
   }
 
@@ -59,7 +65,7 @@ export class OidcIssuers {
     }
   }
 
-  /** For the libraries: with the host's authorities and proxies, and without redirects. */
+  /** The `fetch` for the OIDC libraries. Uses the host's CA certificates and proxies, and follows no redirects. */
   readonly fetch = async (address: string, { headers, body }: FetchOptions): Promise<Response> => {
     const url = new URL(address)
     if (url.protocol !== 'https:') throw failed(url.origin, 'is not served by HTTPS')
@@ -95,7 +101,7 @@ export class OidcIssuers {
     if (!response.ok) throw failed(address, `answers with the status ${response.status}`)
     const metadata = (await response.json().catch(() => undefined)) as ServerMetadata | undefined
     const { issuer, jwks_uri: keysUrl = '' } = metadata ?? {}
-    if (metadata === undefined || !URL.canParse(keysUrl)) throw failed(address, 'is no discovery document')
+    if (metadata === undefined || !URL.canParse(keysUrl)) throw failed(address, 'is not a discovery document')
     if (issuer !== bare && issuer !== `${bare}/`) throw failed(address, `is that of the issuer ${issuer}; use that`)
     const options = { [customFetch]: this.fetch, timeoutDuration: TIMEOUT_MS, cooldownDuration: CACHE_TTL_MS.failure }
     return { metadata, keys: createRemoteJWKSet(new URL(keysUrl), options) }

@@ -1,4 +1,4 @@
-/** OIDC's authorization code flow. The browser keeps its state, so any manager can finish it. */
+/** OIDC's authorization code flow. Its state is kept in a browser cookie, so any manager can complete the flow. */
 import * as oidc from 'openid-client'
 import { ROLES, type Role } from '../../../api/dashboard/access.ts'
 import type { SignOn } from '../../../api/generated/access.ts'
@@ -10,7 +10,7 @@ import type { OidcIssuers } from './issuers.ts'
 const NAME_MAX = 100
 const GROUPS_SHOWN = 20
 
-/** @returns the provider's page, and the secrets that the browser must bring back */
+/** Starts a sign-in. @returns the provider's login URL, and the secrets that the browser must send back */
 export async function beginSignOn(
   issuers: OidcIssuers,
   settings: SignOn,
@@ -25,7 +25,8 @@ export async function beginSignOn(
 }
 
 /**
- * @param returned the address to which the provider has sent the browser
+ * Redeems the authorization code, and returns the user's name and role.
+ * @param returned the callback URL to which the provider has redirected the browser
  * @throws ShoalError `sign-on-failed` (unauthenticated)
  */
 export async function completeSignOn(
@@ -41,7 +42,7 @@ export async function completeSignOn(
     const checks = { expectedState, expectedNonce, pkceCodeVerifier }
     const tokens = await oidc.authorizationCodeGrant(configuration, returned, checks)
     const idToken = tokens.claims() as oidc.IDToken
-    // Many providers have groups and names only there.
+    // Many providers return groups and names only from the userinfo endpoint.
     const needsUserInfo =
       claimValues(idToken, settings.groupsClaim).length === 0 && configuration.serverMetadata().userinfo_endpoint
     claims = {

@@ -30,11 +30,11 @@ export interface TeamAccessDeps {
 }
 
 export interface TeamAccess extends AsyncDisposable {
-  /** `https://HOST:PORT` */
+  /** The dashboard's origin, as `https://HOST:PORT`. */
   origin(): string
 }
 
-/** Serves the dashboard to invited people. @throws ShoalError `bad-daemon-config`, `address-in-use` */
+/** Serves the dashboard and API on a dedicated HTTPS port. @throws ShoalError `bad-daemon-config`, `address-in-use` */
 export async function openTeamAccess(
   { host, port }: NonNullable<DaemonConfig['dashboard']>,
   deps: TeamAccessDeps,
@@ -51,7 +51,7 @@ export async function openTeamAccess(
     }
   })
   const work = new TaskGroup(logger)
-  work.run('follow who has access', signal => watchAccessState(sessions, deps, signal))
+  work.run('watch access records', signal => watchAccessState(sessions, deps, signal))
   return {
     origin: () => {
       const name = team.nameForLinks([host, hostname()]) ?? hostname()
@@ -64,7 +64,10 @@ export async function openTeamAccess(
   }
 }
 
-/** What the gates of a daemon share: visitors call its API in their roles, and sign-ins go to its audit log. */
+/**
+ * Setup shared by the dedicated port and the ingress endpoint: requests reach the daemon's API with the user's role,
+ * and sign-ins are written to the audit log.
+ */
 export function commonGateDeps(
   sessions: TeamSessions,
   { server, record }: Pick<TeamAccessDeps, 'server' | 'record'>,
@@ -104,9 +107,9 @@ export async function watchAccessState(
     try {
       for await (const state of manager()?.stream(ACCESS_RPC.watch, streamOf({}), { signal }) ?? []) sessions.use(state)
     } catch (err) {
-      logger.debug('the watch of who has access ended', { err })
+      logger.debug('the watch of access records ended', { err })
     }
-    // A revocation would go unnoticed now.
+    // Fail closed: without the watch, a revocation would go unnoticed.
     sessions.use(undefined)
   }
 }

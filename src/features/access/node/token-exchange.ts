@@ -10,13 +10,14 @@ const NAME_MAX = 200
 
 export interface ExchangeInput {
   readonly idToken: string
-  /** Of the gate that was asked. */
+  /** The HTTPS origin that received the request, which is the default audience. */
   readonly origin: string
   readonly nowMs: number
 }
 
 /**
- * Gives a CI job the stacks of all trusts that its OIDC token matches. Nothing is stored.
+ * Exchanges a CI job's OIDC token for a signed deployer token, valid for the stacks of all matching trusts. Nothing is
+ * stored.
  * @throws ShoalError `bad-id-token` (unauthenticated), `issuer-failed`
  */
 export async function exchangeToken(
@@ -25,7 +26,7 @@ export async function exchangeToken(
   { idToken, origin, nowMs }: ExchangeInput,
 ): Promise<ExchangedToken> {
   const issuer = issuers.issuerOf(idToken)
-  // Before any request, or a token could send the daemon anywhere.
+  // Check that the issuer is trusted before contacting it, or a forged token could make the daemon call any URL.
   const ofIssuer = trusts.filter(trust => trust.issuer === issuer)
   if (ofIssuer.length === 0) throw badToken(`its issuer ${sanitize(issuer)} is not trusted; see "shoal trust add"`)
   const claims = await issuers.verify(idToken, issuer)
@@ -41,7 +42,7 @@ export async function exchangeToken(
   return { Token: signGrant(key, 'session', grant), Stacks: stacks, ExpiresAt: timeText(untilMs) }
 }
 
-/** The token's own values, not those that the trusts want. */
+/** Describes the token's claims for an error message, without revealing the values that the trusts expect. */
 function comparedClaims(trusts: readonly Trust[], claims: Claims): string {
   const names = new Set(trusts.flatMap(trust => Object.keys(trust.claims)))
   const values = [...names].map(name => `${name}=${sanitize(claimValues(claims, name).join()) || '(none)'}`).join(' ')
@@ -49,7 +50,7 @@ function comparedClaims(trusts: readonly Trust[], claims: Claims): string {
   return isComplete ? values : `${values}; the job's claims are ${printableLine(Object.keys(claims).join(', '))}`
 }
 
-/** For the audit log: the repository and the run, as GitHub and GitLab call them. */
+/** The caller's name for the audit log: repository and run id, from GitHub's or GitLab's claims. */
 function nameOf(claims: Claims): string {
   const first = (...names: readonly string[]): string | undefined => names.flatMap(name => claimValues(claims, name))[0]
   const run = first('run_id', 'pipeline_id')

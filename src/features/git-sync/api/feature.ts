@@ -57,7 +57,7 @@ const FOLLOW_REQUEST = object({
 
 type Deps = Pick<FeatureParts, 'swarm' | 'live' | 'random' | 'dashboardOrigin'>
 
-/** The routes of stacks that follow a repository. follow-stacks.ts does the work. */
+/** API routes that configure, inspect and trigger git sync. The fetching and deploying is in node/feature.ts. */
 export function gitSyncApi(deps: Deps): FeatureApi {
   const message = `following a repository needs ${versionNeeded('followed-stacks')} on all managers: upgrade them`
   const call = managerCaller(deps.swarm, () => new ShoalError('not-implemented', 'managers-outdated', message))
@@ -134,7 +134,10 @@ async function sync(call: CallManager, request: ApiRequest): Promise<number> {
   return (await call(FOLLOWS_RPC.order, { name, order, isScoped }, request.signal)).number
 }
 
-/** Without keys. @throws ShoalError `bad-parameter` */
+/**
+ * Validates the request body and converts it to the RPC request. The caller adds the keys.
+ * @throws ShoalError `bad-parameter`
+ */
 function followFromJson(name: string, json: Partial<FollowRequest>, address: GitSource): PutFollowRequest {
   const { Files = [], EnvFiles = [], IntervalSeconds = INTERVAL_SECONDS.default } = json
   const { Username = address.username, Password = '', CACertificates = '', KnownHosts = '' } = json
@@ -204,7 +207,7 @@ export function followToJson(status: FollowStatus, hasOutput: boolean): FollowJs
   }
 }
 
-/** With fingerprints as OpenSSH and forges show them. */
+/** Lists the type and SHA-256 fingerprint of each key in a known_hosts file, as OpenSSH and git hosts show them. */
 function hostKeyFingerprints(knownHosts: string): readonly string[] {
   return [...knownHosts.matchAll(HOST_KEY)].map(([, type, key = '']) => {
     const fingerprint = sha256(Buffer.from(key, 'base64')).toString('base64').replace(/=+$/, '')

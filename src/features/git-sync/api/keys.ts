@@ -13,7 +13,11 @@ const OUTPUT_BYTES_MAX = 32 * 1024
 const SCAN_SECONDS = 10
 const KEYGEN = 'ssh-keygen -q -t ed25519 -N "" -C "$0" -f /tmp/key && cat /tmp/key.pub /tmp/key'
 
-/** New keys for a stack. ssh-keygen needs a file, and a sandbox has one in memory. @throws ShoalError `git-missing` */
+/**
+ * Generates a stack's age identity, webhook secret and SSH deploy key. ssh-keygen can only write to a file, so it runs
+ * in a sandbox, whose files are in memory.
+ * @throws ShoalError `git-missing`
+ */
 export async function generateKeys(
   stack: string,
   { scheme }: GitServer,
@@ -37,7 +41,7 @@ export async function generateKeys(
   return { ...keys, deployKey, publicKey }
 }
 
-/** The keys that a server shows now, as lines of known_hosts. @throws ShoalError `git-failed`, `git-missing` */
+/** Fetches an SSH server's current host keys, as known_hosts lines. @throws ShoalError `git-failed`, `git-missing` */
 export async function scanHostKeys({ host, port }: GitServer, signal: AbortSignal): Promise<string> {
   const command = ['ssh-keyscan', '-T', String(SCAN_SECONDS), '-p', String(port), '-t', 'ed25519,ecdsa,rsa', '--', host]
   const { stdout } = await runProgram(command, { signal, stdoutBytesMax: OUTPUT_BYTES_MAX }).catch((error: unknown) => {

@@ -2,18 +2,24 @@ import { ShoalError } from '../../../base/errors.ts'
 import type { ApiRequest } from '../../../http/server/api-request.ts'
 import { createHmacSha256, sha256 } from '../../../system/sha256.ts'
 
-/** GitHub's limit. */
+/** Maximum size of a webhook payload; the same as GitHub's limit. */
 const BODY_BYTES_MAX = 25 * 2 ** 20
-/** Of Standard Webhooks, whose key is the base64 after it. The others take the whole text as their key. */
+/**
+ * Prefix of secrets in the Standard Webhooks scheme, whose HMAC key is the base64 after the prefix. The other schemes
+ * use the whole secret as the key.
+ */
 export const SECRET_PREFIX = 'whsec_'
-/** GitHub's, with `sha256=` before the digits; Gitea's and Forgejo's; Bitbucket's, in which GitHub has SHA-1. */
+/**
+ * Headers with a hex HMAC, in order: GitHub's (prefixed with `sha256=`), Gitea's, Forgejo's and Bitbucket's.
+ * Bitbucket's comes last, because GitHub sends a SHA-1 signature under the same name.
+ */
 const HEX_HEADERS = ['x-hub-signature-256', 'x-gitea-signature', 'x-forgejo-signature', 'x-hub-signature']
 
 type Delivery = Pick<ApiRequest, 'header'> & { readonly body: AsyncIterable<Uint8Array> }
 
 /**
- * Whether a forge that has the secret has sent this. The body is only hashed. Its age is not checked, since a repeated
- * delivery only causes a look at the branch.
+ * Whether the sender of a webhook knows the secret. The body is hashed, never parsed. The timestamp is not checked,
+ * since a replayed delivery only triggers a poll of the branch.
  * @throws ShoalError `body-too-large`
  */
 export async function hasValidSignature(delivery: Delivery, secret: string): Promise<boolean> {
@@ -41,7 +47,7 @@ async function digestOf({ body }: Delivery, hmac: ReturnType<typeof createHmacSh
   return hmac.digest()
 }
 
-/** The time that it takes says nothing about the secret. */
+/** Compares hashes of the strings, so that the comparison's timing reveals nothing about the secret. */
 function timingSafeEquals(given: string, expected: string): boolean {
   return sha256(given).equals(sha256(expected))
 }

@@ -1,4 +1,4 @@
-/** What a commit asks of its stack, and which files of the repository that depends on. */
+/** Hashes the desired state that a commit describes, and finds the repository files that this state depends on. */
 import { createReadStream, existsSync, lstatSync, readdirSync, readlinkSync, realpathSync } from 'node:fs'
 import { join, posix, relative, resolve } from 'node:path'
 import type { StackRequest } from '../../../api/engine/stack-json.ts'
@@ -18,15 +18,18 @@ interface BuildInput {
 }
 
 export interface CommitInputs {
-  /** Covers the specs, secrets, configs and mounted files, and the settings and contexts of the builds. */
+  /** Hash of the specs, secrets, configs and mounted files, and of the builds' settings and contexts. */
   readonly digest: string
-  /** Covers the built images instead, which stay the same when files change that no Dockerfile copies. */
+  /**
+   * Like `digest`, but hashes the built images instead of the contexts, so files that no Dockerfile copies do not
+   * count.
+   */
   digestAfterBuild(request: StackRequest): string
   /** Whether a build, a mount, a secret or a config needs this file or folder. */
   uses(path: string): boolean
 }
 
-/** @param key a secret of the stack, since passwords could be guessed from a plain digest */
+/** Hashes a commit's inputs. @param key a secret HMAC key, since passwords could be guessed from a plain digest */
 export async function readInputs(
   project: Project,
   tree: string,
@@ -61,7 +64,7 @@ export async function readInputs(
 }
 
 async function inputsOf({ context, flags }: StackBuild, tree: string): Promise<readonly BuildInput[]> {
-  // Addresses and images are no paths, and the build itself reports a missing file.
+  // Keep only paths in the repository. URLs and images are skipped, and the build itself reports a missing file.
   const local = (path: string): readonly string[] =>
     existsSync(path) && isWithin(tree, realpathSync(path)) ? [realpathSync(path)] : []
   const dockerfile = resolve(context, flags.file ?? 'Dockerfile')
@@ -77,7 +80,7 @@ async function inputsOf({ context, flags }: StackBuild, tree: string): Promise<r
   return [...(await Promise.all(contexts)), ...others.map(path => ({ path, isIgnored: () => false }))]
 }
 
-/** Covers what git stores: names, contents, links and the executable bit. */
+/** Hashes a file or folder by what git stores: names, contents, symlinks and the executable bit. */
 async function hashFiles({ path: root, isIgnored }: BuildInput): Promise<string> {
   const hash = createSha256()
   const add = async (name: string): Promise<void> => {

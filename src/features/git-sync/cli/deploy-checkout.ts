@@ -35,18 +35,18 @@ import {
 } from './sync-result.ts'
 
 const AUTH_VARIABLE = 'DOCKER_AUTH_CONFIG'
-/** In the place of the flags that the messages of `shoal up` name. */
+/** Extra hints by error code, for errors of `shoal up` that suggest a flag which a followed stack cannot pass. */
 const HINTS: Readonly<Record<string, string>> = {
   'ingress-off': 'For a followed stack: shoal swarm update --acme-directory letsencrypt',
 }
 
-/** What is known of a commit so far. It is part of the result also if the deployment fails. */
+/** The source files and digests found so far. They are reported even if the deployment fails. */
 interface ResolvedInputs {
   readonly files: string[]
   readonly digests: string[]
 }
 
-/** Ends `shoal up` for a commit that asks for the same as the last deployment. */
+/** Thrown to stop `shoal up` early when the commit's inputs match the last deployment. */
 class Unchanged extends Error {}
 
 export const DEPLOY_CHECKOUT = command({
@@ -84,7 +84,7 @@ export const DEPLOY_CHECKOUT = command({
   },
 })
 
-/** All that the files can read. */
+/** The only environment variables that the Compose files can read. */
 function variablesOf({ commit }: DeployRequest): Readonly<Record<string, string>> {
   return { HOME: '/nonexistent', SHOAL_COMMIT: commit.id }
 }
@@ -95,7 +95,7 @@ async function deploy(
   resolved: ResolvedInputs,
 ): Promise<Partial<SyncResult>> {
   const { commit, missingImage: image } = deployment
-  // Spares the stack a deployment and a rollback for each attempt.
+  // Check for the missing image first, so that each retry does not cause another rollout and rollback.
   if (image !== '' && (await describeImage(context, image, await registryAuth(context, image))) === undefined) {
     printError(context, `The registry of ${image} does not answer with it yet`)
     return missingImage(image)
@@ -123,7 +123,7 @@ async function deploy(
   return resultOf(outcome, flags['dry-run'])
 }
 
-/** From the followed folder. */
+/** Paths of the source files, relative to the followed folder. */
 function relativePaths({ files }: Source): readonly string[] {
   return files.map(file => relative(process.cwd(), file))
 }
@@ -146,7 +146,10 @@ function flagsOf({ stack, source, registryAuth: auth }: DeployRequest): UpOption
   }
 }
 
-/** Enters the followed folder. A file in a folder above it is another stack's. */
+/**
+ * Changes into the followed folder and finds its Compose files or Dockerfile. Parent folders are not searched, since
+ * their files belong to other stacks.
+ */
 function sourceOf(deployment: DeployRequest, sops: SopsFiles): Source {
   const { tree, source } = deployment
   const folder = join(tree, source.folder)
@@ -165,7 +168,7 @@ function sourceOf(deployment: DeployRequest, sops: SopsFiles): Source {
   return found
 }
 
-/** Submodules and files of Git LFS are not fetched. Those that only other stacks use do not matter. */
+/** Rejects a commit if this stack needs a submodule or Git LFS file, since these are not fetched. */
 function rejectIncompleteCheckout({ tree, unfetched }: DeployRequest, inputs: CommitInputs): void {
   const needed = unfetched.filter(path => isWithin(process.cwd(), join(tree, path)) || inputs.uses(join(tree, path)))
   if (needed.length === 0) return
@@ -175,7 +178,10 @@ function rejectIncompleteCheckout({ tree, unfetched }: DeployRequest, inputs: Co
   throw new ShoalError('failed-precondition', 'checkout-incomplete', message)
 }
 
-/** Nobody reads the warning, and a `.env` that git ignores would blank every password. */
+/**
+ * Turns warnings about unset variables into an error. Nobody reads the warnings of an unattended deployment, and a
+ * git-ignored `.env` would blank every password.
+ */
 function rejectUnsetVariables({ warnings }: StackModel): void {
   const unset = warnings.filter(warning => warning.includes(UNSET_VARIABLE_WARNING))
   const remedy = unset.some(warning => warning.includes(UNSET_IN_ENV_FILE_WARNING))
@@ -184,7 +190,7 @@ function rejectUnsetVariables({ warnings }: StackModel): void {
   if (unset.length > 0) throw new ShoalError('invalid-argument', 'bad-stack-file', [...unset, remedy].join('\n'))
 }
 
-/** Builds take arguments and secrets from the command's own variables. */
+/** Rejects builds that ask for the registry credentials: build args and secrets can read this command's environment. */
 function rejectRegistryAuthInBuilds(stack: string, model: StackModel): void {
   const asked = convertBuilds({ stack, model, isShoal: true }).flatMap(({ flags }) => [
     flags['build-arg'],

@@ -15,12 +15,12 @@ export const GIT_SYNC_ENTRIES: readonly Entry[] = [
   },
   {
     names: ['stack status'],
-    summary: 'Show the commits of stacks that follow a repository, and what keeps them from the last one',
+    summary: 'Show the deployed commit and sync state of stacks that follow a repository',
     load: async () => (await import('./status.ts')).STACK_STATUS,
   },
   {
     names: ['stack sync'],
-    summary: 'Deploy the last commit of a followed stack now, which also ends drift and a rollback',
+    summary: 'Deploy the latest commit of a followed stack now, reverting drift and any rollback',
     load: async () => (await import('./sync.ts')).STACK_SYNC,
   },
   {

@@ -5,7 +5,7 @@ import { keepsStacks } from '../../../cli/stack/deploy/stack-services.ts'
 import { isUnknownRoute } from '../../../client/api-client.ts'
 import { FOLLOWS_PATH, type FollowJson } from '../model/json.ts'
 
-/** Calls a route of followed stacks. @throws ShoalError `managers-outdated` where there is none */
+/** Calls a git sync API route. @throws ShoalError `managers-outdated` if the daemon lacks the route */
 export async function callFollowApi<T>(context: CliContext, method: string, path: string, body?: unknown): Promise<T> {
   try {
     return await context.api().json<T>(method, path, { body, signal: context.signal })
@@ -20,7 +20,10 @@ export async function listFollows(context: CliContext): Promise<readonly FollowJ
   return callFollowApi(context, 'GET', FOLLOWS_PATH)
 }
 
-/** For a manual deployment or removal. The stack keeps following: its keys may be the only ones to its secrets. */
+/**
+ * Warns that git sync may undo a manual deployment or removal. The stack is not unfollowed automatically, because that
+ * deletes keys which may be the only way to decrypt its secrets.
+ */
 export async function warnIfFollowed(context: CliContext, stack: string): Promise<void> {
   try {
     const follow = (await keepsStacks(context)) && (await listFollows(context)).find(({ Stack }) => Stack === stack)

@@ -18,15 +18,15 @@ import { callFollowApi } from './follow-api.ts'
 const FIRST_CHECK = { intervalMs: 200, timeoutMs: 10_000 }
 
 const FLAGS = {
-  'allow-incomplete': toggle('Also deploy commits with submodules or files of Git LFS, which are not fetched'),
-  'ca-cert': text('Trust the authority in this file for the HTTPS of the repository', { value: 'file' }),
+  'allow-incomplete': toggle('Also deploy commits with submodules or Git LFS files, which are not fetched'),
+  'ca-cert': text('CA certificate for the HTTPS server of the repository', { value: 'file' }),
   'env-file': texts('Read variables from this file of the repository', { value: 'path' }),
   file: texts('Compose file or Dockerfile in the repository (default: compose.yaml)', { short: 'f', value: 'path' }),
   format: text('Output format: text or json'),
   host: texts('Serve a service under this host name', { value: '[service=]name[:port]' }),
   interval: duration('Polling interval (default 1m)'),
-  'known-hosts': text('Pin the SSH host keys in this file, and not those that the server shows', { value: 'file' }),
-  'new-host-key': toggle('Pin the SSH host keys that the server shows now, in place of the earlier ones'),
+  'known-hosts': text('Pin the SSH host keys in this file instead of scanning the server', { value: 'file' }),
+  'new-host-key': toggle('Scan the server again and replace the pinned SSH host keys'),
   'password-stdin': toggle('Read the password or token for HTTPS from standard input'),
   'plan-only': toggle('Build and plan each commit, and deploy only by shoal stack sync'),
   profile: texts('Also deploy the services of this profile', { value: 'name' }),
@@ -34,7 +34,7 @@ const FLAGS = {
   'registry-auth': texts('Give the stack your credentials for this registry', { value: 'registry' }),
   trusted: toggle("Deploy with an admin's rights: whoever can push is root on all nodes"),
   username: text('User name for HTTPS', { short: 'u' }),
-  yes: toggle('Deploy also commits that part a service from its data', { short: 'y' }),
+  yes: toggle('Also deploy commits that detach a service from its data', { short: 'y' }),
 }
 
 export const STACK_FOLLOW = command({
@@ -43,7 +43,7 @@ export const STACK_FOLLOW = command({
   flags: FLAGS,
   run: async (context, { words: [stack = '', repository = ''], flags }) => {
     if (![undefined, 'text', 'json'].includes(flags.format)) throw badUsage('--format is text or json')
-    // An address with a password is not even sent.
+    // Validate locally, so that a URL with a password is never sent.
     parseGitSource(repository)
     const request = { Repository: repository, ...optionsOf(flags), ...(await credentialsOf(context, flags)) }
     const answer = await callFollowApi<FollowResponse>(context, 'PUT', pathOf(stack, 'follow'), request)

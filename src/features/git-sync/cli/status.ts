@@ -49,7 +49,7 @@ function formatLastPoll({ clock }: CliContext, { CheckedAt }: FollowJson): strin
   return CheckedAt === undefined ? '' : `${humanDuration(clock.nowMs() - Date.parse(CheckedAt))} ago`
 }
 
-/** All that is known of a followed stack, a fact on each line. */
+/** Formats the detailed status of a followed stack, one field per line. */
 function formatStatus(context: CliContext, follow: FollowJson): string {
   const { Head, Deployed, RetryAt, Output = '' } = follow
   return [
@@ -71,7 +71,7 @@ function formatStatus(context: CliContext, follow: FollowJson): string {
   ].join('\n')
 }
 
-/** As flags of `shoal stack follow`, which takes all of them anew each time. */
+/** Formats the options as flags of `shoal stack follow`, which needs all of them repeated to change one. */
 function optionsOf(follow: FollowJson): readonly string[] {
   const lists = { file: follow.Files, 'env-file': follow.EnvFiles, profile: follow.Profiles, host: follow.Hosts }
   const switches = {

@@ -5,14 +5,14 @@ import { Unconfirmed, type Risk } from '../../../cli/up/check-plan.ts'
 import type { Outcome } from '../../../cli/up/roll-out.ts'
 import { ANY_COMPOSE_FILE, type DeployRequest } from '../model/deploy-request.ts'
 
-/** What the network, a registry or a proxy says while it is away or overloaded. */
+/** Matches transient errors from the network, a registry or a proxy. */
 const OUTAGE = /dial tcp|ECONN|connection reset|time(d )?out|too ?many ?requests|\b(429|50[0234]) [A-Z]/i
 const RUN_FAILED = /did not complete successfully|returned a non-zero code/
 const NO_IMAGE = /No such image: ([^\s"]+?)[.,;:)]?(?:[\s"]|$)/
 
-/** In the warning of `shoal up`. */
+/** Text that identifies the warning of `shoal up` about an unset variable. */
 export const UNSET_VARIABLE_WARNING = ' is not set and counts as empty'
-/** In the same warning for a line of an environment file, where the "$" is often part of a password. */
+/** Identifies the unset-variable warning for a line of an env file, where the "$" is often part of a password. */
 export const UNSET_IN_ENV_FILE_WARNING = ` has a variable that${UNSET_VARIABLE_WARNING}`
 const RISKS: Readonly<Record<Risk['kind'], string>> = {
   foreign: "It has none of the stack's services.",
@@ -26,8 +26,8 @@ const NOT_ALLOWED = { reason: 'It needs more than the rights of a deployer of th
 export type Failure = Pick<SyncResult, 'reason'> & Partial<SyncResult>
 
 /**
- * What a failure of `shoal up` means for a followed stack. Viewers and chat services get the reason, so it quotes
- * nothing of files or logs. Outages are retried; what the commit itself has caused is not.
+ * Maps an error of `shoal up` to a reason and a retry policy. The reason goes to viewers and chat alerts, so it quotes
+ * no files or logs. Outages are retried; errors caused by the commit itself are not.
  */
 export function explainFailure(error: unknown): Failure {
   if (error instanceof Unconfirmed)
@@ -42,7 +42,7 @@ export function explainFailure(error: unknown): Failure {
       if (/a deployer/.test(cause) && !RUN_FAILED.test(cause)) return NOT_ALLOWED
       return OUTAGE.test(cause) && !RUN_FAILED.test(cause)
         ? { reason: 'A build cannot reach a registry or a server.', retry: 'always' }
-        : // Its steps may download something too.
+        : // Build steps may download files, so this failure can be transient too.
           { reason: 'A build has failed.', retry: 'twice' }
     case 'bad-stack-file': {
       if (text.includes(UNSET_IN_ENV_FILE_WARNING))
@@ -95,7 +95,8 @@ function rolloutFailure(text: string, cause: string): Failure {
 }
 
 /**
- * A file that appears or vanishes changes what `shoal up` reads by default, and nobody is there to notice.
+ * Rejects a commit that would be deployed from different files than before. Adding or deleting a file changes what
+ * `shoal up` reads by default, and nobody would notice in an unattended deployment.
  * @param found the files that this commit would be deployed from
  * @throws ShoalError `source-changed`
  */
@@ -112,7 +113,7 @@ export function checkSameSourceFiles(
   throw new ShoalError('failed-precondition', 'source-changed', message)
 }
 
-/** The result of a `shoal up` that has ended without an error. */
+/** Converts the outcome of a successful `shoal up` to a sync result. */
 export function resultOf({ hasChanges, revision, orphans }: Outcome, isDryRun: boolean): Partial<SyncResult> {
   if (hasChanges && isDryRun) return { outcome: 'planned' }
   const reason = orphans.length === 0 ? '' : `No longer in the files, and left running: ${someNames(orphans)}.`

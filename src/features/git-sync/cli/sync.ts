@@ -18,8 +18,8 @@ export const STACK_SYNC = command({
   flags: {
     commit: text('Refuse unless the branch is at this commit; implies --wait', { value: 'id' }),
     prune: toggle('This time, remove services that the file no longer has'),
-    wait: toggle('Wait for the end, and exit with 1 if the commit is not deployed'),
-    yes: toggle('This time, deploy also if a service is parted from its data', { short: 'y' }),
+    wait: toggle('Wait for the sync to finish, and exit with 1 if the commit is not deployed'),
+    yes: toggle('This time, deploy even if a service is detached from its data', { short: 'y' }),
   },
   run: async (context, { words: [stack = ''], flags }) => {
     if (flags.commit?.trim() === '') throw failure('--commit is empty. Check that its variable is set')
@@ -33,7 +33,7 @@ export const STACK_SYNC = command({
     if (follow.Answered === number && Refusal !== '') throw failure(`The stack ${stack} was not synced. ${Refusal}`)
     print(context, Output)
     if (!DEPLOYED_STATES.includes(State)) throw failure(`${Reason}\n${Remedy}`)
-    // A later sync has taken the place of this one.
+    // A later sync request has superseded this request.
     if (follow.Answered > number && Deployed?.ID.startsWith(flags.commit?.trim().toLowerCase() ?? '') !== true)
       throw failure(`The stack ${stack} is at ${formatCommit(Deployed)}, and not at ${flags.commit}`)
     if (Reason !== '') printError(context, `${Reason} ${Remedy}`.trim())
@@ -45,7 +45,7 @@ function failure(message: string): Error {
   return new ShoalError('failed-precondition', 'not-synced', message)
 }
 
-/** A commit that was pushed meanwhile is waited for too, since it replaces the result. */
+/** Waits until the sync request has finished, and also for any commit pushed meanwhile, which replaces the result. */
 async function waitForSync(context: CliContext, stack: string, number: number): Promise<FollowJson> {
   let printedCommit = ''
   const check = async (): Promise<FollowJson | undefined> => {

@@ -6,7 +6,7 @@ import type { FollowedStack } from '../../../api/generated/follow.ts'
 import { AFTER_FAILURE, stackOf } from '../../../api/swarm/stack.ts'
 import { FOLLOWED } from './records.ts'
 
-/** Notes what others change of followed stacks. It repairs nothing. Key: a stack's name. */
+/** Records changes made to followed stacks outside git, without reverting them. Keyed by stack name. */
 export class DriftDetector implements Reconciler {
   readonly name = 'drift-noter'
 
@@ -25,7 +25,7 @@ export class DriftDetector implements Reconciler {
   }
 }
 
-/** The record with the present drift and rollback; the same object if it has them. */
+/** Returns the record with its drift and manual rollback brought up to date; the same object if nothing changed. */
 export function withDrift(view: StoreView, name: string, followed: FollowedStack, nowMs: number): FollowedStack {
   const { run, result } = followed
   if (run === undefined) return followed
@@ -37,7 +37,7 @@ export function withDrift(view: StoreView, name: string, followed: FollowedStack
   )
   const isBackAtHead = !run.isRunning && result?.outcome === 'synced' && fromHead.length === 0
   const heldBy = isBackAtHead ? 0 : (rollback?.number ?? run.heldBy)
-  // A rollback is no drift, but what is changed after it is.
+  // A manual rollback does not count as drift, but changes made after the rollback do.
   const held = revisions.find(({ number }) => number === heldBy)
   const drift = held === undefined ? fromHead : driftIn(view, name, fingerprintsOf(held))
   if (heldBy === run.heldBy && drift.join() === followed.drift.join()) return followed
@@ -45,7 +45,10 @@ export function withDrift(view: StoreView, name: string, followed: FollowedStack
   return { ...followed, run: { ...run, heldBy }, drift, driftSinceMs }
 }
 
-/** Further networks, secrets and configs change nothing that runs. */
+/**
+ * Lists the objects that differ from the baseline. Added networks, secrets and configs are ignored, since they affect
+ * nothing that runs.
+ */
 function driftIn(view: StoreView, name: string, before: FollowedStack['fingerprints']): readonly string[] {
   if (Object.keys(before).length === 0) return []
   const now = fingerprintsOf(currentContent(view, name))

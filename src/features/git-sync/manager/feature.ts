@@ -66,7 +66,9 @@ function userRpcs({ store }: ManagerParts, work: () => GitSyncWork): readonly Rp
   ]
 }
 
-/** Reports are not forwarded, so the daemon of a former leader cannot make any. */
+/**
+ * RPCs for the daemon on this host. They are not forwarded to the leader, so a former leader's daemon cannot report.
+ */
 function localDaemonRpcs(deps: ManagerParts, work: () => GitSyncWork): readonly Rpc[] {
   const { store, clock } = deps
   const currentState = (): SyncState | undefined => {
@@ -78,7 +80,7 @@ function localDaemonRpcs(deps: ManagerParts, work: () => GitSyncWork): readonly 
     }
   }
   return [
-    // From this manager's own state, so that strangers' requests do not reach the leader.
+    // Served from the local store, so that unauthenticated webhook requests do not reach the leader.
     unaryRpc(FOLLOWS_RPC.readWebhookSecret, OWN_HOST, ({ name }) => ({
       secret: FOLLOWED.get(store.view(), name)?.value.keys?.webhookSecret ?? '',
     })),
@@ -97,7 +99,7 @@ function localDaemonRpcs(deps: ManagerParts, work: () => GitSyncWork): readonly 
   ]
 }
 
-/** Followed stacks that are not as their branches have them. A user's rollback is no trouble. */
+/** Reports followed stacks that are unreachable, failed or drifted. A manual rollback is not a problem. */
 function findSyncProblems({ view }: Scene): readonly Finding[] {
   return FOLLOWED.list(view).flatMap(({ name, value: followed }) => {
     const { run, result, resultCommit, resultSinceMs, sourceErrorSinceMs, driftSinceMs } = followed
@@ -116,7 +118,7 @@ function findSyncProblems({ view }: Scene): readonly Finding[] {
       }),
       ...found(run?.heldBy ? undefined : failureStatus(name, followed), {
         kind: 'sync-failed',
-        // Each version of the stack that fails is reported once, however many commits have it.
+        // Keyed by digest, so that a failing version is reported once, however many commits contain it.
         key: `${name}@${(result?.digests.at(-1) ?? resultCommit?.id)?.slice(0, 7)}`,
         title: `The stack ${name} is not at its last commit`,
         sinceMs: resultSinceMs,

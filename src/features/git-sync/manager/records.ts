@@ -6,7 +6,7 @@ import type { FollowedStack, OrderSyncRequest, PutFollowRequest, SyncOrder } fro
 import { outOfScope } from '../../../api/swarm/stack-scope.ts'
 import { ShoalError } from '../../../base/errors.ts'
 
-/** Named by the stack. */
+/** The stored record of a followed stack, keyed by stack name. */
 export const FOLLOWED = resourceKind({
   type: 'followed-stack',
   message: 'FollowedStack',
@@ -21,7 +21,10 @@ export function getFollowedStack(view: StoreView, name: string): FollowedStack {
   throw new ShoalError('not-found', 'not-followed', `the stack ${name} follows no repository`)
 }
 
-/** Makes a stack follow a source, or changes how it does. Its keys stay, and credentials never go to another server. */
+/**
+ * Creates or updates a followed stack. Existing keys are kept. Stored credentials are dropped if the server changes, so
+ * that they are never sent to another server.
+ */
 export function putFollow(tx: StoreTx, request: PutFollowRequest): void {
   const old = FOLLOWED.get(tx, request.name)?.value
   const isSameServer = old?.login?.server === request.login?.server
@@ -33,7 +36,7 @@ export function putFollow(tx: StoreTx, request: PutFollowRequest): void {
   }
   const isSame = isSameContent(old, { ...old, ...settings })
   if (isSame && old?.intervalMs === request.intervalMs) return
-  // The version keeps a new record's number apart from those of a removed one.
+  // Using the store version keeps a re-created record from reusing a generation of the removed record.
   const newGeneration = isSame ? {} : { generation: Math.max(tx.version, (old?.generation ?? 0) + 1), sourceError: '' }
   const [before, now] = [old?.source, settings.source]
   const files = before?.folder === now.folder && before.files.join() === now.files.join() ? (old?.files ?? []) : []

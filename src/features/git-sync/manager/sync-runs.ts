@@ -1,4 +1,6 @@
-/** Which commit of a followed stack is deployed when. A look that finds nothing new writes nothing. */
+/**
+ * Decides when a commit is deployed or retried, and records the results. A poll that finds no change writes nothing.
+ */
 import { fingerprintsOf } from '../../../../manager/stack/fingerprints.ts'
 import { currentContent } from '../../../../manager/stack/revisions.ts'
 import type { StoreTx, StoreView } from '../../../../manager/store/object-store.ts'
@@ -27,7 +29,7 @@ export function reportHead(tx: StoreTx, request: ReportHeadRequest, nowMs: numbe
   const { name, head, sourceError } = request
   const stored = FOLLOWED.get(tx, name)?.value
   if (stored?.generation !== request.generation) return make('ReportHeadResponse', {})
-  // An order is answered only by a look that began after it.
+  // A manual sync request is handled only by a poll that started after the request.
   const order = stored.order?.number === request.order && request.order > stored.answered ? stored.order : undefined
   const refusal = head === undefined ? sourceError : commitMismatch(order, head)
   const answer = order !== undefined && refusal !== '' ? { answered: order.number, refusal } : undefined
@@ -35,7 +37,7 @@ export function reportHead(tx: StoreTx, request: ReportHeadRequest, nowMs: numbe
   const followed = withDrift(tx, name, resolved, nowMs)
   const run = head && dueRun(followed, head, answer === undefined ? order : undefined, nowMs)
   const begun = run !== undefined && request.begins ? begin(followed, run) : undefined
-  // A server may list its branches and still fail each fetch.
+  // A successful ls-remote does not clear the error while a fetch is pending: the server may still fail every fetch.
   const outage = run !== undefined && !request.begins ? undefined : sourceErrorUpdate(followed, request, nowMs)
   if (resolved !== stored || (answer ?? begun ?? outage) !== undefined)
     FOLLOWED.put(tx, name, { ...followed, ...answer, ...begun, ...outage })
@@ -54,24 +56,24 @@ export function reportSync(tx: StoreTx, { name, generation, result }: ReportSync
   FOLLOWED.put(tx, name, withDrift(tx, name, { ...followed, ...ended }, nowMs))
 }
 
-/** The differences of a held stack are no drift, also while the next commit is checked. */
+/** Starts a run. A manually rolled-back stack must not show as drifted while the next commit is checked. */
 function begin(followed: FollowedStack, run: SyncRun): Partial<FollowedStack> {
   return { run, ...(followed.run?.heldBy && { drift: [] }) }
 }
 
-/** The digests of the last deployment, unless this run must deploy even the same again. */
+/** The last deployment's digests, for skipping an unchanged commit. Empty if this run must deploy regardless. */
 function deployedDigests(view: StoreView, name: string, followed: FollowedStack, run: SyncRun): readonly string[] {
   const { run: last, result, endedAtMs = 0 } = followed.lastDeployment ?? {}
   const isRetry = run.beganAtMs === last?.beganAtMs
   if (run.order !== undefined || run.generation !== last?.generation || isRetry) return []
-  // A later commit whose run was interrupted has left a revision, and no result.
+  // An interrupted run for a later commit may have created a revision without recording a result.
   const isReplaced = view
     .get('stack', name)
     ?.revisions.some(({ commit, message, createdAtMs }) => commit && message === '' && createdAtMs > endedAtMs)
   return isReplaced === true ? [] : (result?.digests ?? [])
 }
 
-/** The new commit takes over the state of the last deployment, with its failure, its retries and its rollback. */
+/** Records an unchanged commit. It inherits the last deployment's state, including failure, retries and rollback. */
 function afterUnchanged(followed: FollowedStack, last: SyncDeployment, { digests }: SyncResult): FollowedStack {
   const commit = followed.run?.commit
   // After a build, these digests save the next commit from building again.
@@ -115,7 +117,10 @@ function afterAttempt(
   })
 }
 
-/** An attempt that was replaced or lost its connection does not know that it has changed the stack. The store does. */
+/**
+ * Whether the run has created a stack revision. Read from the store, because an attempt that was superseded or
+ * disconnected does not know that it changed the stack.
+ */
 function hasCreatedRevision(view: StoreView, name: string, run: SyncRun, { digests }: SyncResult): boolean {
   const isFromRun = ({ commit, message, createdAtMs }: StackRevision): boolean =>
     commit?.id === run.commit?.id && message === '' && createdAtMs >= run.beganAtMs
@@ -132,7 +137,7 @@ function dueRun(
   const isKnown = run?.commit?.id === head.id && run.generation === generation
   if (!isKnown || (order !== undefined && order.number !== run.order?.number))
     return make('SyncRun', { commit: head, generation, order, beganAtMs: nowMs, isRunning: true })
-  // One that is still running was begun by an earlier leader or daemon.
+  // A run that is still marked as running was interrupted under an earlier leader or daemon, so resume it.
   const isOpen = run.isRunning || (run.retryAtMs > 0 && nowMs >= run.retryAtMs)
   return isOpen && (run.heldBy === 0 || order !== undefined) ? { ...run, isRunning: true } : undefined
 }
@@ -141,7 +146,7 @@ function commitMismatch(order: SyncOrder | undefined, { id }: StackCommit): stri
   return order === undefined || id.startsWith(order.commit) ? '' : `the branch is at ${id}, not at ${order.commit}`
 }
 
-/** Errors that differ only in times, ports or addresses are the same. */
+/** The fields to update if the repository error has changed. Digits (times, ports, addresses) are ignored. */
 function sourceErrorUpdate(
   followed: FollowedStack,
   { sourceError, isRefError }: ReportHeadRequest,
@@ -155,13 +160,16 @@ function sourceErrorUpdate(
   }
 }
 
-/** From the revision, so that a change during the rollout is drift too. */
+/**
+ * The fingerprints that drift is measured against. Taken from the revision, so that a change made during the rollout
+ * counts as drift too.
+ */
 function baselineOf(view: StoreView, name: string, { revision }: SyncResult): FollowedStack['fingerprints'] {
   const kept = view.get('stack', name)?.revisions.find(({ number }) => number === revision)
   return fingerprintsOf(kept ?? currentContent(view, name))
 }
 
-/** The record with the full name of its branch or tag; the same object if it has that name already. */
+/** Returns the record with the full name of its branch or tag set; the same object if nothing changed. */
 function withResolvedRef(followed: FollowedStack, ref: string): FollowedStack {
   if (ref === '' || ref === followed.resolvedRef) return followed
   const isOfOldVersion = followed.resolvedRef === '' && followed.run?.generation === followed.generation

@@ -8,12 +8,15 @@ import { TaskGroup } from '../../../base/async/task-group.ts'
 import { Wakeup } from '../../../base/async/wakeup.ts'
 import { FOLLOWED } from './records.ts'
 
-/** While stacks are followed, a manager that does not lead looks this often whether it does now. */
+/** How often a non-leader checks whether it has become the leader, while any stack is followed. */
 const LEADERSHIP_POLL_MS = 500
 
 type Deps = Pick<FeatureParts, 'store' | 'clock' | 'logger'>
 
-/** What the leader keeps of followed stacks in memory alone, so that polls and webhooks write nothing. */
+/**
+ * The leader's poll and webhook counters for each stack. Kept in memory, so that polls and webhooks cause no Raft
+ * writes.
+ */
 export class SyncState implements LeaderService {
   readonly #deps: Deps
   readonly #counts = new Map<string, { nudges: number; checks: number; checkedAtMs: number }>()
@@ -25,7 +28,7 @@ export class SyncState implements LeaderService {
   }
 
   start(): void {
-    // It only answers.
+    // There is no background work to start.
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -70,7 +73,7 @@ export class SyncState implements LeaderService {
     })
   }
 
-  /** None once this leadership has ended. */
+  /** The stacks for the local daemon to sync; empty once this manager has lost leadership. */
   jobs(): FollowJobs['jobs'] {
     return (this.#hasEnded ? [] : FOLLOWED.list(this.#deps.store.view())).map(({ name, value }) => {
       const { result: _, lastDeployment: __, ...needed } = value
@@ -78,7 +81,7 @@ export class SyncState implements LeaderService {
     })
   }
 
-  /** Told of webhooks, and of the end of this leadership. */
+  /** Registers a listener that is called on each webhook, and when leadership is lost. */
   listen(listener: () => void): Disposable {
     this.#listeners.add(listener)
     return { [Symbol.dispose]: () => void this.#listeners.delete(listener) }
@@ -96,8 +99,8 @@ export class SyncState implements LeaderService {
 }
 
 /**
- * Yields the jobs of this manager's daemon whenever they change. Without followed stacks it only waits.
- * @param boardNow undefined while this manager does not lead
+ * Streams the stacks that the local daemon should sync, whenever they change. Idle while no stack is followed.
+ * @param currentState returns undefined while this manager is not the leader
  */
 export async function* watchJobs(
   deps: Deps,

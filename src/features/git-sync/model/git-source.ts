@@ -4,27 +4,27 @@ import { ShoalError } from '../../../base/errors.ts'
 const LENGTH_MAX = 1_000
 const SCP_STYLE = /^(?:(\w[\w.-]*)@)?(\w[\w.-]+|\[[0-9a-f:]+\]):(?!\/\/)([^-:].*)$/i
 const HOST = /^(\w[\w.-]*|\[[0-9a-f:]+\])$/
-/** What git does not allow in the name of a branch. */
+/** Matches branch names that git does not allow. */
 const BAD_REF = /^[-/.]|[\s~^:?*[\\]|\.\.|@\{|\/\/|[/.]$/
 const SYNTAX_HINT = 'write git@HOST:PATH, ssh://… or https://…, and after it #BRANCH or #BRANCH:FOLDER if needed'
 
 export interface GitServer {
   readonly scheme: 'ssh' | 'https'
-  /** An IPv6 address has no brackets. */
+  /** Host name or IP address; IPv6 without brackets. */
   readonly host: string
   readonly port: number
-  /** `https://example.com:443` */
+  /** Scheme, host and port, such as `https://example.com:443`. */
   readonly origin: string
 }
 
 export interface GitSource extends Pick<FollowSource, 'remote' | 'ref' | 'folder'> {
   readonly server: GitServer
-  /** From an HTTPS address, which is kept without it. */
+  /** The user name from an HTTPS URL. It is stripped from `remote`. */
   readonly username: string
 }
 
 /**
- * Reads `URL[#BRANCH[:FOLDER]]`. Messages do not repeat the text, which may have a password.
+ * Parses `URL[#BRANCH[:FOLDER]]`. Error messages do not quote the input, which may contain a password.
  * @throws ShoalError `bad-repository`
  */
 export function parseGitSource(given: string): GitSource {
@@ -34,7 +34,7 @@ export function parseGitSource(given: string): GitSource {
   const [ref = '', path = ''] = fragment.split(/:(.*)/s)
   if (/[\0-\x1f\x7f]/.test(text) || /\s/.test(address))
     throw badRepository(`it has a blank or a control character; ${SYNTAX_HINT}`)
-  if (BAD_REF.test(ref)) throw badRepository('what follows the # is no name of a branch or tag')
+  if (BAD_REF.test(ref)) throw badRepository('what follows the # is not the name of a branch or tag')
   const names = path.split(/[/\\]/).filter(name => name !== '' && name !== '.')
   if (names.includes('..')) throw badRepository('the folder must be in the repository')
   return { ...parseRemote(address), ref, folder: names.join('/') }
@@ -49,11 +49,11 @@ function parseRemote(address: string): Pick<GitSource, 'remote' | 'server' | 'us
   if (host !== undefined && !path.includes('@'))
     return { remote: address, server: serverOf('ssh', host, ''), username: '' }
   if (/^(http|git):\/\//i.test(address))
-    throw badRepository('whoever is on the way could deploy over it; use https:// or SSH')
+    throw badRepository('anyone on the network path could inject commits; use https:// or SSH')
   if (!/^(https|ssh):\/\//i.test(address) || !URL.canParse(address)) throw badRepository(SYNTAX_HINT)
   const url = new URL(address)
   const scheme = url.protocol === 'ssh:' ? 'ssh' : 'https'
-  // Forges take a token in the place of the user's name too.
+  // Git hosts also accept a token as the user name, so names that look like tokens are rejected too.
   if (
     url.password !== '' ||
     url.search !== '' ||

@@ -19,24 +19,24 @@ export interface FollowOptions {
   readonly IntervalSeconds: number
 }
 
-/** Body of PUT /shoal/stacks/{name}/follow. Absent options have their defaults; absent credentials stay. */
+/** Body of PUT /shoal/stacks/{name}/follow. Omitted options are reset to defaults; omitted credentials are kept. */
 export interface FollowRequest extends Partial<FollowOptions> {
   /** `URL[#BRANCH[:FOLDER]]` */
   readonly Repository: string
   readonly Username?: string
   readonly Password?: string
-  /** PEM. */
+  /** CA certificates for the git server, in PEM. */
   readonly CACertificates?: string
   /** Lines of OpenSSH's known_hosts. */
   readonly KnownHosts?: string
-  /** Pins the host keys that the server shows now, in place of the known ones. */
+  /** Replaces the pinned SSH host keys with the server's current keys. */
   readonly NewHostKey?: boolean
   /** `auths` of docker's config.json, as text. */
   readonly RegistryAuth?: string
 }
 
 export interface FollowResponse extends FollowJson {
-  /** Only the path, if no dashboard has an address. */
+  /** The URL for push webhooks; only a path if the dashboard has no public address. */
   readonly WebhookURL: string
   readonly WebhookSecret: string
 }
@@ -59,27 +59,27 @@ export interface FollowJson extends FollowOptions {
   readonly Stack: string
   readonly Repository: string
   readonly State: FollowState
-  /** Why the stack is not as the branch has it; empty if it is. */
+  /** Why the stack differs from the branch; empty if it is in sync. */
   readonly Reason: string
   readonly Remedy: string
   /** The newest commit that was tried. */
   readonly Head?: StackCommit
-  /** The commit that the stack is at. */
+  /** The currently deployed commit. */
   readonly Deployed?: StackCommit
-  /** Objects that were changed by other means, such as `service shop_web`. */
+  /** Objects that were changed outside git, such as `service shop_web`. */
   readonly Drift: readonly string[]
-  /** The end of what the last attempt has printed. Viewers and operators do not get it. */
+  /** The tail of the last attempt's output. Hidden from the viewer and operator roles. */
   readonly Output?: string
   readonly RetryAt?: string
-  /** Looks at the branch since the leader began. */
+  /** Number of polls of the branch since the current leader was elected. */
   readonly Checks: number
   readonly CheckedAt?: string
-  /** The number of the last sync that has ended, and why that one was not carried out. */
+  /** Number of the latest finished sync request. `Refusal` says why that request was rejected, if it was. */
   readonly Answered: number
   readonly Refusal: string
-  /** Public. */
+  /** The public half of the SSH deploy key. */
   readonly DeployKey: string
-  /** Types and fingerprints of the pinned keys. */
+  /** Types and fingerprints of the pinned SSH host keys. */
   readonly HostKeys: readonly string[]
   readonly AgeRecipient: string
 }
@@ -92,7 +92,7 @@ export interface SyncRequest {
   readonly Yes?: boolean
 }
 
-/** The sync has ended once `Answered` has reached its number. */
+/** Identifies a sync request. The sync has finished once `FollowJson.Answered` reaches this number. */
 export interface SyncResponse {
   readonly Number: number
 }

@@ -1,4 +1,4 @@
-/** What a followed stack's record means, in words for viewers: for its status and its troubles. */
+/** Derives state, reason and remedy from a followed stack's record, for `stack status` and for problem reports. */
 import type { FollowedStack, SyncResult } from '../../../api/generated/follow.ts'
 import { safeError, someNames } from '../../../api/swarm/trouble/new-trouble.ts'
 import type { FollowState } from './json.ts'
@@ -9,7 +9,7 @@ export interface StatusSummary {
   readonly remedy: string
 }
 
-/** The most urgent thing to say. */
+/** Returns the stack's sync status. If several conditions apply, the most urgent wins. */
 export function summarizeStatus(name: string, followed: FollowedStack, isPaused: boolean): StatusSummary {
   const { run, generation, order, answered } = followed
   const plain = (state: FollowState): StatusSummary => ({ state, reason: '', remedy: '' })
@@ -20,7 +20,7 @@ export function summarizeStatus(name: string, followed: FollowedStack, isPaused:
   const paused: StatusSummary = {
     state: 'paused',
     reason: 'The update of a service is paused, so not all of its tasks run this commit.',
-    remedy: `Go on with "shoal service resume", or back with "shoal stack rollback ${name}".`,
+    remedy: `Continue with "shoal service resume", or roll back with "shoal stack rollback ${name}".`,
   }
   return (
     rollbackHoldStatus(name, followed) ??
@@ -46,8 +46,8 @@ export function outageStatus(name: string, { sourceError, isRefError }: Followed
       : /Authentication failed|could not read Username|error: 40[13]/.test(sourceError)
         ? 'Repeat "shoal stack follow" with --username and --password-stdin.'
         : /certificate/.test(sourceError)
-          ? 'If it has an authority of its own, repeat "shoal stack follow" with --ca-cert.'
-          : 'The stack runs on, and the leader keeps trying. To correct the address, repeat "shoal stack follow".'
+          ? 'If it uses a private CA, repeat "shoal stack follow" with --ca-cert.'
+          : 'The stack keeps running, and the leader keeps trying. To correct the address, repeat "shoal stack follow".'
   return { state: 'unreachable', reason: safeError(`The repository cannot be read: ${sourceError}`), remedy }
 }
 
@@ -77,8 +77,8 @@ export function driftStatus(name: string, { drift }: FollowedStack): StatusSumma
     state: 'drifted',
     reason: `Changed by other means than git: ${someNames(drift)}.`,
     remedy:
-      `Commit the change, or take it back with "shoal stack sync ${name}". ` +
-      'The next commit that changes this stack takes it back too.',
+      `Commit the change, or revert it with "shoal stack sync ${name}". ` +
+      'The next commit that changes this stack reverts it too.',
   }
 }
 

@@ -10,23 +10,23 @@ import { SANDBOX_USER } from './sandbox.ts'
 const LS_REMOTE_TIMEOUT_MS = 30_000
 const FETCH_TIMEOUT_MS = 600_000
 const FILES_MAX = 100_000
-/** Each fetch adds one. With more, the next one begins anew. */
+/** Maximum number of pack files. Each fetch adds one; above the limit, the clone is recreated. */
 const PACKS_MAX = 50
 const SUBJECT_LENGTH_MAX = 200
 const SUBMODULE_MODE = '160000'
-/** Keeps the next fetch small: the server learns from it what is here. */
+/** Local ref for the fetched commit. It keeps the next fetch small, because git advertises it to the server. */
 const HEAD_REF = 'refs/heads/followed'
-/** Where sandboxes have the files. */
+/** Where the work tree is mounted inside sandboxes. */
 export const WORK_TREE_PATH = '/repository'
 
-/** The last commit of a followed branch in a folder of this host. Only what has changed is fetched and written. */
+/** A shallow local clone of a followed branch. Fetches and checkouts are incremental. */
 export class Checkout implements AsyncDisposable {
-  /** The files, with an empty `.git` that marks the top for `shoal up`. */
+  /** Path of the work tree. It contains an empty `.git`, by which `shoal up` finds the repository root. */
   readonly tree: string
   readonly #folder: string
   readonly #deps: GitDeps
   readonly #followed: FollowedStack
-  /** False also after git was interrupted, which leaves locks. */
+  /** Whether the clone can be reused. False at first, and after an interrupted git, which leaves lock files. */
   #isUsable = false
   #fetched: Head | undefined
 
@@ -41,17 +41,20 @@ export class Checkout implements AsyncDisposable {
     await rm(this.#folder, { recursive: true, force: true, maxRetries: 3 })
   }
 
-  /** What the last fetch has brought, unless git has failed since. */
+  /** The most recently fetched head; undefined if git has failed since. */
   get fetched(): Head | undefined {
     return this.#isUsable ? this.#fetched : undefined
   }
 
-  /** Asks the server, and writes nothing. @throws the errors of git() and resolveRef() */
+  /**
+   * Resolves the remote head with `git ls-remote`, without writing to disk.
+   * @throws the errors of git() and resolveRef()
+   */
   async findHead(followed: FollowedStack, signal: AbortSignal): Promise<Head> {
     const { remote = '', ref = '' } = followed.source ?? {}
     if (isCommitId(ref)) return { ref, id: ref }
     const names = candidateRefs(followed)
-    // These flags keep a forge from sending the refs of all its pull requests.
+    // These flags keep the server from listing the refs of all pull requests.
     const kinds = names.every(name => /^refs\/(heads|tags)\//.test(name)) ? ['--heads', '--tags'] : []
     const args = ['ls-remote', ...kinds, '--', remote, ...names.flatMap(name => [name, `${name}^{}`])]
     return resolveRef(
@@ -75,11 +78,12 @@ export class Checkout implements AsyncDisposable {
   }
 
   /**
-   * @returns the submodules and files of Git LFS, which are not fetched
+   * Checks the commit out into the work tree.
+   * @returns the paths of submodules and Git LFS files, which are not fetched
    * @throws ShoalError `checkout-too-large`; the errors of git()
    */
   async write({ id }: StackCommit, signal: AbortSignal): Promise<readonly string[]> {
-    // Before anything is written: a small pack can name the same tree a billion times.
+    // Check the size before writing anything: a small pack can reference the same tree a billion times.
     const entries = splitAtNul(await this.#git(['ls-tree', '-r', '-t', '-l', '-z', id], signal))
     if (entries.length > FILES_MAX) throw tooLarge(`it has more than ${FILES_MAX} files and folders`)
     const bytes = entries.reduce((sum, entry) => sum + (Number(/^\S+ blob \S+ +(\d+)/.exec(entry)?.[1]) || 0), 0)

@@ -18,18 +18,19 @@ const HEAP_MIB_MAX = 1_024
 const RESULT_BYTES_MAX = 2 ** 20
 const HEADER_BYTES_MAX = 256 * 1024
 const SOCKET = '/api.sock'
-/** What Node.js needs; the last one where it is Debian's. */
+/** Library folders that Node.js needs in the sandbox. The last is for Debian's build of Node.js. */
 const LIBRARIES = ['/lib', '/lib64', '/usr/lib', '/usr/lib64', '/usr/share/nodejs']
 
 export interface DeployDeps {
   readonly server: Pick<HttpServer, 'serve'>
-  /** For Sandbox. Sockets are made beside it. */
+  /** Mount point for the sandbox's root. API sockets are created next to it. */
   readonly root: string
   readonly clock: Clock
 }
 
 /**
- * Runs `shoal up` in a sandbox that has the files of a commit, and a socket on which it is a deployer of the stack.
+ * Runs `shoal up` in a sandbox with the commit's files and an API socket. The socket grants the deployer role for this
+ * stack, or the admin role if the source is trusted.
  * @throws the signal's reason
  */
 export async function deployCheckout(
@@ -104,12 +105,15 @@ async function serveApiAs(
   return { path, [Symbol.asyncDispose]: close }
 }
 
-/** The command line of this daemon's build, from `dist` or `bundle`. */
+/**
+ * Finds the CLI of this daemon's build (`dist` or `bundle`), and the mounts that it needs in a sandbox. The build's
+ * root is derived from this file's depth in the source tree.
+ */
 function locateCli(): { readonly main: string; readonly mounts: readonly Mount[] } {
   const build = fileURLToPath(new URL('../../../..', import.meta.url)).replace(/\/$/, '')
   const top = dirname(build)
   const starter = join(top, 'deploy/bin/cli.cjs')
-  // npm may have put the packages above ours.
+  // npm may have hoisted the dependencies into the parent folder of Shoal's package.
   const packages = [join(top, 'node_modules'), dirname(top)].find(folder => existsSync(join(folder, 'koffi'))) ?? []
   const shoalPaths = [process.execPath, build, starter, join(top, 'package.json'), packages].flat()
   const paths = [...LIBRARIES, ...shoalPaths]

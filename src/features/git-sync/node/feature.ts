@@ -27,7 +27,7 @@ export function sandboxRoot({ execRoot }: Pick<DaemonConfig, 'execRoot'>): strin
   return join(execRoot, 'follow', 'root')
 }
 
-/** Follows the repositories of stacks while this host's manager leads, until the signal aborts. */
+/** Syncs all followed stacks whenever this host's manager is the leader, until the signal aborts. */
 export async function runGitSync(deps: Deps, signal: AbortSignal): Promise<void> {
   const { live, server, logger } = deps
   for (const root of [live.current.dataRoot, live.current.execRoot])
@@ -44,7 +44,7 @@ export async function runGitSync(deps: Deps, signal: AbortSignal): Promise<void>
   await runSyncJobs({ ...deps, follow }, signal)
 }
 
-/** Keeps a follower for each job of this host's manager, until the signal aborts. */
+/** Runs one GitSyncer for each stack that the local manager assigns, until the signal aborts. */
 export async function runSyncJobs(deps: SyncJobDeps, signal: AbortSignal): Promise<void> {
   const { clock, logger } = deps
   for (; ; await clock.sleep(RECONNECT_MS, signal)) {

@@ -23,7 +23,7 @@ import { Checkout } from './checkout.ts'
 import { deployCheckout, type DeployDeps } from './deploy-checkout.ts'
 import type { GitDeps } from './git.ts'
 
-/** Between two looks, however many webhooks come. */
+/** Minimum time between two polls, however many webhooks arrive. */
 const POLL_GAP_MIN_MS = 500
 const RETRY_BASE_MS = 2_000
 
@@ -31,25 +31,28 @@ export interface GitSyncerDeps {
   readonly manager: RpcClient
   readonly clock: Clock
   readonly logger: Logger
-  /** Shared by all stacks. */
+  /** Concurrency limits, shared by all stacks. */
   readonly fetches: Limiter
   readonly deployments: Limiter
 }
 
-/** What a follower does outside this process: git, and `shoal up` for a fetched commit. */
+/** The external programs that a GitSyncer runs: git, and `shoal up` for a fetched commit. Simulations replace them. */
 export interface Workspace {
   readonly checkout: Pick<Checkout, 'fetched' | 'findHead' | 'fetch' | 'write'> & AsyncDisposable
   deploy(order: Omit<DeployRequest, 'tree'>, signal: AbortSignal): Promise<SyncResult>
 }
 
-/** A follower whose clone is in this folder. */
+/** Creates a GitSyncer that keeps its clone in `folder`. */
 export function createGitSyncer(job: FollowJob, folder: string, deps: GitSyncerDeps & GitDeps & DeployDeps): GitSyncer {
   const checkout = new Checkout(folder, job.followed ?? make('FollowedStack', {}), deps)
   const deploy: Workspace['deploy'] = (order, signal) => deployCheckout(deps, checkout.tree, order, signal)
   return new GitSyncer(job, { checkout, deploy }, deps)
 }
 
-/** Keeps one stack at its branch, for one generation of its record. One deployment at a time, and none is queued. */
+/**
+ * Keeps one stack in sync with its branch, until the stack's settings (their generation) change. Deploys one commit at
+ * a time and queues none: the next poll takes the newest.
+ */
 export class GitSyncer implements AsyncDisposable {
   readonly generation: number
   readonly #deps: GitSyncerDeps
@@ -60,7 +63,7 @@ export class GitSyncer implements AsyncDisposable {
   readonly #alarm: Alarm
   #followed: FollowedStack
   #webhookCount: number
-  /** The number of webhooks at the last look. */
+  /** The webhook count at the time of the last poll. */
   #seenWebhookCount: number
 
   constructor(
@@ -115,7 +118,7 @@ export class GitSyncer implements AsyncDisposable {
     return isRetried ? Math.min(intervalMs, Math.max(0, run.retryAtMs - this.#deps.clock.nowMs())) : intervalMs
   }
 
-  /** @returns false if the repository could not be read */
+  /** Polls the branch once, and deploys its head if needed. @returns false if the repository could not be read */
   async #poll(signal: AbortSignal): Promise<boolean> {
     const { manager, fetches, deployments, logger } = this.#deps
     const about = { name: this.#name, generation: this.generation }
@@ -131,7 +134,7 @@ export class GitSyncer implements AsyncDisposable {
         await report({ sourceError: messageOf(error), isRefError: hasCode(error, 'unresolved-ref') })
         return undefined
       })
-    // After a webhook there is probably a commit, and fetching at once saves a login.
+    // After a webhook there is probably a new commit, so skip ls-remote and fetch directly, which saves a login.
     const known = this.#seenWebhookCount === this.#webhookCount ? undefined : this.#checkout.fetched
     this.#seenWebhookCount = this.#webhookCount
     const prefetched = known && (await read(() => this.#checkout.fetch(known, signal)))

@@ -6,12 +6,12 @@ import { ShoalError } from '../../../base/errors.ts'
 import type { ProgramResult } from '../../../system/run-program.ts'
 import { runInSandbox, type Mount, type Sandbox } from './sandbox.ts'
 
-/** Of what one fetch brings, and of the files of a commit. */
+/** Size limit for one fetch, and for the checked-out files of a commit. */
 export const CHECKOUT_BYTES_MAX = 2 ** 30
 const MEMORY_BYTES_MAX = 2 * 2 ** 30
 const OUTPUT_BYTES_MAX = 16 * 2 ** 20
 const ERROR_LENGTH_MAX = 600
-/** The programs of the host, its certificate authorities, and what finds addresses. */
+/** Host paths that git needs in its sandbox: programs, CA certificates and DNS configuration. */
 export const SYSTEM_MOUNTS: readonly Mount[] = [
   ...['/usr', '/bin', '/lib', '/lib64', '/etc/alternatives', '/etc/ssl/certs', '/etc/pki/ca-trust'],
   ...['/etc/pki/tls/certs', '/etc/crypto-policies', '/etc/resolv.conf', '/etc/hosts'],
@@ -29,7 +29,7 @@ const GIT_CONFIG = [
 const BOILERPLATE = /^(@|fatal: Could not read from remote|Please make sure|and the repository exists|hint:)/
 
 export interface GitDeps {
-  /** For Sandbox. */
+  /** Mount point for the sandbox's root. */
   readonly root: string
   readonly clock: Clock
   readonly proxies: () => {
@@ -43,14 +43,14 @@ export interface GitOptions {
   readonly signal: AbortSignal
   readonly timeoutMs: number
   readonly mounts?: readonly Mount[]
-  /** Absent: it gets neither a network nor keys. */
+  /** Credentials for the remote. If omitted, git runs without network access or keys. */
   readonly remote?: Pick<FollowedStack, 'keys' | 'login'>
 }
 
 /**
- * Runs git in a sandbox, since a server and those who can push decide what it reads.
- * @returns what it prints
- * @throws ShoalError `git-failed` (unavailable) with git's words, `git-missing`, `checkout-too-large`
+ * Runs git in a sandbox, since its input is controlled by the server and by anyone who can push.
+ * @returns git's standard output
+ * @throws ShoalError `git-failed` (unavailable) with git's message, `git-missing`, `checkout-too-large`
  */
 export async function git(deps: GitDeps, args: readonly string[], options: GitOptions): Promise<string> {
   const { remote, mounts = [], timeoutMs } = options
@@ -107,7 +107,10 @@ function outputOf({ status, stdout, stderr }: ProgramResult): string {
   throw failed(text.slice(-ERROR_LENGTH_MAX) || `git has ended with status ${status}`)
 }
 
-/** The credential helper gives the password only to the server that it is for, also after a redirect. */
+/**
+ * Builds the sandbox's key and config files for a remote. The credential helper is scoped to the server, so a redirect
+ * cannot leak the password.
+ */
 function credentialFiles(
   { keys, login }: Pick<FollowedStack, 'keys' | 'login'>,
   { proxies }: GitDeps,

@@ -2,7 +2,7 @@ import type { FollowedStack } from '../../../api/generated/follow.ts'
 import { ShoalError } from '../../../base/errors.ts'
 
 export interface Head {
-  /** The whole name of the branch or tag, or the id of a followed commit. */
+  /** The full name of the branch or tag, or the commit id if the stack is pinned to a commit. */
   readonly ref: string
   readonly id: string
 }
@@ -13,7 +13,7 @@ export function isCommitId(ref: string): boolean {
   return /^([0-9a-f]{40}|[0-9a-f]{64})$/.test(ref)
 }
 
-/** The full names that a stack may follow. A short name keeps the meaning that it had when it was first found. */
+/** The full refs that the configured name can mean. A short name stays a branch or a tag, as first resolved. */
 export function candidateRefs({ source, resolvedRef }: RefState): readonly string[] {
   const ref = source?.ref || 'HEAD'
   if (ref === 'HEAD' || ref.startsWith('refs/')) return [ref]
@@ -32,7 +32,7 @@ export function resolveRef(followed: RefState, listed: string): Head {
     const id = ids.get(`${ref}^{}`) ?? ids.get(ref)
     return id === undefined ? [] : { ref, id }
   })
-  // Shoal 0.2.0 did not store which of the two it followed, but the deployed commit may show it.
+  // Shoal 0.2.0 did not store whether it followed the branch or the tag, but the deployed commit may show which.
   const [head, other] = found.length > 1 ? found.filter(({ id }) => id === followed.synced?.id) : found
   if (head !== undefined && other === undefined) return head
   const ref = followed.source?.ref ?? ''

@@ -2,28 +2,31 @@ import { existsSync, mkdirSync, statSync } from 'node:fs'
 import { runProgram, type ProgramResult } from '../../../system/run-program.ts'
 import { TEXT as SANDBOX } from './sandbox.sh.js'
 
-/** Distributions give this number to no account, so no process of the host can look into a sandbox. */
+/** UID of sandboxed programs. Distributions assign it to no account, so no host user can inspect a sandbox. */
 export const SANDBOX_USER = 65_533
 const PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin'
 const DEVICES = ['/dev/null', '/dev/urandom']
-/** With the daemon all ends: each process kills the next one when it dies. `unshare` itself would ignore SIGTERM. */
+/**
+ * Command prefix that kills a process when its parent dies, so that sandboxes end with the daemon. Uses SIGKILL,
+ * because `unshare` ignores SIGTERM.
+ */
 const DIE_WITH_PARENT = ['setpriv', '--pdeathsig', 'KILL']
 const NAMESPACES = ['unshare', '--mount', '--ipc', '--pid', '--fork', '--kill-child']
 
 export interface Mount {
   readonly from: string
-  /** Default: as on the host. */
+  /** Path inside the sandbox; defaults to the host path. */
   readonly at?: string
   readonly isWritable?: boolean
 }
 
-/** All that a program finds. */
+/** Everything that a sandboxed program can access. */
 export interface Sandbox {
-  /** An empty folder of the host, which stays empty. */
+  /** Host folder used as the mount point of the sandbox's root. It stays empty on the host. */
   readonly root: string
-  /** What the host lacks is left out. */
+  /** Bind mounts. Sources that do not exist on the host are skipped. */
   readonly mounts: readonly Mount[]
-  /** Texts by their paths. They belong to root, are only in memory, and in no other mount namespace. */
+  /** Files to create, by path. They are owned by root, live in memory, and are visible only in the sandbox. */
   readonly files?: Readonly<Record<string, string>>
   readonly hasNetwork: boolean
   readonly environment?: Readonly<Record<string, string>>
@@ -69,7 +72,7 @@ function encodeFiles({ root, mounts, files }: Sandbox): readonly string[] {
     ({ from, at = from, isWritable }) =>
       `${field(from)} ${field(root + at)} none bind,${isWritable ? 'rw' : 'ro'},nosuid,X-mount.mkdir\n`,
   )
-  // A file is mounted on a file.
+  // Bind-mounting a file needs an empty file as the mount point.
   const points = present.flatMap(({ from, at = from }) => (statSync(from).isDirectory() ? [] : [[at, ''] as const]))
   const all = {
     ...Object.fromEntries(points),

@@ -11,14 +11,14 @@ import type { LogSearch } from '../node/search/search-logs.ts'
 
 const CONCURRENT_NODES_MAX = 32
 const NODE_TIMEOUT_MS = 15_000
-/** A purge sends nothing before it is done. */
+/** Timeout for a purge on one node. Longer than for a search, because a purge sends nothing until it is done. */
 const PURGE_TIMEOUT_MS = 60_000
 const TAIL_BYTES_MAX = 32 * 1024 ** 2
 const MESSAGE_LINES_MAX = 500
 
 interface Source {
   readonly messages: AsyncIterator<LogSearchMessage>
-  /** Empty at its end. */
+  /** Buffered lines. Empty after a refill means that the source is exhausted. */
   lines: readonly FoundLine[]
 }
 
@@ -30,12 +30,15 @@ export interface ClusterLogDeps {
 export interface RunningSearch {
   /** Whether any node has a log of these services. */
   readonly hasLogs: boolean
-  /** On the nodes that cannot be asked. */
+  /** One warning for each node that could not be queried. */
   readonly warnings: readonly LogWarning[]
   readonly messages: AsyncIterable<LogSearchMessage>
 }
 
-/** Asks all nodes, since the managers do not know where removed tasks ran. Resolves when each has begun or failed. */
+/**
+ * Starts a search on all nodes, since the managers do not know where removed tasks ran. Resolves once every node has
+ * responded or failed.
+ */
 export async function startSearch(
   nodes: readonly Node[],
   search: LogSearch,
@@ -87,7 +90,7 @@ export async function purgeOnNodes(
   return { hadLogs: sum.hadLogs, purge }
 }
 
-/** Resolves with a warning for each node that is unfit, or whose work failed. */
+/** Runs `work` for each node. Returns a warning for each node that is down, too old, or failed. */
 async function forEachNode(
   nodes: readonly Node[],
   work: (node: Node) => Promise<void>,
@@ -106,7 +109,7 @@ async function forEachNode(
 }
 
 function reasonToSkip(node: Node): LogWarning | undefined {
-  // After an election a node's state is unknown for a moment, and it may well answer.
+  // Skip only nodes that are down. After an election a node's state is briefly unknown, but it may still respond.
   if (node.status?.state === 'down') return warning(node, 'down', 'it is down')
   return supports(node, 'log-search') ? undefined : tooOld(node)
 }
@@ -132,7 +135,7 @@ function nameOf({ id, description }: Node): string {
   return description?.hostname || id
 }
 
-/** Fails when the node is silent for too long. The time that the reader takes does not count. */
+/** Fails a stream if the node sends nothing for `limitMs`. Time spent in the consumer does not count. */
 async function* withIdleTimeout<T>(
   open: (signal: AbortSignal) => AsyncIterable<T>,
   clock: Clock,
@@ -147,7 +150,7 @@ async function* withIdleTimeout<T>(
   }
 }
 
-/** Merges sources whose lines come by time. Holds one message of each. */
+/** Merges streams that are each sorted by time. Buffers one message per stream. */
 async function* mergeByTime(all: readonly AsyncIterable<LogSearchMessage>[]): AsyncIterable<LogSearchMessage> {
   let sources = all.map((each): Source => ({ messages: each[Symbol.asyncIterator](), lines: [] }))
   try {
@@ -164,7 +167,7 @@ async function* mergeByTime(all: readonly AsyncIterable<LogSearchMessage>[]): As
   }
 }
 
-/** Only the last lines; warnings at once. */
+/** Keeps only the last `count` lines of a stream. Warnings are passed through immediately. */
 export async function* lastLines(
   messages: AsyncIterable<LogSearchMessage>,
   count: number,

@@ -6,7 +6,7 @@ import { scopeOf } from '../../../http/server/caller.ts'
 import type { NodeLogs } from '../node/node-logs.ts'
 import type { LogRouteDeps } from './log-routes.ts'
 
-/** Searches and purges the logs of services. A search sees only the lines' text, which viewers may read anyway. */
+/** API routes that search and purge service logs. Viewers may search, since they can read the same lines anyway. */
 export function logRetentionApi(given: Pick<FeatureParts, 'control' | 'clock' | 'taskAccess' | 'ownLogs'>): FeatureApi {
   const { control, clock, taskAccess, ownLogs } = given
   const logsOf = (nodeId: string): NodeLogs =>

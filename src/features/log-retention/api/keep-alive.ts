@@ -3,8 +3,8 @@ import type { Clock } from '../../../base/clock.ts'
 const KEEP_ALIVE_INTERVAL_MS = 2000
 
 /**
- * The values of `open`, with `filler` whenever none has come for a while, so that a search without matches is not taken
- * for a lost connection. The signal of `open` also aborts when the reader stops.
+ * Yields the values of `open`, and `heartbeat` whenever the stream is idle, so that a search without matches is not
+ * mistaken for a lost connection. The signal passed to `open` also aborts when the consumer stops.
  */
 export async function* withKeepAlive<T>(
   open: (signal: AbortSignal) => AsyncIterable<T>,

@@ -17,7 +17,10 @@ import { lastLines, purgeOnNodes, startSearch, type ClusterLogDeps } from './clu
 import { withKeepAlive } from './keep-alive.ts'
 
 const SELECTORS = ['service', 'stack', 'task'] as const
-/** They need no cache. The daemon's default, without a name, is usually one of them. */
+/**
+ * Log drivers that are readable without the dual-logging cache. The empty name is the daemon's default driver, which is
+ * usually such a driver.
+ */
 const FILE_DRIVERS = ['', 'json-file', 'local']
 
 export interface LogRouteDeps extends ClusterLogDeps {
@@ -25,14 +28,14 @@ export interface LogRouteDeps extends ClusterLogDeps {
 }
 
 interface ResolvedSelection extends LogSelection {
-  /** For messages: "service web". */
+  /** Describes the selection in error messages, such as "service web". */
   readonly name: string
-  /** The managers know it. */
+  /** Whether the service, stack or task still exists in the cluster. */
   readonly exists: boolean
   readonly unreadable: readonly LogWarning[]
 }
 
-/** Answers GET /shoal/logs. @param confined what a deployer sees */
+/** Handles GET /shoal/logs. @param confined for a deployer: a backend that is restricted to the deployer's stacks */
 export async function searchReply(
   { query, signal }: ApiRequest,
   deps: LogRouteDeps,
@@ -40,7 +43,7 @@ export async function searchReply(
 ): Promise<Reply> {
   const filter = await filterOf(query)
   const { name, exists, unreadable, ...selection } = await selectionOf(query, confined ?? deps.control, signal)
-  // The name alone does not tell whose a removed service was.
+  // Deployers cannot search removed services, because the name alone does not prove which stack owned the service.
   if (confined !== undefined && !exists) throw new ShoalError('not-found', 'no-such-logs', `there is no ${name}`)
   const nodes = await control(deps.control.list('node', {}, signal))
   const stop = new AbortController()
@@ -79,7 +82,7 @@ async function filterOf(query: Query): Promise<Omit<LogSearch, keyof LogSelectio
   return { pattern, ignoreCase, since, until, tail }
 }
 
-/** Keeps the nanoseconds, so that a client can go on at the time of a line. */
+/** Parses a time parameter with nanosecond precision, so that a client can page from a line's exact timestamp. */
 function timeOf(query: Query, name: string): LineTime | undefined {
   const text = query.optional(name)
   if (text === undefined) return undefined
@@ -117,7 +120,7 @@ async function selectionOf(
   }
 }
 
-/** A removed service goes by its name alone. */
+/** Resolves a service by name or id. If none is found, `ref` is taken as the name of a removed service. */
 async function serviceOf(
   ref: string,
   backend: LogRouteDeps['control'],
@@ -136,7 +139,9 @@ function serviceLogWarnings({ spec }: Service): readonly LogWarning[] {
   return logDriverWarnings(spec?.annotations?.name ?? '', spec?.task?.logDriver)
 }
 
-/** Without a word, such a service would look like one without a matching line. */
+/**
+ * Warns if a service's log driver stores nothing to search. Otherwise the service would just seem to have no matches.
+ */
 function logDriverWarnings(service: string, driver: Driver | undefined): readonly LogWarning[] {
   const isUncached = !FILE_DRIVERS.includes(driver?.name ?? '') && isTrue(driver?.options['cache-disabled'])
   if (driver?.name !== 'none' && !isUncached) return []

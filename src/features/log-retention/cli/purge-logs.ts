@@ -28,7 +28,7 @@ export const SERVICE_PURGE_LOGS = command({
       if (RunningTasks > 0)
         printError(
           context,
-          `warning: ${RunningTasks} running task(s) keep their own log files. If they have logged what must go, ` +
+          `warning: ${RunningTasks} running task(s) keep their own log files. If they have logged sensitive data, ` +
             `replace them with "shoal service update --force ${Service}", and purge again`,
         )
       return `${Service}: deleted ${humanSize(SpaceReclaimed, 3)} of logs`

@@ -27,22 +27,24 @@ export interface SearchOptions extends ServiceLogOptions {
 }
 
 export interface LogTarget {
-  /** The parameter of GET /shoal/logs that selects it. */
+  /** The query parameter of GET /shoal/logs that selects the service, task or stack. */
   readonly query: { readonly service: string } | { readonly task: string } | { readonly stack: string }
-  /** Prints Docker's stream of the present tasks; the error instead, if the managers do not know the target. */
+  /**
+   * Prints the logs of existing tasks through Docker's logs API; or the not-found error if the target does not exist.
+   */
   readonly stream: (() => Promise<void>) | ShoalError
 }
 
 /**
- * Prints logs by a search on the nodes, which also has those of removed tasks. What Docker's flags alone ask for still
- * comes from Docker's stream where only that can give it.
+ * Prints logs, either from a search on the nodes, which includes removed tasks, or from Docker's logs API. Docker's API
+ * is used when no search is needed, and for flags that only it supports, such as --follow.
  */
 export async function printLogs(context: CliContext, target: LogTarget, options: SearchOptions): Promise<void> {
   const { query, stream } = target
   const copy = async (): Promise<void> => (stream instanceof ShoalError ? Promise.reject(stream) : stream())
   const mustSearch = needsSearch(options)
   const isGone = stream instanceof ShoalError
-  // Docker's --tail counts the lines of each task, and a search's those of the whole result.
+  // Docker's --tail applies to each task, whereas a search's applies to the whole result.
   const wantsRemoved = isGone || (!!options.since && !(Number(options.tail || NaN) >= 0))
   const streamFlag = streamOnlyFlag(options)
   if (isGone && streamFlag !== undefined) throw await withKeptLogHint(context, query, stream, streamFlag)
@@ -71,7 +73,7 @@ export async function printLogs(context: CliContext, target: LogTarget, options:
   if (isFirst) await copy()
 }
 
-/** Docker's message, which scripts match, with the nodes that could not be asked for kept logs. */
+/** Builds Docker's not-found error, which scripts match, and appends the nodes that could not be searched. */
 function notFound({ kind, code, message }: ShoalError, error: unknown): unknown {
   if (!(error instanceof ShoalError) || error.kind !== 'not-found') return error
   return new ShoalError(kind, code, message + (/; .*/.exec(error.message)?.[0] ?? ''))
@@ -117,7 +119,7 @@ async function openSearch(
   return jsonLines(await context.api().stream('GET', '/shoal/logs', { query, signal: context.signal }))
 }
 
-/** One write for each run of lines of one stream. */
+/** Prints lines, batching consecutive lines of the same stream into one write. */
 async function printLines(context: CliContext, lines: readonly FoundLine[], options: SearchOptions): Promise<void> {
   let run = ''
   for (const [at, line] of lines.entries()) {

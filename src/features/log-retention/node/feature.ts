@@ -19,9 +19,9 @@ const SEARCH = object({
   tail: 'integer',
 })
 
-/** The routes by which managers ask a node. Like service logs, they do not depend on "swarm-task-access". */
+/** The node-to-node routes that managers call. Like service logs, they work even if "swarm-task-access" is off. */
 export function nodeLogRoutes(logs: NodeLogs): readonly Route[] {
-  // With `progress`, a failure becomes the last line.
+  // With `progress`, an error in mid-stream is sent as the last line.
   const lines = (values: AsyncIterable<unknown>): Reply => ({ kind: 'lines', values, progress: true })
   return [
     route('POST', '/shoal/logs/search', async request =>

@@ -6,15 +6,15 @@ import type { LogSearch, SearchDeps } from './search/search-logs.ts'
 
 const SEARCHES_MAX = 8
 const CHUNK_BYTES = 128 * 1024
-/** Of a line's JSON, beside its text. */
+/** Estimated size of a line's JSON, excluding its text. */
 const LINE_OVERHEAD_BYTES = 200
 const PROBLEMS_MAX = 10
 
 export type NodeLine = Omit<FoundLine, 'Node' | 'NodeID'>
 
-/** A piece of a node's answer. One without members shows that the search goes on. */
+/** One message of a node's search response. An empty chunk is a keep-alive. */
 export interface SearchChunk {
-  /** In the first part, which comes at once: whether the node has any log of these services. */
+  /** Whether the node has any log of the selected services. Set in the first chunk, which is sent immediately. */
   readonly hasLogs?: boolean
   readonly lines?: readonly NodeLine[]
   /** Why lines are missing. */
@@ -27,14 +27,14 @@ export interface NodePurgeResult {
   readonly running: number
 }
 
-/** The logs of one node's tasks, running or kept. */
+/** Access to the logs on one node, of both existing and removed tasks. */
 export interface NodeLogs {
   search(search: LogSearch, signal: AbortSignal): AsyncIterable<SearchChunk>
-  /** Yields once. */
+  /** Deletes a service's retained logs. Yields exactly one result. */
   purge(service: string, signal: AbortSignal): AsyncIterable<NodePurgeResult>
 }
 
-/** The logs of this node. The code of the search is loaded by the first one. */
+/** Searches and purges the logs on this node. The search code is loaded on first use. */
 export class LocalLogs implements NodeLogs {
   readonly #deps: Omit<SearchDeps, 'onProblem'>
   #searches = 0

@@ -18,10 +18,10 @@ const FLAGS = {
   'env-file': texts('Read environment variables from a file, one NAME=VALUE per line'),
   init: toggle('Run an init process, so that signals end a command that has no handler for them'),
   interactive: toggle('Send standard input to the command (default true)', { short: 'i', initial: true }),
-  node: text('Node to run on (default: that of the data, else any that suits the service)'),
+  node: text('Node to run on (default: the node with the data, else any that suits the service)'),
   'read-only-volumes': toggle('Mount volumes and host paths read-only'),
   rm: toggle('Remove the task when it ends, which always happens', { initial: true, isHidden: true }),
-  slot: count('The replica whose volumes it gets (default: the first)'),
+  slot: count('Mount the volumes of this replica (default: the first)'),
   tty: toggle('Allocate a terminal (pseudo-TTY); the task then ends with its client', { short: 't' }),
   user: text('User to run as: NAME|UID[:GROUP|GID]', { short: 'u' }),
   workdir: text('Working directory in the container', { short: 'w' }),
@@ -50,7 +50,7 @@ export const TASK_RUN = command({
 })
 
 function requestOf(context: CliContext, { words: [, ...words], flags }: Input<typeof FLAGS>): OneOffRequestJson {
-  // kubectl wants -- there.
+  // Accept `--` before the command, as kubectl users type it.
   const args = words[0] === '--' ? words.slice(1) : words
   if (args.length === 0 && !flags.entrypoint) throw badUsage('give the command to run, after the service')
   if (args[0]?.startsWith('-') === true && words[0] !== '--' && flags.entrypoint === undefined)
@@ -75,7 +75,7 @@ function requestOf(context: CliContext, { words: [, ...words], flags }: Input<ty
   }
 }
 
-/** Split into words, as by `docker service create` and Compose. */
+/** Splits --entrypoint into words, as `docker service create` and Compose do. */
 function entrypointOf(given: string): readonly string[] {
   const words = splitWords(given, quote => {
     throw badUsage(`--entrypoint has an unclosed ${quote}`)
@@ -83,7 +83,10 @@ function entrypointOf(given: string): readonly string[] {
   return words.length === 0 ? [''] : words
 }
 
-/** A dump with a gap must not pass for a whole one. */
+/**
+ * The CLI's exit status. Fails after a disconnect if output is redirected, so that a partial dump does not look
+ * complete.
+ */
 function exitCodeOf(context: CliContext, { exitCode, wasInterrupted }: Outcome): number {
   if (!wasInterrupted) return exitCode
   printError(context, `The command ended with status ${exitCode}, but some of its input or output may be lost.`)

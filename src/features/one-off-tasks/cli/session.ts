@@ -9,16 +9,16 @@ import { talk } from '../../../cli/terminal/talk.ts'
 import { followWindow } from '../../../cli/terminal/window.ts'
 import type { OneOffJson } from '../model.ts'
 
-/** They end a terminal. Docker's ctrl-p,ctrl-q would hold back the key for a console's history. */
+/** Key sequence that ends a terminal session. Docker's ctrl-p,ctrl-q would delay ctrl-p, the shell's history key. */
 const ESCAPE_KEYS = 'ctrl-],ctrl-],ctrl-]'
 const EXIT_HUNG_UP = 129
-/** While something is waited for, and otherwise. */
+/** Intervals for renewing the lease: short while waiting for a state change, long otherwise. */
 const POLL_MS = 100
 const RENEW_MS = 5_000
 const RETRY_MS = 500
-/** An election takes seconds. */
+/** How long failed API calls are retried; well above the seconds that a leader election takes. */
 const OUTAGE_TIMEOUT_MS = 60_000
-/** Longer than a task that is being replaced needs to stop, by default. */
+/** How long a task may stay blocked by an error. Exceeds the default stop grace period of a task being replaced. */
 const BLOCKED_TIMEOUT_MS = 15_000
 const PROGRESS_DELAY_MS = 2_000
 const REMOVAL_TIMEOUT_MS = 5_000
@@ -31,19 +31,21 @@ export interface StreamOptions {
 
 export interface Outcome {
   readonly exitCode: number
-  /** The connection broke: output may be missing, and input without a terminal has ended there. */
+  /** Whether the connection broke at some point. Output may then be missing, and non-TTY input was cut off. */
   readonly wasInterrupted: boolean
 }
 
 interface Attachment {
   readonly stream: Duplex
   readonly hasInput: boolean
-  /** Undefined if the connection broke. */
+  /** The container's exit status; undefined if the connection broke. */
   readonly exitCode: Promise<number | undefined>
   readonly close: () => void
 }
 
-/** A client's stay with its one-off task. Disposal removes the task, unless its command may be under way. */
+/**
+ * A client's attached session with a one-off task. Disposal removes the task, unless its command may still be running.
+ */
 export class OneOffSession implements AsyncDisposable {
   readonly #context: CliContext
   readonly #task: OneOffClient
@@ -62,7 +64,7 @@ export class OneOffSession implements AsyncDisposable {
   }
 
   /**
-   * Attaches, starts the task, and stays until its command ends.
+   * Attaches, starts the task, and waits until its command exits.
    * @throws ShoalError `one-off-failed`
    */
   async run(): Promise<Outcome> {
@@ -80,13 +82,13 @@ export class OneOffSession implements AsyncDisposable {
       : undefined
     const isAtTerminal = [context.stdin, context.stdout, context.stderr].some(({ isTTY }) => isTTY === true)
     using _signals = forwardSignals(context, async signal => {
-      // The user's window or login has gone, which must not end a migration.
+      // The user's terminal has closed. Exit without forwarding SIGHUP, which could abort a database migration.
       if (signal === 'SIGHUP' && isAtTerminal && !this.#streams.hasTerminal) process.exit(EXIT_HUNG_UP)
       await started
       await api.post(`${path}/kill`, undefined, { signal })
     })
     using _notice = this.#streams.hasTerminal ? undefined : this.#noticeAtExit()
-    // Output flows while the managers still hear of the start.
+    // Stream output right away, without waiting for the managers to see the task as running.
     const [start, end] = await Promise.allSettled([started, this.#pipeStreams(first)])
     if (start.status === 'rejected') throw start.reason
     if (end.status === 'rejected') throw end.reason
@@ -99,7 +101,7 @@ export class OneOffSession implements AsyncDisposable {
     if (!this.#mayBeRunning) await this.#task.remove()
   }
 
-  /** For an exit in the middle, as when the reader of the output has gone. */
+  /** Prints that the task keeps running if this process exits early, for example on a broken pipe. */
   #noticeAtExit(): Disposable {
     const { name } = this.#task
     const printNotice = (status: number): void => {
@@ -110,7 +112,7 @@ export class OneOffSession implements AsyncDisposable {
     return { [Symbol.dispose]: () => void process.off('exit', printNotice) }
   }
 
-  /** Until the command has begun, ctrl-C gives the task up. */
+  /** Starts the task and waits until it runs. Until the command has started, ctrl-C cancels the task. */
   async #start(): Promise<void> {
     const { signal } = this.#context
     try {
@@ -123,11 +125,11 @@ export class OneOffSession implements AsyncDisposable {
     }
   }
 
-  /** @returns the exit status; undefined if the connection broke */
+  /** Connects local input and output to the container. @returns the exit status; undefined if the connection broke */
   async #pipeStreams({ stream, hasInput, exitCode, close }: Attachment): Promise<number | undefined> {
     const options = { ...this.#streams, hasInput, detachKeys: ESCAPE_KEYS }
     const piped = talk(this.#context, stream, options).catch(() => 'broken' as const)
-    // An earlier attachment has paused it.
+    // An earlier attachment may have paused stdin.
     if (hasInput) this.#context.stdin.resume()
     const end = await piped
     const status = end === 'ended' ? await exitCode : undefined
@@ -136,7 +138,7 @@ export class OneOffSession implements AsyncDisposable {
     return status
   }
 
-  /** Attaches again after each break. Without a terminal, the break has ended the input. */
+  /** Reattaches after each disconnect. Without a TTY, the disconnect has closed the container's stdin for good. */
   async #recover(): Promise<Outcome> {
     const { hasInput, hasTerminal } = this.#streams
     for (;;) {
@@ -149,14 +151,14 @@ export class OneOffSession implements AsyncDisposable {
     }
   }
 
-  /** @returns the exit status if the command has ended meanwhile */
+  /** Retries attaching. Returns the exit status instead if the command has exited meanwhile. */
   async #reattach(hasInput: boolean): Promise<Attachment | number> {
     const [{ clock }, { signal }] = [this.#context, this.#abort]
     let last: unknown
     const attempt = async (): Promise<Attachment | number | undefined> => {
       let attachment: Attachment | undefined
       try {
-        // In this order, because an attachment to a container that has ended waits for its next start.
+        // Attach first and then check the state, because attaching to an exited container waits for its next start.
         attachment = await this.#attach('not-running', hasInput)
         const state = await this.#state()
         if (state?.Running === true) return attachment
@@ -212,7 +214,7 @@ function hasEnded({ State }: OneOffJson): boolean {
   return !LIVE_STATES.includes(State)
 }
 
-/** A one-off task, for the client that made it. Each look at it renews its lease. */
+/** API client for one one-off task. Each status request also renews the task's lease. */
 export class OneOffClient {
   readonly name: string
   readonly #context: CliContext
@@ -233,8 +235,8 @@ export class OneOffClient {
   }
 
   /**
-   * Waits until the task has come so far, or has ended, and says what it waits for.
-   * @throws ShoalError `one-off-failed` if an obstacle lasts
+   * Waits until the task reaches `state` or ends, and prints the reason for any delay.
+   * @throws ShoalError `one-off-failed` if the task stays blocked
    */
   async waitForState(state: 'ready' | 'running', signal: AbortSignal): Promise<OneOffJson> {
     const { clock } = this.#context
@@ -246,25 +248,25 @@ export class OneOffClient {
       const nowMs = clock.monotonicMs()
       if (task.Error === '') clearMs = nowMs
       if (nowMs - clearMs > BLOCKED_TIMEOUT_MS) throw failure(task.Error)
-      const reason = task.Error || (task.State === 'preparing' ? 'its node gets the image' : printed)
+      const reason = task.Error || (task.State === 'preparing' ? 'its node is pulling the image' : printed)
       if (reason !== printed && nowMs - beganMs > PROGRESS_DELAY_MS)
         printError(this.#context, `Waiting: ${(printed = reason)}`)
     }
   }
 
-  /** Renews the lease until the signal, whatever fails meanwhile. */
+  /** Renews the lease periodically until the signal aborts, ignoring errors. */
   async keepAlive(signal: AbortSignal): Promise<void> {
     const renew = async (): Promise<false> => this.renewLease(signal).then(returnFalse, returnFalse)
     await poll(renew, { clock: this.#context.clock, intervalMs: RENEW_MS, signal }).catch(returnFalse)
   }
 
-  /** If this fails, the task goes when its lease ends. */
+  /** Removes the task, best effort. On failure, the leader removes it when its lease expires. */
   async remove(): Promise<void> {
     const signal = AbortSignal.timeout(REMOVAL_TIMEOUT_MS)
     await this.#context.api().json('DELETE', this.#path, { signal }).catch(returnFalse)
   }
 
-  /** Both calls can be repeated, so they outlast a change of the leader. */
+  /** Calls the API with retries. Both actions are idempotent, so they can be retried across a leader change. */
   async #call(action: 'start' | 'renew', signal: AbortSignal): Promise<OneOffJson> {
     let last: unknown
     const attempt = async (): Promise<OneOffJson | undefined> => {

@@ -17,17 +17,17 @@ import { SINGLE_WRITER_LABEL, storedVolumeSettings, volumeName } from '../../../
 import { ShoalError } from '../../../base/errors.ts'
 
 const ONE_OFFS_MAX = 100
-/** Of the command and the variables, which are stored. */
+/** Maximum total length of the command and environment, which are written to the Raft store. */
 const REQUEST_CHARACTERS_MAX = 256 * 1024
-/** Servers that take their files for their own. Their locks do not work across containers, or are missing. */
+/** Database servers that need exclusive access to their files. Their locks are missing or fail across containers. */
 const DATABASE_SERVER = /(?:^|\/)(?:postgres|mysqld|mariadbd|mongod|redis-server|valkey-server)$/
-/** Labels by which a proxy that watches containers would send requests to it. */
+/** Container labels that would make a reverse proxy such as Traefik route requests to the one-off task. */
 const ROUTING_LABEL = /^(traefik|caddy)\b/i
 
 /** The replica whose data a one-off task gets. */
 interface Replica {
   readonly slot: number
-  /** Empty: the scheduler chooses, and follows the slot's sticky volumes. */
+  /** The node to run on. If empty, the scheduler chooses, following the slot's sticky volumes. */
   readonly nodeId: string
 }
 
@@ -58,14 +58,17 @@ export function createOneOff(
     }),
     spec: oneOffSpec(tx, service, request, nodeId),
     serviceAnnotations: annotations,
-    // A dump or a console is not for log servers, nor for viewers, who may read logs.
+    // Disable logging: a dump or console session must not reach log servers, or viewers, who may read logs.
     logDriver: make('Driver', { name: 'none' }),
   }
   tx.create('task', task)
   return task
 }
 
-/** One that came to lead would place the task away from its data, and never remove it. */
+/**
+ * Requires all managers to support one-off tasks. An older leader would place the task away from its data, and never
+ * remove it.
+ */
 function refuseOldManagers(view: StoreView): void {
   const outdated = managersWithout(view, 'one-off-tasks')
   if (outdated.length === 0) return
@@ -111,7 +114,8 @@ function dataSafetyViolation(view: StoreView, service: Service, request: CreateO
 }
 
 /**
- * Chooses among the slots that have a task or data, since the scheduler would give any other a new volume.
+ * Chooses the replica whose volumes the task mounts. Only slots with a task or data qualify, since the scheduler would
+ * give any other slot a new, empty volume.
  * @throws ShoalError `one-off-refused` (failed-precondition), `object-not-found`
  */
 function chooseReplica(view: StoreView, service: Service, request: CreateOneOffRequest): Replica {
@@ -130,7 +134,7 @@ function chooseReplica(view: StoreView, service: Service, request: CreateOneOffR
   return { slot, nodeId: tasks.find(task => task.slot === slot && task.nodeId !== '')?.nodeId ?? '' }
 }
 
-/** Those that are wanted first, then by slot, then the newest. */
+/** The service's tasks in order of preference: live and desired first, then lowest slot, then newest. */
 function tasksOf(view: StoreView, service: Service): readonly Task[] {
   const rank = (task: Task): number => Number(isTaskDesired(task) && isTaskLive(task))
   const age = ({ meta }: Task): number => meta?.createdAtMs ?? 0
@@ -152,7 +156,7 @@ function replicasWithData(view: StoreView, service: Service): readonly Replica[]
     .sort((a, b) => Number(isPrimary(b)) - Number(isPrimary(a)) || a.slot - b.slot)
 }
 
-/** Whether it mounts files of its node that the scheduler does not follow. */
+/** Whether the service mounts node-local data that the scheduler does not track: bind mounts or non-sticky volumes. */
 function hasFilesOnNode(service: Service): boolean {
   const sticky = plainVolumeMounts(service, service.spec?.task).filter(mount => isSticky(service, mount))
   return (service.spec?.task?.container?.mounts ?? []).some(
@@ -165,9 +169,9 @@ function firstSlotOf(service: Service): number {
 }
 
 /**
- * The service's template with the request's command, and without what makes a task a replica: names, fixed addresses,
- * the health check, hooks, restarts, and claims to a place.
- * @param nodeId the only node that may run it; empty: any that suits the service
+ * Builds the task spec: the service's template with the requested command. Drops what only replicas need: aliases,
+ * fixed addresses, the health check, hooks, restarts, reservations and spreading rules.
+ * @param nodeId pins the task to this node; empty for any node that suits the service
  */
 function oneOffSpec(view: StoreView, service: Service, request: CreateOneOffRequest, nodeId: string): TaskSpec {
   const spec = service.spec?.task ?? make('TaskSpec', {})
@@ -187,7 +191,8 @@ function oneOffSpec(view: StoreView, service: Service, request: CreateOneOffRequ
       preferences: [],
       replicasMax: 0,
     },
-    // The node of its data may have no room for another replica. Devices are still reserved, or it would get none.
+    // Reserve no CPU or memory, since the node with the data may have no room for another replica. Devices stay
+    // reserved, or the task would get none.
     ...(resources?.reservations !== undefined && {
       resources: { ...resources, reservations: { ...resources.reservations, nanoCpus: 0, memoryBytes: 0 } },
     }),
@@ -206,7 +211,7 @@ function containerOf(spec: ContainerSpec, request: CreateOneOffRequest): Contain
     tty: request.tty,
     openStdin: request.openStdin,
     ...(request.init && { init: true }),
-    // With `hostname: db`, a client of db would connect to itself.
+    // Clear the hostname: with `hostname: db`, a client in this task would resolve db to its own container.
     hostname: '',
     healthcheck: make('HealthConfig', { test: ['NONE'] }),
     labels: Object.fromEntries(Object.entries(spec.labels).filter(([name]) => !ROUTING_LABEL.test(name))),
@@ -227,7 +232,7 @@ function variableName(entry: string): string {
   return entry.split('=', 1)[0] ?? ''
 }
 
-/** Nodes expand the values of a spec's variables as templates; those of a request are text. */
+/** Escapes `{{` in a variable's value. Nodes expand a spec's variables as templates, but a request's are literal. */
 function escapeTemplate(entry: string): string {
   const at = variableName(entry).length
   return entry.slice(0, at) + entry.slice(at).replace(/\{{2,}/g, braces => `{{"${braces}"}}`)

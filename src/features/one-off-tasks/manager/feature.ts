@@ -15,7 +15,7 @@ interface OneOffWork extends FeatureWork {
   readonly reaper: OneOffReaper
 }
 
-/** Tasks that run another command with a service's spec, once. */
+/** The manager side of one-off tasks, which run a command once with a service's spec. */
 export const ONE_OFF_TASKS: ManagerFeature<OneOffWork> = {
   name: 'one-off-tasks',
   lead: () => {
@@ -48,7 +48,7 @@ function setDesiredState(tx: StoreTx, ref: string, desiredState: 'running' | 're
   return { ...task, desiredState }
 }
 
-/** By its name, its id, or a beginning of the id. */
+/** Finds a one-off task by name, id or id prefix. */
 function findOneOff(view: StoreView, ref: string): Task {
   const exact = view.get('task', ref)
   const found = (exact === undefined ? view.list('task') : [exact]).filter(

@@ -6,12 +6,12 @@ import { isOneOff, ONE_OFF_LEASE_MS } from '../../../api/swarm/one-off.ts'
 import { isAtMost, isTaskDesired, stateOf } from '../../../api/swarm/task-state.ts'
 
 /**
- * Removes the one-off tasks that have lost their client, unless their command is under way without a terminal (D-864),
- * and stops those whose data has left their node. Key: a task id.
+ * Removes one-off tasks whose client's lease has expired, unless their command is running without a TTY (D-864). Also
+ * stops tasks whose volumes have moved to another node. Keyed by task id.
  */
 export class OneOffReaper implements Reconciler {
   readonly name = 'one-off-reaper'
-  /** By task id. Not stored: a new leader grants each client a whole lease. */
+  /** Time of the last lease renewal, by task id. Not persisted: a new leader grants each client a full lease. */
   readonly #renewedMs = new Map<string, number>()
 
   renew(id: string, nowMs: number): void {
@@ -42,14 +42,17 @@ export class OneOffReaper implements Reconciler {
   }
 }
 
-/** A task that waits must not begin hours later, unwatched; one that has ended is kept only for its exit status. */
+/**
+ * Whether the task is removed when its lease expires. A pending task must not start hours later with nobody watching,
+ * and a finished task is kept only so that its client can read the exit status.
+ */
 function needsClient(task: Task): boolean {
   const state = stateOf(task)
   if (task.spec?.container?.tty === true || isAtMost(state, 'ready')) return true
   return state === 'starting' ? task.status?.err !== '' : state !== 'running'
 }
 
-/** After a failover, or a restore on another node. */
+/** Whether a volume of the task has moved to another node, as after a failover or a restore. */
 function hasLostData(view: StoreView, task: Task): boolean {
   return volumesOfTask(view, task).some(volume => volume.nodeId !== task.nodeId || volume.move?.phase === 'finishing')
 }

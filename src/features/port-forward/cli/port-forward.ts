@@ -11,7 +11,7 @@ import { parsePortPair, type PortPair } from './port-pair.ts'
 import { ServiceTunnel } from './service-tunnel.ts'
 
 const LOOPBACK = /^(localhost|127\..*|::1)$/
-/** A pool of clients that all fail makes one line in this time. */
+/** Minimum time before the same error is printed again, so that a failing connection pool prints one line. */
 const REPEAT_AFTER_MS = 5_000
 const NO_IPV6 = ['EADDRNOTAVAIL', 'EAFNOSUPPORT']
 const LISTEN_ERRORS: Readonly<Record<string, string>> = {
@@ -32,21 +32,21 @@ export const SERVICE_PORT_FORWARD = command({
     const name = (await getService(context, ref)).Spec?.Name ?? ref
     using tunnel = new ServiceTunnel(context, name)
     using forwarder = new Forwarder(context, tunnel)
-    // A port in use is told at once; connections that come early wait for the task.
+    // Listen first, so that a port in use is reported immediately. Early connections wait for the tunnel.
     const lines: string[] = []
     for (const pair of pairs)
       for (const local of await forwarder.listen(addresses, pair))
         lines.push(`Forwarding ${local} -> ${name}:${pair.remote}`)
     await tunnel.open()
     if (!addresses.every(address => LOOPBACK.test(address)))
-      printError(context, `Warning: everyone who reaches this computer there can connect to ${name}.`)
+      printError(context, `Warning: everyone who reaches this computer at that address can connect to ${name}.`)
     print(context, lines.join('\n'))
     await untilAborted(context.signal)
     context.signal.throwIfAborted()
   },
 })
 
-/** Listens on local ports, and joins their connections to a service's. A connection that fails affects no other. */
+/** Listens on local ports and forwards each connection through the tunnel. Connections fail independently. */
 class Forwarder implements Disposable {
   readonly #context: CliContext
   readonly #tunnel: Pick<ServiceTunnel, 'connect'>
@@ -61,7 +61,7 @@ class Forwarder implements Disposable {
 
   /**
    * @param addresses `localhost` stands for both loopbacks, since clients resolve it to either
-   * @returns where it listens, as `127.0.0.1:5432`
+   * @returns the bound addresses, such as `127.0.0.1:5432`
    * @throws ShoalError `cannot-listen`
    */
   async listen(addresses: readonly string[], { local, remote }: PortPair): Promise<readonly string[]> {

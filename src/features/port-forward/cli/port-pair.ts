@@ -1,7 +1,7 @@
 import { badUsage } from '../../../cli/command/parse.ts'
 
 export interface PortPair {
-  /** 0: any free one. */
+  /** The local port; 0 picks any free port. */
   readonly local: number
   readonly remote: number
 }

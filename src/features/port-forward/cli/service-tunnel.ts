@@ -5,26 +5,26 @@ import { hasCode, messageOf, ShoalError } from '../../../base/errors.ts'
 import { printError, type CliContext } from '../../../cli/cli-context.ts'
 import { Tunnel } from '../../../platform/tunnel/tunnel.ts'
 
-/** How long a new connection waits for a task: one that has crashed is back after some seconds. */
+/** How long a new connection waits for a running task. A crashed task is replaced within seconds. */
 const TASK_WAIT_MS = 30_000
 const RETRY_MS = 500
-/** Answers that no waiting changes. */
+/** Matches API errors that retrying cannot fix. */
 const PERMANENT_ERROR = /needs the role|swarm-task-access|to forward ports|page not found/
 
 interface TaskTunnel {
   readonly taskId: string
-  /** As `db.1`. */
+  /** Service name and slot, such as `db.1`. */
   readonly name: string
   readonly tunnel: Tunnel
 }
 
-/** A tunnel to one task of a service, and to another when that one is gone. */
+/** A tunnel to one task of a service, which fails over to another task when the first is gone. */
 export class ServiceTunnel implements Disposable {
   readonly #context: CliContext
-  /** A name, which outlasts the removal of a stack. */
+  /** The service's name. Unlike the id, it stays valid if the stack is removed and deployed again. */
   readonly #service: string
   #target: TaskTunnel | undefined
-  /** Shared by all connections that wait. */
+  /** The task lookup in progress, shared by all waiting connections. */
   #search: Promise<TaskTunnel> | undefined
 
   constructor(context: CliContext, service: string) {
@@ -46,7 +46,7 @@ export class ServiceTunnel implements Disposable {
         return await target.tunnel.connect(port)
       } catch (error) {
         const isClosedPort = hasCode(error, 'port-unreachable') && /TCP port/.test(messageOf(error))
-        // The managers hear of a container's end a moment later.
+        // Wait before the next lookup, because managers learn of a container's exit with a short delay.
         if (!isClosedPort) await this.#context.clock.sleep(RETRY_MS, this.#context.signal)
         const next = await this.#find()
         if ((next === target && isClosedPort) || this.#context.clock.monotonicMs() > endMs)
@@ -83,7 +83,7 @@ export class ServiceTunnel implements Disposable {
     return target
   }
 
-  /** Stays with its task while that runs: the replicas of a database do not have the same data. */
+  /** Picks a task and opens a tunnel. Keeps the current task while it runs, since database replicas differ in data. */
   async #choose(): Promise<TaskTunnel> {
     const [tasks, old] = [await this.#runningTasks(), this.#target]
     if (old?.tunnel.isOpen === true && tasks.some(({ ID }) => ID === old.taskId)) return old
@@ -109,17 +109,17 @@ export class ServiceTunnel implements Disposable {
       query: { filters },
       signal: AbortSignal.any([this.#context.signal, AbortSignal.timeout(TASK_WAIT_MS)]),
     })
-    // The filter takes the name of a removed service for the beginning of another's id.
+    // Check the names too: if the service was removed, the filter treats its name as an id prefix of other services.
     const serviceTasks = tasks.filter(({ Name }) => Name?.startsWith(`${this.#service}.`))
     const wanted = serviceTasks.filter(({ DesiredState }) => DesiredState === 'running' || DesiredState === 'complete')
     const running = wanted.filter(({ Status }) => Status?.State === 'running')
-    // One that never turns healthy is worth a look too.
+    // Fall back to starting tasks, so that a task that never becomes healthy can be debugged.
     return running.length > 0 ? running : wanted.filter(({ Status }) => Status?.State === 'starting')
   }
 
   async #openTo(task: Task): Promise<TaskTunnel> {
     const [taskId, name] = [task.ID ?? '', this.#nameOf(task)]
-    // By its whole name, which the audit log then has.
+    // Address the task by its full name, so that the name appears in the audit log.
     const path = `/shoal/tasks/${encodeURIComponent(task.Name || taskId)}/port-forward`
     const connection = await this.#context.api().hijack(path, { signal: this.#context.signal }, 'h2c')
     return { taskId, name, tunnel: new Tunnel(connection, this.#context.clock) }

@@ -78,7 +78,7 @@ test('other tokens are refused with the reason', async () => {
     [await provider.jobToken({ exp: Date.now() / 1000 - 120 }), /has expired/],
     [await provider.jobToken({ iss: `${provider.issuer}/other` }), /is not trusted/],
     [await provider.jobToken({}, (await generateKeyPair('RS256')).privateKey), /signature verification failed/],
-    ['nonsense', /no JWT/],
+    ['nonsense', /not a JWT/],
   ] as const
   for (const [SHOAL_ID_TOKEN, reason] of refused) assert.match(await deploy(1, 'shop-3', { SHOAL_ID_TOKEN }), reason)
 })

@@ -6,15 +6,20 @@ import { overlaps, type SourceBlock, type TimeRange } from './block-source.ts'
 import type { LineMatcher } from './line-matcher.ts'
 import type { SourceQueue } from './source-queue.ts'
 
-/** A round ends at one of these, since only grep's end shows that it has no more matches for the blocks so far. */
+/**
+ * Limits of one round, which is one run of grep. Rounds are needed because only grep's exit proves that it has reported
+ * all matches in the blocks so far.
+ */
 const ROUND_HIT_BYTES = 2 * 1024 ** 2
 const ROUND_MARK_BYTES = 6 * 1024 ** 2
 const ROUND_MS = 1000
-/** The memory of a hit, or of a block that awaits its matches, beside text and marks. */
+/** Estimated memory for a hit or a pending block, excluding its text and marks (per-line time and stream). */
 const OBJECT_OVERHEAD_BYTES = 200
-/** Above the buffers of Node's streams, so that they read only one load ahead of the one that they write. */
+/** Size of one write to the matcher. Larger than Node's stream buffers, so that streams read only one batch ahead. */
 const BATCH_BYTES = 256 * 1024
-/** Loads take turns in these buffers: fresh memory for each would cost as much as decompressing it. */
+/**
+ * Number of batch buffers, reused round-robin. Allocating memory for each batch would cost as much as decompressing.
+ */
 const BUFFER_COUNT = 4
 
 export interface Hit {
@@ -28,9 +33,9 @@ export function bytesOfHit({ text }: Hit): number {
   return text.length + OBJECT_OVERHEAD_BYTES
 }
 
-/** A block that the matcher has got. */
+/** A block of log lines that has been sent to the matcher. */
 interface SubmittedBlock extends Pick<SourceBlock, 'task' | 'first' | 'marks'> {
-  /** The numbers of its first line in the round, and of the line after its last. */
+  /** The block's line numbers within the round: `from` inclusive, `to` exclusive. */
   readonly from: number
   readonly to: number
 }
@@ -45,7 +50,7 @@ export interface RoundOptions {
   readonly range: TimeRange
   /** Whether the queue's next block can have wanted lines. */
   readonly hasMore: () => boolean
-  /** The round may end with that many hits. */
+  /** The round may end early once it has this many hits. */
   readonly hitsWanted?: number
 }
 
@@ -62,7 +67,7 @@ export class BlockScanner {
     this.#onProblem = onProblem
   }
 
-  /** All hits in some next blocks of the queue, in the order of the blocks. */
+  /** Scans the queue's next blocks until a round limit is reached. Returns their hits in block order. */
   async round(queue: SourceQueue, options: RoundOptions, signal: AbortSignal): Promise<readonly Hit[]> {
     const { range, hasMore, hitsWanted = Infinity } = options
     const endMs = this.#clock.monotonicMs() + ROUND_MS
@@ -89,7 +94,7 @@ export class BlockScanner {
         signal,
       )
     } finally {
-      // A matcher that fails leaves a read under way, whose file must stay open until it ends.
+      // If the matcher fails, a read may still be in progress. Wait for the read before its file is closed.
       await batches.return()
     }
     return hits
@@ -123,7 +128,7 @@ export class BlockScanner {
     }
   }
 
-  /** `length` bytes from `offset` of a buffer, which grows and keeps what is before them. */
+  /** Returns `length` bytes at `offset` of a batch buffer. Grows the buffer if needed, keeping the earlier bytes. */
   #reserve(index: number, offset: number, length: number): Buffer {
     let buffer = this.#buffers[index] ?? Buffer.alloc(0)
     if (buffer.length < offset + length) {
@@ -135,7 +140,7 @@ export class BlockScanner {
   }
 }
 
-/** For rising line numbers. */
+/** Returns a lookup from line number to time, stream and task. It must be called with increasing line numbers. */
 function markFinder(sent: readonly SubmittedBlock[]): (line: number) => Omit<Hit, 'text'> | undefined {
   let at = 0
   let marks: MarkReader | undefined

@@ -14,26 +14,11 @@ import {
 import type { LoggedTask, TaskLogReader, WantedPart } from '../../../../../agent/engine/log/kept/task-log.ts'
 import type { Compressor } from '../../../../base/compressor.ts'
 
-/** The blocks of a crash loop are so small that one read has many. */
+/** Minimum read size. A crash loop produces tiny blocks, and one read then covers many of them. */
 const READ_BYTES_MIN = 16 * 1024
 const EMPTY_BUFFER: Buffer = Buffer.alloc(0)
 
-export interface SegmentSourceOptions {
-  readonly direction: Direction
-  readonly isWanted: (block: BlockFacts) => boolean
-  readonly compressor: Compressor
-  readonly onDamage: () => void
-  /** Memory for a large block, which the next one of the search may overwrite. */
-  readonly scratchBuffer: (length: number) => Buffer
-}
-
-interface BlockLocation {
-  readonly offset: number
-  readonly length: number
-  readonly bound: LineTime
-}
-
-/** Lines from `since` to before `until`. */
+/** A time range: `since` inclusive, `until` exclusive. */
 export interface TimeRange {
   readonly since: LineTime
   readonly until: LineTime
@@ -44,15 +29,15 @@ export type Direction = 'forwards' | 'backwards'
 
 export interface SourceBlock extends BlockHead {
   readonly task: LoggedTask
-  /** Writes the text, before the next block is asked for. False if it is damaged. */
+  /** Copies the block's text into a buffer; false if the block is corrupt. Call before requesting the next block. */
   fill(into: Buffer): Promise<boolean>
 }
 
-/** The blocks of one segment, or of one container. */
+/** An iterator over blocks of log lines, from one archive segment or one container. */
 export interface BlockSource extends AsyncDisposable {
-  /** Forwards, no further line is older; backwards, none is newer. Undefined after the last block. */
+  /** Watermark: no remaining line is older (forwards) or newer (backwards). Undefined after the last block. */
   readonly bound: LineTime | undefined
-  /** Undefined if this step has only moved the bound. */
+  /** Returns the next block, or undefined if this call only advanced `bound`. */
   next(signal: AbortSignal): Promise<SourceBlock | undefined>
 }
 
@@ -60,7 +45,7 @@ export function overlaps({ first, last }: Pick<BlockHead, 'first' | 'last'>, { s
   return last >= since && first < until
 }
 
-/** The log files of a container. They are read forwards in either direction. */
+/** Reads a container's log files. They are always read oldest first, whatever the direction of the search. */
 export class ContainerSource implements BlockSource {
   bound: LineTime | undefined
   readonly #reader: TaskLogReader
@@ -92,14 +77,29 @@ export class ContainerSource implements BlockSource {
   }
 }
 
-/** The blocks of a segment by time. The file is opened only when the search has reached its times. */
+export interface SegmentSourceOptions {
+  readonly direction: Direction
+  readonly isWanted: (block: BlockFacts) => boolean
+  readonly compressor: Compressor
+  readonly onDamage: () => void
+  /** Returns a shared buffer for a large block. The search's next block may overwrite it. */
+  readonly scratchBuffer: (length: number) => Buffer
+}
+
+interface BlockLocation {
+  readonly offset: number
+  readonly length: number
+  readonly bound: LineTime
+}
+
+/** Reads the blocks of an archive segment in time order. The file is opened only when the search reaches its range. */
 export class SegmentSource implements BlockSource {
   bound: LineTime | undefined
   readonly #path: string
   readonly #end: number
   readonly #options: SegmentSourceOptions
   #file: FileHandle | undefined
-  /** The next one last. */
+  /** The remaining blocks in reverse order, so that pop() returns the next block. */
   #locations: BlockLocation[] | undefined
   #window = { offset: 0, bytes: EMPTY_BUFFER }
 
@@ -127,7 +127,7 @@ export class SegmentSource implements BlockSource {
     await this.#file?.close()
   }
 
-  /** Empty if the segment has expired meanwhile. */
+  /** Opens the segment and indexes its wanted blocks. Returns none if the segment has expired meanwhile. */
   async #list(signal: AbortSignal): Promise<BlockLocation[]> {
     const { direction, isWanted, onDamage } = this.#options
     const locations: BlockLocation[] = []
@@ -149,7 +149,7 @@ export class SegmentSource implements BlockSource {
     return direction === 'forwards' ? locations.reverse() : locations
   }
 
-  /** Shorter at the end of the file. */
+  /** Reads a byte range through a small cache. Returns fewer bytes at the end of the file. */
   async #read(offset: number, length: number): Promise<Buffer> {
     const from = offset - this.#window.offset
     if (from >= 0 && from + length <= this.#window.bytes.length) return this.#window.bytes.subarray(from, from + length)

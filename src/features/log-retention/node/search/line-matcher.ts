@@ -7,10 +7,10 @@ import type { GrepPattern } from '../../../../base/go-regexp/go-regexp-grep.ts'
 const NEWLINE = 0x0a
 const COLON = 0x3a
 const ZERO = 0x30
-/** grep builds its automaton as it reads, and some patterns have more states than any memory holds. */
+/** Memory limit for grep, which builds its automaton as it reads. Some patterns would exhaust any amount of memory. */
 const GREP_BYTES_MAX = 256 * 1024 ** 2
 
-/** Receives the line `bytes[from, to)`, with its number in the input, from 0. */
+/** Callback for a matching line, `bytes[from, to)`, with its zero-based line number in the input. */
 export type OnMatch = (line: number, bytes: Buffer, from: number, to: number) => void
 
 export interface LineMatcher extends Disposable {
@@ -28,11 +28,14 @@ export const ALL_LINES: LineMatcher = {
   [Symbol.dispose]: () => undefined,
 }
 
-/** Matches with GNU grep: in a process of its own, no pattern can hold up the daemon (D-1900). */
+/** Matches lines with GNU grep. It runs as a separate process, so that no pattern can block the daemon (D-1900). */
 export class GrepMatcher implements LineMatcher {
   readonly #processes: Pick<KernelProcesses, 'run'>
   readonly #argv: readonly string[]
-  /** A file without a name: the pattern may be a leaked password, and every user sees a process's arguments. */
+  /**
+   * Descriptor of an unlinked file with the pattern. The pattern may be a leaked password, so it must not appear in the
+   * process arguments, which every user can see.
+   */
   readonly #pattern: number
 
   constructor({ source, ignoresCase }: GrepPattern, processes: Pick<KernelProcesses, 'run'>, folder: string) {
@@ -53,7 +56,7 @@ export class GrepMatcher implements LineMatcher {
     const { code, stderr } = await this.#processes
       .run(this.#argv, { input, onStdout, onSpawn: raiseOomScore, signal, fd: this.#pattern, env: { LC_ALL: 'C' } })
       .finally(() => signal.throwIfAborted())
-    // 1: no line matches.
+    // Exit status 1 only means that no line matched.
     if (code > 1) {
       const why = stderr.toString().trim().slice(0, 200) || `grep ended with status ${code}`
       throw new ShoalError('resource-exhausted', 'log-search-failed', `${why}; try a simpler pattern`)
@@ -65,12 +68,15 @@ export class GrepMatcher implements LineMatcher {
   }
 }
 
-/** It would inherit the daemon's protection, and tasks would be killed for a search. */
+/**
+ * Makes grep the OOM killer's first choice. It would otherwise inherit the daemon's protection, and tasks would be
+ * killed instead.
+ */
 function raiseOomScore(pid: number): void {
   writeFile(`/proc/${pid}/oom_score_adj`, '1000', () => undefined)
 }
 
-/** Reads lines of `grep -n`, and returns the incomplete one. */
+/** Parses `grep -n` output and reports each match. Returns the trailing incomplete line. */
 function readNumbered(bytes: Buffer, onMatch: OnMatch): Buffer {
   let at = 0
   for (let end = bytes.indexOf(NEWLINE); end >= 0; at = end + 1, end = bytes.indexOf(NEWLINE, at)) {

@@ -13,24 +13,24 @@ import type { Direction, TimeRange } from './block-source.ts'
 import { ALL_LINES, GrepMatcher, type LineMatcher } from './line-matcher.ts'
 import { SourceQueue, type LogSelection } from './source-queue.ts'
 
-/** For hits that wait for older ones of other tasks, and for the last lines. */
+/** Memory limit for hits that are buffered, either to sort them across tasks or for `tail`. */
 const HELD_BYTES_MAX = 16 * 1024 ** 2
 
 export interface LogSearch extends LogSelection {
-  /** In Go's syntax; empty for all lines. */
+  /** A regular expression in Go's syntax; empty matches all lines. */
   readonly pattern: string
   readonly ignoreCase: boolean
   readonly since?: LineTime | undefined
-  /** Exclusive. */
+  /** End of the time range, exclusive. */
   readonly until?: LineTime | undefined
-  /** Only that many last lines. */
+  /** Return only this many of the newest lines. */
   readonly tail?: number | undefined
 }
 
 export interface SearchDeps {
   readonly kept: KeptLogs
   readonly processes: Pick<KernelProcesses, 'run'>
-  /** For a temporary file. */
+  /** Folder for the temporary pattern file. */
   readonly folder: string
   readonly clock: Clock
   /** Called when lines are missing from the result. */
@@ -39,7 +39,7 @@ export interface SearchDeps {
 }
 
 /**
- * The matching lines of this node's tasks and kept logs, the oldest first.
+ * Yields the matching log lines of this node's existing and removed tasks, oldest first.
  * @throws ShoalError `invalid-log-pattern`, `log-search-failed`
  */
 export async function* searchLogs(
@@ -54,7 +54,7 @@ export async function* searchLogs(
     yield await passes.last(search.tail, range)
     return
   }
-  // Further passes must not chase a task that writes faster than they read.
+  // Fix the end time, so that later passes do not chase a task that writes faster than they read.
   const until = search.until ?? lineTimeOfMs(deps.clock.nowMs() + 1)
   let since = yield* passes.forwards(range)
   while (since !== undefined) since = yield* passes.forwards({ since, until })
@@ -82,8 +82,8 @@ class SearchPasses {
   }
 
   /**
-   * A hit is held until no source can have an older one. If too many are held, as when hundreds of tasks wrote at
-   * once, the pass ends earlier than asked. Returns the time at which the next pass has to begin then.
+   * Yields hits oldest first, buffering each until no source can have an older hit. If the buffer overflows, as when
+   * hundreds of tasks wrote at once, the pass ends early and returns the start time for the next pass.
    */
   async *forwards(asked: TimeRange): AsyncGenerator<readonly Hit[], LineTime | undefined> {
     await using queue = this.#queue(asked, 'forwards')
@@ -107,7 +107,7 @@ class SearchPasses {
     return range === asked ? undefined : range.until
   }
 
-  /** Begins with the newest blocks, and ends when no other can have a line among the last. */
+  /** Returns the last `count` hits. Scans the newest blocks first, and stops once older blocks cannot contribute. */
   async last(count: number, asked: TimeRange): Promise<readonly Hit[]> {
     await using queue = this.#queue(asked, 'backwards', this.#search.pattern === '' ? count : undefined)
     await queue.open(this.#signal)
@@ -136,7 +136,7 @@ function byTime(hits: Hit[]): readonly Hit[] {
   return hits.sort((a, b) => byLineTime(a.time, b.time))
 }
 
-/** How many of the first hits fit. */
+/** Counts how many leading hits fit into `bytesMax`. */
 function countWithin(hits: readonly Hit[], bytesMax: number): number {
   let bytes = 0
   const count = hits.findIndex(hit => (bytes += bytesOfHit(hit)) > bytesMax)

@@ -13,13 +13,13 @@ import {
   type TimeRange,
 } from './block-source.ts'
 
-/** Whose lines a search reads. */
+/** Selects the tasks whose logs are searched. */
 export interface LogSelection {
-  /** By name. */
+  /** Service names. */
   readonly services: readonly string[]
-  /** Also the services that were of this stack; empty for none. */
+  /** Also selects all current and former services of this stack; empty for none. */
   readonly stack: string
-  /** Only this task of them; empty for all. */
+  /** Restricts the selection to this task id; empty for all tasks. */
   readonly task: string
 }
 
@@ -28,7 +28,7 @@ export interface SourceQueueOptions {
   readonly selection: LogSelection
   readonly range: TimeRange
   readonly direction: Direction
-  /** No log has to give more than that many last lines. */
+  /** At most this many of the newest lines are needed from each log. */
   readonly tail?: number | undefined
   readonly onProblem: (problem: string) => void
 }
@@ -40,10 +40,10 @@ export function hasLogs(kept: KeptLogs, selection: LogSelection): boolean {
   )
 }
 
-/** The blocks of all selected logs, roughly by time: `bound` tells which lines may still come. */
+/** Merges the blocks of all selected logs in approximate time order. `bound` limits the times still to come. */
 export class SourceQueue implements AsyncDisposable {
   readonly #options: SourceQueueOptions
-  /** By bound, the next one first. */
+  /** The open sources, sorted by `bound`; the first is read next. */
   readonly #sources: BlockSource[] = []
   #buffer: Buffer = Buffer.alloc(0)
 
@@ -51,12 +51,15 @@ export class SourceQueue implements AsyncDisposable {
     this.#options = options
   }
 
-  /** As in BlockSource. */
+  /** The watermark across all sources; see BlockSource.bound. */
   get bound(): LineTime | undefined {
     return this.#sources[0]?.bound
   }
 
-  /** Looks where a log is in the order in which it moves, so that it is found once, also while its task is removed. */
+  /**
+   * Opens the selected logs. Checks containers, then the archiving queue, then the archive. A log moves in that same
+   * order, so it is found exactly once even while its task is being removed.
+   */
   async open(signal: AbortSignal): Promise<void> {
     const { kept, selection, range, direction, onProblem } = this.#options
     const opened = new Set<string>()
@@ -82,7 +85,7 @@ export class SourceQueue implements AsyncDisposable {
     }
   }
 
-  /** Undefined if this step has only moved the bound. A log that cannot be read is reported and left out. */
+  /** Returns the next block, or undefined if only `bound` advanced. An unreadable log is reported and skipped. */
   async next(signal: AbortSignal): Promise<SourceBlock | undefined> {
     const source = this.#sources.shift()
     if (source === undefined) return undefined
@@ -118,7 +121,10 @@ export class SourceQueue implements AsyncDisposable {
     return this.#buffer.subarray(0, length)
   }
 
-  /** Before its equals: a log's lines of one time must keep their order, and a container is read to its end. */
+  /**
+   * Inserts a source ahead of sources with an equal bound, so that a log's lines with the same timestamp keep their
+   * order, and a container is read to its end.
+   */
   async #add(source: BlockSource): Promise<void> {
     const { bound } = source
     if (bound === undefined) return source[Symbol.asyncDispose]()
@@ -133,7 +139,7 @@ function isSelected({ id, service, stack }: LoggedTask, selection: LogSelection)
   return selection.services.includes(service) || (selection.stack !== '' && selection.stack === stack)
 }
 
-/** The services of a stack have its name before theirs. */
+/** Prefilters by service name alone: a stack's services are named `STACK_SERVICE`. */
 function mayBeSelected(service: string, { services, stack }: LogSelection): boolean {
   return services.includes(service) || (stack !== '' && service.startsWith(`${stack}_`))
 }
