@@ -5,7 +5,7 @@ import type { Clock } from '../src/base/clock.ts'
 import type { Logger } from '../src/base/logger.ts'
 import { streamOf, type RpcClient, type RpcDialer } from '../src/base/rpc.ts'
 import { TaskGroup } from '../src/base/async/task-group.ts'
-import { ManagerWays } from './manager-ways.ts'
+import { ManagerConnectionPool } from './manager-connection-pool.ts'
 
 /**
  * Answers one connection that a manager's daemon has asked for: `open` begins it, with what this side says, and gives
@@ -27,12 +27,12 @@ export interface TaskAccessListenerParts {
 export class TaskAccessListener implements AsyncDisposable {
   readonly #parts: TaskAccessListenerParts
   readonly #group: TaskGroup
-  readonly #ways: ManagerWays
+  readonly #pool: ManagerConnectionPool
 
   constructor(parts: TaskAccessListenerParts) {
     this.#parts = parts
     this.#group = new TaskGroup(parts.logger)
-    this.#ways = new ManagerWays(parts.dialer, parts.clock)
+    this.#pool = new ManagerConnectionPool(parts.dialer, parts.clock)
   }
 
   /** Listens during one session. Ends when the manager ends the stream; rejects when it breaks. */
@@ -43,14 +43,14 @@ export class TaskAccessListener implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.#group[Symbol.asyncDispose]()
-    await this.#ways[Symbol.asyncDispose]()
+    await this.#pool[Symbol.asyncDispose]()
   }
 
   async #answer({ relayId, managerAddr }: Summons, signal: AbortSignal): Promise<void> {
-    using way = this.#ways.take(managerAddr)
+    using pooled = this.#pool.take(managerAddr)
     try {
       await this.#parts.serve(
-        parts => way.client.stream(RELAY_NODE_RPC.answer, withRelayId(relayId, parts), { signal }),
+        parts => pooled.client.stream(RELAY_NODE_RPC.answer, withRelayId(relayId, parts), { signal }),
         signal,
       )
     } catch (err) {

@@ -9,7 +9,7 @@ import { PublicationReconciler } from './csi/publication-reconciler.ts'
 import { Dispatcher } from './dispatcher/dispatcher.ts'
 import { TaskOrphaner } from './dispatcher/orphan-tasks.ts'
 import type { FeatureParts, FeatureWork, LeaderService, ManagerFeature } from './feature/feature.ts'
-import { LoadBoard } from './load/load-board.ts'
+import { LoadCache } from './load/load-cache.ts'
 import { LogBroker } from './logs/log-broker.ts'
 import { ReconcileLoop } from './loop.ts'
 import { ConstraintEnforcer } from './orchestrator/constraint-enforcer.ts'
@@ -25,8 +25,8 @@ import { ScheduleReconciler } from './schedule/schedule-reconciler.ts'
 import { Rebalancer } from './scheduler/rebalancer.ts'
 import { RootRotation } from './root-rotation.ts'
 import { Scheduler } from './scheduler/scheduler.ts'
-import { StackNoter } from './stack/stack-noter.ts'
-import type { TroubleWatch } from './troubles/trouble-watch.ts'
+import { RevisionRecorder } from './stack/revision-recorder.ts'
+import type { ProblemMonitor } from './troubles/problem-monitor.ts'
 
 /** Dependencies of the leader's loops and services. */
 export interface LeaderComponents extends FeatureParts {
@@ -40,14 +40,14 @@ export interface LeaderComponents extends FeatureParts {
   /** Absent: cluster volumes are not created or published. */
   readonly csi?: CsiAccess
   /** For this leadership. Absent: nobody looks for troubles. */
-  readonly troubleWatch?: TroubleWatch
+  readonly problemMonitor?: ProblemMonitor
   readonly features: readonly ManagerFeature[]
 }
 
 /** The control loops and services that run on the leader only, for one leadership. */
 export class LeaderWork implements AsyncDisposable {
   readonly dispatcher: Dispatcher
-  readonly loadBoard: LoadBoard
+  readonly loadCache: LoadCache
   readonly logBroker: LogBroker
   readonly taskAccessBroker: TaskAccessBroker
   /** The volumes that nodes have reported, which decide about placements. */
@@ -59,7 +59,7 @@ export class LeaderWork implements AsyncDisposable {
   constructor(components: LeaderComponents) {
     const { store, clock, random, logger, joinToken, csi, features } = components
     this.#ofFeatures = new Map(features.map(feature => [feature, feature.lead?.(components)]))
-    components.troubleWatch?.useInventories(() => this.inventories)
+    components.problemMonitor?.useInventories(() => this.inventories)
     const works = [...this.#ofFeatures.values()]
     this.inventories = works.find(work => work?.inventories)?.inventories ?? NO_INVENTORIES
     const reconcilers = [...coreReconcilers(components), ...works.flatMap(work => work?.reconcilers ?? [])]
@@ -71,13 +71,13 @@ export class LeaderWork implements AsyncDisposable {
       refreshSessions: nodeIds => this.dispatcher.refreshSessions(nodeIds),
     })
     const autoscaler = new Autoscaler(components)
-    this.loadBoard = new LoadBoard({ store, clock })
-    this.dispatcher = createDispatcher(components, { rootRotation, autoscaler, load: this.loadBoard })
+    this.loadCache = new LoadCache({ store, clock })
+    this.dispatcher = createDispatcher(components, { rootRotation, autoscaler, load: this.loadCache })
     this.logBroker = new LogBroker({ store, clock, random, logger })
     this.taskAccessBroker = new TaskAccessBroker({ store, managers: components.managers })
     this.#services = [
       this.logBroker,
-      ...(components.troubleWatch === undefined ? [] : [components.troubleWatch]),
+      ...(components.problemMonitor === undefined ? [] : [components.problemMonitor]),
       ...works.flatMap(work => work?.services ?? []),
       ...reconcilers.map(reconciler => new ReconcileLoop({ store, reconciler, clock, logger })),
       new Scheduler({ store, clock, logger, inventories: this.inventories }),
@@ -119,13 +119,13 @@ function coreReconcilers({ random, store }: LeaderComponents): readonly Reconcil
     new ScheduleReconciler(),
     new Rebalancer(),
     new VersionReaper(),
-    new StackNoter(),
+    new RevisionRecorder(),
   ]
 }
 
 function createDispatcher(
-  { store, clock, random, logger, nodeId, localAddress, managers, askSecretPlugin, troubleWatch }: LeaderComponents,
-  parts: { readonly rootRotation: RootRotation; readonly autoscaler: Autoscaler; readonly load: LoadBoard },
+  { store, clock, random, logger, nodeId, localAddress, managers, askSecretPlugin, problemMonitor }: LeaderComponents,
+  parts: { readonly rootRotation: RootRotation; readonly autoscaler: Autoscaler; readonly load: LoadCache },
 ): Dispatcher {
   const { rootRotation, autoscaler, load } = parts
   return new Dispatcher({
@@ -140,7 +140,7 @@ function createDispatcher(
     ...(askSecretPlugin !== undefined && { askSecretPlugin }),
     issuerFor: id => rootRotation.issuerFor(id),
     load,
-    reports: troubleWatch?.reports,
+    reports: problemMonitor?.reports,
     usages: {
       wanted: id => autoscaler.measuredTasks(id),
       record: usages => autoscaler.usages.record(usages, clock.monotonicMs()),

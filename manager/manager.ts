@@ -47,7 +47,7 @@ import { refuseOldManager } from './store/outdated-managers.ts'
 import { TaskAccessRelay } from './task-access/task-access-relay.ts'
 import { StackService } from './stack/stack-service.ts'
 import { ReplicatedStore } from './store/replicated-store.ts'
-import { TroubleBoard } from './troubles/trouble-board.ts'
+import { ProblemCache } from './troubles/problem-cache.ts'
 import { watchUnlockKey } from './watch-unlock-key.ts'
 
 /** Interval between checks for a changed list of managers. */
@@ -143,7 +143,7 @@ export class Manager implements AsyncDisposable {
   readonly #relays: TaskAccessRelay
   readonly #featureParts: ManagerParts
   readonly #featureRpcs: readonly Rpc[]
-  readonly #troubles: TroubleBoard
+  readonly #troubles: ProblemCache
   readonly #attendants: readonly LeaderService[]
   #work: LeaderWork | undefined
   /** The other managers were made workers after the forced new cluster. Only once, because they may join again. */
@@ -172,7 +172,7 @@ export class Manager implements AsyncDisposable {
     const { clock, random, features } = options
     const summon = this.#proxy.wrap(RELAY_RPC.summon, summonHandler(this.#gate))
     this.#relays = new TaskAccessRelay({ clock, random, summon })
-    this.#troubles = this.#createTroubleBoard()
+    this.#troubles = this.#createProblemCache()
     this.#featureParts = this.#lendParts()
     this.#attendants = features.flatMap(feature => feature.attend?.(this.#featureParts) ?? [])
     this.#featureRpcs = features.flatMap(
@@ -310,10 +310,10 @@ export class Manager implements AsyncDisposable {
     for (const service of this.#attendants) service.start()
   }
 
-  #createTroubleBoard(): TroubleBoard {
+  #createProblemCache(): ProblemCache {
     const { nodeId, clock, logger, features } = this.#options
     const { store, membership } = this.#parts
-    return new TroubleBoard({
+    return new ProblemCache({
       ...{ store, nodeId, clock, logger, features },
       managers: () =>
         membership
@@ -322,7 +322,7 @@ export class Manager implements AsyncDisposable {
           .map(member => ({ nodeId: member.nodeId, isReachable: member.isReachable !== false })),
       leaderless: () =>
         this.#gate.current ? undefined : { ms: this.#gate.leaderlessMs, reason: this.#leaderlessReason() },
-      askLeader: async signal => {
+      listFromLeader: async signal => {
         if (this.#gate.current?.kind !== 'other') return undefined
         const forward = this.#proxy.wrap(
           TROUBLES_RPC.list,
@@ -482,7 +482,7 @@ export class Manager implements AsyncDisposable {
       const work = new LeaderWork({
         ...this.#featureParts,
         features,
-        troubleWatch: this.#troubles.createWatch(),
+        problemMonitor: this.#troubles.createMonitor(),
         nodeId,
         localAddress: hostOf(advertiseAddress),
         membership: { isMember: id => this.#isMember(id), remove: id => membership.remove(id) },

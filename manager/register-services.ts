@@ -229,7 +229,7 @@ function registerLogsAndLoad(server: Server, { gate }: ManagerServices): void {
 
   server.handle(
     LOAD_RPC.read,
-    unaryHandler(async request => workOf(gate).loadBoard.read(request)),
+    unaryHandler(async request => workOf(gate).loadCache.read(request)),
   )
 }
 

@@ -34,7 +34,7 @@ import { Repositories } from './registry/repositories.ts'
 import { AppArmor } from './runtime/app-armor.ts'
 import { CDI_FOLDERS } from './runtime/cdi.ts'
 import type { OciRuntime } from './runtime/oci-runtime.ts'
-import { Turns } from './start-limiter.ts'
+import { StartLimiter } from './start-limiter.ts'
 import type { StepResources } from './step/step-limits.ts'
 import type { RegistrySide } from './image/local-images.ts'
 import { VolumeArchives } from './volume/volume-archives.ts'
@@ -313,7 +313,7 @@ function lifetimeOf(
         kernel,
         logger,
         tasks,
-        turns: new Turns(clock),
+        turns: new StartLimiter(clock),
         execRoot: options.execRoot,
       })
       await builder.restore()

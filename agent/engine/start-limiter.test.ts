@@ -2,15 +2,15 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setImmediate as turn } from 'node:timers/promises'
 import { FakeClock } from '../../src/platform/clock/fake-clock.ts'
-import { Turns } from './start-limiter.ts'
+import { StartLimiter } from './start-limiter.ts'
 
-test('Turns limits concurrent work, and frees the place of slow work', async () => {
+test('StartLimiter limits concurrent work, and frees the place of slow work', async () => {
   const clock = new FakeClock()
-  const turns = new Turns(clock, 2)
+  const limiter = new StartLimiter(clock, 2)
   const begun: number[] = []
   const ends: (() => void)[] = []
   const works = [0, 1, 2, 3].map(at =>
-    turns.run(async () => {
+    limiter.run(async () => {
       begun.push(at)
       await new Promise<void>(resolve => (ends[at] = resolve))
       return at
@@ -29,13 +29,13 @@ test('Turns limits concurrent work, and frees the place of slow work', async () 
   assert.deepEqual(await Promise.all(works), [0, 1, 2, 3])
 })
 
-test('Turns reports a failure only to its caller, and skips work that was aborted', async () => {
-  const turns = new Turns(new FakeClock(), 1)
+test('StartLimiter reports a failure only to its caller, and skips work that was aborted', async () => {
+  const limiter = new StartLimiter(new FakeClock(), 1)
   const gone = new AbortController()
   let end = (): void => undefined
-  const first = turns.run(() => new Promise<void>((_, reject) => (end = () => reject(new Error('broken')))))
-  const second = turns.run(async () => assert.fail('it was run'), gone.signal)
-  const third = turns.run(async () => 'well')
+  const first = limiter.run(() => new Promise<void>((_, reject) => (end = () => reject(new Error('broken')))))
+  const second = limiter.run(async () => assert.fail('it was run'), gone.signal)
+  const third = limiter.run(async () => 'well')
   gone.abort(new Error('not wanted'))
   end()
   await assert.rejects(first, /broken/)

@@ -11,7 +11,7 @@ const TURN_MS = 5_000
  * Limits how many containers start or end at once. Hundreds at once would block the processor and the event loop for
  * seconds, without being faster.
  */
-export class Turns {
+export class StartLimiter {
   readonly #clock: Clock
   readonly #places: Limiter
 

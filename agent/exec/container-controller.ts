@@ -23,7 +23,7 @@ import type { PullFailure, TaskImages } from './pull-image.ts'
 import { causeOf, taskExit, UNHEALTHY } from './task-exit.ts'
 import { taskFiles, type TaskFileStore, type TaskSecretSource } from './task-files.ts'
 import type { VolumeGate } from './volume-gate.ts'
-import type { Turns } from '../engine/start-limiter.ts'
+import type { StartLimiter } from '../engine/start-limiter.ts'
 
 /** Drain time: open connections may finish, and DNS answers with the address expire. */
 const GRACE_MS = 2_000
@@ -43,7 +43,7 @@ export interface ContainerSurroundings {
   /** Absent: no task waits for its ports. */
   readonly ports?: PortProbe | undefined
   /** Shared by all tasks of this node. */
-  readonly turns: Turns
+  readonly turns: StartLimiter
   /** Shared too; by a task's slot and sticky volumes. */
   readonly volumeStarts: KeyedMutex
   readonly node: () => Node | undefined

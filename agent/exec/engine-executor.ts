@@ -15,7 +15,7 @@ import type { PlainAttachments } from './plain-attachments.ts'
 import type { TaskImages } from './pull-image.ts'
 import type { TaskFileStore } from './task-files.ts'
 import type { VolumeGate } from './volume-gate.ts'
-import { Turns } from '../engine/start-limiter.ts'
+import { StartLimiter } from '../engine/start-limiter.ts'
 
 export interface EngineExecutorOptions {
   readonly engine: Engine
@@ -42,7 +42,7 @@ export interface EngineExecutorOptions {
 export class EngineExecutor implements Executor {
   readonly #options: EngineExecutorOptions
   readonly #networks: NetworkProgrammer
-  readonly #turns: Turns
+  readonly #turns: StartLimiter
   readonly #volumeStarts = new KeyedMutex()
   readonly #secrets = new Map<string, Secret>()
   readonly #configs = new Map<string, Config>()
@@ -50,7 +50,7 @@ export class EngineExecutor implements Executor {
 
   constructor(options: EngineExecutorOptions) {
     this.#options = options
-    this.#turns = new Turns(options.clock)
+    this.#turns = new StartLimiter(options.clock)
     this.#networks = new NetworkProgrammer({
       engine: options.engine.networks,
       clock: options.clock,

@@ -13,8 +13,8 @@ import {
   resolveImage,
   SUPERSEDED_MAX,
 } from './image-catalog.ts'
-import { listImages } from '../../src/features/cluster-images/manager/image-service.ts'
-import { neededImages } from '../../src/features/disk-cleanup/manager/needed-images.ts'
+import { listImages } from '../../src/features/cluster-images/manager/feature.ts'
+import { neededImages } from '../../src/features/disk-cleanup/manager.ts'
 
 const digest = (version: number): string => `sha256:${String(version).repeat(64)}`
 

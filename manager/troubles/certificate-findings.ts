@@ -1,3 +1,4 @@
+import type { HttpCertificate, Secret } from '../../src/api/generated/objects.ts'
 import { acmeSettings, type AcmeSettings } from '../../src/api/swarm/http/acme-settings.ts'
 import { isWildcard, wildcardOver } from '../../src/api/swarm/http/certificate-names.ts'
 import { refusalCauseOf, refusalRemedy } from '../../src/api/swarm/http/certificate-remedies.ts'
@@ -5,7 +6,6 @@ import { coversNames } from '../../src/api/swarm/http/certificate-status.ts'
 import { isEndingSoon, isNotYetValid, type Validity } from '../../src/api/swarm/http/certificate-validity.ts'
 import { hasHttpIngress } from '../../src/api/swarm/http/ingress-settings.ts'
 import type { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
-import type { HttpCertificate, Secret } from '../../src/api/generated/objects.ts'
 import { safeError, sentence, troubleId } from '../../src/api/swarm/trouble/new-trouble.ts'
 import { timeText } from '../../src/api/swarm/volume/volume-state.ts'
 import type { RefusalCause } from '../../src/base/certificate-authority.ts'
@@ -15,11 +15,19 @@ import { MINUTE_MS, SECOND_MS, unchanged, type Finding, type Scene } from './fin
 /** Takes 40 s. First failures are often of names that were only just entered into DNS. */
 const FAILURES_MIN = 3
 /** An order takes seconds, and minutes with a DNS provider. */
-const ORDER_MS = 5 * MINUTE_MS
+const ISSUANCE_GRACE_MS = 5 * MINUTE_MS
 /** Causes that are the same for all names. */
-const SHARED: readonly RefusalCause[] = ['unreachable', 'directory', 'email', 'binding', 'profile', 'provider', 'limit']
+const CLUSTER_WIDE_CAUSES: readonly RefusalCause[] = [
+  'unreachable',
+  'directory',
+  'email',
+  'binding',
+  'profile',
+  'provider',
+  'limit',
+]
 /** Renewals are due long before this share of the lifetime is left. */
-const LAST_SHARE = 1 / 20
+const CRITICAL_LIFETIME_FRACTION = 1 / 20
 
 /** Finds the certificates of routes that cannot be ordered or renewed, or that end soon. */
 export class CertificateFinder {
@@ -39,13 +47,13 @@ export class CertificateFinder {
       if (tls === 'auto') hosts.add(host)
       else if (tls !== 'off') secrets.add(tls.secret)
     return [
-      ...ordered(scene, hosts, acmeSettings(cluster)),
-      ...[...secrets].flatMap(name => this.#own(scene, view.findByName('secret', name))),
+      ...acmeFindings(scene, hosts, acmeSettings(cluster)),
+      ...[...secrets].flatMap(name => this.#userCertificateFindings(scene, view.findByName('secret', name))),
     ]
   }
 
   /** Named by its secret: viewers do not see the host names of routes, but they see the names of secrets. */
-  #own({ nowMs }: Scene, secret: Secret | undefined): readonly Finding[] {
+  #userCertificateFindings({ nowMs }: Scene, secret: Secret | undefined): readonly Finding[] {
     if (secret?.spec === undefined) return []
     if (!this.#validities.has(secret))
       this.#validities.set(secret, serverCertificateValidity(Buffer.from(secret.spec.data).toString('latin1')))
@@ -72,7 +80,7 @@ export class CertificateFinder {
   }
 }
 
-function ordered(scene: Scene, hosts: ReadonlySet<string>, acme: AcmeSettings): readonly Finding[] {
+function acmeFindings(scene: Scene, hosts: ReadonlySet<string>, acme: AcmeSettings): readonly Finding[] {
   if (hosts.size === 0) return []
   const statuses = scene.view.list('secret').flatMap(({ certificate }) => certificate ?? [])
   const byHost = new Map(statuses.map(status => [status.host, status]))
@@ -82,9 +90,10 @@ function ordered(scene: Scene, hosts: ReadonlySet<string>, acme: AcmeSettings): 
     if (!isWildcard(host) && coversNames(byHost.get(wildcardOver(host)), scene.nowMs)) return []
     const failing = status === undefined ? [] : notRenewed(scene, status, acme)
     const isMissing = failing.length === 0 && !status?.notAfterMs
-    const found = isMissing ? [missing(host, acme)] : failing
+    const found = isMissing ? [missingCertificate(host, acme)] : failing
     const cause = isMissing ? 'missing' : status && refusalCauseOf(status)
-    if (found.length === 0 || cause === undefined || (cause !== 'missing' && !SHARED.includes(cause))) return found
+    if (found.length === 0 || cause === undefined || (cause !== 'missing' && !CLUSTER_WIDE_CAUSES.includes(cause)))
+      return found
     const first = firstOf.get(cause) ?? troubleId('certificate', host)
     firstOf.set(cause, first)
     return found.map(each => ({ ...each, causedBy: [first], effect: 'Also affected' }))
@@ -92,7 +101,7 @@ function ordered(scene: Scene, hosts: ReadonlySet<string>, acme: AcmeSettings): 
 }
 
 /** No order has succeeded, and none has failed often enough to name a cause. */
-function missing(host: string, { directory }: AcmeSettings): Finding {
+function missingCertificate(host: string, { directory }: AcmeSettings): Finding {
   const base = {
     kind: 'certificate',
     key: host,
@@ -103,14 +112,14 @@ function missing(host: string, { directory }: AcmeSettings): Finding {
   if (directory !== '')
     return {
       ...base,
-      graceMs: ORDER_MS,
+      graceMs: ISSUANCE_GRACE_MS,
       cause: 'Its order has not succeeded yet.',
       remedy: `See "shoal ingress inspect ${host}".`,
     }
   return {
     ...base,
     graceMs: 30 * SECOND_MS,
-    tellAfterMs: ORDER_MS,
+    tellAfterMs: ISSUANCE_GRACE_MS,
     cause: 'The cluster has no certificate authority to order one from.',
     remedy:
       'Set one: "shoal swarm update --acme-directory letsencrypt". Or give the service the label shoal.http.tls=off.',
@@ -120,7 +129,7 @@ function missing(host: string, { directory }: AcmeSettings): Finding {
 function notRenewed(scene: Scene, status: HttpCertificate, acme: AcmeSettings): readonly Finding[] {
   const { host, failures, notBeforeMs, notAfterMs } = status
   const [cause, leftMs] = [refusalCauseOf(status), notAfterMs - scene.nowMs]
-  const isLate = notAfterMs > 0 && leftMs < (notAfterMs - notBeforeMs) * LAST_SHARE
+  const isLate = notAfterMs > 0 && leftMs < (notAfterMs - notBeforeMs) * CRITICAL_LIFETIME_FRACTION
   // New settings count the failures anew.
   if (failures < FAILURES_MIN && cause !== 'limit' && !isLate)
     return failures === 0 ? [] : unchanged(scene, troubleId('certificate', host))

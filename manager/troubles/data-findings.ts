@@ -1,7 +1,7 @@
 /** Data that the cluster has lost, or is about to delete. */
 import type { Volume, VolumeFailover } from '../../src/api/generated/objects.ts'
-import { counted, safeError } from '../../src/api/swarm/trouble/new-trouble.ts'
 import type { NodeReport } from '../../src/api/generated/troubles.ts'
+import { counted, safeError } from '../../src/api/swarm/trouble/new-trouble.ts'
 import { epochName } from '../../src/api/swarm/volume/set-aside-names.ts'
 import { volumeName } from '../../src/api/swarm/volume/volume-labels.ts'
 import { timeText, volumeState, whyUnavailable } from '../../src/api/swarm/volume/volume-state.ts'
@@ -21,23 +21,23 @@ export function dataFindings(
 ): readonly Finding[] {
   const ofVolumes = scene.view.list('volume').flatMap(volume => {
     const { failover } = volume
-    if (failover === undefined) return lost(scene, volume)
+    if (failover === undefined) return lostVolumeFindings(scene, volume)
     const name = epochName(volumeName(volume), failover.epoch)
     const kept = inventories
       .setAsideFrom(volumeName(volume))
       .findLast(each => each.nodeId === failover.nodeId && `${each.name}-`.startsWith(`${name}-`))
-    const whereabouts = whereaboutsOf(scene, failover, kept ?? name)
+    const oldDataText = describeOldData(scene, failover, kept ?? name)
     return [
-      ...lost(scene, volume),
-      ...failedOver(scene, volume, failover, whereabouts),
-      ...expiring(scene, volume, failover, kept),
+      ...lostVolumeFindings(scene, volume),
+      ...failoverFindings(scene, volume, failover, oldDataText),
+      ...expiringDataFindings(scene, volume, failover, kept),
     ]
   })
-  return [...ofVolumes, ...[...reports].flatMap(([nodeId, report]) => deleted(scene, nodeId, report))]
+  return [...ofVolumes, ...[...reports].flatMap(([nodeId, report]) => deletedDataFindings(scene, nodeId, report))]
 }
 
 /** @param kept the data that was left behind, or its future name while the node has not reported it */
-function whereaboutsOf({ view }: Scene, { nodeId, hostname }: VolumeFailover, kept: SetAside | string): string {
+function describeOldData({ view }: Scene, { nodeId, hostname }: VolumeFailover, kept: SetAside | string): string {
   if (typeof kept !== 'string') {
     const until = kept.expiresAtMs === 0 ? '' : ` until ${timeText(kept.expiresAtMs)}`
     return `The old data is kept on ${hostname} as the volume ${kept.name}${until}.`
@@ -54,11 +54,11 @@ function rescueText(volume: Volume, { hostname }: VolumeFailover): string {
   )
 }
 
-function failedOver(
+function failoverFindings(
   { nowMs }: Scene,
   volume: Volume,
   failover: VolumeFailover,
-  whereabouts: string,
+  oldDataText: string,
 ): readonly Finding[] {
   const { atMs, copyAtMs, hostname } = failover
   if (nowMs > atMs + EVENT_MS) return []
@@ -86,13 +86,13 @@ function failedOver(
       holdMs: 0,
       isEvent: true,
       isCritical: true,
-      cause: `${loss.cause} ${whereabouts}`,
+      cause: `${loss.cause} ${oldDataText}`,
       remedy: rescueText(volume, failover),
     },
   ]
 }
 
-function expiring(
+function expiringDataFindings(
   { nowMs }: Scene,
   volume: Volume,
   failover: VolumeFailover,
@@ -117,7 +117,7 @@ function expiring(
 }
 
 /** The volume's node was removed, or no longer has the data. Its service may be scaled to 0, and show no symptom. */
-function lost({ view }: Scene, volume: Volume): readonly Finding[] {
+function lostVolumeFindings({ view }: Scene, volume: Volume): readonly Finding[] {
   const node = view.get('node', volume.nodeId)
   if (volumeState(volume, node) !== 'lost' || !isUsed(view, volume)) return []
   const subject = volumeSubject(volume)
@@ -137,7 +137,7 @@ function lost({ view }: Scene, volume: Volume): readonly Finding[] {
   ]
 }
 
-function deleted({ view }: Scene, nodeId: string, { deleted: data }: NodeReport): readonly Finding[] {
+function deletedDataFindings({ view }: Scene, nodeId: string, { deleted: data }: NodeReport): readonly Finding[] {
   const node = view.get('node', nodeId)
   if (node === undefined || data === undefined) return []
   const subject = nodeSubject(node)

@@ -1,8 +1,8 @@
 import { nodeName } from '../../src/api/dashboard/rows.ts'
 import type { Node, Service } from '../../src/api/generated/objects.ts'
+import type { Trouble, TroubleSubject } from '../../src/api/generated/troubles.ts'
 import type { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
 import { titleWithoutFigure, type TroubleDraft } from '../../src/api/swarm/trouble/new-trouble.ts'
-import type { Trouble, TroubleSubject } from '../../src/api/generated/troubles.ts'
 import type { StoreView } from '../store/object-store.ts'
 
 export const SECOND_MS = 1_000

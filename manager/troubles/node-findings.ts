@@ -1,22 +1,22 @@
 import { nodeName } from '../../src/api/dashboard/rows.ts'
-import { hasHttpIngress, isIngressNode } from '../../src/api/swarm/http/ingress-settings.ts'
-import { diskStateOf } from '../../src/api/swarm/node-disk.ts'
 import type { Node } from '../../src/api/generated/objects.ts'
+import type { DiskUsage, NodeReport } from '../../src/api/generated/troubles.ts'
+import { hasHttpIngress, isIngressNode } from '../../src/api/swarm/http/ingress-settings.ts'
 import { PATCH_MS, readPatchMark } from '../../src/api/swarm/labels/patch-label.ts'
+import { diskStateOf } from '../../src/api/swarm/node-disk.ts'
 import { stateOf } from '../../src/api/swarm/task-state.ts'
 import { diskTrouble, ingressTrouble } from '../../src/api/swarm/trouble/host-troubles.ts'
 import { counted, safeError, someNames, troubleId } from '../../src/api/swarm/trouble/new-trouble.ts'
-import type { DiskUsage, NodeReport } from '../../src/api/generated/troubles.ts'
 import { volumeName } from '../../src/api/swarm/volume/volume-labels.ts'
 import { HOUR_MS, MINUTE_MS, nodeSubject, SECOND_MS, unchanged, type Finding, type Scene } from './finding.ts'
 
 /** A node that was taken out of service may be off this long. */
-export const PLANNED_MS = 15 * MINUTE_MS
+export const MAINTENANCE_GRACE_MS = 15 * MINUTE_MS
 /** After this time, a cluster that has kept one manager since its recovery is taken to be meant so. */
 const SINGLE_MANAGER_MS = 7 * 24 * HOUR_MS
 
 /** A member of Raft, as the leader sees it. */
-export interface ManagerReach {
+export interface ManagerReachability {
   readonly nodeId: string
   readonly isReachable: boolean
 }
@@ -24,37 +24,37 @@ export interface ManagerReach {
 /** @param reports by node */
 export function nodeFindings(
   scene: Scene,
-  managers: readonly ManagerReach[],
+  managers: readonly ManagerReachability[],
   reports: ReadonlyMap<string, NodeReport>,
 ): readonly Finding[] {
   const nodes = scene.view.list('node')
   const up = nodes.filter(({ status }) => status?.state !== 'down')
   return [
-    ...nodes.flatMap(node => (node.status?.state === 'down' ? down(scene, node, managers) : [])),
-    ...managers.flatMap(manager => unreachable(scene, manager, managers)),
-    ...nodes.flatMap(patch),
+    ...nodes.flatMap(node => (node.status?.state === 'down' ? nodeDownFinding(scene, node, managers) : [])),
+    ...managers.flatMap(manager => unreachableManagerFindings(scene, manager, managers)),
+    ...nodes.flatMap(patchFindings),
     ...singleManager(scene, managers),
-    ...up.flatMap(node => disk(node, reports.get(node.id)?.disk)),
-    ...ingress(scene, up),
+    ...up.flatMap(node => diskFindings(node, reports.get(node.id)?.disk)),
+    ...ingressFindings(scene, up),
     ...up.flatMap(node => clusterBackup(node, reports.get(node.id)?.backupFailure || undefined)),
   ]
 }
 
 /** Ids of the troubles of a node that would explain why something cannot run on it. */
-export function absenceOf(nodeId: string): readonly string[] {
+export function nodeOutageIds(nodeId: string): readonly string[] {
   return [troubleId('node-down', nodeId), troubleId('patch-unfinished', nodeId)]
 }
 
-function isPlanned({ spec }: Node): boolean {
+function isInMaintenance({ spec }: Node): boolean {
   return spec?.availability === 'drain' || readPatchMark(spec?.annotations?.labels) !== undefined
 }
 
-function down({ view }: Scene, node: Node, managers: readonly ManagerReach[]): Finding {
+function nodeDownFinding({ view }: Scene, node: Node, managers: readonly ManagerReachability[]): Finding {
   const name = nodeName(node)
   // No agent reports their end, so they stay as they were last seen.
   const tasks = view.tasksOfNode(node.id).filter(task => stateOf(task) === 'running').length
   const isMissed = managers.some(({ nodeId, isReachable }) => nodeId === node.id && !isReachable)
-  const graceMs = isPlanned(node) ? PLANNED_MS : 15 * SECOND_MS
+  const graceMs = isInMaintenance(node) ? MAINTENANCE_GRACE_MS : 15 * SECOND_MS
   const remove = `${node.role === 'manager' ? `"shoal node demote ${name}", then ` : ''}"shoal node rm ${name}"`
   const volumes = view.list('volume').filter(({ nodeId, hasData }) => nodeId === node.id && hasData)
   const rescue =
@@ -66,7 +66,7 @@ function down({ view }: Scene, node: Node, managers: readonly ManagerReach[]): F
     sinceMs: node.downSinceMs || undefined,
     graceMs,
     tellAfterMs: Math.max(graceMs, MINUTE_MS),
-    isCritical: isMissed && spareManagers(managers) <= 0,
+    isCritical: isMissed && failureTolerance(managers) <= 0,
     title: `Node ${name} is down`,
     figure: isMissed ? quorumFigure(managers) : undefined,
     cause: [
@@ -83,14 +83,18 @@ function down({ view }: Scene, node: Node, managers: readonly ManagerReach[]): F
   }
 }
 
-function unreachable(scene: Scene, manager: ManagerReach, managers: readonly ManagerReach[]): readonly Finding[] {
+function unreachableManagerFindings(
+  scene: Scene,
+  manager: ManagerReachability,
+  managers: readonly ManagerReachability[],
+): readonly Finding[] {
   const node = scene.view.get('node', manager.nodeId)
   if (manager.isReachable || node === undefined) return []
   const name = nodeName(node)
   // Until a node is ready or down, it is not known which of the two troubles it has.
   if (node.status?.state !== 'ready' && node.status?.state !== 'down')
     return unchanged(scene, troubleId('manager-unreachable', node.id))
-  const graceMs = isPlanned(node) ? PLANNED_MS : 45 * SECOND_MS
+  const graceMs = isInMaintenance(node) ? MAINTENANCE_GRACE_MS : 45 * SECOND_MS
   return [
     {
       kind: 'manager-unreachable',
@@ -98,7 +102,7 @@ function unreachable(scene: Scene, manager: ManagerReach, managers: readonly Man
       subject: nodeSubject(node),
       graceMs,
       tellAfterMs: Math.max(graceMs, MINUTE_MS),
-      isCritical: spareManagers(managers) <= 0,
+      isCritical: failureTolerance(managers) <= 0,
       causedBy: [troubleId('node-down', node.id), ...(isFull(node) ? [troubleId('disk-full', node.id)] : [])],
       title: `Manager ${name} is unreachable`,
       figure: quorumFigure(managers),
@@ -112,15 +116,15 @@ function isFull({ description }: Node): boolean {
   return diskStateOf(description)?.level === 'full'
 }
 
-function spareManagers(managers: readonly ManagerReach[]): number {
+function failureTolerance(managers: readonly ManagerReachability[]): number {
   return managers.filter(({ isReachable }) => isReachable).length - Math.floor(managers.length / 2) - 1
 }
 
-function quorumFigure(managers: readonly ManagerReach[]): string {
+function quorumFigure(managers: readonly ManagerReachability[]): string {
   return `${managers.filter(({ isReachable }) => isReachable).length} of ${managers.length} managers left`
 }
 
-function singleManager({ view, nowMs }: Scene, managers: readonly ManagerReach[]): readonly Finding[] {
+function singleManager({ view, nowMs }: Scene, managers: readonly ManagerReachability[]): readonly Finding[] {
   const { id = '', managersLostAtMs: sinceMs } = view.cluster() ?? {}
   if (managers.length !== 1 || sinceMs === undefined || nowMs > sinceMs + SINGLE_MANAGER_MS) return []
   return [
@@ -131,7 +135,7 @@ function singleManager({ view, nowMs }: Scene, managers: readonly ManagerReach[]
       sinceMs,
       holdMs: 0,
       // Whoever has recovered the cluster is probably promoting nodes right now.
-      tellAfterMs: PLANNED_MS,
+      tellAfterMs: MAINTENANCE_GRACE_MS,
       title: 'The cluster has only one manager left',
       cause: 'A recovery made the other managers workers. If this one fails, nothing is restarted or changed.',
       remedy: 'Promote two nodes: "shoal node promote NODE NODE".',
@@ -139,13 +143,13 @@ function singleManager({ view, nowMs }: Scene, managers: readonly ManagerReach[]
   ]
 }
 
-function quorumText(managers: readonly ManagerReach[]): string {
+function quorumText(managers: readonly ManagerReachability[]): string {
   const counts = `${managers.filter(({ isReachable }) => isReachable).length} of ${managers.length} managers are left`
-  return spareManagers(managers) > 0 ? `${counts}.` : `The quorum is at risk: ${counts}, and no more may fail.`
+  return failureTolerance(managers) > 0 ? `${counts}.` : `The quorum is at risk: ${counts}, and no more may fail.`
 }
 
 /** While a patch is under way it is not listed, and explains what waits for the node. */
-function patch(node: Node): readonly Finding[] {
+function patchFindings(node: Node): readonly Finding[] {
   const mark = readPatchMark(node.spec?.annotations?.labels)
   if (mark === undefined) return []
   const name = nodeName(node)
@@ -165,7 +169,7 @@ function patch(node: Node): readonly Finding[] {
   ]
 }
 
-function disk(node: Node, usage: DiskUsage | undefined): readonly Finding[] {
+function diskFindings(node: Node, usage: DiskUsage | undefined): readonly Finding[] {
   const state = diskStateOf(node.description)
   // Cleaning may free a disk that a burst has filled.
   return state === undefined
@@ -173,7 +177,7 @@ function disk(node: Node, usage: DiskUsage | undefined): readonly Finding[] {
     : [{ ...diskTrouble(nodeSubject(node), { ...state, usage }), graceMs: 20 * SECOND_MS }]
 }
 
-function ingress({ view }: Scene, nodes: readonly Node[]): readonly Finding[] {
+function ingressFindings({ view }: Scene, nodes: readonly Node[]): readonly Finding[] {
   const cluster = view.cluster()
   if (!hasHttpIngress(cluster)) return []
   const [first, ...others] = nodes.filter(node => node.description?.httpProblem && isIngressNode(cluster, node))

@@ -1,18 +1,18 @@
+import type { Service, Task } from '../../src/api/generated/objects.ts'
 import { compileConstraints } from '../../src/api/swarm/constraint.ts'
 import { replicasOf, restartPolicyOf } from '../../src/api/swarm/defaults.ts'
 import { readDependsOnLabel } from '../../src/api/swarm/labels/depends-on.ts'
 import { orReason } from '../../src/api/swarm/labels/label-values.ts'
-import type { Service, Task } from '../../src/api/generated/objects.ts'
 import { mayComplete } from '../../src/api/swarm/service-lifetime.ts'
 import { stackOf } from '../../src/api/swarm/stack.ts'
 import { stateOf } from '../../src/api/swarm/task-state.ts'
 import type { StoreView } from '../store/object-store.ts'
-import { endedMs, startedMs } from './crash-records.ts'
+import { endedMs, startedMs } from './crash-history.ts'
 import { MINUTE_MS, SECOND_MS, serviceSubject, type Scene } from './finding.ts'
-import type { ServiceDigest } from './service-digest.ts'
+import type { ServiceTaskSummary } from './task-summary.ts'
 
 /** After a crash, a task counts as serving once it has run this long. Otherwise a crash loop would count at times. */
-const STEADY_MS = 10 * SECOND_MS
+const MIN_READY_MS = 10 * SECOND_MS
 /** Under `on-failure`, a task that ran longer than this is taken for a worker, not for a one-shot command. */
 const ONE_SHOT_MAX_MS = 5 * MINUTE_MS
 
@@ -27,15 +27,15 @@ export interface ReplicaCount {
 }
 
 /** Counts the replicas of a replicated or global service. */
-export function countReplicas({ view, nowMs }: Scene, digest: ServiceDigest): ReplicaCount {
-  const { service } = digest
+export function countReplicas({ view, nowMs }: Scene, summary: ServiceTaskSummary): ReplicaCount {
+  const { service } = summary
   const isGlobal = service.spec?.global !== undefined
-  const vacant = isGlobal ? onEligibleNodes(view, service, digest.vacant) : digest.vacant
+  const vacant = isGlobal ? onEligibleNodes(view, service, summary.vacant) : summary.vacant
   const ended = vacant.filter(task => !hasFinished(view, service, task))
   const wanted = isGlobal
-    ? digest.serving + digest.starting.length + ended.length
+    ? summary.serving + summary.starting.length + ended.length
     : Math.max(0, replicasOf(service.spec) - (vacant.length - ended.length))
-  const serving = Math.min(wanted, digest.serving - digest.restartedMs.filter(ms => nowMs - ms < STEADY_MS).length)
+  const serving = Math.min(wanted, summary.serving - summary.restartedMs.filter(ms => nowMs - ms < MIN_READY_MS).length)
   return { serving, wanted, ended, figure: `${serving} of ${wanted} replicas serving` }
 }
 

@@ -1,20 +1,20 @@
 /** The catch-all for services: fewer replicas serve than are wanted, whatever the cause. */
 import { nodeName } from '../../src/api/dashboard/rows.ts'
-import { restartPolicyOf } from '../../src/api/swarm/defaults.ts'
 import type { Task } from '../../src/api/generated/objects.ts'
+import { restartPolicyOf } from '../../src/api/swarm/defaults.ts'
 import { readPatchMark } from '../../src/api/swarm/labels/patch-label.ts'
 import { hasRuns } from '../../src/api/swarm/service-lifetime.ts'
 import { isComposeService } from '../../src/api/swarm/stack.ts'
 import { isAtMost, stateOf } from '../../src/api/swarm/task-state.ts'
 import { safeError, troubleId } from '../../src/api/swarm/trouble/new-trouble.ts'
 import type { StoreView } from '../store/object-store.ts'
-import { hasFailed, newest, startedMs } from './crash-records.ts'
+import { hasFailed, newest, startedMs } from './crash-history.ts'
 import { MINUTE_MS, SECOND_MS, serviceSubject, type Finding, type Scene } from './finding.ts'
-import { absenceOf, PLANNED_MS } from './node-findings.ts'
+import { nodeOutageIds, MAINTENANCE_GRACE_MS } from './node-findings.ts'
 import { countReplicas } from './replica-count.ts'
-import type { ServiceDigest } from './service-digest.ts'
 import { explainFailure, taskDetails, type Explanation } from './task-failure.ts'
-import { outageOf } from './task-findings.ts'
+import { serviceOutageIds } from './task-findings.ts'
+import type { ServiceTaskSummary } from './task-summary.ts'
 
 /** The grace is longer than those of the more specific troubles, so that they are listed first. */
 const OUTAGE = { graceMs: 40 * SECOND_MS, tellAfterMs: 2 * MINUTE_MS }
@@ -22,23 +22,27 @@ const OUTAGE = { graceMs: 40 * SECOND_MS, tellAfterMs: 2 * MINUTE_MS }
 const START = { graceMs: MINUTE_MS, tellAfterMs: 5 * MINUTE_MS }
 
 /** @param lastCrash the service's most recent one */
-export function replicaFindings(scene: Scene, digest: ServiceDigest, lastCrash: Task | undefined): readonly Finding[] {
+export function replicaFindings(
+  scene: Scene,
+  summary: ServiceTaskSummary,
+  lastCrash: Task | undefined,
+): readonly Finding[] {
   const { view, nowMs } = scene
-  const { service, starting } = digest
+  const { service, starting } = summary
   if (hasRuns(service)) return []
-  const { serving, wanted, ended, figure } = countReplicas(scene, digest)
+  const { serving, wanted, ended, figure } = countReplicas(scene, summary)
   if (serving >= wanted) return []
   const subject = serviceSubject(service)
   const [oldest] = starting
   const isStart =
     oldest !== undefined &&
     serving + starting.length >= wanted &&
-    !digest.isRetrying &&
+    !summary.isRetrying &&
     // A task in its restart delay is not starting, also after an exit with status 0.
     starting.every(task => startedMs(task) <= nowMs) &&
     (serving > 0 || oldest.restart === undefined)
   if (isStart && nowMs - startedMs(oldest) < START.graceMs) return []
-  const isRetry = oldest === undefined || (digest.isRetrying && nowMs - startedMs(oldest) < OUTAGE.graceMs)
+  const isRetry = oldest === undefined || (summary.isRetrying && nowMs - startedMs(oldest) < OUTAGE.graceMs)
   const last = newest(ended) ?? (isRetry ? lastCrash : undefined)
   const id = troubleId('replicas-missing', service.id)
   return [
@@ -48,13 +52,13 @@ export function replicaFindings(scene: Scene, digest: ServiceDigest, lastCrash: 
       subject,
       ...(isStart ? { ...START, sinceMs: startedMs(oldest), holdMs: 0 } : OUTAGE),
       // "shoal machine patch" has announced the services that stop with a node.
-      ...(isPatching(view) && ended.length === 0 && { tellAfterMs: PLANNED_MS }),
+      ...(isPatching(view) && ended.length === 0 && { tellAfterMs: MAINTENANCE_GRACE_MS }),
       isSymptom: true,
       isCritical: serving === 0,
       causedBy: [
         troubleId('update-paused', service.id),
-        ...outageOf(service.id).filter(other => other !== id),
-        ...ended.flatMap(({ nodeId }) => absenceOf(nodeId)),
+        ...serviceOutageIds(service.id).filter(other => other !== id),
+        ...ended.flatMap(({ nodeId }) => nodeOutageIds(nodeId)),
       ],
       taskId: (last ?? oldest)?.id,
       title: `Service ${subject.name} is ${serving === 0 ? 'down' : 'degraded'}`,

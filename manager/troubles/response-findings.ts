@@ -1,17 +1,17 @@
+import type { Service } from '../../src/api/generated/objects.ts'
+import type { ResponseCount } from '../../src/api/generated/troubles.ts'
 import { replicasOf } from '../../src/api/swarm/defaults.ts'
 import { middlewareNames } from '../../src/api/swarm/http/route-parts.ts'
 import type { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
-import type { Service } from '../../src/api/generated/objects.ts'
 import { troubleId } from '../../src/api/swarm/trouble/new-trouble.ts'
 import { ERROR_SHARE } from '../../src/api/swarm/trouble/response-counts.ts'
-import type { ResponseCount } from '../../src/api/generated/troubles.ts'
 import { MINUTE_MS, SECOND_MS, serviceSubject, unchanged, type Finding, type Scene } from './finding.ts'
-import { outageOf } from './task-findings.ts'
+import { serviceOutageIds } from './task-findings.ts'
 
 const ERRORS_MIN = 3
 const NEARLY_ALL = 0.9
 /** An update that stops the only task first causes errors until the new one runs. */
-const UPDATE_MS = 5 * MINUTE_MS
+const UPDATE_GRACE_MS = 5 * MINUTE_MS
 
 /** Services whose routes answer many requests with a status from 500. */
 export function responseFindings(
@@ -21,16 +21,16 @@ export function responseFindings(
 ): readonly Finding[] {
   return counts.flatMap(({ service: name, total, errors }): readonly Finding[] => {
     const service = scene.view.findByName('service', name)
-    if (service === undefined || isMeantToRefuse(service, routes)) return []
+    if (service === undefined || areErrorsExpected(service, routes)) return []
     const id = troubleId('http-errors', service.id)
-    const causedBy = [troubleId('update-paused', service.id), ...outageOf(service.id)]
+    const causedBy = [troubleId('update-paused', service.id), ...serviceOutageIds(service.id)]
     // A night without requests repairs nothing.
     if (total === 0) return unchanged(scene, id).map(each => ({ ...each, causedBy, holdMs: 0 }))
     const isOpen = scene.open.has(id)
     if (isOpen ? errors < total * ERROR_SHARE : errors < Math.max(ERRORS_MIN, total * 2 * ERROR_SHARE)) return []
     const isAll = errors >= total * NEARLY_ALL
     // Longer than the nodes' window, so that a burst does not count.
-    const graceMs = service.updateStatus?.state === 'updating' ? UPDATE_MS : MINUTE_MS
+    const graceMs = service.updateStatus?.state === 'updating' ? UPDATE_GRACE_MS : MINUTE_MS
     return [
       {
         kind: 'http-errors',
@@ -53,7 +53,7 @@ export function responseFindings(
 }
 
 /** It is scaled to 0, has no route any more, or shows a maintenance page. */
-function isMeantToRefuse(service: Service, routes: ServiceRoutes): boolean {
+function areErrorsExpected(service: Service, routes: ServiceRoutes): boolean {
   if (service.spec?.global === undefined && replicasOf(service.spec) === 0) return true
   const own = routes.of(service)
   return own.length === 0 || own.some(route => middlewareNames(route).includes('maintenance'))

@@ -1,21 +1,21 @@
 /** Routes that the HTTP ingress cannot serve. The texts have no host names, which viewers may not see. */
 import { nodeName } from '../../src/api/dashboard/rows.ts'
+import type { TroubleSubject } from '../../src/api/generated/troubles.ts'
 import { hasHttpIngress, isIngressNode } from '../../src/api/swarm/http/ingress-settings.ts'
 import type { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
 import { settleRoutes } from '../../src/api/swarm/http/settle-routes.ts'
 import { someNames, troubleId } from '../../src/api/swarm/trouble/new-trouble.ts'
-import type { TroubleSubject } from '../../src/api/generated/troubles.ts'
 import { MINUTE_MS, nodeSubject, SECOND_MS, serviceSubject, type Finding, type Scene } from './finding.ts'
-import type { ServiceDigest } from './service-digest.ts'
+import type { ServiceTaskSummary } from './task-summary.ts'
 
 export function routeFindings(
   { view }: Scene,
-  digests: readonly ServiceDigest[],
+  summaries: readonly ServiceTaskSummary[],
   routes: ServiceRoutes,
 ): readonly Finding[] {
   const cluster = view.cluster()
   if (!hasHttpIngress(cluster)) return []
-  const routed = digests.filter(({ service }) => routes.served(service, cluster).length > 0)
+  const routed = summaries.filter(({ service }) => routes.served(service, cluster).length > 0)
   if (routed.length === 0) return []
   const { lost, overruled } = settleRoutes(
     routed.map(({ service, serving }) => routes.claimant(service, cluster, serving > 0)),
@@ -29,23 +29,35 @@ export function routeFindings(
       return `The secret ${secret} with its certificate does not exist.`
     })
     const subject = serviceSubject(service)
-    return cause === undefined ? [] : broken(service.id, subject, `A route of ${subject.name} does not work`, cause)
+    return cause === undefined
+      ? []
+      : brokenRouteFinding(service.id, subject, `A route of ${subject.name} does not work`, cause)
   })
   const subject = { type: 'cluster', id: cluster?.id ?? '', name: '' }
   const nodes = view.list('node').filter(node => isIngressNode(cluster, node))
   if (nodes.length === 0)
     return [
       ...ofServices,
-      broken('nodes', subject, 'No node serves the HTTP ingress', 'No node has the label that --http-nodes names.'),
+      brokenRouteFinding(
+        'nodes',
+        subject,
+        'No node serves the HTTP ingress',
+        'No node has the label that --http-nodes names.',
+      ),
     ]
   const faulty = nodes.filter(({ status, description }) => status?.state === 'ready' && description?.httpFaults.length)
   if (faulty[0] === undefined) return ofServices
   const title = `The HTTP ingress has a configuration error on ${someNames(faulty.map(nodeName))}`
-  const ofNodes = broken('faults', nodeSubject(faulty[0]), title, 'It cannot serve all routes as they are configured.')
+  const ofNodes = brokenRouteFinding(
+    'faults',
+    nodeSubject(faulty[0]),
+    title,
+    'It cannot serve all routes as they are configured.',
+  )
   return [...ofServices, { ...ofNodes, causedBy: ofServices.map(({ kind, key }) => troubleId(kind, key)) }]
 }
 
-function broken(key: string, subject: TroubleSubject, title: string, cause: string): Finding {
+function brokenRouteFinding(key: string, subject: TroubleSubject, title: string, cause: string): Finding {
   const remedy = '"shoal ingress ls" names the route, and what to change.'
   return {
     kind: 'route-broken',

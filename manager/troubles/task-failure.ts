@@ -7,7 +7,7 @@ import { binarySize } from '../../src/base/human-size.ts'
 import type { StoreView } from '../store/object-store.ts'
 
 const EXIT = /^task: non-zero exit \((\d+)\)/
-const MEANINGS: Readonly<Record<string, string>> = {
+const EXIT_CODE_MEANINGS: Readonly<Record<string, string>> = {
   126: 'its command is not executable',
   127: 'command not found',
   132: 'illegal instruction',
@@ -59,7 +59,7 @@ function explainError(view: StoreView, task: Task, which: string): Explanation {
         `${task.status?.healthOutput === undefined ? logs : 'Correct what the check reports.'} ` +
         'If it only starts slowly, raise --health-start-period.',
     }
-  const meaning = MEANINGS[status]
+  const meaning = EXIT_CODE_MEANINGS[status]
   return { cause: `${who} ended with exit status ${status}${meaning ? ` (${meaning})` : ''}.`, remedy: logs }
 }
 

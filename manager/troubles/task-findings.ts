@@ -1,25 +1,25 @@
 import { isDeepStrictEqual } from 'node:util'
+import type { Task } from '../../src/api/generated/objects.ts'
 import { restartPolicyOf } from '../../src/api/swarm/defaults.ts'
 import { diskStateOf } from '../../src/api/swarm/node-disk.ts'
-import type { Task } from '../../src/api/generated/objects.ts'
 import { hasRuns } from '../../src/api/swarm/service-lifetime.ts'
 import { occupiesSlot, stateOf } from '../../src/api/swarm/task-state.ts'
 import { counted, safeError, troubleId } from '../../src/api/swarm/trouble/new-trouble.ts'
 import { binarySize } from '../../src/base/human-size.ts'
-import { endedMs, isLooping, isRecovering, newest, type Crashes } from './crash-records.ts'
+import { endedMs, isLooping, isRecovering, newest, type CrashSeries } from './crash-history.ts'
 import { MINUTE_MS, SECOND_MS, serviceSubject, unchanged, type Finding, type Scene } from './finding.ts'
-import { absenceOf } from './node-findings.ts'
+import { nodeOutageIds } from './node-findings.ts'
 import { countReplicas } from './replica-count.ts'
-import { dueMs, hasSucceededBefore, isOfPresentRun, type ServiceDigest } from './service-digest.ts'
 import { explainFailure } from './task-failure.ts'
+import { dueMs, hasSucceededBefore, isOfCurrentRun, type ServiceTaskSummary } from './task-summary.ts'
 import { updateTroubleIds } from './update-findings.ts'
 
 /** For tasks that wait for another service, or for their data to arrive. */
-const PATIENCE_MS = 30 * MINUTE_MS
+const LONG_WAIT_GRACE_MS = 30 * MINUTE_MS
 const IN_TRANSFER = /is being (?:moved|restored)/
 
 /** Ids of the troubles that would explain why a service does not work. */
-export function outageOf(serviceId: string): readonly string[] {
+export function serviceOutageIds(serviceId: string): readonly string[] {
   return (['tasks-stopped', 'run-failed', 'crash-loop', 'tasks-pending', 'replicas-missing'] as const).map(kind =>
     troubleId(kind, serviceId),
   )
@@ -28,24 +28,24 @@ export function outageOf(serviceId: string): readonly string[] {
 /** @param crashes by slot */
 export function taskFindings(
   scene: Scene,
-  digest: ServiceDigest,
-  crashes: ReadonlyMap<string, Crashes> | undefined,
+  summary: ServiceTaskSummary,
+  crashes: ReadonlyMap<string, CrashSeries> | undefined,
 ): readonly Finding[] {
   const loops = [...(crashes ?? [])].flatMap(([slot, series]) =>
-    digest.retried.has(slot) && isLooping(series, scene.nowMs) ? series : [],
+    summary.retried.has(slot) && isLooping(series, scene.nowMs) ? series : [],
   )
-  const failures = hasRuns(digest.service)
-    ? failedRun(scene, digest, loops)
-    : [...stopped(scene, digest), ...crashLoop(scene, digest, loops)]
-  return [...failures, ...pending(scene, digest)]
+  const failures = hasRuns(summary.service)
+    ? failedRun(scene, summary, loops)
+    : [...stoppedTaskFindings(scene, summary), ...crashLoop(scene, summary, loops)]
+  return [...failures, ...pendingTaskFindings(scene, summary)]
 }
 
-function crashLoop(scene: Scene, digest: ServiceDigest, loops: readonly Crashes[]): readonly Finding[] {
-  const { service, running } = digest
+function crashLoop(scene: Scene, summary: ServiceTaskSummary, loops: readonly CrashSeries[]): readonly Finding[] {
+  const { service, running } = summary
   const last = newest(loops.map(series => series.last))
   if (last === undefined) return []
   const subject = serviceSubject(service)
-  const { serving, wanted, figure } = countReplicas(scene, digest)
+  const { serving, wanted, figure } = countReplicas(scene, summary)
   // A loop ends with its version, once the replicas of another one serve.
   const hasVersion = (task: Task): boolean => occupiesSlot(task) && isDeepStrictEqual(task.spec, last.spec)
   if (serving >= wanted && !scene.view.tasksOfService(service.id).some(hasVersion)) return []
@@ -78,13 +78,13 @@ function crashLoop(scene: Scene, digest: ServiceDigest, loops: readonly Crashes[
   ]
 }
 
-function stopped(scene: Scene, digest: ServiceDigest): readonly Finding[] {
-  const { service, abandoned } = digest
+function stoppedTaskFindings(scene: Scene, summary: ServiceTaskSummary): readonly Finding[] {
+  const { service, abandoned } = summary
   const last = newest(abandoned)
   if (last === undefined) return []
   const subject = serviceSubject(service)
   const { cause, remedy } = explainFailure(scene.view, last)
-  const { serving, figure } = countReplicas(scene, digest)
+  const { serving, figure } = countReplicas(scene, summary)
   const { condition } = restartPolicyOf(last.spec?.restart)
   return [
     {
@@ -106,9 +106,9 @@ function stopped(scene: Scene, digest: ServiceDigest): readonly Finding[] {
 }
 
 /** It lasts until a run succeeds. */
-function failedRun(scene: Scene, digest: ServiceDigest, loops: readonly Crashes[]): readonly Finding[] {
-  const { service, abandoned, isActive } = digest
-  const last = newest([...abandoned, ...loops.map(series => series.last).filter(task => isOfPresentRun(service, task))])
+function failedRun(scene: Scene, summary: ServiceTaskSummary, loops: readonly CrashSeries[]): readonly Finding[] {
+  const { service, abandoned, isActive } = summary
+  const last = newest([...abandoned, ...loops.map(series => series.last).filter(task => isOfCurrentRun(service, task))])
   const subject = serviceSubject(service)
   const base = { kind: 'run-failed', key: service.id, subject } as const
   const again = `To run it now: "shoal service update --force ${subject.name}".`
@@ -125,16 +125,16 @@ function failedRun(scene: Scene, digest: ServiceDigest, loops: readonly Crashes[
   return known.length > 0 && hasSucceededBefore(service, scene.view.tasksOfService(service.id)) ? [] : known
 }
 
-function pending(scene: Scene, digest: ServiceDigest): readonly Finding[] {
-  const { service, waiting, running } = digest
+function pendingTaskFindings(scene: Scene, summary: ServiceTaskSummary): readonly Finding[] {
+  const { service, waiting, running } = summary
   const due = waiting.findLastIndex(task => dueMs(task) <= scene.nowMs) + 1
   const [first] = waiting
   if (due === 0 || first === undefined) return []
   const subject = serviceSubject(service)
   const error = first.status?.err ?? ''
   // Without an obstacle, the task only waits for its turn.
-  const isPatient = error === '' || first.waitsFor !== undefined || IN_TRANSFER.test(error)
-  const graceMs = isPatient ? PATIENCE_MS : 30 * SECOND_MS
+  const isExpectedWait = error === '' || first.waitsFor !== undefined || IN_TRANSFER.test(error)
+  const graceMs = isExpectedWait ? LONG_WAIT_GRACE_MS : 30 * SECOND_MS
   return [
     {
       kind: 'tasks-pending',
@@ -144,37 +144,37 @@ function pending(scene: Scene, digest: ServiceDigest): readonly Finding[] {
       graceMs,
       tellAfterMs: graceMs + 45 * SECOND_MS,
       isCritical: running === 0 && !hasRuns(service),
-      causedBy: obstaclesOf(scene, first),
+      causedBy: blockingProblemIds(scene, first),
       effect: 'Services with tasks that cannot run elsewhere',
       ...(first.waitsFor !== undefined && { effect: 'Services that wait for it' }),
       taskId: first.id,
       title: `${counted(due, 'task')} of ${subject.name} ${due === 1 ? 'is' : 'are'} pending`,
-      figure: hasRuns(service) ? undefined : countReplicas(scene, digest).figure,
-      cause: `${safeError(error || 'it has not been placed yet')}${wishesOf(first, error)}`,
+      figure: hasRuns(service) ? undefined : countReplicas(scene, summary).figure,
+      cause: `${safeError(error || 'it has not been placed yet')}${describeRequirements(first, error)}`,
       remedy: `"shoal task why ${subject.name}" says what each node lacks. Provide it, or ask for less.`,
     },
   ]
 }
 
 /** What the task asks for, as far as the scheduler's reasons concern it. */
-function wishesOf({ spec }: Task, error: string): string {
+function describeRequirements({ spec }: Task, error: string): string {
   const { nanoCpus = 0, memoryBytes = 0 } = spec?.resources?.reservations ?? {}
   const reserved = [
     ...(nanoCpus > 0 ? [`${nanoCpus / 1e9} CPUs`] : []),
     ...(memoryBytes > 0 ? [`${binarySize(memoryBytes, 4)} of memory`] : []),
   ]
-  const wishes = [
+  const requirements = [
     ...(error.includes('constraints not satisfied') ? (spec?.placement?.constraints ?? []) : []),
     ...(error.includes('insufficient resources') ? reserved : []),
   ]
-  return wishes.length === 0 ? '' : ` It asks for ${wishes.join(', ')}.`
+  return requirements.length === 0 ? '' : ` It asks for ${requirements.join(', ')}.`
 }
 
-function obstaclesOf({ view }: Scene, task: Task): readonly string[] {
+function blockingProblemIds({ view }: Scene, task: Task): readonly string[] {
   if (task.waitsFor !== undefined)
     return [...task.waitsFor.matchAll(/([\w.-]+) to /g)].flatMap(([, name = '']) => {
       const awaited = view.findByName('service', name)
-      return awaited === undefined || awaited.id === task.serviceId ? [] : outageOf(awaited.id)
+      return awaited === undefined || awaited.id === task.serviceId ? [] : serviceOutageIds(awaited.id)
     })
   const error = task.status?.err ?? ''
   const home = /is on node (\S+), which/.exec(error)?.[1]
@@ -191,7 +191,7 @@ function obstaclesOf({ view }: Scene, task: Task): readonly string[] {
     .filter(({ users }) => users.some(user => user.service === service && user.slot === task.slot))
   return [
     ...volumes.map(({ id }) => troubleId('volume-lost', id)),
-    ...nodeIds.flatMap(id => (id ? absenceOf(id) : [])),
+    ...nodeIds.flatMap(id => (id ? nodeOutageIds(id) : [])),
     ...full.map(({ id }) => troubleId('disk-full', id)),
   ]
 }

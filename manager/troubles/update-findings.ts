@@ -1,17 +1,17 @@
-import { canReturnToLastGood } from '../../src/api/swarm/last-good.ts'
 import type { Service, Stack, Task } from '../../src/api/generated/objects.ts'
+import { canReturnToLastGood } from '../../src/api/swarm/last-good.ts'
 import { AFTER_FAILURE, stackOf } from '../../src/api/swarm/stack.ts'
 import { troubleId } from '../../src/api/swarm/trouble/new-trouble.ts'
 import { httpErrorsIn, stallIn } from '../../src/api/swarm/update-messages.ts'
 import { groupBy } from '../../src/base/group-by.ts'
-import { endedMs, hasFailed } from './crash-records.ts'
+import { endedMs, hasFailed } from './crash-history.ts'
 import { EVENT_MS, MINUTE_MS, SECOND_MS, serviceSubject, unchanged, type Finding, type Scene } from './finding.ts'
 import { countReplicas } from './replica-count.ts'
-import type { ServiceDigest } from './service-digest.ts'
 import { explainFailure, taskDetails, type Explanation } from './task-failure.ts'
+import type { ServiceTaskSummary } from './task-summary.ts'
 
 /** Updates of a stack that begin within this time are of one deployment. */
-const DEPLOYMENT_MS = 10 * MINUTE_MS
+const DEPLOYMENT_WINDOW_MS = 10 * MINUTE_MS
 
 const NEW_TASK = 'A task of the new version'
 
@@ -21,24 +21,24 @@ export type LastFailure = (serviceId: string, sinceMs: number) => Task | undefin
 /** Paused updates, and the rollbacks of services and stacks that no user has asked for. */
 export function updateFindings(
   scene: Scene,
-  digests: readonly ServiceDigest[],
+  summaries: readonly ServiceTaskSummary[],
   lastFailure: LastFailure,
 ): readonly Finding[] {
   const { view, nowMs } = scene
-  const stacks = view.list('stack').flatMap(stack => stackRollback(scene, stack, digests, lastFailure))
+  const stacks = view.list('stack').flatMap(stack => stackRollback(scene, stack, summaries, lastFailure))
   const rolledBack = new Map(
-    digests.flatMap(digest => (isRolledBack(digest.service, nowMs) ? [[digest.service, digest] as const] : [])),
+    summaries.flatMap(summary => (isRolledBack(summary.service, nowMs) ? [[summary.service, summary] as const] : [])),
   )
   const rollbacks = [...groupBy(rolledBack.keys(), ({ spec, id }) => stackOf(spec?.annotations) ?? id)].flatMap(
     ([name, all]) => {
       const sorted = all.toSorted((a, b) => startedMs(a) - startedMs(b))
       const ofStack = stacks.filter(({ subject }) => subject.name === name).map(({ kind, key }) => troubleId(kind, key))
       return sorted.flatMap(service => {
-        const first = sorted.find(other => startedMs(service) - startedMs(other) <= DEPLOYMENT_MS) ?? service
+        const first = sorted.find(other => startedMs(service) - startedMs(other) <= DEPLOYMENT_WINDOW_MS) ?? service
         const causedBy = [...ofStack, rollbackId(first)]
-        const digest = rolledBack.get(service)
-        const figure = digest && countReplicas(scene, digest).figure
-        return rollback(scene, service, lastFailure).map(each => ({
+        const summary = rolledBack.get(service)
+        const figure = summary && countReplicas(scene, summary).figure
+        return rollbackFindings(scene, service, lastFailure).map(each => ({
           ...each,
           figure,
           causedBy,
@@ -47,7 +47,7 @@ export function updateFindings(
       })
     },
   )
-  return [...digests.flatMap(digest => paused(scene, digest, lastFailure)), ...stacks, ...rollbacks]
+  return [...summaries.flatMap(summary => pausedUpdateFindings(scene, summary, lastFailure)), ...stacks, ...rollbacks]
 }
 
 /** Ids of the troubles of an update that would explain this failure. */
@@ -102,13 +102,13 @@ function whyFailed({ view }: Scene, service: Service, lastFailure: LastFailure):
   return { cause: 'A new task ended or became unhealthy.', remedy: `See why in "shoal service logs ${name}".` }
 }
 
-function paused(scene: Scene, digest: ServiceDigest, lastFailure: LastFailure): readonly Finding[] {
-  const { service } = digest
+function pausedUpdateFindings(scene: Scene, summary: ServiceTaskSummary, lastFailure: LastFailure): readonly Finding[] {
+  const { service } = summary
   const status = service.updateStatus
   if (status?.state.endsWith('paused') !== true || status.pausedByUser === true) return []
   const subject = serviceSubject(service)
   const why = whyFailed(scene, service, lastFailure)
-  const { serving, wanted, figure } = countReplicas(scene, digest)
+  const { serving, wanted, figure } = countReplicas(scene, summary)
   const isRollback = status.state === 'rollback-paused'
   const back = canReturnToLastGood(service) ? `, or go back: "shoal service rollback --last-good ${subject.name}"` : ''
   const resume = `If the cause is gone: "shoal service resume ${subject.name}".`
@@ -132,7 +132,7 @@ function paused(scene: Scene, digest: ServiceDigest, lastFailure: LastFailure): 
   ]
 }
 
-function rollback(scene: Scene, service: Service, lastFailure: LastFailure): readonly Finding[] {
+function rollbackFindings(scene: Scene, service: Service, lastFailure: LastFailure): readonly Finding[] {
   const subject = serviceSubject(service)
   // The failed task may be deleted, and later failures are not the cause.
   const isDone = service.updateStatus?.state === 'rollback-completed'
@@ -164,7 +164,7 @@ function withoutEffects(cause: string): string {
 function stackRollback(
   scene: Scene,
   { id: name, revisions }: Stack,
-  digests: readonly ServiceDigest[],
+  summaries: readonly ServiceTaskSummary[],
   lastFailure: LastFailure,
 ): readonly Finding[] {
   const [failed, revision] = [revisions.at(-2), revisions.at(-1)]
@@ -172,7 +172,7 @@ function stackRollback(
   const key = `${name}@${revision.number}`
   const known = unchanged(scene, troubleId('rolled-back', key))
   if (known.length > 0) return known.map(each => ({ ...each, holdMs: 0, cause: withoutEffects(each.cause) }))
-  const [task] = digests
+  const [task] = summaries
     .filter(({ service }) => stackOf(service.spec?.annotations) === name)
     .flatMap(({ service }) => lastFailure(service.id, failed?.createdAtMs ?? 0) ?? [])
   const why = task && explainFailure(scene.view, task, NEW_TASK)

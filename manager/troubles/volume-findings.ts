@@ -1,12 +1,12 @@
-import { diskStateOf } from '../../src/api/swarm/node-disk.ts'
 import type { Volume } from '../../src/api/generated/objects.ts'
-import { safeError, troubleId } from '../../src/api/swarm/trouble/new-trouble.ts'
 import type { TroubleSubject } from '../../src/api/generated/troubles.ts'
+import { diskStateOf } from '../../src/api/swarm/node-disk.ts'
+import { safeError, troubleId } from '../../src/api/swarm/trouble/new-trouble.ts'
 import { settingsOf, volumeName } from '../../src/api/swarm/volume/volume-labels.ts'
 import { newestCopy, timeText } from '../../src/api/swarm/volume/volume-state.ts'
 import type { StoreView } from '../store/object-store.ts'
 import { HOUR_MS, MINUTE_MS, SECOND_MS, unchanged, type Finding, type Scene } from './finding.ts'
-import { absenceOf } from './node-findings.ts'
+import { nodeOutageIds } from './node-findings.ts'
 
 /** Copies are tried again within seconds. */
 const COPY_FAILURES_MIN = 3
@@ -18,13 +18,13 @@ export function volumeFindings(scene: Scene): readonly Finding[] {
   const { view } = scene
   const volumes = view.list('volume').filter(volume => isUsed(view, volume))
   return [
-    ...joined(volumes.flatMap(volume => copy(scene, volume))),
-    ...joined(volumes.flatMap(volume => backup(scene, volume))),
+    ...groupByCause(volumes.flatMap(volume => copyFindings(scene, volume))),
+    ...groupByCause(volumes.flatMap(volume => backupFindings(scene, volume))),
   ]
 }
 
 /** Volumes that fail for the same reason are one trouble. */
-function joined(findings: readonly Finding[]): readonly Finding[] {
+function groupByCause(findings: readonly Finding[]): readonly Finding[] {
   const firstOf = new Map<string, string>()
   return findings.map(finding => {
     const first = firstOf.get(finding.cause)
@@ -42,7 +42,7 @@ export function volumeSubject(volume: Volume): TroubleSubject {
   return { type: 'volume', id: volume.id, name: volumeName(volume) }
 }
 
-function copy({ view, nowMs, open }: Scene, volume: Volume): readonly Finding[] {
+function copyFindings({ view, nowMs, open }: Scene, volume: Volume): readonly Finding[] {
   const { copies, everyMs } = settingsOf(volume)
   if (copies === 0) return []
   const [newest, { copyFailure: failure }] = [newestCopy(volume), volume]
@@ -68,7 +68,7 @@ function copy({ view, nowMs, open }: Scene, volume: Volume): readonly Finding[] 
           targetId,
           volume.failover?.nodeId ?? '',
           ...volume.copies.map(({ nodeId }) => nodeId),
-        ].flatMap(absenceOf),
+        ].flatMap(nodeOutageIds),
         ...(isTargetFull ? [troubleId('disk-full', targetId)] : []),
       ],
       effect: 'Volumes without a fresh copy',
@@ -79,7 +79,7 @@ function copy({ view, nowMs, open }: Scene, volume: Volume): readonly Finding[] 
   ]
 }
 
-function backup(scene: Scene, volume: Volume): readonly Finding[] {
+function backupFindings(scene: Scene, volume: Volume): readonly Finding[] {
   const { schedule = '', nextAtMs = 0, failure, job } = volume.backups ?? {}
   if (schedule === '') return []
   const subject = volumeSubject(volume)
@@ -87,7 +87,7 @@ function backup(scene: Scene, volume: Volume): readonly Finding[] {
     kind: 'backup-failed',
     key: volume.id,
     subject,
-    causedBy: absenceOf(volume.nodeId),
+    causedBy: nodeOutageIds(volume.nodeId),
     effect: 'Volumes without a fresh backup',
   } as const
   const remedy = `See "shoal volume backup-status". Once the cause is removed: "shoal volume backup ${subject.name}".`

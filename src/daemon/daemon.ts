@@ -76,14 +76,14 @@ export class Daemon implements AsyncDisposable {
     }
     await engine.restore({ stopsRunning: !config.liveRestore })
     work.run('sample the load', signal => host.sampler.run(signal))
-    await member.diskKeeper.resume()
+    await member.diskPressureManager.resume()
     await swarm.restore()
     for (const feature of NODE_FEATURES)
       this.#own(new TaskGroup(logger)).run('run a feature', async signal => feature.withDaemon?.(deps, signal))
     member.backups.start()
     member.moves.start()
     // Only now does it know whether there is a cluster to ask.
-    work.run('keep the disk free', signal => member.diskKeeper.run(signal))
+    work.run('keep the disk free', signal => member.diskPressureManager.run(signal))
     restored.resolve()
     logger.info('the daemon is ready', { hosts: config.hosts, dataRoot: config.dataRoot, runtime: engine.runtime.name })
   }

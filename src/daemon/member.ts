@@ -8,7 +8,7 @@ import type { OwnAgent } from './api/live-backend.ts'
 import { proxiesOf } from './config/proxies.ts'
 import { diskMarksOf } from './config/disk-marks.ts'
 import { MONITOR_PATH } from './create-engine.ts'
-import { DiskKeeper } from '../features/disk-cleanup/node/disk-keeper.ts'
+import { DiskPressureManager } from '../features/disk-cleanup/node/disk-pressure-manager.ts'
 import type { Host } from './host.ts'
 import { ScheduledBackups } from './recovery/scheduled-backups.ts'
 
@@ -19,7 +19,7 @@ export interface Member {
   readonly agent: () => OwnAgent | undefined
   readonly backups: ScheduledBackups
   readonly moves: AddressWatcher
-  readonly diskKeeper: DiskKeeper
+  readonly diskPressureManager: DiskPressureManager
   /** Undefined while this host's disk has room. */
   readonly diskState: () => DiskState | undefined
 }
@@ -30,12 +30,12 @@ export function createMember(host: Host, onAgentLoaded: () => void): Member {
   const config = live.current
   writeProxies(config.execRoot, proxiesOf(config, process.env), logger)
   let ownAgent: Agent | undefined
-  const diskKeeper: DiskKeeper = new DiskKeeper({
+  const diskPressureManager: DiskPressureManager = new DiskPressureManager({
     dataRoot: config.dataRoot,
     marks: () => diskMarksOf(live.current),
     clean: async (order, signal) => {
       const { cleanDisk } = await import('../features/disk-cleanup/node/clean-disk.ts')
-      return cleanDisk({ ...host, swarm, diskKeeper, agent: () => ownAgent }, order, signal)
+      return cleanDisk({ ...host, swarm, diskPressureManager, agent: () => ownAgent }, order, signal)
     },
     clock,
     logger,
@@ -68,7 +68,7 @@ export function createMember(host: Host, onAgentLoaded: () => void): Member {
             backupFailure: () => backups.failure,
             config: () => live.current,
             diskProblem: () => host.disks.problem,
-            diskKeeper,
+            diskPressureManager,
           },
           options,
         )
@@ -88,8 +88,8 @@ export function createMember(host: Host, onAgentLoaded: () => void): Member {
   )
   const moves = own(new AddressWatcher({ host: swarm, names: () => live.current.swarmManagers, clock, logger }))
   const diskState = (): DiskState | undefined => {
-    const state = diskStateOf({ diskProblem: host.disks.problem, diskPressure: diskKeeper.pressure })
-    return state && { ...state, usage: diskKeeper.usage }
+    const state = diskStateOf({ diskProblem: host.disks.problem, diskPressure: diskPressureManager.pressure })
+    return state && { ...state, usage: diskPressureManager.usage }
   }
-  return { swarm, agent: () => ownAgent, backups, moves, diskKeeper, diskState }
+  return { swarm, agent: () => ownAgent, backups, moves, diskPressureManager, diskState }
 }

@@ -27,7 +27,7 @@ import { MemoryFiles } from '../platform/files/memory-files.ts'
 import type { DaemonConfig } from './config/daemon-config.ts'
 import type { NodeAgent, NodeAgentOptions } from '../node/swarm-node-parts.ts'
 import type { AuditLog } from './api/audit-log.ts'
-import type { DiskKeeper } from '../features/disk-cleanup/node/disk-keeper.ts'
+import type { DiskPressureManager } from '../features/disk-cleanup/node/disk-pressure-manager.ts'
 import type { SelfCheck } from './doctor/self-check.ts'
 import type { LocalIngress } from '../features/ingress/node/local-ingress.ts'
 import type { LoadSampler } from './load/load-sampler.ts'
@@ -78,7 +78,7 @@ export interface NodeAgentParts {
   readonly diskProblem: () => string | undefined
   /** Why the last scheduled backup of the cluster failed; empty if it did not. */
   readonly backupFailure: () => string
-  readonly diskKeeper: Pick<DiskKeeper, 'pressure' | 'usage' | 'deleted' | 'makeRoom'>
+  readonly diskPressureManager: Pick<DiskPressureManager, 'pressure' | 'usage' | 'deleted' | 'makeRoom'>
   /** Tasks and their statuses; owned by the caller. */
   readonly kv: KvStore
   readonly clock: Clock
@@ -198,7 +198,10 @@ function createImagePulls(deps: AgentDeps, port: NodePort) {
           images: engine.images,
           pullPushed: (image, isHere) => puller.pull(image, isHere),
           detour: pull => sharing.detour(pull),
-          cleaning: { noteUse: id => engine.imageStore.marks.touch(id), makeRoom: () => deps.diskKeeper.makeRoom() },
+          cleaning: {
+            noteUse: id => engine.imageStore.marks.touch(id),
+            makeRoom: () => deps.diskPressureManager.makeRoom(),
+          },
           clock,
           logger,
         })
@@ -251,7 +254,7 @@ async function describeNode(
     encryption: engine.networks.encryption?.(),
     ...ingress.describe(),
     diskProblem: deps.diskProblem() ?? agent().storeProblem,
-    diskPressure: deps.diskKeeper.pressure,
+    diskPressure: deps.diskPressureManager.pressure,
   })
 }
 

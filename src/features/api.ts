@@ -8,7 +8,7 @@ import { gitSyncApi } from './git-sync/api/feature.ts'
 import { logRetentionApi } from './log-retention/api/feature.ts'
 import { oneOffTasksApi } from './one-off-tasks/api.ts'
 import { portForwardApi } from './port-forward/api.ts'
-import { pushedImages } from './cluster-images/api/feature.ts'
+import { clusterImagesApi } from './cluster-images/api/feature.ts'
 import { troubles } from '../daemon/troubles/feature.ts'
 import { volumesApi } from './volumes/api/feature.ts'
 import { warningOfDowngrade } from '../daemon/warn-of-downgrade.ts'
@@ -24,7 +24,7 @@ export const API_FEATURES: readonly DaemonFeature[] = [
   logRetentionApi,
   oneOffTasksApi,
   portForwardApi,
-  pushedImages,
+  clusterImagesApi,
   troubles,
   volumesApi,
 ]

@@ -6,7 +6,7 @@ import { lazySender } from './alerts/channels/lazy-sender.ts'
 import { alerts } from './alerts/manager/feature.ts'
 import type { SendAlert } from './alerts/manager/delivery.ts'
 import type { ReadBlob } from './cluster-images/manager/blob-server.ts'
-import { DISK_CLEANUP } from './disk-cleanup/manager/needed-images.ts'
+import { DISK_CLEANUP } from './disk-cleanup/manager.ts'
 import type { ManagerFeature } from '../../manager/feature/feature.ts'
 import { GIT_SYNC } from './git-sync/manager/feature.ts'
 import { ingress } from './ingress/manager/feature.ts'
@@ -14,7 +14,7 @@ import { IMAGE_UPDATES } from './image-updates/manager/feature.ts'
 import { ONE_OFF_TASKS } from './one-off-tasks/manager/feature.ts'
 import { PREVIEWS } from './previews/manager/feature.ts'
 import { clusterImages } from './cluster-images/manager/feature.ts'
-import { SHARED_LAYERS } from './layer-sharing/manager/feature.ts'
+import { LAYER_SHARING } from './layer-sharing/manager.ts'
 import { UPDATES } from '../../manager/updates/feature.ts'
 import { VOLUMES } from './volumes/manager/feature.ts'
 
@@ -39,7 +39,7 @@ export function managerFeatures(io: ManagerIo = {}): readonly ManagerFeature[] {
     ONE_OFF_TASKS,
     PREVIEWS,
     clusterImages(io.readBlob),
-    SHARED_LAYERS,
+    LAYER_SHARING,
     UPDATES,
     VOLUMES,
   ]

@@ -6,9 +6,9 @@ import { FakeClock } from '../../src/platform/clock/fake-clock.ts'
 import type { StoreCommit } from '../../manager/store/object-store.ts'
 import { createTestStore } from '../../manager/store/test-store.ts'
 import { NO_INVENTORIES } from '../../manager/store/volume-inventories.ts'
-import { ReportBoard } from '../../manager/troubles/report-board.ts'
-import { TroubleFinder } from '../../manager/troubles/trouble-finder.ts'
-import { TroubleTracker } from '../../manager/troubles/trouble-tracker.ts'
+import { NodeReportCache } from '../../manager/troubles/node-report-cache.ts'
+import { ProblemDetector } from '../../manager/troubles/problem-detector.ts'
+import { ProblemTracker } from '../../manager/troubles/problem-tracker.ts'
 
 const [nodes = 1_000, services = 1_000, replicas = 100] = process.argv.slice(2).map(Number)
 const ROUNDS = 21
@@ -29,9 +29,9 @@ const objects: Draft<StoreObject>[] = [
 const view = (await createTestStore({ objects })).store.view()
 const clock = new FakeClock()
 const [finder, reports, tracker] = [
-  new TroubleFinder(managerFeatures()),
-  new ReportBoard(clock),
-  new TroubleTracker([], 0),
+  new ProblemDetector(managerFeatures()),
+  new NodeReportCache(clock),
+  new ProblemTracker([], 0),
 ]
 
 function measure(what: string, changes: StoreCommit['changes']): void {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { readFileSync, rmSync, statfsSync, statSync } from 'node:fs'
 import { join } from 'node:path'
-import { useOf, type DiskUse } from '../../src/features/disk-cleanup/node/disk-use.ts'
+import { diskUseOf, type DiskUse } from '../../src/features/disk-cleanup/node/disk-pressure-manager.ts'
 import { run, type Lab } from './lab.ts'
 import { eventually } from './until.ts'
 
@@ -37,7 +37,7 @@ export class SmallDisk {
   }
 
   get use(): DiskUse {
-    return useOf(statfsSync(this.folder))
+    return diskUseOf(statfsSync(this.folder))
   }
 
   /** Grows a file that is not the daemon's, until so much of the disk is used. */

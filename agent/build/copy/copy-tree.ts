@@ -14,7 +14,7 @@ import type { FileMode } from './file-mode.ts'
 import { makeDirectories } from './make-directories.ts'
 import type { SharedFiles } from './shared-files.ts'
 import { statOf } from './source-tree.ts'
-import { Turns } from './turns.ts'
+import { TimeSlicer } from './time-slicer.ts'
 
 export interface CopyTreeOptions {
   readonly mounts: Pick<KernelMounts, 'attributes' | 'setAttribute' | 'makeNode'>
@@ -64,18 +64,18 @@ interface Entry {
 
 class Copier {
   readonly #options: CopyTreeOptions
-  readonly #turns: Turns
+  readonly #slicer: TimeSlicer
   /** Files with further names to come, by inode. */
   readonly #linked = new Map<number, { readonly target: string; left: number }>()
 
   constructor(options: CopyTreeOptions) {
     this.#options = options
-    this.#turns = new Turns(options.signal)
+    this.#slicer = new TimeSlicer(options.signal)
   }
 
   async copyEntries(above: Entry): Promise<void> {
     const begin = async (name: string): Promise<Entry | undefined> => {
-      if (this.#turns.isOver()) await this.#turns.next()
+      if (this.#slicer.isOver()) await this.#slicer.next()
       const path = above.path === '' ? name : `${above.path}/${name}`
       const [source, target] = [`${above.source}/${name}`, `${above.target}/${name}`]
       const stat = lstatSync(pathOf(source))

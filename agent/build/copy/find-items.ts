@@ -7,7 +7,7 @@ import { copyFilter } from './copy-filter.ts'
 import type { CopyItem } from './copy-source.ts'
 import { isPattern, pathPattern } from './path-pattern.ts'
 import { statOf } from './source-tree.ts'
-import { Turns } from './turns.ts'
+import { TimeSlicer } from './time-slicer.ts'
 
 /**
  * What a path of a COPY or ADD names below `root`. Links are followed, and stay in it. `--exclude` applies to what is
@@ -66,12 +66,12 @@ async function* matchesOf(path: string, root: string, copy: Copy): AsyncIterable
     if (folder !== join(root, prefix)) return
   } else if (statOf(folder) === undefined)
     throw sourceFailed(copy, `lstat ${folder.slice(root.length)}: no such file or directory`)
-  const turns = new Turns(undefined)
+  const slicer = new TimeSlicer(undefined)
   async function* below(directory: string, written: string, depth: number): AsyncIterable<string> {
     if (statOf(directory)?.isDirectory() !== true) return
     for (const name of await namesIn(directory)) {
       if (patterns[depth]?.test(name) !== true) continue
-      if (turns.isOver()) await turns.next()
+      if (slicer.isOver()) await slicer.next()
       if (depth === patterns.length - 1) yield `${written}/${name}`
       else yield* below(join(directory, name), `${written}/${name}`, depth + 1)
     }

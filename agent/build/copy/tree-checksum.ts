@@ -7,7 +7,7 @@ import { KEPT_ATTRIBUTE } from '../../engine/files/pack-tree.ts'
 import type { KernelMounts } from '../../kernel/kernel.ts'
 import { carriedAttributes, type Attributes } from './carried-attributes.ts'
 import { TAKES_ALL, type CopyFilter } from './copy-filter.ts'
-import { FILE_BYTES, Turns } from './turns.ts'
+import { FILE_BYTES, TimeSlicer } from './time-slicer.ts'
 
 /** Files up to this size are read in one piece. */
 const SMALL_BYTES = 1 << 18
@@ -48,7 +48,7 @@ export interface ChecksumOptions {
 export class TreeChecksum {
   readonly #options: ChecksumOptions
   readonly #hash = createSha256()
-  readonly #turns: Turns
+  readonly #slicer: TimeSlicer
   /** Collected, since each call of the hash costs more than a line. */
   #text = VERSION
   #lines = 0
@@ -61,7 +61,7 @@ export class TreeChecksum {
 
   constructor(options: ChecksumOptions) {
     this.#options = options
-    this.#turns = new Turns(options.signal)
+    this.#slicer = new TimeSlicer(options.signal)
   }
 
   /** Whether a tar would carry everything so far: it has no sockets, and no attributes but capabilities of files. */
@@ -86,7 +86,7 @@ export class TreeChecksum {
       start ??= file.path === '' ? 0 : file.path.length + 1
       const entry = start === 0 ? file : { ...file, path: file.path.slice(start) }
       this.#note(entry, this.#takes(entry.path))
-      if (this.#turns.isOver(KNOWN_BYTES)) await this.#turns.next()
+      if (this.#slicer.isOver(KNOWN_BYTES)) await this.#slicer.next()
     }
   }
 
@@ -95,7 +95,7 @@ export class TreeChecksum {
   }
 
   async #read(file: string, path: string): Promise<void> {
-    if (this.#turns.isOver()) await this.#turns.next()
+    if (this.#slicer.isOver()) await this.#slicer.next()
     const stat = lstatSync(pathOf(file))
     const isTaken = this.#takes(path)
     if (!isTaken && !stat.isDirectory()) return
@@ -117,7 +117,7 @@ export class TreeChecksum {
       for (const file of files) {
         if (file.mode === 0) await this.#read(`${directory}/${file.path}`, file.path)
         else this.#note(file, true)
-        if (this.#turns.isOver(KNOWN_BYTES)) await this.#turns.next()
+        if (this.#slicer.isOver(KNOWN_BYTES)) await this.#slicer.next()
       }
     return batches !== undefined
   }
@@ -127,7 +127,7 @@ export class TreeChecksum {
     if (stat.isSymbolicLink()) return nameOf(readlinkSync(pathOf(file), { encoding: 'buffer' }))
     if (!stat.isFile()) return `${stat.rdev}`
     if (stat.size > SMALL_BYTES) return (this.#options.checksumOf ?? contentChecksum)(file, stat.size)
-    if (stat.size > FILE_BYTES && this.#turns.isOver(stat.size)) await this.#turns.next()
+    if (stat.size > FILE_BYTES && this.#slicer.isOver(stat.size)) await this.#slicer.next()
     return sha256Hex(readFileSync(pathOf(file)))
   }
 

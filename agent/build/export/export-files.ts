@@ -10,7 +10,7 @@ import { TAR_END, tarHeader, tarPadding } from '../../engine/files/tar-header.ts
 import { platformText } from '../../engine/image/platform.ts'
 import { goMode } from '../buildkit/session/go-file-mode.ts'
 import { sendBytes, sendFiles, type FilesToSend } from '../buildkit/session/send-files.ts'
-import { Turns } from '../copy/turns.ts'
+import { TimeSlicer } from '../copy/time-slicer.ts'
 import { StepRoot } from '../step-root.ts'
 import type { BuiltImage, BuiltImages } from './built-images.ts'
 import type { ExportAnswer, ExportParts } from './export-parts.ts'
@@ -31,7 +31,7 @@ export async function exportFiles(
   signal: AbortSignal,
 ): Promise<ExportAnswer> {
   const { id, epoch, isSplit = isByPlatform } = output
-  const options = { mounts: parts.kernel.mounts, epoch, turns: new Turns(signal) }
+  const options = { mounts: parts.kernel.mounts, epoch, slicer: new TimeSlicer(signal) }
   const roots = new Map<string, StepRoot>()
   try {
     for (const image of all) {

@@ -4,7 +4,7 @@ import { bytesOfName, linkTextOf, namesIn, pathOf } from '../../engine/files/fil
 import type { TarMember } from '../../engine/files/tar-header.ts'
 import type { KernelMounts } from '../../kernel/kernel.ts'
 import type { FileType } from '../buildkit/session/go-file-mode.ts'
-import type { Turns } from '../copy/turns.ts'
+import type { TimeSlicer } from '../copy/time-slicer.ts'
 
 const READ_BYTES = 1 << 18
 
@@ -21,7 +21,7 @@ export interface FilesOptions {
   readonly mounts: Pick<KernelMounts, 'attributes'>
   /** The time of all files, in seconds; undefined keeps theirs. */
   readonly epoch: number | undefined
-  readonly turns: Turns
+  readonly slicer: TimeSlicer
 }
 
 /**
@@ -42,7 +42,7 @@ async function* filesBelow(
 ): AsyncIterable<ExportedFile> {
   for (const [own, sources] of await entriesOf(folders)) {
     const name = `${prefix}${own}`
-    if (options.turns.isOver()) await options.turns.next()
+    if (options.slicer.isOver()) await options.slicer.next()
     const stats = sources.map(path => lstatSync(pathOf(path), { bigint: true }))
     if (sources.length > 1 && !stats.every(each => each.isDirectory()))
       throw new ShoalError(

@@ -4,8 +4,7 @@ import { hasCode } from '../../base/errors.ts'
 import type { CliContext } from '../cli-context.ts'
 import { storedCredentials } from '../registry/pull-image.ts'
 import type { StackBuild } from './convert-builds.ts'
-import { askCluster } from '../../features/cluster-images/cli/ask-cluster.ts'
-import { hasHost, type StoredImage } from '../../features/cluster-images/cli/stored-image.ts'
+import { callImageApi, hasRegistryHost, type StoredImage } from '../../features/cluster-images/cli/stored-image.ts'
 
 /**
  * The builds of `stack deploy --build`. With several nodes, images that have a registry also go there.
@@ -18,10 +17,12 @@ export async function buildImages(
   builds: readonly StackBuild[],
 ): Promise<ReadonlyMap<string, StoredImage>> {
   if (builds.length === 0) return new Map()
-  const nodes = await askCluster<readonly BuilderJson[]>(context, 'GET', '/swarm/builders').catch((error: unknown) => {
-    if (!hasCode(error, 'managers-outdated')) throw error
-    return undefined
-  })
+  const nodes = await callImageApi<readonly BuilderJson[]>(context, 'GET', '/swarm/builders').catch(
+    (error: unknown) => {
+      if (!hasCode(error, 'managers-outdated')) throw error
+      return undefined
+    },
+  )
   // A deployment without builds does not load BuildKit's client.
   if (nodes === undefined || nodes.some(({ Outdated, Confined }) => Outdated && Confined !== true))
     return (await import('../../features/cluster-images/cli/build-on-host.ts')).buildOnHost(context, builds)
@@ -38,7 +39,7 @@ export function tellUnbuilt(context: CliContext, builds: readonly StackBuild[]):
 
 /** Who sends an image with `machine push` has no registry for it, whatever its name. */
 async function withRegistry(context: CliContext, builds: readonly StackBuild[]): Promise<readonly string[]> {
-  const pushed = await askCluster<readonly PushedImageJson[]>(context, 'GET', '/swarm/images')
+  const pushed = await callImageApi<readonly PushedImageJson[]>(context, 'GET', '/swarm/images')
   const repositoryOf = (name: string): string => parseReference(name).repository
   const sent = new Set(pushed.flatMap(({ Stack, Repository }) => (Stack === undefined ? repositoryOf(Repository) : [])))
   const images: string[] = []
@@ -49,5 +50,5 @@ async function withRegistry(context: CliContext, builds: readonly StackBuild[]):
 
 /** "team/app" is for the default registry only if the user has logged in there. */
 async function hasRegistry(context: CliContext, image: string): Promise<boolean> {
-  return hasHost(image) || (image.includes('/') && (await storedCredentials(context, image)) !== undefined)
+  return hasRegistryHost(image) || (image.includes('/') && (await storedCredentials(context, image)) !== undefined)
 }

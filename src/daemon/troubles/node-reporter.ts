@@ -14,7 +14,7 @@ export interface NodeReporterParts {
   readonly hasIngress: () => boolean
   /** Why the last scheduled backup of the cluster failed; empty if it did not. */
   readonly backupFailure: () => string
-  readonly diskKeeper: { readonly usage: NodeReport['disk']; readonly deleted: NodeReport['deleted'] }
+  readonly diskPressureManager: { readonly usage: NodeReport['disk']; readonly deleted: NodeReport['deleted'] }
   readonly clock: Clock
   readonly logger: Logger
 }
@@ -33,7 +33,7 @@ export function startNodeReporter(parts: NodeReporterParts): NodeReporter & Asyn
   return {
     report: () => {
       const [responses, backupFailure] = [window.counts, parts.backupFailure()]
-      const { usage: disk, deleted } = parts.diskKeeper
+      const { usage: disk, deleted } = parts.diskPressureManager
       if (responses.length === 0 && backupFailure === '' && disk === undefined && deleted === undefined)
         return undefined
       return { responses, backupFailure, ...(disk && { disk }), ...(deleted && { deleted }) }

@@ -4,7 +4,7 @@ import type { Logger } from '../../../../src/base/logger.ts'
 import type { TaskGroup } from '../../../../src/base/async/task-group.ts'
 import type { Kernel } from '../../../kernel/kernel.ts'
 import type { EventLog } from '../../event-log.ts'
-import { Turns } from '../../start-limiter.ts'
+import { StartLimiter } from '../../start-limiter.ts'
 import type { Launched } from '../../runtime/launcher.ts'
 import type { ExitStatus } from '../../runtime/monitor-process.ts'
 import type { Snapshotter } from '../../snapshot/snapshotter.ts'
@@ -45,7 +45,7 @@ export interface LifecycleOptions {
 export class Lifecycle {
   readonly runner: ContainerRunner
   readonly #options: LifecycleOptions
-  readonly #endings: Turns
+  readonly #endings: StartLimiter
   #stopping = false
   #isGoingDown = false
   /** Containers that endWithMachine() is stopping. */
@@ -54,7 +54,7 @@ export class Lifecycle {
   constructor(options: LifecycleOptions) {
     this.runner = options.runner
     this.#options = options
-    this.#endings = new Turns(options.clock, ENDINGS_AT_ONCE)
+    this.#endings = new StartLimiter(options.clock, ENDINGS_AT_ONCE)
   }
 
   publish(container: Container, action: string, more: Readonly<Record<string, string>> = {}): void {

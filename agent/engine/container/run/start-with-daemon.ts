@@ -1,6 +1,6 @@
 import { hasCode } from '../../../../src/base/errors.ts'
 import type { TaskGroup } from '../../../../src/base/async/task-group.ts'
-import type { Turns } from '../../start-limiter.ts'
+import type { StartLimiter } from '../../start-limiter.ts'
 import type { LocalVolumes } from '../../volume/local-volumes.ts'
 import type { Container } from '../record/container.ts'
 import { isUp, type ContainerRecord } from '../record/container-record.ts'
@@ -14,7 +14,7 @@ export interface StartWithDaemonOptions {
   readonly lifecycle: Lifecycle
   readonly volumes: LocalVolumes
   readonly tasks: TaskGroup
-  readonly turns: Turns
+  readonly turns: StartLimiter
 }
 
 /**

@@ -1,7 +1,6 @@
 import { parseImageConfig } from '../../../../agent/engine/image/image-config.ts'
 import type { ImageStore } from '../../../../agent/engine/image/image-store.ts'
 import { make } from '../../../api/codec/codec.ts'
-import { PUSHED_IMAGES_RPC } from '../../../api/generated/methods.ts'
 import { parseReference } from '../../../api/engine/image-reference.ts'
 import {
   BUILDER_LABEL,
@@ -11,40 +10,42 @@ import {
   type StoredImageJson,
   type StoreFolderRequest,
 } from '../../../api/engine/pushed-image-json.ts'
-import { versionNeeded } from '../../../api/swarm/capability.ts'
 import type { ListImagesResponse } from '../../../api/generated/images.ts'
+import { PUSHED_IMAGES_RPC } from '../../../api/generated/methods.ts'
 import type { PushedImage } from '../../../api/generated/objects.ts'
+import { versionNeeded } from '../../../api/swarm/capability.ts'
 import { outOfScope } from '../../../api/swarm/stack-scope.ts'
 import { ShoalError } from '../../../base/errors.ts'
-import { sha256Digest } from '../../../system/sha256.ts'
 import { managerCaller } from '../../../daemon/api/call-manager.ts'
-import type { BuilderNodes } from './builder-nodes.ts'
-import type { Deployer, DeployerBlobs, WriteBlob } from './deployer-blobs.ts'
-import type { HostBuilds } from '../node/host-builds.ts'
-import { readJsonBlob, type ImageBlobs, type ImageContent } from '../node/image-blobs.ts'
-import { engineBlob } from '../node/node-routes.ts'
-import type { PushedImagesParts } from './pushed-images-backend.ts'
-import { answerOf, NO_ARCHITECTURE } from './stored-answer.ts'
+import { sha256Digest } from '../../../system/sha256.ts'
+import { type HostBuilds, engineBlob } from '../node/host-builds.ts'
+import { readJsonBlob, type ImageBlobs, type ImageContent, platformsOf } from '../node/image-blobs.ts'
+import type { Deployer, DeployerUploads, WriteBlob } from './deployer-uploads.ts'
+import type { PushedImagesDeps } from './push-routes.ts'
+import type { RemoteBuilders } from './remote-builders.ts'
 
-export interface StackImagesParts {
-  readonly swarm: PushedImagesParts['swarm']
+/** The platform of a folder, which fits every node. */
+const NO_ARCHITECTURE = 'unknown'
+
+export interface StackImagesDeps {
+  readonly swarm: PushedImagesDeps['swarm']
   readonly blobs: ImageBlobs
   readonly engineImages: ImageStore
-  readonly nodes: BuilderNodes
+  readonly nodes: RemoteBuilders
   readonly builds: Pick<HostBuilds, 'hasBuilt'>
-  readonly sent: DeployerBlobs
+  readonly uploads: DeployerUploads
 }
 
 type Name = Pick<PushedImage, 'repository' | 'tag'>
 
 /** Makes the results of builds, and folders, pushed images that go with their stack. */
 export class StackImages {
-  readonly #parts: StackImagesParts
+  readonly #deps: StackImagesDeps
   readonly #call: ReturnType<typeof managerCaller>
 
-  constructor(parts: StackImagesParts) {
-    this.#parts = parts
-    this.#call = managerCaller(parts.swarm, () => outdated(['the leader']))
+  constructor(deps: StackImagesDeps) {
+    this.#deps = deps
+    this.#call = managerCaller(deps.swarm, () => outdated(['the leader']))
   }
 
   async builders(signal: AbortSignal): Promise<readonly BuilderJson[]> {
@@ -77,29 +78,29 @@ export class StackImages {
     deployer: Deployer | undefined,
     signal: AbortSignal,
   ): Promise<StoredImageJson> {
-    const { blobs, sent } = this.#parts
+    const { blobs, uploads } = this.#deps
     const name = readName(Name)
     const cluster = await this.#list(signal)
-    if (deployer !== undefined) for (const result of Results) await this.#checkResult(Stack, result, signal)
+    if (deployer !== undefined) for (const result of Results) await this.#checkBuiltForStack(Stack, result, signal)
     const all = Results.map(({ Inputs }) => Inputs)
     const owner = { stack: Stack, inputs: all.includes('') ? '' : sha256Digest(all.join()) }
     const record = (content: ImageContent) => this.#record({ ...content, ...name, owner }, deployer, signal)
-    const earlier = Fresh || owner.inputs === '' ? undefined : await this.#builtFrom(owner.inputs, name, cluster)
-    const how = { verifies: Fresh, write: deployer && sent.writer(deployer, cluster.images), signal }
+    const earlier = Fresh || owner.inputs === '' ? undefined : await this.#findByInputs(owner.inputs, name, cluster)
+    const options = { verifies: Fresh, write: deployer && uploads.writer(deployer, cluster.images), signal }
     const configs = Results.map(({ Image }) => Image)
     const [ports, taken] = [new Set<string>(), [...configs]]
     for (const { Node, Image } of Results) {
-      await this.#take(Node, Image, how)
+      await this.#copyBlob(Node, Image, options)
       const { config, rootfs } = parseImageConfig(await readJsonBlob(blobs.folder.read(Image)))
       for (const port of Object.keys(config?.ExposedPorts ?? {})) ports.add(port)
       const layers = earlier === undefined ? (rootfs?.diff_ids ?? []) : []
-      for (const diffId of layers) await this.#take(Node, diffId, how)
+      for (const diffId of layers) await this.#copyBlob(Node, diffId, options)
       taken.push(...layers)
     }
     if (earlier !== undefined) await record(earlier).then(() => blobs.release(configs))
     const content = earlier ?? (await blobs.commit(configs, record))
-    sent.settle(Stack, taken)
-    return { ...answerOf(content, cluster), Ports: [...ports] }
+    uploads.clearPending(Stack, taken)
+    return { ...toStoredImageJson(content, cluster), Ports: [...ports] }
   }
 
   /** Undefined while the tar is missing, or a deployer has not sent it itself. */
@@ -108,23 +109,24 @@ export class StackImages {
     deployer: Deployer | undefined,
     signal: AbortSignal,
   ): Promise<StoredImageJson | undefined> {
-    const { blobs, sent } = this.#parts
+    const { blobs, uploads } = this.#deps
     const name = readName(Name)
     const cluster = await this.#list(signal)
-    if ((deployer !== undefined && !sent.hasSent(Stack, Layer)) || !(await this.#has(Layer))) return undefined
+    if ((deployer !== undefined && !uploads.hasUploaded(Stack, Layer)) || !(await this.#leaseAndCheckStored(Layer)))
+      return undefined
     const rootfs = { type: 'layers', diff_ids: [Layer] }
     const config = Buffer.from(JSON.stringify({ architecture: NO_ARCHITECTURE, os: 'linux', config: {}, rootfs }))
     const digest = sha256Digest(config)
-    if (!(await this.#has(digest))) await blobs.folder.write(digest, [config])
+    if (!(await this.#leaseAndCheckStored(digest))) await blobs.folder.write(digest, [config])
     const owner = { stack: Stack, inputs: '' }
     const content = await blobs.commit([digest], each => this.#record({ ...each, ...name, owner }, deployer, signal))
-    sent.settle(Stack, [Layer])
-    return answerOf(content, cluster)
+    uploads.clearPending(Stack, [Layer])
+    return toStoredImageJson(content, cluster)
   }
 
   /** The builder has the images of all stacks, and the manager their blobs. @throws `out-of-scope` */
-  async #checkResult(stack: string, { Node, Image }: BuildResultJson, signal: AbortSignal): Promise<void> {
-    const { builds, nodes } = this.#parts
+  async #checkBuiltForStack(stack: string, { Node, Image }: BuildResultJson, signal: AbortSignal): Promise<void> {
+    const { builds, nodes } = this.#deps
     if (this.#isSelf(Node) ? builds.hasBuilt(stack, Image) : await nodes.hasBuilt(Node, stack, Image, signal)) return
     throw outOfScope(`the image is no result of a build for ${stack} since its builder started; build it again`)
   }
@@ -139,11 +141,11 @@ export class StackImages {
   }
 
   /** The newest version with these inputs, unless its blobs are out of reach, as after a restore. */
-  async #builtFrom(inputs: string, name: Name, cluster: ListImagesResponse): Promise<PushedImage | undefined> {
+  async #findByInputs(inputs: string, name: Name, cluster: ListImagesResponse): Promise<PushedImage | undefined> {
     const found = cluster.images.findLast(
       ({ repository, tag, owner }) => repository === name.repository && tag === name.tag && owner?.inputs === inputs,
     )
-    if (found === undefined || (await this.#parts.blobs.missingOf(found.digest)).length === 0) return found
+    if (found === undefined || (await this.#deps.blobs.missingBlobs(found.digest)).length === 0) return found
     const others = cluster.managers.filter(({ nodeId, ready }) => ready && !this.#isSelf(nodeId))
     return others.some(({ nodeId }) => found.holders.includes(nodeId)) ? found : undefined
   }
@@ -153,24 +155,24 @@ export class StackImages {
    * @param how.verifies reads one that is here, and replaces it if it is damaged
    * @param how.write for a deployer
    */
-  async #take(
+  async #copyBlob(
     nodeId: string,
     digest: string,
-    how: { readonly verifies: boolean; readonly write: WriteBlob | undefined; readonly signal: AbortSignal },
+    options: { readonly verifies: boolean; readonly write: WriteBlob | undefined; readonly signal: AbortSignal },
   ): Promise<void> {
-    const { blobs, engineImages, nodes } = this.#parts
-    const { verifies, write, signal } = how
+    const { blobs, engineImages, nodes } = this.#deps
+    const { verifies, write, signal } = options
     signal.throwIfAborted()
-    if ((await this.#has(digest)) && (!verifies || (await blobs.folder.verify(digest)))) return
-    const isHere = this.#isSelf(nodeId)
-    const chunks = isHere ? await engineBlob(engineImages, digest) : nodes.read(nodeId, digest, signal)
+    if ((await this.#leaseAndCheckStored(digest)) && (!verifies || (await blobs.folder.verify(digest)))) return
+    const isLocal = this.#isSelf(nodeId)
+    const chunks = isLocal ? await engineBlob(engineImages, digest) : nodes.read(nodeId, digest, signal)
     if (write !== undefined) return write(digest, chunks)
-    return blobs.folder.write(digest, chunks, { isVerified: isHere && engineImages.find(digest) === undefined })
+    return blobs.folder.write(digest, chunks, { isVerified: isLocal && engineImages.find(digest) === undefined })
   }
 
   /** Also keeps the blob until its image is recorded. */
-  async #has(digest: string): Promise<boolean> {
-    const { blobs } = this.#parts
+  async #leaseAndCheckStored(digest: string): Promise<boolean> {
+    const { blobs } = this.#deps
     // Checks the digest's form before it is leased.
     await blobs.folder.sizeOf(digest)
     blobs.lease(digest)
@@ -187,7 +189,7 @@ export class StackImages {
   }
 
   #isSelf(nodeId: string): boolean {
-    return nodeId === this.#parts.swarm.ownManager?.nodeId
+    return nodeId === this.#deps.swarm.ownManager?.nodeId
   }
 }
 
@@ -204,4 +206,21 @@ function outdated(managers: readonly string[]): ShoalError {
     `builds in the cluster and mounted folders need ${versionNeeded('cluster-builds')} on all managers; ` +
       `upgrade ${managers.join(', ')} first`,
   )
+}
+
+/** With warnings of the nodes that cannot run the image. */
+function toStoredImageJson(content: ImageContent, { nodes, outdatedNodes }: ListImagesResponse): StoredImageJson {
+  const platforms = platformsOf(content).filter(({ architecture }) => architecture !== NO_ARCHITECTURE)
+  const Warnings: string[] = []
+  const old = nodes.filter(({ capable }) => !capable).map(({ hostname }) => hostname)
+  const what = platforms.length === 0 ? 'mounted folders' : 'images for several processors'
+  if (platforms.length !== 1 && old.length > 0)
+    Warnings.push(`${what} need ${versionNeeded('cluster-builds')}, so tasks fail on ${old.join(', ')}`)
+  else if (outdatedNodes.length > 0)
+    Warnings.push(`pushed images need ${versionNeeded('pushed-images')}, so tasks fail on ${outdatedNodes.join(', ')}`)
+  const wanted = platforms.map(({ architecture }) => architecture)
+  if (wanted.length > 0 && !nodes.some(({ architecture }) => wanted.includes(architecture)))
+    Warnings.push(`the image is for ${wanted.join(', ')}, which no node has`)
+  const Platforms = platforms.map(({ os, architecture }) => ({ Architecture: architecture, OS: os }))
+  return { Digest: content.digest, Platforms, Ports: [], Warnings }
 }

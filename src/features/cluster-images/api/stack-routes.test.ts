@@ -2,9 +2,9 @@ import assert from 'node:assert/strict'
 import test from 'node:test'
 import { make } from '../../../api/codec/codec.ts'
 import type { ApiRequest } from '../../../http/server/api-request.ts'
-import type { BuilderNodes } from './builder-nodes.ts'
 import type { HostBuilds } from '../node/host-builds.ts'
-import { StackImages, type StackImagesParts } from './stack-images.ts'
+import type { RemoteBuilders } from './remote-builders.ts'
+import { StackImages, type StackImagesDeps } from './stack-images.ts'
 import { stackImageRoutes } from './stack-routes.ts'
 
 /** @returns the path that a deployer's connection is forwarded to */
@@ -14,8 +14,8 @@ async function connect(id: string): Promise<unknown> {
     { nodeId: 'old', capable: false, available: true, labelled: true },
   ]
   const swarm = { manager: () => ({ unary: async () => make('ListImagesResponse', { nodes }) }) }
-  const images = new StackImages({ swarm } as unknown as StackImagesParts)
-  const builders = { connect: (_id: string, path: string) => path } as unknown as BuilderNodes
+  const images = new StackImages({ swarm } as unknown as StackImagesDeps)
+  const builders = { connect: (_id: string, path: string) => path } as unknown as RemoteBuilders
   const route = stackImageRoutes(images, builders, {} as HostBuilds).find(({ path }) => path.endsWith('/grpc'))
   const caller = { role: 'deployer', stacks: ['shop'] }
   const request = { caller, params: { id }, query: { text: () => 'shop' }, header: () => undefined }

@@ -5,10 +5,9 @@ import { list, object } from '../../../http/json/shape.ts'
 import type { ApiRequest } from '../../../http/server/api-request.ts'
 import { scopeOf } from '../../../http/server/caller.ts'
 import { empty, json, type Reply } from '../../../http/server/reply.ts'
-import type { BuilderNodes } from './builder-nodes.ts'
-import { deployerOf, readStack } from './deployer-of.ts'
-import type { HostBuilds } from '../node/host-builds.ts'
-import { NODE_STACKS, SESSION_HEADERS } from '../node/node-routes.ts'
+import { type HostBuilds, NODE_STACKS_PATH, SESSION_HEADERS } from '../node/host-builds.ts'
+import { deployerOf, readStack } from './deployer-uploads.ts'
+import type { RemoteBuilders } from './remote-builders.ts'
 import type { StackImages } from './stack-images.ts'
 
 const PLATFORMS_MAX = 16
@@ -21,15 +20,20 @@ const STORE_BUILD = object({
 const STORE_FOLDER = object({ Name: 'string', Stack: 'string', Layer: 'string' })
 
 /** Builds in the cluster, and the images of stacks. */
-export function stackImageRoutes(images: StackImages, nodes: BuilderNodes, builds: HostBuilds): readonly RuledRoute[] {
+export function stackImageRoutes(
+  images: StackImages,
+  nodes: RemoteBuilders,
+  builds: HostBuilds,
+): readonly RuledRoute[] {
   const connect = async (path: string, request: ApiRequest): Promise<Reply> => {
     const { params, query, signal } = request
     const nodeId = params.id ?? ''
     const headers = Object.fromEntries(SESSION_HEADERS.map(name => [name, request.header(name) ?? '']))
     const stack = deployerOf(request, query.text('stack'))?.stack
     if (stack === undefined) return nodes.connect(nodeId, path, headers, signal)
-    if ((await images.deployerBuilder(nodeId, signal)).Self) return builds.confine(stack, path, name => headers[name])
-    return nodes.connect(nodeId, `${NODE_STACKS}/${stack}${path}`, headers, signal)
+    if ((await images.deployerBuilder(nodeId, signal)).Self)
+      return builds.acceptDeployer(stack, path, name => headers[name])
+    return nodes.connect(nodeId, `${NODE_STACKS_PATH}/${stack}${path}`, headers, signal)
   }
   return [
     ruledRoute('GET', '/swarm/builders', scoped(ADMIN), async request => {

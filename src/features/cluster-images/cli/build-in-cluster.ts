@@ -1,18 +1,16 @@
 import { parseReference } from '../../../api/engine/image-reference.ts'
 import type { BuilderJson, StoredImageJson } from '../../../api/engine/pushed-image-json.ts'
-import { ShoalError } from '../../../base/errors.ts'
 import { Limiter } from '../../../base/async/limiter.ts'
+import { ShoalError } from '../../../base/errors.ts'
 import { printError, type CliContext } from '../../../cli/cli-context.ts'
 import type { StackBuild } from '../../../cli/stack/convert-builds.ts'
-import { askCluster } from './ask-cluster.ts'
-import { keyOf, orderBuilds } from './build-order.ts'
+import { imageKey, orderBuilds } from './build-order.ts'
 import { builderWarning } from './choose-builder.ts'
-import { BuildFailed, ClusterBuilds, type ClusterBuildsParts } from './cluster-builds.ts'
+import { BuildFailed, ClusterBuilds, type ClusterBuildsDeps, StoredNames } from './cluster-builds.ts'
 import { StackProgress } from './stack-progress.ts'
-import { hasHost, storedImage, type StoredImage } from './stored-image.ts'
-import { StoredNames } from './stored-names.ts'
+import { callImageApi, hasRegistryHost, storedImage, type StoredImage } from './stored-image.ts'
 
-const BUILDS_AT_ONCE = 4
+const CONCURRENT_BUILDS_MAX = 4
 
 export interface ClusterBuildOptions {
   readonly quiet?: boolean
@@ -36,7 +34,7 @@ export async function buildInCluster(
   options: ClusterBuildOptions = {},
 ): Promise<ReadonlyMap<string, StoredImage>> {
   if (given.length === 0) return new Map()
-  const nodes = await askCluster<readonly BuilderJson[]>(context, 'GET', '/swarm/builders')
+  const nodes = await callImageApi<readonly BuilderJson[]>(context, 'GET', '/swarm/builders')
   const isDeployer = nodes.some(({ Confined }) => Confined)
   const builds = given.map(build => withOptions(build, isDeployer ? { ...options, isTagged: false } : options))
   const images = [...new Set(builds.map(({ image }) => image))]
@@ -44,34 +42,34 @@ export async function buildInCluster(
   const warning = builderWarning(nodes)
   if (warning !== undefined) printError(context, `WARNING: ${warning}`)
   const answers = await buildAll({ context, stack, nodes, names }, builds, options)
-  const answerOf = (image: string): StoredImageJson => answers.get(keyOf(image) ?? '') as StoredImageJson
+  const answerOf = (image: string): StoredImageJson => answers.get(imageKey(image) ?? '') as StoredImageJson
   return new Map(images.map(image => [image, storedImage(context, names.of(image), answerOf(image))]))
 }
 
 /** The first failure stops the other builds. */
 async function buildAll(
-  { context, ...parts }: Omit<ClusterBuildsParts, 'progress'>,
+  { context, ...deps }: Omit<ClusterBuildsDeps, 'progress'>,
   builds: readonly StackBuild[],
   { quiet = false, push = false }: ClusterBuildOptions,
 ): Promise<ReadonlyMap<string, StoredImageJson>> {
   const failed = new AbortController()
   const signal = AbortSignal.any([context.signal, failed.signal])
   using progress = new StackProgress(context, quiet)
-  await using cluster = new ClusterBuilds({ ...parts, context: { ...context, signal }, progress })
-  const places = new Limiter(BUILDS_AT_ONCE)
+  await using cluster = new ClusterBuilds({ ...deps, context: { ...context, signal }, progress })
+  const limiter = new Limiter(CONCURRENT_BUILDS_MAX)
   const answers = new Map<string, StoredImageJson>()
   const run = async (build: StackBuild): Promise<void> => {
     signal.throwIfAborted()
     const { image } = build
-    answers.set(keyOf(image) ?? '', await cluster.store(build))
-    if (typeof push === 'boolean' ? push && hasHost(image) : push.includes(image)) await cluster.push(build)
+    answers.set(imageKey(image) ?? '', await cluster.store(build))
+    if (typeof push === 'boolean' ? push && hasRegistryHost(image) : push.includes(image)) await cluster.push(build)
   }
   const ends = new Map<StackBuild, Promise<void>>()
   for (const { build, after } of orderBuilds(builds)) {
     const turn = Promise.all(after.flatMap(other => ends.get(other) ?? []))
     ends.set(
       build,
-      turn.then(() => places.run(() => run(build))).catch((error: unknown) => failed.abort(error)),
+      turn.then(() => limiter.run(() => run(build))).catch((error: unknown) => failed.abort(error)),
     )
   }
   await Promise.all(ends.values())

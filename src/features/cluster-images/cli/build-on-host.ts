@@ -1,11 +1,10 @@
 import type { ImageInspect } from '../../../api/engine/engine-json.ts'
-import { buildImage } from '../../../cli/build/build-image.ts'
 import { ShoalError } from '../../../base/errors.ts'
+import { buildImage } from '../../../cli/build/build-image.ts'
 import { print, type CliContext } from '../../../cli/cli-context.ts'
 import { pushImage } from '../../../cli/registry/push-image.ts'
 import type { StackBuild } from '../../../cli/stack/convert-builds.ts'
-import { isAttested, orderOf } from './build-request.ts'
-import { BuildFailed } from './cluster-builds.ts'
+import { isAttested, toBuildRequest, BuildFailed } from './cluster-builds.ts'
 import type { StoredImage } from './stored-image.ts'
 
 /**
@@ -19,19 +18,19 @@ export async function buildOnHost(
 ): Promise<ReadonlyMap<string, StoredImage>> {
   const hasOtherNodes = (await context.api().get<readonly unknown[]>('/nodes')).length > 1
   // Such as STACK_SERVICE, which would be offered to the default registry.
-  const unplaced = builds.find(({ image }) => !image.includes('/'))
-  if (hasOtherNodes && unplaced !== undefined)
+  const withoutRegistry = builds.find(({ image }) => !image.includes('/'))
+  if (hasOtherNodes && withoutRegistry !== undefined)
     throw new ShoalError(
       'failed-precondition',
       'managers-outdated',
-      `this cluster cannot keep built images, and ${unplaced.image} names no registry: ` +
+      `this cluster cannot keep built images, and ${withoutRegistry.image} names no registry: ` +
         'give "image:" one, or upgrade all nodes',
     )
   const local = new Map<string, StoredImage>()
   for (const build of builds) {
     const { image } = build
     print(context, `Building image ${image}`)
-    const { path, flags, stdin } = orderOf(build)
+    const { path, flags, stdin } = toBuildRequest(build)
     // The daemon's store has one platform and no attestations, so only the build itself can push those.
     const isPushedByBuild = hasOtherNodes && (flags.platform.length > 1 || isAttested(flags))
     const output = [`type=image,"name=${flags.tag.join(',')}"`, `type=registry,name=${image}`]

@@ -19,13 +19,13 @@ export interface OrderedBuild {
  * one copy of it. Of several services that build the same image, the first counts.
  */
 export function orderBuilds(builds: readonly StackBuild[]): readonly OrderedBuild[] {
-  const byName = new Map(builds.toReversed().map(build => [keyOf(build.image) ?? build.image, build]))
+  const byName = new Map(builds.toReversed().map(build => [imageKey(build.image) ?? build.image, build]))
   const ordered = new Map<StackBuild, readonly StackBuild[]>()
   const seen = new Set<StackBuild>()
   const add = (build: StackBuild): void => {
     if (seen.has(build)) return
     seen.add(build)
-    const bases = namesIn(build).flatMap(name => byName.get(keyOf(name) ?? '') ?? [])
+    const bases = referencedImages(build).flatMap(name => byName.get(imageKey(name) ?? '') ?? [])
     bases.forEach(add)
     const after = [...ordered.keys()].filter(other => bases.includes(other) || other.context === build.context)
     ordered.set(build, after)
@@ -35,7 +35,7 @@ export function orderBuilds(builds: readonly StackBuild[]): readonly OrderedBuil
 }
 
 /** Undefined for what is no name of an image. */
-export function keyOf(name: string): string | undefined {
+export function imageKey(name: string): string | undefined {
   try {
     return referenceKey(parseReference(name))
   } catch {
@@ -44,7 +44,7 @@ export function keyOf(name: string): string | undefined {
 }
 
 /** What may be an image in a build's Dockerfile and contexts. One too many only costs time. */
-function namesIn(build: StackBuild): readonly string[] {
+function referencedImages(build: StackBuild): readonly string[] {
   const text = dockerfileOf(build)
     .replace(/^\uFEFF/, '')
     .replace(/\\[ \t]*\r?\n/g, ' ')

@@ -1,4 +1,5 @@
 import type { ImageInspect } from '../../../api/engine/engine-json.ts'
+import { familiarRepository, parseReference, referenceKey } from '../../../api/engine/image-reference.ts'
 import {
   BUILDER_LABEL,
   INPUTS_ANSWER,
@@ -6,23 +7,24 @@ import {
   type BuildResultJson,
   type StoreBuildRequest,
   type StoredImageJson,
+  CLUSTER_ALIAS_OPTION,
+  CLUSTER_IMAGE_OPTION,
 } from '../../../api/engine/pushed-image-json.ts'
+import { isNamedForStack, stackImageName } from '../../../api/swarm/stack-image-names.ts'
 import { outOfScope } from '../../../api/swarm/stack-scope.ts'
 import { hasCode, messageOf, ShoalError } from '../../../base/errors.ts'
-import type { BuildFlags } from '../../../cli/build/build-flags.ts'
+import { type BuildFlags, BUILD_FLAGS } from '../../../cli/build/build-flags.ts'
 import { buildImage } from '../../../cli/build/build-image.ts'
-import { runBuild } from '../../../cli/build/build-with-solver.ts'
+import { runBuild, type BuildOrder } from '../../../cli/build/build-with-solver.ts'
 import { connectBuilder, type Builder } from '../../../cli/build/connect-builder.ts'
 import { isFalse } from '../../../cli/build/request/attributes.ts'
 import { platformsOf } from '../../../cli/build/request/frontend-options.ts'
 import { refuseRego } from '../../../cli/build/request/policies.ts'
 import type { CliContext } from '../../../cli/cli-context.ts'
 import type { StackBuild } from '../../../cli/stack/convert-builds.ts'
-import { askCluster } from './ask-cluster.ts'
-import { orderOf } from './build-request.ts'
 import { architectureOf, chooseBuilder, platformsOfNodes } from './choose-builder.ts'
 import type { StackProgress } from './stack-progress.ts'
-import type { StoredNames } from './stored-names.ts'
+import { callImageApi } from './stored-image.ts'
 
 /** Networks that BuildKit's API knows. */
 const SOLVER_NETWORKS: readonly string[] = ['', 'default', 'host', 'none']
@@ -38,7 +40,7 @@ export class BuildFailed extends ShoalError {
   }
 }
 
-export interface ClusterBuildsParts {
+export interface ClusterBuildsDeps {
   readonly context: CliContext
   readonly stack: string
   readonly nodes: readonly BuilderJson[]
@@ -48,28 +50,28 @@ export interface ClusterBuildsParts {
 
 /** The builds of one deployment. They share a connection to each builder. */
 export class ClusterBuilds implements AsyncDisposable {
-  readonly #parts: ClusterBuildsParts
+  readonly #deps: ClusterBuildsDeps
   readonly #builders = new Map<string, Promise<Builder>>()
 
-  constructor(parts: ClusterBuildsParts) {
-    this.#parts = parts
+  constructor(deps: ClusterBuildsDeps) {
+    this.#deps = deps
   }
 
   /** Builds for each platform, and has the manager take the results. @throws `build-failed` */
   async store(build: StackBuild): Promise<StoredImageJson> {
-    const { context, stack, names } = this.#parts
+    const { context, stack, names } = this.#deps
     const { image, flags } = build
     const Results: BuildResultJson[] = []
     for (const platform of this.#platformsOf(build))
       Results.push(await (this.#isClassic(build) ? this.#buildClassic(build, platform) : this.#build(build, platform)))
     const Fresh = flags['no-cache'] === true || (flags['no-cache-filter'] ?? []).length > 0
     const request: StoreBuildRequest = { Name: names.of(image), Stack: stack, Results, Fresh }
-    return askCluster(context, 'POST', '/swarm/builds', request)
+    return callImageApi(context, 'POST', '/swarm/builds', request)
   }
 
   /** Has a builder push what it has just built, from its cache, with the attestations that the file asks for. */
   async push(build: StackBuild): Promise<void> {
-    const { context, nodes } = this.#parts
+    const { context, nodes } = this.#deps
     if (this.#isClassic(build))
       return (await import('../../../cli/registry/push-image.ts')).pushImage(context, build.image)
     const platform = this.#platformsOf(build)
@@ -91,15 +93,15 @@ export class ClusterBuilds implements AsyncDisposable {
   }
 
   #isClassic({ flags }: StackBuild): boolean {
-    return !SOLVER_NETWORKS.includes(flags.network ?? '') || isFalse(this.#parts.context.environment['DOCKER_BUILDKIT'])
+    return !SOLVER_NETWORKS.includes(flags.network ?? '') || isFalse(this.#deps.context.environment['DOCKER_BUILDKIT'])
   }
 
   #platformsOf({ flags: { platform = [] } }: StackBuild): readonly string[] {
-    return platform.length > 0 ? platformsOf({ platform }, {}).toSorted() : platformsOfNodes(this.#parts.nodes)
+    return platform.length > 0 ? platformsOf({ platform }, {}).toSorted() : platformsOfNodes(this.#deps.nodes)
   }
 
   async #build(build: StackBuild, platform: string): Promise<BuildResultJson> {
-    const node = chooseBuilder(this.#parts.nodes, platform)
+    const node = chooseBuilder(this.#deps.nodes, platform)
     // A node's names are for images that run there.
     const isForeign = architectureOf(platform) !== node.Architecture && this.#platformsOf(build).length > 1
     const answer = await this.#solve(build, node, { platform: [platform], ...(isForeign ? { tag: [] } : {}) })
@@ -107,10 +109,10 @@ export class ClusterBuilds implements AsyncDisposable {
   }
 
   async #solve(build: StackBuild, node: BuilderJson, changes: Partial<BuildFlags>): Promise<Record<string, string>> {
-    const { context, progress, names } = this.#parts
+    const { context, progress, names } = this.#deps
     const { image } = build
-    refuseRego(build.context, orderOf(build).flags)
-    const order = { ...orderOf(build, changes), options: names.optionsFor(image) }
+    refuseRego(build.context, toBuildRequest(build).flags)
+    const order = { ...toBuildRequest(build, changes), options: names.optionsFor(image) }
     const label = this.#platformsOf(build).length > 1 ? `${image} ${order.flags.platform.join(',')}` : image
     try {
       return (await runBuild(context, await this.#connect(node), order, status => progress.show(label, status))).answer
@@ -122,7 +124,7 @@ export class ClusterBuilds implements AsyncDisposable {
 
   /** Only the classic API runs steps in a network of the user's, and only on the daemon's own host. */
   async #buildClassic(build: StackBuild, platform: string): Promise<BuildResultJson> {
-    const { context, nodes } = this.#parts
+    const { context, nodes } = this.#deps
     const { ID = '', Hostname = 'the manager', Confined } = nodes.find(({ Self }) => Self) ?? {}
     if (Confined === true)
       throw outOfScope(
@@ -130,14 +132,14 @@ export class ClusterBuilds implements AsyncDisposable {
           'DOCKER_BUILDKIT',
       )
     const tag = [build.image, ...(build.flags.tag ?? [])]
-    const { path, flags, stdin } = orderOf(build, { platform: [platform], tag })
+    const { path, flags, stdin } = toBuildRequest(build, { platform: [platform], tag })
     if (!(await buildImage(context, path, flags, stdin))) throw new BuildFailed(build.image, Hostname)
     const { Id = '' } = await context.api().get<ImageInspect>(`/images/${build.image}/json`)
     return { Node: ID, Image: Id, Inputs: '' }
   }
 
   #connect({ ID, Self, Hostname, Confined = false }: BuilderJson): Promise<Builder> {
-    const { context, stack } = this.#parts
+    const { context, stack } = this.#deps
     const connect = async (): Promise<Builder> => {
       const builder = await (Confined
         ? connectBuilder(context, ID, stack)
@@ -152,5 +154,55 @@ export class ClusterBuilds implements AsyncDisposable {
     const builder = this.#builders.get(ID) ?? connect()
     this.#builders.set(ID, builder)
     return builder
+  }
+}
+
+const DEFAULT_BUILD_FLAGS = Object.fromEntries(
+  Object.entries(BUILD_FLAGS).map(([name, flag]) => [name, flag.initial]),
+) as unknown as BuildFlags
+
+/** A service's build as `shoal build` would be given it. */
+export function toBuildRequest(
+  { context, flags, dockerfile }: StackBuild,
+  changes: Partial<BuildFlags> = {},
+): BuildOrder {
+  return { path: context, flags: { ...DEFAULT_BUILD_FLAGS, ...flags, ...changes }, stdin: textOf(dockerfile ?? '') }
+}
+
+export function isAttested({ provenance = 'false', sbom = 'false' }: Partial<BuildFlags>): boolean {
+  return provenance !== 'false' || sbom !== 'false'
+}
+
+async function* textOf(text: string): AsyncIterable<Uint8Array> {
+  yield Buffer.from(text)
+}
+
+/**
+ * The names under which the cluster keeps a stack's images. A pushed name counts for all stacks, so for a deployer
+ * `nginx:1` becomes `shop__nginx:1`.
+ */
+export class StoredNames {
+  /** By the full names of the stack file; only those that differ. */
+  readonly #renamed = new Map<string, string>()
+
+  /** @param stack of a deployer; undefined for an admin */
+  constructor(images: readonly string[], stack: string | undefined) {
+    for (const reference of images.map(parseReference)) {
+      const { repository, tag = 'latest' } = reference
+      if (stack === undefined || isNamedForStack(repository, stack)) continue
+      const name = stackImageName(stack, `_${familiarRepository(repository)}`)
+      this.#renamed.set(referenceKey(reference), `${name}:${tag}`)
+    }
+  }
+
+  of(image: string): string {
+    return this.#renamed.get(referenceKey(parseReference(image))) ?? image
+  }
+
+  /** For the build of an image, whose FROM may name the others as the stack file does. */
+  optionsFor(image: string): Readonly<Record<string, string>> {
+    const others = [...this.#renamed].filter(([, name]) => name !== this.of(image))
+    const aliases = others.map(([given, name]) => [`${CLUSTER_ALIAS_OPTION}${given}`, name] as const)
+    return { [CLUSTER_IMAGE_OPTION]: this.of(image), ...Object.fromEntries(aliases) }
   }
 }

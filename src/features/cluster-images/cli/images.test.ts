@@ -5,8 +5,8 @@ import type { BuilderJson } from '../../../api/engine/pushed-image-json.ts'
 import { isNamedForStack, stackImageName } from '../../../api/swarm/stack-image-names.ts'
 import { orderBuilds } from './build-order.ts'
 import { builderWarning, chooseBuilder, platformsOfNodes } from './choose-builder.ts'
-import { hasHost } from './stored-image.ts'
-import { StoredNames } from './stored-names.ts'
+import { StoredNames } from './cluster-builds.ts'
+import { hasRegistryHost } from './stored-image.ts'
 
 function node(ID: string, Architecture: string, more: Partial<BuilderJson> = {}): BuilderJson {
   const flags = { Self: false, Manager: false, Labelled: false, Available: true, Outdated: false }
@@ -75,7 +75,7 @@ test('each stack and service gives a valid name, without a host', () => {
   ])
     assert.ok(isNamedForStack(parseReference(stackImageName(stack, service)).repository, stack))
   const names = ['app:1', 'team/app', 'my.app', 'localhost/app', 'host:5000/app', 'docker.io/team/app']
-  assert.deepEqual(names.filter(hasHost), names.slice(3))
+  assert.deepEqual(names.filter(hasRegistryHost), names.slice(3))
 })
 
 test("a deployer's images get names of the stack, which other builds find under those of the file", () => {

@@ -6,9 +6,9 @@ import { failureOf } from '../../../cli/build/solve.ts'
 import type { CliContext } from '../../../cli/cli-context.ts'
 
 /** Builds that take longer are shown although no step has run yet: files travel, or an image is pulled. */
-const SILENT_MS = 1500
+const DISPLAY_DELAY_MS = 1500
 /** "[build 2/5] RUN make" */
-const FILE_STEP = /^\[[^\]]*\d+\/\d+\] (?!FROM )/i
+const DOCKERFILE_STEP = /^\[[^\]]*\d+\/\d+\] (?!FROM )/i
 
 /** One display for all builds of a stack. It stays empty as long as everything is cached. */
 export class StackProgress implements Disposable {
@@ -16,13 +16,13 @@ export class StackProgress implements Disposable {
   readonly #progress: Progress
   readonly #timer: Timer
   /** Undefined once the builds are shown. */
-  #held: BuildStatus[] | undefined = []
+  #buffered: BuildStatus[] | undefined = []
   #hasEnded = false
 
   constructor(context: CliContext, isQuiet: boolean) {
     this.#context = context
     this.#progress = openProgress(context, { progress: isQuiet ? 'none' : undefined, quiet: false })
-    this.#timer = context.clock.after(SILENT_MS, () => this.#reveal())
+    this.#timer = context.clock.after(DISPLAY_DELAY_MS, () => this.#startDisplay())
   }
 
   /** @param label tells this build's steps from those of the others */
@@ -31,28 +31,28 @@ export class StackProgress implements Disposable {
       ...vertex,
       name: vertex.name.startsWith('[') ? `[${label} ${vertex.name.slice(1)}` : `[${label}] ${vertex.name}`,
     }))
-    const hasRun = vertexes.some(({ name, completed, cached }) => completed && !cached && FILE_STEP.test(name))
-    if (hasRun || given.logs.length > 0) this.#reveal()
-    if (this.#held === undefined) this.#progress.show({ ...given, vertexes })
-    else this.#held.push({ ...given, vertexes })
+    const hasRun = vertexes.some(({ name, completed, cached }) => completed && !cached && DOCKERFILE_STEP.test(name))
+    if (hasRun || given.logs.length > 0) this.#startDisplay()
+    if (this.#buffered === undefined) this.#progress.show({ ...given, vertexes })
+    else this.#buffered.push({ ...given, vertexes })
   }
 
   /** Ends the display with the last output of the step, and its place in the Dockerfile. */
   fail(error: unknown): void {
-    this.#reveal()
+    this.#startDisplay()
     this[Symbol.dispose]()
     reportFailure(this.#context, failureOf(error), this.#progress.steps)
   }
 
   [Symbol.dispose](): void {
     this.#timer.cancel()
-    if (this.#held === undefined && !this.#hasEnded) this.#progress.end()
+    if (this.#buffered === undefined && !this.#hasEnded) this.#progress.end()
     this.#hasEnded = true
   }
 
-  #reveal(): void {
-    const held = this.#held ?? []
-    this.#held = undefined
+  #startDisplay(): void {
+    const held = this.#buffered ?? []
+    this.#buffered = undefined
     for (const status of held) this.#progress.show(status)
   }
 }

@@ -1,10 +1,9 @@
 import type { Readable } from 'node:stream'
 import type { StoredImageJson, StoreFolderRequest } from '../../../api/engine/pushed-image-json.ts'
 import { hasCode, messageOf, ShoalError } from '../../../base/errors.ts'
-import { createSha256 } from '../../../system/sha256.ts'
 import type { CliContext } from '../../../cli/cli-context.ts'
-import { askCluster } from './ask-cluster.ts'
-import { storedImage } from './stored-image.ts'
+import { createSha256 } from '../../../system/sha256.ts'
+import { callImageApi, storedImage } from './stored-image.ts'
 
 export interface Archive {
   /** The image goes with this stack. */
@@ -27,7 +26,7 @@ export async function storeArchive(context: CliContext, { stack, name, open }: A
     hash.update(chunk)
   }
   const request: StoreFolderRequest = { Name: name, Stack: stack, Layer: `sha256:${hash.digest('hex')}` }
-  const store = () => askCluster<StoredImageJson | undefined>(context, 'POST', '/swarm/folders', request)
+  const store = () => callImageApi<StoredImageJson | undefined>(context, 'POST', '/swarm/folders', request)
   const stored = (await store()) ?? (await send(context, request, open()).then(store))
   if (stored === undefined)
     throw new ShoalError('unavailable', 'push-incomplete', `the manager has lost the files of ${name}; try again`)

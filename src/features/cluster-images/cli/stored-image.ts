@@ -1,5 +1,7 @@
 import { withTag } from '../../../api/engine/image-reference.ts'
 import type { StoredImageJson } from '../../../api/engine/pushed-image-json.ts'
+import { versionNeeded } from '../../../api/swarm/capability.ts'
+import { hasCode, messageOf, ShoalError } from '../../../base/errors.ts'
 import { printError, type CliContext } from '../../../cli/cli-context.ts'
 
 /** An image that the cluster's nodes can fetch. */
@@ -13,7 +15,7 @@ export interface StoredImage {
 }
 
 /** Whether a name says which registry it is for. "team/app" does not. */
-export function hasHost(image: string): boolean {
+export function hasRegistryHost(image: string): boolean {
   return /^([^/]*[.:][^/]*|localhost)\//.test(image)
 }
 
@@ -21,4 +23,25 @@ export function hasHost(image: string): boolean {
 export function storedImage(context: CliContext, name: string, answer: StoredImageJson): StoredImage {
   for (const warning of answer.Warnings) printError(context, `WARNING: ${name}: ${warning}`)
   return { reference: `${withTag(name)}@${answer.Digest}`, platforms: answer.Platforms, ports: answer.Ports }
+}
+
+/** A request for the images of stacks. @throws ShoalError `managers-outdated` if a manager cannot keep them */
+export async function callImageApi<T>(
+  { api, signal }: CliContext,
+  method: string,
+  path: string,
+  body?: object,
+): Promise<T> {
+  try {
+    return await api().json<T>(method, path, { body, signal, isUnversioned: true })
+  } catch (cause) {
+    if (!hasCode(cause, 'api-error')) throw cause
+    const [need, remoteMessage] = [versionNeeded('cluster-builds'), messageOf(cause)]
+    const isUnknown = remoteMessage.endsWith('page not found')
+    if (!isUnknown && !remoteMessage.includes('on all managers; upgrade')) throw cause
+    const message = isUnknown
+      ? `builds in the cluster and mounted folders need ${need}; upgrade the managers`
+      : remoteMessage
+    throw new ShoalError('failed-precondition', 'managers-outdated', message, { cause })
+  }
 }

@@ -1,8 +1,8 @@
 import type { BlobChunk, ReadBlobRequest } from '../../../api/generated/images.ts'
-import type { Clock } from '../../../base/clock.ts'
-import { ShoalError } from '../../../base/errors.ts'
 import { createLatch } from '../../../base/async/latch.ts'
 import { Limiter } from '../../../base/async/limiter.ts'
+import type { Clock } from '../../../base/clock.ts'
+import { ShoalError } from '../../../base/errors.ts'
 
 /** Reads a blob from an offset on. @throws ShoalError `no-such-blob` (not-found) */
 export type ReadBlob = (digest: string, offset: number) => AsyncIterable<Uint8Array>
@@ -20,11 +20,11 @@ export class BlobServer {
   readonly #read: ReadBlob | undefined
   readonly #transfers = new Limiter(TRANSFERS_MAX)
   /** When the bytes sent so far are within the rate limit. */
-  #paidUntilMs = 0
+  #nextSendMs = 0
 
-  constructor(parts: { readonly clock: Clock; readonly read: ReadBlob | undefined }) {
-    this.#clock = parts.clock
-    this.#read = parts.read
+  constructor(deps: { readonly clock: Clock; readonly read: ReadBlob | undefined }) {
+    this.#clock = deps.clock
+    this.#read = deps.read
   }
 
   async *serve({ digest, offset }: ReadBlobRequest, signal: AbortSignal): AsyncIterable<BlobChunk> {
@@ -40,7 +40,7 @@ export class BlobServer {
       await admitted.opened
       for await (const data of this.#read(digest, offset)) {
         signal.throwIfAborted()
-        await this.#pace(data.length, signal)
+        await this.#throttle(data.length, signal)
         yield { data }
       }
     } finally {
@@ -49,9 +49,9 @@ export class BlobServer {
     }
   }
 
-  async #pace(bytes: number, signal: AbortSignal): Promise<void> {
+  async #throttle(bytes: number, signal: AbortSignal): Promise<void> {
     const nowMs = this.#clock.monotonicMs()
-    this.#paidUntilMs = Math.max(this.#paidUntilMs, nowMs) + (bytes * 1000) / BYTES_PER_SECOND_MAX
-    if (this.#paidUntilMs - nowMs > BURST_MS) await this.#clock.sleep(this.#paidUntilMs - nowMs, signal)
+    this.#nextSendMs = Math.max(this.#nextSendMs, nowMs) + (bytes * 1000) / BYTES_PER_SECOND_MAX
+    if (this.#nextSendMs - nowMs > BURST_MS) await this.#clock.sleep(this.#nextSendMs - nowMs, signal)
   }
 }

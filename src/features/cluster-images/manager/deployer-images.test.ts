@@ -1,15 +1,15 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
+import { IMAGES_MAX, imagesOf, recordImage } from '../../../../manager/store/image-catalog.ts'
+import { checkImageUse } from '../../../../manager/store/image-use.ts'
+import { createTestStore } from '../../../../manager/store/test-store.ts'
 import { make } from '../../../api/codec/codec.ts'
 import { parseReference } from '../../../api/engine/image-reference.ts'
 import type { PushedImage } from '../../../api/generated/objects.ts'
 import { STACK_LABEL } from '../../../api/swarm/stack.ts'
-import { checkImageUse } from '../../../../manager/store/image-use.ts'
 import { managerFeatures } from '../../manager.ts'
 import { PREVIEW } from '../../previews/manager/records.ts'
-import { createTestStore } from '../../../../manager/store/test-store.ts'
-import { IMAGES_MAX, imagesOf, recordImage } from '../../../../manager/store/image-catalog.ts'
-import { ADMIN_IMAGES, DEPLOYER_IMAGES_MAX, recordDeployerImage } from './deployer-images.ts'
+import { IMAGES_RESERVED_FOR_ADMINS, DEPLOYER_IMAGES_MAX, recordDeployerImage } from './deployer-images.ts'
 
 const REFUSED = { code: 'out-of-scope' }
 const digest = (version: number): string => `sha256:${String(version).padStart(64, '0')}`
@@ -80,6 +80,6 @@ test('a deployer has a share of the catalog, and all of them leave places to adm
   assert.equal(imagesOf(full.store.view()).length, DEPLOYER_IMAGES_MAX)
   await full.record('my_shop2_0', 'my_shop2')
   await full.record('shop_web', 'shop', 1, ['shop'])
-  const crowded = await cluster(many(IMAGES_MAX - ADMIN_IMAGES, 'bank'))
+  const crowded = await cluster(many(IMAGES_MAX - IMAGES_RESERVED_FOR_ADMINS, 'bank'))
   await assert.rejects(crowded.record('shop_web', 'shop'), /kept for admins/)
 })

@@ -1,19 +1,19 @@
-import { familiarRepository } from '../../../api/engine/image-reference.ts'
-import type { PushedImage } from '../../../api/generated/objects.ts'
-import { stackOf } from '../../../api/swarm/stack.ts'
-import { isNamedForStack, stackImagePrefix } from '../../../api/swarm/stack-image-names.ts'
-import { checkInScope, isInScope, outOfScope, type StackScope } from '../../../api/swarm/stack-scope.ts'
-import { imagesOfTask } from '../../../api/swarm/task-images.ts'
-import { ShoalError } from '../../../base/errors.ts'
+import { IMAGES_MAX, imagesOf, reachableSpecs, recordImage } from '../../../../manager/store/image-catalog.ts'
 import { isOfOtherStack } from '../../../../manager/store/image-use.ts'
 import type { StoreTx } from '../../../../manager/store/object-store.ts'
 import { tryParse } from '../../../../manager/store/pushed-versions.ts'
-import { IMAGES_MAX, imagesOf, reachableSpecs, recordImage } from '../../../../manager/store/image-catalog.ts'
+import { familiarRepository } from '../../../api/engine/image-reference.ts'
+import type { PushedImage } from '../../../api/generated/objects.ts'
+import { isNamedForStack, stackImagePrefix } from '../../../api/swarm/stack-image-names.ts'
+import { checkInScope, isInScope, outOfScope, type StackScope } from '../../../api/swarm/stack-scope.ts'
+import { stackOf } from '../../../api/swarm/stack.ts'
+import { imagesOfTask } from '../../../api/swarm/task-images.ts'
+import { ShoalError } from '../../../base/errors.ts'
 
 /** Versions of all stacks of one deployer: with a `*` it can make any number of stacks. */
 export const DEPLOYER_IMAGES_MAX = 300
 /** Places in the catalog that deployers leave to admins. */
-export const ADMIN_IMAGES = 100
+export const IMAGES_RESERVED_FOR_ADMINS = 100
 
 /**
  * Records an image for a deployer. Its name must be one of its stack that nobody else has or uses, since a pushed name
@@ -31,7 +31,7 @@ export function recordDeployerImage(tx: StoreTx, scope: StackScope, image: Pushe
   if (after.length <= before) return
   if (after.filter(({ owner }) => isInScope(scope, owner?.stack)).length > DEPLOYER_IMAGES_MAX)
     throw tooMany(`the stacks ${scope.join(', ')} have ${DEPLOYER_IMAGES_MAX} pushed images, a deployer's share`)
-  if (after.length > IMAGES_MAX - ADMIN_IMAGES)
+  if (after.length > IMAGES_MAX - IMAGES_RESERVED_FOR_ADMINS)
     throw tooMany(`the swarm has ${before} pushed images, and the remaining places are kept for admins`)
 }
 

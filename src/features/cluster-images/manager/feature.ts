@@ -1,7 +1,4 @@
-import { PUSHED_IMAGES_RPC } from '../../../api/generated/methods.ts'
-import { ShoalError } from '../../../base/errors.ts'
-import { cancellationOf } from '../../../base/rpc.ts'
-import type { ManagerFeature } from '../../../../manager/feature/feature.ts'
+import type { ManagerFeature, FeatureParts } from '../../../../manager/feature/feature.ts'
 import {
   MANAGER_READ,
   MANAGER_WRITE,
@@ -11,20 +8,38 @@ import {
   streamHandler,
   unaryRpc,
 } from '../../../../manager/feature/rpc.ts'
+import { followStore } from '../../../../manager/store/follow-store.ts'
+import {
+  recordImage,
+  removeImage,
+  reportImages,
+  resolveImage,
+  imagesOf,
+} from '../../../../manager/store/image-catalog.ts'
 import { checkImageUse } from '../../../../manager/store/image-use.ts'
+import type { StoreView } from '../../../../manager/store/object-store.ts'
+import { BUILDER_LABEL } from '../../../api/engine/pushed-image-json.ts'
+import type { WeightedPeer } from '../../../api/generated/dispatcher.ts'
+import type { ImageHolder, ImagesChanged, ListImagesResponse } from '../../../api/generated/images.ts'
+import { PUSHED_IMAGES_RPC } from '../../../api/generated/methods.ts'
+import type { Node } from '../../../api/generated/objects.ts'
+import { normalizeArchitecture } from '../../../api/swarm/architecture.ts'
+import { supports } from '../../../api/swarm/capability.ts'
+import { Channel } from '../../../base/async/channel.ts'
+import { TaskGroup } from '../../../base/async/task-group.ts'
+import { ShoalError } from '../../../base/errors.ts'
+import { cancellationOf } from '../../../base/rpc.ts'
 import { BlobServer, type ReadBlob } from './blob-server.ts'
-import { recordImage, removeImage, reportImages, resolveImage } from '../../../../manager/store/image-catalog.ts'
 import { recordDeployerImage } from './deployer-images.ts'
-import { findNodeAddresses, holdersOf, listImages, watchCatalog } from './image-service.ts'
-import { STACK_IMAGES } from './stack-images.ts'
+import { STACK_IMAGE_GC } from './stack-image-gc.ts'
 
 /** Images without a registry. Their catalog is stored in the cluster object, and their blobs on each manager's disk. */
 export function clusterImages(read: ReadBlob | undefined): ManagerFeature {
   return {
     name: 'cluster-images',
-    lead: () => ({ reconcilers: [STACK_IMAGES] }),
-    rpcs: parts => {
-      const { store, clock, managers } = parts
+    lead: () => ({ reconcilers: [STACK_IMAGE_GC] }),
+    rpcs: deps => {
+      const { store, clock, managers } = deps
       const { list, resolve, record, remove, report, watch, readBlob } = PUSHED_IMAGES_RPC
       const blobs = new BlobServer({ clock, read })
       return [
@@ -54,7 +69,7 @@ export function clusterImages(read: ReadBlob | undefined): ManagerFeature {
         unaryRpc(PUSHED_IMAGES_RPC.findNodeAddresses, { ...NODE_READ, withoutLeader: 'stale' }, ({ addresses }) => ({
           addresses: findNodeAddresses(store.view(), addresses),
         })),
-        rpc(watch, OWN_HOST, (_requests, { signal }) => watchCatalog(parts, signal)),
+        rpc(watch, OWN_HOST, (_requests, { signal }) => watchCatalog(deps, signal)),
         rpc(
           readBlob,
           { callers: 'node', answeredBy: 'here' },
@@ -62,5 +77,68 @@ export function clusterImages(read: ReadBlob | undefined): ManagerFeature {
         ),
       ]
     },
+  }
+}
+
+export function listImages(view: StoreView, managers: readonly WeightedPeer[]): ListImagesResponse {
+  const nodes = view.list('node').filter(({ description }) => description !== undefined)
+  const outdated = nodes.filter(node => !supports(node, 'pushed-images'))
+  const isManager = ({ role, spec }: Node): boolean => role === 'manager' || spec?.role === 'manager'
+  const hostnameOf = ({ id, description }: Node): string => description?.hostname ?? id
+  return {
+    images: imagesOf(view),
+    managers: holdersOf(view, managers),
+    outdatedManagers: outdated.filter(isManager).map(hostnameOf),
+    outdatedNodes: outdated.map(hostnameOf),
+    architectures: [...new Set(nodes.flatMap(({ description }) => description?.platform?.architecture ?? []))],
+    nodes: nodes.map(node => ({
+      nodeId: node.id,
+      hostname: hostnameOf(node),
+      architecture: normalizeArchitecture(node.description?.platform?.architecture ?? ''),
+      manager: isManager(node),
+      capable: supports(node, 'cluster-builds'),
+      available: node.status?.state === 'ready' && node.spec?.availability !== 'drain',
+      labelled: ['', 'true'].includes(node.spec?.annotations?.labels[BUILDER_LABEL] ?? 'false'),
+    })),
+  }
+}
+
+function holdersOf(view: StoreView, managers: readonly WeightedPeer[]): readonly ImageHolder[] {
+  return managers.map(({ nodeId, addr }) => {
+    const node = view.get('node', nodeId)
+    return { nodeId, addr, hostname: node?.description?.hostname ?? nodeId, ready: node?.status?.state === 'ready' }
+  })
+}
+
+/** Those of the addresses that nodes connect from, or that managers listen on. */
+export function findNodeAddresses(view: StoreView, addresses: readonly string[]): readonly string[] {
+  const known = view
+    .list('node')
+    .flatMap(({ status, managerStatus }) => [status?.addr, managerStatus?.addr.replace(/^\[|\]?:\d+$/g, '')])
+  return addresses.filter(address => known.includes(address))
+}
+
+/** Yields once this manager has a cluster, then after changes of the catalog. A slow reader gets one for several. */
+async function* watchCatalog(deps: FeatureParts, signal: AbortSignal): AsyncIterable<ImagesChanged> {
+  const changes = new Channel<ImagesChanged>(1)
+  const onAbort = (): void => changes.close()
+  let [seen, isPending]: [unknown, boolean] = [undefined, false]
+  const onCommit = ({ view }: { readonly view: StoreView }): void => {
+    const catalog = view.cluster()?.imageCatalog ?? view.cluster()?.id
+    if (catalog === seen) return
+    seen = catalog
+    if (!isPending) isPending = changes.push({})
+  }
+  signal.throwIfAborted()
+  await using following = new TaskGroup(deps.logger)
+  signal.addEventListener('abort', onAbort, { once: true })
+  try {
+    following.run('follow the pushed images', stop => followStore(deps, onCommit, stop))
+    for await (const change of changes) {
+      isPending = false
+      yield change
+    }
+  } finally {
+    signal.removeEventListener('abort', onAbort)
   }
 }

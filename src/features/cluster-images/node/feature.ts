@@ -1,6 +1,6 @@
 import type { NodeFeature } from '../../../daemon/node-feature.ts'
+import { nodeBuildRoutes } from './host-builds.ts'
 import { ImageReplicator } from './image-replicator.ts'
-import { nodeBuildRoutes } from './node-routes.ts'
 
 /** Replicates images between managers, and lets managers build on this node. */
 export const CLUSTER_IMAGES_NODE: NodeFeature = {

@@ -1,6 +1,6 @@
-import { PUSHED_IMAGES_RPC } from '../../../api/generated/methods.ts'
 import { familiarRepository } from '../../../api/engine/image-reference.ts'
 import type { ImageHolder } from '../../../api/generated/images.ts'
+import { PUSHED_IMAGES_RPC } from '../../../api/generated/methods.ts'
 import type { PushedImage } from '../../../api/generated/objects.ts'
 import { messageOf, ShoalError } from '../../../base/errors.ts'
 import type { Logger } from '../../../base/logger.ts'
@@ -8,7 +8,7 @@ import type { Random } from '../../../base/random.ts'
 import { streamOf, type RpcDialer } from '../../../base/rpc.ts'
 import type { ImageBlobs } from './image-blobs.ts'
 
-export interface HolderParts {
+export interface HolderDeps {
   readonly nodeId: string
   /** Authenticates with this node's certificate. */
   readonly dialer: RpcDialer
@@ -26,23 +26,23 @@ export type ReadFromHolder = (digest: string, offset: number, signal?: AbortSign
  * @throws ShoalError `pushed-image-unavailable` (unavailable), with each manager's failure
  */
 export async function fetchFromHolders(
-  parts: HolderParts,
+  deps: HolderDeps,
   { image, managers }: { readonly image: PushedImage; readonly managers: readonly ImageHolder[] },
   fetch: (read: ReadFromHolder) => Promise<void>,
   signal: AbortSignal,
 ): Promise<void> {
   const failures: string[] = []
-  for (const { nodeId, hostname, addr } of inOrderOfUse(parts, image, managers)) {
+  for (const { nodeId, hostname, addr } of sortByPreference(deps, image, managers)) {
     try {
-      if (nodeId === parts.nodeId) return await fetch((digest, offset) => parts.blobs.folder.read(digest, offset))
-      await using client = parts.dialer.dial(addr)
+      if (nodeId === deps.nodeId) return await fetch((digest, offset) => deps.blobs.folder.read(digest, offset))
+      await using client = deps.dialer.dial(addr)
       return await fetch(async function* (digest, offset, stop = signal) {
         const request = streamOf({ digest, offset })
         for await (const { data } of client.stream(PUSHED_IMAGES_RPC.readBlob, request, { signal: stop })) yield data
       })
     } catch (err) {
       signal.throwIfAborted()
-      parts.logger.debug('a manager did not deliver a pushed image', { image: nameOf(image), manager: hostname, err })
+      deps.logger.debug('a manager did not deliver a pushed image', { image: nameOf(image), manager: hostname, err })
       failures.push(`${hostname}: ${messageOf(err)}`)
     }
   }
@@ -63,8 +63,8 @@ export function nameOf({ repository, tag }: PushedImage): string {
  * This host if it holds the image, then the holders that are up, in random order to spread the load. The other managers
  * come last, because the catalog may lag behind their disks.
  */
-function inOrderOfUse(
-  { nodeId: self, random }: HolderParts,
+function sortByPreference(
+  { nodeId: self, random }: HolderDeps,
   { holders }: PushedImage,
   managers: readonly ImageHolder[],
 ): readonly ImageHolder[] {

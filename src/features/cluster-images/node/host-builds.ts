@@ -1,19 +1,27 @@
 import type { Socket } from 'node:net'
 import { networkInterfaces } from 'node:os'
+import { Readable } from 'node:stream'
 import type { BuildkitService } from '../../../../agent/build/buildkit/control/buildkit-service.ts'
+import type { ImageStore } from '../../../../agent/engine/image/image-store.ts'
 import type { LocalEngine } from '../../../../agent/engine/local-engine.ts'
 import type { CheckTarget } from '../../../api/engine/build-request.ts'
 import type { Clock } from '../../../base/clock.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import type { Logger } from '../../../base/logger.ts'
-import type { BuildBackend } from '../../../http/routes/build.ts'
-import type { Reply } from '../../../http/server/reply.ts'
 import { createBuildBackend, createBuildServer } from '../../../daemon/api/build-backend.ts'
 import type { DaemonConfig } from '../../../daemon/config/daemon-config.ts'
 import { hostGatewaysOf } from '../../../daemon/config/network-options.ts'
-import { deployerTargets } from '../api/deployer-targets.ts'
-import { BUILD_PROTOCOL, SESSION_HEADERS } from './node-routes.ts'
+import { type BuildBackend, buildRoutes } from '../../../http/routes/build.ts'
+import { type Reply, json } from '../../../http/server/reply.ts'
+import { route, type Route } from '../../../http/server/route.ts'
+import { readStack } from '../api/deployer-uploads.ts'
+import { deployerEgressPolicy } from './egress-policy.ts'
 import type { PushedImagePuller } from './pushed-image-puller.ts'
+
+export const BUILD_PROTOCOL = 'h2c'
+export const NODE_BLOBS_PATH = '/shoal/builder/blobs'
+/** Deployers' builds have paths of their own, which a node refuses if it cannot confine them. */
+export const NODE_STACKS_PATH = '/shoal/builder/stacks'
 
 /** This host's builds: those of its own clients, and in a cluster those that managers send. */
 export class HostBuilds implements AsyncDisposable {
@@ -44,9 +52,9 @@ export class HostBuilds implements AsyncDisposable {
     this.#service = service
     this.#logger = logger
     this.#servers.add(server)
-    this.checkTarget = deployerTargets({
+    this.checkTarget = deployerEgressPolicy({
       allowed: config.builder.deployerHosts,
-      ownNetworks: () => ownNetworks(engine),
+      localNetworks: () => localNetworks(engine),
       findNodes: async addresses => {
         if (this.#puller !== undefined) return this.#puller.findNodeAddresses(addresses)
         throw new ShoalError('unavailable', 'node-unreachable', 'this node is not connected to its cluster')
@@ -55,7 +63,7 @@ export class HostBuilds implements AsyncDisposable {
   }
 
   /** Takes one of the two connections of a deployer's builds. @param path one of BUILD_CONNECTIONS */
-  confine(stack: string, path: string, header: (name: string) => string | undefined): Reply {
+  acceptDeployer(stack: string, path: string, header: (name: string) => string | undefined): Reply {
     const [id = '', folderKey = ''] = SESSION_HEADERS.map(header)
     const serve = (connection: Socket): void => {
       const server = createBuildServer(this.#logger)
@@ -83,10 +91,52 @@ export class HostBuilds implements AsyncDisposable {
 }
 
 /** The host reaches every container on its bridges, whatever stack it belongs to. */
-async function ownNetworks({ networks }: LocalEngine): Promise<readonly string[]> {
+async function localNetworks({ networks }: LocalEngine): Promise<readonly string[]> {
   const bridges = (await networks.list({})).filter(({ Driver }) => Driver === 'bridge')
   return [
     ...Object.values(networkInterfaces()).flatMap((each = []) => each.map(({ address }) => address)),
     ...bridges.flatMap(({ IPAM }) => IPAM?.Config ?? []).flatMap(({ Subnet }) => Subnet || []),
   ]
+}
+
+/** The two connections of BuildKit's API. */
+const BUILDKIT_PATHS: readonly string[] = ['/grpc', '/session']
+/** The session's id, and the client's name for its folder. */
+export const SESSION_HEADERS: readonly string[] = ['x-docker-expose-session-uuid', 'x-docker-expose-session-sharedkey']
+
+/** The routes by which a manager builds on this node, and takes the result. */
+export function nodeBuildRoutes(builds: HostBuilds, images: ImageStore, guard: () => void): readonly Route[] {
+  const blobs = route('GET', `${NODE_BLOBS_PATH}/{digest}`, async ({ params }) => ({
+    kind: 'stream',
+    contentType: 'application/octet-stream',
+    stream: Readable.from(await engineBlob(images, params.digest ?? ''), { objectMode: false }),
+  }))
+  const connections = buildRoutes(builds.backend).filter(({ path }) => BUILDKIT_PATHS.includes(path))
+  const confined = BUILDKIT_PATHS.map(path =>
+    route('POST', `${NODE_STACKS_PATH}/{stack}${path}`, request =>
+      builds.acceptDeployer(readStack(request.params.stack), path, name => request.header(name)),
+    ),
+  )
+  const result = route('GET', `${NODE_STACKS_PATH}/{stack}/results/{id}`, ({ params }) =>
+    json(builds.hasBuilt(readStack(params.stack), params.id ?? '')),
+  )
+  return [...connections, ...confined, result, blobs].map(each => ({
+    ...each,
+    handler: request => {
+      guard()
+      return each.handler(request)
+    },
+  }))
+}
+
+/**
+ * The configuration of an image of this engine, or a layer as a tar, which fails at its end if it is damaged.
+ * @throws ShoalError `no-such-blob` (not-found)
+ */
+export async function engineBlob(images: ImageStore, digest: string): Promise<AsyncIterable<Uint8Array>> {
+  if (/^sha256:[0-9a-f]{64}$/.test(digest)) {
+    if (images.find(digest)?.id === digest) return Readable.from([await images.configBytes(digest)])
+    if ((await images.layers.get(digest)) !== undefined) return images.layers.tar(digest)
+  }
+  throw new ShoalError('not-found', 'no-such-blob', 'the image was removed after its build; build it again')
 }

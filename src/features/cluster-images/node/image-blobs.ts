@@ -2,9 +2,9 @@ import { parseImageConfig } from '../../../../agent/engine/image/image-config.ts
 import { digestOf } from '../../../../agent/engine/registry/digest.ts'
 import { MEDIA, parseManifest, type Descriptor, type Manifest } from '../../../../agent/engine/registry/manifest.ts'
 import type { PushedImage } from '../../../api/generated/objects.ts'
+import { Mutex } from '../../../base/async/mutex.ts'
 import type { Clock } from '../../../base/clock.ts'
 import { messageOf, ShoalError } from '../../../base/errors.ts'
-import { Mutex } from '../../../base/async/mutex.ts'
 import type { BlobFolder } from '../../../platform/files/blob-folder.ts'
 
 const LAYER_MEDIA_TYPE = 'application/vnd.oci.image.layer.v1.tar'
@@ -17,7 +17,7 @@ export const LEASE_MS = 6 * 60 * 60_000
 export type ImageContent = Pick<PushedImage, 'digest' | 'manifestBytes' | 'sizeBytes' | 'platform' | 'platforms'>
 
 /** The image of one platform. */
-interface Written {
+interface PlatformImage {
   readonly manifest: Required<Descriptor>
   readonly layers: readonly Descriptor[]
 }
@@ -32,7 +32,7 @@ export class ImageBlobs {
   /** Digests of unfinished pushes, with the end of their lease. */
   readonly #leases = new Map<string, number>()
   /** Keeps a sweep from using a list of images that was read before a push ended. */
-  readonly #catalog = new Mutex()
+  readonly #catalogLock = new Mutex()
 
   constructor(folder: BlobFolder, clock: Clock) {
     this.folder = folder
@@ -54,8 +54,8 @@ export class ImageBlobs {
    * @throws ShoalError `push-incomplete` (failed-precondition), `malformed-image` (invalid-argument)
    */
   async commit(configs: readonly string[], record: (content: ImageContent) => Promise<void>): Promise<ImageContent> {
-    return this.#catalog.run(async () => {
-      const images: Written[] = []
+    return this.#catalogLock.run(async () => {
+      const images: PlatformImage[] = []
       for (const config of configs) images.push(await this.#writeManifest(config))
       const manifests = images.map(({ manifest }) => manifest)
       const [first, second] = manifests
@@ -76,8 +76,8 @@ export class ImageBlobs {
   }
 
   /** The blobs of an image that this manager lacks, as far as its manifests are here to name them. */
-  async missingOf(digest: string): Promise<readonly string[]> {
-    const { parts, unread } = await this.#partsOf(digest)
+  async missingBlobs(digest: string): Promise<readonly string[]> {
+    const { parts, unread } = await this.#referencedBlobs(digest)
     const missing = new Set(unread)
     for (const part of parts) if ((await this.folder.sizeOf(part.digest)) !== part.size) missing.add(part.digest)
     return [...missing]
@@ -87,7 +87,7 @@ export class ImageBlobs {
   async bytesOf(images: readonly PushedImage[]): Promise<number> {
     const sizes = new Map<string, number>()
     for (const { digest, sizeBytes } of images) {
-      const { parts, unread } = await this.#partsOf(digest)
+      const { parts, unread } = await this.#referencedBlobs(digest)
       for (const part of unread.length > 0 ? [{ digest, size: sizeBytes }] : parts) sizes.set(part.digest, part.size)
     }
     return [...sizes.values()].reduce((sum, size) => sum + size, 0)
@@ -95,10 +95,10 @@ export class ImageBlobs {
 
   /** Deletes the blobs that neither an image nor a push needs. @param list reads the leader's catalog */
   async sweep(list: () => Promise<readonly PushedImage[]>): Promise<void> {
-    await this.#catalog.run(async () => {
+    await this.#catalogLock.run(async () => {
       const needed = new Set<string>()
       for (const { digest } of await list()) {
-        const { parts, unread } = await this.#partsOf(digest)
+        const { parts, unread } = await this.#referencedBlobs(digest)
         // Any blob might belong to this image.
         if (unread.length > 0) return
         for (const each of [digest, ...parts.map(part => part.digest)]) needed.add(each)
@@ -109,18 +109,18 @@ export class ImageBlobs {
   }
 
   /** All that a manifest or index names. `unread`: the manifests that are missing or damaged. */
-  async #partsOf(digest: string): Promise<{ readonly parts: Descriptor[]; readonly unread: string[] }> {
+  async #referencedBlobs(digest: string): Promise<{ readonly parts: Descriptor[]; readonly unread: string[] }> {
     if (!(await this.folder.verify(digest))) return { parts: [], unread: [digest] }
     const manifest = readManifest(await readJsonBlob(this.folder.read(digest)))
     if (manifest.kind === 'image') return { parts: [manifest.config, ...manifest.layers], unread: [] }
-    const each = await Promise.all(manifest.manifests.map(inner => this.#partsOf(inner.digest)))
+    const each = await Promise.all(manifest.manifests.map(inner => this.#referencedBlobs(inner.digest)))
     return {
       parts: [...manifest.manifests, ...each.flatMap(({ parts }) => parts)],
       unread: each.flatMap(({ unread }) => unread),
     }
   }
 
-  async #writeManifest(configDigest: string): Promise<Written> {
+  async #writeManifest(configDigest: string): Promise<PlatformImage> {
     const config = await this.#describe(configDigest, MEDIA.ociConfig)
     const file = parseImageConfig(await readJsonBlob(this.folder.read(configDigest)))
     const { rootfs, os = 'linux', architecture = '', variant } = file

@@ -1,22 +1,22 @@
-import { PUSHED_IMAGES_RPC } from '../../../api/generated/methods.ts'
 import type { ImageHolder } from '../../../api/generated/images.ts'
+import { PUSHED_IMAGES_RPC } from '../../../api/generated/methods.ts'
 import type { PushedImage } from '../../../api/generated/objects.ts'
+import { TaskGroup } from '../../../base/async/task-group.ts'
 import type { Clock } from '../../../base/clock.ts'
 import { hasCode, messageOf } from '../../../base/errors.ts'
 import { streamOf, type RpcClient } from '../../../base/rpc.ts'
-import { TaskGroup } from '../../../base/async/task-group.ts'
-import { fetchFromHolders, nameOf, type HolderParts, type ReadFromHolder } from './holders.ts'
+import { fetchFromHolders, nameOf, type HolderDeps, type ReadFromHolder } from './holders.ts'
 
 /** Interval for checking whether this host has become a manager, and for reconnecting to its manager. */
 const RECONNECT_MS = 2_000
 /** Interval between rounds while an image could not be copied. */
 const RETRY_MS = 15_000
 /** Interval between rounds without a change: they find deleted files, and end leases. */
-const REVIEW_MS = 10 * 60_000
+const RESYNC_INTERVAL_MS = 10 * 60_000
 /** An index names manifests, and these name the layers. */
-const LEVELS = 3
+const MANIFEST_TREE_DEPTH = 3
 
-export interface ImageReplicatorParts extends HolderParts {
+export interface ImageReplicatorDeps extends HolderDeps {
   readonly clock: Clock
   /** This host's manager; undefined if it has none. */
   readonly manager: () => RpcClient | undefined
@@ -24,16 +24,16 @@ export interface ImageReplicatorParts extends HolderParts {
 
 /** Keeps a manager's blobs equal to the catalog: copies images from other managers, and deletes removed ones. */
 export class ImageReplicator implements AsyncDisposable {
-  readonly #parts: ImageReplicatorParts
+  readonly #deps: ImageReplicatorDeps
   readonly #group: TaskGroup
   /** Aborted to start the next round. */
   #pause = new AbortController()
   /** Failures of the last round, so that each is logged once. */
   #failures = new Set<string>()
 
-  constructor(parts: ImageReplicatorParts) {
-    this.#parts = parts
-    this.#group = new TaskGroup(parts.logger)
+  constructor(deps: ImageReplicatorDeps) {
+    this.#deps = deps
+    this.#group = new TaskGroup(deps.logger)
   }
 
   start(): void {
@@ -48,7 +48,7 @@ export class ImageReplicator implements AsyncDisposable {
   }
 
   async #watch(signal: AbortSignal): Promise<void> {
-    const { manager, clock, logger } = this.#parts
+    const { manager, clock, logger } = this.#deps
     for (; ; await clock.sleep(RECONNECT_MS, signal)) {
       try {
         for await (const _ of manager()?.stream(PUSHED_IMAGES_RPC.watch, streamOf({}), { signal }) ?? [])
@@ -60,14 +60,14 @@ export class ImageReplicator implements AsyncDisposable {
   }
 
   async #run(signal: AbortSignal): Promise<void> {
-    const { manager, clock, logger } = this.#parts
-    for (let pauseMs = REVIEW_MS; ;) {
+    const { manager, clock, logger } = this.#deps
+    for (let pauseMs = RESYNC_INTERVAL_MS; ;) {
       await clock.sleep(pauseMs, this.#pause.signal).catch(() => undefined)
       signal.throwIfAborted()
       this.#pause = new AbortController()
       const client = manager()
       try {
-        pauseMs = client === undefined || (await this.#round(client, signal)) ? REVIEW_MS : RETRY_MS
+        pauseMs = client === undefined || (await this.#sync(client, signal)) ? RESYNC_INTERVAL_MS : RETRY_MS
       } catch (err) {
         logger.debug('cannot compare the pushed images with the catalog', { err })
         pauseMs = hasCode(err, 'no-such-method') ? RETRY_MS : RECONNECT_MS
@@ -76,14 +76,14 @@ export class ImageReplicator implements AsyncDisposable {
   }
 
   /** @returns whether this manager has all images */
-  async #round(client: RpcClient, signal: AbortSignal): Promise<boolean> {
-    const { nodeId, blobs, logger } = this.#parts
+  async #sync(client: RpcClient, signal: AbortSignal): Promise<boolean> {
+    const { nodeId, blobs, logger } = this.#deps
     const list = () => client.unary(PUSHED_IMAGES_RPC.list, {}, { signal })
     const { images, managers } = await list()
     const failures = new Set<string>()
     // Newest first: a push waits for its copies.
     for (const image of images.toReversed()) {
-      const isHeld = await this.#complete(image, managers, signal).then(
+      const isHeld = await this.#fetchMissing(image, managers, signal).then(
         () => true,
         (err: unknown) => {
           signal.throwIfAborted()
@@ -103,14 +103,14 @@ export class ImageReplicator implements AsyncDisposable {
   }
 
   /** Fetches the blobs of an image that this manager lacks. */
-  async #complete(image: PushedImage, managers: readonly ImageHolder[], signal: AbortSignal): Promise<void> {
-    const { blobs, nodeId } = this.#parts
-    if ((await blobs.missingOf(image.digest)).length === 0) return
+  async #fetchMissing(image: PushedImage, managers: readonly ImageHolder[], signal: AbortSignal): Promise<void> {
+    const { blobs, nodeId } = this.#deps
+    if ((await blobs.missingBlobs(image.digest)).length === 0) return
     const copy = async (read: ReadFromHolder): Promise<void> => {
-      for (let level = 0; level < LEVELS; level++)
-        for (const digest of await blobs.missingOf(image.digest)) await blobs.folder.write(digest, read(digest, 0))
+      for (let level = 0; level < MANIFEST_TREE_DEPTH; level++)
+        for (const digest of await blobs.missingBlobs(image.digest)) await blobs.folder.write(digest, read(digest, 0))
     }
     const others = managers.filter(manager => manager.nodeId !== nodeId)
-    await fetchFromHolders(this.#parts, { image, managers: others }, copy, signal)
+    await fetchFromHolders(this.#deps, { image, managers: others }, copy, signal)
   }
 }

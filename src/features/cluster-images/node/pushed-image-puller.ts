@@ -6,40 +6,40 @@ import type { LocalEngine } from '../../../../agent/engine/local-engine.ts'
 import { digestOf } from '../../../../agent/engine/registry/digest.ts'
 import { MEDIA } from '../../../../agent/engine/registry/manifest.ts'
 import type { PullSource } from '../../../../agent/engine/registry/pull-image.ts'
-import { PUSHED_IMAGES_RPC } from '../../../api/generated/methods.ts'
 import { parseReference, splitRepository } from '../../../api/engine/image-reference.ts'
 import type { ResolveImageResponse } from '../../../api/generated/images.ts'
+import { PUSHED_IMAGES_RPC } from '../../../api/generated/methods.ts'
 import type { PushedImage } from '../../../api/generated/objects.ts'
 import { abortable } from '../../../base/async/abort.ts'
 import { hasCode, ShoalError } from '../../../base/errors.ts'
-import { fetchFromHolders, type HolderParts, type ReadFromHolder } from './holders.ts'
+import { fetchFromHolders, type HolderDeps, type ReadFromHolder } from './holders.ts'
 import { readJsonBlob, readManifest } from './image-blobs.ts'
 
 /** Time for the managers to resolve a name, if this node has a version of the image, and if it has none. */
-const RESOLVE_MS = { here: 2_000, missing: 30_000 }
+const RESOLVE_TIMEOUT_MS = { here: 2_000, missing: 30_000 }
 
-export interface PushedImagePullerParts extends HolderParts {
+export interface PushedImagePullerDeps extends HolderDeps {
   readonly call: Agent['call']
   readonly pullFrom: LocalEngine['pullFrom']
 }
 
 /** Pulls pushed images for tasks from the managers into this node's engine. Disposal aborts the pulls. */
 export class PushedImagePuller implements Disposable {
-  readonly #parts: PushedImagePullerParts
-  readonly #life = new AbortController()
+  readonly #deps: PushedImagePullerDeps
+  readonly #stopped = new AbortController()
 
-  constructor(parts: PushedImagePullerParts) {
-    this.#parts = parts
+  constructor(deps: PushedImagePullerDeps) {
+    this.#deps = deps
   }
 
   /** See PullPushedImage. */
-  async pull(name: string, isHere: boolean): Promise<boolean> {
-    const { signal } = this.#life
-    const { image, managers } = await this.#resolve(name, isHere)
+  async pull(name: string, isLocal: boolean): Promise<boolean> {
+    const { signal } = this.#stopped
+    const { image, managers } = await this.#resolve(name, isLocal)
     if (image === undefined) return false
     const pull = (read: ReadFromHolder): Promise<void> =>
-      this.#parts.pullFrom(sourceOf(image, read), parseReference(name), signal)
-    await fetchFromHolders(this.#parts, { image, managers }, pull, signal)
+      this.#deps.pullFrom(sourceOf(image, read), parseReference(name), signal)
+    await fetchFromHolders(this.#deps, { image, managers }, pull, signal)
     return true
   }
 
@@ -53,7 +53,7 @@ export class PushedImagePuller implements Disposable {
     { name, platform, stack }: Parameters<FindClusterImage>[0],
     cancel: AbortSignal,
   ): Promise<string | undefined> {
-    const signal = AbortSignal.any([this.#life.signal, cancel])
+    const signal = AbortSignal.any([this.#stopped.signal, cancel])
     const { image, managers } = await abortable(this.#resolve(name, false, stack), signal)
     if (image === undefined) return undefined
     let digest: string | undefined
@@ -62,9 +62,9 @@ export class PushedImagePuller implements Disposable {
       const top = readManifest((await source.manifest(image.digest, signal)).bytes)
       digest = top.kind === 'image' ? image.digest : choosePlatform(top.manifests, platform)?.digest
       if (digest === undefined) return
-      await this.#parts.pullFrom(source, { repository: image.repository, tag: undefined, digest }, signal)
+      await this.#deps.pullFrom(source, { repository: image.repository, tag: undefined, digest }, signal)
     }
-    await fetchFromHolders(this.#parts, { image, managers }, pull, signal)
+    await fetchFromHolders(this.#deps, { image, managers }, pull, signal)
     if (digest !== undefined) return `${image.repository}@${digest}`
     const message = `the pushed image ${name} was not built for ${platformText(platform)}`
     throw new ShoalError('not-found', 'no-matching-manifest', message)
@@ -72,20 +72,23 @@ export class PushedImagePuller implements Disposable {
 
   /** Those of the addresses that nodes of the cluster have. */
   async findNodeAddresses(addresses: readonly string[]): Promise<readonly string[]> {
-    const options = { signal: this.#life.signal, timeoutMs: RESOLVE_MS.missing }
-    return (await this.#parts.call(PUSHED_IMAGES_RPC.findNodeAddresses, { addresses }, options)).addresses
+    const options = { signal: this.#stopped.signal, timeoutMs: RESOLVE_TIMEOUT_MS.missing }
+    return (await this.#deps.call(PUSHED_IMAGES_RPC.findNodeAddresses, { addresses }, options)).addresses
   }
 
   [Symbol.dispose](): void {
-    this.#life.abort(new Error('stopped'))
+    this.#stopped.abort(new Error('stopped'))
   }
 
-  async #resolve(reference: string, isHere: boolean, stack?: string): Promise<ResolveImageResponse> {
-    const options = { signal: this.#life.signal, timeoutMs: isHere ? RESOLVE_MS.here : RESOLVE_MS.missing }
+  async #resolve(reference: string, isLocal: boolean, stack?: string): Promise<ResolveImageResponse> {
+    const options = {
+      signal: this.#stopped.signal,
+      timeoutMs: isLocal ? RESOLVE_TIMEOUT_MS.here : RESOLVE_TIMEOUT_MS.missing,
+    }
     try {
-      return await this.#parts.call(PUSHED_IMAGES_RPC.resolve, { reference, stack }, options)
+      return await this.#deps.call(PUSHED_IMAGES_RPC.resolve, { reference, stack }, options)
     } catch (error) {
-      this.#life.signal.throwIfAborted()
+      this.#stopped.signal.throwIfAborted()
       if (hasCode(error, 'out-of-scope')) throw error
       // Without an answer only a digest may go to a registry, where a tag of that name could be a stranger's image.
       if (hasCode(error, 'no-such-method') || reference.includes('@')) return { managers: [] }

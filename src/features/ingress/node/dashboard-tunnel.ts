@@ -2,7 +2,7 @@ import { createServer, type Server, type Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
 import type { IngressProxy } from '../../../../agent/exec/ingress-proxy.ts'
 import type { NetnsSockets } from '../../../../agent/kernel/dns-sockets.ts'
-import { ManagerWays } from '../../../../agent/manager-ways.ts'
+import { ManagerConnectionPool } from '../../../../agent/manager-ways.ts'
 import { make } from '../../../api/codec/codec.ts'
 import { DASHBOARD_RELAY_RPC } from '../../../api/generated/methods.ts'
 import type { RelayPart } from '../../../api/generated/relay.ts'
@@ -111,12 +111,12 @@ interface DashboardTunnelDeps {
 /** Tunnels dashboard connections from HAProxy to a manager, over the cluster's mutual TLS. */
 export class DashboardTunnel implements AsyncDisposable {
   readonly #deps: DashboardTunnelDeps
-  readonly #pool: ManagerWays
+  readonly #pool: ManagerConnectionPool
   readonly #failedMs = new Map<string, number>()
 
   constructor(deps: DashboardTunnelDeps) {
     this.#deps = deps
-    this.#pool = new ManagerWays(deps.dialer, deps.clock)
+    this.#pool = new ManagerConnectionPool(deps.dialer, deps.clock)
   }
 
   /** Opens a stream to the first manager that accepts. If none does, the stream yields a 503 response. */

@@ -9,19 +9,19 @@ import { diskFull } from '../../../../agent/disk/durable-file.ts'
 import type { PullDetour } from '../../../../agent/engine/engine.ts'
 import type { PullSource } from '../../../../agent/engine/registry/pull-image.ts'
 import { NodePort } from '../../../../agent/node-port/node-port.ts'
-import { BlobBoard } from '../manager/blob-board.ts'
 import { digestOf } from '../../../../test/support/memory-registry.ts'
 import { closeAll, collect, open, owned } from '../../../../test/support/registry-world.ts'
 import { tarOf } from '../../../../test/support/tar-of.ts'
 import { until } from '../../../../test/support/until.ts'
 import type { FindBlobRequest, FindBlobResponse } from '../../../api/generated/shared-layers.ts'
-import { ShoalError } from '../../../base/errors.ts'
 import { createLatch } from '../../../base/async/latch.ts'
+import { ShoalError } from '../../../base/errors.ts'
 import { CryptoRandom } from '../../../platform/clock/crypto-random.ts'
 import { SystemClock } from '../../../platform/clock/system-clock.ts'
 import { MemoryLogger } from '../../../platform/log/memory-logger.ts'
+import { BlobIndex } from '../manager.ts'
 import { LayerSharing } from './layer-sharing.ts'
-import { readLayer } from './offered-content.ts'
+import { readLayer } from './local-offers.ts'
 
 const LAYER_BYTES = 2 ** 20
 const ADDRESS = '127.0.0.1'
@@ -35,11 +35,11 @@ async function cluster() {
   const layer = gzipSync(tar)
   registry.addImage('app', '1', [layer], { diffIds: [digestOf(tar)] })
   const image = `${registry.domain}/app:1`
-  const leader = { board: new BlobBoard(), isUp: true }
+  const leader = { index: new BlobIndex(), isUp: true }
   const find = (nodeId: string, { digest, offer, ...asked }: FindBlobRequest): FindBlobResponse => {
     if (!leader.isUp || offer === undefined) throw new ShoalError('not-implemented', 'no-such-method', 'it is older')
     const isUsable = (id: string): boolean => !asked.usesRegistry && !asked.avoidedNodeIds.includes(id)
-    const holder = leader.board.find(digest, { ...asked, nodeId, offer, isUsable }, 0)
+    const holder = leader.index.find(digest, { ...asked, nodeId, offer, isUsable }, 0)
     return holder ? { neighbour: { ...holder, address: ADDRESS } } : {}
   }
   const node = async (nodeId: string) => {
@@ -123,7 +123,7 @@ for (const ignoresRanges of [false, true])
     const second = b.pull()
     await until(b.hasData)
     // A new leader knows of no offers.
-    leader.board = new BlobBoard()
+    leader.index = new BlobIndex()
     stop.abort(new Error('stopped'))
     await Promise.all([first.catch(() => undefined), second])
     assert.deepEqual(gets(digestOf(layer)), [`GET /v2/app/blobs/${digestOf(layer)} bytes=${LAYER_BYTES / 2}-`])
@@ -162,7 +162,7 @@ test('a transfer outlasts its leader, and the next leader costs one more downloa
   await until(a.hasData)
   const second = b.pull()
   await until(b.hasData)
-  leader.board = new BlobBoard()
+  leader.index = new BlobIndex()
   rest.open()
   await Promise.all([first, second])
   assert.equal(gets(digestOf(layer)).length, 0)

@@ -1,0 +1,32 @@
+import { access } from 'node:fs/promises'
+
+/** Work for one turn of the event loop, some 3 ms, as bytes that are read. */
+const SLICE_BYTES = 1 << 21
+/** What the system calls for one file count. */
+export const FILE_BYTES = 1 << 14
+
+/**
+ * Splits long work into turns of the event loop. Contexts and layers are the daemon's own files, so calls that read
+ * them may block for a short time: through libuv's pool each takes 20 times as much processor time.
+ */
+export class TimeSlicer {
+  readonly #signal: AbortSignal | undefined
+  #bytes = 0
+
+  constructor(signal: AbortSignal | undefined) {
+    this.#signal = signal
+  }
+
+  /** Counts work. @returns whether the caller must await next() now */
+  isOver(bytes = FILE_BYTES): boolean {
+    this.#bytes += bytes
+    return this.#bytes > SLICE_BYTES
+  }
+
+  async next(): Promise<void> {
+    this.#bytes = 0
+    // Any call on another thread ends the turn, and sooner than a timer.
+    await access('/')
+    this.#signal?.throwIfAborted()
+  }
+}

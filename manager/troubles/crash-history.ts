@@ -1,0 +1,105 @@
+import type { Task } from '../../src/api/generated/objects.ts'
+import { restartPolicyOf } from '../../src/api/swarm/defaults.ts'
+import { taskSlotText } from '../../src/api/swarm/task-name.ts'
+import { stateOf } from '../../src/api/swarm/task-state.ts'
+import { MINUTE_MS, SECOND_MS } from './finding.ts'
+
+/** A task that lives longer ends a series of crashes. */
+const LIFETIME_MAX_MS = 5 * MINUTE_MS
+const CRASHES_MIN = 3
+/** Tasks often crash a few times while their database starts. */
+const SERIES_MIN_MS = 30 * SECOND_MS
+/** A loop is over when its task has lived this long, and twice as long as the one before. */
+const RECOVERY_UPTIME_MIN_MS = MINUTE_MS
+/** A task that exits with 0 so soon, and is restarted so soon, is not a periodic job. */
+const QUICK_EXIT_MS = 10 * SECOND_MS
+
+/** The crashes of a slot in a row. */
+export interface CrashSeries {
+  readonly count: number
+  readonly firstMs: number
+  readonly last: Task
+  /** How long the last task lived. */
+  readonly lifetimeMs: number
+}
+
+export function endedMs(task: Task): number {
+  return task.status?.appliedAtMs ?? 0
+}
+
+/** Since when the task was due to start. */
+export function startedMs({ meta, restart }: Task): number {
+  return Math.max(meta?.createdAtMs ?? 0, restart?.notBeforeMs ?? 0)
+}
+
+/** The task that has ended last. */
+export function newest(tasks: readonly Task[]): Task | undefined {
+  return tasks.reduce<Task | undefined>((a, b) => (a !== undefined && endedMs(a) >= endedMs(b) ? a : b), undefined)
+}
+
+export function hasFailed(task: Task): boolean {
+  const state = stateOf(task)
+  return state === 'failed' || state === 'rejected'
+}
+
+export function isCrash(task: Task): boolean {
+  if (task.serviceId === '' || task.desiredState === 'remove') return false
+  if (stateOf(task) !== 'complete') return hasFailed(task)
+  const { condition, delayMs } = restartPolicyOf(task.spec?.restart)
+  const isRestarted = condition === 'any' && task.jobIteration === undefined
+  return isRestarted && delayMs <= QUICK_EXIT_MS && endedMs(task) - startedMs(task) <= QUICK_EXIT_MS
+}
+
+/** The last crashes of each slot. The store keeps too few ended tasks to tell, and none with a history limit of 0. */
+export class CrashHistory {
+  readonly #services = new Map<string, Map<string, CrashSeries>>()
+
+  get isEmpty(): boolean {
+    return this.#services.size === 0
+  }
+
+  /** Takes crashes in the order of their times. One that is known is ignored. */
+  record(task: Task): void {
+    const slots = this.#services.get(task.serviceId) ?? new Map<string, CrashSeries>()
+    this.#services.set(task.serviceId, slots)
+    const [slot, atMs] = [taskSlotText(task), endedMs(task)]
+    const before = slots.get(slot)
+    if (before !== undefined && atMs <= endedMs(before.last)) return
+    const lifetimeMs = before === undefined ? Infinity : Math.max(0, atMs - restartMs(before))
+    // Several updates that fail and are rolled back are no crash loop.
+    const added = task.restart?.byUpdate === true ? 0 : 1
+    slots.set(
+      slot,
+      before !== undefined && lifetimeMs <= LIFETIME_MAX_MS
+        ? { count: before.count + added, firstMs: before.firstMs, last: task, lifetimeMs }
+        : { count: 1, firstMs: atMs, last: task, lifetimeMs: 0 },
+    )
+  }
+
+  of(serviceId: string): ReadonlyMap<string, CrashSeries> | undefined {
+    return this.#services.get(serviceId)
+  }
+
+  /** Drops the series that no further crash would continue. */
+  prune(nowMs: number): void {
+    for (const [serviceId, slots] of this.#services) {
+      for (const [slot, crashes] of slots) if (nowMs > restartMs(crashes) + 2 * LIFETIME_MAX_MS) slots.delete(slot)
+      if (slots.size === 0) this.#services.delete(serviceId)
+    }
+  }
+}
+
+export function isLooping(crashes: CrashSeries, nowMs: number): boolean {
+  const { count, firstMs, last, lifetimeMs } = crashes
+  if (count < CRASHES_MIN || endedMs(last) - firstMs < SERIES_MIN_MS) return false
+  return nowMs < restartMs(crashes) + Math.max(RECOVERY_UPTIME_MIN_MS, 2 * lifetimeMs)
+}
+
+/** Whether the slot's task has clearly outlived the one before, although the loop is not over yet. */
+export function isRecovering(crashes: CrashSeries, nowMs: number): boolean {
+  return nowMs > restartMs(crashes) + QUICK_EXIT_MS + 2 * crashes.lifetimeMs
+}
+
+function restartMs({ last }: CrashSeries): number {
+  return endedMs(last) + restartPolicyOf(last.spec?.restart).delayMs
+}

@@ -1,0 +1,71 @@
+import type { NodeReport, ResponseCount } from '../../src/api/generated/troubles.ts'
+import { hasManyErrors, RESPONSE_COUNTS_MAX } from '../../src/api/swarm/trouble/response-counts.ts'
+import type { Clock } from '../../src/base/clock.ts'
+
+const FAILURE_LENGTH_MAX = 1_000
+/** A report counts for this many heartbeat periods. */
+const PERIODS_KEPT = 4
+
+/** The last report of each node that has something to report, in the leader's memory. */
+export class NodeReportCache {
+  readonly #clock: Clock
+  readonly #reports = new Map<string, { readonly report: NodeReport; readonly atMs: number }>()
+  #watched: readonly string[] = []
+
+  constructor(clock: Clock) {
+    this.#clock = clock
+  }
+
+  get isEmpty(): boolean {
+    return this.#reports.size === 0 && this.#watched.length === 0
+  }
+
+  /**
+   * Takes the report of a heartbeat.
+   * @returns the services with many errors on some node. Their share needs the responses of all nodes.
+   */
+  exchange(nodeId: string, report: NodeReport | undefined): readonly string[] {
+    if (report === undefined) this.#reports.delete(nodeId)
+    else {
+      const responses = report.responses.slice(0, RESPONSE_COUNTS_MAX)
+      const bounded = { ...report, responses, backupFailure: report.backupFailure.slice(0, FAILURE_LENGTH_MAX) }
+      this.#reports.set(nodeId, { report: bounded, atMs: this.#clock.monotonicMs() })
+    }
+    return this.#watched
+  }
+
+  /**
+   * Adds up the nodes' responses, and chooses the services to watch.
+   * @param failing services that stay watched, since only good responses show that their trouble is over
+   */
+  read(
+    heartbeatPeriodMs: number,
+    failing: readonly string[],
+  ): {
+    readonly responses: readonly ResponseCount[]
+    /** By node. */
+    readonly reports: ReadonlyMap<string, NodeReport>
+  } {
+    const sums = new Map(failing.map((service): [string, ResponseCount] => [service, { service, total: 0, errors: 0 }]))
+    const suspects = new Set(failing)
+    const reports = new Map<string, NodeReport>()
+    for (const [nodeId, { report, atMs }] of this.#reports) {
+      if (this.#clock.monotonicMs() - atMs > PERIODS_KEPT * heartbeatPeriodMs) {
+        this.#reports.delete(nodeId)
+        continue
+      }
+      reports.set(nodeId, report)
+      for (const count of report.responses) {
+        const { total = 0, errors = 0 } = sums.get(count.service) ?? {}
+        sums.set(count.service, { ...count, total: total + count.total, errors: errors + count.errors })
+        if (hasManyErrors(count)) suspects.add(count.service)
+      }
+    }
+    const responses = [...sums.values()]
+      .filter(({ service }) => suspects.has(service))
+      .sort((a, b) => b.errors - a.errors)
+      .slice(0, RESPONSE_COUNTS_MAX)
+    this.#watched = responses.map(({ service }) => service)
+    return { responses, reports }
+  }
+}

@@ -1,0 +1,114 @@
+import { nodeName } from '../../src/api/dashboard/rows.ts'
+import type { Task } from '../../src/api/generated/objects.ts'
+import type { ClusterCounts } from '../../src/api/generated/troubles.ts'
+import { heartbeatPeriodMsOf } from '../../src/api/swarm/defaults.ts'
+import { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
+import { openPortsNote } from '../../src/api/swarm/labels/closed-ports.ts'
+import { isTaskLive } from '../../src/api/swarm/task-state.ts'
+import type { StoreCommit, StoreView } from '../store/object-store.ts'
+import type { VolumeInventories } from '../store/volume-inventories.ts'
+import { CertificateFinder } from './certificate-findings.ts'
+import { CrashHistory, endedMs, isCrash, newest } from './crash-history.ts'
+import { dataFindings } from './data-findings.ts'
+import type { Finding, Scene, ProblemHooks } from './finding.ts'
+import { nodeFindings, type ManagerReachability } from './node-findings.ts'
+import type { NodeReportCache } from './node-report-cache.ts'
+import { replicaFindings } from './replica-findings.ts'
+import { responseFindings } from './response-findings.ts'
+import { routeFindings } from './route-findings.ts'
+import { taskFindings } from './task-findings.ts'
+import { summarizeServiceTasks, type ServiceTaskSummary } from './task-summary.ts'
+import { updateFindings } from './update-findings.ts'
+import { volumeFindings } from './volume-findings.ts'
+
+/** Finds all that is wrong. It follows the commits, and reads only the tasks of services that have changed. */
+export class ProblemDetector {
+  readonly #crashes = new CrashHistory()
+  readonly #summaries = new Map<string, ServiceTaskSummary>()
+  readonly #routes = new ServiceRoutes()
+  readonly #certificates = new CertificateFinder(this.#routes)
+  readonly #features: readonly ProblemHooks[]
+
+  constructor(features: readonly ProblemHooks[]) {
+    this.#features = features
+  }
+
+  /** Whether time alone can bring a finding soon: a task waits for its restart delay, or crashes are counted. */
+  get isWaiting(): boolean {
+    return !this.#crashes.isEmpty
+  }
+
+  follow({ view, changes }: StoreCommit): void {
+    if (changes === 'all') {
+      this.#summaries.clear()
+      const crashed = view.list('task').filter(isCrash)
+      for (const task of crashed.sort((a, b) => endedMs(a) - endedMs(b))) this.#crashes.record(task)
+      return
+    }
+    for (const change of changes) {
+      if (change.kind === 'service') this.#summaries.delete(change.object.id)
+      if (change.kind !== 'task') continue
+      const { object: task, old, action } = change
+      this.#summaries.delete(task.serviceId)
+      if (action === 'update' && old !== undefined && isTaskLive(old) && isCrash(task)) this.#crashes.record(task)
+    }
+  }
+
+  /** Causes come before their effects. @param scene with the view of the last commit that was followed */
+  find(
+    scene: Scene,
+    managers: readonly ManagerReachability[],
+    cache: NodeReportCache,
+    inventories: VolumeInventories,
+  ): readonly Finding[] {
+    const failing = [...scene.open.values()].flatMap(({ kind, subject }) =>
+      kind === 'http-errors' && subject ? subject.name : [],
+    )
+    const { responses, reports } = cache.read(heartbeatPeriodMsOf(scene.view.cluster()), failing)
+    this.#crashes.prune(scene.nowMs)
+    const summaries = this.#summariesOf(scene.view)
+    const found: readonly Finding[] = [
+      ...nodeFindings(scene, managers, reports),
+      ...dataFindings(scene, inventories, reports),
+      ...updateFindings(scene, summaries, (serviceId, sinceMs) => this.#lastFailure(serviceId, sinceMs)),
+      ...summaries.flatMap(summary => taskFindings(scene, summary, this.#crashes.of(summary.service.id))),
+      ...summaries.flatMap(summary => replicaFindings(scene, summary, this.#lastFailure(summary.service.id, 0))),
+      ...routeFindings(scene, summaries, this.#routes),
+      ...responseFindings(scene, responses, this.#routes),
+      ...this.#certificates.find(scene),
+      ...volumeFindings(scene),
+      ...this.#features.flatMap(feature => feature.findProblems?.(scene) ?? []),
+    ]
+    return this.#features.reduce((all, feature) => feature.adjustProblems?.(scene, all, this.#routes) ?? all, found)
+  }
+
+  count(view: StoreView, managers: readonly ManagerReachability[], leaderId: string): ClusterCounts {
+    const [nodes, summaries, leader] = [view.list('node'), this.#summariesOf(view), view.get('node', leaderId)]
+    const note = openPortsNote(view.cluster(), nodes)
+    return {
+      ...(note !== undefined && { note }),
+      nodes: nodes.length,
+      readyNodes: nodes.filter(({ status }) => status?.state === 'ready').length,
+      managers: managers.length,
+      reachableManagers: managers.filter(({ isReachable }) => isReachable).length,
+      services: summaries.length,
+      runningTasks: summaries.reduce((sum, { running }) => sum + running, 0),
+      leader: leader === undefined ? leaderId : nodeName(leader),
+    }
+  }
+
+  #summariesOf(view: StoreView): readonly ServiceTaskSummary[] {
+    return view.list('service').map(service => {
+      const summary =
+        this.#summaries.get(service.id) ??
+        summarizeServiceTasks(service, view.tasksOfService(service.id), this.#crashes.of(service.id)?.keys() ?? [])
+      this.#summaries.set(service.id, summary)
+      return summary
+    })
+  }
+
+  #lastFailure(serviceId: string, sinceMs: number): Task | undefined {
+    const tasks = [...(this.#crashes.of(serviceId)?.values() ?? [])].map(({ last }) => last)
+    return newest(tasks.filter(task => endedMs(task) >= sinceMs))
+  }
+}

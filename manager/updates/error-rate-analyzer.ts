@@ -1,0 +1,186 @@
+import { isDeepStrictEqual } from 'node:util'
+import type { ResponseVerdict, Service, Task } from '../../src/api/generated/objects.ts'
+import type { TaskResponses, ResponseSecond } from '../../src/api/generated/updates.ts'
+import { checksResponses } from '../../src/api/swarm/checked-update.ts'
+import { hasHttpIngress, isIngressNode } from '../../src/api/swarm/http/ingress-settings.ts'
+import { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
+import { recentSeconds, REPORTED_TASKS_MAX, RESPONSES_KEPT_S } from '../../src/api/swarm/recent-responses.ts'
+import { hasFailedByItself, isTaskDesired } from '../../src/api/swarm/task-state.ts'
+import { poll } from '../../src/base/async/poll.ts'
+import { TaskGroup } from '../../src/base/async/task-group.ts'
+import { WorkQueue } from '../../src/base/async/work-queue.ts'
+import type { FeatureParts, LeaderService } from '../feature/feature.ts'
+import { isTaskDirty } from '../orchestrator/task-dirty.ts'
+import type { StoreTx, StoreView } from '../store/object-store.ts'
+import { analyzeUpdate, type Suspicion, type AnalysisInput } from './analyze-update.ts'
+
+const POLL_INTERVAL_MS = 250
+/** Time for the nodes to find a new leader, and to report to it. */
+const TAKE_OVER_MS = 10_000
+const NO_VERDICT: ResponseVerdict = { failing: [], doubted: 0, isOldFailing: false, isAccepted: false }
+
+/** Writes its verdicts into the status of running updates. It sleeps while no node reports and no verdict is open. */
+export class ErrorRateAnalyzer implements LeaderService {
+  readonly #deps: Pick<FeatureParts, 'store' | 'clock' | 'logger'>
+  readonly #group: TaskGroup
+  readonly #cache = new ResponseCache()
+  readonly #routes = new ServiceRoutes()
+  readonly #reported = new WorkQueue<'report'>()
+  /** By service id, then by task id. */
+  #suspicions = new Map<string, ReadonlyMap<string, Suspicion>>()
+
+  constructor(deps: Pick<FeatureParts, 'store' | 'clock' | 'logger'>) {
+    this.#deps = deps
+    this.#group = new TaskGroup(deps.logger)
+  }
+
+  recordResponses(nodeId: string, tasks: readonly TaskResponses[]): void {
+    const view = this.#deps.store.view()
+    const node = view.get('node', nodeId)
+    if (node === undefined || !isIngressNode(view.cluster(), node)) return
+    this.#cache.put(nodeId, tasks, this.#deps.clock.monotonicMs())
+    this.#reported.add('report')
+  }
+
+  start(): void {
+    const { store, clock } = this.#deps
+    // Queued before the orchestrator's first decision, which might complete an update that nobody has watched.
+    const hasUpdates = this.#monitoredServices(store.view()).length > 0
+    const takenOver = hasUpdates ? this.#write(tx => this.#suspectAll(tx)) : undefined
+    this.#group.run('judge updates by their responses', async signal => {
+      await takenOver
+      if (hasUpdates) await clock.sleep(TAKE_OVER_MS, signal)
+      for (;;) {
+        await poll(async () => !(await this.#analyze()), { clock, intervalMs: POLL_INTERVAL_MS, signal })
+        await this.#reported.ready(signal)
+        this.#reported.take()
+      }
+    })
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.#group[Symbol.asyncDispose]()
+  }
+
+  /** @returns whether an update is still to be watched */
+  async #analyze(): Promise<boolean> {
+    const { store, clock } = this.#deps
+    const view = store.view()
+    const services = this.#monitoredServices(view)
+    if (services.length === 0) this.#cache.clear()
+    const responses = this.#cache.read(clock.monotonicMs())
+    const analyzed = services.map(service => {
+      const suspicions = this.#suspicions.get(service.id) ?? new Map<string, Suspicion>()
+      return {
+        service,
+        ...analyzeUpdate({
+          service,
+          ...versionsOf(view, service, responses),
+          responses,
+          suspicions,
+          nowMs: clock.nowMs(),
+        }),
+      }
+    })
+    this.#suspicions = new Map(analyzed.map(({ service, suspicions }) => [service.id, suspicions]))
+    const changed = analyzed.filter(
+      ({ service, verdict }) => !isDeepStrictEqual(service.updateStatus?.responses ?? NO_VERDICT, verdict),
+    )
+    if (changed.length > 0)
+      await this.#write(tx => {
+        for (const { service, verdict } of changed) this.#storeVerdict(tx, service, verdict)
+      })
+    return services.length > 0
+  }
+
+  #monitoredServices(view: StoreView): readonly Service[] {
+    const cluster = view.cluster()
+    if (!hasHttpIngress(cluster)) return []
+    return view
+      .list('service')
+      .filter(
+        each => each.updateStatus?.state === 'updating' && checksResponses(each, this.#routes.served(each, cluster)),
+      )
+  }
+
+  #suspectAll(tx: StoreTx): void {
+    for (const service of this.#monitoredServices(tx)) {
+      const { responses = NO_VERDICT, dirtySlotsTotal = 0 } = service.updateStatus ?? {}
+      this.#storeVerdict(tx, service, { ...responses, doubted: dirtySlotsTotal })
+    }
+  }
+
+  /** Unless the update that was judged is over. */
+  #storeVerdict(tx: StoreTx, analyzed: Service, responses: ResponseVerdict): void {
+    const service = tx.get('service', analyzed.id)
+    const status = service?.updateStatus
+    if (service === undefined || status?.state !== 'updating' || status.responses?.isAccepted === true) return
+    if (status.startedAtMs === analyzed.updateStatus?.startedAtMs)
+      tx.update('service', { ...service, updateStatus: { ...status, responses } })
+  }
+
+  /** A write that fails is made again by the next look. */
+  async #write(change: (tx: StoreTx) => void): Promise<void> {
+    await this.#deps.store
+      .update(change, this.#group.signal)
+      .catch((err: unknown) => this.#deps.logger.debug('a verdict on an update is not stored', { err }))
+  }
+}
+
+/** Only tasks that tell something. A version that was rolled back a moment ago is not the old one. */
+function versionsOf(
+  view: StoreView,
+  service: Service,
+  responses: AnalysisInput['responses'],
+): Pick<AnalysisInput, 'fresh' | 'old'> {
+  const tasks = view.tasksOfService(service.id)
+  const startedAtMs = service.updateStatus?.startedAtMs
+  const replaced = tasks.flatMap(({ restart }) =>
+    restart?.byUpdate === true && restart.updateStartedAtMs === startedAtMs
+      ? (view.get('task', restart.predecessorId) ?? [])
+      : [],
+  )
+  const versions = new Set([...tasks.filter(isTaskDesired), ...replaced].map(({ specVersion }) => specVersion))
+  const relevant = tasks.filter(
+    task => versions.has(task.specVersion) && (responses.has(task.annotations?.name ?? '') || hasFailedByItself(task)),
+  )
+  const old = new Set(relevant.filter(task => isTaskDirty(service, task, view.get('node', task.nodeId))))
+  // Tasks that a drain or scaling has made since have the new version too.
+  const isNew = (task: Task): boolean =>
+    task.restart?.byUpdate === true || (task.meta?.createdAtMs ?? 0) >= (startedAtMs ?? 0)
+  return { fresh: relevant.filter(task => !old.has(task) && isNew(task)), old: [...old] }
+}
+
+interface Report {
+  readonly atMs: number
+  readonly tasks: ReadonlyMap<string, readonly ResponseSecond[]>
+}
+
+/** The last report of each node, in the leader's memory. Times are monotonic. */
+export class ResponseCache {
+  readonly #reports = new Map<string, Report>()
+
+  put(nodeId: string, tasks: readonly TaskResponses[], atMs: number): void {
+    const bounded = tasks.slice(0, REPORTED_TASKS_MAX)
+    this.#reports.set(nodeId, { atMs, tasks: new Map(bounded.map(each => [each.task, recentSeconds(each.seconds)])) })
+  }
+
+  /** The last responses of each task over all nodes, by its name. */
+  read(nowMs: number): ReadonlyMap<string, readonly ResponseSecond[]> {
+    const all = new Map<string, ResponseSecond[]>()
+    for (const [nodeId, { atMs, tasks }] of this.#reports) {
+      const sinceS = Math.floor((nowMs - atMs) / 1000)
+      if (sinceS >= RESPONSES_KEPT_S) this.#reports.delete(nodeId)
+      for (const [task, seconds] of tasks) {
+        const known = all.get(task) ?? []
+        all.set(task, known)
+        known.push(...seconds.map(second => ({ ...second, ageS: second.ageS + sinceS })))
+      }
+    }
+    return new Map([...all].map(([task, seconds]) => [task, recentSeconds(seconds)]))
+  }
+
+  clear(): void {
+    this.#reports.clear()
+  }
+}

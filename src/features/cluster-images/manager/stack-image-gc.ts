@@ -1,0 +1,61 @@
+import { imagesOf, usedIn } from '../../../../manager/store/image-catalog.ts'
+import type { StoreView } from '../../../../manager/store/object-store.ts'
+import type { Reconciler } from '../../../../manager/store/reconciler.ts'
+import type { PushedImage } from '../../../api/generated/objects.ts'
+
+/** How long an image waits for the deployment that it was made for. */
+export const UNUSED_TTL_MS = 24 * 60 * 60_000
+const KEY = 'catalog'
+
+/**
+ * Removes the images that were made for a stack once no service and no revision needs them: at once when the stack is
+ * removed, else after a time. While the stack exists, the newest version of a tag stays: builds may start FROM it.
+ */
+export const STACK_IMAGE_GC: Reconciler = {
+  name: 'images of stacks',
+  keys: () => [KEY],
+  keysOf: ({ kind }, view) =>
+    (kind === 'cluster' || kind === 'stack' || kind === 'service') && imagesOf(view).some(isOwned) ? [KEY] : [],
+  decide: (view, _key, nowMs) => {
+    const [cluster, before] = [view.cluster(), imagesOf(view)]
+    if (cluster === undefined || !before.some(isOwned)) return { writes: [] }
+    const isUsed = usedIn(view)
+    const expiryOf = (image: PushedImage): number => (isUsed(image) ? Infinity : expiryIfUnused(image, view))
+    const kept = before.filter(image => expiryOf(image) > nowMs)
+    const images = kept.map(image => withStackSeen(becomesLatest(image, before, kept) ? newest(image) : image, view))
+    const wakeAtMs = Math.min(...images.map(expiryOf))
+    const isSame = images.length === before.length && images.every((image, at) => image === before[at])
+    const object = { ...cluster, imageCatalog: { ...cluster.imageCatalog, images } }
+    return {
+      writes: isSame ? [] : [{ action: 'update', kind: 'cluster', object }],
+      ...(wakeAtMs === Infinity ? {} : { wakeAtMs }),
+    }
+  },
+}
+
+function isOwned({ owner }: PushedImage): boolean {
+  return owner !== undefined
+}
+
+function expiryIfUnused({ owner, superseded, pushedAtMs }: PushedImage, view: StoreView): number {
+  if (owner === undefined) return Infinity
+  if (view.get('stack', owner.stack) === undefined) return owner.stackSeen ? 0 : pushedAtMs + UNUSED_TTL_MS
+  return superseded ? pushedAtMs + UNUSED_TTL_MS : Infinity
+}
+
+/** When a tag loses its newest version, the one before it takes its place: it may be one that a user has pushed. */
+function becomesLatest(image: PushedImage, before: readonly PushedImage[], kept: readonly PushedImage[]): boolean {
+  if (!image.superseded || kept.length === before.length) return false
+  const isOfTag = ({ repository, tag }: PushedImage): boolean => repository === image.repository && tag === image.tag
+  return kept.findLast(isOfTag) === image && before.some(other => isOfTag(other) && !other.superseded)
+}
+
+function newest(image: PushedImage): PushedImage {
+  return { ...image, superseded: false }
+}
+
+function withStackSeen(image: PushedImage, view: StoreView): PushedImage {
+  const { owner } = image
+  if (owner === undefined || owner.stackSeen || view.get('stack', owner.stack) === undefined) return image
+  return { ...image, owner: { ...owner, stackSeen: true } }
+}

@@ -1,0 +1,258 @@
+import { statfs } from 'node:fs/promises'
+import type { DiskPressure } from '../../../api/generated/objects.ts'
+import type { DeletedData, DiskUsage } from '../../../api/generated/troubles.ts'
+import { Mutex } from '../../../base/async/mutex.ts'
+import type { Clock } from '../../../base/clock.ts'
+import type { Logger } from '../../../base/logger.ts'
+import type { DiskMarks } from '../../../daemon/config/disk-marks.ts'
+import type { DiskFigures } from '../../../daemon/disk-watch.ts'
+
+/** After a cleaning that fell short of the low mark, the disk must grow by this much before the next. */
+const GROWTH_PERCENT = { min: 1, max: 5 }
+/** Between two thorough passes, if the first fell short. */
+const THOROUGH_COOLDOWN_MS = 10_000
+/** Interval for taking what has become free meanwhile, such as the images of a removed service. */
+const REVIEW_INTERVAL_MS = 60_000
+
+const POLL_INTERVAL_MS = 2_000
+/** A state ends this far below its mark, because each change is a write to the managers' log. */
+const HYSTERESIS_PERCENT = 2
+/** An image that can never fit costs the build cache at most this often. */
+const MAKE_ROOM_COOLDOWN_MS = 60 * 60_000
+/** Deletions within this time are added up, and make one alert. */
+const DELETED_REPORT_MS = 12 * 3_600_000
+
+export interface CleanupRequest {
+  readonly marks: DiskMarks
+  readonly targetPercent: number
+  /** Build cache that was used since stays. */
+  readonly cacheUnusedSinceMs: number
+  /** Whether what cannot be had again may go too: kept logs, and earlier versions of pushed images. */
+  readonly deletesIrreplaceable: boolean
+  readonly measure: () => Promise<DiskUse>
+}
+
+export interface DiskPressureManagerDeps {
+  readonly dataRoot: string
+  readonly marks: () => DiskMarks
+  /** @returns whether it has removed anything */
+  readonly clean: (request: CleanupRequest, signal: AbortSignal) => Promise<boolean>
+  readonly clock: Clock
+  readonly logger: Logger
+  readonly measure?: (folder: string) => Promise<DiskFigures>
+}
+
+/** Cleans the disk of the data root when it fills, and reports when that does not help. */
+export class DiskPressureManager {
+  readonly #deps: DiskPressureManagerDeps
+  readonly #schedule = new CleanupSchedule()
+  readonly #cleanupLock = new Mutex()
+  /** Set while it runs. */
+  #signal: AbortSignal | undefined
+  #pressure: DiskPressure | undefined
+  #use: DiskUse | undefined
+  #deleted: DeletedData | undefined
+  #knownMarks = ''
+  /** When the last thorough pass began, by the wall clock. */
+  #thoroughAtMs = 0
+  #madeRoomMs = -Infinity
+
+  constructor(deps: DiskPressureManagerDeps) {
+    this.#deps = deps
+  }
+
+  /** Undefined while the disk has room, or cleaning can make some. */
+  get pressure(): DiskPressure | undefined {
+    return this.#pressure
+  }
+
+  /** The present figures of a disk under pressure. */
+  get usage(): DiskUsage | undefined {
+    if (this.#pressure === undefined || this.#use === undefined) return undefined
+    return {
+      percent: Math.ceil(this.#use.percent),
+      freeBytes: Math.round(this.#use.totalBytes * (1 - this.#use.bytesPercent / 100)),
+    }
+  }
+
+  /** The irreplaceable data that cleaning has deleted lately. */
+  get deleted(): DeletedData | undefined {
+    return this.#deps.clock.nowMs() < (this.#deleted?.atMs ?? 0) + DELETED_REPORT_MS ? this.#deleted : undefined
+  }
+
+  recordDeleted({ logBytes, pushedImages }: Omit<DeletedData, 'atMs'>): void {
+    if (logBytes === 0 && pushedImages === 0) return
+    const sum = this.deleted ?? { atMs: this.#deps.clock.nowMs(), logBytes: 0, pushedImages: 0 }
+    this.#deleted = { ...sum, logBytes: sum.logBytes + logBytes, pushedImages: sum.pushedImages + pushedImages }
+  }
+
+  /** Takes the disk for cleaned until run() has tried, so that a restart changes nothing in the cluster. */
+  async resume(): Promise<void> {
+    this.#updatePressure(await this.#measure(), { ...this.#deps.marks(), isCleaning: false })
+  }
+
+  async run(signal: AbortSignal): Promise<void> {
+    const { clock, logger } = this.#deps
+    this.#signal = signal
+    for (; ; await clock.sleep(POLL_INTERVAL_MS, signal))
+      await this.#cleanupLock
+        .run(() => this.#poll(signal))
+        // DiskWatch warns of it.
+        .catch((err: unknown) => logger.debug('cannot read the use of the disk', { err }))
+  }
+
+  /** Removes all that can be had again, after a pull has run out of space. @returns whether another try may succeed */
+  async makeRoom(): Promise<boolean> {
+    const { clock } = this.#deps
+    const [signal, marks] = [this.#signal, this.#deps.marks()]
+    if (signal === undefined || !marks.isCleaning) return false
+    const before = await this.#measure()
+    return this.#cleanupLock.run(async () => {
+      if (clock.monotonicMs() - this.#madeRoomMs >= MAKE_ROOM_COOLDOWN_MS) {
+        this.#madeRoomMs = clock.monotonicMs()
+        this.#thoroughAtMs = clock.nowMs()
+      }
+      const hasRemoved = await this.#clean({ marks, targetPercent: 0, deletesIrreplaceable: false }, signal)
+      // A pass that was under way may have taken all.
+      return hasRemoved || (await this.#measure()).percent < before.percent - HYSTERESIS_PERCENT
+    })
+  }
+
+  async #poll(signal: AbortSignal): Promise<void> {
+    const marks = this.#deps.marks()
+    if (JSON.stringify(marks) !== this.#knownMarks) this.#schedule.reset()
+    this.#knownMarks = JSON.stringify(marks)
+    const use = await this.#measure()
+    const pass = this.#schedule.due(use.percent, marks, this.#deps.clock.monotonicMs())
+    this.#updatePressure(pass === undefined ? use : await this.#runPass(pass, marks, signal), marks)
+  }
+
+  /** @returns the use after it */
+  async #runPass(pass: CleanupPass, marks: DiskMarks, signal: AbortSignal): Promise<DiskUse> {
+    const { clock } = this.#deps
+    if (pass === 'thorough') this.#thoroughAtMs = clock.nowMs()
+    await this.#clean({ marks, targetPercent: marks.low, deletesIrreplaceable: pass === 'thorough' }, signal)
+    const use = await this.#measure()
+    this.#schedule.done(pass, use.percent, marks, clock.monotonicMs())
+    return use
+  }
+
+  async #clean(request: Omit<CleanupRequest, 'measure' | 'cacheUnusedSinceMs'>, signal: AbortSignal): Promise<boolean> {
+    try {
+      const measure = (): Promise<DiskUse> => this.#measure()
+      return await this.#deps.clean({ ...request, cacheUnusedSinceMs: this.#thoroughAtMs, measure }, signal)
+    } catch (err) {
+      if (!signal.aborted) this.#deps.logger.warn('cleaning the disk failed', { err })
+      return false
+    }
+  }
+
+  #updatePressure(use: DiskUse, marks: DiskMarks): void {
+    const { dataRoot, logger } = this.#deps
+    const before = this.#pressure
+    this.#use = use
+    const isAt = (mark: number, wasAt: boolean): boolean =>
+      wasAt
+        ? use.percent >= mark - HYSTERESIS_PERCENT
+        : use.percent >= mark && (!marks.isCleaning || this.#schedule.hasTriedAt(mark))
+    const isNearlyFull = isAt(marks.full, before?.isNearlyFull === true)
+    if (!isNearlyFull && !isAt(marks.high, before !== undefined)) {
+      this.#pressure = undefined
+      if (before !== undefined) logger.info('the disk is below its high mark again')
+      return
+    }
+    const mark = isNearlyFull ? marks.full : marks.high
+    const reasons = [`is more than ${mark} % full`, `has more than ${mark} % of its inodes in use`].map(
+      text => `the disk of ${dataRoot} ${text}`,
+    )
+    // The cause stays as it was first told, also if bytes and inodes take turns.
+    if (before?.isNearlyFull === isNearlyFull && reasons.includes(before.reason)) return
+    const reason = reasons[use.bytesPercent >= use.inodesPercent ? 0 : 1] ?? ''
+    this.#pressure = { reason, isNearlyFull }
+    if (isNearlyFull) logger.warn('the disk is nearly full: this host gets no new tasks', { reason })
+    else logger.warn('the disk stays above its high mark', { reason })
+  }
+
+  async #measure(): Promise<DiskUse> {
+    const { dataRoot, measure = statfs } = this.#deps
+    return diskUseOf(await measure(dataRoot))
+  }
+}
+
+/** `thorough` takes whatever may go. `review` leaves the build cache that was used since the last thorough one. */
+export type CleanupPass = 'thorough' | 'review'
+
+/**
+ * When to clean. On a disk that others have filled, each cleaning takes the whole build cache and gains little. So the
+ * next one waits until there is something to gain.
+ */
+class CleanupSchedule {
+  /** The lowest use since the last thorough pass, if that fell short of the low mark. */
+  #floorPercent: number | undefined
+  #lastPassMs = -Infinity
+  #lastThoroughMs = -Infinity
+
+  /** Call with each sample. @param nowMs monotonic */
+  due(percent: number, marks: DiskMarks, nowMs: number): CleanupPass | undefined {
+    if (this.#floorPercent !== undefined) this.#lowerFloor(percent, marks)
+    if (!marks.isCleaning || percent < marks.high) return undefined
+    if (this.#floorPercent === undefined) return 'thorough'
+    if (percent >= nextCleanupPercent(this.#floorPercent, marks))
+      return nowMs - this.#lastThoroughMs >= THOROUGH_COOLDOWN_MS ? 'thorough' : undefined
+    return nowMs - this.#lastPassMs >= REVIEW_INTERVAL_MS ? 'review' : undefined
+  }
+
+  /** @param percent the use after the pass */
+  done(pass: CleanupPass, percent: number, marks: DiskMarks, nowMs: number): void {
+    this.#lastPassMs = nowMs
+    if (pass === 'thorough') {
+      this.#lastThoroughMs = nowMs
+      this.#floorPercent = percent
+    }
+    this.#lowerFloor(percent, marks)
+  }
+
+  /** Whether a thorough pass has run since the disk was last below this level. */
+  hasTriedAt(percent: number): boolean {
+    return (this.#floorPercent ?? -Infinity) >= percent
+  }
+
+  /** The next sample above the high mark starts a thorough pass. */
+  reset(): void {
+    this.#floorPercent = undefined
+  }
+
+  #lowerFloor(percent: number, { low }: DiskMarks): void {
+    const floor = Math.min(this.#floorPercent ?? -Infinity, percent)
+    this.#floorPercent = floor > low ? floor : undefined
+  }
+}
+
+/** Halfway to the next limit, and never past the mark at which the node gets no new tasks. */
+function nextCleanupPercent(floor: number, { full }: DiskMarks): number {
+  const limit = floor < full ? Math.min(full, 100) : 100
+  const growth = Math.min(GROWTH_PERCENT.max, Math.max(GROWTH_PERCENT.min, (limit - floor) / 2))
+  return floor < full ? Math.min(floor + growth, full) : floor + growth
+}
+
+/** How much of a disk is used, as df counts it: blocks that are reserved for root are no part of the disk. */
+export interface DiskUse {
+  readonly totalBytes: number
+  readonly bytesPercent: number
+  readonly inodesPercent: number
+  /** The higher of the two. */
+  readonly percent: number
+}
+
+export function diskUseOf({ bsize, blocks, bfree, bavail, files, ffree }: DiskFigures): DiskUse {
+  const total = blocks - bfree + bavail
+  // File systems without a limit report a total of 0.
+  const bytesPercent = total > 0 ? (100 * (blocks - bfree)) / total : 0
+  const inodesPercent = files > 0 ? (100 * (files - ffree)) / files : 0
+  return { totalBytes: total * bsize, bytesPercent, inodesPercent, percent: Math.max(bytesPercent, inodesPercent) }
+}
+
+/** What must go to bring the bytes down to that percentage. */
+export function bytesAbove({ totalBytes, bytesPercent }: DiskUse, percent: number): number {
+  return Math.max(0, Math.ceil((totalBytes * (bytesPercent - percent)) / 100))
+}

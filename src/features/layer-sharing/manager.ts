@@ -1,0 +1,134 @@
+import type { FeatureWork, ManagerFeature } from '../../../manager/feature/feature.ts'
+import { NODE_WRITE, unaryRpc } from '../../../manager/feature/rpc.ts'
+import type { StoreView } from '../../../manager/store/object-store.ts'
+import { parseReference } from '../../api/engine/image-reference.ts'
+import { SHARED_LAYERS_RPC } from '../../api/generated/methods.ts'
+import type { FindBlobRequest, FindBlobResponse, BlobOffer } from '../../api/generated/shared-layers.ts'
+import { imagesOfTask, loginFor } from '../../api/swarm/task-images.ts'
+import { occupiesNode } from '../../api/swarm/task-state.ts'
+import { ShoalError } from '../../base/errors.ts'
+import { OFFER_ID_LENGTH_MAX, OFFER_KEY_BYTES, OFFER_TTL_MS } from './model.ts'
+
+/** Each node passes a blob on to this many, so that its link is not the limit, and the tree stays shallow. */
+const FAN_OUT = 2
+/** Of one blob; the newest stay. */
+const HOLDERS_MAX = 64
+/** Of all blobs; those that were asked for last stay. */
+export const OFFERS_MAX = 10_000
+
+const DIGEST = /^sha\d+:[0-9a-f]{64,128}$/
+const PORT_MAX = 65_535
+
+/** Sends nodes to each other for the blobs of images. A new leader starts empty, which costs one more download. */
+export const LAYER_SHARING: ManagerFeature<FeatureWork & { readonly index: BlobIndex }> = {
+  name: 'layer-sharing',
+  lead: () => ({ index: new BlobIndex() }),
+  rpcs: ({ store, clock }, work) => [
+    unaryRpc(SHARED_LAYERS_RPC.find, NODE_WRITE, (request, { identity }) =>
+      findBlob(
+        { index: work().index, view: store.view(), nowMs: clock.monotonicMs() },
+        identity?.nodeId ?? '',
+        request,
+      ),
+    ),
+  ],
+}
+
+/**
+ * Tells a node where to fetch a blob. Nodes meet only if they ask for the same repository with the same login, so none
+ * gets from a neighbour what the registry would refuse it.
+ * @throws ShoalError `image-not-assigned` (permission-denied), `malformed-message` (invalid-argument)
+ */
+export function findBlob(
+  { index, view, nowMs }: { readonly index: BlobIndex; readonly view: StoreView; readonly nowMs: number },
+  nodeId: string,
+  request: FindBlobRequest,
+): FindBlobResponse {
+  const { image, registryAuth, digest, offer, failedOfferIds, avoidedNodeIds, usesRegistry } = request
+  if (offer?.key.length !== OFFER_KEY_BYTES || offer.id.length > OFFER_ID_LENGTH_MAX || offer.port > PORT_MAX)
+    throw new ShoalError('invalid-argument', 'malformed-message', 'the offer of a blob is missing or malformed')
+  if (!DIGEST.test(digest)) throw new ShoalError('invalid-argument', 'malformed-message', 'the digest is malformed')
+  if (!isAssigned(view, nodeId, request))
+    throw new ShoalError('permission-denied', 'image-not-assigned', 'no task of this node has that image and login')
+  const addressOf = (id: string): string => {
+    const node = view.get('node', id)
+    return node?.status?.state === 'ready' ? (node.description?.dataAddress ?? '') : ''
+  }
+  const isUsable = (id: string): boolean => !usesRegistry && !avoidedNodeIds.includes(id) && addressOf(id) !== ''
+  const blob = `${digest} ${parseReference(image).repository} ${registryAuth}`
+  // The key is copied, since it is a view of the whole request.
+  const query = { nodeId, offer: { ...offer, key: Uint8Array.from(offer.key) }, failedOfferIds, isUsable }
+  const holder = index.find(blob, query, nowMs)
+  if (holder === undefined) return {}
+  return { neighbour: { nodeId: holder.nodeId, address: addressOf(holder.nodeId), offer: holder.offer } }
+}
+
+/** Whether a task of the node has the image and the login, or its successor will. */
+function isAssigned(view: StoreView, nodeId: string, { image, registryAuth }: FindBlobRequest): boolean {
+  return view
+    .tasksOfNode(nodeId)
+    .some(
+      task =>
+        occupiesNode(task) &&
+        [task.spec, view.get('service', task.serviceId)?.spec?.task].some(
+          spec => imagesOfTask(spec).includes(image) && loginFor(image, spec) === registryAuth,
+        ),
+    )
+}
+
+export interface Holder {
+  readonly nodeId: string
+  readonly offer: BlobOffer
+}
+
+interface Entry extends Holder {
+  readonly sinceMs: number
+  receivers: number
+}
+
+export interface BlobQuery extends Holder {
+  readonly failedOfferIds: readonly string[]
+  readonly isUsable: (nodeId: string) => boolean
+}
+
+/**
+ * Which nodes have a blob or are fetching it, in the order in which they asked. A node is sent only to one that asked
+ * before it, so no nodes wait for each other, and the first one asks the registry.
+ */
+export class BlobIndex {
+  readonly #blobs = new Map<string, readonly Entry[]>()
+  #offers = 0
+
+  /** Notes the asking node's offer. @returns the holder that it is to fetch from */
+  find(blob: string, { nodeId, offer, failedOfferIds, isUsable }: BlobQuery, nowMs: number): Holder | undefined {
+    const isOwn = (entry: Entry): boolean => entry.nodeId === nodeId && entry.offer.id === offer.id
+    const entries = this.#remove(blob).filter(
+      entry =>
+        isOwn(entry) ||
+        (entry.nodeId !== nodeId && nowMs - entry.sinceMs < OFFER_TTL_MS && !failedOfferIds.includes(entry.offer.id)),
+    )
+    if (!entries.some(isOwn)) entries.push({ nodeId, offer, sinceMs: nowMs, receivers: 0 })
+    const earlier = entries.slice(0, entries.findIndex(isOwn)).filter(entry => isUsable(entry.nodeId))
+    const chosen =
+      earlier.find(({ receivers }) => receivers < FAN_OUT) ?? earlier.sort((a, b) => a.receivers - b.receivers)[0]
+    if (chosen !== undefined) chosen.receivers++
+    this.#put(blob, entries.slice(-HOLDERS_MAX))
+    return chosen
+  }
+
+  #remove(blob: string): readonly Entry[] {
+    const entries = this.#blobs.get(blob) ?? []
+    this.#blobs.delete(blob)
+    this.#offers -= entries.length
+    return entries
+  }
+
+  #put(blob: string, entries: readonly Entry[]): void {
+    this.#blobs.set(blob, entries)
+    this.#offers += entries.length
+    for (const oldest of this.#blobs.keys()) {
+      if (this.#offers <= OFFERS_MAX) return
+      this.#remove(oldest)
+    }
+  }
+}

@@ -1,0 +1,133 @@
+/**
+ * One blob over one connection. The receiver sends a frame with the first byte that it wants, in decimal. The holder
+ * answers with frames of content, and with empty ones while it waits for that itself.
+ */
+import { connect } from 'node:net'
+import type { Duplex } from 'node:stream'
+import { claimOffer } from '../../../../agent/node-port/node-port.ts'
+import type { BlobOffer } from '../../../api/generated/shared-layers.ts'
+import { afterRunning } from '../../../base/async/patient-timer.ts'
+import type { Clock } from '../../../base/clock.ts'
+import { frameOf, FrameReader } from '../../../platform/rpc/frames.ts'
+
+export const FRAME_BYTES = 128 * 1024
+const REQUEST_BYTES_MAX = 20
+const CONNECT_TIMEOUT_MS = 2_000
+/** A neighbour must send this much in PACE_MS. Only the time that the receiver waits for it counts. */
+const WINDOW_BYTES_MIN = 1024 * 1024
+const THROUGHPUT_WINDOW_MS = 4_000
+/** For one that waits for its own source, since the registry is probably no faster for the receiver. */
+const WAITING_WINDOW_MS = 15_000
+/** A holder drops a receiver that reads nothing for this long. */
+const RECEIVER_TIMEOUT_MS = 60_000
+
+/** Yields a blob from a byte on, and an empty chunk while there is nothing yet. A chunk is valid until the next. */
+export type ReadOffered = (fromByte: number, signal: AbortSignal) => AsyncIterable<Uint8Array>
+
+/** A neighbour that has cost time, unlike one that refuses at once. */
+export class SlowPeerError extends Error {}
+
+export async function sendBlob(connection: Duplex, read: ReadOffered, clock: Clock): Promise<void> {
+  const closed = new AbortController()
+  connection.once('close', () => closed.abort(new Error('the receiver has gone')))
+  const withTimeout = async <T>(work: Promise<T>): Promise<T> => {
+    const timer = afterRunning(clock, RECEIVER_TIMEOUT_MS, () => connection.destroy())
+    return work.finally(() => timer.cancel())
+  }
+  try {
+    const fromByte = await withTimeout(readRequest(connection))
+    for await (const chunk of read(fromByte, closed.signal))
+      for (let at = 0; at === 0 || at < chunk.length; at += FRAME_BYTES)
+        await withTimeout(write(connection, frameOf(chunk.subarray(at, at + FRAME_BYTES))))
+    connection.end()
+  } catch (error) {
+    connection.destroy()
+    throw error
+  }
+}
+
+function readRequest(connection: Duplex): Promise<number> {
+  return new Promise((resolve, reject) => {
+    const reader = new FrameReader(REQUEST_BYTES_MAX, frame => {
+      const text = Buffer.from(frame).toString()
+      if (/^\d{1,15}$/.test(text)) resolve(Number(text))
+      else connection.destroy()
+    })
+    connection.once('close', () => reject(new Error('the receiver has asked for nothing')))
+    connection.on('data', (chunk: Buffer) => {
+      try {
+        reader.read(chunk)
+      } catch {
+        connection.destroy()
+      }
+    })
+  })
+}
+
+function write(connection: Duplex, bytes: Uint8Array): Promise<void> {
+  return new Promise((resolve, reject) => connection.write(bytes, error => (error ? reject(error) : resolve())))
+}
+
+/** Yields what the neighbour sends, unverified and maybe short. @throws SlowNeighbour, or an error of the connection */
+export async function* receiveBlob(
+  { address, offer }: { readonly address: string; readonly offer: BlobOffer },
+  fromByte: number,
+  clock: Clock,
+  signal: AbortSignal,
+): AsyncGenerator<Buffer, void, undefined> {
+  const late = new AbortController()
+  const connecting = afterRunning(clock, CONNECT_TIMEOUT_MS, () => late.abort(new SlowPeerError('it does not answer')))
+  const socket = connect({ host: address, port: offer.port, noDelay: true })
+  const connection = await claimOffer(socket, offer, AbortSignal.any([signal, late.signal]), signal).finally(() =>
+    connecting.cancel(),
+  )
+  using throughput = new ThroughputMonitor(clock, () => connection.destroy(new SlowPeerError('it is too slow')))
+  const frames: Uint8Array[] = []
+  const reader = new FrameReader(FRAME_BYTES, frame => frames.push(frame))
+  connection.write(frameOf(Buffer.from(String(fromByte))))
+  for await (const chunk of connection) {
+    reader.read(chunk as Buffer)
+    for (const frame of frames.splice(0)) {
+      throughput.count(frame.length)
+      if (frame.length === 0) continue
+      throughput.isPaused = true
+      yield Buffer.from(frame.buffer, frame.byteOffset, frame.length)
+      throughput.isPaused = false
+    }
+  }
+}
+
+/** Judges a neighbour by samples, so that time in which this process did not run is not held against it. */
+class ThroughputMonitor implements Disposable {
+  static readonly #STEP_MS = 250
+  /** While the receiver is busy with what it got. */
+  isPaused = false
+  #window = { bytes: 0, ms: 0 }
+  /** Since the neighbour last said that it waits. */
+  #quietMs = Infinity
+  #timer
+
+  constructor(clock: Clock, onSlow: () => void) {
+    const poll = (): void => {
+      if (!this.isPaused && this.#isSlow()) onSlow()
+      else this.#timer = clock.after(ThroughputMonitor.#STEP_MS, poll)
+    }
+    this.#timer = clock.after(ThroughputMonitor.#STEP_MS, poll)
+  }
+
+  count(bytes: number): void {
+    if (bytes === 0) this.#quietMs = 0
+    this.#window.bytes += bytes
+    if (this.#window.bytes >= WINDOW_BYTES_MIN) this.#window = { bytes: 0, ms: 0 }
+  }
+
+  [Symbol.dispose](): void {
+    this.#timer.cancel()
+  }
+
+  #isSlow(): boolean {
+    this.#window.ms += ThroughputMonitor.#STEP_MS
+    this.#quietMs += ThroughputMonitor.#STEP_MS
+    return this.#window.ms >= (this.#quietMs < THROUGHPUT_WINDOW_MS ? WAITING_WINDOW_MS : THROUGHPUT_WINDOW_MS)
+  }
+}

@@ -1,0 +1,194 @@
+import { open, type FileHandle } from 'node:fs/promises'
+import type { LayerStore } from '../../../../agent/engine/image/layer-store.ts'
+import type { NodePort } from '../../../../agent/node-port/node-port.ts'
+import type { BlobOffer } from '../../../api/generated/shared-layers.ts'
+import type { Clock } from '../../../base/clock.ts'
+import { createHexId } from '../../../base/ids.ts'
+import type { Logger } from '../../../base/logger.ts'
+import type { Random } from '../../../base/random.ts'
+import { OFFER_KEY_BYTES, OFFER_TTL_MS } from '../model.ts'
+import { sendBlob, type ReadOffered, FRAME_BYTES } from './blob-transfer.ts'
+
+/** Pause of a reader that has caught up with the download. */
+const TAIL_INTERVAL_MS = 20
+/** It says so after this many pauses. */
+const POLLS_PER_KEEPALIVE = 25
+
+/** Limits of a node's offers, and of the manifests and configurations that they keep in memory. The newest stay. */
+const LOCAL_OFFERS_MAX = 1_000
+const DOCUMENTS_BYTES_MAX = 2 * 1024 * 1024
+
+export interface LocalOffersDeps {
+  readonly port: Pick<NodePort, 'offer'>
+  /** The setting `swarm-share-layers`. */
+  readonly isOn: () => boolean
+  readonly clock: Clock
+  readonly random: Random
+  readonly logger: Logger
+}
+
+export interface LocalOffer {
+  /** Undefined if this node has no port. */
+  readonly wire: Promise<BlobOffer | undefined>
+  /** Counts memory that the offer holds. */
+  readonly setMemoryBytes: (bytes: number) => void
+  readonly withdraw: () => void
+}
+
+/** The blobs that this node serves. Each has a key of its own, which only the leader hands out. */
+export class LocalOffers implements Disposable {
+  readonly #deps: LocalOffersDeps
+  /** With their bytes in memory, the oldest first. */
+  readonly #offers = new Map<LocalOffer, number>()
+  #bytes = 0
+  #isDisposed = false
+
+  constructor(deps: LocalOffersDeps) {
+    this.#deps = deps
+  }
+
+  add(read: ReadOffered): LocalOffer {
+    const { port, isOn, clock, random, logger } = this.#deps
+    const secret = { id: createHexId(random), key: random.bytes(OFFER_KEY_BYTES) }
+    const open = port.offer(secret, connection => {
+      if (!isOn()) connection.destroy()
+      else sendBlob(connection, read, clock).catch((err: unknown) => logger.debug('a blob was not passed on', { err }))
+    })
+    const expiry = clock.after(OFFER_TTL_MS, () => offer.withdraw())
+    const offer: LocalOffer = {
+      wire: open.place.then(place => place && { ...secret, port: place.port }),
+      setMemoryBytes: bytes => {
+        if (!this.#offers.has(offer)) return
+        this.#offers.set(offer, bytes)
+        this.#bytes += bytes
+        this.#evict()
+      },
+      withdraw: () => {
+        this.#bytes -= this.#offers.get(offer) ?? 0
+        this.#offers.delete(offer)
+        expiry.cancel()
+        open[Symbol.dispose]()
+      },
+    }
+    this.#offers.set(offer, 0)
+    // A pull may outlast the node's membership.
+    if (this.#isDisposed) offer.withdraw()
+    this.#evict()
+    return offer
+  }
+
+  [Symbol.dispose](): void {
+    this.#isDisposed = true
+    for (const offer of this.#offers.keys()) offer.withdraw()
+  }
+
+  #evict(): void {
+    for (const [offer, bytes] of this.#offers) {
+      const isTooMuch = this.#bytes > DOCUMENTS_BYTES_MAX
+      if (this.#offers.size > LOCAL_OFFERS_MAX || (isTooMuch && bytes > 0)) offer.withdraw()
+      else if (!isTooMuch) return
+    }
+  }
+}
+
+/** A manifest or a configuration; without bytes until they are verified. */
+export interface IncomingDocument {
+  bytes?: Uint8Array
+}
+
+export interface IncomingLayer {
+  readonly digest: string
+  readonly size: number
+  readonly diffId: string
+  /** Until its source has sent something, files of that digest may be those of an image with another login. */
+  hasBegun: boolean
+  isPulling: boolean
+}
+
+export interface LayerFiles {
+  readonly layers: Pick<LayerStore, 'get' | 'blobPath' | 'tar'>
+  /** The names that a download has, one after the other. */
+  readonly downloadPaths: (digest: string) => readonly string[]
+}
+
+export function readDocument(document: IncomingDocument, clock: Clock): ReadOffered {
+  return async function* (fromByte, signal) {
+    const pause = pauses(clock, signal)
+    while (document.bytes === undefined) yield* pause()
+    yield document.bytes.subarray(fromByte)
+  }
+}
+
+/** Follows the download's file, or reads the layer in the store. Ends early if the layer was removed. */
+export function readLayer(layer: IncomingLayer, files: LayerFiles, clock: Clock): ReadOffered {
+  return async function* (fromByte, signal) {
+    const pause = pauses(clock, signal)
+    for (; ; yield* pause()) {
+      const { hasBegun, isPulling } = layer
+      await using file = hasBegun ? await openLayer(layer, files) : undefined
+      if (file !== undefined) {
+        yield* tailFile(file, layer, fromByte, pause)
+        return
+      }
+      // An uncompressed layer is not kept as a file.
+      if (hasBegun && layer.digest === layer.diffId && (await files.layers.get(layer.diffId)) !== undefined) {
+        yield* skipBytes(fromByte, files.layers.tar(layer.diffId))
+        return
+      }
+      if (!isPulling) return
+    }
+  }
+}
+
+async function openLayer({ digest, diffId }: IncomingLayer, files: LayerFiles): Promise<FileHandle | undefined> {
+  for (const path of files.downloadPaths(digest)) {
+    const file = await openIfThere(path)
+    if (file !== undefined) return file
+  }
+  const stored = await files.layers.get(diffId)
+  return stored?.blob?.digest === digest ? openIfThere(files.layers.blobPath(diffId)) : undefined
+}
+
+/** Other failures end the connection, so that the receiver turns to the next source instead of waiting. */
+async function openIfThere(path: string): Promise<FileHandle | undefined> {
+  try {
+    return await open(path, 'r')
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined
+    throw error
+  }
+}
+
+async function* tailFile(
+  file: FileHandle,
+  layer: IncomingLayer,
+  fromByte: number,
+  pause: () => AsyncIterable<Uint8Array>,
+): AsyncIterable<Uint8Array> {
+  const buffer = Buffer.allocUnsafe(FRAME_BYTES)
+  for (let at = fromByte; at < layer.size;) {
+    const { isPulling } = layer
+    const { bytesRead } = await file.read(buffer, 0, Math.min(FRAME_BYTES, layer.size - at), at)
+    at += bytesRead
+    if (bytesRead > 0) yield buffer.subarray(0, bytesRead)
+    else if (isPulling) yield* pause()
+    else return
+  }
+}
+
+/** The stream without its first bytes. */
+export async function* skipBytes(bytes: number, chunks: AsyncIterable<Uint8Array>): AsyncIterable<Uint8Array> {
+  let left = bytes
+  for await (const chunk of chunks) {
+    if (chunk.length > left) yield chunk.subarray(left)
+    left = Math.max(0, left - chunk.length)
+  }
+}
+
+function pauses(clock: Clock, signal: AbortSignal): () => AsyncIterable<Uint8Array> {
+  let count = 0
+  return async function* () {
+    if (count++ % POLLS_PER_KEEPALIVE === 0) yield new Uint8Array()
+    await clock.sleep(TAIL_INTERVAL_MS, signal)
+  }
+}
