@@ -1,7 +1,7 @@
 import type { Clock, Timer } from '../src/base/clock.ts'
 import type { RpcClient, RpcDialer } from '../src/base/rpc.ts'
 
-/** One command or page is several connections in a row, so the way to a manager stays open for a while. */
+/** Idle timeout of a pooled connection. One command or page opens several streams in a row, which reuse it. */
 const IDLE_MS = 30_000
 
 interface PooledConnection {
@@ -10,7 +10,10 @@ interface PooledConnection {
   idle: Timer | undefined
 }
 
-/** Connections to managers beside that of the session, since they may carry a lot. They close when they are idle. */
+/**
+ * Pool of connections to managers, separate from the agent's session because they may carry bulk data. Idle connections
+ * are closed.
+ */
 export class ManagerConnectionPool implements AsyncDisposable {
   readonly #dialer: RpcDialer
   readonly #clock: Clock
@@ -21,7 +24,7 @@ export class ManagerConnectionPool implements AsyncDisposable {
     this.#clock = clock
   }
 
-  /** The way stays open until the result is disposed. */
+  /** Returns a connection to the manager, which stays open at least until the result is disposed. */
   take(address: string): { readonly client: RpcClient } & Disposable {
     const connection = this.#connections.get(address) ?? {
       client: this.#dialer.dial(address),

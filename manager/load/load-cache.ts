@@ -3,19 +3,22 @@ import { isSumKey, RECENT_KEY_PREFIX, selectLoad } from '../../src/api/swarm/sel
 import type { Clock } from '../../src/base/clock.ts'
 import type { ObjectStore } from '../store/object-store.ts'
 
-/** Nodes report for this long after the last read. Readers come every 10 s. */
+/** How long nodes keep sending load samples after the last read. Readers poll every 10 s. */
 const LEASE_MS = 25_000
-/** Two heartbeats and some slack: one that is asked, one that answers. Nodes of older builds never do. */
+/**
+ * How long to wait for a first sample from every node: one heartbeat to request it, one to deliver it, and some slack.
+ * Nodes of older versions never send samples.
+ */
 const WARM_UP_MS = 12_500
-/** A node that has missed about three samples no longer counts. */
+/** Age at which a node's sample is dropped: about three missed samples. */
 const STALE_MS = 45_000
 /** Interval and number of the samples that are kept of each host: half an hour. */
 const RECENT_INTERVAL_MS = 30_000
 const RECENT_SAMPLES_MAX = 60
 
 /**
- * The newest sample of each node, in the leader's memory and only while it is being read. Some recent samples of each
- * host are kept at all times, because a node's own history is out of reach once the node is down.
+ * Caches the latest resource usage sample of each node in the leader's memory, while clients are reading them. A short
+ * history of each host is always kept, because a node's own history is unreachable once the node is down.
  */
 export class LoadCache {
   readonly #store: Pick<ObjectStore, 'view'>
@@ -30,7 +33,7 @@ export class LoadCache {
     this.#clock = deps.clock
   }
 
-  /** Takes the sample of a heartbeat. Returns whether the node is to send further ones. */
+  /** Records the load sample of a heartbeat. Returns whether the node should send more samples. */
   exchange(nodeId: string, load: NodeLoad | undefined): boolean {
     const nowMs = this.#clock.monotonicMs()
     if (load !== undefined && this.#isRecentDue(nodeId)) this.#addRecent(nodeId, load)
@@ -40,7 +43,7 @@ export class LoadCache {
     }
     if (load === undefined) return true
     const view = this.#store.view()
-    // A node speaks only for its own tasks.
+    // Ignore samples of tasks that are not assigned to the reporting node.
     const tasks = load.tasks.filter(({ taskId, serviceId }) => {
       const task = view.get('task', taskId)
       return task?.nodeId === nodeId && task.serviceId === serviceId

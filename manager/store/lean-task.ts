@@ -2,7 +2,7 @@ import type { Meta, Task, TaskStatus } from '../../src/api/generated/objects.ts'
 import type { Annotations } from '../../src/api/generated/specs.ts'
 import type { KindedObject } from './store-object.ts'
 
-/** More than the nodes and services of a large cluster. */
+/** Maximum number of interned strings; exceeds the node and service ids of a large cluster. */
 const TEXTS_MAX = 16_384
 const TEXT_LENGTH_MAX = 64
 const TEXTS = new Map<string, string>()
@@ -10,9 +10,9 @@ const NO_ITEMS: readonly never[] = []
 const NO_LABELS: Annotations['labels'] = {}
 
 /**
- * An equal task that shares what many have in common. A decoded one has its own copy of each id and of each empty list,
- * which are a third of its memory.
- * @param old the task that it replaces, whose id the indexes hold
+ * Returns an equal task that uses less memory, by interning strings and sharing empty lists. A decoded task has its own
+ * copy of each id and each empty list, which make up a third of its size.
+ * @param old the task that it replaces, whose id string the indexes already hold
  */
 export function leanTask(task: Task, meta: Meta | undefined, old?: Task): Task {
   const lean = { ...task }
@@ -27,7 +27,7 @@ export function leanTask(task: Task, meta: Meta | undefined, old?: Task): Task {
   return lean
 }
 
-/** The same for an object of any kind that was read from the disk or a snapshot. */
+/** Applies leanTask() to an object that was read from disk or a snapshot. Other kinds are returned unchanged. */
 export function leanObject(read: KindedObject): KindedObject {
   return read.kind === 'task' ? { kind: 'task', object: leanTask(read.object as Task, read.object.meta) } : read
 }

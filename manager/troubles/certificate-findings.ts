@@ -12,11 +12,14 @@ import type { RefusalCause } from '../../src/base/certificate-authority.ts'
 import { serverCertificateValidity } from '../../src/ca/server-certificate.ts'
 import { MINUTE_MS, SECOND_MS, unchanged, type Finding, type Scene } from './finding.ts'
 
-/** Takes 40 s. First failures are often of names that were only just entered into DNS. */
+/**
+ * Number of failed ACME orders (about 40 s) before a problem is reported. The first failures are often due to DNS
+ * records that were only just created.
+ */
 const FAILURES_MIN = 3
-/** An order takes seconds, and minutes with a DNS provider. */
+/** Grace period for issuing a certificate. An ACME order takes seconds, or minutes with a DNS provider. */
 const ISSUANCE_GRACE_MS = 5 * MINUTE_MS
-/** Causes that are the same for all names. */
+/** Causes of ACME failures that affect all host names alike, and are therefore reported once. */
 const CLUSTER_WIDE_CAUSES: readonly RefusalCause[] = [
   'unreachable',
   'directory',
@@ -26,10 +29,10 @@ const CLUSTER_WIDE_CAUSES: readonly RefusalCause[] = [
   'provider',
   'limit',
 ]
-/** Renewals are due long before this share of the lifetime is left. */
+/** Remaining fraction of a certificate's lifetime at which the problem is critical. Renewal is due much earlier. */
 const CRITICAL_LIFETIME_FRACTION = 1 / 20
 
-/** Finds the certificates of routes that cannot be ordered or renewed, or that end soon. */
+/** Finds ingress certificates that cannot be issued or renewed, or that expire soon. */
 export class CertificateFinder {
   readonly #routes: ServiceRoutes
   readonly #validities = new WeakMap<Secret, Validity | undefined>()
@@ -52,7 +55,10 @@ export class CertificateFinder {
     ]
   }
 
-  /** Named by its secret: viewers do not see the host names of routes, but they see the names of secrets. */
+  /**
+   * Checks the validity period of a user-supplied certificate. The finding names the secret, because viewers may see
+   * the names of secrets but not the host names of routes.
+   */
   #userCertificateFindings({ nowMs }: Scene, secret: Secret | undefined): readonly Finding[] {
     if (secret?.spec === undefined) return []
     if (!this.#validities.has(secret))
@@ -100,7 +106,7 @@ function acmeFindings(scene: Scene, hosts: ReadonlySet<string>, acme: AcmeSettin
   })
 }
 
-/** No order has succeeded, and none has failed often enough to name a cause. */
+/** The finding for a host that has no certificate yet, while too few orders have failed to name a cause. */
 function missingCertificate(host: string, { directory }: AcmeSettings): Finding {
   const base = {
     kind: 'certificate',
@@ -130,7 +136,7 @@ function notRenewed(scene: Scene, status: HttpCertificate, acme: AcmeSettings): 
   const { host, failures, notBeforeMs, notAfterMs } = status
   const [cause, leftMs] = [refusalCauseOf(status), notAfterMs - scene.nowMs]
   const isLate = notAfterMs > 0 && leftMs < (notAfterMs - notBeforeMs) * CRITICAL_LIFETIME_FRACTION
-  // New settings count the failures anew.
+  // Changing the ACME settings resets the failure count, so an open problem is kept even below the threshold.
   if (failures < FAILURES_MIN && cause !== 'limit' && !isLate)
     return failures === 0 ? [] : unchanged(scene, troubleId('certificate', host))
   const end = notAfterMs === 0 ? '' : `The present one ${leftMs > 0 ? 'ends' : 'ended'} at ${timeText(notAfterMs)}.`
@@ -147,7 +153,7 @@ function notRenewed(scene: Scene, status: HttpCertificate, acme: AcmeSettings): 
       kind: 'certificate',
       key: host,
       subject: { type: 'host', id: '', name: host },
-      // A route that returns finds its old certificate, which is renewed at once.
+      // A re-added route starts with its old certificate, so allow time for the immediate renewal.
       graceMs: failures === 0 ? 60 * SECOND_MS : 0,
       holdMs: 0,
       isCritical: leftMs <= 0 || isLate,

@@ -4,17 +4,17 @@ import { taskSlotText } from '../../src/api/swarm/task-name.ts'
 import { stateOf } from '../../src/api/swarm/task-state.ts'
 import { MINUTE_MS, SECOND_MS } from './finding.ts'
 
-/** A task that lives longer ends a series of crashes. */
+/** Longest task lifetime that still continues a series of crashes. */
 const LIFETIME_MAX_MS = 5 * MINUTE_MS
 const CRASHES_MIN = 3
-/** Tasks often crash a few times while their database starts. */
+/** Minimum duration of a crash loop. Tasks often crash a few times while their database starts. */
 const SERIES_MIN_MS = 30 * SECOND_MS
-/** A loop is over when its task has lived this long, and twice as long as the one before. */
+/** Minimum uptime that ends a crash loop. The task must also have lived twice as long as its predecessor. */
 const RECOVERY_UPTIME_MIN_MS = MINUTE_MS
-/** A task that exits with 0 so soon, and is restarted so soon, is not a periodic job. */
+/** An exit with status 0 counts as a crash, not a periodic job, if run time and restart delay are within this limit. */
 const QUICK_EXIT_MS = 10 * SECOND_MS
 
-/** The crashes of a slot in a row. */
+/** The consecutive crashes of one replica slot. */
 export interface CrashSeries {
   readonly count: number
   readonly firstMs: number
@@ -27,7 +27,7 @@ export function endedMs(task: Task): number {
   return task.status?.appliedAtMs ?? 0
 }
 
-/** Since when the task was due to start. */
+/** When the task was due to start: its creation, or the end of its restart delay. */
 export function startedMs({ meta, restart }: Task): number {
   return Math.max(meta?.createdAtMs ?? 0, restart?.notBeforeMs ?? 0)
 }
@@ -50,7 +50,10 @@ export function isCrash(task: Task): boolean {
   return isRestarted && delayMs <= QUICK_EXIT_MS && endedMs(task) - startedMs(task) <= QUICK_EXIT_MS
 }
 
-/** The last crashes of each slot. The store keeps too few ended tasks to tell, and none with a history limit of 0. */
+/**
+ * The recent crashes of each replica slot. The store keeps too few terminated tasks to detect a crash loop, and none
+ * with a task history limit of 0.
+ */
 export class CrashHistory {
   readonly #services = new Map<string, Map<string, CrashSeries>>()
 
@@ -58,7 +61,7 @@ export class CrashHistory {
     return this.#services.size === 0
   }
 
-  /** Takes crashes in the order of their times. One that is known is ignored. */
+  /** Records a crashed task. Call in chronological order; duplicates are ignored. */
   record(task: Task): void {
     const slots = this.#services.get(task.serviceId) ?? new Map<string, CrashSeries>()
     this.#services.set(task.serviceId, slots)
@@ -66,7 +69,7 @@ export class CrashHistory {
     const before = slots.get(slot)
     if (before !== undefined && atMs <= endedMs(before.last)) return
     const lifetimeMs = before === undefined ? Infinity : Math.max(0, atMs - restartMs(before))
-    // Several updates that fail and are rolled back are no crash loop.
+    // Crashes of tasks created by an update do not count: repeated failed updates are not a crash loop.
     const added = task.restart?.byUpdate === true ? 0 : 1
     slots.set(
       slot,
@@ -80,7 +83,7 @@ export class CrashHistory {
     return this.#services.get(serviceId)
   }
 
-  /** Drops the series that no further crash would continue. */
+  /** Drops the crash series that are too old for another crash to extend them. */
   prune(nowMs: number): void {
     for (const [serviceId, slots] of this.#services) {
       for (const [slot, crashes] of slots) if (nowMs > restartMs(crashes) + 2 * LIFETIME_MAX_MS) slots.delete(slot)
@@ -95,7 +98,7 @@ export function isLooping(crashes: CrashSeries, nowMs: number): boolean {
   return nowMs < restartMs(crashes) + Math.max(RECOVERY_UPTIME_MIN_MS, 2 * lifetimeMs)
 }
 
-/** Whether the slot's task has clearly outlived the one before, although the loop is not over yet. */
+/** Whether the slot's current task has clearly outlived its predecessor, although the crash loop is not over yet. */
 export function isRecovering(crashes: CrashSeries, nowMs: number): boolean {
   return nowMs > restartMs(crashes) + QUICK_EXIT_MS + 2 * crashes.lifetimeMs
 }

@@ -1,4 +1,4 @@
-/** Data that the cluster has lost, or is about to delete. */
+/** Detects data that the cluster has lost, or is about to delete. */
 import type { Volume, VolumeFailover } from '../../src/api/generated/objects.ts'
 import type { NodeReport } from '../../src/api/generated/troubles.ts'
 import { counted, safeError } from '../../src/api/swarm/trouble/new-trouble.ts'
@@ -11,7 +11,7 @@ import type { SetAside, VolumeInventories } from '../store/volume-inventories.ts
 import { EVENT_MS, HOUR_MS, nodeSubject, SECOND_MS, type Finding, type Scene } from './finding.ts'
 import { isUsed, volumeSubject } from './volume-findings.ts'
 
-/** The reminder comes this long before the data that a failover left behind is deleted. */
+/** How long in advance users are warned that the data left behind by a volume failover will be deleted. */
 const REMINDER_MS = 48 * HOUR_MS
 
 export function dataFindings(
@@ -36,7 +36,10 @@ export function dataFindings(
   return [...ofVolumes, ...[...reports].flatMap(([nodeId, report]) => deletedDataFindings(scene, nodeId, report))]
 }
 
-/** @param kept the data that was left behind, or its future name while the node has not reported it */
+/**
+ * Says where the volume's data from before the failover is kept.
+ * @param kept the data that was left behind, or its future name while the node has not reported it
+ */
 function describeOldData({ view }: Scene, { nodeId, hostname }: VolumeFailover, kept: SetAside | string): string {
   if (typeof kept !== 'string') {
     const until = kept.expiresAtMs === 0 ? '' : ` until ${timeText(kept.expiresAtMs)}`
@@ -116,7 +119,10 @@ function expiringDataFindings(
   ]
 }
 
-/** The volume's node was removed, or no longer has the data. Its service may be scaled to 0, and show no symptom. */
+/**
+ * Reports a volume whose node was removed or no longer has the data. This needs its own check, because a service that
+ * is scaled to 0 shows no symptom.
+ */
 function lostVolumeFindings({ view }: Scene, volume: Volume): readonly Finding[] {
   const node = view.get('node', volume.nodeId)
   if (volumeState(volume, node) !== 'lost' || !isUsed(view, volume)) return []

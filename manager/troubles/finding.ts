@@ -8,32 +8,35 @@ import type { StoreView } from '../store/object-store.ts'
 export const SECOND_MS = 1_000
 export const MINUTE_MS = 60 * SECOND_MS
 export const HOUR_MS = 60 * MINUTE_MS
-/** An event of last night is still listed in the morning. */
+/** How long a one-time event stays listed, so that last night's events are still visible in the morning. */
 export const EVENT_MS = 12 * HOUR_MS
 
-/** What is wrong at one moment. TroubleTracker decides whether it is listed. */
+/** A problem as observed in one evaluation. ProblemTracker decides whether it is listed for users. */
 export interface Finding extends TroubleDraft {
-  /** From the store, so that each leader has the same. Absent: since it was first found. */
+  /** When the problem began, taken from the store so that all leaders agree. Default: when it was first detected. */
   readonly sinceMs?: number | undefined
-  /** It is listed once it has lasted this long. Infinity: it is expected, and only explains others. */
+  /**
+   * How long the problem must last before it is listed, like `for` in Prometheus. With Infinity it is never listed: it
+   * is expected, and only explains other problems.
+   */
   readonly graceMs?: number
-  /** It stays listed this long after it was last found. */
+  /** How long the problem stays listed after it was last detected, like `keep_firing_for` in Prometheus. */
   readonly holdMs?: number
-  /** Ids of troubles that would explain it. The first one that exists is listed in its place. */
+  /** Ids of the problems that could be the cause. The first that exists is listed instead of this problem. */
   readonly causedBy?: readonly string[]
-  /** It is probably over: it stays listed, but raises no new alert. */
+  /** Whether the problem is probably over. It then stays listed, but raises no new alert. */
   readonly isRecovering?: boolean
-  /** Users notice it, so it is never hidden behind a cause that is not listed. */
+  /** Whether users notice the problem. Such a problem is never hidden behind a cause that is not listed. */
   readonly isSymptom?: boolean
-  /** Added to the cause of that trouble, with the names of all that have the same label: "LABEL: a, b." */
+  /** Label under which the root cause's text lists this subject and others with the same label: "LABEL: a, b." */
   readonly effect?: string
 }
 
-/** What finders look at. */
+/** The input of problem detectors: the cluster state, the time, and the open problems. */
 export interface Scene {
   readonly view: StoreView
   readonly nowMs: number
-  /** The troubles that are listed or explained now, by id. */
+  /** The open problems by id: listed now, or folded into their root cause. */
   readonly open: ReadonlyMap<string, Trouble>
 }
 
@@ -45,7 +48,7 @@ export interface ProblemHooks {
   adjustProblems?(scene: Scene, findings: readonly Finding[], routes: ServiceRoutes): readonly Finding[]
 }
 
-/** An open trouble goes on unchanged, because it cannot be judged now. */
+/** Repeats an open problem as a finding, for detectors that cannot evaluate it right now. Empty if it is not open. */
 export function unchanged({ open }: Scene, id: string): readonly Finding[] {
   const trouble = open.get(id)
   if (trouble?.subject === undefined) return []

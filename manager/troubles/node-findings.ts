@@ -10,9 +10,9 @@ import { counted, safeError, someNames, troubleId } from '../../src/api/swarm/tr
 import { volumeName } from '../../src/api/swarm/volume/volume-labels.ts'
 import { HOUR_MS, MINUTE_MS, nodeSubject, SECOND_MS, unchanged, type Finding, type Scene } from './finding.ts'
 
-/** A node that was taken out of service may be off this long. */
+/** How long a node that is drained or being patched may be down before this is reported. */
 export const MAINTENANCE_GRACE_MS = 15 * MINUTE_MS
-/** After this time, a cluster that has kept one manager since its recovery is taken to be meant so. */
+/** How long to warn about a single manager after a cluster recovery. After that, it is assumed to be intentional. */
 const SINGLE_MANAGER_MS = 7 * 24 * HOUR_MS
 
 /** A member of Raft, as the leader sees it. */
@@ -21,7 +21,7 @@ export interface ManagerReachability {
   readonly isReachable: boolean
 }
 
-/** @param reports by node */
+/** Detects problems of nodes and managers. @param reports the latest heartbeat reports, by node id */
 export function nodeFindings(
   scene: Scene,
   managers: readonly ManagerReachability[],
@@ -40,7 +40,7 @@ export function nodeFindings(
   ]
 }
 
-/** Ids of the troubles of a node that would explain why something cannot run on it. */
+/** Ids of the node problems that would explain why something cannot run on that node. */
 export function nodeOutageIds(nodeId: string): readonly string[] {
   return [troubleId('node-down', nodeId), troubleId('patch-unfinished', nodeId)]
 }
@@ -51,7 +51,7 @@ function isInMaintenance({ spec }: Node): boolean {
 
 function nodeDownFinding({ view }: Scene, node: Node, managers: readonly ManagerReachability[]): Finding {
   const name = nodeName(node)
-  // No agent reports their end, so they stay as they were last seen.
+  // The tasks of a down node keep their last reported state, since no agent updates them.
   const tasks = view.tasksOfNode(node.id).filter(task => stateOf(task) === 'running').length
   const isMissed = managers.some(({ nodeId, isReachable }) => nodeId === node.id && !isReachable)
   const graceMs = isInMaintenance(node) ? MAINTENANCE_GRACE_MS : 15 * SECOND_MS
@@ -91,7 +91,7 @@ function unreachableManagerFindings(
   const node = scene.view.get('node', manager.nodeId)
   if (manager.isReachable || node === undefined) return []
   const name = nodeName(node)
-  // Until a node is ready or down, it is not known which of the two troubles it has.
+  // Until the node is ready or down, it is unknown whether the whole node or only its manager has failed.
   if (node.status?.state !== 'ready' && node.status?.state !== 'down')
     return unchanged(scene, troubleId('manager-unreachable', node.id))
   const graceMs = isInMaintenance(node) ? MAINTENANCE_GRACE_MS : 45 * SECOND_MS
@@ -134,7 +134,7 @@ function singleManager({ view, nowMs }: Scene, managers: readonly ManagerReachab
       subject: { type: 'cluster', id, name: '' },
       sinceMs,
       holdMs: 0,
-      // Whoever has recovered the cluster is probably promoting nodes right now.
+      // Delay the alert: whoever recovered the cluster is probably promoting nodes right now.
       tellAfterMs: MAINTENANCE_GRACE_MS,
       title: 'The cluster has only one manager left',
       cause: 'A recovery made the other managers workers. If this one fails, nothing is restarted or changed.',
@@ -148,7 +148,10 @@ function quorumText(managers: readonly ManagerReachability[]): string {
   return failureTolerance(managers) > 0 ? `${counts}.` : `The quorum is at risk: ${counts}, and no more may fail.`
 }
 
-/** While a patch is under way it is not listed, and explains what waits for the node. */
+/**
+ * Reports an unfinished `shoal machine patch`. During the grace period the finding is not listed, but explains the
+ * problems of whatever waits for the node.
+ */
 function patchFindings(node: Node): readonly Finding[] {
   const mark = readPatchMark(node.spec?.annotations?.labels)
   if (mark === undefined) return []
@@ -171,7 +174,7 @@ function patchFindings(node: Node): readonly Finding[] {
 
 function diskFindings(node: Node, usage: DiskUsage | undefined): readonly Finding[] {
   const state = diskStateOf(node.description)
-  // Cleaning may free a disk that a burst has filled.
+  // The grace period gives disk cleanup time to recover from a burst of writes.
   return state === undefined
     ? []
     : [{ ...diskTrouble(nodeSubject(node), { ...state, usage }), graceMs: 20 * SECOND_MS }]
@@ -193,7 +196,7 @@ function clusterBackup(node: Node, failure: string | undefined): readonly Findin
       kind: 'backup-failed',
       key: node.id,
       subject: nodeSubject(node),
-      // It is tried again after half a minute, and may have failed in an election.
+      // Wait for the retry after half a minute: the backup may only have hit a leader election.
       graceMs: 45 * SECOND_MS,
       holdMs: MINUTE_MS,
       title: `The scheduled backup of the cluster fails on ${nodeName(node)}`,

@@ -3,7 +3,7 @@ import { hasManyErrors, RESPONSE_COUNTS_MAX } from '../../src/api/swarm/trouble/
 import type { Clock } from '../../src/base/clock.ts'
 
 const FAILURE_LENGTH_MAX = 1_000
-/** A report counts for this many heartbeat periods. */
+/** Number of heartbeat periods after which a node's report expires. */
 const PERIODS_KEPT = 4
 
 /** The last report of each node that has something to report, in the leader's memory. */
@@ -21,8 +21,8 @@ export class NodeReportCache {
   }
 
   /**
-   * Takes the report of a heartbeat.
-   * @returns the services with many errors on some node. Their share needs the responses of all nodes.
+   * Records the report of a heartbeat.
+   * @returns the services with many HTTP errors on some node. All nodes must report them, to give the overall rate.
    */
   exchange(nodeId: string, report: NodeReport | undefined): readonly string[] {
     if (report === undefined) this.#reports.delete(nodeId)
@@ -35,15 +35,15 @@ export class NodeReportCache {
   }
 
   /**
-   * Adds up the nodes' responses, and chooses the services to watch.
-   * @param failing services that stay watched, since only good responses show that their trouble is over
+   * Sums the nodes' HTTP response counts, and chooses the services to watch.
+   * @param failing services that stay watched, since only successful responses show that their problem is over
    */
   read(
     heartbeatPeriodMs: number,
     failing: readonly string[],
   ): {
     readonly responses: readonly ResponseCount[]
-    /** By node. */
+    /** The latest reports, by node id. */
     readonly reports: ReadonlyMap<string, NodeReport>
   } {
     const sums = new Map(failing.map((service): [string, ResponseCount] => [service, { service, total: 0, errors: 0 }]))

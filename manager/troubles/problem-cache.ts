@@ -12,9 +12,9 @@ import type { ManagerReachability } from './node-findings.ts'
 import { ProblemMonitor } from './problem-monitor.ts'
 
 const COPY_INTERVAL_MS = 10 * SECOND_MS
-/** An election takes less. */
+/** Time without a leader after which the quorum is reported as lost. A normal election takes less. */
 const LEADERLESS_MS = 4 * SECOND_MS
-/** Longer than a slow election, and shorter than any loss of the quorum that is alerted. */
+/** Time without a leader that counts as an outage: longer than a slow election, shorter than the alert's delay. */
 const OUTAGE_MS = 30 * SECOND_MS
 const EMPTY: TroubleList = { troubles: [], omitted: 0, isSettled: false }
 
@@ -24,17 +24,18 @@ export interface ProblemCacheDeps {
   readonly logger: Logger
   readonly nodeId: string
   readonly features: readonly ProblemHooks[]
-  /** The voters. */
+  /** The voting members of Raft. */
   readonly managers: () => readonly ManagerReachability[]
   /** The time without a leader, and why there is none; undefined while there is one. */
   readonly leaderless: () => { readonly ms: number; readonly reason: string } | undefined
-  /** Undefined unless another manager leads. */
+  /** Fetches the leader's problem list. Undefined unless another manager is the leader. */
   readonly listFromLeader: (signal: AbortSignal) => Promise<ListTroublesResponse | undefined>
 }
 
 /**
- * A manager's list of troubles. Followers copy the leader's, so that a new leader goes on with it, and a manager
- * without a leader can show it. Storing it would need a quorum and a free disk, and would end the way back to 0.1.0.
+ * Each manager's in-memory list of cluster problems ("troubles" in the API). Followers copy the leader's list, so that
+ * a new leader can continue it and a manager without a leader can show it. Keeping it in Raft would need a quorum and
+ * free disk space, and would prevent a downgrade to 0.1.0.
  */
 export class ProblemCache implements TroubleSource {
   readonly #deps: ProblemCacheDeps
@@ -84,18 +85,18 @@ export class ProblemCache implements TroubleSource {
     )
   }
 
-  /** It confirms no leadership, which would cost a round of messages: the list is seconds old anyway. */
+  /** The RPC that lists problems. It skips the round trip that confirms leadership: the list is seconds old anyway. */
   get rpc(): Rpc {
     return unaryRpc(TROUBLES_RPC.list, { ...MANAGER_WRITE, withoutLeader: 'stale' }, () => this.answer())
   }
 
-  /** The list for users; without a leader, the last one that is known follows that trouble. */
+  /** The problem list for users. Without a leader: the lost quorum, followed by the last known problems. */
   answer(): ListTroublesResponse {
     this.#monitor?.refresh()
     const lost = this.lostQuorum()
     if (lost === undefined) return { ...this.#response, list: this.list() }
     const { troubles: copied, omitted } = this.list()
-    // The copy may be older than this manager's state.
+    // Drop problems of removed services: the copied list may be older than this manager's store.
     const view = this.#deps.store.view()
     const troubles = copied.filter(({ subject }) => subject?.type !== 'service' || view.get('service', subject.id))
     const managers = this.#deps.managers()
@@ -114,7 +115,7 @@ export class ProblemCache implements TroubleSource {
     }
   }
 
-  /** What fills the list while this manager leads. */
+  /** Creates the monitor that fills this cache while this manager is the leader. */
   createMonitor(): ProblemMonitor {
     const inherited = this.list().troubles
     this.#response = { ...this.#response, list: { ...this.list(), isSettled: false } }
@@ -122,12 +123,12 @@ export class ProblemCache implements TroubleSource {
     return this.#monitor
   }
 
-  /** Copies the list of another leader, until the signal aborts. */
+  /** Periodically copies the leader's list while this manager is a follower, until the signal aborts. */
   async copyFromLeader(signal: AbortSignal): Promise<void> {
     for (;;) {
       await this.#deps.clock.sleep(COPY_INTERVAL_MS, signal)
       if ((this.#deps.leaderless()?.ms ?? 0) >= OUTAGE_MS) this.#quorumSinceMs = this.#deps.clock.nowMs()
-      // The last copy stays without an answer, as from a leader of 0.1.0.
+      // Keep the last copy if the call fails, as it does with a leader of version 0.1.0.
       this.#response = (await this.#deps.listFromLeader(signal).catch(() => undefined)) ?? this.#response
     }
   }

@@ -21,7 +21,7 @@ import { summarizeServiceTasks, type ServiceTaskSummary } from './task-summary.t
 import { updateFindings } from './update-findings.ts'
 import { volumeFindings } from './volume-findings.ts'
 
-/** Finds all that is wrong. It follows the commits, and reads only the tasks of services that have changed. */
+/** Runs all problem detectors. Follows the store's commits, and rereads only the tasks of changed services. */
 export class ProblemDetector {
   readonly #crashes = new CrashHistory()
   readonly #summaries = new Map<string, ServiceTaskSummary>()
@@ -33,7 +33,7 @@ export class ProblemDetector {
     this.#features = features
   }
 
-  /** Whether time alone can bring a finding soon: a task waits for its restart delay, or crashes are counted. */
+  /** Whether a finding may appear without a store change, because recent crashes or restart delays are tracked. */
   get isWaiting(): boolean {
     return !this.#crashes.isEmpty
   }
@@ -54,7 +54,7 @@ export class ProblemDetector {
     }
   }
 
-  /** Causes come before their effects. @param scene with the view of the last commit that was followed */
+  /** Returns all current findings, causes before effects. @param scene has the view last passed to follow() */
   find(
     scene: Scene,
     managers: readonly ManagerReachability[],

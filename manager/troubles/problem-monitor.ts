@@ -14,9 +14,9 @@ import { SETTLE_MS, ProblemTracker } from './problem-tracker.ts'
 
 export const TROUBLES_MAX = 200
 const POLL_INTERVAL_MS = 5 * SECOND_MS
-/** A reader gets a list that is at most this old. */
+/** Maximum age of the problem list that a reader gets. */
 const LIST_AGE_MAX_MS = SECOND_MS
-/** While nothing changes and nothing is wrong, only dates can pass. */
+/** Evaluation interval of a healthy, unchanged cluster, where only a passing deadline can cause a problem. */
 const IDLE_POLL_INTERVAL_MS = MINUTE_MS
 
 export interface ProblemMonitorDeps {
@@ -31,14 +31,14 @@ export interface ProblemMonitorDeps {
   readonly onList: (answer: ListTroublesResponse) => void
 }
 
-/** What a list was made from, and when. */
+/** The inputs and the time of one evaluation, for detecting that nothing has changed since. */
 interface Evaluation {
   readonly view: StoreView
   readonly managers: string
   readonly atMs: number
 }
 
-/** Keeps the list of troubles for one leadership. It writes nothing to the store. */
+/** Periodically evaluates the cluster's problems while this manager is the leader. Writes nothing to the store. */
 export class ProblemMonitor implements LeaderService {
   readonly reports: NodeReportCache
   readonly #deps: ProblemMonitorDeps
@@ -61,7 +61,7 @@ export class ProblemMonitor implements LeaderService {
     this.#startedWallMs = deps.clock.nowMs()
   }
 
-  /** The volumes that nodes report, which say where the data of a failover is kept. */
+  /** Sets the source of the nodes' volume lists, which show where data from before a failover is kept. */
   useInventories(inventories: () => VolumeInventories): void {
     this.#inventories = inventories
   }
@@ -72,12 +72,12 @@ export class ProblemMonitor implements LeaderService {
       this.#view = commit.view
     }
     this.#group.run('follow the store for troubles', signal => followStore(this.#deps, onCommit, signal))
-    this.#group.run('look for troubles', async signal => {
+    this.#group.run('detect problems', async signal => {
       for (; ; await this.#deps.clock.sleep(POLL_INTERVAL_MS, signal)) this.refresh()
     })
   }
 
-  /** Hands a new list to `onList`, unless the last one still holds. */
+  /** Evaluates the problems and passes the list to `onList`, unless the last list is still fresh. */
   refresh(): void {
     const [view, managers, atMs] = [this.#view, this.#deps.managers(), this.#deps.clock.monotonicMs()]
     if (view === undefined) return
@@ -88,7 +88,7 @@ export class ProblemMonitor implements LeaderService {
     try {
       this.#evaluate(view, managers)
     } catch (err) {
-      this.#deps.logger.error('could not look for troubles', { err })
+      this.#deps.logger.error('problem detection failed', { err })
     }
   }
 
@@ -120,7 +120,7 @@ export class ProblemMonitor implements LeaderService {
       this.#inventories(),
     )
     const troubles = this.#tracker.update(findings, nowMs)
-    // A cluster that this leader has founded has no past to catch up with.
+    // If this leader initialized the cluster, there are no earlier problems to rediscover.
     const isNewCluster = inherited.length === 0 && (view.cluster()?.meta?.createdAtMs ?? 0) >= this.#startedWallMs
     onList({
       list: {

@@ -3,27 +3,30 @@ import { counted, newTrouble, someNames, troubleId } from '../../src/api/swarm/t
 import { groupBy } from '../../src/base/group-by.ts'
 import { SECOND_MS, type Finding } from './finding.ts'
 
-/** A new leader needs this long to hear from all nodes, and to see a crash loop go on. */
+/** Time that a new leader needs to hear from all nodes, and to see whether a crash loop continues. */
 export const SETTLE_MS = 45 * SECOND_MS
 const HOLD_MS = 10 * SECOND_MS
-/** Effects get this long to end after their cause, before they count as troubles of their own. */
+/** How long effects may outlast their root cause before they are listed as separate problems. */
 const LINGER_MS = 60 * SECOND_MS
 const EXPLAINED_MAX = 100
-/** Services wait for each other in chains. */
+/** Maximum length of a chain of causes. Chains arise from services that wait for each other. */
 const CHAIN_MAX = 16
 
 interface Entry {
-  /** Without the effects in its cause. */
+  /** The problem, before its effects are appended to its cause text. */
   readonly trouble: Trouble
-  /** Absent: taken over from the last leader, and not found since. */
+  /** The latest finding; undefined if inherited from the previous leader and not detected since. */
   readonly finding: Finding | undefined
-  /** It has been listed. */
+  /** Whether the problem has been listed for users. */
   readonly isOpen: boolean
   readonly keptUntilMs: number
   readonly explained: { readonly by: string; readonly untilMs: number } | undefined
 }
 
-/** Makes a steady list of findings: one trouble for each cause, after its grace, until its hold ends. */
+/**
+ * Debounces findings into a stable list with one problem per root cause. A problem is listed from the end of its grace
+ * period until its hold time has passed.
+ */
 export class ProblemTracker {
   #entries = new Map<string, Entry>()
   #found: ReadonlyMap<string, Finding> = new Map()
@@ -40,17 +43,17 @@ export class ProblemTracker {
       })
   }
 
-  /** Whether time alone can change the list. */
+  /** Whether no problem is tracked, so that the list cannot change by time alone. */
   get isEmpty(): boolean {
     return this.#entries.size === 0
   }
 
-  /** Listed, explained by another, or still in its grace. */
+  /** Whether the problem is tracked: listed, folded into its cause, or still in its grace period. */
   has(id: string): boolean {
     return this.#entries.has(id)
   }
 
-  /** Only held, inherited, or found to be recovering. */
+  /** Whether the problem is probably over: recovering, or no longer detected and only held or inherited. */
   isEnding(id: string): boolean {
     const finding = this.#found.get(id)
     return finding === undefined || finding.isRecovering === true
@@ -60,7 +63,7 @@ export class ProblemTracker {
     return new Map([...this.#entries].flatMap(([id, { isOpen, trouble }]) => (isOpen ? [[id, trouble] as const] : [])))
   }
 
-  /** @returns the troubles: critical ones first, else in the order of their findings */
+  /** Applies one evaluation. @returns the listed problems: critical ones first, then in the order of the findings */
   update(findings: readonly Finding[], nowMs: number): readonly Trouble[] {
     const found = new Map(findings.map(finding => [troubleId(finding.kind, finding.key), finding]))
     this.#found = found
@@ -85,7 +88,7 @@ export class ProblemTracker {
     const before = this.#entries.get(id)
     const wasOpen = before?.isOpen === true
     const sinceMs = (wasOpen ? undefined : finding.sinceMs) ?? before?.trouble.sinceMs ?? nowMs
-    // A trouble that a person knows of does not vanish behind one that is not listed.
+    // A problem that users already know of must not be hidden behind a cause that is not listed.
     const mayExplain = (other: string): boolean => {
       const entry = this.#entries.get(other)
       if (finding.isSymptom !== true) return !wasOpen || entry?.isOpen === true
@@ -105,7 +108,7 @@ export class ProblemTracker {
     }
   }
 
-  /** The id of the first cause; empty for a trouble of its own. */
+  /** The id of the root cause; empty if no other problem explains this entry. */
   #rootCauseOf({ explained }: Entry): string {
     let root = explained?.by ?? ''
     for (let steps = 0; steps < CHAIN_MAX; steps++) root = this.#entries.get(root)?.explained?.by ?? root
@@ -122,7 +125,7 @@ function withEffects({ trouble, finding }: Entry, effects: readonly Entry[]): Tr
   const isCritical = [trouble, ...effects.map(each => each.trouble)].some(({ severity }) => severity === 'critical')
   return {
     ...newTrouble({ ...finding, figure, isCritical, cause: [finding.cause, ...sentences].join(' ') }, trouble.sinceMs),
-    // Those that were listed come first, so that nobody takes them for over.
+    // Effects that were already listed come first, so that truncation does not make them look resolved.
     explains: effects
       .toSorted((a, b) => Number(b.isOpen) - Number(a.isOpen))
       .slice(0, Math.max(EXPLAINED_MAX, effects.filter(({ isOpen }) => isOpen).length))
@@ -134,7 +137,7 @@ function nameOf({ trouble: { subject, figure } }: Entry): string {
   return `${subject?.name ?? ''}${figure === '' ? '' : ` (${figure})`}`
 }
 
-/** For the title of a cause: the other services that it keeps below their replicas. */
+/** Text for a root cause's title that says which other services are down or degraded because of it. */
 function figureOf(cause: Trouble, effects: readonly Entry[]): string {
   const short = effects.flatMap(({ trouble, finding }) =>
     finding?.isSymptom === true && trouble.subject?.id !== cause.subject?.id ? trouble : [],

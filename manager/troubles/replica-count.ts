@@ -11,18 +11,21 @@ import { endedMs, startedMs } from './crash-history.ts'
 import { MINUTE_MS, SECOND_MS, serviceSubject, type Scene } from './finding.ts'
 import type { ServiceTaskSummary } from './task-summary.ts'
 
-/** After a crash, a task counts as serving once it has run this long. Otherwise a crash loop would count at times. */
+/**
+ * How long a restarted task must run before it counts as serving, like `minReadySeconds` in Kubernetes. Otherwise a
+ * crash-looping replica would count intermittently.
+ */
 const MIN_READY_MS = 10 * SECOND_MS
 /** Under `on-failure`, a task that ran longer than this is taken for a worker, not for a one-shot command. */
 const ONE_SHOT_MAX_MS = 5 * MINUTE_MS
 
 export interface ReplicaCount {
   readonly serving: number
-  /** Without replicas that have finished their work. */
+  /** The desired number of replicas, excluding those that have finished their work. */
   readonly wanted: number
-  /** The last tasks of wanted replicas that have ended and have no successor. */
+  /** The last task of each desired replica that has terminated and was not replaced. */
   readonly ended: readonly Task[]
-  /** For titles: "1 of 3 replicas serving". */
+  /** The counts as text for a problem's title: "1 of 3 replicas serving". */
   readonly figure: string
 }
 

@@ -16,12 +16,15 @@ import { explainFailure, taskDetails, type Explanation } from './task-failure.ts
 import { serviceOutageIds } from './task-findings.ts'
 import type { ServiceTaskSummary } from './task-summary.ts'
 
-/** The grace is longer than those of the more specific troubles, so that they are listed first. */
+/** Delays for reporting missing replicas. Longer than those of more specific problems, which are thus listed first. */
 const OUTAGE = { graceMs: 40 * SECOND_MS, tellAfterMs: 2 * MINUTE_MS }
-/** For a first start, or one beside serving replicas. Each task has its own clock, so a long update is quiet. */
+/**
+ * Delays for reporting a slow start: a first start, or one beside serving replicas. They count per task, so a long
+ * rolling update is not reported.
+ */
 const START = { graceMs: MINUTE_MS, tellAfterMs: 5 * MINUTE_MS }
 
-/** @param lastCrash the service's most recent one */
+/** Reports a service that is down or degraded. @param lastCrash the service's most recently crashed task */
 export function replicaFindings(
   scene: Scene,
   summary: ServiceTaskSummary,
@@ -51,7 +54,7 @@ export function replicaFindings(
       key: service.id,
       subject,
       ...(isStart ? { ...START, sinceMs: startedMs(oldest), holdMs: 0 } : OUTAGE),
-      // "shoal machine patch" has announced the services that stop with a node.
+      // Delay the alert: "shoal machine patch" has already announced the services that stop with a node.
       ...(isPatching(view) && ended.length === 0 && { tellAfterMs: MAINTENANCE_GRACE_MS }),
       isSymptom: true,
       isCritical: serving === 0,
@@ -86,7 +89,7 @@ function explainEnd(view: StoreView, name: string, task: Task): Explanation {
     cause:
       `A task${onNode(view, task)} ${end}, and the restart condition "${condition}" does not replace it. ` +
       taskDetails(task),
-    // It may be a migration, which must not be restarted after it has succeeded.
+    // A Compose service may be a migration, which must not be restarted after it has succeeded.
     remedy: isComposeService(task.serviceAnnotations)
       ? `Start it again with "shoal up", or "shoal service update --force ${name}".`
       : 'Start it again, and have it restarted in future: ' +

@@ -10,10 +10,10 @@ import { serviceOutageIds } from './task-findings.ts'
 
 const ERRORS_MIN = 3
 const NEARLY_ALL = 0.9
-/** An update that stops the only task first causes errors until the new one runs. */
+/** Grace period for HTTP errors during an update. Stopping the only task first causes errors until the new one runs. */
 const UPDATE_GRACE_MS = 5 * MINUTE_MS
 
-/** Services whose routes answer many requests with a status from 500. */
+/** Reports services with a high rate of 5xx responses at the ingress. */
 export function responseFindings(
   scene: Scene,
   counts: readonly ResponseCount[],
@@ -24,12 +24,12 @@ export function responseFindings(
     if (service === undefined || areErrorsExpected(service, routes)) return []
     const id = troubleId('http-errors', service.id)
     const causedBy = [troubleId('update-paused', service.id), ...serviceOutageIds(service.id)]
-    // A night without requests repairs nothing.
+    // Keep an open problem while there are no requests: lack of traffic does not prove recovery.
     if (total === 0) return unchanged(scene, id).map(each => ({ ...each, causedBy, holdMs: 0 }))
     const isOpen = scene.open.has(id)
     if (isOpen ? errors < total * ERROR_SHARE : errors < Math.max(ERRORS_MIN, total * 2 * ERROR_SHARE)) return []
     const isAll = errors >= total * NEARLY_ALL
-    // Longer than the nodes' window, so that a burst does not count.
+    // The grace period exceeds the nodes' sampling window, so that a single burst of errors is not reported.
     const graceMs = service.updateStatus?.state === 'updating' ? UPDATE_GRACE_MS : MINUTE_MS
     return [
       {
@@ -52,7 +52,7 @@ export function responseFindings(
   })
 }
 
-/** It is scaled to 0, has no route any more, or shows a maintenance page. */
+/** Whether 5xx responses are expected: the service is scaled to 0, has no route, or shows a maintenance page. */
 function areErrorsExpected(service: Service, routes: ServiceRoutes): boolean {
   if (service.spec?.global === undefined && replicasOf(service.spec) === 0) return true
   const own = routes.of(service)

@@ -22,13 +22,13 @@ export interface Explanation {
   readonly remedy: string
 }
 
-/** @param which the subject of the first sentence */
+/** Describes why a task failed, and the remedy. @param which the subject of the first sentence */
 export function explainFailure(view: StoreView, task: Task, which = 'Its last task'): Explanation {
   const { cause, remedy } = explainError(view, task, which)
   return { cause: `${cause} ${taskDetails(task)}`, remedy }
 }
 
-/** What its health check printed, and its image with the start of the digest, since versions may share a tag. */
+/** Describes a task's health check output and its image, with a short digest because versions may share a tag. */
 export function taskDetails({ status, spec }: Task): string {
   const health = status?.healthOutput === undefined ? '' : `The health check printed: "${status.healthOutput}". `
   return `${health}Image: ${(spec?.container?.image ?? '').replace(/(@sha256:\w{12})\w+$/, '$1')}.`

@@ -14,18 +14,18 @@ import { explainFailure } from './task-failure.ts'
 import { dueMs, hasSucceededBefore, isOfCurrentRun, type ServiceTaskSummary } from './task-summary.ts'
 import { updateTroubleIds } from './update-findings.ts'
 
-/** For tasks that wait for another service, or for their data to arrive. */
+/** Grace period for pending tasks that wait for another service, or for their volume's data to arrive. */
 const LONG_WAIT_GRACE_MS = 30 * MINUTE_MS
 const IN_TRANSFER = /is being (?:moved|restored)/
 
-/** Ids of the troubles that would explain why a service does not work. */
+/** Ids of the problems that would explain why a service does not work. */
 export function serviceOutageIds(serviceId: string): readonly string[] {
   return (['tasks-stopped', 'run-failed', 'crash-loop', 'tasks-pending', 'replicas-missing'] as const).map(kind =>
     troubleId(kind, serviceId),
   )
 }
 
-/** @param crashes by slot */
+/** Detects a service's crash loops, failed runs, and stopped or pending tasks. @param crashes by slot */
 export function taskFindings(
   scene: Scene,
   summary: ServiceTaskSummary,
@@ -46,7 +46,7 @@ function crashLoop(scene: Scene, summary: ServiceTaskSummary, loops: readonly Cr
   if (last === undefined) return []
   const subject = serviceSubject(service)
   const { serving, wanted, figure } = countReplicas(scene, summary)
-  // A loop ends with its version, once the replicas of another one serve.
+  // The crash loop is over once the crashing version is gone and all replicas of another version serve.
   const hasVersion = (task: Task): boolean => occupiesSlot(task) && isDeepStrictEqual(task.spec, last.spec)
   if (serving >= wanted && !scene.view.tasksOfService(service.id).some(hasVersion)) return []
   const disk = diskStateOf(scene.view.get('node', last.nodeId)?.description)
@@ -59,7 +59,7 @@ function crashLoop(scene: Scene, summary: ServiceTaskSummary, loops: readonly Cr
       holdMs: 0,
       tellAfterMs: MINUTE_MS,
       isRecovering: serving >= wanted && loops.every(series => isRecovering(series, scene.nowMs)),
-      // Tasks of a loop run for moments, and do not count.
+      // Crash-looping tasks run only briefly, so they do not count as running.
       isCritical:
         serving === 0 ||
         running <= loops.length ||
@@ -105,7 +105,7 @@ function stoppedTaskFindings(scene: Scene, summary: ServiceTaskSummary): readonl
   ]
 }
 
-/** It lasts until a run succeeds. */
+/** Reports a failed or missed run of a job or scheduled service, until a later run succeeds. */
 function failedRun(scene: Scene, summary: ServiceTaskSummary, loops: readonly CrashSeries[]): readonly Finding[] {
   const { service, abandoned, isActive } = summary
   const last = newest([...abandoned, ...loops.map(series => series.last).filter(task => isOfCurrentRun(service, task))])
@@ -132,7 +132,7 @@ function pendingTaskFindings(scene: Scene, summary: ServiceTaskSummary): readonl
   if (due === 0 || first === undefined) return []
   const subject = serviceSubject(service)
   const error = first.status?.err ?? ''
-  // Without an obstacle, the task only waits for its turn.
+  // A pending task without an error is only waiting for the scheduler.
   const isExpectedWait = error === '' || first.waitsFor !== undefined || IN_TRANSFER.test(error)
   const graceMs = isExpectedWait ? LONG_WAIT_GRACE_MS : 30 * SECOND_MS
   return [
@@ -156,7 +156,7 @@ function pendingTaskFindings(scene: Scene, summary: ServiceTaskSummary): readonl
   ]
 }
 
-/** What the task asks for, as far as the scheduler's reasons concern it. */
+/** Describes the task's constraints and reservations, if the scheduler's error mentions them. */
 function describeRequirements({ spec }: Task, error: string): string {
   const { nanoCpus = 0, memoryBytes = 0 } = spec?.resources?.reservations ?? {}
   const reserved = [

@@ -17,31 +17,31 @@ import { endedMs, hasFailed, startedMs } from './crash-history.ts'
 interface SlotSummary {
   /** The number of slots with a task that serves. */
   readonly serving: number
-  /** Since when their tasks run, for those of them that have had a crash. */
+  /** The start times of the serving tasks in slots that have had a crash. */
   readonly restartedMs: readonly number[]
-  /** A task of each other slot that has one to run, the oldest first. */
+  /** One starting task for each slot that has no serving task, oldest first. */
   readonly starting: readonly Task[]
-  /** Whether one of those follows a crash. */
+  /** Whether any starting task replaces a crashed task. */
   readonly isRetrying: boolean
-  /** The last task of each remaining slot. */
+  /** The last task of each slot that has neither a serving nor a starting task. */
   readonly vacant: readonly Task[]
 }
 
-/** What finders need of a service's tasks. It does not depend on the time, so it is kept until one of them changes. */
+/** Summary of a service's tasks for the detectors. Independent of time, so it is cached until a task changes. */
 export interface ServiceTaskSummary extends SlotSummary {
   readonly service: Service
   readonly running: number
-  /** Tasks that are to run, and have no node or name an obstacle; in order of dueMs(). */
+  /** Tasks that should run, but are unscheduled or report an error; sorted by dueMs(). */
   readonly waiting: readonly Task[]
-  /** The last tasks of the slots that have failed and get no other. */
+  /** The last task of each failed slot that will not be restarted. */
   readonly abandoned: readonly Task[]
-  /** The slots that have had a failure or an exit, and have a task that is to run. */
+  /** The slots that have had a failure or an exit, and have a replacement task. */
   readonly retried: ReadonlySet<string>
-  /** Whether a task is to run and has not ended. */
+  /** Whether the service has a task that should run and has not terminated. */
   readonly isActive: boolean
 }
 
-/** @param crashed slots whose ended tasks the store may have deleted */
+/** Summarizes a service's tasks. @param crashed slots with recent crashes, whose tasks the store may have deleted */
 export function summarizeServiceTasks(
   service: Service,
   tasks: readonly Task[],
@@ -76,7 +76,7 @@ export function summarizeServiceTasks(
 
 function summarizeSlots(tasks: readonly Task[], crashed: ReadonlySet<string>): SlotSummary {
   const rankOf = (task: Task): number => (!isTaskDesired(task) || !isTaskLive(task) ? 0 : isTaskServing(task) ? 2 : 1)
-  // The task that speaks for each slot: a serving one, else a starting one, else the youngest.
+  // Pick the task that represents each slot: a serving one, else a starting one, else the newest.
   const bySlot = new Map<string, Task>()
   for (const task of tasks) {
     if (task.desiredState === 'remove') continue
@@ -96,13 +96,13 @@ function summarizeSlots(tasks: readonly Task[], crashed: ReadonlySet<string>): S
   }
 }
 
-/** Since when the task waits. On its node, that is since it has named an obstacle. */
+/** When the task began to wait. For an assigned task, that is when it reported its error. */
 export function dueMs({ meta, restart, status }: Task): number {
   const hasNode = status !== undefined && isAtLeast(status.state, 'assigned')
   return Math.max(meta?.createdAtMs ?? 0, restart?.notBeforeMs ?? 0, hasNode ? status.appliedAtMs : 0)
 }
 
-/** Whether the run before the present one has succeeded. Jobs keep no tasks of earlier runs. */
+/** Whether the service's previous run succeeded. Jobs keep no tasks of earlier runs. */
 export function hasSucceededBefore({ spec }: Service, tasks: readonly Task[]): boolean {
   const before = tasks.filter(task => task.spec?.forceUpdate === (spec?.task?.forceUpdate ?? 0) - 1)
   return before.some(task => stateOf(task) === 'complete') && !before.some(hasFailed)
@@ -117,13 +117,13 @@ function isSuccessor(task: Task, failed: Task | undefined): boolean {
   return failed !== undefined && (task.meta?.createdAtMs ?? 0) > (failed.meta?.createdAtMs ?? 0)
 }
 
-/** A slot may also be empty because the service was scaled down. */
+/** Whether failed slots leave the service short of replicas. A slot may also be empty after scaling down. */
 function lacksTasks(service: Service, tasks: readonly Task[], failedSlots: number): boolean {
   if (failedSlots === 0 || serviceMode(service) !== 'replicated') return true
   return new Set(tasks.filter(isTaskDesired).map(({ slot }) => slot)).size < replicasOf(service.spec)
 }
 
-/** With any other restart policy, the slot is empty because its node is gone. */
+/** Whether the restart policy can give up. With any other policy, a slot is only empty because its node is gone. */
 function hasLimitedRestarts({ spec }: Task): boolean {
   const { condition, attemptsMax } = restartPolicyOf(spec?.restart)
   return condition === 'none' || attemptsMax > 0

@@ -10,15 +10,15 @@ import { countReplicas } from './replica-count.ts'
 import { explainFailure, taskDetails, type Explanation } from './task-failure.ts'
 import type { ServiceTaskSummary } from './task-summary.ts'
 
-/** Updates of a stack that begin within this time are of one deployment. */
+/** Updates of a stack's services that start within this window count as one deployment. */
 const DEPLOYMENT_WINDOW_MS = 10 * MINUTE_MS
 
 const NEW_TASK = 'A task of the new version'
 
-/** The newest failure of a service since a time. */
+/** Returns a service's most recent failed task since the given time. */
 export type LastFailure = (serviceId: string, sinceMs: number) => Task | undefined
 
-/** Paused updates, and the rollbacks of services and stacks that no user has asked for. */
+/** Reports updates that were paused by a failure, and automatic rollbacks of services and stacks. */
 export function updateFindings(
   scene: Scene,
   summaries: readonly ServiceTaskSummary[],
@@ -50,7 +50,7 @@ export function updateFindings(
   return [...summaries.flatMap(summary => pausedUpdateFindings(scene, summary, lastFailure)), ...stacks, ...rollbacks]
 }
 
-/** Ids of the troubles of an update that would explain this failure. */
+/** Ids of the update problems that would explain this task's failure. */
 export function updateTroubleIds(service: Service, failed: Task): readonly string[] {
   const isOfFailedVersion = failed.specVersion > service.specVersion
   return [troubleId('update-paused', service.id), ...(isOfFailedVersion ? [rollbackId(service)] : [])]
@@ -60,12 +60,12 @@ function startedMs({ updateStatus }: Service): number {
   return updateStatus?.startedAtMs ?? 0
 }
 
-/** Each rollback is news of its own. */
+/** The problem id of a rollback. It includes the start time, so that each rollback raises its own alert. */
 function rollbackId(service: Service): string {
   return troubleId('rolled-back', `${service.id}@${startedMs(service)}`)
 }
 
-/** Only an automatic rollback leaves no previous spec. */
+/** Whether an automatic rollback is running or recent. Unlike a manual rollback, it leaves no previous spec. */
 function isRolledBack({ updateStatus: status, previousSpec }: Service, nowMs: number): boolean {
   if (status === undefined || previousSpec !== undefined) return false
   return (
@@ -74,7 +74,7 @@ function isRolledBack({ updateStatus: status, previousSpec }: Service, nowMs: nu
   )
 }
 
-/** From the task that the status names, else from the crashes, else from the tasks that are left. */
+/** Explains a failed update from the task named in its status, else the crash history, else the remaining tasks. */
 function whyFailed({ view }: Scene, service: Service, lastFailure: LastFailure): Explanation & { taskId?: string } {
   const { name } = serviceSubject(service)
   const message = service.updateStatus?.message ?? ''
@@ -120,7 +120,7 @@ function pausedUpdateFindings(scene: Scene, summary: ServiceTaskSummary, lastFai
       subject,
       sinceMs: service.meta?.updatedAtMs,
       holdMs: 0,
-      // A deployment that waits for its result takes it back within this time.
+      // Delay the alert: a deployment that waits for its result rolls the update back within this time.
       tellAfterMs: 30 * SECOND_MS,
       isCritical:
         (serving === 0 && wanted > 0) ||
@@ -134,7 +134,7 @@ function pausedUpdateFindings(scene: Scene, summary: ServiceTaskSummary, lastFai
 
 function rollbackFindings(scene: Scene, service: Service, lastFailure: LastFailure): readonly Finding[] {
   const subject = serviceSubject(service)
-  // The failed task may be deleted, and later failures are not the cause.
+  // Keep the recorded cause after the rollback: the failed task may be deleted, and later failures are unrelated.
   const isDone = service.updateStatus?.state === 'rollback-completed'
   const known = isDone ? scene.open.get(rollbackId(service)) : undefined
   const title = `The update of ${subject.name} has failed and ${isDone ? 'was' : 'is being'} rolled back`
@@ -156,7 +156,7 @@ function rollbackFindings(scene: Scene, service: Service, lastFailure: LastFailu
   ]
 }
 
-/** A trouble that was taken over from another leader has them in its cause. */
+/** Strips the list of effects from a cause text. Problems inherited from another leader include that list. */
 function withoutEffects(cause: string): string {
   return cause.replace(/ Also rolled back: .*/, '')
 }

@@ -8,7 +8,7 @@ import type { StoreView } from '../store/object-store.ts'
 import { HOUR_MS, MINUTE_MS, SECOND_MS, unchanged, type Finding, type Scene } from './finding.ts'
 import { nodeOutageIds } from './node-findings.ts'
 
-/** Copies are tried again within seconds. */
+/** Number of failed volume copies before a problem is reported. Copies are retried within seconds. */
 const COPY_FAILURES_MIN = 3
 /** Failures that say nothing about the next attempt. */
 const INTERRUPTED = /^(?:cancelled on request|its node .* is down|it is being moved or restored)$/
@@ -23,7 +23,7 @@ export function volumeFindings(scene: Scene): readonly Finding[] {
   ]
 }
 
-/** Volumes that fail for the same reason are one trouble. */
+/** Groups volumes that fail for the same reason into one problem. */
 function groupByCause(findings: readonly Finding[]): readonly Finding[] {
   const firstOf = new Map<string, string>()
   return findings.map(finding => {
@@ -46,7 +46,7 @@ function copyFindings({ view, nowMs, open }: Scene, volume: Volume): readonly Fi
   const { copies, everyMs } = settingsOf(volume)
   if (copies === 0) return []
   const [newest, { copyFailure: failure }] = [newestCopy(volume), volume]
-  // A count of 0: no node can take a copy.
+  // A failure count of 0 means that no node can hold a copy.
   const isFailing =
     failure !== undefined &&
     (failure.count === 0 || failure.count >= COPY_FAILURES_MIN || open.has(troubleId('copy-failed', volume.id)))
@@ -105,6 +105,6 @@ function backupFindings(scene: Scene, volume: Volume): readonly Finding[] {
   if (failure === undefined) return []
   const known = unchanged(scene, troubleId('backup-failed', volume.id))
   if (known.length > 0) return known.map(each => ({ ...each, causedBy: base.causedBy }))
-  // The next attempt follows by itself: until then it is only an effect of the node's absence.
+  // An interrupted backup is retried automatically. Until then it only shows as an effect of the node's outage.
   return [{ ...base, graceMs: Infinity, title: '', cause: volume.id, remedy: '' }]
 }

@@ -5,33 +5,34 @@ import { RESPONSES_KEPT_S, RESPONSES_MIN, sumOf } from '../../src/api/swarm/rece
 import { hasFailedByItself, isTaskDesired, isTaskServing } from '../../src/api/swarm/task-state.ts'
 import { groupBy } from '../../src/base/group-by.ts'
 
-/** A task is no longer doubted when its last error is this old. */
+/** Seconds without an error after which a task is no longer suspected of failing. */
 const SUSPICION_TTL_S = 10
-/** From this share of errors on, the old version counts as failing too. */
+/** Error rate at which the old version counts as failing too. */
 const OLD_VERSION_ERROR_RATE = 0.2
 
-/** Since when a task's responses have been mostly errors of one kind. */
+/** State of a new task that is suspected of failing: since when its responses have mostly been errors of one kind. */
 export interface Suspicion {
   readonly sinceMs: number
-  /** It does not listen yet, which may take longer than a warm-up. */
+  /** Whether the task refuses connections. Starting to listen may take longer than the warm-up period. */
   readonly isRefusing: boolean
 }
 
 export interface AnalysisInput {
   readonly service: Service
-  /** The new tasks of the service's present template, and those of the versions that it replaces. */
+  /** The new tasks of the service's current template. `old` has the tasks of the versions being replaced. */
   readonly fresh: readonly Task[]
   readonly old: readonly Task[]
-  /** The last responses, by the name of the task. */
+  /** Recent HTTP response counts, by task name. */
   readonly responses: ReadonlyMap<string, readonly ResponseSecond[]>
-  /** Of the last judgement, by task id. */
+  /** The suspected tasks of the previous analysis, by task id. */
   readonly suspicions: ReadonlyMap<string, Suspicion>
   readonly nowMs: number
 }
 
 /**
- * A new task is doubted as soon as its last responses are mostly errors, and fails if there are enough of them and
- * they go on beyond its warm-up. Neither happens while the old version fails too.
+ * Decides which new tasks of an update are failing. A task is suspected (`doubted` in the verdict) as soon as its
+ * recent responses are mostly errors. It fails if there are enough responses and the errors continue beyond its warm-up
+ * period. Neither happens while the old version is failing too.
  */
 export function analyzeUpdate(input: AnalysisInput): {
   readonly verdict: ResponseVerdict
@@ -52,7 +53,7 @@ export function analyzeUpdate(input: AnalysisInput): {
     const suspicion = known?.isRefusing === isRefusing ? known : { sinceMs: nowMs, isRefusing }
     suspicions.set(task.id, suspicion)
     const endMs = suspicion.sinceMs + (isRefusing ? Math.max(warmUpMs, listenTimeoutMs) : warmUpMs)
-    // The first counts stay, or each report would be a write.
+    // Keep the counts of the first verdict. Otherwise every report would cause a Raft write.
     const earlier = stored?.failing.find(({ taskId }) => taskId === task.id)
     if (earlier !== undefined) failing.push(earlier)
     else if (total >= RESPONSES_MIN && failsAfter(seconds, (nowMs - endMs) / 1000))
@@ -70,10 +71,13 @@ function failsAfter(seconds: readonly ResponseSecond[], spanS: number): boolean 
   return errors * 2 > total
 }
 
-/** Undefined if nothing tells. Of several old versions, as after a paused update, all must fail. */
+/**
+ * Whether the old version is failing too; undefined without data. If there are several old versions, as after a paused
+ * update, all must be failing.
+ */
 function isOldVersionFailing(input: AnalysisInput): boolean | undefined {
   const serving = input.old.filter(serves)
-  // Tasks that still serve know better than those that have been replaced.
+  // Prefer the responses of tasks that still serve to those of replaced tasks.
   for (const tasks of [serving, input.old]) {
     const known = [...groupBy(tasks, ({ specVersion }) => specVersion).values()]
       .map(version => sumOf(version.flatMap(task => input.responses.get(task.annotations?.name ?? '') ?? [])))

@@ -19,14 +19,17 @@ const POLL_INTERVAL_MS = 250
 const TAKE_OVER_MS = 10_000
 const NO_VERDICT: ResponseVerdict = { failing: [], doubted: 0, isOldFailing: false, isAccepted: false }
 
-/** Writes its verdicts into the status of running updates. It sleeps while no node reports and no verdict is open. */
+/**
+ * Analyzes the HTTP error rates of rolling updates, and writes the verdicts into their update status. Sleeps while no
+ * node reports and no verdict is open.
+ */
 export class ErrorRateAnalyzer implements LeaderService {
   readonly #deps: Pick<FeatureParts, 'store' | 'clock' | 'logger'>
   readonly #group: TaskGroup
   readonly #cache = new ResponseCache()
   readonly #routes = new ServiceRoutes()
   readonly #reported = new WorkQueue<'report'>()
-  /** By service id, then by task id. */
+  /** The tasks that are suspected of failing, by service id and then by task id. */
   #suspicions = new Map<string, ReadonlyMap<string, Suspicion>>()
 
   constructor(deps: Pick<FeatureParts, 'store' | 'clock' | 'logger'>) {
@@ -44,10 +47,10 @@ export class ErrorRateAnalyzer implements LeaderService {
 
   start(): void {
     const { store, clock } = this.#deps
-    // Queued before the orchestrator's first decision, which might complete an update that nobody has watched.
+    // Queue this write before the orchestrator's first decision, which might complete an unmonitored update.
     const hasUpdates = this.#monitoredServices(store.view()).length > 0
     const takenOver = hasUpdates ? this.#write(tx => this.#suspectAll(tx)) : undefined
-    this.#group.run('judge updates by their responses', async signal => {
+    this.#group.run('analyze the error rates of updates', async signal => {
       await takenOver
       if (hasUpdates) await clock.sleep(TAKE_OVER_MS, signal)
       for (;;) {
@@ -62,7 +65,7 @@ export class ErrorRateAnalyzer implements LeaderService {
     await this.#group[Symbol.asyncDispose]()
   }
 
-  /** @returns whether an update is still to be watched */
+  /** Analyzes all running updates once. @returns whether any update still needs monitoring */
   async #analyze(): Promise<boolean> {
     const { store, clock } = this.#deps
     const view = store.view()
@@ -110,7 +113,7 @@ export class ErrorRateAnalyzer implements LeaderService {
     }
   }
 
-  /** Unless the update that was judged is over. */
+  /** Stores a verdict in the service's update status, unless the analyzed update is over. */
   #storeVerdict(tx: StoreTx, analyzed: Service, responses: ResponseVerdict): void {
     const service = tx.get('service', analyzed.id)
     const status = service?.updateStatus
@@ -119,15 +122,18 @@ export class ErrorRateAnalyzer implements LeaderService {
       tx.update('service', { ...service, updateStatus: { ...status, responses } })
   }
 
-  /** A write that fails is made again by the next look. */
+  /** Writes to the store. A failure is only logged, since the next analysis repeats the write. */
   async #write(change: (tx: StoreTx) => void): Promise<void> {
     await this.#deps.store
       .update(change, this.#group.signal)
-      .catch((err: unknown) => this.#deps.logger.debug('a verdict on an update is not stored', { err }))
+      .catch((err: unknown) => this.#deps.logger.debug('cannot store the verdict on an update', { err }))
   }
 }
 
-/** Only tasks that tell something. A version that was rolled back a moment ago is not the old one. */
+/**
+ * Splits the tasks that have responses or have failed into new and old. A version that was just rolled back does not
+ * count as old.
+ */
 function versionsOf(
   view: StoreView,
   service: Service,
@@ -145,7 +151,7 @@ function versionsOf(
     task => versions.has(task.specVersion) && (responses.has(task.annotations?.name ?? '') || hasFailedByItself(task)),
   )
   const old = new Set(relevant.filter(task => isTaskDirty(service, task, view.get('node', task.nodeId))))
-  // Tasks that a drain or scaling has made since have the new version too.
+  // Tasks created by a drain or by scaling since the update began have the new version too.
   const isNew = (task: Task): boolean =>
     task.restart?.byUpdate === true || (task.meta?.createdAtMs ?? 0) >= (startedAtMs ?? 0)
   return { fresh: relevant.filter(task => !old.has(task) && isNew(task)), old: [...old] }
@@ -156,7 +162,7 @@ interface Report {
   readonly tasks: ReadonlyMap<string, readonly ResponseSecond[]>
 }
 
-/** The last report of each node, in the leader's memory. Times are monotonic. */
+/** The latest HTTP response counts from each ingress node, in the leader's memory. Times are monotonic. */
 export class ResponseCache {
   readonly #reports = new Map<string, Report>()
 
@@ -165,7 +171,7 @@ export class ResponseCache {
     this.#reports.set(nodeId, { atMs, tasks: new Map(bounded.map(each => [each.task, recentSeconds(each.seconds)])) })
   }
 
-  /** The last responses of each task over all nodes, by its name. */
+  /** Returns each task's recent response counts across all nodes, by task name. */
   read(nowMs: number): ReadonlyMap<string, readonly ResponseSecond[]> {
     const all = new Map<string, ResponseSecond[]>()
     for (const [nodeId, { atMs, tasks }] of this.#reports) {

@@ -3,7 +3,7 @@ import type { FeatureWork, ManagerFeature } from '../feature/feature.ts'
 import { NODE_WRITE, unaryRpc } from '../feature/rpc.ts'
 import { ErrorRateAnalyzer } from './error-rate-analyzer.ts'
 
-/** Judges the new tasks of rolling updates by their responses. The orchestrator acts on the verdicts. */
+/** Checks the HTTP error rate of new tasks during rolling updates. The orchestrator acts on the verdicts. */
 export const UPDATES: ManagerFeature<FeatureWork & { readonly analyzer: ErrorRateAnalyzer }> = {
   name: 'updates',
   rpcs: (_parts, work) => [

@@ -1,8 +1,8 @@
 import { access } from 'node:fs/promises'
 
-/** Work for one turn of the event loop, some 3 ms, as bytes that are read. */
+/** Work budget for one turn of the event loop (about 3 ms), measured in bytes read. */
 const SLICE_BYTES = 1 << 21
-/** What the system calls for one file count. */
+/** Cost of the system calls for one file, in bytes of the work budget. */
 export const FILE_BYTES = 1 << 14
 
 /**

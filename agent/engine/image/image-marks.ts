@@ -5,7 +5,7 @@ import { Mutex } from '../../../src/base/async/mutex.ts'
 import { syncDirectory } from '../../../src/system/replace-file.ts'
 import { readJson, writeDurably } from '../../disk/durable-file.ts'
 
-/** A use is written to disk only if the one there is older than this. */
+/** Precision of the last-used time on disk: the file is rewritten only if its time is older than this. */
 const USE_PRECISION_MS = 60_000
 
 /**
@@ -18,14 +18,14 @@ const KINDS: readonly unknown[] = ['task', 'built', 'cache']
 
 export interface ImageMark {
   readonly kind: MarkKind
-  /** When it got this kind. */
+  /** When the mark's kind was set. */
   readonly markedMs: number
   readonly usedMs: number
 }
 
 /**
- * Why images are on this host, a file each. Cleaning leaves an image without a mark alone, so a mark that is lost or
- * cannot be written costs only space. Changes take effect before their promise settles.
+ * Records why each image is on this host, in one file per image. Disk cleanup never removes an unmarked image, so a
+ * mark that is lost or cannot be written only costs space. Changes take effect before their promise settles.
  */
 export class ImageMarks {
   readonly #root: string
@@ -57,11 +57,11 @@ export class ImageMarks {
     const nowMs = this.#clock.nowMs()
     const isRescued = this.#marks.get(id)?.kind === 'cache' && kind === 'built'
     this.#marks.set(id, { kind, markedMs: nowMs, usedMs: nowMs, savedUseMs: nowMs })
-    // The mark before it must not come back.
+    // If the write fails, delete the file, so that the previous mark does not come back after a restart.
     await this.#save(id, isRescued).catch(() => rm(this.#pathOf(id), { force: true }))
   }
 
-  /** Notes a use of the image. */
+  /** Updates the image's last-used time. */
   async touch(id: string): Promise<void> {
     const mark = this.#marks.get(id)
     if (mark === undefined) return
@@ -72,7 +72,10 @@ export class ImageMarks {
     if (isDue) await this.#save(id, false).catch(() => undefined)
   }
 
-  /** From now on the image is the user's, which must be durable, or it is gone. */
+  /**
+   * Exempts the image from cleanup, or forgets a removed image. Synced to disk by default, so that a crash cannot make
+   * the image collectable again.
+   */
   async clear(id: string, { sync } = { sync: true }): Promise<void> {
     if (!this.#marks.delete(id)) return
     await this.#writing.run(async () => {

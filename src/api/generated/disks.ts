@@ -3,7 +3,7 @@ import type { PushedImage } from './objects.ts'
 
 export interface NeededImagesRequest {}
 
-/** references: as specs have them. spare_pushed_bytes: of the pushed versions that DropPushedImages could remove. */
+/** references: image names as written in specs. spare_pushed_bytes: how much DropPushedImages could free. */
 export interface NeededImagesResponse {
   readonly references: readonly string[]
   readonly sparePushedBytes: number

@@ -10,8 +10,8 @@ export interface ImageHolder {
 }
 
 /**
- * architecture: as images name it. capable: its version builds for the cluster, and fetches indexes and mounted images.
- * available: ready and not drained. labelled: as a builder.
+ * A node as a possible builder. architecture: in OCI spelling. capable: its version supports cluster builds,
+ * multi-platform images and image mounts. available: ready and not drained. labelled: has the builder label.
  */
 export interface BuildNode {
   readonly nodeId: string
@@ -25,7 +25,7 @@ export interface BuildNode {
 
 export interface ListImagesRequest {}
 
-/** outdated_nodes: host names of nodes whose build cannot fetch pushed images. architectures: of all nodes. */
+/** outdated_nodes: host names of nodes too old to pull pushed images. architectures: those of all nodes. */
 export interface ListImagesResponse {
   readonly images: readonly PushedImage[]
   readonly managers: readonly ImageHolder[]
@@ -36,7 +36,7 @@ export interface ListImagesResponse {
   readonly nodes: readonly BuildNode[]
 }
 
-/** stack: of a deployer's build, which is refused the images of other stacks. */
+/** stack: set for a deployer's build, which may not use the images of other stacks. */
 export interface ResolveImageRequest {
   readonly reference: string
   readonly stack?: string
@@ -48,7 +48,7 @@ export interface ResolveImageResponse {
   readonly managers: readonly ImageHolder[]
 }
 
-/** The caller has all blobs of the image. deployer: absent for an admin. */
+/** Adds an image to the catalog. The calling manager must have all its blobs. deployer: absent for an admin. */
 export interface RecordImageRequest {
   readonly image?: PushedImage
   readonly deployer?: ImageDeployer
@@ -70,7 +70,7 @@ export interface RemoveImageResponse {
   readonly removed: readonly PushedImage[]
 }
 
-/** Digests of the images that the caller has completely, and of those that it has not. */
+/** Digests of the images that the calling manager stores completely (held), or not (lacking). */
 export interface ReportImagesRequest {
   readonly held: readonly string[]
   readonly lacking: readonly string[]
@@ -78,7 +78,7 @@ export interface ReportImagesRequest {
 
 export interface ReportImagesResponse {}
 
-/** Which of these IP addresses are those of nodes. A deployer's build may fetch nothing from them. */
+/** Asks which of these IP addresses belong to nodes. A deployer's build may not fetch from nodes. */
 export interface FindNodeAddressesRequest {
   readonly addresses: readonly string[]
 }

@@ -12,7 +12,7 @@ import { cancellationOf } from '../../base/rpc.ts'
 export const DISK_CLEANUP: ManagerFeature = {
   name: 'disk-cleanup',
   rpcs: ({ store }) => [
-    // Never stale: nodes clean away the images that the list lacks.
+    // This read must not be stale: nodes delete the images that are not in the list.
     unaryRpc(DISKS_RPC.neededImages, NODE_READ, (_, { identity }) =>
       neededImages(store.view(), identity?.nodeId ?? ''),
     ),
@@ -23,8 +23,8 @@ export const DISK_CLEANUP: ManagerFeature = {
 }
 
 /**
- * The images that a node must not clean away: those of its tasks, of all specs that run or that a rollback can reach,
- * and the newest version of each pushed tag.
+ * Lists the images that a node must keep: the images of its tasks, of all current specs and rollback targets, and the
+ * newest version of each pushed tag.
  */
 export function neededImages(view: StoreView, nodeId: string): NeededImagesResponse {
   const tasks = view.tasksOfNode(nodeId).filter(task => !isTerminal(stateOf(task)))

@@ -9,17 +9,17 @@ import { occupiesNode } from '../../api/swarm/task-state.ts'
 import { ShoalError } from '../../base/errors.ts'
 import { OFFER_ID_LENGTH_MAX, OFFER_KEY_BYTES, OFFER_TTL_MS } from './model.ts'
 
-/** Each node passes a blob on to this many, so that its link is not the limit, and the tree stays shallow. */
+/** Number of peers that each node serves a blob to: its link is not the bottleneck, and the tree stays shallow. */
 const FAN_OUT = 2
-/** Of one blob; the newest stay. */
+/** Maximum number of nodes indexed for one blob. The oldest are evicted. */
 const HOLDERS_MAX = 64
-/** Of all blobs; those that were asked for last stay. */
+/** Maximum number of offers in the whole index. The least recently requested blobs are evicted. */
 export const OFFERS_MAX = 10_000
 
 const DIGEST = /^sha\d+:[0-9a-f]{64,128}$/
 const PORT_MAX = 65_535
 
-/** Sends nodes to each other for the blobs of images. A new leader starts empty, which costs one more download. */
+/** Directs nodes to peers for image blobs. A new leader starts with an empty index, which costs one more download. */
 export const LAYER_SHARING: ManagerFeature<FeatureWork & { readonly index: BlobIndex }> = {
   name: 'layer-sharing',
   lead: () => ({ index: new BlobIndex() }),
@@ -35,8 +35,8 @@ export const LAYER_SHARING: ManagerFeature<FeatureWork & { readonly index: BlobI
 }
 
 /**
- * Tells a node where to fetch a blob. Nodes meet only if they ask for the same repository with the same login, so none
- * gets from a neighbour what the registry would refuse it.
+ * Tells a node where to download a blob. Nodes are only paired if they pull the same repository with the same
+ * credentials, so no node gets from a peer what the registry would refuse it.
  * @throws ShoalError `image-not-assigned` (permission-denied), `malformed-message` (invalid-argument)
  */
 export function findBlob(
@@ -63,7 +63,7 @@ export function findBlob(
   return { neighbour: { nodeId: holder.nodeId, address: addressOf(holder.nodeId), offer: holder.offer } }
 }
 
-/** Whether a task of the node has the image and the login, or its successor will. */
+/** Whether a task on the node, or its upcoming replacement, uses this image with these registry credentials. */
 function isAssigned(view: StoreView, nodeId: string, { image, registryAuth }: FindBlobRequest): boolean {
   return view
     .tasksOfNode(nodeId)
@@ -92,14 +92,14 @@ export interface BlobQuery extends Holder {
 }
 
 /**
- * Which nodes have a blob or are fetching it, in the order in which they asked. A node is sent only to one that asked
- * before it, so no nodes wait for each other, and the first one asks the registry.
+ * Index of the nodes that have or are downloading each blob, in request order. A node is only directed to an earlier
+ * node, so nodes never wait for each other in a cycle, and the first node pulls from the registry.
  */
 export class BlobIndex {
   readonly #blobs = new Map<string, readonly Entry[]>()
   #offers = 0
 
-  /** Notes the asking node's offer. @returns the holder that it is to fetch from */
+  /** Records that the calling node offers the blob. @returns the peer that it should download from, if any */
   find(blob: string, { nodeId, offer, failedOfferIds, isUsable }: BlobQuery, nowMs: number): Holder | undefined {
     const isOwn = (entry: Entry): boolean => entry.nodeId === nodeId && entry.offer.id === offer.id
     const entries = this.#remove(blob).filter(

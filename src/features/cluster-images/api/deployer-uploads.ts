@@ -9,12 +9,15 @@ import { LEASE_MS, type ImageBlobs } from '../node/image-blobs.ts'
 
 const STACK_NAME = /^[\w.-]{1,255}$/
 
-/** Of a manager's disk, for the images of one deployer's stacks. */
+/** Fraction of a manager's disk that the images of one deployer's stacks may use. */
 const DISK_QUOTA_FRACTION = 0.25
-/** Blobs of one deployer that are in no image yet. An image has up to 125 layers, and four are stored at once. */
+/**
+ * Maximum number of a deployer's uploaded blobs that belong to no image yet. An image has up to 125 layers, and four
+ * images are stored concurrently.
+ */
 const PENDING_MAX = 1_000
 
-/** A deployer that stores an image for one of its stacks. */
+/** A caller with the deployer role, which is limited to certain stacks, and the stack that it stores an image for. */
 export interface Deployer {
   readonly scope: StackScope
   readonly stack: string
@@ -27,16 +30,16 @@ interface PendingUpload {
   readonly stack: string
   readonly digest: string
   readonly endMs: number
-  /** On the disk, so far. */
+  /** Bytes written to disk so far. */
   bytes: number
   isComplete: boolean
 }
 
-/** What deployers have sent to this manager, and their share of its disk. */
+/** Tracks the blobs that deployers upload to this manager, and enforces their disk quota. */
 export class DeployerUploads {
   readonly #blobs: ImageBlobs
   readonly #clock: Clock
-  /** Blobs from their first byte until an image has them, or their lease ends. */
+  /** Uploads, tracked from their first byte until an image references them or their lease expires. */
   readonly #pending = new Set<PendingUpload>()
 
   constructor(blobs: ImageBlobs, clock: Clock) {
@@ -44,18 +47,18 @@ export class DeployerUploads {
     this.#clock = clock
   }
 
-  /** Knowing a digest is not enough: the blob may be another stack's. */
+  /** Whether this stack uploaded the blob. Knowing a digest proves nothing: the blob may be another stack's. */
   hasUploaded(stack: string, digest: string): boolean {
     return this.#unexpired().some(each => each.stack === stack && each.digest === digest && each.isComplete)
   }
 
-  /** From now on the catalog counts these blobs. */
+  /** Stops tracking finished uploads, once the image catalog counts them against the quota. */
   clearPending(stack: string, digests: readonly string[]): void {
     for (const each of this.#pending)
       if (each.stack === stack && each.isComplete && digests.includes(each.digest)) this.#pending.delete(each)
   }
 
-  /** For the blobs of one request. @param images the catalog */
+  /** Returns a blob writer for one request, which enforces the deployer's quota. @param images the image catalog */
   writer({ scope, stack }: Deployer, images: readonly PushedImage[]): WriteBlob {
     const blobs = this.#blobs
     let measured: Promise<readonly [number, number]> | undefined
@@ -64,7 +67,7 @@ export class DeployerUploads {
     return async (digest, chunks) => {
       const [storedBytes, diskBytes] = await (measured ??= Promise.all([blobs.bytesOf(own), blobs.folder.diskBytes()]))
       const quotaBytes = diskBytes * DISK_QUOTA_FRACTION
-      // Checks the digest's form before it is kept.
+      // Called only to validate the digest before it is stored.
       await blobs.folder.sizeOf(digest)
       if (pending().length >= PENDING_MAX) throw quotaExceeded(scope, `${PENDING_MAX} uploads that are in no image`)
       const entry = { stack, digest, endMs: this.#clock.monotonicMs() + LEASE_MS, bytes: 0, isComplete: false }
@@ -104,13 +107,16 @@ function quotaExceeded(scope: StackScope, limit: string): ShoalError {
   )
 }
 
-/** @throws ShoalError `bad-parameter` (invalid-argument) */
+/** Validates a stack name. @throws ShoalError `bad-parameter` (invalid-argument) */
 export function readStack(text = ''): string {
   if (STACK_NAME.test(text)) return text
   throw new ShoalError('invalid-argument', 'bad-parameter', 'Stack must be the name of a stack')
 }
 
-/** Undefined for an admin. @throws ShoalError `out-of-scope` (permission-denied) unless the stack is the caller's */
+/**
+ * Returns the caller as a deployer of the stack, or undefined for an admin.
+ * @throws ShoalError `out-of-scope` (permission-denied) if the caller has no access to the stack
+ */
 export function deployerOf(request: Pick<ApiRequest, 'caller'>, stack = ''): Deployer | undefined {
   const scope = scopeOf(request)
   if (scope === undefined) return undefined

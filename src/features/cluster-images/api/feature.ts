@@ -13,7 +13,7 @@ import { RemoteBuilders } from './remote-builders.ts'
 import { StackImages } from './stack-images.ts'
 import { stackImageRoutes } from './stack-routes.ts'
 
-/** Images that are pushed to the swarm instead of a registry, or built in it. */
+/** API routes for images that are pushed to the cluster instead of a registry, or built in the cluster. */
 export function clusterImagesApi(given: FeatureParts): FeatureApi {
   const { swarm, imageBlobs: blobs, engine, taskAccess, builds, clock, logger } = given
   const deps = { swarm, blobs, uploads: new DeployerUploads(blobs, clock), engineImages: engine.imageStore, logger }
@@ -28,14 +28,17 @@ export function clusterImagesApi(given: FeatureParts): FeatureApi {
 
 type ImageVolumesDeps = Pick<FeatureParts, 'engine' | 'imageBlobs'>
 
-/** The paths of an image's VOLUME instructions, which `shoal up` needs before any node has pulled the image. */
+/** The route that lists an image's VOLUME paths, which `shoal up` needs before any node has pulled the image. */
 function imageVolumesRoute(deps: ImageVolumesDeps): RuledRoute {
   return ruledRoute('GET', '/shoal/image-volumes', scoped(ADMIN), async request =>
     json({ Volumes: await volumesOf(deps, request.query.text('image'), request) }),
   )
 }
 
-/** Looks among pushed images, then among this host's. A registry is asked only for a digest that it has named. */
+/**
+ * Reads an image's VOLUME paths from the pushed images, else from this host's images. The registry is queried only for
+ * a reference that is pinned by digest.
+ */
 async function volumesOf(
   { engine, imageBlobs }: ImageVolumesDeps,
   image: string,
@@ -45,7 +48,7 @@ async function volumesOf(
   const blob = async (wanted: string): Promise<Uint8Array> => readJsonBlob(imageBlobs.folder.read(wanted))
   if (digest !== undefined && (await imageBlobs.folder.sizeOf(digest)) !== undefined)
     return readImageVolumes({ manifest: async wanted => ({ bytes: await blob(wanted), mediaType: '' }), blob }, digest)
-  // A deployer learns nothing about this host's images by their names.
+  // A deployer must not be able to inspect this host's images by name.
   if (digest === undefined && scopeOf(request) !== undefined) return []
   try {
     return Object.keys((await engine.images.inspect(image)).Config?.Volumes ?? {})

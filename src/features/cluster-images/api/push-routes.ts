@@ -31,7 +31,7 @@ import { nameOf } from '../node/holders.ts'
 import { platformsOf, type ImageBlobs, type ImageContent } from '../node/image-blobs.ts'
 import { type Deployer, deployerOf, type DeployerUploads } from './deployer-uploads.ts'
 
-/** Limit for one request: an image has at most 125 layers. */
+/** Maximum number of digests in one request. An image has at most 125 layers. */
 const DIGESTS_MAX = 256
 const INFLATE_CHUNK_BYTES = 256 * 1024
 const BLOB_LIST = object({ Digests: STRINGS })
@@ -40,12 +40,12 @@ const PUSH_IMAGE = object({ Name: 'string', Config: 'string' })
 /** Shoal extension: images that are pushed to the swarm instead of a registry. */
 export interface PushedImagesBackend {
   list(signal: AbortSignal): Promise<readonly PushedImageJson[]>
-  /** Undefined if no image was pushed under that name, or this host is no manager. */
+  /** Describes a pushed image. Undefined if none has that name, or this host is not a manager. */
   readonly describe: DescribeImage
-  /** The blobs that a client has to send. The others are kept for its push. */
+  /** Returns the blobs that the client must upload. The others are protected from garbage collection for its push. */
   findMissing(digests: readonly string[], signal: AbortSignal): Promise<readonly string[]>
   putBlob(digest: string, content: AsyncIterable<Uint8Array>): Promise<void>
-  /** The blob counts as the stack's, and against the deployer's share of the disk. */
+  /** Stores a deployer's blob, attributes it to the stack, and counts it against the deployer's disk quota. */
   putDeployerBlob(
     deployer: Deployer,
     digest: string,
@@ -70,7 +70,7 @@ export function pushedImageRoutes(backend: PushedImagesBackend): readonly RuledR
     ruledRoute('DELETE', '/swarm/images/{name...}', admin('machine rmi'), async ({ params, query, signal }) =>
       json({ Removed: await backend.remove(params.name ?? '', query.flag('force'), signal) }),
     ),
-    // Steps of a push, which takes effect, and is recorded, with POST /swarm/images.
+    // These two routes only prepare a push. It takes effect, and is audited, with POST /swarm/images.
     ruledRoute('POST', '/swarm/blobs/missing', ADMIN, async request => {
       const { Digests = [] } = await request.json<Partial<BlobList>>(BLOB_LIST)
       if (Digests.length > DIGESTS_MAX)
@@ -109,7 +109,7 @@ export interface PushedImagesDeps {
   readonly logger: Logger
 }
 
-/** Receives pushed images on a manager, and reads and changes the catalog through it. */
+/** Creates the backend that stores pushed images on this manager, and reads and updates the image catalog. */
 export function createPushedImagesBackend(deps: PushedImagesDeps): PushedImagesBackend {
   const { swarm, blobs } = deps
   const call = managerCaller(swarm, () => outdated(['the leader']))
@@ -140,7 +140,7 @@ export function createPushedImagesBackend(deps: PushedImagesDeps): PushedImagesB
       const missing: string[] = []
       for (const digest of new Set(digests)) {
         signal.throwIfAborted()
-        // Checks the digest's form before it is leased.
+        // Called only to validate the digest before it is leased.
         await blobs.folder.sizeOf(digest)
         blobs.lease(digest)
         if (!(await blobs.folder.verify(digest)) && !(await copyFromEngine(deps, digest))) missing.push(digest)
@@ -179,7 +179,7 @@ export function createPushedImagesBackend(deps: PushedImagesDeps): PushedImagesB
   }
 }
 
-/** Takes a layer or configuration that this host has built or pulled, so that the client need not send it. */
+/** Copies a layer or config from this host's engine if it is there, so that the client need not upload it. */
 async function copyFromEngine({ blobs, engineImages, logger }: PushedImagesDeps, digest: string): Promise<boolean> {
   try {
     if (engineImages.find(digest) !== undefined)

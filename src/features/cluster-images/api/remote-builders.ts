@@ -9,7 +9,7 @@ import type { TaskAccessBackend } from '../../../http/task-access/task-access-ba
 import { joinStreams } from '../../../system/join-streams.ts'
 import { BUILD_PROTOCOL, NODE_BLOBS_PATH, NODE_STACKS_PATH } from '../node/host-builds.ts'
 
-/** The builders of other nodes, over the connections of task access. Methods throw `node-unreachable`. */
+/** Client for the builders of other nodes, over the tunnels that also carry `exec`. Throws `node-unreachable`. */
 export class RemoteBuilders {
   readonly #taskAccess: Pick<TaskAccessBackend, 'find'>
 
@@ -17,14 +17,14 @@ export class RemoteBuilders {
     this.#taskAccess = taskAccess
   }
 
-  /** Joins a client's connection with one to BuildKit's API of a node. */
+  /** Proxies a client's connection to a node's BuildKit API. */
   async connect(nodeId: string, path: string, given: Headers, signal: AbortSignal): Promise<Reply> {
     const headers = { ...given, connection: 'Upgrade', upgrade: BUILD_PROTOCOL }
     const { stream } = await this.#request(nodeId, { method: 'POST', path, headers, body: undefined }, signal)
     return { kind: 'upgrade', protocol: BUILD_PROTOCOL, take: client => joinStreams(client, stream as Duplex) }
   }
 
-  /** Whether a deployer's build for this stack has made the image there. */
+  /** Whether the image was built on that node by a deployer's build for this stack. */
   async hasBuilt(nodeId: string, stack: string, imageId: string, signal: AbortSignal): Promise<boolean> {
     const path = `${NODE_STACKS_PATH}/${stack}/results/${encodeURIComponent(imageId)}`
     const { stream, connection } = await this.#request(
@@ -39,7 +39,7 @@ export class RemoteBuilders {
     }
   }
 
-  /** A configuration or layer of the node's engine. The caller verifies the digest. */
+  /** Streams an image config or layer from the node's engine. The caller verifies the digest. */
   async *read(nodeId: string, digest: string, signal: AbortSignal): AsyncIterable<Uint8Array> {
     const request = { method: 'GET', path: `${NODE_BLOBS_PATH}/${digest}`, headers: {}, body: undefined }
     const { stream, connection, hostname } = await this.#request(nodeId, request, signal)
@@ -53,10 +53,10 @@ export class RemoteBuilders {
     }
   }
 
-  /** The connection ends with the signal. */
+  /** Sends an HTTP request to a node. The connection is closed when the signal aborts. */
   async #request(nodeId: string, request: ForwardedRequest, signal: AbortSignal) {
     const { connection, hostname = nodeId } = (await this.#taskAccess.find({ nodeId }, signal)) ?? {}
-    if (connection === undefined) throw unreachable(hostname, 'it is no other node of this cluster')
+    if (connection === undefined) throw unreachable(hostname, 'it is not another node of this cluster')
     try {
       const answer: Forwarded = await abortable(forwardRequest(connection, request), signal)
       if (answer.kind === 'upgraded' || answer.status === 200) return { stream: answer.stream, connection, hostname }

@@ -24,7 +24,7 @@ import type { Deployer, DeployerUploads, WriteBlob } from './deployer-uploads.ts
 import type { PushedImagesDeps } from './push-routes.ts'
 import type { RemoteBuilders } from './remote-builders.ts'
 
-/** The platform of a folder, which fits every node. */
+/** The architecture of an image that only holds a folder, and can be mounted on any node. */
 const NO_ARCHITECTURE = 'unknown'
 
 export interface StackImagesDeps {
@@ -38,7 +38,7 @@ export interface StackImagesDeps {
 
 type Name = Pick<PushedImage, 'repository' | 'tag'>
 
-/** Makes the results of builds, and folders, pushed images that go with their stack. */
+/** Stores build results and uploaded folders as pushed images that are owned by a stack, and removed with it. */
 export class StackImages {
   readonly #deps: StackImagesDeps
   readonly #call: ReturnType<typeof managerCaller>
@@ -61,7 +61,11 @@ export class StackImages {
     }))
   }
 
-  /** Labels keep a deployer's builds off the other nodes, whatever its client chooses. @throws `out-of-scope` */
+  /**
+   * Returns the node if a deployer may build on it. This enforces the builder label on the server, whichever node the
+   * client chose.
+   * @throws `out-of-scope`
+   */
   async deployerBuilder(nodeId: string, signal: AbortSignal): Promise<BuilderJson> {
     const all = await this.builders(signal)
     const labelled = all.filter(({ Labelled, Available }) => Labelled && Available)
@@ -72,7 +76,10 @@ export class StackImages {
     throw outOfScope(`a deployer builds only on nodes that are up and have ${need}`)
   }
 
-  /** A version that was built from the same inputs stays, since steps that run again give other bytes. */
+  /**
+   * Copies a build's results to this manager and records the image. An existing version with the same build inputs is
+   * reused, because running the steps again would give a different digest.
+   */
   async storeBuild(
     { Name, Stack, Results, Fresh }: StoreBuildRequest,
     deployer: Deployer | undefined,
@@ -103,7 +110,7 @@ export class StackImages {
     return { ...toStoredImageJson(content, cluster), Ports: [...ports] }
   }
 
-  /** Undefined while the tar is missing, or a deployer has not sent it itself. */
+  /** Records a folder's tar as an image. Undefined if the tar is missing, or the deployer did not upload it itself. */
   async storeFolder(
     { Name, Stack, Layer }: StoreFolderRequest,
     deployer: Deployer | undefined,
@@ -124,14 +131,20 @@ export class StackImages {
     return toStoredImageJson(content, cluster)
   }
 
-  /** The builder has the images of all stacks, and the manager their blobs. @throws `out-of-scope` */
+  /**
+   * Checks that the image was built for this stack, since builders and managers also hold other stacks' images.
+   * @throws `out-of-scope`
+   */
   async #checkBuiltForStack(stack: string, { Node, Image }: BuildResultJson, signal: AbortSignal): Promise<void> {
     const { builds, nodes } = this.#deps
     if (this.#isSelf(Node) ? builds.hasBuilt(stack, Image) : await nodes.hasBuilt(Node, stack, Image, signal)) return
-    throw outOfScope(`the image is no result of a build for ${stack} since its builder started; build it again`)
+    throw outOfScope(`the image was not built for ${stack} since its builder started; build it again`)
   }
 
-  /** A manager of 0.1.0 would drop the owners of images, and the blobs of an index. */
+  /**
+   * Lists the catalog and the nodes. Throws if a manager is outdated: version 0.1.0 would drop the owners of images,
+   * and the blobs of multi-platform images.
+   */
   async #list(signal: AbortSignal): Promise<ListImagesResponse> {
     const cluster = await this.#call(PUSHED_IMAGES_RPC.list, {}, signal)
     if (cluster.nodes.length === 0) throw outdated(['the leader'])
@@ -140,7 +153,7 @@ export class StackImages {
     return cluster
   }
 
-  /** The newest version with these inputs, unless its blobs are out of reach, as after a restore. */
+  /** Finds the newest version with these build inputs, unless its blobs are unavailable, as after a restore. */
   async #findByInputs(inputs: string, name: Name, cluster: ListImagesResponse): Promise<PushedImage | undefined> {
     const found = cluster.images.findLast(
       ({ repository, tag, owner }) => repository === name.repository && tag === name.tag && owner?.inputs === inputs,
@@ -151,9 +164,9 @@ export class StackImages {
   }
 
   /**
-   * Copies a blob that this manager lacks from the engine that has built it.
-   * @param how.verifies reads one that is here, and replaces it if it is damaged
-   * @param how.write for a deployer
+   * Copies a blob that this manager lacks from the engine that built it.
+   * @param options.verifies also checks an existing blob, and replaces it if it is corrupt
+   * @param options.write the quota-enforcing writer, for a deployer
    */
   async #copyBlob(
     nodeId: string,
@@ -170,10 +183,10 @@ export class StackImages {
     return blobs.folder.write(digest, chunks, { isVerified: isLocal && engineImages.find(digest) === undefined })
   }
 
-  /** Also keeps the blob until its image is recorded. */
+  /** Whether this manager has the blob. Also protects it from garbage collection until its image is recorded. */
   async #leaseAndCheckStored(digest: string): Promise<boolean> {
     const { blobs } = this.#deps
-    // Checks the digest's form before it is leased.
+    // Called only to validate the digest before it is leased.
     await blobs.folder.sizeOf(digest)
     blobs.lease(digest)
     return (await blobs.folder.sizeOf(digest)) !== undefined
@@ -208,12 +221,12 @@ function outdated(managers: readonly string[]): ShoalError {
   )
 }
 
-/** With warnings of the nodes that cannot run the image. */
+/** Builds the API response for a stored image, with warnings about nodes that cannot run it. */
 function toStoredImageJson(content: ImageContent, { nodes, outdatedNodes }: ListImagesResponse): StoredImageJson {
   const platforms = platformsOf(content).filter(({ architecture }) => architecture !== NO_ARCHITECTURE)
   const Warnings: string[] = []
   const old = nodes.filter(({ capable }) => !capable).map(({ hostname }) => hostname)
-  const what = platforms.length === 0 ? 'mounted folders' : 'images for several processors'
+  const what = platforms.length === 0 ? 'mounted folders' : 'multi-platform images'
   if (platforms.length !== 1 && old.length > 0)
     Warnings.push(`${what} need ${versionNeeded('cluster-builds')}, so tasks fail on ${old.join(', ')}`)
   else if (outdatedNodes.length > 0)

@@ -19,7 +19,7 @@ const STORE_BUILD = object({
 })
 const STORE_FOLDER = object({ Name: 'string', Stack: 'string', Layer: 'string' })
 
-/** Builds in the cluster, and the images of stacks. */
+/** Routes for building on cluster nodes, and for storing a stack's images. */
 export function stackImageRoutes(
   images: StackImages,
   nodes: RemoteBuilders,

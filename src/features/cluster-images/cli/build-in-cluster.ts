@@ -16,15 +16,15 @@ export interface ClusterBuildOptions {
   readonly quiet?: boolean
   readonly noCache?: boolean
   readonly pull?: boolean
-  /** Also pushes images to their registries: all whose names have a host, or these. */
+  /** Also pushes images to their registries: the listed images, or with `true` all that name a registry host. */
   readonly push?: boolean | readonly string[]
-  /** The builder also knows each image by its name, for `run`. Not for a deployer. */
+  /** Also tags each image in the builder's engine, so that `run` finds it. Ignored for a deployer. */
   readonly isTagged?: boolean
 }
 
 /**
- * Builds the images of a stack in the cluster, for its nodes' processors, and makes them pushed images.
- * @returns them by the names of their builds
+ * Builds a stack's images in the cluster, for the platforms of its nodes, and stores them on the managers.
+ * @returns the stored images, by the image name of each build
  * @throws ShoalError `build-failed`, `no-builder`, `managers-outdated`
  */
 export async function buildInCluster(
@@ -46,7 +46,7 @@ export async function buildInCluster(
   return new Map(images.map(image => [image, storedImage(context, names.of(image), answerOf(image))]))
 }
 
-/** The first failure stops the other builds. */
+/** Runs the builds concurrently, in dependency order. The first failure cancels the others. */
 async function buildAll(
   { context, ...deps }: Omit<ClusterBuildsDeps, 'progress'>,
   builds: readonly StackBuild[],
@@ -79,7 +79,7 @@ async function buildAll(
   return answers
 }
 
-/** @throws ShoalError `invalid-reference`, before anything is built */
+/** Applies the options to a build's flags. @throws ShoalError `invalid-reference`, before anything is built */
 function withOptions(build: StackBuild, { noCache, pull, isTagged }: ClusterBuildOptions): StackBuild {
   const { image, flags } = build
   if (parseReference(image).digest !== undefined)

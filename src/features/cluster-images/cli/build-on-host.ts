@@ -8,8 +8,8 @@ import { isAttested, toBuildRequest, BuildFailed } from './cluster-builds.ts'
 import type { StoredImage } from './stored-image.ts'
 
 /**
- * For earlier versions: builds on the daemon's host, and with several nodes pushes to the registries.
- * @returns the images that were not pushed, by their ids
+ * Fallback for older clusters: builds on the daemon's host, and pushes to the registries if there are other nodes.
+ * @returns the images that were not pushed, each referenced by its image id
  * @throws ShoalError `build-failed`, `managers-outdated`
  */
 export async function buildOnHost(
@@ -17,7 +17,7 @@ export async function buildOnHost(
   builds: readonly StackBuild[],
 ): Promise<ReadonlyMap<string, StoredImage>> {
   const hasOtherNodes = (await context.api().get<readonly unknown[]>('/nodes')).length > 1
-  // Such as STACK_SERVICE, which would be offered to the default registry.
+  // A name without a slash, such as STACK_SERVICE, would be pushed to the default registry.
   const withoutRegistry = builds.find(({ image }) => !image.includes('/'))
   if (hasOtherNodes && withoutRegistry !== undefined)
     throw new ShoalError(

@@ -15,8 +15,8 @@ export interface OrderedBuild {
 }
 
 /**
- * Puts each build after those whose images it reads. Builds of one folder also take turns, so that the builder keeps
- * one copy of it. Of several services that build the same image, the first counts.
+ * Sorts builds so that each follows the builds of its base images. Builds with the same context also run one at a time,
+ * so that the builder keeps one copy of it. If several services build the same image, the first is used.
  */
 export function orderBuilds(builds: readonly StackBuild[]): readonly OrderedBuild[] {
   const byName = new Map(builds.toReversed().map(build => [imageKey(build.image) ?? build.image, build]))
@@ -34,7 +34,7 @@ export function orderBuilds(builds: readonly StackBuild[]): readonly OrderedBuil
   return [...ordered].map(([build, after]) => ({ build, after }))
 }
 
-/** Undefined for what is no name of an image. */
+/** Normalizes an image name for comparison. Undefined if it is not a valid reference. */
 export function imageKey(name: string): string | undefined {
   try {
     return referenceKey(parseReference(name))
@@ -43,7 +43,7 @@ export function imageKey(name: string): string | undefined {
   }
 }
 
-/** What may be an image in a build's Dockerfile and contexts. One too many only costs time. */
+/** Finds possible image references in a build's Dockerfile and named contexts. A false positive only costs time. */
 function referencedImages(build: StackBuild): readonly string[] {
   const text = dockerfileOf(build)
     .replace(/^\uFEFF/, '')
@@ -66,7 +66,7 @@ function dockerfileOf({ dockerfile, context, flags }: StackBuild): string {
   try {
     return readFileSync(flags.file ?? defaultDockerfile(context), 'utf8')
   } catch {
-    // The build says what is wrong with the file.
+    // The build itself will report the unreadable file.
     return ''
   }
 }

@@ -2,15 +2,15 @@ import { BUILDER_LABEL, type BuilderJson } from '../../../api/engine/pushed-imag
 import { normalizeArchitecture } from '../../../api/swarm/architecture.ts'
 import { ShoalError } from '../../../base/errors.ts'
 
-/** The platforms of all nodes. Those that are down count too: else the digest would change with their state. */
+/** The platforms of all nodes. Down nodes are included, so that an image's digest does not depend on node health. */
 export function platformsOfNodes(nodes: readonly BuilderJson[]): readonly string[] {
   const known = nodes.filter(({ Architecture }) => Architecture !== '')
   return [...new Set(known.map(({ Architecture }) => `linux/${Architecture}`))].sort()
 }
 
 /**
- * The node that builds for a platform: always the same one, since it has the cache. Labelled nodes are the only ones
- * while one of them is up. Among the candidates, one with that processor needs no emulation.
+ * Chooses the node that builds for a platform. The choice is stable, to reuse that node's build cache. While a node
+ * with the builder label is up, only such nodes are used. A matching architecture is preferred, to avoid emulation.
  * @throws ShoalError `no-builder` (unavailable)
  */
 export function chooseBuilder(nodes: readonly BuilderJson[], platform: string): BuilderJson {
@@ -28,7 +28,7 @@ export function architectureOf(platform: string): string {
   return normalizeArchitecture(platform.split('/').slice(0, 2).at(-1) ?? '')
 }
 
-/** What to tell the user if the labelled nodes cannot build. */
+/** Returns a warning if there are nodes with the builder label, but none of them is available. */
 export function builderWarning(nodes: readonly BuilderJson[]): string | undefined {
   const labelled = nodes.filter(({ Labelled }) => Labelled)
   if (labelled.length === 0 || labelled.some(({ Available }) => Available)) return undefined

@@ -26,10 +26,10 @@ import { architectureOf, chooseBuilder, platformsOfNodes } from './choose-builde
 import type { StackProgress } from './stack-progress.ts'
 import { callImageApi } from './stored-image.ts'
 
-/** Networks that BuildKit's API knows. */
+/** Network modes that BuildKit's API supports. */
 const SOLVER_NETWORKS: readonly string[] = ['', 'default', 'host', 'none']
 
-/** A build has failed. Its cause is the builder's answer, unless that is printed already. */
+/** The error for a failed build. Its cause is the builder's error, unless that was already printed. */
 export class BuildFailed extends ShoalError {
   constructor(image: string, where: string, cause?: unknown) {
     const remedy = messageOf(cause).includes('needs emulation')
@@ -57,7 +57,7 @@ export class ClusterBuilds implements AsyncDisposable {
     this.#deps = deps
   }
 
-  /** Builds for each platform, and has the manager take the results. @throws `build-failed` */
+  /** Builds the image for each platform, and has the manager store the results. @throws `build-failed` */
   async store(build: StackBuild): Promise<StoredImageJson> {
     const { context, stack, names } = this.#deps
     const { image, flags } = build
@@ -69,7 +69,7 @@ export class ClusterBuilds implements AsyncDisposable {
     return callImageApi(context, 'POST', '/swarm/builds', request)
   }
 
-  /** Has a builder push what it has just built, from its cache, with the attestations that the file asks for. */
+  /** Pushes a just-built image from the builder's cache to its registry, with the attestations of the stack file. */
   async push(build: StackBuild): Promise<void> {
     const { context, nodes } = this.#deps
     if (this.#isClassic(build))
@@ -102,7 +102,7 @@ export class ClusterBuilds implements AsyncDisposable {
 
   async #build(build: StackBuild, platform: string): Promise<BuildResultJson> {
     const node = chooseBuilder(this.#deps.nodes, platform)
-    // A node's names are for images that run there.
+    // Of a multi-platform build, tag only the image that can run on the builder node.
     const isForeign = architectureOf(platform) !== node.Architecture && this.#platformsOf(build).length > 1
     const answer = await this.#solve(build, node, { platform: [platform], ...(isForeign ? { tag: [] } : {}) })
     return { Node: node.ID, Image: answer['containerimage.config.digest'] ?? '', Inputs: answer[INPUTS_ANSWER] ?? '' }
@@ -122,7 +122,7 @@ export class ClusterBuilds implements AsyncDisposable {
     }
   }
 
-  /** Only the classic API runs steps in a network of the user's, and only on the daemon's own host. */
+  /** Builds with the classic builder, which alone supports user-defined networks, and only on the daemon's host. */
   async #buildClassic(build: StackBuild, platform: string): Promise<BuildResultJson> {
     const { context, nodes } = this.#deps
     const { ID = '', Hostname = 'the manager', Confined } = nodes.find(({ Self }) => Self) ?? {}
@@ -161,7 +161,7 @@ const DEFAULT_BUILD_FLAGS = Object.fromEntries(
   Object.entries(BUILD_FLAGS).map(([name, flag]) => [name, flag.initial]),
 ) as unknown as BuildFlags
 
-/** A service's build as `shoal build` would be given it. */
+/** Converts a service's build section to the arguments of `shoal build`. */
 export function toBuildRequest(
   { context, flags, dockerfile }: StackBuild,
   changes: Partial<BuildFlags> = {},
@@ -178,14 +178,14 @@ async function* textOf(text: string): AsyncIterable<Uint8Array> {
 }
 
 /**
- * The names under which the cluster keeps a stack's images. A pushed name counts for all stacks, so for a deployer
- * `nginx:1` becomes `shop__nginx:1`.
+ * Maps a stack's image names to the names under which the cluster stores them. Pushed names are shared by all stacks,
+ * so a deployer's images get a prefix: `nginx:1` becomes `shop__nginx:1`.
  */
 export class StoredNames {
-  /** By the full names of the stack file; only those that differ. */
+  /** The stored names of renamed images, by their normalized name in the stack file. */
   readonly #renamed = new Map<string, string>()
 
-  /** @param stack of a deployer; undefined for an admin */
+  /** @param stack the deployer's stack; undefined for an admin, whose images keep their names */
   constructor(images: readonly string[], stack: string | undefined) {
     for (const reference of images.map(parseReference)) {
       const { repository, tag = 'latest' } = reference
@@ -199,7 +199,7 @@ export class StoredNames {
     return this.#renamed.get(referenceKey(parseReference(image))) ?? image
   }
 
-  /** For the build of an image, whose FROM may name the others as the stack file does. */
+  /** Returns an image's BuildKit options, with aliases that let FROM use the stack file's names of other images. */
   optionsFor(image: string): Readonly<Record<string, string>> {
     const others = [...this.#renamed].filter(([, name]) => name !== this.of(image))
     const aliases = others.map(([given, name]) => [`${CLUSTER_ALIAS_OPTION}${given}`, name] as const)

@@ -5,9 +5,9 @@ import { reportFailure } from '../../../cli/build/progress/report-failure.ts'
 import { failureOf } from '../../../cli/build/solve.ts'
 import type { CliContext } from '../../../cli/cli-context.ts'
 
-/** Builds that take longer are shown although no step has run yet: files travel, or an image is pulled. */
+/** Delay after which progress is shown even if no step has run, as during a context upload or an image pull. */
 const DISPLAY_DELAY_MS = 1500
-/** "[build 2/5] RUN make" */
+/** Matches the name of a Dockerfile step other than FROM, such as "[build 2/5] RUN make". */
 const DOCKERFILE_STEP = /^\[[^\]]*\d+\/\d+\] (?!FROM )/i
 
 /** One display for all builds of a stack. It stays empty as long as everything is cached. */
@@ -15,7 +15,7 @@ export class StackProgress implements Disposable {
   readonly #context: CliContext
   readonly #progress: Progress
   readonly #timer: Timer
-  /** Undefined once the builds are shown. */
+  /** Status updates buffered while the display is hidden; undefined once it is shown. */
   #buffered: BuildStatus[] | undefined = []
   #hasEnded = false
 
@@ -25,7 +25,7 @@ export class StackProgress implements Disposable {
     this.#timer = context.clock.after(DISPLAY_DELAY_MS, () => this.#startDisplay())
   }
 
-  /** @param label tells this build's steps from those of the others */
+  /** Adds a build's status update to the display. @param label the prefix that identifies this build's steps */
   show(label: string, given: BuildStatus): void {
     const vertexes = given.vertexes.map(vertex => ({
       ...vertex,
@@ -37,7 +37,7 @@ export class StackProgress implements Disposable {
     else this.#buffered.push({ ...given, vertexes })
   }
 
-  /** Ends the display with the last output of the step, and its place in the Dockerfile. */
+  /** Ends the display with the failed step's last output and its location in the Dockerfile. */
   fail(error: unknown): void {
     this.#startDisplay()
     this[Symbol.dispose]()

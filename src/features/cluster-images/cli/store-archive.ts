@@ -6,17 +6,17 @@ import { createSha256 } from '../../../system/sha256.ts'
 import { callImageApi, storedImage } from './stored-image.ts'
 
 export interface Archive {
-  /** The image goes with this stack. */
+  /** The stack that owns the image. The image is removed with it. */
   readonly stack: string
-  /** Of the image. */
+  /** The name of the image. */
   readonly name: string
-  /** An uncompressed tar, with the same bytes for the same content. Opened again if the cluster lacks it. */
+  /** Opens an uncompressed, reproducible tar. Called once for the digest, and again if it must be uploaded. */
   readonly open: () => Readable
 }
 
 /**
- * Makes files a pushed image for every processor, which tasks can mount.
- * @returns its name, pinned by digest
+ * Stores files in the cluster as a platform-independent image, which tasks can mount.
+ * @returns the image's name, pinned by digest
  * @throws ShoalError `files-changed`, `managers-outdated`
  */
 export async function storeArchive(context: CliContext, { stack, name, open }: Archive): Promise<string> {

@@ -6,26 +6,26 @@ import { printError, type CliContext } from '../../../cli/cli-context.ts'
 
 /** An image that the cluster's nodes can fetch. */
 export interface StoredImage {
-  /** "shop_web:latest@sha256:…" */
+  /** The pinned reference, such as "shop_web:latest@sha256:…". */
   readonly reference: string
-  /** For the placement of its service. */
+  /** The image's platforms, which constrain where its service is scheduled. */
   readonly platforms: StoredImageJson['Platforms']
-  /** Those of EXPOSE: "8000/tcp". */
+  /** The ports of the image's EXPOSE instructions, such as "8000/tcp". */
   readonly ports: readonly string[]
 }
 
-/** Whether a name says which registry it is for. "team/app" does not. */
+/** Whether an image name starts with a registry host. "team/app" does not. */
 export function hasRegistryHost(image: string): boolean {
   return /^([^/]*[.:][^/]*|localhost)\//.test(image)
 }
 
-/** Prints the warnings of a manager's answer. */
+/** Converts the manager's response to a StoredImage, and prints its warnings. */
 export function storedImage(context: CliContext, name: string, answer: StoredImageJson): StoredImage {
   for (const warning of answer.Warnings) printError(context, `WARNING: ${name}: ${warning}`)
   return { reference: `${withTag(name)}@${answer.Digest}`, platforms: answer.Platforms, ports: answer.Ports }
 }
 
-/** A request for the images of stacks. @throws ShoalError `managers-outdated` if a manager cannot keep them */
+/** Calls a cluster image endpoint. @throws ShoalError `managers-outdated` if a manager is too old to support it */
 export async function callImageApi<T>(
   { api, signal }: CliContext,
   method: string,

@@ -19,7 +19,7 @@ export class BlobServer {
   readonly #clock: Clock
   readonly #read: ReadBlob | undefined
   readonly #transfers = new Limiter(TRANSFERS_MAX)
-  /** When the bytes sent so far are within the rate limit. */
+  /** The time at which the bytes sent so far no longer exceed the rate limit. */
   #nextSendMs = 0
 
   constructor(deps: { readonly clock: Clock; readonly read: ReadBlob | undefined }) {
@@ -30,7 +30,7 @@ export class BlobServer {
   async *serve({ digest, offset }: ReadBlobRequest, signal: AbortSignal): AsyncIterable<BlobChunk> {
     if (this.#read === undefined) throw new ShoalError('not-found', 'no-such-blob', 'this manager stores no images')
     const [admitted, finished] = [createLatch(), createLatch()]
-    // Also on abort: the transport may abandon this generator while it waits for a reader that has gone.
+    // Free the slot on abort too: the transport may abandon this generator once its reader has gone.
     signal.addEventListener('abort', finished.open, { once: true })
     void this.#transfers.run(async () => {
       admitted.open()

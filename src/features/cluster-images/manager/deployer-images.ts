@@ -10,14 +10,14 @@ import { stackOf } from '../../../api/swarm/stack.ts'
 import { imagesOfTask } from '../../../api/swarm/task-images.ts'
 import { ShoalError } from '../../../base/errors.ts'
 
-/** Versions of all stacks of one deployer: with a `*` it can make any number of stacks. */
+/** Maximum number of image versions across a deployer's stacks. With a `*` scope it can create any number of stacks. */
 export const DEPLOYER_IMAGES_MAX = 300
-/** Places in the catalog that deployers leave to admins. */
+/** Number of entries in the image catalog that only admins may fill. */
 export const IMAGES_RESERVED_FOR_ADMINS = 100
 
 /**
- * Records an image for a deployer. Its name must be one of its stack that nobody else has or uses, since a pushed name
- * counts for the whole cluster.
+ * Records an image for a deployer. The name must have the stack's prefix, and no other stack may own or use it, because
+ * pushed names are shared by the whole cluster.
  * @throws ShoalError `out-of-scope` (permission-denied), `too-many-pushed-images` (resource-exhausted)
  */
 export function recordDeployerImage(tx: StoreTx, scope: StackScope, image: PushedImage): void {
@@ -26,7 +26,7 @@ export function recordDeployerImage(tx: StoreTx, scope: StackScope, image: Pushe
   checkName(tx, stack, image.repository)
   const before = imagesOf(tx).length
   recordImage(tx, image)
-  // Counted afterwards: a new version may have taken the place of an old one.
+  // Check the quota after recording, because the new version may have evicted an old one.
   const after = imagesOf(tx)
   if (after.length <= before) return
   if (after.filter(({ owner }) => isInScope(scope, owner?.stack)).length > DEPLOYER_IMAGES_MAX)
@@ -44,7 +44,7 @@ function checkName(view: StoreTx, stack: string, repository: string): void {
     .flatMap(text => tryParse(text) ?? [])
     .filter(used => used.repository === repository)
   const versions = imagesOf(view).filter(image => image.repository === repository)
-  // An admin may let other stacks run a version of what this one builds, but they must not follow its tags.
+  // An admin may let other stacks run this stack's image by digest, but they must not follow its tags.
   const isTaken =
     versions.length > 0
       ? versions.some(({ owner }) => owner?.stack !== stack) || usesOfOthers.some(({ digest }) => digest === undefined)

@@ -43,7 +43,7 @@ export function clusterImages(read: ReadBlob | undefined): ManagerFeature {
       const { list, resolve, record, remove, report, watch, readBlob } = PUSHED_IMAGES_RPC
       const blobs = new BlobServer({ clock, read })
       return [
-        // Never stale: managers delete the blobs of images that the list lacks.
+        // This read must not be stale: managers delete the blobs of images that are not in the list.
         unaryRpc(list, MANAGER_READ, () => listImages(store.view(), managers())),
         unaryRpc(resolve, { ...NODE_READ, withoutLeader: 'stale' }, ({ reference, stack }) => {
           if (stack !== undefined) checkImageUse(store.view(), store.hooks, stack, reference)
@@ -110,7 +110,7 @@ function holdersOf(view: StoreView, managers: readonly WeightedPeer[]): readonly
   })
 }
 
-/** Those of the addresses that nodes connect from, or that managers listen on. */
+/** Returns the given addresses that nodes connect from, or that managers listen on. */
 export function findNodeAddresses(view: StoreView, addresses: readonly string[]): readonly string[] {
   const known = view
     .list('node')
@@ -118,7 +118,7 @@ export function findNodeAddresses(view: StoreView, addresses: readonly string[])
   return addresses.filter(address => known.includes(address))
 }
 
-/** Yields once this manager has a cluster, then after changes of the catalog. A slow reader gets one for several. */
+/** Yields once this manager has a cluster, then on each catalog change. Changes are coalesced for a slow reader. */
 async function* watchCatalog(deps: FeatureParts, signal: AbortSignal): AsyncIterable<ImagesChanged> {
   const changes = new Channel<ImagesChanged>(1)
   const onAbort = (): void => changes.close()

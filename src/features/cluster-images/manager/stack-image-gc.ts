@@ -3,13 +3,13 @@ import type { StoreView } from '../../../../manager/store/object-store.ts'
 import type { Reconciler } from '../../../../manager/store/reconciler.ts'
 import type { PushedImage } from '../../../api/generated/objects.ts'
 
-/** How long an image waits for the deployment that it was made for. */
+/** How long an unused image is kept, to give the deployment that it was built for time to use it. */
 export const UNUSED_TTL_MS = 24 * 60 * 60_000
 const KEY = 'catalog'
 
 /**
- * Removes the images that were made for a stack once no service and no revision needs them: at once when the stack is
- * removed, else after a time. While the stack exists, the newest version of a tag stays: builds may start FROM it.
+ * Garbage-collects stack-owned images that no service or revision needs: immediately when the stack is removed, else
+ * after UNUSED_TTL_MS. While the stack exists, each tag's newest version is kept, since builds may use it in FROM.
  */
 export const STACK_IMAGE_GC: Reconciler = {
   name: 'images of stacks',
@@ -43,7 +43,7 @@ function expiryIfUnused({ owner, superseded, pushedAtMs }: PushedImage, view: St
   return superseded ? pushedAtMs + UNUSED_TTL_MS : Infinity
 }
 
-/** When a tag loses its newest version, the one before it takes its place: it may be one that a user has pushed. */
+/** Whether the tag falls back to this version, which a user may have pushed, because its newest version is removed. */
 function becomesLatest(image: PushedImage, before: readonly PushedImage[], kept: readonly PushedImage[]): boolean {
   if (!image.superseded || kept.length === before.length) return false
   const isOfTag = ({ repository, tag }: PushedImage): boolean => repository === image.repository && tag === image.tag

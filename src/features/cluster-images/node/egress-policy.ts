@@ -3,7 +3,7 @@ import { notForDeployers } from '../../../../agent/build/deployer-refusal.ts'
 import type { CheckTarget } from '../../../api/engine/build-request.ts'
 import { formatIp, parseIp } from '../../../base/ip-address.ts'
 
-/** Networks that mean the host itself or its link, and the metadata services of clouds outside of them. */
+/** Networks that are blocked for deployers: loopback, link-local, multicast, and cloud metadata services. */
 const HOST_NETWORKS: readonly string[] = [
   ...['0.0.0.0/8', '127.0.0.0/8', '169.254.0.0/16', '224.0.0.0/3', '::/127', 'fe80::/10', 'ff00::/8'],
   ...['100.100.100.200/32', '168.63.129.16/32', 'fd00:ec2::254/128', 'fd20:ce::254/128'],
@@ -11,15 +11,18 @@ const HOST_NETWORKS: readonly string[] = [
 const IPV4_MAPPED = 0xffffn
 
 export interface EgressPolicyDeps {
-  /** "HOST" or "HOST:PORT", which an admin has opened. */
+  /** The admin's allowlist, with entries "HOST" or "HOST:PORT". */
   readonly allowed: readonly string[]
   /** This host's addresses, and the networks of its containers: "10.0.0.1", "172.18.0.0/16". */
   readonly localNetworks: () => Promise<readonly string[]>
-  /** Those of the addresses that are nodes of the cluster. */
+  /** Returns the given addresses that belong to cluster nodes. */
   readonly findNodes: (addresses: readonly string[]) => Promise<readonly string[]>
 }
 
-/** The daemon connects from the host's network, so it fetches nothing for a deployer that only hosts can reach. */
+/**
+ * Returns the check for connections that the daemon makes for a deployer's build. The daemon connects from the host
+ * network, so it must refuse addresses that only hosts can reach.
+ */
 export function deployerEgressPolicy({ allowed, localNetworks, findNodes }: EgressPolicyDeps): CheckTarget {
   return async ({ host, port, addresses: given }) => {
     const name = host.includes(':') ? `[${host}]` : host
@@ -36,7 +39,7 @@ export function deployerEgressPolicy({ allowed, localNetworks, findNodes }: Egre
   }
 }
 
-/** In the form that nodes have, also for "::ffff:10.0.0.1". */
+/** Formats an IP address as node records do, which turns "::ffff:10.0.0.1" into "10.0.0.1". */
 function normalizeAddress(text: string): string {
   const ip = parseIp(text)
   if (ip === undefined) return text

@@ -17,12 +17,12 @@ export interface HolderDeps {
   readonly logger: Logger
 }
 
-/** Reads a blob of one holder from an offset on. The caller verifies the digest. */
+/** Reads a blob from a manager that stores it, starting at an offset. The caller verifies the digest. */
 export type ReadFromHolder = (digest: string, offset: number, signal?: AbortSignal) => AsyncIterable<Uint8Array>
 
 /**
- * Runs `fetch` with one manager after the other until it succeeds. Each gets a connection of its own, so that
- * heartbeats do not queue behind a layer.
+ * Tries `fetch` on each manager in turn until it succeeds. Each attempt uses a dedicated connection, so that heartbeats
+ * do not queue behind a layer.
  * @throws ShoalError `pushed-image-unavailable` (unavailable), with each manager's failure
  */
 export async function fetchFromHolders(
@@ -54,14 +54,14 @@ export async function fetchFromHolders(
   )
 }
 
-/** "app:1" */
+/** The image's short name and tag, such as "app:1". */
 export function nameOf({ repository, tag }: PushedImage): string {
   return `${familiarRepository(repository)}:${tag}`
 }
 
 /**
- * This host if it holds the image, then the holders that are up, in random order to spread the load. The other managers
- * come last, because the catalog may lag behind their disks.
+ * Sorts managers for a download: this host if it has the image, then ready managers that have it, in random order to
+ * spread the load. The others are still tried last, because the catalog may lag behind their disks.
  */
 function sortByPreference(
   { nodeId: self, random }: HolderDeps,

@@ -20,17 +20,17 @@ import type { PushedImagePuller } from './pushed-image-puller.ts'
 
 export const BUILD_PROTOCOL = 'h2c'
 export const NODE_BLOBS_PATH = '/shoal/builder/blobs'
-/** Deployers' builds have paths of their own, which a node refuses if it cannot confine them. */
+/** Path prefix for deployers' builds. It is separate so that a node too old to confine such builds refuses them. */
 export const NODE_STACKS_PATH = '/shoal/builder/stacks'
 
-/** This host's builds: those of its own clients, and in a cluster those that managers send. */
+/** Runs this host's builds, both for local clients and for builds that managers forward. */
 export class HostBuilds implements AsyncDisposable {
   readonly backend: Required<BuildBackend>
   /** Whether the daemon may connect to a server for a deployer. */
   readonly checkTarget: CheckTarget
   readonly #service: BuildkitService
   readonly #logger: Logger
-  /** That of admins, and one for each connection of a deployer. */
+  /** BuildKit servers: one shared by admins, and one per deployer connection. */
   readonly #servers = new Set<AsyncDisposable>()
   #puller: PushedImagePuller | undefined
 
@@ -62,7 +62,7 @@ export class HostBuilds implements AsyncDisposable {
     })
   }
 
-  /** Takes one of the two connections of a deployer's builds. @param path one of BUILD_CONNECTIONS */
+  /** Accepts a deployer's BuildKit connection, and confines it to the stack. @param path one of BUILDKIT_PATHS */
   acceptDeployer(stack: string, path: string, header: (name: string) => string | undefined): Reply {
     const [id = '', folderKey = ''] = SESSION_HEADERS.map(header)
     const serve = (connection: Socket): void => {
@@ -80,7 +80,7 @@ export class HostBuilds implements AsyncDisposable {
     return this.#service.hasBuilt(stack, imageId)
   }
 
-  /** @param puller undefined outside a cluster */
+  /** Sets the puller through which builds find pushed base images. @param puller undefined outside a cluster */
   connect(puller: PushedImagePuller | undefined): void {
     this.#puller = puller
   }
@@ -90,7 +90,7 @@ export class HostBuilds implements AsyncDisposable {
   }
 }
 
-/** The host reaches every container on its bridges, whatever stack it belongs to. */
+/** This host's addresses and bridge subnets. The host can reach the containers of every stack on its bridges. */
 async function localNetworks({ networks }: LocalEngine): Promise<readonly string[]> {
   const bridges = (await networks.list({})).filter(({ Driver }) => Driver === 'bridge')
   return [
@@ -99,12 +99,12 @@ async function localNetworks({ networks }: LocalEngine): Promise<readonly string
   ]
 }
 
-/** The two connections of BuildKit's API. */
+/** The paths of the two connections that a BuildKit client opens. */
 const BUILDKIT_PATHS: readonly string[] = ['/grpc', '/session']
-/** The session's id, and the client's name for its folder. */
+/** Headers with the BuildKit session's id, and the client's key for its build context. */
 export const SESSION_HEADERS: readonly string[] = ['x-docker-expose-session-uuid', 'x-docker-expose-session-sharedkey']
 
-/** The routes by which a manager builds on this node, and takes the result. */
+/** The routes through which a manager builds on this node, and downloads the result. */
 export function nodeBuildRoutes(builds: HostBuilds, images: ImageStore, guard: () => void): readonly Route[] {
   const blobs = route('GET', `${NODE_BLOBS_PATH}/{digest}`, async ({ params }) => ({
     kind: 'stream',
@@ -130,7 +130,7 @@ export function nodeBuildRoutes(builds: HostBuilds, images: ImageStore, guard: (
 }
 
 /**
- * The configuration of an image of this engine, or a layer as a tar, which fails at its end if it is damaged.
+ * Streams an image config or a layer tar from this engine. The stream of a corrupt layer fails at its end.
  * @throws ShoalError `no-such-blob` (not-found)
  */
 export async function engineBlob(images: ImageStore, digest: string): Promise<AsyncIterable<Uint8Array>> {

@@ -16,22 +16,22 @@ export const LEASE_MS = 6 * 60 * 60_000
 /** What the catalog records of an image's content. */
 export type ImageContent = Pick<PushedImage, 'digest' | 'manifestBytes' | 'sizeBytes' | 'platform' | 'platforms'>
 
-/** The image of one platform. */
+/** The manifest and layers of a single-platform image. */
 interface PlatformImage {
   readonly manifest: Required<Descriptor>
   readonly layers: readonly Descriptor[]
 }
 
 /**
- * This manager's copies of pushed images: manifests, configurations and uncompressed layers. They are apart from the
- * engine's images, so that no prune removes them.
+ * This manager's blob store for pushed images: manifests, configs and uncompressed layers. It is separate from the
+ * engine's image store, so that pruning does not affect it.
  */
 export class ImageBlobs {
   readonly folder: BlobFolder
   readonly #clock: Clock
-  /** Digests of unfinished pushes, with the end of their lease. */
+  /** Lease expiry times of the blobs of unfinished pushes, by digest. */
   readonly #leases = new Map<string, number>()
-  /** Keeps a sweep from using a list of images that was read before a push ended. */
+  /** Serializes commit() and sweep(), so that garbage collection never uses a list from before a push finished. */
   readonly #catalogLock = new Mutex()
 
   constructor(folder: BlobFolder, clock: Clock) {
@@ -39,7 +39,7 @@ export class ImageBlobs {
     this.#clock = clock
   }
 
-  /** Protects a blob from sweeps until its image is recorded. */
+  /** Protects a blob from garbage collection until its image is recorded. */
   lease(digest: string): void {
     this.#leases.set(digest, this.#clock.monotonicMs() + LEASE_MS)
   }
@@ -49,8 +49,8 @@ export class ImageBlobs {
   }
 
   /**
-   * Writes the manifest for each configuration, and an index for several, and lets `record` add the image to the
-   * catalog. These depend on the configurations alone, so an image has the same digest whichever engine it came from.
+   * Writes a manifest for each config, plus an index if there are several, and calls `record` to add the image to the
+   * catalog. Manifests depend only on the configs, so an image has the same digest whichever engine it came from.
    * @throws ShoalError `push-incomplete` (failed-precondition), `malformed-image` (invalid-argument)
    */
   async commit(configs: readonly string[], record: (content: ImageContent) => Promise<void>): Promise<ImageContent> {
@@ -75,7 +75,7 @@ export class ImageBlobs {
     })
   }
 
-  /** The blobs of an image that this manager lacks, as far as its manifests are here to name them. */
+  /** Returns the image's blobs that this manager lacks. Layers appear only once their manifest is stored here. */
   async missingBlobs(digest: string): Promise<readonly string[]> {
     const { parts, unread } = await this.#referencedBlobs(digest)
     const missing = new Set(unread)
@@ -83,7 +83,7 @@ export class ImageBlobs {
     return [...missing]
   }
 
-  /** What these images take on the disk together. */
+  /** The total disk usage of these images, counting shared blobs once. */
   async bytesOf(images: readonly PushedImage[]): Promise<number> {
     const sizes = new Map<string, number>()
     for (const { digest, sizeBytes } of images) {
@@ -99,7 +99,7 @@ export class ImageBlobs {
       const needed = new Set<string>()
       for (const { digest } of await list()) {
         const { parts, unread } = await this.#referencedBlobs(digest)
-        // Any blob might belong to this image.
+        // Delete nothing while a manifest is unreadable: any blob might belong to this image.
         if (unread.length > 0) return
         for (const each of [digest, ...parts.map(part => part.digest)]) needed.add(each)
       }
@@ -108,7 +108,7 @@ export class ImageBlobs {
     })
   }
 
-  /** All that a manifest or index names. `unread`: the manifests that are missing or damaged. */
+  /** Lists the blobs that a manifest or index references. `unread` has the missing or corrupt manifests. */
   async #referencedBlobs(digest: string): Promise<{ readonly parts: Descriptor[]; readonly unread: string[] }> {
     if (!(await this.folder.verify(digest))) return { parts: [], unread: [digest] }
     const manifest = readManifest(await readJsonBlob(this.folder.read(digest)))
@@ -167,7 +167,7 @@ export async function readJsonBlob(chunks: AsyncIterable<Uint8Array>): Promise<B
   return Buffer.concat(all)
 }
 
-/** @throws ShoalError `malformed-image` (invalid-argument) */
+/** Parses a manifest or index. @throws ShoalError `malformed-image` (invalid-argument) */
 export function readManifest(bytes: Uint8Array): Manifest {
   try {
     return parseManifest(bytes, MEDIA.ociManifest)

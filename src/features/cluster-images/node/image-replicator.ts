@@ -9,11 +9,11 @@ import { fetchFromHolders, nameOf, type HolderDeps, type ReadFromHolder } from '
 
 /** Interval for checking whether this host has become a manager, and for reconnecting to its manager. */
 const RECONNECT_MS = 2_000
-/** Interval between rounds while an image could not be copied. */
+/** Retry interval while an image could not be copied. */
 const RETRY_MS = 15_000
-/** Interval between rounds without a change: they find deleted files, and end leases. */
+/** Sync interval while the catalog is unchanged. These syncs detect deleted files and expire leases. */
 const RESYNC_INTERVAL_MS = 10 * 60_000
-/** An index names manifests, and these name the layers. */
+/** Number of passes needed to fetch an image: the index, then its manifests, then their layers. */
 const MANIFEST_TREE_DEPTH = 3
 
 export interface ImageReplicatorDeps extends HolderDeps {
@@ -26,9 +26,9 @@ export interface ImageReplicatorDeps extends HolderDeps {
 export class ImageReplicator implements AsyncDisposable {
   readonly #deps: ImageReplicatorDeps
   readonly #group: TaskGroup
-  /** Aborted to start the next round. */
+  /** Aborted to start the next sync immediately. */
   #pause = new AbortController()
-  /** Failures of the last round, so that each is logged once. */
+  /** Error messages of the last sync, so that each is logged only once. */
   #failures = new Set<string>()
 
   constructor(deps: ImageReplicatorDeps) {
@@ -75,13 +75,13 @@ export class ImageReplicator implements AsyncDisposable {
     }
   }
 
-  /** @returns whether this manager has all images */
+  /** Syncs the local blobs with the catalog once. @returns whether this manager has all images */
   async #sync(client: RpcClient, signal: AbortSignal): Promise<boolean> {
     const { nodeId, blobs, logger } = this.#deps
     const list = () => client.unary(PUSHED_IMAGES_RPC.list, {}, { signal })
     const { images, managers } = await list()
     const failures = new Set<string>()
-    // Newest first: a push waits for its copies.
+    // Copy the newest image first, because a running push waits for its replication.
     for (const image of images.toReversed()) {
       const isHeld = await this.#fetchMissing(image, managers, signal).then(
         () => true,

@@ -15,7 +15,7 @@ import { hasCode, ShoalError } from '../../../base/errors.ts'
 import { fetchFromHolders, type HolderDeps, type ReadFromHolder } from './holders.ts'
 import { readJsonBlob, readManifest } from './image-blobs.ts'
 
-/** Time for the managers to resolve a name, if this node has a version of the image, and if it has none. */
+/** Timeouts for resolving a name at the managers: short if this node has a version of the image, else long. */
 const RESOLVE_TIMEOUT_MS = { here: 2_000, missing: 30_000 }
 
 export interface PushedImagePullerDeps extends HolderDeps {
@@ -32,7 +32,7 @@ export class PushedImagePuller implements Disposable {
     this.#deps = deps
   }
 
-  /** See PullPushedImage. */
+  /** Pulls a task's image from the managers. Returns false if it is not a pushed image. See PullPushedImage. */
   async pull(name: string, isLocal: boolean): Promise<boolean> {
     const { signal } = this.#stopped
     const { image, managers } = await this.#resolve(name, isLocal)
@@ -44,9 +44,9 @@ export class PushedImagePuller implements Disposable {
   }
 
   /**
-   * Fetches the image of one platform, for a build. It is named by the digest of its own manifest, since that of an
-   * index stands for the image that runs here.
-   * @returns that name; undefined if no image was pushed under `name`
+   * Pulls one platform of a pushed image as a build's base image. It is stored under the digest of that platform's
+   * manifest, because the index digest stands for the image that runs on this node.
+   * @returns the pinned reference; undefined if no image was pushed under `name`
    * @throws ShoalError `no-matching-manifest` (not-found), `pushed-image-unavailable`, `out-of-scope`
    */
   async pullBase(
@@ -70,7 +70,7 @@ export class PushedImagePuller implements Disposable {
     throw new ShoalError('not-found', 'no-matching-manifest', message)
   }
 
-  /** Those of the addresses that nodes of the cluster have. */
+  /** Returns the given addresses that belong to cluster nodes. */
   async findNodeAddresses(addresses: readonly string[]): Promise<readonly string[]> {
     const options = { signal: this.#stopped.signal, timeoutMs: RESOLVE_TIMEOUT_MS.missing }
     return (await this.#deps.call(PUSHED_IMAGES_RPC.findNodeAddresses, { addresses }, options)).addresses
@@ -90,14 +90,14 @@ export class PushedImagePuller implements Disposable {
     } catch (error) {
       this.#stopped.signal.throwIfAborted()
       if (hasCode(error, 'out-of-scope')) throw error
-      // Without an answer only a digest may go to a registry, where a tag of that name could be a stranger's image.
+      // If the managers fail, only a digest may fall back to a registry, where the tag could be a stranger's image.
       if (hasCode(error, 'no-such-method') || reference.includes('@')) return { managers: [] }
       throw error
     }
   }
 }
 
-/** One image of one holder, as a repository. The pull verifies the layers. */
+/** Presents one image on one manager as a registry repository. The pull verifies the layers. */
 function sourceOf({ repository, digest }: PushedImage, read: ReadFromHolder): PullSource {
   const readVerified = async (wanted: string, signal?: AbortSignal): Promise<Buffer> => {
     const bytes = await readJsonBlob(read(wanted, 0, signal))

@@ -10,7 +10,10 @@ import type { Host } from '../../../daemon/host.ts'
 import type { SwarmNode } from '../../../node/swarm-node.ts'
 import { type CleanupRequest, type DiskPressureManager, bytesAbove } from './disk-pressure-manager.ts'
 
-/** So close below the full mark, originals go even if the disk stays above the high mark. */
+/**
+ * Margin below the full watermark within which irreplaceable data is deleted, even if that does not bring the disk
+ * below the high watermark.
+ */
 const URGENT_MARGIN_PERCENT = 2
 const NAMES_MAX = 20
 
@@ -19,11 +22,11 @@ const CALL_TIMEOUT_MS = 5_000
 export interface CleanDiskDeps extends Pick<Host, 'live' | 'engine' | 'imageBlobs' | 'id' | 'clock' | 'logger'> {
   readonly swarm: Pick<SwarmNode, 'localState' | 'ownManager'>
   readonly diskPressureManager: Pick<DiskPressureManager, 'recordDeleted'>
-  /** Undefined outside a cluster. */
+  /** This node's agent; undefined outside a cluster. */
   readonly agent: () => Pick<Agent, 'call'> | undefined
 }
 
-/** Cleans this host's disk once, and says what it took in the log and in an event. @returns whether it took any */
+/** Runs one disk cleanup, and reports the result in the log and as an event. @returns whether anything was deleted */
 export async function cleanDisk(deps: CleanDiskDeps, request: CleanupRequest, signal: AbortSignal): Promise<boolean> {
   const { engine, id, clock, logger } = deps
   const before = await request.measure()
@@ -74,7 +77,7 @@ async function neededImages(deps: CleanDiskDeps, signal: AbortSignal): Promise<N
   }
 }
 
-/** The other managers delete their blobs when they see the catalog change. */
+/** Removes unused versions of pushed images. Other managers delete their blobs when they see the catalog change. */
 async function freePushedImages(deps: CleanDiskDeps, bytes: number, signal: AbortSignal): Promise<readonly string[]> {
   const client = deps.swarm.ownManager?.client
   if (client === undefined) return []
@@ -86,24 +89,24 @@ async function freePushedImages(deps: CleanDiskDeps, bytes: number, signal: Abor
   return removed.map(image => `${familiarRepository(image.repository)}:${image.tag}@${image.digest.slice(0, 19)}`)
 }
 
-/** What a cleaning draws on. Sizes to free are Infinity for all, and functions return what they have freed. */
+/** The operations that a cleanup uses. A size of Infinity means everything; functions return what they freed. */
 export interface CleanupBackend {
-  /** Undefined when the managers do not tell. */
+  /** The images that must be kept; undefined if the managers do not answer. */
   neededImages(signal: AbortSignal): Promise<NeededImagesResponse | undefined>
   cleanImages(choice: ImageChoice): AsyncIterable<CleanedImage>
-  /** Things that were used since then may be needed by a running build. */
+  /** Since when builds have been running. A running build may need anything that was used after that time. */
   buildsBusySinceMs(): number | undefined
-  /** False if the user keeps the build cache. */
+  /** Whether garbage collection of the build cache is enabled. */
   isCacheCollected(): boolean
   freeBuildCache(bytes: number, unusedSinceMs: number): Promise<{ readonly records: number; readonly bytes: number }>
   freeDownloads(): Promise<number>
-  /** Frees nothing on a worker. @returns the names of the versions */
+  /** Removes unused versions of pushed images; does nothing on a worker. @returns the names of the versions */
   freePushedImages(bytes: number, signal: AbortSignal): Promise<readonly string[]>
   keptLogBytes(): Promise<number>
   freeKeptLogs(bytes: number): Promise<number>
 }
 
-/** What a cleaning took. */
+/** What one cleanup deleted. */
 export interface CleanupResult {
   readonly downloadBytes: number
   readonly replacedImages: readonly string[]
@@ -113,13 +116,13 @@ export interface CleanupResult {
   readonly logBytes: number
 }
 
-/** One cleaning: takes the cheapest things first, and stops at the target. */
+/** One disk cleanup. Deletes the data that is cheapest to recreate first, and stops at the target usage. */
 export class CleanupRun {
   readonly #backend: CleanupBackend
   readonly #request: CleanupRequest
   readonly #logger: Logger
   readonly #signal: AbortSignal
-  /** Still to be freed, by the sizes of what went. It ends the cleaning where the file system frees blocks late. */
+  /** Bytes left to free, going by the sizes of deleted items. Ends the cleanup if the file system frees blocks late. */
   #remainingBytes = 0
 
   constructor(backend: CleanupBackend, request: CleanupRequest, logger: Logger, signal: AbortSignal) {
@@ -129,7 +132,10 @@ export class CleanupRun {
     this.#signal = signal
   }
 
-  /** @param startedMs before this call, so that a task which the managers' list lacks has used its image since */
+  /**
+   * Runs the cleanup steps in order.
+   * @param startedMs a time before this call. Images used since are kept, for tasks newer than the managers' list.
+   */
   async run(startedMs: number): Promise<CleanupResult> {
     const backend = this.#backend
     this.#remainingBytes = bytesAbove(await this.#request.measure(), this.#request.targetPercent)
@@ -142,7 +148,7 @@ export class CleanupRun {
       downloadBytes: await this.#step('unfinished downloads', 0, async () =>
         this.#countFreed(await backend.freeDownloads()),
       ),
-      // Before the records, which share their layers.
+      // Delete these images before the build cache records, which share their layers.
       replacedImages: await images('cache', cacheSinceMs),
       cacheRecords: cacheSinceMs === 0 ? 0 : await this.#pruneBuildCache(cacheSinceMs),
       taskImages: await images('task', idleSinceMs),
@@ -176,7 +182,7 @@ export class CleanupRun {
     })
   }
 
-  /** What cannot be had again goes only above the high mark, and only where its loss makes a difference. */
+  /** Deletes data that cannot be fetched again, but only above the high watermark and if that makes a difference. */
   async #pruneIrreplaceable<T>(
     what: string,
     none: T,
@@ -193,7 +199,7 @@ export class CleanupRun {
     })
   }
 
-  /** Runs a step unless the target is reached. Its failure does not hold up the next. */
+  /** Runs a cleanup step unless the target is reached. A failure is logged, and does not stop later steps. */
   async #step<T>(what: string, none: T, take: (wantedBytes: number) => Promise<T>): Promise<T> {
     try {
       const wanted = await this.#bytesToFree()
@@ -204,7 +210,7 @@ export class CleanupRun {
     }
   }
 
-  /** Infinity while inodes are short, since nothing knows its number of files. */
+  /** How many bytes are left to free. Infinity while inodes are short, since the items' file counts are unknown. */
   async #bytesToFree(): Promise<number> {
     const { measure, targetPercent, marks } = this.#request
     if (this.#signal.aborted) return 0
@@ -220,7 +226,7 @@ export class CleanupRun {
   }
 }
 
-/** The attributes of a cleaning's event and log line; empty if it took nothing. */
+/** The attributes of a cleanup's event and log line; empty if nothing was deleted. */
 export function eventAttributes(cleaned: CleanupResult): Readonly<Record<string, string>> {
   const list = (names: readonly string[]): string =>
     names.slice(0, NAMES_MAX).join(', ') + (names.length > NAMES_MAX ? ` and ${names.length - NAMES_MAX} more` : '')

@@ -7,27 +7,27 @@ import type { Logger } from '../../../base/logger.ts'
 import type { DiskMarks } from '../../../daemon/config/disk-marks.ts'
 import type { DiskFigures } from '../../../daemon/disk-watch.ts'
 
-/** After a cleaning that fell short of the low mark, the disk must grow by this much before the next. */
+/** How much disk usage must grow before the next cleanup, if the last one did not reach the low watermark. */
 const GROWTH_PERCENT = { min: 1, max: 5 }
-/** Between two thorough passes, if the first fell short. */
+/** Minimum time between two thorough passes, if the first did not reach the low watermark. */
 const THOROUGH_COOLDOWN_MS = 10_000
-/** Interval for taking what has become free meanwhile, such as the images of a removed service. */
+/** Interval of review passes, which delete what has since become unused, such as the images of a removed service. */
 const REVIEW_INTERVAL_MS = 60_000
 
 const POLL_INTERVAL_MS = 2_000
-/** A state ends this far below its mark, because each change is a write to the managers' log. */
+/** How far usage must fall below a watermark to clear disk pressure. Avoids flapping: each change is a Raft write. */
 const HYSTERESIS_PERCENT = 2
-/** An image that can never fit costs the build cache at most this often. */
+/** Minimum time between two purges of the build cache by makeRoom(), in case an image can never fit. */
 const MAKE_ROOM_COOLDOWN_MS = 60 * 60_000
-/** Deletions within this time are added up, and make one alert. */
+/** Window in which deletions of irreplaceable data are summed into one alert. */
 const DELETED_REPORT_MS = 12 * 3_600_000
 
 export interface CleanupRequest {
   readonly marks: DiskMarks
   readonly targetPercent: number
-  /** Build cache that was used since stays. */
+  /** Build cache that was used after this time is kept. */
   readonly cacheUnusedSinceMs: number
-  /** Whether what cannot be had again may go too: kept logs, and earlier versions of pushed images. */
+  /** Whether irreplaceable data may be deleted too: retained logs, and earlier versions of pushed images. */
   readonly deletesIrreplaceable: boolean
   readonly measure: () => Promise<DiskUse>
 }
@@ -35,19 +35,19 @@ export interface CleanupRequest {
 export interface DiskPressureManagerDeps {
   readonly dataRoot: string
   readonly marks: () => DiskMarks
-  /** @returns whether it has removed anything */
+  /** Runs one cleanup. @returns whether anything was deleted */
   readonly clean: (request: CleanupRequest, signal: AbortSignal) => Promise<boolean>
   readonly clock: Clock
   readonly logger: Logger
   readonly measure?: (folder: string) => Promise<DiskFigures>
 }
 
-/** Cleans the disk of the data root when it fills, and reports when that does not help. */
+/** Cleans up the data root's disk when it fills, and reports disk pressure when that does not help. */
 export class DiskPressureManager {
   readonly #deps: DiskPressureManagerDeps
   readonly #schedule = new CleanupSchedule()
   readonly #cleanupLock = new Mutex()
-  /** Set while it runs. */
+  /** The abort signal of run(); undefined until run() is called. */
   #signal: AbortSignal | undefined
   #pressure: DiskPressure | undefined
   #use: DiskUse | undefined
@@ -61,12 +61,12 @@ export class DiskPressureManager {
     this.#deps = deps
   }
 
-  /** Undefined while the disk has room, or cleaning can make some. */
+  /** The node's disk pressure; undefined while the disk has room, or cleanup can make some. */
   get pressure(): DiskPressure | undefined {
     return this.#pressure
   }
 
-  /** The present figures of a disk under pressure. */
+  /** The current disk usage; undefined unless the disk is under pressure. */
   get usage(): DiskUsage | undefined {
     if (this.#pressure === undefined || this.#use === undefined) return undefined
     return {
@@ -86,7 +86,10 @@ export class DiskPressureManager {
     this.#deleted = { ...sum, logBytes: sum.logBytes + logBytes, pushedImages: sum.pushedImages + pushedImages }
   }
 
-  /** Takes the disk for cleaned until run() has tried, so that a restart changes nothing in the cluster. */
+  /**
+   * Restores the disk pressure at startup as if cleanup had already run, so that a daemon restart does not change the
+   * node's state in the cluster.
+   */
   async resume(): Promise<void> {
     this.#updatePressure(await this.#measure(), { ...this.#deps.marks(), isCleaning: false })
   }
@@ -97,11 +100,11 @@ export class DiskPressureManager {
     for (; ; await clock.sleep(POLL_INTERVAL_MS, signal))
       await this.#cleanupLock
         .run(() => this.#poll(signal))
-        // DiskWatch warns of it.
+        // Debug level is enough: DiskWatch already warns about this error.
         .catch((err: unknown) => logger.debug('cannot read the use of the disk', { err }))
   }
 
-  /** Removes all that can be had again, after a pull has run out of space. @returns whether another try may succeed */
+  /** Deletes all replaceable data after a pull has run out of space. @returns whether a retry may succeed */
   async makeRoom(): Promise<boolean> {
     const { clock } = this.#deps
     const [signal, marks] = [this.#signal, this.#deps.marks()]
@@ -113,7 +116,7 @@ export class DiskPressureManager {
         this.#thoroughAtMs = clock.nowMs()
       }
       const hasRemoved = await this.#clean({ marks, targetPercent: 0, deletesIrreplaceable: false }, signal)
-      // A pass that was under way may have taken all.
+      // A pass that was already running may have freed the space instead.
       return hasRemoved || (await this.#measure()).percent < before.percent - HYSTERESIS_PERCENT
     })
   }
@@ -127,7 +130,7 @@ export class DiskPressureManager {
     this.#updatePressure(pass === undefined ? use : await this.#runPass(pass, marks, signal), marks)
   }
 
-  /** @returns the use after it */
+  /** Runs one cleanup pass. @returns the disk usage afterwards */
   async #runPass(pass: CleanupPass, marks: DiskMarks, signal: AbortSignal): Promise<DiskUse> {
     const { clock } = this.#deps
     if (pass === 'thorough') this.#thoroughAtMs = clock.nowMs()
@@ -165,7 +168,7 @@ export class DiskPressureManager {
     const reasons = [`is more than ${mark} % full`, `has more than ${mark} % of its inodes in use`].map(
       text => `the disk of ${dataRoot} ${text}`,
     )
-    // The cause stays as it was first told, also if bytes and inodes take turns.
+    // Keep the reason that was first reported, even if bytes and inodes alternate as the higher figure.
     if (before?.isNearlyFull === isNearlyFull && reasons.includes(before.reason)) return
     const reason = reasons[use.bytesPercent >= use.inodesPercent ? 0 : 1] ?? ''
     this.#pressure = { reason, isNearlyFull }
@@ -179,20 +182,20 @@ export class DiskPressureManager {
   }
 }
 
-/** `thorough` takes whatever may go. `review` leaves the build cache that was used since the last thorough one. */
+/** Kind of cleanup: `thorough` deletes all it may; `review` keeps build cache used since the last thorough pass. */
 export type CleanupPass = 'thorough' | 'review'
 
 /**
- * When to clean. On a disk that others have filled, each cleaning takes the whole build cache and gains little. So the
- * next one waits until there is something to gain.
+ * Decides when to clean up. On a disk filled by other data, each cleanup would delete the whole build cache and gain
+ * little, so the next cleanup waits until usage has grown.
  */
 class CleanupSchedule {
-  /** The lowest use since the last thorough pass, if that fell short of the low mark. */
+  /** The lowest disk usage since the last thorough pass, if that pass did not reach the low watermark. */
   #floorPercent: number | undefined
   #lastPassMs = -Infinity
   #lastThoroughMs = -Infinity
 
-  /** Call with each sample. @param nowMs monotonic */
+  /** Returns the cleanup pass that is due, if any. Call with each usage sample. @param nowMs monotonic */
   due(percent: number, marks: DiskMarks, nowMs: number): CleanupPass | undefined {
     if (this.#floorPercent !== undefined) this.#lowerFloor(percent, marks)
     if (!marks.isCleaning || percent < marks.high) return undefined
@@ -202,7 +205,7 @@ class CleanupSchedule {
     return nowMs - this.#lastPassMs >= REVIEW_INTERVAL_MS ? 'review' : undefined
   }
 
-  /** @param percent the use after the pass */
+  /** Records a finished pass. @param percent the disk usage after the pass */
   done(pass: CleanupPass, percent: number, marks: DiskMarks, nowMs: number): void {
     this.#lastPassMs = nowMs
     if (pass === 'thorough') {
@@ -217,7 +220,7 @@ class CleanupSchedule {
     return (this.#floorPercent ?? -Infinity) >= percent
   }
 
-  /** The next sample above the high mark starts a thorough pass. */
+  /** Clears the backoff, so that the next sample above the high watermark starts a thorough pass. */
   reset(): void {
     this.#floorPercent = undefined
   }
@@ -228,7 +231,10 @@ class CleanupSchedule {
   }
 }
 
-/** Halfway to the next limit, and never past the mark at which the node gets no new tasks. */
+/**
+ * The usage that triggers the next thorough pass: halfway to the next limit, and never past the full watermark, at
+ * which the node gets no new tasks.
+ */
 function nextCleanupPercent(floor: number, { full }: DiskMarks): number {
   const limit = floor < full ? Math.min(full, 100) : 100
   const growth = Math.min(GROWTH_PERCENT.max, Math.max(GROWTH_PERCENT.min, (limit - floor) / 2))
@@ -240,7 +246,7 @@ export interface DiskUse {
   readonly totalBytes: number
   readonly bytesPercent: number
   readonly inodesPercent: number
-  /** The higher of the two. */
+  /** The higher of bytesPercent and inodesPercent. */
   readonly percent: number
 }
 
@@ -252,7 +258,7 @@ export function diskUseOf({ bsize, blocks, bfree, bavail, files, ffree }: DiskFi
   return { totalBytes: total * bsize, bytesPercent, inodesPercent, percent: Math.max(bytesPercent, inodesPercent) }
 }
 
-/** What must go to bring the bytes down to that percentage. */
+/** How many bytes must be freed to bring disk usage down to that percentage. */
 export function bytesAbove({ totalBytes, bytesPercent }: DiskUse, percent: number): number {
   return Math.max(0, Math.ceil((totalBytes * (bytesPercent - percent)) / 100))
 }

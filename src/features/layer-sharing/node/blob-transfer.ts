@@ -1,6 +1,7 @@
 /**
- * One blob over one connection. The receiver sends a frame with the first byte that it wants, in decimal. The holder
- * answers with frames of content, and with empty ones while it waits for that itself.
+ * The protocol that transfers one blob between two nodes over one connection. The receiver sends a frame with the start
+ * offset, in decimal. The sender answers with data frames, and with empty keepalive frames while it is still waiting
+ * for the data itself.
  */
 import { connect } from 'node:net'
 import type { Duplex } from 'node:stream'
@@ -13,18 +14,18 @@ import { frameOf, FrameReader } from '../../../platform/rpc/frames.ts'
 export const FRAME_BYTES = 128 * 1024
 const REQUEST_BYTES_MAX = 20
 const CONNECT_TIMEOUT_MS = 2_000
-/** A neighbour must send this much in PACE_MS. Only the time that the receiver waits for it counts. */
+/** Minimum that a peer must send in each THROUGHPUT_WINDOW_MS. Only time spent waiting for the peer counts. */
 const WINDOW_BYTES_MIN = 1024 * 1024
 const THROUGHPUT_WINDOW_MS = 4_000
-/** For one that waits for its own source, since the registry is probably no faster for the receiver. */
+/** Longer window for a peer that is waiting for its own source, since the registry is probably no faster for us. */
 const WAITING_WINDOW_MS = 15_000
-/** A holder drops a receiver that reads nothing for this long. */
+/** Timeout after which the sender disconnects a receiver that reads nothing. */
 const RECEIVER_TIMEOUT_MS = 60_000
 
-/** Yields a blob from a byte on, and an empty chunk while there is nothing yet. A chunk is valid until the next. */
+/** Streams a blob from an offset, with empty chunks while no data is available. A chunk is valid until the next. */
 export type ReadOffered = (fromByte: number, signal: AbortSignal) => AsyncIterable<Uint8Array>
 
-/** A neighbour that has cost time, unlike one that refuses at once. */
+/** The error for a slow or unresponsive peer. Unlike an immediate refusal, it has cost the pull time. */
 export class SlowPeerError extends Error {}
 
 export async function sendBlob(connection: Duplex, read: ReadOffered, clock: Clock): Promise<void> {
@@ -68,7 +69,7 @@ function write(connection: Duplex, bytes: Uint8Array): Promise<void> {
   return new Promise((resolve, reject) => connection.write(bytes, error => (error ? reject(error) : resolve())))
 }
 
-/** Yields what the neighbour sends, unverified and maybe short. @throws SlowNeighbour, or an error of the connection */
+/** Downloads a blob from a peer, unverified and possibly truncated. @throws SlowPeerError, or a connection error */
 export async function* receiveBlob(
   { address, offer }: { readonly address: string; readonly offer: BlobOffer },
   fromByte: number,
@@ -97,13 +98,15 @@ export async function* receiveBlob(
   }
 }
 
-/** Judges a neighbour by samples, so that time in which this process did not run is not held against it. */
+/**
+ * Detects a slow peer. Counts timer ticks, so that time in which this process was stalled is not blamed on the peer.
+ */
 class ThroughputMonitor implements Disposable {
   static readonly #STEP_MS = 250
-  /** While the receiver is busy with what it got. */
+  /** Set while the receiver processes a chunk, so that this time does not count against the peer. */
   isPaused = false
   #window = { bytes: 0, ms: 0 }
-  /** Since the neighbour last said that it waits. */
+  /** Time since the peer's last keepalive frame. */
   #quietMs = Infinity
   #timer
 

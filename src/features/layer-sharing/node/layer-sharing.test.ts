@@ -1,4 +1,4 @@
-/** Real engines and ports on loopback, with the leader's board. */
+/** Real engines and ports on loopback, with the leader's blob index. */
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
 import { statSync, symlinkSync } from 'node:fs'

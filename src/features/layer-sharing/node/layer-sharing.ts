@@ -27,7 +27,7 @@ export interface LayerSharingDeps extends LocalOffersDeps, PeerFinderDeps {
   readonly files: LayerFiles
 }
 
-/** Lets the pulls for this node's tasks take blobs from other nodes, and serves those nodes (D-1210). */
+/** Lets image pulls for this node's tasks download blobs from peer nodes, and serves blobs to peers (D-1210). */
 export class LayerSharing implements Disposable {
   readonly #deps: LayerSharingDeps
   readonly #offers: LocalOffers
@@ -79,12 +79,12 @@ export interface PeerPullSourceDeps {
 }
 
 /**
- * A repository for one attempt of a pull. The registry says what a tag means and whether the login may read it. What
- * has a digest then comes from a neighbour if there is one, and is offered to others while it arrives.
+ * The image source for one pull attempt. The registry resolves tags and checks the credentials. Content with a known
+ * digest then comes from a peer if possible, and is offered to other peers while it downloads.
  */
 class PeerPullSource implements PullSource {
   readonly path: string
-  /** Whether neighbours have sent bytes of layers, which only the pull verifies. */
+  /** Whether peers have sent layer data, which is only verified later, by the pull. */
   hasUsedPeers = false
   readonly #deps: PeerPullSourceDeps
   readonly #offered = new Map<string, { readonly layer: IncomingLayer; readonly offer: LocalOffer }>()
@@ -105,7 +105,7 @@ class PeerPullSource implements PullSource {
 
   async manifest(reference: string, signal = this.#deps.signal): Promise<FetchedManifest> {
     const isDigest = DIGEST.test(reference)
-    // A HEAD, which rate limits do not count. The reason of a refusal comes with the GET.
+    // Check access with a HEAD request, which rate limits do not count. If refused, the GET gives the reason.
     if (isDigest && !this.#isAuthorized)
       await this.manifestDigest(reference, signal).catch((error: unknown) => {
         if (!(error instanceof RegistryRefusal)) throw error
@@ -137,7 +137,7 @@ class PeerPullSource implements PullSource {
       const closed = new AbortController()
       const chunks = this.#fromPeers(first, { layer, offer }, fromByte, AbortSignal.any([signal, closed.signal]))
       const body = Readable.from(chunks, { objectMode: false })
-      // A generator that waits would not notice that its reader has gone.
+      // Abort on destroy, because a waiting generator would not notice that its reader has gone.
       const destroy = body._destroy.bind(body)
       body._destroy = (error, done) => {
         closed.abort(new Error('the download has ended'))
@@ -155,7 +155,7 @@ class PeerPullSource implements PullSource {
     }
   }
 
-  /** The layers of a failed pull are deleted, so their offers end. */
+  /** Marks the pull as finished. If it failed, its layers are deleted, so their offers are withdrawn. */
   end(hasSucceeded: boolean): void {
     for (const { layer, offer } of this.#offered.values()) {
       layer.isPulling = false
@@ -163,7 +163,7 @@ class PeerPullSource implements PullSource {
     }
   }
 
-  /** Each source continues where the one before it has stopped, and the registry comes last. */
+  /** Streams a layer from one peer after another, then from the registry. Each resumes where the last stopped. */
   async *#fromPeers(
     first: Peer,
     { layer, offer }: { readonly layer: IncomingLayer; readonly offer: LocalOffer },
@@ -240,7 +240,7 @@ class PeerPullSource implements PullSource {
     }
   }
 
-  /** By the last manifest and configuration, which the pull has accepted before it asks for a layer. */
+  /** Looks up a layer in the last manifest and config, which the pull validates before it requests layers. */
   #layerOf(digest: string): IncomingLayer | undefined {
     if (this.#manifest === undefined || this.#config === undefined) return undefined
     const manifest = parseManifest(this.#manifest.bytes, this.#manifest.mediaType)

@@ -9,12 +9,12 @@ import type { Random } from '../../../base/random.ts'
 import { OFFER_KEY_BYTES, OFFER_TTL_MS } from '../model.ts'
 import { sendBlob, type ReadOffered, FRAME_BYTES } from './blob-transfer.ts'
 
-/** Pause of a reader that has caught up with the download. */
+/** Polling interval of a reader that has caught up with a running download. */
 const TAIL_INTERVAL_MS = 20
-/** It says so after this many pauses. */
+/** Number of polls between two keepalive frames to the receiver. */
 const POLLS_PER_KEEPALIVE = 25
 
-/** Limits of a node's offers, and of the manifests and configurations that they keep in memory. The newest stay. */
+/** Limits on the number of blobs that a node offers, and on their memory use. The oldest offers are evicted. */
 const LOCAL_OFFERS_MAX = 1_000
 const DOCUMENTS_BYTES_MAX = 2 * 1024 * 1024
 
@@ -28,17 +28,17 @@ export interface LocalOffersDeps {
 }
 
 export interface LocalOffer {
-  /** Undefined if this node has no port. */
+  /** The offer as it is sent to the leader; undefined if this node has no port to serve it on. */
   readonly wire: Promise<BlobOffer | undefined>
-  /** Counts memory that the offer holds. */
+  /** Records how much memory the offer holds, for eviction. */
   readonly setMemoryBytes: (bytes: number) => void
   readonly withdraw: () => void
 }
 
-/** The blobs that this node serves. Each has a key of its own, which only the leader hands out. */
+/** The blobs that this node offers to peers. Each offer has its own key, which only the leader hands out. */
 export class LocalOffers implements Disposable {
   readonly #deps: LocalOffersDeps
-  /** With their bytes in memory, the oldest first. */
+  /** The active offers with their memory use in bytes, oldest first. */
   readonly #offers = new Map<LocalOffer, number>()
   #bytes = 0
   #isDisposed = false
@@ -52,7 +52,7 @@ export class LocalOffers implements Disposable {
     const secret = { id: createHexId(random), key: random.bytes(OFFER_KEY_BYTES) }
     const open = port.offer(secret, connection => {
       if (!isOn()) connection.destroy()
-      else sendBlob(connection, read, clock).catch((err: unknown) => logger.debug('a blob was not passed on', { err }))
+      else sendBlob(connection, read, clock).catch((err: unknown) => logger.debug('cannot serve a blob', { err }))
     })
     const expiry = clock.after(OFFER_TTL_MS, () => offer.withdraw())
     const offer: LocalOffer = {
@@ -71,7 +71,7 @@ export class LocalOffers implements Disposable {
       },
     }
     this.#offers.set(offer, 0)
-    // A pull may outlast the node's membership.
+    // A pull may still be running after the node has left the cluster.
     if (this.#isDisposed) offer.withdraw()
     this.#evict()
     return offer
@@ -91,7 +91,7 @@ export class LocalOffers implements Disposable {
   }
 }
 
-/** A manifest or a configuration; without bytes until they are verified. */
+/** A manifest or image config that is being downloaded. `bytes` is set once it is verified. */
 export interface IncomingDocument {
   bytes?: Uint8Array
 }
@@ -100,14 +100,17 @@ export interface IncomingLayer {
   readonly digest: string
   readonly size: number
   readonly diffId: string
-  /** Until its source has sent something, files of that digest may be those of an image with another login. */
+  /**
+   * Whether the layer's source has started to deliver. Until then, local files with that digest must not be served:
+   * they may belong to an image pulled with other credentials.
+   */
   hasBegun: boolean
   isPulling: boolean
 }
 
 export interface LayerFiles {
   readonly layers: Pick<LayerStore, 'get' | 'blobPath' | 'tar'>
-  /** The names that a download has, one after the other. */
+  /** The paths that a download's file has over time, in order. */
   readonly downloadPaths: (digest: string) => readonly string[]
 }
 
@@ -119,7 +122,7 @@ export function readDocument(document: IncomingDocument, clock: Clock): ReadOffe
   }
 }
 
-/** Follows the download's file, or reads the layer in the store. Ends early if the layer was removed. */
+/** Reads a layer for a peer, from the growing download or the layer store. Ends early if the layer was removed. */
 export function readLayer(layer: IncomingLayer, files: LayerFiles, clock: Clock): ReadOffered {
   return async function* (fromByte, signal) {
     const pause = pauses(clock, signal)
@@ -149,7 +152,7 @@ async function openLayer({ digest, diffId }: IncomingLayer, files: LayerFiles): 
   return stored?.blob?.digest === digest ? openIfThere(files.layers.blobPath(diffId)) : undefined
 }
 
-/** Other failures end the connection, so that the receiver turns to the next source instead of waiting. */
+/** Opens a file if it exists. Other errors end the connection, so that the receiver moves on instead of waiting. */
 async function openIfThere(path: string): Promise<FileHandle | undefined> {
   try {
     return await open(path, 'r')

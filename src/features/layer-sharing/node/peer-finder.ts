@@ -7,11 +7,14 @@ import type { Logger } from '../../../base/logger.ts'
 import { SlowPeerError } from './blob-transfer.ts'
 
 const LEADER_TIMEOUT_MS = 3_000
-/** Tried for one blob. Most failures cost no time: the image was pruned, or the daemon restarted. */
+/** Maximum number of peers tried for one blob. Most failures are instant: a pruned image, or a restarted daemon. */
 const PEER_ATTEMPTS_MAX = 8
 /** How long a slow or silent node is avoided. */
 const AVOID_MS = 5 * 60_000
-/** With so many of them, the fault is probably this node's or a firewall's, and it asks the registry at once. */
+/**
+ * Number of avoided peers at which this node goes straight to the registry: the fault is then probably local, or a
+ * firewall's.
+ */
 const AVOIDED_MAX = 2
 
 export type Peer = Required<BlobNeighbour>
@@ -22,9 +25,9 @@ export interface PeerFinderDeps {
   readonly logger: Logger
 }
 
-/** The search for neighbours during one pull. */
+/** Asks the leader for peers to download from, during one image pull. */
 export class PeerFinder {
-  /** Set when the neighbours' data may have spoiled an attempt. */
+  /** Whether to bypass peers. Set when their data may have caused a pull to fail. */
   usesRegistry = false
   readonly #deps: PeerFinderDeps
   readonly #wanted: { readonly image: string; readonly registryAuth: string }
@@ -45,8 +48,9 @@ export class PeerFinder {
   }
 
   /**
-   * Announces this node's offer, and reports the neighbours that it got for this blob before as failed.
-   * @returns undefined: ask the registry
+   * Returns the next peer to try for a blob. Also announces this node's offer to the leader, and reports the peers
+   * tried before as failed.
+   * @returns undefined if the blob should come from the registry
    */
   async next(digest: string, offer: BlobOffer | undefined, signal: AbortSignal): Promise<Peer | undefined> {
     if (offer === undefined || !this.#hasLeader) return undefined
@@ -64,7 +68,7 @@ export class PeerFinder {
       return { ...neighbour, offer: neighbour.offer }
     } catch (err) {
       signal.throwIfAborted()
-      logger.debug('the leader names no neighbour, so the registry is asked', { image: this.#wanted.image, err })
+      logger.debug('peer lookup at the leader failed; using the registry', { image: this.#wanted.image, err })
       this.#hasLeader = false
       return undefined
     }

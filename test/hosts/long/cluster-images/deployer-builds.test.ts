@@ -325,7 +325,7 @@ test("a digest is no claim to another stack's image or folder", async () => {
   const { layer: Layer } = await digestsOf(MANAGER, folder)
   const store = (who: LabDeployer, Name: string, Stack: string) =>
     who.api.post('/swarm/builds', { Name, Stack, Results: [{ Node, Image: id }] })
-  await assert.rejects(store(shop, 'shop_taken', 'shop'), /no result of a build for shop/)
+  await assert.rejects(store(shop, 'shop_taken', 'shop'), /was not built for shop/)
   await assert.rejects(store(shop, 'bank_web', 'bank'), /no access to the stack bank/)
   for (const name of ['busybox', 'shop_web'])
     await assert.rejects(store(bank, name, 'bank'), /the images of bank are named bank_…/)
@@ -350,7 +350,7 @@ test('a labelled worker builds with the same limits, and then the manager does n
   const [worker, manager] = (await builders()).toSorted((a, b) => Number(a.Self) - Number(b.Self))
   const { id: Image } = await digestsOf(MANAGER, await imageOf('shop7_web'))
   const claim = { Name: 'bank_taken', Stack: 'bank', Results: [{ Node: worker?.ID, Image }] }
-  await assert.rejects(bank.api.post('/swarm/builds', claim), /no result of a build for bank/)
+  await assert.rejects(bank.api.post('/swarm/builds', claim), /was not built for bank/)
   const connecting = shop.api.hijack(`/swarm/builders/${manager?.ID}/grpc`, { query: { stack: 'shop' } }, 'h2c')
   await assert.rejects(connecting, /only on nodes that are up and have the label shoal.builder/)
 })
