@@ -1,13 +1,10 @@
+import { nonZeroExit } from '../../src/api/swarm/status-messages.ts'
 import { OUT_OF_MEMORY } from '../../src/api/swarm/task-state.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 
 /** Error of a task whose process exited with a status other than 0, or that was stopped as unhealthy. */
 export function taskExit(exitCode: number, cause: string): ShoalError {
-  return new ShoalError(
-    'unknown',
-    'task-exited',
-    cause === '' ? `task: non-zero exit (${exitCode})` : `task: non-zero exit (${exitCode}): ${cause}`,
-  )
+  return new ShoalError('unknown', 'task-exited', nonZeroExit(exitCode, cause))
 }
 
 /** Why a container has ended, beside its exit status; empty if that is not known. */
@@ -16,5 +13,3 @@ export function causeOf(
 ): string {
   return state?.Error || (state?.OOMKilled === true ? OUT_OF_MEMORY : '')
 }
-
-export const UNHEALTHY = 'dockerexec: unhealthy container'

@@ -17,6 +17,7 @@ import type {
 } from '../../src/api/generated/dispatcher.ts'
 import type { NodeLoad } from '../../src/api/generated/load.ts'
 import type { Node, TlsInfo } from '../../src/api/generated/objects.ts'
+import { GOING_DOWN } from '../../src/api/swarm/status-messages.ts'
 import { stateOf } from '../../src/api/swarm/task-state.ts'
 import type { NodeReport } from '../../src/api/generated/troubles.ts'
 import type { Clock } from '../../src/base/clock.ts'
@@ -61,7 +62,6 @@ const HEARTBEAT_JITTER_MS = 500
  * tasks in that time, so about ten share each message and its reports, which cost more than their tasks.
  */
 const MESSAGES_PER_ROUND_MAX = 50
-const GOING_DOWN = 'the machine is going down'
 
 export interface DispatcherComponents extends SessionMessageParts {
   readonly store: ObjectStore

@@ -8,9 +8,10 @@ import {
   occupiesSlot,
   stateOf,
 } from '../../src/api/swarm/task-state.ts'
+import { dueToFailure } from '../../src/api/swarm/update-messages.ts'
 import type { ServicePlan } from './service-plan.ts'
 import type { Slot } from './slots.ts'
-import { act, dueToFailure, failedTask, monitorMsOf } from './update-status.ts'
+import { act, failedTask, monitorMsOf } from './update-status.ts'
 
 /** How long an update waits for a task on a paused node. It cannot replace one that never starts. */
 const PAUSED_START_MS = 60_000

@@ -58,10 +58,6 @@ export function act(plan: ServicePlan, action: 'pause' | 'rollback', because: st
   else rollBack(plan, because)
 }
 
-export function dueToFailure(task: Task): string {
-  return `due to failure or early termination of task ${task.id}`
-}
-
 function rollBack(plan: ServicePlan, because: string): void {
   const good = withLastGoodSpec(plan.service)
   const fault = good === undefined ? 'no other version has run well' : plan.rollbackFault(good.spec)

@@ -2,7 +2,7 @@ import { hasFailedUpdate, isRolling } from '../../src/api/swarm/checked-update.t
 import type { EffectiveUpdateConfig } from '../../src/api/swarm/defaults.ts'
 import type { Service, Task } from '../../src/api/generated/objects.ts'
 import { hasFailedByItself, isTaskHealthy, isTerminal, occupiesSlot, stateOf } from '../../src/api/swarm/task-state.ts'
-import { dueToHttpErrors, waitsForProof } from '../../src/api/swarm/update-messages.ts'
+import { dueToHttpErrors, waitsForProof, dueToFailure } from '../../src/api/swarm/update-messages.ts'
 import { goDuration } from '../../src/base/duration.ts'
 import { awaitedImages } from './awaited-images.ts'
 import { awaitsRecovery, inheritedBy, type UpdateSlot } from './failed-slots.ts'
@@ -16,7 +16,7 @@ import { lacksIngress } from './task-dirty.ts'
 import { configOf } from './update-config.ts'
 import { awaitedResponses, failingTasks, firstLookMs, pauseAsAsked, slotsBeforePause } from './update-gates.ts'
 import { acceptWithoutUpdate, complete, enforceDeadline } from './update-progress.ts'
-import { act, dueToFailure, failedTask, monitorMsOf, noteRollbackWait, noteWait, startUpdate } from './update-status.ts'
+import { act, failedTask, monitorMsOf, noteRollbackWait, noteWait, startUpdate } from './update-status.ts'
 
 /**
  * Replaces outdated tasks a few slots at a time, and watches for failures. All state is in the service's update status

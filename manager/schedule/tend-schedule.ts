@@ -1,5 +1,6 @@
 import { replicasOf } from '../../src/api/swarm/defaults.ts'
 import type { ScheduleStatus, Service } from '../../src/api/generated/objects.ts'
+import { missedRun } from '../../src/api/swarm/status-messages.ts'
 import { hasStopped, isJobMode, serviceMode } from '../../src/api/swarm/task-state.ts'
 import type { StoreView } from '../store/object-store.ts'
 import { tryScheduleLabels, type ScheduleSettings } from './schedule-labels.ts'
@@ -71,7 +72,7 @@ function runDue(
   const next = planNext(status, settings, nowMs)
   const dueText = new Date(status.nextRunMs).toISOString()
   if (nowMs - status.nextRunMs > settings.catchUpMs)
-    return withStatus(service, { ...next, message: `missed the run of ${dueText}: no manager could start it` })
+    return withStatus(service, { ...next, message: missedRun(dueText) })
   if (settings.skipsRunning && view.tasksOfService(service.id).some(task => !hasStopped(task)))
     return withStatus(service, { ...next, message: `skipped the run of ${dueText}: the one before still ran` })
   // The restart of a server would end the pause, and carry the paused version to further replicas.

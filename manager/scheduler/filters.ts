@@ -3,6 +3,7 @@ import { compileConstraints } from '../../src/api/swarm/constraint.ts'
 import { ALLOWED_POWERS, askedPowers, powersOf, type AskedPower } from '../../src/api/swarm/host/host-powers.ts'
 import type { Task } from '../../src/api/generated/objects.ts'
 import type { Platform } from '../../src/api/generated/specs.ts'
+import { CONSTRAINTS_NOT_SATISFIED, INSUFFICIENT_RESOURCES } from '../../src/api/swarm/status-messages.ts'
 import type { StoreView } from '../store/object-store.ts'
 import { clusterVolumeFilter } from './cluster-volume-filter.ts'
 import { hostPortsOf } from './host-ports.ts'
@@ -88,7 +89,7 @@ function resourceFilter(task: Task): Filter | undefined {
       (wanted.nanoCpus === 0 || load.nanoCpusFree >= wanted.nanoCpus) &&
       (wanted.memoryBytes === 0 || load.memoryBytesFree >= wanted.memoryBytes) &&
       load.generic.has(wanted.generic),
-    explain: onNodes('insufficient resources on'),
+    explain: onNodes(INSUFFICIENT_RESOURCES),
     lacks: load => lackingResources(wanted, load),
   }
 }
@@ -111,7 +112,7 @@ function constraintFilter(task: Task): Filter | undefined {
   return {
     name: 'constraints',
     isFit: ({ node }) => isMet(node),
-    explain: onNodes('scheduling constraints not satisfied on'),
+    explain: onNodes(CONSTRAINTS_NOT_SATISFIED),
     lacks: ({ node }) => unmetConstraints(constraints, node),
   }
 }

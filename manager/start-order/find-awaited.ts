@@ -1,11 +1,10 @@
 import { replicasOf } from '../../src/api/swarm/defaults.ts'
 import type { Service } from '../../src/api/generated/objects.ts'
+import { WAIT_VERBS } from '../../src/api/swarm/status-messages.ts'
 import { serviceMode } from '../../src/api/swarm/task-state.ts'
 import type { StoreView } from '../store/object-store.ts'
 import { hasGivenUp, isMeantToEnd, isMet, type Surroundings } from './condition.ts'
 import { findDependencies, findWay, type FoundDependency } from './dependencies.ts'
-
-const VERBS = { started: 'to start', healthy: 'to be healthy', completed: 'to complete' }
 
 /**
  * The services that have to be ready before the service's tasks start, as text that follows "waits for"; undefined if
@@ -48,7 +47,7 @@ function whatIsMissing(service: Service, dependency: FoundDependency, around: Su
   const isEmpty = serviceMode(target) === 'replicated' && replicasOf(target.spec) === 0
   if (isOptional && (hasFailed || isEmpty)) return undefined
   if (findWay(around.view, target, service) !== undefined) return undefined
-  const what = `${fullName} ${VERBS[condition]}`
+  const what = `${fullName} ${WAIT_VERBS[condition]}`
   if (isEmpty) return `${what} (it has no replicas)`
   if (condition === 'completed' && !isMeantToEnd(target))
     return `${what} (it is restarted whenever it ends: set its restart condition to on-failure)`

@@ -4,6 +4,7 @@ import type { DiskUsage, NodeReport } from '../../src/api/generated/troubles.ts'
 import { hasHttpIngress, isIngressNode } from '../../src/api/swarm/http/ingress-settings.ts'
 import { PATCH_MS, readPatchMark } from '../../src/api/swarm/labels/patch-label.ts'
 import { diskStateOf } from '../../src/api/swarm/node-disk.ts'
+import { isGoingDown } from '../../src/api/swarm/status-messages.ts'
 import { stateOf } from '../../src/api/swarm/task-state.ts'
 import { diskTrouble, ingressTrouble } from '../../src/api/swarm/trouble/host-troubles.ts'
 import { counted, safeError, someNames, troubleId } from '../../src/api/swarm/trouble/new-trouble.ts'
@@ -70,9 +71,7 @@ function nodeDownFinding({ view }: Scene, node: Node, managers: readonly Manager
     title: `Node ${name} is down`,
     figure: isMissed ? quorumFigure(managers) : undefined,
     cause: [
-      node.status?.message.includes('going down') === true
-        ? 'Its machine was shut down.'
-        : 'It has stopped sending heartbeats.',
+      isGoingDown(node.status?.message ?? '') ? 'Its machine was shut down.' : 'It has stopped sending heartbeats.',
       tasks === 0 ? '' : `It ran ${counted(tasks, 'task')}.`,
       volumes.length === 0 ? '' : `It holds the data of ${someNames(volumes.map(volumeName))}.`,
       isMissed ? quorumText(managers) : '',

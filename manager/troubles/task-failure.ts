@@ -1,12 +1,12 @@
 /** Why a task has ended, and what to do about it. */
 import { nodeName } from '../../src/api/dashboard/rows.ts'
 import type { Task } from '../../src/api/generated/objects.ts'
+import { exitIn } from '../../src/api/swarm/status-messages.ts'
 import { isOutOfMemory, stateOf } from '../../src/api/swarm/task-state.ts'
 import { safeError } from '../../src/api/swarm/trouble/new-trouble.ts'
 import { binarySize } from '../../src/base/human-size.ts'
 import type { StoreView } from '../store/object-store.ts'
 
-const EXIT = /^task: non-zero exit \((\d+)\)/
 const EXIT_CODE_MEANINGS: Readonly<Record<string, string>> = {
   126: 'its command is not executable',
   127: 'command not found',
@@ -39,7 +39,7 @@ function explainError(view: StoreView, task: Task, which: string): Explanation {
   const node = view.get('node', task.nodeId)
   const who = `${which}${node === undefined ? '' : `, on ${nodeName(node)},`}`
   const error = task.status?.err ?? ''
-  const status = EXIT.exec(error)?.[1]
+  const { status, isUnhealthy = false } = exitIn(error) ?? {}
   const logs = `See why in "shoal service logs ${service}".`
   if (stateOf(task) === 'complete')
     return {
@@ -52,7 +52,7 @@ function explainError(view: StoreView, task: Task, which: string): Explanation {
       remedy: `Correct what the error names; "shoal service ps --no-trunc ${service}" has all of it.`,
     }
   if (isOutOfMemory(task)) return outOfMemory(task, service, `${who} was killed with exit status ${status}`)
-  if (error.endsWith('unhealthy container'))
+  if (isUnhealthy)
     return {
       cause: `${who} failed its health check, and was stopped with exit status ${status}.`,
       remedy:

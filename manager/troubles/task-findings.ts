@@ -3,8 +3,10 @@ import type { Task } from '../../src/api/generated/objects.ts'
 import { restartPolicyOf } from '../../src/api/swarm/defaults.ts'
 import { diskStateOf } from '../../src/api/swarm/node-disk.ts'
 import { hasRuns } from '../../src/api/swarm/service-lifetime.ts'
+import { awaitedServicesIn, isMissedRun, unmetRequirementsIn } from '../../src/api/swarm/status-messages.ts'
 import { occupiesSlot, stateOf } from '../../src/api/swarm/task-state.ts'
 import { counted, safeError, troubleId } from '../../src/api/swarm/trouble/new-trouble.ts'
+import { unavailableVolumeIn } from '../../src/api/swarm/volume/volume-state.ts'
 import { binarySize } from '../../src/base/human-size.ts'
 import { endedMs, isLooping, isRecovering, newest, type CrashSeries } from './crash-history.ts'
 import { MINUTE_MS, SECOND_MS, serviceSubject, unchanged, type Finding, type Scene } from './finding.ts'
@@ -16,7 +18,6 @@ import { updateTroubleIds } from './update-findings.ts'
 
 /** Grace period for pending tasks that wait for another service, or for their volume's data to arrive. */
 const LONG_WAIT_GRACE_MS = 30 * MINUTE_MS
-const IN_TRANSFER = /is being (?:moved|restored)/
 
 /** Ids of the problems that would explain why a service does not work. */
 export function serviceOutageIds(serviceId: string): readonly string[] {
@@ -119,8 +120,7 @@ function failedRun(scene: Scene, summary: ServiceTaskSummary, loops: readonly Cr
     return [{ ...base, sinceMs: endedMs(last), taskId: last.id, title, cause, remedy: `${remedy} ${again}` }]
   }
   const message = service.schedule?.message ?? ''
-  if (message.startsWith('missed'))
-    return [{ ...base, title: `${run} was missed`, cause: safeError(message), remedy: again }]
+  if (isMissedRun(message)) return [{ ...base, title: `${run} was missed`, cause: safeError(message), remedy: again }]
   const known = isActive ? unchanged(scene, troubleId('run-failed', service.id)) : []
   return known.length > 0 && hasSucceededBefore(service, scene.view.tasksOfService(service.id)) ? [] : known
 }
@@ -133,7 +133,7 @@ function pendingTaskFindings(scene: Scene, summary: ServiceTaskSummary): readonl
   const subject = serviceSubject(service)
   const error = first.status?.err ?? ''
   // A pending task without an error is only waiting for the scheduler.
-  const isExpectedWait = error === '' || first.waitsFor !== undefined || IN_TRANSFER.test(error)
+  const isExpectedWait = error === '' || first.waitsFor !== undefined || unavailableVolumeIn(error).isInTransfer
   const graceMs = isExpectedWait ? LONG_WAIT_GRACE_MS : 30 * SECOND_MS
   return [
     {
@@ -163,21 +163,22 @@ function describeRequirements({ spec }: Task, error: string): string {
     ...(nanoCpus > 0 ? [`${nanoCpus / 1e9} CPUs`] : []),
     ...(memoryBytes > 0 ? [`${binarySize(memoryBytes, 4)} of memory`] : []),
   ]
+  const unmet = unmetRequirementsIn(error)
   const requirements = [
-    ...(error.includes('constraints not satisfied') ? (spec?.placement?.constraints ?? []) : []),
-    ...(error.includes('insufficient resources') ? reserved : []),
+    ...(unmet.constraints ? (spec?.placement?.constraints ?? []) : []),
+    ...(unmet.resources ? reserved : []),
   ]
   return requirements.length === 0 ? '' : ` It asks for ${requirements.join(', ')}.`
 }
 
 function blockingProblemIds({ view }: Scene, task: Task): readonly string[] {
   if (task.waitsFor !== undefined)
-    return [...task.waitsFor.matchAll(/([\w.-]+) to /g)].flatMap(([, name = '']) => {
+    return awaitedServicesIn(task.waitsFor).flatMap(name => {
       const awaited = view.findByName('service', name)
       return awaited === undefined || awaited.id === task.serviceId ? [] : serviceOutageIds(awaited.id)
     })
   const error = task.status?.err ?? ''
-  const home = /is on node (\S+), which/.exec(error)?.[1]
+  const home = unavailableVolumeIn(error).hostname
   const nodeIds = [
     view.get('task', task.restart?.predecessorId ?? '')?.nodeId,
     home && view.findByName('node', home)?.id,

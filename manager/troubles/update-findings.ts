@@ -2,7 +2,7 @@ import type { Service, Stack, Task } from '../../src/api/generated/objects.ts'
 import { canReturnToLastGood } from '../../src/api/swarm/last-good.ts'
 import { AFTER_FAILURE, stackOf } from '../../src/api/swarm/stack.ts'
 import { troubleId } from '../../src/api/swarm/trouble/new-trouble.ts'
-import { httpErrorsIn, stallIn } from '../../src/api/swarm/update-messages.ts'
+import { httpErrorsIn, stallIn, failureIn } from '../../src/api/swarm/update-messages.ts'
 import { groupBy } from '../../src/base/group-by.ts'
 import { endedMs, hasFailed } from './crash-history.ts'
 import { EVENT_MS, MINUTE_MS, SECOND_MS, serviceSubject, unchanged, type Finding, type Scene } from './finding.ts'
@@ -93,7 +93,7 @@ function whyFailed({ view }: Scene, service: Service, lastFailure: LastFailure):
       remedy: `See why in "shoal ingress logs --status 5xx ${name}" and "shoal service logs ${name}".`,
       taskId: errors.taskId,
     }
-  const named = view.get('task', /of task (\w+)/.exec(message)?.[1] ?? '')
+  const named = view.get('task', failureIn(message)?.taskId ?? '')
   const task =
     (named !== undefined && hasFailed(named) ? named : undefined) ??
     lastFailure(service.id, startedMs(service)) ??

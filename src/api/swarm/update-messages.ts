@@ -4,6 +4,7 @@ const ON_REQUEST = 'paused on request'
 const TO_FETCH = 'to fetch the image'
 const FOR_PROOF = 'update waits until a new task has run for'
 const STALL = /due to (no progress for [^:;]+(?:: task (\w+) [^;]*)?)/
+const FAILED_TASK = /of task (\w+)/
 const HTTP_ERRORS = /due to HTTP errors of task (\w+): ([^;]*)/
 
 export function pausedOnRequest(what: 'update' | 'rollback'): string {
@@ -49,6 +50,16 @@ export function dueToStall(timeout: string, blocker?: { readonly taskId: string;
 export function stallIn(message: string): { readonly reason: string; readonly taskId?: string } | undefined {
   const [, reason, taskId] = STALL.exec(message) ?? []
   return reason === undefined ? undefined : { reason, taskId }
+}
+
+export function dueToFailure(task: { readonly id: string }): string {
+  return `due to failure or early termination of task ${task.id}`
+}
+
+/** The task whose failure has stopped an update. */
+export function failureIn(message: string): { readonly taskId: string } | undefined {
+  const taskId = FAILED_TASK.exec(message)?.[1]
+  return taskId === undefined ? undefined : { taskId }
 }
 
 export function dueToHttpErrors(task: {

@@ -1,6 +1,7 @@
 import type { Controller, Observation, TaskClients, TaskLogEntry } from '../../../agent/exec/controller.ts'
-import { taskExit, UNHEALTHY } from '../../../agent/exec/task-exit.ts'
+import { taskExit } from '../../../agent/exec/task-exit.ts'
 import type { NextImages, Task } from '../../../src/api/generated/objects.ts'
+import { UNHEALTHY } from '../../../src/api/swarm/status-messages.ts'
 import { abortable } from '../../../src/base/async/abort.ts'
 import { ShoalError } from '../../../src/base/errors.ts'
 import { behaviourOf } from './behaviour.ts'

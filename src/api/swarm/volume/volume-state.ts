@@ -60,3 +60,11 @@ export function whyUnavailable(volume: Volume, node: Node | undefined, isOneOfSe
   const why = volume.stuck ?? volume.moveFailure?.message
   return `${where}, which is drained${why === undefined ? '' : `, and cannot be moved: ${why}`}`
 }
+
+/** Parses the text of whyUnavailable() in a task's error. `hostname` is the down or drained node that has the data. */
+export function unavailableVolumeIn(error: string): { readonly isInTransfer: boolean; readonly hostname?: string } {
+  return {
+    isInTransfer: /is being (?:moved|restored)/.test(error),
+    hostname: /is on node (\S+), which/.exec(error)?.[1],
+  }
+}
