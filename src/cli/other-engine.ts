@@ -1,6 +1,8 @@
 import type { SystemVersion } from '../api/engine/engine-json.ts'
-import { hasCode, messageOf } from '../base/errors.ts'
+import { hasCode } from '../base/errors.ts'
+import { isUnknownRoute } from '../client/api-client.ts'
 import { DEFAULT_CONTEXT } from '../client/context-store.ts'
+import { hasText } from '../client/error-text.ts'
 import { currentContext } from '../client/resolve-endpoint.ts'
 import type { CliContext } from './cli-context.ts'
 
@@ -9,8 +11,8 @@ import type { CliContext } from './cli-context.ts'
  * @returns a further line for the error of a command that such an engine lacks; else empty
  */
 export async function otherEngineHint(context: CliContext, error: unknown): Promise<string> {
-  const isLacking = /page not found$|only Shoal managers/.test(messageOf(error))
-  if (!isLacking || !(hasCode(error, 'api-error') || hasCode(error, 'not-supported'))) return ''
+  const isLacking = isUnknownRoute(error) || (hasCode(error, 'not-supported') && hasText(error, 'needsShoal'))
+  if (!isLacking) return ''
   const name = currentContext(context)
   if (name === DEFAULT_CONTEXT) return ''
   const version = await context

@@ -6,7 +6,8 @@ import { test } from 'node:test'
 import { certificatePair } from '../../test/support/certificate-pair.ts'
 import { startApi } from '../../test/support/fake-api.ts'
 import { fakeBackends } from '../../test/support/fake-backends.ts'
-import { ApiClient } from './api-client.ts'
+import { hasCode, ShoalError } from '../base/errors.ts'
+import { ApiClient, apiError, hasRemoteCode, isOutOfSequence, isUnknownRoute } from './api-client.ts'
 
 test("an API error has the daemon's message, without its error code", async () => {
   await using api = await startApi(fakeBackends())
@@ -15,6 +16,30 @@ test("an API error has the daemon's message, without its error code", async () =
     kind: 'not-found',
     message: 'Error response from daemon: No such container: none',
   })
+})
+
+test("an API error keeps the daemon's code, also when it is reworded", async () => {
+  await using api = await startApi(fakeBackends())
+  const cause = await new ApiClient({ kind: 'unix', path: api.socketPath })
+    .get('/none')
+    .catch((error: unknown) => error)
+  assert.ok(hasCode(cause, 'api-error'))
+  assert.ok(hasRemoteCode(cause, 'page-not-found'))
+  assert.ok(!hasRemoteCode(cause, 'plan-outdated'))
+  assert.ok(hasRemoteCode(new ShoalError('not-found', 'api-error', 'reworded', { cause }), 'page-not-found'))
+  assert.ok(!hasRemoteCode(new ShoalError('unknown', 'stack-failed', 'another error', { cause }), 'page-not-found'))
+  assert.ok(!hasRemoteCode(new ShoalError('not-found', 'page-not-found', 'a local error'), 'page-not-found'))
+})
+
+test("unknown routes and stale updates are recognised by Shoal's code and by dockerd's text", () => {
+  const answer = (status: number, body: string): Error => apiError(status, body, { kind: 'unix', path: '/none' }, '/')
+  assert.ok(isUnknownRoute(answer(404, '{"message":"reworded","code":"page-not-found"}')))
+  assert.ok(isUnknownRoute(answer(404, '{"message":"page not found"}')))
+  assert.ok(isUnknownRoute(answer(404, '404 page not found\n')))
+  assert.ok(!isUnknownRoute(answer(404, '{"message":"service web not found"}')))
+  assert.ok(isOutOfSequence(answer(500, '{"message":"reworded","code":"out-of-sequence"}')))
+  assert.ok(isOutOfSequence(answer(500, '{"message":"rpc error: code = Unknown desc = update out of sequence"}')))
+  assert.ok(!isOutOfSequence(answer(500, '{"message":"other","code":2}')))
 })
 
 test('a client of another API version names that version, and its origin keeps its own', async () => {

@@ -3,9 +3,10 @@ import net from 'node:net'
 import type { Duplex, Readable } from 'node:stream'
 import { TUNNELLED_H2C } from '../api/engine/access-json.ts'
 import { WARNING_HEADER } from '../api/engine/warning-header.ts'
-import { ShoalError } from '../base/errors.ts'
+import { ShoalError, type ErrorKind } from '../base/errors.ts'
 import { connectError } from './connect-error.ts'
 import { describeEndpoint, type Endpoint } from './endpoint.ts'
+import { hasText } from './error-text.ts'
 import { endByEmptyMessage } from './named-pipe.ts'
 
 /** The API version that this client requests, low enough for older daemons. */
@@ -264,6 +265,17 @@ async function readAll(stream: Readable): Promise<string> {
   return Buffer.concat(chunks).toString('utf8')
 }
 
+/** An error response of the daemon. Its own code is always `api-error`. */
+class RemoteError extends ShoalError {
+  /** The `code` in the response. dockerd sends none. */
+  readonly remoteCode: string | undefined
+
+  constructor(kind: ErrorKind, remoteCode: string | undefined, message: string) {
+    super(kind, 'api-error', message)
+    this.remoteCode = remoteCode
+  }
+}
+
 const RPC_PREFIX = /^rpc error: code = \w+ desc = /
 
 /** The error for an answer with this status and body. */
@@ -276,23 +288,38 @@ export function apiError(status: number, text: string, from: Endpoint, path: str
       `No manager answers at ${describeEndpoint(from)} (${status})`,
     )
   let message = text.trim()
+  let code: unknown
   try {
-    message = (JSON.parse(text) as { message?: string }).message ?? message
+    const body = JSON.parse(text) as { message?: string; code?: unknown }
+    message = body.message ?? message
+    code = body.code
   } catch (error) {
     if (!(error instanceof SyntaxError)) throw error
   }
   // Docker has neither roles nor these routes, so no script expects its prefixes before their refusals.
   const isOwnRefusal = (status === 403 || (status < 500 && path.startsWith('/shoal/'))) && RPC_PREFIX.test(message)
-  return new ShoalError(
+  return new RemoteError(
     status === 404 ? 'not-found' : status === 409 ? 'conflict' : 'unknown',
-    'api-error',
+    typeof code === 'string' ? code : undefined,
     isOwnRefusal
       ? message.replace(RPC_PREFIX, '')
       : `Error response from daemon: ${message || `HTTP status ${status}`}`,
   )
 }
 
-/** The daemon is of a version without this route. */
+/** Whether the daemon answered with this error code. Also looks through an `api-error` that rewords its cause. */
+export function hasRemoteCode(error: unknown, code: string): boolean {
+  if (error instanceof RemoteError) return error.remoteCode === code
+  return error instanceof ShoalError && error.code === 'api-error' && hasRemoteCode(error.cause, code)
+}
+
+/** Whether the daemon lacks the requested route, because it is dockerd or an older version. */
 export function isUnknownRoute(error: unknown): boolean {
-  return error instanceof ShoalError && error.kind === 'not-found' && error.message.endsWith('page not found')
+  if (hasRemoteCode(error, 'page-not-found')) return true
+  return error instanceof ShoalError && error.kind === 'not-found' && hasText(error, 'unknownRoute')
+}
+
+/** Whether Shoal or dockerd refused an update because the object has changed since it was read. */
+export function isOutOfSequence(error: unknown): boolean {
+  return hasRemoteCode(error, 'out-of-sequence') || hasText(error, 'outOfSequence')
 }

@@ -1,6 +1,7 @@
 import { existsSync, readFileSync, statSync } from 'node:fs'
 import { ShoalError } from '../base/errors.ts'
 import { DEFAULT_HOST, describeEndpoint, type Endpoint } from './endpoint.ts'
+import { hasText } from './error-text.ts'
 import { findLauncher } from './launcher.ts'
 
 const UNREACHABLE = ['ENOENT', 'ECONNREFUSED', 'EHOSTUNREACH', 'ENETUNREACH', 'ETIMEDOUT', 'ENOTFOUND', 'EAI_AGAIN']
@@ -35,8 +36,8 @@ export function connectError(error: Error, endpoint: Endpoint): Error {
         '--context or DOCKER_HOST)',
     )
   }
-  const isOfTls = /CERT|TLS|SSL|self-signed|EPROTO|certificate/i.test(`${code} ${error.message}`)
-  if ('token' in endpoint && error.message.includes('unrecognized name'))
+  const isOfTls = hasText(`${code} ${error.message}`, 'tlsFailure')
+  if ('token' in endpoint && hasText(error, 'tlsUnknownName'))
     return withHint(`${where} is not the dashboard's address: its server has no certificate for that name`)
   if ('token' in endpoint && isOfTls)
     return withHint(

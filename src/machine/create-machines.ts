@@ -1,5 +1,6 @@
 import { hasCode, messageOf } from '../base/errors.ts'
 import { Mutex } from '../base/async/mutex.ts'
+import { hasText } from '../client/error-text.ts'
 import type { NewMachine } from './add-machines.ts'
 import type { ProvidedMachine } from './drivers/driver.ts'
 import { KnownMachines } from './known-machines.ts'
@@ -70,7 +71,7 @@ export async function awaitBoot(target: SshTarget, logins: Logins, parts: Machin
     try {
       return await logins.open(target, { isNew: true, isBatch: true })
     } catch (error) {
-      if (hasCode(error, 'program-missing') || /host key differs/.test(String(error))) return error as Error
+      if (hasCode(error, 'program-missing') || hasText(error, 'hostKeyChanged')) return error as Error
       throw error
     }
   })

@@ -17,14 +17,24 @@ const EXAMPLES: Readonly<Record<string, string>> = {
   'replace a file': 'const fresh = `${path}.new`\nwriteFileSync(fresh, text)\nrenameSync(fresh, path)',
   'compute a SHA-256': "createHash('sha256')",
   "find a node's zone": "labels['topology.kubernetes.io/zone']",
+  'recognise an error for which hasRemoteCode() has no code': "messageOf(error).includes('no longer holds')",
 }
 
 test('a second way of each job is found, except in its home and in tests', () => {
   for (const { job, home } of JOBS) {
     const text = `\n${EXAMPLES[job] ?? ''}`
-    const sources = ['agent/a.ts', 'agent/a.test.ts', 'test/a.ts', home].map(path => ({ path, text }))
-    assert.deepEqual(findSecondWays(sources), [{ path: 'agent/a.ts', line: 2, text: `to ${job}, use ${home}` }])
+    const sources = ['src/cli/a.ts', 'src/cli/a.test.ts', 'test/a.ts', home].map(path => ({ path, text }))
+    assert.deepEqual(findSecondWays(sources), [{ path: 'src/cli/a.ts', line: 2, text: `to ${job}, use ${home}` }])
   }
+})
+
+test('matching the text of an error is a fault only in the command line', () => {
+  const clients = ['src/client/a.ts', 'src/machine/a.ts', 'src/features/a/cli.ts', 'src/features/a/cli/b.ts']
+  const sources = [...clients, 'agent/a.ts'].map(path => ({ path, text: '/is in use/.test(error.message)' }))
+  assert.deepEqual(
+    findSecondWays(sources).map(({ path }) => path),
+    clients,
+  )
 })
 
 test('every home exists, and every exception is still needed', () => {

@@ -5,9 +5,13 @@ interface Job {
   readonly job: string
   readonly home: string
   readonly sign: RegExp
+  /** The paths that the rule applies to; by default the whole product. */
+  readonly within?: RegExp
   /** Files that cannot use the home, and why. */
   readonly exceptions?: Readonly<Record<string, string>>
 }
+
+const MESSAGE = String.raw`(messageOf\(\w+\)|String\((error|cause)\)|[\w.?]*\b(message|Err)\b)`
 
 export const JOBS: readonly Job[] = [
   { job: 'parse a duration', home: 'src/base/duration.ts', sign: /[(|:]ms\||\|ms\)|\[smhd?\]/ },
@@ -54,14 +58,22 @@ export const JOBS: readonly Job[] = [
   },
   { job: 'compute a SHA-256', home: 'src/system/sha256.ts', sign: /\b(createHash|hash)\('sha256'/ },
   { job: "find a node's zone", home: 'src/api/swarm/labels/node-zone.ts', sign: /topology\.kubernetes\.io\/zone/ },
+  {
+    job: 'recognise an error for which hasRemoteCode() has no code',
+    home: 'src/client/error-text.ts',
+    sign: new RegExp(
+      String.raw`(${MESSAGE}|\bsaid)\??\.(includes|startsWith|endsWith|match)\(['"/]|\.(test|exec)\(${MESSAGE}`,
+    ),
+    within: /^src\/(cli|client|machine|features\/[\w-]+\/cli)\b/,
+  },
 ]
 
 export function findSecondWays(sources: readonly Source[]): Fault[] {
   return sources
     .filter(({ path }) => /^(src|agent|manager)\/.*(?<!\.test)\.tsx?$/.test(path))
     .flatMap(({ path, text }) =>
-      JOBS.flatMap(({ job, home, sign, exceptions = {} }) => {
-        const at = path === home || path in exceptions ? -1 : text.search(sign)
+      JOBS.flatMap(({ job, home, sign, within, exceptions = {} }) => {
+        const at = path === home || path in exceptions || within?.test(path) === false ? -1 : text.search(sign)
         return at < 0 ? [] : [{ path, line: text.slice(0, at).split('\n').length, text: `to ${job}, use ${home}` }]
       }),
     )

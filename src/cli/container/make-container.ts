@@ -1,6 +1,7 @@
 import { closeSync, openSync, rmSync, writeSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { ShoalError } from '../../base/errors.ts'
+import { hasText } from '../../client/error-text.ts'
 import { printError, type CliContext } from '../cli-context.ts'
 import type { FlagValues } from '../command/flag.ts'
 import { badUsage } from '../command/parse.ts'
@@ -61,7 +62,7 @@ async function loadApiSocket() {
 }
 
 function isImageMissing(error: unknown): boolean {
-  return error instanceof ShoalError && error.kind === 'not-found' && /No such image/.test(error.message)
+  return error instanceof ShoalError && error.kind === 'not-found' && hasText(error, 'noSuchImage')
 }
 
 /**

@@ -7,6 +7,7 @@ import {
   isWaitForProof,
   stallIn,
 } from '../../api/swarm/update-messages.ts'
+import { hasText, captureText } from '../../client/error-text.ts'
 import { slotOf } from '../output/task-list.ts'
 
 /** Failures after which a service counts as failed: with the default restart delay of 5 s, some 10 s. */
@@ -114,7 +115,7 @@ function failureOf(service: Service, situation: Situation): ServiceFailure | und
     const reason = `${lastText}${remedyOf(last)}`
     if (failed.length >= FAILURES_MAX) return { reason, afterMs: 0, isFinal: false, ...ofTask }
   }
-  const unplaced = live.find(task => task.Status?.Err?.startsWith(NO_PLACE) === true)
+  const unplaced = live.find(task => hasText(task.Status?.Err ?? '', 'noSuitableNode'))
   // Its place is that of the last old task, which stops once the new version has proved itself.
   if (unplaced === undefined || isWaitForProof(message ?? '')) return undefined
   return { reason: noPlaceText(unplaced), afterMs: NO_PLACE_MS, isFinal: false }
@@ -142,7 +143,7 @@ export function unreplacedEnd(service: Service, tasks: readonly Task[]): Service
 /** For what works under Compose on the user's computer. */
 function remedyOf(task: Task): string {
   if (stateOf(task) === 'complete') return '; a service that is meant to run once needs "restart: on-failure"'
-  const [, limit] = /setrlimit `RLIMIT_(\w+)`/.exec(task.Status?.Err ?? '') ?? []
+  const [limit] = captureText(task.Status?.Err ?? '', 'ulimitRefused')
   return limit === undefined ? '' : `; the node allows less: lower or remove "${limit.toLowerCase()}" in ulimits`
 }
 

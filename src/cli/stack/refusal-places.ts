@@ -1,5 +1,6 @@
 import { nameInStack } from '../../api/swarm/stack.ts'
 import { hasCode, messageOf, ShoalError } from '../../base/errors.ts'
+import { hasRemoteCode } from '../../client/api-client.ts'
 import { keyText, placeText } from '../../compose/convert/scope.ts'
 import type { StackModel } from '../../compose/model.ts'
 
@@ -19,11 +20,12 @@ const KEYS: Readonly<Record<string, string>> = {
   resources: 'deploy.resources',
 }
 const API_PREFIX = /^Error response from daemon: (rpc error: code = \w+ desc = )?/
-const FAULT = /^service (\S+): ([a-z]\w*)(?:\.[\w.]+)?(:| needs an admin)/gm
+/** A refused field. The managers list them one per line, below a heading. */
+const FAULT = /(?<=\n)service (\S+): ([a-z]\w*)(?:\.[\w.]+)?(:| needs an admin)/g
 
 /** Rewrites the managers' refusal of a deployer, which names fields of the API, with the keys and lines of the file. */
 export function withFilePlaces(error: unknown, stack: string, model: Pick<StackModel, 'placeOf'>): unknown {
-  if (!(error instanceof ShoalError) || !error.message.includes('a deployer may not')) return error
+  if (!(error instanceof ShoalError) || !hasRemoteCode(error, 'out-of-scope')) return error
   const message = messageOf(error).replace(FAULT, (line, service: string, field: string, rest: string) => {
     const key = KEYS[field] ?? field.replace(/[A-Z]/g, letter => `_${letter.toLowerCase()}`)
     const path = ['services', service.slice(stack.length + 1), ...key.split('.')]

@@ -5,6 +5,8 @@ import type { Service, ServiceSpec, Task } from '../../api/engine/swarm-json.ts'
 import { STACK_IMAGE_LABEL } from '../../api/swarm/stack.ts'
 import { isNewerTag } from '../../api/swarm/labels/version-tags.ts'
 import { hasCode, ShoalError } from '../../base/errors.ts'
+import { hasRemoteCode } from '../../client/api-client.ts'
+import { hasText, captureText } from '../../client/error-text.ts'
 import { isDisposable } from '../../compose/project/adapt-services.ts'
 import { isHostData, pinnedHosts } from '../../compose/project/host-data.ts'
 import { confirm } from '../ask.ts'
@@ -104,8 +106,8 @@ export async function tellUnnamedVolumes(context: CliContext, services: readonly
 
 /** Adds what `up` can do about a port that another service has. */
 export function withConflictRemedy(error: unknown, stack: string): unknown {
-  if (!(error instanceof ShoalError) || !/is already in use by service/.test(error.message)) return error
-  const [, own = '', other = ''] = /service (\S+): port .* by service '([^']*)'/.exec(error.message) ?? []
+  if (!(error instanceof ShoalError) || !hasRemoteCode(error, 'port-in-use')) return error
+  const [own = '', other = ''] = captureText(error, 'portConflict')
   const remedy = other.startsWith(`${stack}_`)
     ? 'If the service was renamed, add --prune.'
     : `${other} is not in the stack ${stack}: publish another port for ${own}. If only the folder was renamed, give ` +
@@ -145,7 +147,7 @@ export function partedMounts(
   // The same mounts, but fewer replicas or another node.
   return parted.length > 0
     ? parted
-    : Volumes.filter(line => line.includes('left behind')).map(line => `${Name}: ${line}`)
+    : Volumes.filter(line => hasText(line, 'volumeLeftBehind')).map(line => `${Name}: ${line}`)
 }
 
 export function writtenHostPaths(spec: Service['Spec']): readonly string[] {

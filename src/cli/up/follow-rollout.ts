@@ -2,7 +2,8 @@ import type { RolloutAnswer, RolloutReport, StackPlan } from '../../api/engine/s
 import { ROLLOUT_LEASE_MS } from '../../api/swarm/stack.ts'
 import { hasCode, messageOf, ShoalError } from '../../base/errors.ts'
 import { poll } from '../../base/async/poll.ts'
-import { isUnknownRoute } from '../../client/api-client.ts'
+import { isUnknownRoute, hasRemoteCode } from '../../client/api-client.ts'
+import { hasText } from '../../client/error-text.ts'
 import { printError, type CliContext } from '../cli-context.ts'
 import { rollbackStack } from '../stack/deploy/deploy-to-shoal.ts'
 import { awaitJobs } from '../stack/deploy/running-jobs.ts'
@@ -42,7 +43,7 @@ export async function followRollout(context: CliContext, rollout: Rollout, optio
     if (watched.paused.length === 0) state = 'succeeded'
     return watched
   } catch (error) {
-    if (messageOf(error).includes('the token has expired, was revoked')) throw connectionLost(error)
+    if (hasRemoteCode(error, 'not-signed-in')) throw connectionLost(error)
     if (!hasCode(error, 'stack-failed')) throw error
     printError(context, messageOf(error))
     throw new ShoalError('failed-precondition', 'stack-failed', await takeBack(context, rollout, options), {
@@ -65,7 +66,7 @@ export async function report(
   try {
     return (await context.api().post<RolloutAnswer>(pathOf(stack, 'rollout'), body)).ReplacedBy
   } catch (error) {
-    if (isUnknownRoute(error) || /code = Unimplemented/.test(messageOf(error)) || revision === 0) return 0
+    if (isUnknownRoute(error) || hasText(error, 'rpcUnimplemented') || revision === 0) return 0
     throw error
   }
 }

@@ -1,11 +1,12 @@
 import { messageOf, ShoalError } from '../../base/errors.ts'
+import { hasRemoteCode } from '../../client/api-client.ts'
+import { hasText } from '../../client/error-text.ts'
 import { printError, type CliContext } from '../cli-context.ts'
 
 /** Longer than an election, or the restart of a daemon. */
 const PATIENCE_MS = 30_000
 const PAUSE_MS = 1_000
 const BROKEN = ['ECONNRESET', 'EPIPE', 'ETIMEDOUT', 'ERR_STREAM_PREMATURE_CLOSE']
-const NO_LEADER = /code = (Unavailable|DeadlineExceeded)|does not have a leader|no leader/
 
 /**
  * Repeats work that can be repeated while the connection or the leader is lost.
@@ -35,7 +36,7 @@ export async function reconnecting<T>(context: CliContext, work: () => Promise<T
 
 export function isOutage(error: unknown): boolean {
   if (!(error instanceof ShoalError)) return BROKEN.includes((error as NodeJS.ErrnoException | undefined)?.code ?? '')
-  if (error.code === 'api-error') return NO_LEADER.test(error.message)
+  if (error.code === 'api-error') return hasRemoteCode(error, 'no-leader') || hasText(error, 'leaderUnavailable')
   return error.code === 'cannot-connect' && error.kind === 'unavailable'
 }
 

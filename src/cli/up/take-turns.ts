@@ -1,6 +1,6 @@
 import type { StackPlan, StackRequest } from '../../api/engine/stack-json.ts'
-import { hasCode, messageOf } from '../../base/errors.ts'
 import { poll } from '../../base/async/poll.ts'
+import { hasRemoteCode } from '../../client/api-client.ts'
 import { printError, type CliContext } from '../cli-context.ts'
 import { planRequest } from '../stack/deploy/deploy-to-shoal.ts'
 import { awaitJobs, jobsAmong } from '../stack/deploy/running-jobs.ts'
@@ -57,7 +57,6 @@ export async function replanning<T>(work: () => Promise<T>): Promise<T> {
     try {
       return await work()
     } catch (error) {
-      if (plans === PLANS_MAX || !hasCode(error, 'api-error') || !messageOf(error).includes('no longer holds'))
-        throw error
+      if (plans === PLANS_MAX || !hasRemoteCode(error, 'plan-outdated')) throw error
     }
 }

@@ -1,6 +1,5 @@
 import type { Config, EndpointPortConfig } from '../../api/engine/swarm-json.ts'
-import { messageOf } from '../../base/errors.ts'
-import type { ApiClient } from '../../client/api-client.ts'
+import { type ApiClient, isOutOfSequence } from '../../client/api-client.ts'
 import { refusal } from './requests.ts'
 
 /** Label of a record's config, with its `MoveState` as JSON: the data of a config cannot change, but its labels can. */
@@ -78,7 +77,7 @@ export async function updateRecord(
   await docker
     .post(`/configs/${ID}/update`, { ...Spec, Labels }, { version: Version?.Index })
     .catch((error: unknown) => {
-      if (!messageOf(error).includes('update out of sequence')) throw error
+      if (!isOutOfSequence(error)) throw error
       throw refusal(`another run of swarm adopt has taken over ${record.stacks.join(', ')}: let it finish`)
     })
   return parseRecord(await docker.get<Config>(`/configs/${ID}`))

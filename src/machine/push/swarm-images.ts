@@ -1,7 +1,7 @@
 import type { PushedImageJson } from '../../api/engine/pushed-image-json.ts'
 import type { Clock } from '../../base/clock.ts'
-import { hasCode, messageOf, ShoalError } from '../../base/errors.ts'
-import type { ApiClient, ApiRequest } from '../../client/api-client.ts'
+import { ShoalError } from '../../base/errors.ts'
+import { type ApiClient, type ApiRequest, isUnknownRoute } from '../../client/api-client.ts'
 
 const POLL_MS = 200
 /** Time for the other managers to copy an image: this much, and as long as it takes at the slowest expected rate. */
@@ -13,7 +13,7 @@ export async function askSwarm<T>(target: ApiClient, method: string, path: strin
   try {
     return await target.json<T>(method, path, { ...request, isUnversioned: true })
   } catch (cause) {
-    if (!hasCode(cause, 'api-error') || !messageOf(cause).endsWith('page not found')) throw cause
+    if (!isUnknownRoute(cause)) throw cause
     const message = 'the target cannot store images: it runs dockerd or a version before Shoal 0.1.0; upgrade it'
     throw new ShoalError('failed-precondition', 'managers-outdated', message, { cause })
   }

@@ -1,6 +1,7 @@
 import type { BuildStatus, BuildTime, BuildVertex, VertexProgress } from '../../../api/generated/buildkit/control.ts'
 import { groupBy } from '../../../base/group-by.ts'
 import { humanSize } from '../../../base/human-size.ts'
+import { hasText } from '../../../client/error-text.ts'
 
 /** Lines of a step that are kept, to be shown when it fails. */
 const TAIL_LINES = 10
@@ -117,6 +118,6 @@ export function taskText({ id, current, total }: VertexProgress): string {
 
 /** Steps that were stopped because another one has failed are no failures themselves. */
 export function outcomeOf({ error, cached }: BuildVertex): 'CANCELED' | 'ERROR' | 'CACHED' | 'DONE' {
-  if (error !== '') return /context canceled$/.test(error) ? 'CANCELED' : 'ERROR'
+  if (error !== '') return hasText(error, 'buildCanceled') ? 'CANCELED' : 'ERROR'
   return cached ? 'CACHED' : 'DONE'
 }

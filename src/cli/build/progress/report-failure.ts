@@ -1,11 +1,10 @@
 import type { BuildError } from '../../../api/generated/buildkit/gateway.ts'
+import { hasText, captureText } from '../../../client/error-text.ts'
 import { printError, type CliContext } from '../../cli-context.ts'
 import { outcomeOf, type BuildSteps } from './build-steps.ts'
 import { sourceExcerpt, type Ranges, type Source } from './source-excerpt.ts'
 
 const SOURCE_TYPE = 'errdefs.Source+json'
-/** How a call ends whose connection breaks. */
-const LOST = /^(it ended without an answer|the connection has ended)$/
 const RULE = '------'
 
 /** Prints the last output of failed steps, the place in the Dockerfile and the error. A failed RUN gives its status. */
@@ -20,8 +19,10 @@ export function reportFailure(context: CliContext, { message, details }: BuildEr
     )
     .map(({ info, ranges }) => sourceExcerpt(info, ranges).join('\n'))
   for (const excerpt of new Set(excerpts)) if (excerpt !== '') printError(context, excerpt)
-  const reason = LOST.test(message) ? 'the connection to the daemon was lost' : `failed to solve: ${message}`
+  const reason = hasText(message, 'buildConnectionLost')
+    ? 'the connection to the daemon was lost'
+    : `failed to solve: ${message}`
   printError(context, `ERROR: failed to build: ${reason}`)
-  const status = Number(/did not complete successfully: exit code: (\d+)/.exec(message)?.[1] ?? 1)
+  const status = Number(captureText(message, 'buildExitCode')[0] ?? 1)
   context.setExitCode(status % 256 || 1)
 }

@@ -3,6 +3,7 @@ import { STACK_LABEL } from '../../../api/swarm/stack.ts'
 import { WARNING_PREFIX } from '../../../api/swarm/task-state.ts'
 import { isWaitForProof } from '../../../api/swarm/update-messages.ts'
 import { ShoalError } from '../../../base/errors.ts'
+import { hasText } from '../../../client/error-text.ts'
 import { printError, type CliContext } from '../../cli-context.ts'
 import { LiveLines } from '../../output/live-lines.ts'
 import { lastHealthLines, lastLogLines } from './last-log-lines.ts'
@@ -216,7 +217,7 @@ async function failed(
   advice = '',
 ): Promise<ShoalError> {
   const log = taskId === undefined ? [] : await lastLogLines(context, taskId)
-  const isUnhealthy = taskId !== undefined && reason.includes('unhealthy')
+  const isUnhealthy = taskId !== undefined && hasText(reason, 'unhealthy')
   const health = isUnhealthy ? await lastHealthLines(context, taskId) : []
   const silence = isUnhealthy && health.length === 0 ? '\nIts health check failed, and printed nothing.' : ''
   const lines = silence + section('Its health check printed', health) + section('Last log lines', log)

@@ -1,8 +1,7 @@
 /** Stops and starts the services of a move in either cluster, and waits for the effect. */
 import type { ContainerSummary } from '../../../api/engine/engine-json.ts'
 import type { Node, Service, ServiceSpec, Task, TaskState } from '../../../api/engine/swarm-json.ts'
-import { messageOf } from '../../../base/errors.ts'
-import type { ApiClient } from '../../../client/api-client.ts'
+import { type ApiClient, isOutOfSequence } from '../../../client/api-client.ts'
 import type { AdoptParts, Clusters, EngineName } from '../adopt-host.ts'
 import type { MoveRecord } from '../move-record.ts'
 import { ENDED, pins, runningTasks } from '../plan/placement.ts'
@@ -125,7 +124,7 @@ async function updateService(
       if (spec !== undefined) await api.post(`/services/${id}/update`, spec, { version: Version?.Index })
       return
     } catch (error) {
-      if (tries === UPDATE_TRIES || !messageOf(error).includes('update out of sequence')) throw error
+      if (tries === UPDATE_TRIES || !isOutOfSequence(error)) throw error
     }
   }
 }

@@ -1,4 +1,5 @@
-import { hasCode, messageOf } from '../../../base/errors.ts'
+import { hasCode } from '../../../base/errors.ts'
+import { hasText } from '../../../client/error-text.ts'
 import { FORM_TYPE, type ProviderApi } from '../cloud/provider-api.ts'
 import { reasonOf, type Refusal } from '../cloud/provider-errors.ts'
 import type { Call } from '../cloud/provider.ts'
@@ -25,7 +26,7 @@ export class Ec2Api {
   /** Throws what the action would throw for its parameters and permissions. Success is reported as an error too. */
   async dryRun(action: string, parameters: Parameters): Promise<void> {
     await this.call(action, { ...parameters, DryRun: true }).catch((error: unknown) => {
-      if (!hasCode(error, 'provider-refused') || !messageOf(error).includes('(DryRunOperation')) throw error
+      if (!hasCode(error, 'provider-refused') || !hasText(error, 'ec2DryRunPassed')) throw error
     })
   }
 
@@ -70,6 +71,6 @@ function readRefusal(body: string): Refusal {
     [/\.Duplicate$/, 'exists'],
   ])
   const message = textAt(root, 'Errors/Error/Message')
-  const isFreePlan = message?.includes('instance type is not eligible for Free Tier') === true
+  const isFreePlan = hasText(message ?? '', 'ec2FreeTierOnly')
   return { code, message, reason, remedy: isFreePlan ? FREE_PLAN_REMEDY : undefined }
 }
