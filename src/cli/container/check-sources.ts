@@ -2,7 +2,7 @@ import type { Mount } from '../../api/engine/engine-json.ts'
 import { macPathWarning, windowsPathFault } from '../../compose/laptop-paths.ts'
 import { printError, type CliContext } from '../cli-context.ts'
 import { badUsage } from '../command/parse.ts'
-import { keepsStacks } from '../stack/deploy/stack-services.ts'
+import { keepsStacks } from '../stack/stack-services.ts'
 
 /**
  * Refuses bind mounts of folders of Windows, and warns of those of a Mac. Docker Desktop can mount both.

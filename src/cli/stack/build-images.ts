@@ -1,6 +1,8 @@
 import { parseReference } from '../../api/engine/image-reference.ts'
 import type { BuilderJson, PushedImageJson } from '../../api/engine/pushed-image-json.ts'
 import { hasCode } from '../../base/errors.ts'
+import { askCluster } from '../../features/cluster-images/cli/ask-cluster.ts'
+import { hasHost, type StoredImage } from '../../features/cluster-images/cli/stored-image.ts'
 import type { CliContext } from '../cli-context.ts'
 import { storedCredentials } from '../registry/pull-image.ts'
 import type { StackBuild } from './convert-builds.ts'
@@ -27,18 +29,18 @@ export async function buildImages(
   if (nodes === undefined || nodes.some(({ Outdated, Confined }) => Outdated && Confined !== true))
     return (await import('../../features/cluster-images/cli/build-on-host.ts')).buildOnHost(context, builds)
   const { buildInCluster } = await import('../../features/cluster-images/cli/build-in-cluster.ts')
-  const push = nodes.length > 1 && (await withRegistry(context, builds))
+  const push = nodes.length > 1 && (await imagesToPush(context, builds))
   return buildInCluster(context, stack, builds, { push, isTagged: true })
 }
 
-export function tellUnbuilt(context: CliContext, builds: readonly StackBuild[]): void {
+export function printSkippedBuilds(context: CliContext, builds: readonly StackBuild[]): void {
   if (builds.length === 0) return
   const images = builds.map(({ image }) => image).join(', ')
   context.stderr.write(`Using existing images for ${images}; build them with --build\n`)
 }
 
 /** Who sends an image with `machine push` has no registry for it, whatever its name. */
-async function withRegistry(context: CliContext, builds: readonly StackBuild[]): Promise<readonly string[]> {
+async function imagesToPush(context: CliContext, builds: readonly StackBuild[]): Promise<readonly string[]> {
   const pushed = await callImageApi<readonly PushedImageJson[]>(context, 'GET', '/swarm/images')
   const repositoryOf = (name: string): string => parseReference(name).repository
   const sent = new Set(pushed.flatMap(({ Stack, Repository }) => (Stack === undefined ? repositoryOf(Repository) : [])))

@@ -1,9 +1,9 @@
 import { homedir } from 'node:os'
 import { dirname, resolve } from 'node:path'
+import { faultAt, type Scope } from '../../compose/convert/scope.ts'
+import type { BuildModel } from '../../compose/model-build.ts'
 import type { BuildFlags } from '../build/build-flags.ts'
 import { isAddress } from '../build/context-kinds.ts'
-import type { BuildModel } from '../../compose/model-build.ts'
-import { faultAt, type Scope } from '../../compose/convert/scope.ts'
 
 /** An image that `stack deploy --build` builds before the deployment. */
 export interface StackBuild {

@@ -1,15 +1,16 @@
-import { withTag } from '../../api/engine/image-reference.ts'
+import { parseReference, withTag } from '../../api/engine/image-reference.ts'
 import type { StackRequest } from '../../api/engine/stack-json.ts'
 import type { Service, ServiceSpec } from '../../api/engine/swarm-json.ts'
-import type { CliContext } from '../cli-context.ts'
-import { describeImage } from '../registry/describe-image.ts'
-import { registryAuth } from '../registry/pull-image.ts'
+import { IMAGE_POLICY_LABEL, updatedRangeIn } from '../../api/swarm/labels/image-policy.ts'
+import { orReason } from '../../api/swarm/labels/label-values.ts'
 import { IMAGE_LABEL } from '../../compose/convert/convert-service.ts'
 import type { ConvertedStack } from '../../compose/convert/convert-stack.ts'
 import { pinImage, withImage, type ResolveImage } from '../../compose/convert/pin-images.ts'
-import { stackServices } from './deploy/stack-services.ts'
 import type { StoredImage } from '../../features/cluster-images/cli/stored-image.ts'
-import { hasLeftFile, updatesItself } from './moved-image.ts'
+import type { CliContext } from '../cli-context.ts'
+import { describeImage } from '../registry/describe-image.ts'
+import { registryAuth } from '../registry/pull-image.ts'
+import { stackServices } from './stack-services.ts'
 
 export interface PinOptions {
   /** When undefined, the stack file decides; then `byDefault`, which is always. */
@@ -39,10 +40,10 @@ export async function pinRequest(
     if (built !== undefined) return withImage(wanted, built.reference, built.platforms)
     const auth = options.withRegistryAuth ? await registryAuth(context, Labels?.[IMAGE_LABEL] ?? '') : {}
     // Its least age, its window and its skipped images would count for nothing.
-    const byDefault = options.byDefault ?? (updatesItself(Labels) ? 'changed' : 'always')
+    const byDefault = options.byDefault ?? (hasAutoUpdate(Labels) ? 'changed' : 'always')
     const resolve = options.resolveImage ?? resolveImage[Name] ?? byDefault
     // The flag keeps its meaning of the docker CLI, which compares only the file's earlier text.
-    const hasLeft = options.resolveImage === undefined && (await hasLeftFile(wanted, existing.get(Name)))
+    const hasLeft = options.resolveImage === undefined && (await hasImageDrifted(wanted, existing.get(Name)))
     const pinned = await pinImage(wanted, hasLeft ? undefined : existing.get(Name), resolve, async image =>
       describeImage(context, image, auth),
     )
@@ -69,4 +70,28 @@ function withRenamedMounts(spec: ServiceSpec, built: PinOptions['built']): Servi
     return Source === undefined || Source.startsWith(`${name}@`) ? mount : { ...mount, Source }
   })
   return { ...spec, TaskTemplate: { ...spec.TaskTemplate, ContainerSpec: { ...container, Mounts } } }
+}
+
+function hasAutoUpdate(labels: ServiceSpec['Labels']): boolean {
+  return /^(?!notify|off|false)./i.test(labels?.[IMAGE_POLICY_LABEL]?.trim() ?? '')
+}
+
+export function imageIn(spec: Service['Spec']): ReturnType<typeof parseImage> {
+  return parseImage(spec?.TaskTemplate?.ContainerSpec?.Image ?? '')
+}
+
+export function parseImage(text: string): { repository: string; tag: string; digest?: string | undefined } {
+  const image = orReason(() => parseReference(text))
+  return typeof image === 'string' ? { repository: text, tag: '' } : { ...image, tag: image.tag ?? 'latest' }
+}
+
+/** Whether a service runs an image that its file does not allow: set by hand, or by image updates that have ended. */
+export async function hasImageDrifted(wanted: ServiceSpec, service: Service | undefined): Promise<boolean> {
+  if (service === undefined) return false
+  const [asked, running] = [imageIn(wanted), imageIn(service.Spec)]
+  if (asked.repository !== running.repository) return true
+  if (asked.tag === running.tag)
+    return asked.digest !== undefined && asked.digest !== running.digest && !hasAutoUpdate(wanted.Labels)
+  const range = updatedRangeIn(wanted.Labels ?? {})
+  return range === undefined || !(await import('../../api/swarm/labels/version-range.ts')).isInRange(running.tag, range)
 }

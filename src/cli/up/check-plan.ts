@@ -1,17 +1,24 @@
+import { userInfo } from 'node:os'
 import { isDeepStrictEqual } from 'node:util'
 import type { ContainerInspectResponse } from '../../api/engine/engine-json.ts'
-import type { StackChange, StackPlan, StackRequest } from '../../api/engine/stack-json.ts'
+import type { StackChange, StackOrigin, StackPlan, StackRequest } from '../../api/engine/stack-json.ts'
 import type { Service, ServiceSpec, Task } from '../../api/engine/swarm-json.ts'
-import { STACK_IMAGE_LABEL } from '../../api/swarm/stack.ts'
 import { isNewerTag } from '../../api/swarm/labels/version-tags.ts'
+import { STACK_IMAGE_LABEL } from '../../api/swarm/stack.ts'
+import { someNames } from '../../api/swarm/trouble/new-trouble.ts'
 import { hasCode, ShoalError } from '../../base/errors.ts'
 import { hasRemoteCode } from '../../client/api-client.ts'
 import { hasText, captureText } from '../../client/error-text.ts'
 import { isDisposable } from '../../compose/project/adapt-services.ts'
 import { isHostData, pinnedHosts } from '../../compose/project/host-data.ts'
+import { runProgram } from '../../system/run-program.ts'
 import { confirm } from '../ask.ts'
 import { printError, type CliContext } from '../cli-context.ts'
-import { hasLeftFile, imageIn, parseImage } from '../stack/moved-image.ts'
+import { hasImageDrifted, imageIn, parseImage } from '../stack/pin-request.ts'
+
+const GIT_TIMEOUT_MS = 5_000
+/** The variables that name who has started a job of GitHub Actions or GitLab. */
+const ACTOR_VARIABLES = ['GITHUB_ACTOR', 'GITLAB_USER_LOGIN']
 
 type Mount = NonNullable<NonNullable<NonNullable<ServiceSpec['TaskTemplate']>['ContainerSpec']>['Mounts']>[number]
 
@@ -48,12 +55,13 @@ export async function risksOf(
   const ofServices = plan.Changes.filter(({ Kind }) => Kind === 'service').map(async change => {
     const service = running.find(({ Spec }) => Spec?.Name === change.Name)
     if (service === undefined || change.Action === 'none') return []
-    const wanted = request.Services?.find(({ Name }) => Name === change.Name) ?? renamed(service, request, running)
-    const lost = (change.Restarts ?? 0) > 0 ? await unnamedVolumes(context, service) : []
+    const wanted =
+      request.Services?.find(({ Name }) => Name === change.Name) ?? findRenamedService(service, request, running)
+    const lost = (change.Restarts ?? 0) > 0 ? await anonymousVolumes(context, service) : []
     return [
-      ...partedMounts(change, service.Spec, wanted),
-      ...changedOptions(service.Spec, wanted),
-      ...leftHostPaths(service.Spec, wanted),
+      ...detachedMounts(change, service.Spec, wanted),
+      ...changedDriverOptions(service.Spec, wanted),
+      ...unpinnedHostPaths(service.Spec, wanted),
       ...lost.map(
         path =>
           `${change.Name} has ${path} in a volume without a name, whose data ends with its task. To keep such data ` +
@@ -76,7 +84,7 @@ export async function downgradesOf({ Services }: StackRequest, running: readonly
     const [from, to] = [imageIn(service?.Spec).tag, imageIn(wanted).tag]
     if (named === undefined || from === parseImage(named).tag || !isNewerTag(from, to)) continue
     // With the same line in the file, a service keeps an image that its label allows.
-    if (named === wanted.Labels?.[STACK_IMAGE_LABEL] && !(await hasLeftFile(wanted, service))) continue
+    if (named === wanted.Labels?.[STACK_IMAGE_LABEL] && !(await hasImageDrifted(wanted, service))) continue
     const text =
       `${wanted.Name} runs ${from}, and would go back to ${to}, which may not read the newer version's data. ` +
       `To stay, write ${from} in the file`
@@ -86,15 +94,20 @@ export async function downgradesOf({ Services }: StackRequest, running: readonly
 }
 
 /** The new service that has the mounts of one that is removed. */
-function renamed({ Spec }: Service, request: StackRequest, running: readonly Service[]): ServiceSpec | undefined {
+function findRenamedService(
+  { Spec }: Service,
+  request: StackRequest,
+  running: readonly Service[],
+): ServiceSpec | undefined {
   return request.Services?.find(
-    spec => !running.some(each => each.Spec?.Name === spec.Name) && partedMounts({ Name: '' }, Spec, spec).length === 0,
+    spec =>
+      !running.some(each => each.Spec?.Name === spec.Name) && detachedMounts({ Name: '' }, Spec, spec).length === 0,
   )
 }
 
 /** After a deployment, while there is no data to lose yet. */
-export async function tellUnnamedVolumes(context: CliContext, services: readonly Service[]): Promise<void> {
-  const found = await Promise.all(services.map(async service => unnamedVolumes(context, service)))
+export async function warnOfAnonymousVolumes(context: CliContext, services: readonly Service[]): Promise<void> {
+  const found = await Promise.all(services.map(async service => anonymousVolumes(context, service)))
   for (const [at, paths] of found.entries())
     for (const path of paths)
       printError(
@@ -105,7 +118,7 @@ export async function tellUnnamedVolumes(context: CliContext, services: readonly
 }
 
 /** Adds what `up` can do about a port that another service has. */
-export function withConflictRemedy(error: unknown, stack: string): unknown {
+export function withPortConflictHint(error: unknown, stack: string): unknown {
   if (!(error instanceof ShoalError) || !hasRemoteCode(error, 'port-in-use')) return error
   const [own = '', other = ''] = captureText(error, 'portConflict')
   const remedy = other.startsWith(`${stack}_`)
@@ -119,15 +132,15 @@ export function withConflictRemedy(error: unknown, stack: string): unknown {
 export async function confirmRisks(context: CliContext, risks: readonly Risk[], isAgreed: boolean): Promise<void> {
   if (risks.length === 0) return
   for (const { text } of risks) printError(context, `Warning: ${text}`)
-  if (isAgreed || (isAttended(context) && (await confirm(context, 'Deploy anyway?')))) return
+  if (isAgreed || (isInteractive(context) && (await confirm(context, 'Deploy anyway?')))) return
   throw new Unconfirmed(risks)
 }
 
-export function isAttended({ stdin, stdout }: CliContext): boolean {
+export function isInteractive({ stdin, stdout }: CliContext): boolean {
   return stdout.isTTY === true && stdin.isTTY === true
 }
 
-export function partedMounts(
+function detachedMounts(
   { Name, Volumes = [] }: Pick<StackChange, 'Name' | 'Volumes'>,
   before: Service['Spec'],
   after: ServiceSpec | undefined,
@@ -137,16 +150,16 @@ export function partedMounts(
       ({ Type, Source, Target, VolumeOptions }) =>
         Type === old.Type &&
         Source === old.Source &&
-        pathOf(Target) === pathOf(old.Target) &&
+        mountPath(Target) === mountPath(old.Target) &&
         (VolumeOptions?.Subpath ?? '') === (old.VolumeOptions?.Subpath ?? ''),
     )
-  const parted = mountsOf(before)
+  const detached = mountsOf(before)
     .filter(({ Type, Source, ReadOnly }) => ['volume', 'cluster', 'bind'].includes(Type ?? '') && Source && !ReadOnly)
     .filter(mount => !isKept(mount))
     .map(({ Source, Target }) => `${Name} would no longer have ${Source} at ${Target}; the data is not deleted`)
   // The same mounts, but fewer replicas or another node.
-  return parted.length > 0
-    ? parted
+  return detached.length > 0
+    ? detached
     : Volumes.filter(line => hasText(line, 'volumeLeftBehind')).map(line => `${Name}: ${line}`)
 }
 
@@ -157,7 +170,7 @@ export function writtenHostPaths(spec: Service['Spec']): readonly string[] {
 }
 
 /** The host paths whose node a service was constrained to, and may now leave. */
-function leftHostPaths(before: Service['Spec'], after: ServiceSpec | undefined): readonly string[] {
+function unpinnedHostPaths(before: Service['Spec'], after: ServiceSpec | undefined): readonly string[] {
   const [was, is] = [before, after].map(spec => pinnedHosts(spec?.TaskTemplate?.Placement?.Constraints)[0])
   if (was === undefined || was === is) return []
   const remedy = `add the constraint node.hostname==${was}`
@@ -167,7 +180,7 @@ function leftHostPaths(before: Service['Spec'], after: ServiceSpec | undefined):
 }
 
 /** A node keeps the options that a volume was created with. */
-function changedOptions(before: Service['Spec'], after: ServiceSpec | undefined): readonly string[] {
+function changedDriverOptions(before: Service['Spec'], after: ServiceSpec | undefined): readonly string[] {
   const optionsOf = ({ VolumeOptions }: Mount): object => ({ ...VolumeOptions?.DriverConfig?.Options })
   return mountsOf(after)
     .filter(mount =>
@@ -183,23 +196,23 @@ function mountsOf(spec: Service['Spec']): readonly Mount[] {
   return spec?.TaskTemplate?.ContainerSpec?.Mounts ?? []
 }
 
-function pathOf(target: Mount['Target']): string {
+function mountPath(target: Mount['Target']): string {
   return (target ?? '').replace(/\/+$/, '')
 }
 
 /** Paths of an image's VOLUME that nothing is mounted on, and whose data therefore ends with the task. */
-export async function unnamedVolumes(context: CliContext, { ID, Spec }: Service): Promise<readonly string[]> {
+export async function anonymousVolumes(context: CliContext, { ID, Spec }: Service): Promise<readonly string[]> {
   const filters = JSON.stringify({ service: [ID], 'desired-state': ['running'] })
   const tasks = await context.api().get<readonly Task[]>('/tasks', { filters })
   const id = tasks.find(({ Status }) => Status?.State === 'running')?.Status?.ContainerStatus?.ContainerID
   if (id === undefined) return []
   try {
     const { Mounts } = await context.api().get<ContainerInspectResponse>(`/containers/${id}/json`)
-    const declared = new Set(mountsOf(Spec).map(({ Target }) => pathOf(Target)))
+    const declared = new Set(mountsOf(Spec).map(({ Target }) => mountPath(Target)))
     return (Mounts ?? [])
       .filter(
         ({ Type, Destination = '' }) =>
-          Type === 'volume' && !declared.has(pathOf(Destination)) && !isDisposable(Destination),
+          Type === 'volume' && !declared.has(mountPath(Destination)) && !isDisposable(Destination),
       )
       .map(({ Destination }) => Destination ?? '')
   } catch (error) {
@@ -207,4 +220,89 @@ export async function unnamedVolumes(context: CliContext, { ID, Spec }: Service)
     if (hasCode(error, 'api-error')) return []
     throw error
   }
+}
+
+/** The variables that the files use, with whether each has a value. Undefined: it is not set at all. */
+export type UsedVariables = ReadonlyMap<string, boolean | undefined>
+
+/** Without git, or outside a checkout, only the person and the variables are known. */
+export async function readOrigin(context: CliContext, folder: string, variables: UsedVariables): Promise<StackOrigin> {
+  const signal = AbortSignal.any([context.signal, AbortSignal.timeout(GIT_TIMEOUT_MS)])
+  const git = async (...args: readonly string[]): Promise<string> => {
+    const options = { folder, environment: context.environment, signal }
+    const result = await runProgram(['git', '--no-optional-locks', ...args], options).catch(() => undefined)
+    return result?.status === 0 ? result.stdout.trim() : ''
+  }
+  const [remote, prefix, status, email] = await Promise.all([
+    git('config', 'remote.origin.url'),
+    git('rev-parse', '--show-prefix'),
+    git('status', '--porcelain=v2', '--branch', '--untracked-files=no'),
+    git('config', 'user.email'),
+  ])
+  const actor = ACTOR_VARIABLES.map(name => context.environment[name]).find(Boolean)
+  return {
+    Repository: repositoryOf(remote),
+    Folder: prefix.replace(/\/$/, ''),
+    Commit: /^# branch\.oid ([0-9a-f]+)$/m.exec(status)?.[1] ?? '',
+    Modified: /^[^#]/m.test(status),
+    Person: actor ?? (email || loginName()),
+    Variables: [...variables].flatMap(([name, hasValue]) => (hasValue === true ? name : [])).sort(),
+  }
+}
+
+/** One spelling for the addresses of a repository, without the token that a CI job has in its own. */
+export function repositoryOf(remote: string): string {
+  const address = remote.includes('://') ? remote : remote.replace(/^([^/]+?):\/?/, 'ssh://$1/')
+  // A clone of a folder says nothing about the project.
+  if (!URL.canParse(address) || address.startsWith('file:')) return ''
+  const { hostname, pathname } = new URL(address)
+  return `${hostname}${pathname.replace(/(\.git)?\/*$/, '')}`.toLowerCase()
+}
+
+function loginName(): string {
+  try {
+    return userInfo().username
+  } catch {
+    // The user of a container often has no entry in /etc/passwd.
+    return ''
+  }
+}
+
+/** A risk if both deployments name their project, and the two differ. */
+export function otherProjectRisks(stack: string, last: StackOrigin | undefined, now: StackOrigin | undefined): Risk[] {
+  if (!last?.Repository || !now?.Repository) return []
+  const [was, is] = [last, now].map(({ Repository, Folder }) => [Repository, Folder].filter(Boolean).join('/'))
+  const text =
+    `the stack ${stack} was deployed from ${was}${last.Person ? ` by ${last.Person}` : ''}, and this is ${is}. ` +
+    'It would get the data of that project; for a stack of its own, give a name with -p'
+  return was === is ? [] : [{ kind: 'foreign', text }]
+}
+
+/** A risk if variables that had a value are no longer set, as in a checkout that lacks the ignored `.env`. */
+export function lostVariableRisks(
+  { Services }: StackRequest,
+  used: UsedVariables,
+  { origin, services }: { readonly origin: StackOrigin | undefined; readonly services: readonly Service[] },
+): Risk[] {
+  const isUnset = (name: string): boolean => used.has(name) && used.get(name) === undefined
+  // Also for stacks without an origin, and for variables that a service takes from the shell as they are.
+  const emptied = (Services ?? []).flatMap(wanted => {
+    const before = variablesOf(services.find(({ Spec }) => Spec?.Name === wanted.Name)?.Spec)
+    return [...variablesOf(wanted)].flatMap(([name, value]) =>
+      before.get(name) && (value === undefined || (value === '' && isUnset(name))) ? name : [],
+    )
+  })
+  const lost = [...new Set([...(origin?.Variables.filter(isUnset) ?? []), ...emptied])]
+  const [verb, them] = lost.length === 1 ? ['is', 'it'] : ['are', 'them']
+  const text = `${someNames(lost)} had a value in the last deployment, and ${verb} not set now. Does .env lack ${them}?`
+  return lost.length === 0 ? [] : [{ kind: 'variables', text }]
+}
+
+function variablesOf(spec: ServiceSpec | undefined | null): ReadonlyMap<string, string | undefined> {
+  return new Map(
+    (spec?.TaskTemplate?.ContainerSpec?.Env ?? []).map(entry => {
+      const at = entry.indexOf('=')
+      return at < 0 ? [entry, undefined] : [entry.slice(0, at), entry.slice(at + 1)]
+    }),
+  )
 }

@@ -7,10 +7,10 @@ import { loadStack } from '../../compose/load/load-stack.ts'
 import type { StackModel } from '../../compose/model.ts'
 import { fieldChanges } from '../../http/convert/field-changes.ts'
 import { convertBuilds } from '../stack/convert-builds.ts'
-import { withImageNames } from '../stack/name-images.ts'
-import { foldWarnings } from '../stack/print-warnings.ts'
+import { foldWarnings } from '../stack/load-for-command.ts'
+import { withImageNames } from '../stack/project.ts'
 import { bakedSecrets } from './baked-secrets.ts'
-import { lostVariables, repositoryOf } from './origin.ts'
+import { lostVariableRisks, repositoryOf } from './check-plan.ts'
 import { showPlan } from './show-plan.ts'
 
 async function load({ path: folder }: ProjectFolder): Promise<StackModel> {
@@ -87,7 +87,7 @@ test('a stack without an origin notices a lost variable by its value, but not on
     ['A', undefined],
     ['C', false],
   ])
-  const [risk] = lostVariables({ Services: [spec('A=', 'B', 'C=')] }, used, deployed)
+  const [risk] = lostVariableRisks({ Services: [spec('A=', 'B', 'C=')] }, used, deployed)
   assert.match(risk?.text ?? '', /^A(,| and) B had a value/)
 })
 

@@ -4,8 +4,8 @@ import { basename, join, posix } from 'node:path'
 import type { Readable } from 'node:stream'
 import type { SystemInfo } from '../../api/engine/engine-json.ts'
 import type { NewVolume, StackChange, StackPlan, StackRequest } from '../../api/engine/stack-json.ts'
-import { messageOf, ShoalError } from '../../base/errors.ts'
 import { poll } from '../../base/async/poll.ts'
+import { messageOf, ShoalError } from '../../base/errors.ts'
 import { nameOf, placeText } from '../../compose/convert/scope.ts'
 import type { Project } from '../../compose/project/adapt-project.ts'
 import type { DataFolder } from '../../compose/project/data-folders.ts'
@@ -14,11 +14,11 @@ import { print, type CliContext } from '../cli-context.ts'
 import { packOne } from '../copy/pack-path.ts'
 
 /** Nodes report a volume that has got files within a second. */
-const REPORT_LIMIT_MS = 30_000
+const REPORT_TIMEOUT_MS = 30_000
 const POLL_MS = 200
 const FOLDER = { type: 'directory', mode: 0o755, uid: 0, gid: 0 } as const
 
-export interface Filling {
+export interface VolumeFill {
   readonly folder: DataFolder
   readonly volume: NewVolume
 }
@@ -27,7 +27,10 @@ export interface Filling {
  * The volumes that have to be filled before the plan is deployed.
  * @throws ShoalError `managers-outdated`; `no-such-volume` for an external volume that no node has
  */
-export function fillingsOf({ stack, model, data }: Project, { NewVolumes: volumes }: StackPlan): readonly Filling[] {
+export function volumesToFill(
+  { stack, model, data }: Project,
+  { NewVolumes: volumes }: StackPlan,
+): readonly VolumeFill[] {
   const scope = { stack, model, isShoal: true }
   const newVolume = (key: string): NewVolume | undefined =>
     volumes?.find(({ Name }) => Name === nameOf(scope, key, model.volumes[key]))
@@ -76,8 +79,8 @@ export function dataLines(
 }
 
 /** The managers take a volume that is about to be filled for an empty one. */
-export function withoutFilled(changes: readonly StackChange[], fillings: readonly Filling[]): readonly StackChange[] {
-  const isFilled = (line: string): boolean => fillings.some(({ volume }) => line.split(' ').includes(volume.Name))
+export function withoutFilled(changes: readonly StackChange[], fills: readonly VolumeFill[]): readonly StackChange[] {
+  const isFilled = (line: string): boolean => fills.some(({ volume }) => line.split(' ').includes(volume.Name))
   return changes.map(change => ({ ...change, Volumes: change.Volumes?.filter(line => !isFilled(line)) }))
 }
 
@@ -89,14 +92,14 @@ export function withoutFilled(changes: readonly StackChange[], fillings: readonl
 export async function fillVolumes(
   context: CliContext,
   stack: string,
-  fillings: readonly Filling[],
+  fills: readonly VolumeFill[],
   planAgain: () => Promise<StackPlan>,
 ): Promise<void> {
   let plan: StackPlan | undefined
-  for (const { folder, volume } of fillings) {
+  for (const { folder, volume } of fills) {
     // The volumes that are filled already decide where their services go, and with them the others.
     const planned = plan?.NewVolumes?.find(({ Name }) => Name === volume.Name) ?? volume
-    const { NodeID: node, Hostname: host } = planned.NodeID === '' ? await ownNode(context) : planned
+    const { NodeID: node, Hostname: host } = planned.NodeID === '' ? await connectedNode(context) : planned
     if (folder.content !== 'none') print(context, `Copying ${folder.path} into the volume ${volume.Name} on ${host}`)
     const query = { node, stack }
     const body = archiveOf(folder)
@@ -107,8 +110,8 @@ export async function fillVolumes(
       .json('PUT', `/shoal/volumes/${encodeURIComponent(volume.Name)}`, { query, body, signal: context.signal })
       .catch((error: unknown) => {
         context.signal.throwIfAborted()
-        const isClosed = (unreadable as NodeJS.ErrnoException | undefined)?.code === 'EACCES'
-        const remedy = isClosed ? '. A container has written it as another user: run the command as root' : ''
+        const isAccessDenied = (unreadable as NodeJS.ErrnoException | undefined)?.code === 'EACCES'
+        const remedy = isAccessDenied ? '. A container has written it as another user: run the command as root' : ''
         throw notFilled(folder, `${messageOf(unreadable ?? error)}${remedy}`)
       })
     const isKnown = async (): Promise<StackPlan | undefined> => {
@@ -116,13 +119,13 @@ export async function fillVolumes(
       return next.NewVolumes?.some(({ Name }) => Name === volume.Name) === true ? undefined : next
     }
     const { clock, signal } = context
-    plan = await poll(isKnown, { clock, signal, intervalMs: POLL_MS, timeoutMs: REPORT_LIMIT_MS })
+    plan = await poll(isKnown, { clock, signal, intervalMs: POLL_MS, timeoutMs: REPORT_TIMEOUT_MS })
     if (plan === undefined) throw notFilled(folder, `node ${host} has not reported the volume to the leader`)
   }
 }
 
 /** For a service without replicas, or one that no node can take now. */
-async function ownNode(context: CliContext): Promise<Pick<NewVolume, 'NodeID' | 'Hostname'>> {
+async function connectedNode(context: CliContext): Promise<Pick<NewVolume, 'NodeID' | 'Hostname'>> {
   const { Name = '', Swarm } = await context.api().get<SystemInfo>('/info')
   return { NodeID: Swarm?.NodeID ?? '', Hostname: Name }
 }

@@ -1,19 +1,102 @@
 import type { HttpIngress, IngressRoute } from '../../features/ingress/model.ts'
-import type { ServiceSpec } from '../../api/engine/swarm-json.ts'
-import { ShoalError } from '../../base/errors.ts'
+import type { Service, ServiceSpec } from '../../api/engine/swarm-json.ts'
+import { hostIpsOf } from '../../api/swarm/host/host-ips.ts'
 import { poll } from '../../base/async/poll.ts'
+import { ShoalError } from '../../base/errors.ts'
+import type { Endpoint } from '../../client/endpoint.ts'
+import { HTTP_KEY } from '../../compose/http-labels.ts'
+import type { ServiceModel } from '../../compose/model-service.ts'
 import type { StackModel } from '../../compose/model.ts'
+import { clusterKey } from '../../compose/project/cluster-names.ts'
+import { mapServices } from '../../compose/project/map-services.ts'
+import type { HttpIngress, IngressRoute } from '../../features/ingress/model/ingress-json.ts'
 import { ask } from '../ask.ts'
 import { print, printError, type CliContext } from '../cli-context.ts'
+import { badUsage } from '../command/parse.ts'
 import { authorityLabels } from '../swarm/http-settings.ts'
 import { readSwarm, updateSwarm } from '../swarm/read-swarm.ts'
-import { isAttended } from './check-plan.ts'
-import { hasHostName } from './host-names.ts'
+import { isInteractive } from './check-plan.ts'
 
-const CERTIFICATE_MS = 30_000
+/** Keeps the values of --host with the service, so that a deployment without the flag does not take it offline. */
+const HOST_LABEL = 'shoal.up.host'
+const NO_HOST = 'none'
+const HOST_FLAG = /^(?:([^=]+)=)?(?:https?:\/\/)?([^=:/@\s]+)(?::(\d{1,5}))?\/?$/i
+
+const CERTIFICATE_TIMEOUT_MS = 30_000
 const POLL_MS = 300
-const AUTHORITY = 'letsencrypt'
-export const HTTPS_HINT = `For HTTPS with Let's Encrypt, under its terms of service, add --acme-directory ${AUTHORITY}`
+const DEFAULT_AUTHORITY = 'letsencrypt'
+const HTTPS_HINT = `For HTTPS with Let's Encrypt, under its terms of service, add --acme-directory ${DEFAULT_AUTHORITY}`
+
+const HTTPS_PORTS = [443, 8443, 9443]
+/** Databases, brokers and caches, to which no http:// leads. Below 1024 only the ports around 80 are taken for HTTP. */
+const NON_HTTP_PORTS = [1433, 1883, 3306, 5432, 5672, 6379, 9092, 11211, 27017]
+
+/**
+ * Gives services the host names of `--host [SERVICE=]NAME[:PORT]`, or those that the flag gave them earlier.
+ * @throws ShoalError `bad-usage`
+ */
+export function withHostNames(
+  model: StackModel,
+  flags: readonly string[],
+  { stack, running }: { readonly stack: string; readonly running: readonly Service[] },
+): StackModel {
+  const given = flags.flatMap(flag => flag.split(',')).map(text => readHost(text.trim()))
+  const asked = given.map(host => ({ ...host, service: serviceFor(model, host.service) }))
+  return mapServices(model, (service, name) => {
+    const own = asked.filter(host => host.service === name)
+    const kept = running.find(({ Spec }) => Spec?.Name === `${stack}_${clusterKey(stack, name)}`)?.Spec?.Labels?.[
+      HOST_LABEL
+    ]
+    const hosts = own.length > 0 || kept === undefined || hasHostName(service) ? own : kept.split(',').map(readHost)
+    if (hosts.length === 0 || hosts.some(({ host }) => host === NO_HOST)) return service
+    if (hostLabelOf(service) !== undefined)
+      throw badUsage(`--host: ${name} has its host name in the label ${hostLabelOf(service)}; change it there`)
+    const port = hosts.findLast(host => host.port !== undefined)?.port
+    const label = hosts.map(({ host }) => (port === undefined ? host : `${host}:${port}`)).join(',')
+    return {
+      ...service,
+      [HTTP_KEY]: { ...service[HTTP_KEY], host: hosts.map(({ host }) => host), ...(port !== undefined && { port }) },
+      deploy: { ...service.deploy, labels: { ...service.deploy?.labels, [HOST_LABEL]: label } },
+    }
+  })
+}
+
+function hasHostName(service: ServiceModel): boolean {
+  return (
+    service[HTTP_KEY]?.host !== undefined ||
+    service[HTTP_KEY]?.routes !== undefined ||
+    hostLabelOf(service) !== undefined
+  )
+}
+
+function hostLabelOf({ deploy }: ServiceModel): string | undefined {
+  return Object.keys(deploy?.labels ?? {}).find(name => /^shoal\.http(\..*host)?$/.test(name))
+}
+
+function readHost(text: string): { service: string | undefined; host: string; port: string | undefined } {
+  if (/^(ssh|tcp|unix|npipe):/.test(text))
+    throw badUsage(`a daemon's address goes before the command: shoal -H ${text} up`)
+  const [, service, host, port] = HOST_FLAG.exec(text) ?? []
+  if (host === undefined) throw badUsage(`--host "${text}": write [SERVICE=]NAME[:PORT], such as web=app.example.com`)
+  return { service, host: host.toLowerCase(), port }
+}
+
+/** Without a name: the only service, or the only one that publishes a port; if none does, the only built one. */
+function serviceFor({ services }: StackModel, named: string | undefined): string {
+  const all = Object.keys(services)
+  if (named !== undefined && all.includes(named)) return named
+  if (named !== undefined) throw badUsage(`--host: there is no service "${named}", only ${all.join(', ')}`)
+  const published = all.filter(name => (services[name]?.ports ?? []).length > 0)
+  const built = all.filter(name => services[name]?.build !== undefined)
+  const isFronted = published.length === 1 && built.length > 0 && !built.includes(published[0] ?? '')
+  // A proxy in front of the application, or a database with an open port: a guess could publish the wrong one.
+  const choices = isFronted ? [] : [all, published, published.length === 0 ? built : []]
+  const [only] = choices.find(names => names.length === 1) ?? []
+  if (only !== undefined) return only
+  throw badUsage(
+    `--host: say which service answers, as in --host ${built[0] ?? all[0]}=NAME. There are ${all.join(', ')}`,
+  )
+}
 
 export async function readIngress(context: CliContext): Promise<HttpIngress> {
   return context.api().get<HttpIngress>('/shoal/ingress')
@@ -35,7 +118,7 @@ export async function prepareIngress(
   if (isOn || !Object.values(model.services).some(hasHostName)) return
   if (isDryRun)
     return printError(context, 'The plan leaves out host names: the HTTP ingress is off, and a dry run leaves it off')
-  if (mayAsk && (await isWanted(context))) return useAuthority(context, AUTHORITY, isOn)
+  if (mayAsk && (await confirmIngress(context))) return useAuthority(context, DEFAULT_AUTHORITY, isOn)
   const remedy = `${HTTPS_HINT}\nWithout a certificate authority: shoal swarm update --http-ingress true`
   throw new ShoalError(
     'failed-precondition',
@@ -50,11 +133,11 @@ export function withoutRoutes(spec: ServiceSpec): ServiceSpec {
   return { ...spec, Labels: Object.fromEntries(labels) }
 }
 
-async function isWanted(context: CliContext): Promise<boolean> {
+async function confirmIngress(context: CliContext): Promise<boolean> {
   const question =
     "The HTTP ingress is off. Serve ports 80 and 443 on all nodes, with certificates of Let's Encrypt, whose terms " +
     'of service you accept by this? [y/N] '
-  return isAttended(context) && /^y(es)?$/i.test(await ask(context, question))
+  return isInteractive(context) && /^y(es)?$/i.test(await ask(context, question))
 }
 
 async function useAuthority(context: CliContext, authority: string, wasOn: boolean): Promise<void> {
@@ -68,21 +151,85 @@ async function useAuthority(context: CliContext, authority: string, wasOn: boole
 
 /** The ingress once the first certificates of these services have come, or will not come soon. */
 export async function awaitCertificates(context: CliContext, services: readonly string[]): Promise<HttpIngress> {
-  let isTold = false
+  let hasPrinted = false
   const settled = async (): Promise<HttpIngress | undefined> => {
     const ingress = await readIngress(context)
-    const due = ingress.Routes.filter(({ Service, State }) => services.includes(Service) && isDue(State, ingress))
+    const due = ingress.Routes.filter(
+      ({ Service, State }) => services.includes(Service) && isCertificatePending(State, ingress),
+    )
     if (due.length === 0) return ingress
-    if (!isTold) print(context, `Waiting for the certificate of ${due.map(({ Host }) => Host).join(', ')}`)
-    isTold = true
+    if (!hasPrinted) print(context, `Waiting for the certificate of ${due.map(({ Host }) => Host).join(', ')}`)
+    hasPrinted = true
     return undefined
   }
   const { clock, signal } = context
   return (
-    (await poll(settled, { clock, signal, intervalMs: POLL_MS, timeoutMs: CERTIFICATE_MS })) ?? readIngress(context)
+    (await poll(settled, { clock, signal, intervalMs: POLL_MS, timeoutMs: CERTIFICATE_TIMEOUT_MS })) ??
+    readIngress(context)
   )
 }
 
-function isDue(state: IngressRoute['State'], { Authority }: HttpIngress): boolean {
+function isCertificatePending(state: IngressRoute['State'], { Authority }: HttpIngress): boolean {
   return state === 'ordering' || (state === 'no certificate' && Authority !== '')
+}
+
+/** Prints where the services answer, and what keeps a host name from answering. */
+export function printAddresses(
+  context: CliContext,
+  services: readonly Service[],
+  ingress: HttpIngress,
+  host: string,
+): void {
+  const rows = services.flatMap(service => {
+    const name = service.Spec?.Name ?? ''
+    const routes = ingress.Routes.filter(({ Service }) => Service === name)
+    return [...new Set([...routes.map(routeText), ...portTexts(service, host)])].map(text => [name, text] as const)
+  })
+  const width = Math.max(0, ...rows.map(([name]) => name.length))
+  for (const [name, text] of rows) print(context, `  ${name.padEnd(width)}  ${text}`)
+  const own = ingress.Routes.filter(({ Service }) => services.some(({ Spec }) => Spec?.Name === Service))
+  const waiting = own.find(({ State }) => State !== 'ready' && State !== 'maintenance')
+  if (waiting === undefined) return
+  if (!ingress.IsOn || (ingress.Authority === '' && waiting.TLS === 'auto'))
+    return printError(
+      context,
+      `${ingress.IsOn ? 'The cluster has no certificate authority' : 'The HTTP ingress is off'}. ${HTTPS_HINT}`,
+    )
+  printError(context, `For the cause and its remedy: shoal ingress check ${waiting.Host}`)
+}
+
+/** The name by which this computer reaches the cluster, unless that may be an alias of ssh. */
+export function hostOf(endpoint: Endpoint, nodeAddress: string): string {
+  const host = 'host' in endpoint && /[.:]/.test(endpoint.host) ? endpoint.host : nodeAddress
+  return host.includes(':') ? `[${host}]` : host
+}
+
+function routeText({ Host, Path, TLS, State }: IngressRoute): string {
+  const url = `${TLS === 'off' ? 'http' : 'https'}://${Host}${Path}`
+  return State === 'ready' ? url : `${url} (${State === 'off' ? 'not served yet' : State})`
+}
+
+function portTexts({ Endpoint, Spec }: Service, host: string): readonly string[] {
+  return (Endpoint?.Ports ?? []).flatMap(({ Protocol = 'tcp', PublishedPort = 0, TargetPort = 0, PublishMode }) => {
+    if (PublishedPort === 0) return []
+    const port = {
+      protocol: Protocol === 'udp' || Protocol === 'sctp' ? Protocol : 'tcp',
+      targetPort: TargetPort,
+      publishedPort: PublishedPort,
+    } as const
+    const bound = hostIpsOf(Spec?.TaskTemplate?.ContainerSpec?.HostConfig?.HostIps ?? {}, port).filter(
+      ip => !['0.0.0.0', '::'].includes(ip),
+    )
+    if (bound.length > 0) return `port ${PublishedPort}/${Protocol} of ${bound.join(', ')}, on the nodes`
+    if (PublishMode === 'host') return `port ${PublishedPort}/${Protocol} of the nodes that run it`
+    const scheme = Protocol === 'tcp' ? schemeOf(PublishedPort, TargetPort) : undefined
+    return scheme === undefined ? `${host}:${PublishedPort}/${Protocol}` : `${scheme}://${host}:${PublishedPort}/`
+  })
+}
+
+/** A guess from the numbers of a TCP port. */
+export function schemeOf(published: number, target: number): 'http' | 'https' | undefined {
+  if (target >= 80 && target < 100) return 'http'
+  if (HTTPS_PORTS.includes(target) || published === 443) return 'https'
+  return target < 1024 || NON_HTTP_PORTS.includes(target) ? undefined : 'http'
 }

@@ -1,25 +1,30 @@
+import type { SystemInfo } from '../../api/engine/engine-json.ts'
 import type { StackRequest } from '../../api/engine/stack-json.ts'
-import type { Service, ServiceSpec } from '../../api/engine/swarm-json.ts'
-import { nameInStack } from '../../api/swarm/stack.ts'
+import type { Node, Service, ServiceSpec } from '../../api/engine/swarm-json.ts'
+import { COMPOSE_SERVICE_LABEL, nameInStack } from '../../api/swarm/stack.ts'
+import { hasCode, ShoalError } from '../../base/errors.ts'
 import { convertService } from '../../compose/convert/convert-service.ts'
 import { convertStack } from '../../compose/convert/convert-stack.ts'
 import { faultAt } from '../../compose/convert/scope.ts'
 import { HTTP_KEY } from '../../compose/http-labels.ts'
 import { writeStack } from '../../compose/load/write-stack.ts'
 import type { StackModel } from '../../compose/model.ts'
-import type { Project } from '../../compose/project/adapt-project.ts'
-import { withImageVolumes, withStartFirst } from '../../compose/project/adapt-services.ts'
+import type { Project, ProjectOptions } from '../../compose/project/adapt-project.ts'
+import { keptVolumeKey, withImageVolumes, withStartFirst } from '../../compose/project/adapt-services.ts'
+import { isHostData, pinnedHosts, type HostNodes } from '../../compose/project/host-data.ts'
 import { mapServices } from '../../compose/project/map-services.ts'
-import type { CliContext } from '../cli-context.ts'
-import { unreplacedEnd } from '../service/service-progress.ts'
-import { convertBuilds } from '../stack/convert-builds.ts'
-import { tasksOf } from '../stack/deploy/watch-stack.ts'
 import type { ClusterBuildOptions } from '../../features/cluster-images/cli/build-in-cluster.ts'
 import type { StoredImage } from '../../features/cluster-images/cli/stored-image.ts'
+import { printError, type CliContext } from '../cli-context.ts'
+import { registryAuth } from '../registry/pull-image.ts'
+import { unreplacedEnd } from '../service/service-progress.ts'
+import { convertBuilds } from '../stack/convert-builds.ts'
+import { printWarnings } from '../stack/load-for-command.ts'
 import { pinRequest } from '../stack/pin-request.ts'
-import { printWarnings } from '../stack/print-warnings.ts'
-import { storeProject } from '../stack/project/store-project.ts'
-import { readImageVolumes } from './image-volumes.ts'
+import { storeProject } from '../stack/project.ts'
+import { nameInFile } from '../stack/stack-services.ts'
+import { tasksOf } from '../stack/watch-stack.ts'
+import { anonymousVolumes, writtenHostPaths } from './check-plan.ts'
 
 export interface RequestOptions extends ClusterBuildOptions {
   readonly withRegistryAuth: boolean
@@ -49,7 +54,7 @@ export async function makeRequest(
   const pinned = await pinRequest(context, stack, converted, { ...options, ...resolving, built, running })
   const paths = await readImageVolumes(context, project, pinned.Services ?? [], { ...options, running })
   const final = withImageVolumes(model, paths)
-  const failed = await failedForGood(context, stack, running)
+  const failed = await permanentlyFailed(context, stack, running)
   const services = (pinned.Services ?? []).map(spec => {
     const key = nameInStack(stack, spec.Name ?? '')
     const service = paths.has(key) ? final.services[key] : undefined
@@ -57,7 +62,7 @@ export async function makeRequest(
     const isForced = failed.has(spec.Name) || options.recreates(key)
     const before = running.find(({ Spec }) => Spec?.Name === spec.Name)
     const whole = mounting === undefined ? spec : withMountsOf(spec, mounting)
-    return isForced ? withNewTasks(whole, before) : whole
+    return isForced ? withForceUpdate(whole, before) : whole
   })
   return { ...pinned, Services: services, File: writeStack(final) }
 }
@@ -75,13 +80,13 @@ function withMountsOf(spec: ServiceSpec, { TaskTemplate, UpdateConfig, RollbackC
 }
 
 /** Replaces the tasks of the deployed service, although nothing else may change. */
-function withNewTasks(spec: ServiceSpec, before: Service | undefined): ServiceSpec {
+function withForceUpdate(spec: ServiceSpec, before: Service | undefined): ServiceSpec {
   const ForceUpdate = (before?.Spec?.TaskTemplate?.ForceUpdate ?? 0) + 1
   return before === undefined ? spec : { ...spec, TaskTemplate: { ...spec.TaskTemplate, ForceUpdate } }
 }
 
 /** The services that have failed and are not restarted. Compose starts them again: the cause may have been outside. */
-async function failedForGood(
+async function permanentlyFailed(
   context: CliContext,
   stack: string,
   running: readonly Service[],
@@ -131,4 +136,115 @@ function withExposedPorts(
     const remedy = `name the one that answers HTTP: --host ${name}=${http.host[0]}:PORT`
     throw faultAt({ model }, ['services', name], `its image has ${found} in EXPOSE; ${remedy}`)
   })
+}
+
+/**
+ * The paths of VOLUME in the images of a project, by service. An image that is deployed already is not asked again,
+ * since that may take a request to its registry. The paths of one that cannot be read are found after its start.
+ */
+async function readImageVolumes(
+  context: CliContext,
+  { stack, keepsImageVolumes }: Project,
+  wanted: readonly ServiceSpec[],
+  { running, withRegistryAuth }: { readonly running: readonly Service[]; readonly withRegistryAuth: boolean },
+): Promise<ReadonlyMap<string, readonly string[]>> {
+  const asked = new Map<string, Promise<readonly string[] | undefined>>()
+  const ask = async (image: string): Promise<readonly string[] | undefined> => {
+    const options = { query: { image }, ...(withRegistryAuth && (await registryAuth(context, image))) }
+    try {
+      return (await context.api().json<{ Volumes: string[] }>('GET', '/shoal/image-volumes', options)).Volumes
+    } catch (error) {
+      if (hasCode(error, 'api-error')) return undefined
+      throw error
+    }
+  }
+  const pathsOf = async (spec: ServiceSpec, key: string): Promise<readonly string[]> => {
+    const before = running.find(({ Spec }) => Spec?.Name === spec.Name)?.Spec
+    const [image = '', deployed] = [spec, before].map(each => each?.TaskTemplate?.ContainerSpec?.Image ?? '')
+    const mounts = before?.TaskTemplate?.ContainerSpec?.Mounts ?? []
+    const kept = mounts.flatMap(({ Source = '', Target = '' }) =>
+      Source.includes(`_${keptVolumeKey(key, Target)}`) ? Target : [],
+    )
+    const isKnown = image === deployed && before?.Labels?.[COMPOSE_SERVICE_LABEL] !== undefined
+    if (isKnown && targetsOf(before).every(path => kept.includes(path) || targetsOf(spec).includes(path))) return kept
+    if (!asked.has(image)) asked.set(image, ask(image))
+    return (await asked.get(image)) ?? kept
+  }
+  const keyed = wanted.map(spec => [nameInStack(stack, spec.Name ?? ''), spec] as const)
+  const found = keyed
+    .filter(([key]) => keepsImageVolumes.includes(key))
+    .map(async ([key, spec]) => [key, await pathsOf(spec, key)] as const)
+  return new Map((await Promise.all(found)).filter(([, paths]) => paths.length > 0))
+}
+
+function targetsOf(spec: ServiceSpec | undefined | null): readonly string[] {
+  return (spec?.TaskTemplate?.ContainerSpec?.Mounts ?? []).map(({ Target = '' }) => Target)
+}
+
+export async function readDeployedConstraints(
+  context: CliContext,
+  stack: string,
+  model: StackModel,
+  running: readonly Service[],
+): Promise<Pick<ProjectOptions, 'hostNodes' | 'unchanged'>> {
+  const hasHostData = Object.values(model.services).some(({ volumes }) => volumes?.some(isHostData))
+  const [unchanged, hostNodes] = await Promise.all([
+    servicesToKeepUnchanged(context, stack, model, running),
+    hasHostData ? readHostNodes(context, stack, running) : undefined,
+  ])
+  return { unchanged, hostNodes }
+}
+
+/** Services of another client or an earlier version whose tasks have data in volumes that end with them. */
+async function servicesToKeepUnchanged(
+  context: CliContext,
+  stack: string,
+  model: StackModel,
+  running: readonly Service[],
+): Promise<ReadonlySet<string>> {
+  const left = new Set<string>()
+  const check = async (service: Service): Promise<void> => {
+    const name = nameInFile(stack, service)
+    if (service.Spec?.Labels?.[COMPOSE_SERVICE_LABEL] !== undefined || !Object.hasOwn(model.services, name)) return
+    const mounted = model.services[name]?.volumes?.map(({ target }) => target?.replace(/\/+$/, '')) ?? []
+    const paths = (await anonymousVolumes(context, service)).filter(path => !mounted.includes(path))
+    if (paths.length === 0) return
+    left.add(name)
+    printError(
+      context,
+      `${name} keeps the meaning that it was deployed with, since a new task would lose its files in ` +
+        `${paths.join(' and ')}. To end that, save them with shoal cp, and mount a volume there`,
+    )
+  }
+  await Promise.all(running.map(check))
+  return left
+}
+
+async function readHostNodes(
+  context: CliContext,
+  stack: string,
+  services: readonly Service[],
+): Promise<HostNodes | undefined> {
+  const api = context.api()
+  const nodes = await api.get<readonly Node[]>('/nodes').catch((error: unknown) => {
+    // A deployer may neither list nodes nor mount their paths. The plan says so.
+    if (error instanceof ShoalError && error.kind === 'permission-denied') return []
+    throw error
+  })
+  const [{ Swarm }, tasks] = await Promise.all([api.get<SystemInfo>('/info'), tasksOf(context, stack)])
+  const hostnames = new Map(nodes.map(({ ID, Description }) => [ID, Description?.Hostname ?? '']))
+  const usable = nodes.filter(({ Spec, Status }) => Spec?.Availability === 'active' && Status?.State === 'ready')
+  const first = hostnames.get((usable.find(({ ID }) => ID === Swarm?.NodeID) ?? usable[0] ?? nodes[0])?.ID)
+  const nodesOf = ({ ID, Spec }: Service): readonly string[] => {
+    const pinned = pinnedHosts(Spec?.TaskTemplate?.Placement?.Constraints)
+    if (pinned.length > 0) return pinned
+    const own = tasks
+      .filter(({ ServiceID, NodeID }) => ServiceID === ID && hostnames.has(NodeID))
+      .toSorted((a, b) => (a.CreatedAt ?? '').localeCompare(b.CreatedAt ?? ''))
+    const live = own.filter(({ DesiredState }) => DesiredState === 'running')
+    return [...new Set((live.length > 0 ? live : own.slice(-1)).map(({ NodeID }) => hostnames.get(NodeID) ?? ''))]
+  }
+  const running = new Map(services.map(service => [nameInFile(stack, service), nodesOf(service)]))
+  const writers = services.filter(({ Spec }) => writtenHostPaths(Spec).length > 0).map(each => nameInFile(stack, each))
+  return first === undefined ? undefined : { running, writers: new Set(writers), first }
 }

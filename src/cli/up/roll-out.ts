@@ -1,20 +1,46 @@
-import type { StackPlan, StackRequest } from '../../api/engine/stack-json.ts'
+import type { RolloutAnswer, RolloutReport, StackPlan, StackRequest } from '../../api/engine/stack-json.ts'
+import type { Service } from '../../api/engine/swarm-json.ts'
+import { ROLLOUT_LEASE_MS } from '../../api/swarm/stack.ts'
+import { poll } from '../../base/async/poll.ts'
+import { hasCode, messageOf, ShoalError } from '../../base/errors.ts'
+import { isUnknownRoute, hasRemoteCode } from '../../client/api-client.ts'
+import { hasText } from '../../client/error-text.ts'
 import type { Project } from '../../compose/project/adapt-project.ts'
 import { print, printError, type CliContext } from '../cli-context.ts'
-import { planRequest, sendRequest } from '../stack/deploy/deploy-to-shoal.ts'
-import { countChanges } from '../stack/deploy/show-changes.ts'
-import { watchStack, type Watched } from '../stack/deploy/watch-stack.ts'
-import { confirmRisks, downgradesOf, orphansOf, risksOf } from './check-plan.ts'
-import { dataLines, fillingsOf, fillVolumes, withoutFilled } from './fill-volumes.ts'
-import { followRollout, report, type FollowOptions, type Rollout } from './follow-rollout.ts'
-import { lostVariables, otherProject, type UsedVariables } from './origin.ts'
-import { reconnecting } from './reconnect.ts'
+import { hasFailed, progressOf } from '../service/service-progress.ts'
+import { planRequest, rollbackStack, sendRequest } from '../stack/deploy-to-shoal.ts'
+import { countChanges } from '../stack/show-changes.ts'
+import { pathOf, stackServices } from '../stack/stack-services.ts'
+import { awaitJobs, tasksOf, watchStack, type Deployment, type Watched } from '../stack/watch-stack.ts'
+import {
+  confirmRisks,
+  downgradesOf,
+  lostVariableRisks,
+  orphansOf,
+  otherProjectRisks,
+  risksOf,
+  type UsedVariables,
+} from './check-plan.ts'
+import { changedContext, connectionLost, reconnecting } from './connection.ts'
+import { dataLines, volumesToFill, fillVolumes, withoutFilled } from './fill-volumes.ts'
 import { showPlan } from './show-plan.ts'
-import type { StackState } from './stack-state.ts'
-import { planInTurn, replanning, type Turn } from './take-turns.ts'
-import { confirmUnfinished, resumeUnfinished } from './unfinished.ts'
+import {
+  planWhenIdle,
+  readRevisions,
+  retryOutdatedPlan,
+  rollbackTarget,
+  unconfirmedRevision,
+  type PlanAndState,
+  type Revision,
+  type StackState,
+} from './stack-state.ts'
 
-export interface RollOutOptions extends FollowOptions {
+const LEASE_RENEWAL_MS = ROLLOUT_LEASE_MS / 4
+
+/** A revision that has been out this long without a stopped update is not rolled back for what fails later. */
+const SETTLED_MS = 3_600_000
+
+export interface RollOutOptions extends SuperviseOptions {
   readonly prune: boolean
   readonly withRegistryAuth: boolean
   /** Risks need no confirmation. */
@@ -38,7 +64,7 @@ export interface Outcome extends Watched {
   readonly orphans: readonly string[]
   readonly revision: number
 }
-interface Step extends Turn {
+interface DeployResult extends PlanAndState {
   /** Absent: nothing was deployed, and nothing is left to finish. */
   readonly rollout?: Rollout
 }
@@ -57,20 +83,20 @@ export async function rollOut(
 ): Promise<Outcome> {
   const { stack } = project
   const { plan, state, rollout } = await reconnecting(context, async () =>
-    replanning(async () => planAndDeploy(context, project, request, start, options)),
+    retryOutdatedPlan(async () => planAndDeploy(context, project, request, start, options)),
   )
   const outcome = {
     hasChanges: plan.HasChanges,
     isIdle: rollout === undefined,
     revision: rollout?.revision ?? plan.Revision,
-    services: namesOf(request),
+    services: serviceNames(request),
     orphans: options.prune ? [] : orphansOf(request, withoutUnselected(state, options)),
     paused: [],
   }
   if (options.isDryRun || !options.wait) return outcome
-  if (rollout !== undefined) return { ...outcome, ...(await followRollout(context, rollout, options)) }
+  if (rollout !== undefined) return { ...outcome, ...(await superviseRollout(context, rollout, options)) }
   // Services that have left the file are none of this deployment's business.
-  const deployment = { services: namesOf(request), before: state.services, isPartial: true }
+  const deployment = { services: serviceNames(request), before: state.services, isPartial: true }
   return { ...outcome, ...(await reconnecting(context, async () => watchStack(context, stack, deployment, options))) }
 }
 
@@ -80,10 +106,10 @@ async function planAndDeploy(
   request: StackRequest,
   start: StackState,
   options: RollOutOptions,
-): Promise<Step> {
+): Promise<DeployResult> {
   const { stack } = project
-  const { plan, state } = await planInTurn(context, stack, request, start, options)
-  const fillings = fillingsOf(project, plan)
+  const { plan, state } = await planWhenIdle(context, stack, request, start, options)
+  const fills = volumesToFill(project, plan)
   const running = withoutUnselected(state, options)
   const orphans = options.prune ? [] : orphansOf(request, running)
   if (orphans.length > 0)
@@ -92,39 +118,36 @@ async function planAndDeploy(
       `Not in the file or its active profiles, and left running: ${orphans.join(', ')}. --prune removes them`,
     )
   const planAgain = async (): Promise<StackPlan> => planRequest(context, stack, request, options)
-  const base = { stack, services: namesOf(request), isPartial: true }
+  const base = { stack, services: serviceNames(request), isPartial: true }
   const data = dataLines(project, request, plan)
   if (data.length > 0) print(context, data.join('\n'))
   if (!plan.HasChanges) {
-    if (!options.isDryRun) await fillVolumes(context, stack, fillings, planAgain)
+    if (!options.isDryRun) await fillVolumes(context, stack, fills, planAgain)
     const left = options.isDryRun ? undefined : await resumeUnfinished(context, stack, request, state, options)
     return { plan, state, ...(left !== undefined && { rollout: { ...base, ...left } }) }
   }
-  print(
-    context,
-    showPlan(withoutFilled(plan.Changes, fillings), { request, running, showsValues: options.showsValues }),
-  )
+  print(context, showPlan(withoutFilled(plan.Changes, fills), { request, running, showsValues: options.showsValues }))
   print(context, `Plan: ${countChanges(plan.Changes)}`)
   const origin = state.revisions[0]?.Origin
   await confirmRisks(
     context,
     [
-      ...otherProject(stack, origin, request.Origin),
-      ...lostVariables(request, options.variables, { origin, services: running }),
+      ...otherProjectRisks(stack, origin, request.Origin),
+      ...lostVariableRisks(request, options.variables, { origin, services: running }),
       ...(await risksOf(context, plan, request, running)),
       ...(options.mayDowngrade ? [] : await downgradesOf(request, state.services)),
     ],
     options.isAgreed || options.isDryRun,
   )
   if (options.isDryRun) return { plan, state }
-  await fillVolumes(context, stack, fillings, planAgain)
+  await fillVolumes(context, stack, fills, planAgain)
   await confirmUnfinished(context, stack, state)
   const { Revision: revision } = await sendRequest(context, stack, request, {
     ...options,
     planId: plan.ID,
     isWatched: true,
   })
-  if (!options.wait) await report(context, { stack, revision }, 'left')
+  if (!options.wait) await reportRollout(context, { stack, revision }, 'left')
   const isRestart = revision === plan.Revision && state.revisions[0]?.Unconfirmed !== true
   return { plan, state, rollout: { ...base, revision, before: state.services, isRestart } }
 }
@@ -133,6 +156,203 @@ function withoutUnselected({ services }: StackState, { unselected }: RollOutOpti
   return services.filter(({ Spec }) => !unselected.includes(Spec?.Name ?? ''))
 }
 
-function namesOf({ Services }: StackRequest): readonly string[] {
+function serviceNames({ Services }: StackRequest): readonly string[] {
   return (Services ?? []).map(({ Name = '' }) => Name)
+}
+
+export interface Rollout extends Deployment {
+  readonly stack: string
+  readonly revision: number
+  /** It only replaces the tasks of a revision that has run before, so there is nothing to take back. */
+  readonly isRestart?: boolean
+}
+export interface SuperviseOptions {
+  readonly quiet: boolean
+  readonly rollback: boolean
+}
+
+/**
+ * Waits for a revision and confirms it, or takes it back. Other clients are told to wait meanwhile.
+ * @throws ShoalError `stack-failed`; `stack-changed` if another deployment replaces this one
+ */
+async function superviseRollout(context: CliContext, rollout: Rollout, options: SuperviseOptions): Promise<Watched> {
+  const { stack } = rollout
+  const [ended, replaced] = [new AbortController(), new AbortController()]
+  void keepLeaseAlive(context, rollout, ended.signal, by => replaced.abort(replacedError(rollout, by)))
+  const watching = changedContext(context, { signal: AbortSignal.any([context.signal, replaced.signal]) })
+  let state: RolloutReport['State'] = 'left'
+  try {
+    const watched = await reconnecting(watching, async () => watchStack(watching, stack, rollout, options))
+    await assertNotReplaced(context, rollout)
+    if (watched.paused.length === 0) state = 'succeeded'
+    return watched
+  } catch (error) {
+    if (hasRemoteCode(error, 'not-signed-in')) throw connectionLost(error)
+    if (!hasCode(error, 'stack-failed')) throw error
+    printError(context, messageOf(error))
+    throw new ShoalError('failed-precondition', 'stack-failed', await handleFailure(context, rollout, options), {
+      cause: error,
+    })
+  } finally {
+    ended.abort()
+    // Without the report the next deployment waits for a few seconds, and checks this revision itself.
+    await reportRollout(context, rollout, state).catch(() => undefined)
+  }
+}
+
+/** @returns the later revision that has replaced this one; 0: none, or the managers are too old to say */
+async function reportRollout(
+  context: CliContext,
+  { stack, revision }: Pick<Rollout, 'stack' | 'revision'>,
+  state: RolloutReport['State'],
+): Promise<number> {
+  const body: RolloutReport = { Revision: revision, State: state }
+  try {
+    return (await context.api().post<RolloutAnswer>(pathOf(stack, 'rollout'), body)).ReplacedBy
+  } catch (error) {
+    if (isUnknownRoute(error) || hasText(error, 'rpcUnimplemented') || revision === 0) return 0
+    throw error
+  }
+}
+
+async function keepLeaseAlive(
+  context: CliContext,
+  rollout: Rollout,
+  signal: AbortSignal,
+  onReplaced: (by: number) => void,
+): Promise<void> {
+  const once = async (): Promise<undefined> => {
+    // The watcher notices an outage itself.
+    const by = await reportRollout(context, rollout, 'watching').catch(() => 0)
+    if (by !== 0) onReplaced(by)
+    return undefined
+  }
+  await poll(once, { clock: context.clock, intervalMs: LEASE_RENEWAL_MS, signal }).catch(() => undefined)
+}
+
+async function assertNotReplaced(context: CliContext, rollout: Rollout): Promise<void> {
+  const by = await reconnecting(context, async () => reportRollout(context, rollout, 'watching'))
+  if (by !== 0) throw replacedError(rollout, by)
+}
+
+function replacedError({ stack, revision }: Rollout, by: number): ShoalError {
+  const message =
+    `revision ${by} of the stack ${stack} has replaced this deployment (revision ${revision}), and is left alone; ` +
+    `see shoal stack history ${stack}`
+  return new ShoalError('conflict', 'stack-changed', message)
+}
+
+/** @returns the outcome in words */
+async function handleFailure(context: CliContext, rollout: Rollout, options: SuperviseOptions): Promise<string> {
+  const { stack, revision } = rollout
+  const target = rollbackTarget(
+    await reconnecting(context, async () => readRevisions(context, stack)),
+    revision,
+  )?.Number
+  const failed = `The deployment of ${stack} has failed`
+  if (rollout.isRestart === true) return `${failed}. It changed nothing but the tasks, so it is not rolled back.`
+  if (target === undefined)
+    return (
+      `${failed}, and there is no earlier version that ran. Its services and their data ` +
+      `are kept: fix the cause and deploy again, or remove them with: shoal stack rm ${stack}`
+    )
+  if (!options.rollback) return `${failed}, and was left as it is. To go back: shoal stack rollback ${stack} ${target}`
+  try {
+    await rollBack(context, rollout, target, options)
+  } catch (error) {
+    if (context.signal.aborted || hasCode(error, 'stack-changed')) throw error
+    return `${failed}, and the rollback to revision ${target} did not finish: ${messageOf(error)}`
+  }
+  return `${failed}, and was rolled back to revision ${target}.`
+}
+
+async function rollBack(
+  context: CliContext,
+  rollout: Rollout,
+  target: number,
+  { quiet }: SuperviseOptions,
+): Promise<void> {
+  const { stack } = rollout
+  await reconnecting(context, async () => awaitJobs(context, stack))
+  const before = await reconnecting(context, async () => stackServices(context, stack))
+  await assertNotReplaced(context, rollout)
+  printError(context, `Rolling the stack ${stack} back to revision ${target}`)
+  const send = async (): Promise<void> => {
+    // The plan comes before the check, so that a deployment between the two is not overwritten either.
+    const plan = await context.api().post<StackPlan>(pathOf(stack, 'rollback'), { Revision: target }, { plan: true })
+    // Also after an attempt whose answer was lost.
+    if (!plan.HasChanges) return
+    await assertNotReplaced(context, rollout)
+    await rollbackStack(context, stack, target, { wait: false, quiet, isAfterFailure: true, planId: plan.ID })
+  }
+  await reconnecting(context, async () => retryOutdatedPlan(send))
+  await reconnecting(context, async () => watchStack(context, stack, { services: [], before }, { quiet }))
+}
+
+/**
+ * With nothing to change: runs again the jobs that have failed and cannot be rolled back, since the cause may have
+ * been outside.
+ * @returns the rollout that an earlier command has left
+ */
+async function resumeUnfinished(
+  context: CliContext,
+  stack: string,
+  request: StackRequest,
+  state: StackState,
+  options: { readonly rollback: boolean; readonly withRegistryAuth: boolean },
+): Promise<Pick<Rollout, 'revision' | 'before'> | undefined> {
+  const { rollback, withRegistryAuth } = options
+  const last = unconfirmedRevision(state)
+  const unfinished = last === undefined || isSettled(context, last, state) ? undefined : last
+  const mayRollBack =
+    rollback && unfinished !== undefined && rollbackTarget(state.revisions, unfinished.Number) !== undefined
+  const again = (request.Services ?? []).filter(({ Name }) => {
+    const { Spec, ServiceStatus: tasks } = state.services.find(each => each.Spec?.Name === Name) ?? {}
+    if (Spec?.Mode?.ReplicatedJob != null || Spec?.Mode?.GlobalJob != null)
+      return !mayRollBack && last !== undefined && !tasks?.RunningTasks && !tasks?.CompletedTasks
+    // New credentials are no change in a plan.
+    return withRegistryAuth
+  })
+  if (again.length > 0)
+    await sendRequest(context, stack, { ...request, Services: again }, { prune: false, withRegistryAuth })
+  if (unfinished === undefined) return undefined
+  print(context, `Finishing revision ${unfinished.Number}, which was not seen to run`)
+  return { revision: unfinished.Number, before: state.services.filter(service => !isUpdatedSince(service, unfinished)) }
+}
+
+/** Before a new deployment: confirms a revision that runs well, so that a rollback returns to it. */
+async function confirmUnfinished(context: CliContext, stack: string, state: StackState): Promise<void> {
+  const unfinished = unconfirmedRevision(state)
+  if (unfinished !== undefined && (await isRevisionHealthy(context, stack, unfinished, state)))
+    await reportRollout(context, { stack, revision: unfinished.Number }, 'succeeded')
+}
+
+async function isRevisionHealthy(
+  context: CliContext,
+  stack: string,
+  revision: Revision,
+  state: StackState,
+): Promise<boolean> {
+  if (hasIncompleteUpdate(revision, state)) return false
+  const tasks = await tasksOf(context, stack)
+  const isOld = isSettled(context, revision, state)
+  return state.services.every(service => {
+    const own = tasks.filter(({ ServiceID }) => ServiceID === service.ID)
+    const mayCrash = !isOld && isUpdatedSince(service, revision) && own.some(task => hasFailed(service, task))
+    return progressOf(service, own, { ended: new Set() }).isDone && !mayCrash
+  })
+}
+
+function isSettled({ clock }: CliContext, revision: Revision, state: StackState): boolean {
+  return clock.nowMs() - Date.parse(revision.CreatedAt) > SETTLED_MS && !hasIncompleteUpdate(revision, state)
+}
+
+function hasIncompleteUpdate(revision: Revision, { services }: StackState): boolean {
+  return services.some(
+    each => isUpdatedSince(each, revision) && (each.UpdateStatus?.State ?? 'completed') !== 'completed',
+  )
+}
+
+function isUpdatedSince({ UpdatedAt = '' }: Service, { CreatedAt }: Revision): boolean {
+  return Date.parse(UpdatedAt) >= Date.parse(CreatedAt)
 }

@@ -1,15 +1,15 @@
 /** The plan of `shoal up`, in the keys of a Compose file. It ends up in CI logs, so it leaves out most values. */
 import type { StackChange, StackFieldChange, StackRequest } from '../../api/engine/stack-json.ts'
 import type { Service, ServiceSpec } from '../../api/engine/swarm-json.ts'
-import { hostIpsOf } from '../../api/swarm/host/host-ips.ts'
 import type { PortProtocol } from '../../api/generated/specs.ts'
+import { hostIpsOf } from '../../api/swarm/host/host-ips.ts'
 import { COMPOSE_SERVICE_LABEL, HELD_REPLICAS_LABEL } from '../../api/swarm/stack.ts'
-import { fieldLines, showChanges } from '../stack/deploy/show-changes.ts'
+import { fieldLines, showChanges } from '../stack/show-changes.ts'
 
 type Spec = ServiceSpec | undefined | null
 
 /** Keys whose value is written from the whole spec, as the file would have it. */
-const VALUES: Readonly<Record<string, (spec: Spec) => string>> = {
+const VALUE_FORMATTERS: Readonly<Record<string, (spec: Spec) => string>> = {
   Image: spec => (spec?.TaskTemplate?.ContainerSpec?.Image ?? '').replace(/(?<=@sha256:\w{12})\w+$/, ''),
   ports: portsOf,
   volumes: spec =>
@@ -25,7 +25,7 @@ const VALUES: Readonly<Record<string, (spec: Spec) => string>> = {
 
 const CONTAINER = 'TaskTemplate.ContainerSpec.'
 /** The file's keys by the start of a field's path. The first that fits counts, and the rest of the path follows. */
-const KEYS: readonly (readonly [path: string, key: string])[] = [
+const COMPOSE_KEYS: readonly (readonly [path: string, key: string])[] = [
   [`${CONTAINER}Image`, 'Image'],
   ['Labels."com.docker.stack.image"', 'Image'],
   ['Labels."shoal.depends-on"', 'depends_on'],
@@ -55,11 +55,11 @@ const KEYS: readonly (readonly [path: string, key: string])[] = [
   ['', 'deploy.'],
 ]
 /** Keys that hold no text of the application, and so no password. */
-const HARMLESS =
+const NON_SECRET_KEYS =
   /^(depends_on|networks|expose|init|read_only|user|working_dir|cap_\w+|secrets|configs|stop_\w+|deploy\.(?!labels))/
 /** Below these the path has a name that the user chose. */
-const NAMED = /^(environment|labels|deploy\.labels|sysctls)$/
-const OF_NEW = ['Image', 'ports', 'deploy.replicas']
+const USER_MAP_KEYS = /^(environment|labels|deploy\.labels|sysctls)$/
+const KEYS_SHOWN_ON_CREATE = ['Image', 'ports', 'deploy.replicas']
 
 export interface PlanOptions {
   readonly request: StackRequest
@@ -77,7 +77,7 @@ export function showPlan(changes: readonly StackChange[], { request, running, sh
       const after = request.Services?.find(spec => spec.Name === Name)
       const fields = Fields.map(field => ({ ...field, Path: keyOf(field.Path) }))
       const lines = fields
-        .filter(({ Path, After }) => Action !== 'create' || (OF_NEW.includes(Path) && After !== 1))
+        .filter(({ Path, After }) => Action !== 'create' || (KEYS_SHOWN_ON_CREATE.includes(Path) && After !== 1))
         .flatMap(field => serviceLines(field, { before, after, showsValues }))
       return Action === 'update' && Fields.length === 0 ? ['    starts again'] : [...new Set(lines)]
     },
@@ -105,8 +105,9 @@ function serviceLines(
     return ['    from now on, its jobs, restarts, volumes and own name work as under Compose']
   if (key === `deploy.labels.${HELD_REPLICAS_LABEL}`) return ['    runs again, since its last run was rolled back']
   if (key === 'deploy.replicas' && before?.Labels?.[HELD_REPLICAS_LABEL] !== undefined) return []
-  const valueOf = VALUES[key]
-  if (valueOf === undefined || field.Before === '(hidden)') return valueLines(field, showsValues || HARMLESS.test(key))
+  const valueOf = VALUE_FORMATTERS[key]
+  if (valueOf === undefined || field.Before === '(hidden)')
+    return valueLines(field, showsValues || NON_SECRET_KEYS.test(key))
   const [was, is] = [before && valueOf(before), valueOf(after)]
   if (was === is) return [`    ${key}: changed`]
   return [`    ${key}: ${was == null ? '' : `${was || '(none)'} -> `}${is || '(none)'}`]
@@ -121,13 +122,13 @@ function valueLines(field: StackFieldChange, isShown: boolean): readonly string[
 /** "environment.PORT" for "TaskTemplate.ContainerSpec.Env.PORT". */
 export function keyOf(path: string): string {
   if (path.includes(' ') && !path.includes('"')) return path.toLowerCase()
-  const [start = '', key = ''] = KEYS.find(([each]) => path.startsWith(each)) ?? []
-  if (key in VALUES) return key
+  const [start = '', key = ''] = COMPOSE_KEYS.find(([each]) => path.startsWith(each)) ?? []
+  if (key in VALUE_FORMATTERS) return key
   const [, head = '', name = ''] = /^([^.[]*)(.*)$/.exec(path.slice(start.length)) ?? []
   const top = `${key}${snakeCase(head)}`
   // Arguments such as --password=x are compared by name, and the name may be half of a secret.
   if (top === 'command' || top === 'entrypoint') return top
-  return top + (NAMED.test(top) ? name.replaceAll('"', '') : snakeCase(name))
+  return top + (USER_MAP_KEYS.test(top) ? name.replaceAll('"', '') : snakeCase(name))
 }
 
 function snakeCase(text: string): string {

@@ -1,9 +1,17 @@
-import type { Stack } from '../../api/engine/stack-json.ts'
+import type { Stack, StackPlan, StackRequest } from '../../api/engine/stack-json.ts'
 import type { Service } from '../../api/engine/swarm-json.ts'
 import { AFTER_FAILURE, NOTED_MESSAGE } from '../../api/swarm/stack.ts'
+import { poll } from '../../base/async/poll.ts'
 import { ShoalError } from '../../base/errors.ts'
-import type { CliContext } from '../cli-context.ts'
-import { pathOf, stackServices } from '../stack/deploy/stack-services.ts'
+import { hasRemoteCode } from '../../client/api-client.ts'
+import { printError, type CliContext } from '../cli-context.ts'
+import { planRequest } from '../stack/deploy-to-shoal.ts'
+import { pathOf, stackServices } from '../stack/stack-services.ts'
+import { awaitJobs, jobsAmong } from '../stack/watch-stack.ts'
+
+const POLL_MS = 500
+/** Plans that the autoscaler or the like may outdate, one after the other. */
+const PLAN_ATTEMPTS_MAX = 5
 
 export type Revision = Stack['Revisions'][number]
 
@@ -29,20 +37,20 @@ export async function readRevisions(context: CliContext, stack: string): Promise
 }
 
 /** The last deployment, if nobody has seen it run. */
-export function unfinishedOf({ revisions }: StackState): Revision | undefined {
+export function unconfirmedRevision({ revisions }: StackState): Revision | undefined {
   if (revisions[0]?.Unconfirmed !== true) return undefined
   return revisions.find(({ Message }) => Message !== NOTED_MESSAGE) ?? revisions.at(-1)
 }
 
 /** Where to go back to from a failed revision: others that never ran are skipped. */
-export function fallbackOf(revisions: readonly Revision[], failed: number): Revision | undefined {
+export function rollbackTarget(revisions: readonly Revision[], failed: number): Revision | undefined {
   return revisions.find(
     revision => revision.Number < failed && revision.Unconfirmed !== true && revision.Unapproved !== true,
   )
 }
 
 /** Keeps a slow build from overwriting what was deployed meanwhile. @throws ShoalError `stack-changed` */
-export function refuseOvertaken(stack: string, start: StackState, now: StackState): void {
+export function assertNoConcurrentDeploy(stack: string, start: StackState, now: StackState): void {
   const other = deployedBetween(start, now)
   if (other === undefined) return
   throw new ShoalError(
@@ -73,4 +81,55 @@ function deployedBetween(start: StackState, now: StackState): string | undefined
       containerOf(service) !== containerOf(start.services.find(({ ID }) => ID === service.ID)),
   )
   return changed === undefined ? undefined : `the service ${changed.Spec?.Name} was changed`
+}
+
+export interface PlanAndState {
+  readonly plan: StackPlan
+  readonly state: StackState
+}
+
+/**
+ * Plans a request once no other client follows a rollout, and no job runs that it would replace.
+ * The plan's ID guards the time until the deployment.
+ * @param start the stack before the request was made
+ * @throws ShoalError `stack-changed`
+ */
+export async function planWhenIdle(
+  context: CliContext,
+  stack: string,
+  request: StackRequest,
+  start: StackState,
+  options: { readonly prune: boolean; readonly withRegistryAuth: boolean; readonly isDryRun?: boolean },
+): Promise<PlanAndState> {
+  let [hasPrinted, hasWaited] = [false, false]
+  const attempt = async (): Promise<PlanAndState | undefined> => {
+    const plan = await planRequest(context, stack, request, options)
+    const isAsBefore = plan.Revision === start.revisions[0]?.Number && unconfirmedRevision(start) === undefined
+    const state = isAsBefore && !plan.HasChanges ? start : await readState(context, stack)
+    if (plan.HasChanges) assertNoConcurrentDeploy(stack, start, state)
+    // A deployment between the plan and the state makes the plan say too little.
+    const isFresh = (state.revisions[0]?.Number ?? 0) <= plan.Revision
+    if (options.isDryRun === true) return { plan, state }
+    if (plan.Watched !== true && isFresh) {
+      const jobs = jobsAmong(state.services)
+      if (!plan.Changes.some(({ Name, Restarts }) => jobs.has(Name) && Restarts) || hasWaited) return { plan, state }
+      await awaitJobs(context, stack)
+      hasWaited = true
+      return undefined
+    }
+    if (!hasPrinted && isFresh) printError(context, `Waiting for another deployment of ${stack} to end`)
+    hasPrinted ||= isFresh
+    return undefined
+  }
+  return (await poll(attempt, { clock: context.clock, intervalMs: POLL_MS, signal: context.signal })) as PlanAndState
+}
+
+/** Repeats planning and deploying while the managers refuse the plan as outdated. */
+export async function retryOutdatedPlan<T>(work: () => Promise<T>): Promise<T> {
+  for (let plans = 1; ; plans++)
+    try {
+      return await work()
+    } catch (error) {
+      if (plans === PLAN_ATTEMPTS_MAX || !hasRemoteCode(error, 'plan-outdated')) throw error
+    }
 }

@@ -7,11 +7,11 @@ import type { Service } from '../../api/engine/swarm-json.ts'
 import { AFTER_FAILURE, NOTED_MESSAGE } from '../../api/swarm/stack.ts'
 import { loadStack } from '../../compose/load/load-stack.ts'
 import { KnownMachines } from '../../machine/known-machines.ts'
-import { schemeOf } from './addresses.ts'
-import { onlyCluster } from './choose-cluster.ts'
-import { findSource } from './find-source.ts'
-import { withHostNames } from './host-names.ts'
-import { fallbackOf, refuseOvertaken, type Revision } from './stack-state.ts'
+import { onlyCluster } from './connection.ts'
+import { schemeOf, withHostNames } from './ingress.ts'
+import { findSource } from './source.ts'
+import { rollbackTarget, assertNoConcurrentDeploy, type Revision } from './stack-state.ts'
+import { stateText } from './up.ts'
 
 const root = mkdtempSync(join(tmpdir(), 'shoal-up-'))
 after(() => rmSync(root, { recursive: true }))
@@ -103,8 +103,8 @@ const revision = (number: number, more: Partial<Revision> = {}): Revision => ({
 
 test('a rollback skips revisions that never ran', () => {
   const revisions = [revision(3, { Unconfirmed: true }), revision(2, { Unconfirmed: true }), revision(1)]
-  assert.equal(fallbackOf(revisions, 3)?.Number, 1)
-  assert.equal(fallbackOf(revisions.slice(0, 2), 3), undefined)
+  assert.equal(rollbackTarget(revisions, 3)?.Number, 1)
+  assert.equal(rollbackTarget(revisions.slice(0, 2), 3), undefined)
 })
 
 test("others' deployments and updates overtake a command; scaling and a rollback after a failure do not", () => {
@@ -113,7 +113,7 @@ test("others' deployments and updates overtake a command; scaling and a rollback
     Spec: { Name: 's_web', Mode: { Replicated: { Replicas } }, TaskTemplate: { ContainerSpec: { Image } } },
   })
   const check = (Message: string, service: Service) => (): void =>
-    refuseOvertaken(
+    assertNoConcurrentDeploy(
       's',
       { revisions: [revision(1)], services: [web('a')] },
       { revisions: [revision(2, { Message }), revision(1)], services: [service] },
@@ -122,4 +122,22 @@ test("others' deployments and updates overtake a command; scaling and a rollback
   assert.throws(check(NOTED_MESSAGE, web('b')), /the service s_web was changed/)
   assert.doesNotThrow(check(NOTED_MESSAGE, web('a', 5)))
   assert.doesNotThrow(check(`rollback to 0${AFTER_FAILURE}`, web('b')))
+})
+
+const IDLE = { paused: [], isIdle: true, services: ['web'] }
+const textFor = (service: Service, hasWaited = false, servers: readonly string[] = []): string =>
+  stateText(IDLE, [{ Spec: { Name: 'web' }, ...service }], { hasWaited, servers }).text
+
+test('an unchanged stack is up to date only if no update is open and its services run', () => {
+  const short = { ServiceStatus: { RunningTasks: 0, DesiredTasks: 1 } }
+  assert.equal(textFor({}), 'is up to date')
+  assert.equal(textFor({ UpdateStatus: { State: 'paused' } }), 'is paused')
+  assert.equal(textFor({ UpdateStatus: { State: 'updating' } }), 'is being deployed')
+  assert.equal(textFor(short), 'is deployed, but web runs 0 of 1 tasks')
+  const exited = {
+    ...short,
+    Spec: { Name: 'web', TaskTemplate: { RestartPolicy: { Condition: 'on-failure' } } },
+  } as const
+  assert.equal(textFor(exited, true), 'is up to date')
+  assert.equal(textFor(exited, true, ['web']), 'is deployed, but web runs 0 of 1 tasks')
 })

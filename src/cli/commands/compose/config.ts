@@ -2,7 +2,7 @@ import { writeStack } from '../../../compose/load/write-stack.ts'
 import { print, printError } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
 import { toggle } from '../../command/flag.ts'
-import { withImageNames } from '../../stack/name-images.ts'
+import { withImageNames } from '../../stack/project.ts'
 import { FOLDER_FLAGS, loadFolder } from './folder-stack.ts'
 
 export const COMPOSE_CONFIG = command({

@@ -8,10 +8,9 @@ import { command } from '../../command/command.ts'
 import { toggle } from '../../command/flag.ts'
 import { parseInput } from '../../command/parse.ts'
 import { warnIfFollowed } from '../../../features/git-sync/cli/follow-api.ts'
-import { removeStack } from '../../stack/deploy/remove-stack.ts'
-import { ofStack } from '../../stack/deploy/stack-services.ts'
-import { nameInFile } from '../../up/deployed-facts.ts'
-import { otherProject, readOrigin } from '../../up/origin.ts'
+import { removeStack } from '../../stack/remove-stack.ts'
+import { ofStack, nameInFile } from '../../stack/stack-services.ts'
+import { otherProjectRisks, readOrigin } from '../../up/check-plan.ts'
 import { readRevisions } from '../../up/stack-state.ts'
 import { FOLDER_FLAGS, openFolderStack, type FolderFlags, type FolderStack } from './folder-stack.ts'
 
@@ -74,7 +73,7 @@ async function refuseOtherProject({ context, stack, services, project }: FolderS
     readOrigin(context, project.folder, new Map()),
   ])
   const sharesService = services.some(service => Object.hasOwn(project.model.services, nameInFile(stack, service)))
-  if (sharesService && otherProject(stack, last?.Origin, origin).length === 0) return
+  if (sharesService && otherProjectRisks(stack, last?.Origin, origin).length === 0) return
   const why = sharesService ? 'was deployed from another repository or folder' : "has none of this file's services"
   throw new ShoalError(
     'failed-precondition',

@@ -4,12 +4,10 @@ import { ShoalError } from '../../../base/errors.ts'
 import type { StackModel } from '../../../compose/model.ts'
 import type { CliContext } from '../../cli-context.ts'
 import { text, texts, type FlagValues } from '../../command/flag.ts'
-import { stackServices } from '../../stack/deploy/stack-services.ts'
-import { sopsFilesOf } from '../../stack/sops-files.ts'
-import { openCluster } from '../../up/choose-cluster.ts'
-import { nameInFile } from '../../up/deployed-facts.ts'
-import { findSource } from '../../up/find-source.ts'
-import { loadOptionsOf, loadSource } from '../../up/load-source.ts'
+import { stackServices, nameInFile } from '../../stack/stack-services.ts'
+import { sopsFilesOf } from '../../stack/load-for-command.ts'
+import { openCluster } from '../../up/connection.ts'
+import { findSource, loadOptionsOf, loadSource } from '../../up/source.ts'
 
 /** Their short forms `-f` and `-p` go before the command, as with Compose, where `logs -f` follows. */
 export const FOLDER_FLAGS = {

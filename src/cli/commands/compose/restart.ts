@@ -3,7 +3,7 @@ import { HELD_REPLICAS_LABEL } from '../../../api/swarm/stack.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import { command } from '../../command/command.ts'
 import { toggle } from '../../command/flag.ts'
-import { watchStack } from '../../stack/deploy/watch-stack.ts'
+import { watchStack } from '../../stack/watch-stack.ts'
 import { FOLDER_FLAGS, openFolderStack, servicesNamed } from './folder-stack.ts'
 
 export const COMPOSE_RESTART = command({

@@ -3,7 +3,7 @@ import type { StackRevision } from '../../../api/engine/stack-json.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import { command } from '../../command/command.ts'
 import { toggle } from '../../command/flag.ts'
-import { needStacks, pathOf } from '../../stack/deploy/stack-services.ts'
+import { requireStackApi, pathOf } from '../../stack/stack-services.ts'
 import { loadForCommand, STACK_FILE_FLAGS } from '../../stack/load-for-command.ts'
 import { writeStack } from '../../../compose/load/write-stack.ts'
 import { revisionNumber } from './stack-input.ts'
@@ -21,7 +21,7 @@ export const STACK_CONFIG = command({
     if (flags.running) {
       if (name === undefined || revision !== undefined || flags['compose-file'].length > 0)
         throw new ShoalError('invalid-argument', 'bad-flag', '--running needs a stack name, and no revision or file')
-      await needStacks(context)
+      await requireStackApi(context)
       context.stdout.write((await context.api().get<StackFile>(pathOf(name, 'file'))).File)
       return
     }
@@ -32,7 +32,7 @@ export const STACK_CONFIG = command({
       return
     }
     const wanted = revisionNumber(revision)
-    await needStacks(context)
+    await requireStackApi(context)
     const revisions = await context.api().get<readonly StackRevision[]>(pathOf(name, 'revisions'))
     const found = revisions.find(({ Number: number }) => wanted === undefined || number === wanted)
     if (found === undefined || found.File === '') {

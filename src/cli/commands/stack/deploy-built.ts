@@ -4,15 +4,11 @@ import type { CliContext } from '../../cli-context.ts'
 import type { FlagValues } from '../../command/flag.ts'
 import { warnIfFollowed } from '../../../features/git-sync/cli/follow-api.ts'
 import { buildImages } from '../../stack/build-images.ts'
-import { deployRequest, type DeployOptions } from '../../stack/deploy/deploy-to-shoal.ts'
-import { stackFiles } from '../../stack/load-for-command.ts'
-import { withImageNames } from '../../stack/name-images.ts'
+import { deployRequest, type DeployOptions } from '../../stack/deploy-to-shoal.ts'
+import { stackFiles, withFilePositions } from '../../stack/load-for-command.ts'
+import { readProject, storeProject, withImageNames } from '../../stack/project.ts'
 import { pinRequest } from '../../stack/pin-request.ts'
-import { readProject } from '../../stack/project/read-project.ts'
-import { storeProject } from '../../stack/project/store-project.ts'
-import { withFilePlaces } from '../../stack/refusal-places.ts'
-import { planInTurn, replanning } from '../../up/take-turns.ts'
-import { readState } from '../../up/stack-state.ts'
+import { planWhenIdle, readState, retryOutdatedPlan } from '../../up/stack-state.ts'
 import { readStack, type FILE_FLAGS } from './stack-input.ts'
 
 /** `stack deploy --build`: images and files travel as for `up`; the file and the flags keep their meanings. */
@@ -31,10 +27,10 @@ export async function buildAndDeploy(
   })
   const built = await buildImages(context, name, stack.builds)
   const request = await pinRequest(context, name, stack, { ...options, built })
-  await replanning(async () => {
-    const { plan } = await planInTurn(context, name, request, start, options)
+  await retryOutdatedPlan(async () => {
+    const { plan } = await planWhenIdle(context, name, request, start, options)
     await deployRequest(context, name, request, { ...options, planId: plan.ID })
   }).catch((error: unknown) => {
-    throw withFilePlaces(error, name, stack.model)
+    throw withFilePositions(error, name, stack.model)
   })
 }

@@ -2,14 +2,14 @@ import { ShoalError } from '../../../base/errors.ts'
 import { command } from '../../command/command.ts'
 import { text, toggle } from '../../command/flag.ts'
 import { warnIfFollowed } from '../../../features/git-sync/cli/follow-api.ts'
-import { tellUnbuilt } from '../../stack/build-images.ts'
-import { deployRequest } from '../../stack/deploy/deploy-to-shoal.ts'
-import { readPlan } from '../../stack/deploy/plan-file.ts'
-import { keepsStacks, needStacks, stackServices } from '../../stack/deploy/stack-services.ts'
-import { watchStack } from '../../stack/deploy/watch-stack.ts'
-import { deployStack } from '../../stack/deploy/deploy-to-docker.ts'
+import { printSkippedBuilds } from '../../stack/build-images.ts'
+import { deployRequest } from '../../stack/deploy-to-shoal.ts'
+import { readPlan } from '../../stack/plan-file.ts'
+import { keepsStacks, requireStackApi, stackServices } from '../../stack/stack-services.ts'
+import { watchStack } from '../../stack/watch-stack.ts'
+import { deployStack } from '../../stack/deploy-to-docker.ts'
 import { pinRequest } from '../../stack/pin-request.ts'
-import { withFilePlaces } from '../../stack/refusal-places.ts'
+import { withFilePositions } from '../../stack/load-for-command.ts'
 import {
   checkedName,
   DETACH_FLAG,
@@ -47,7 +47,7 @@ export const STACK_DEPLOY = command({
     }
     if (flags.plan !== undefined) {
       const plan = readPlan(flags.plan, name)
-      await needStacks(context)
+      await requireStackApi(context)
       const isSaved = 'Request' in plan
       if (isSaved && flags['compose-file'].length > 0)
         throw new ShoalError(
@@ -63,13 +63,13 @@ export const STACK_DEPLOY = command({
     if (flags.build && (await keepsStacks(context)))
       return (await import('./deploy-built.ts')).buildAndDeploy(context, name, flags, { ...options, resolveImage })
     const stack = await readStack(context, name, flags)
-    if (options.rollbackOnFailure && !stack.isShoal) await needStacks(context)
-    tellUnbuilt(context, stack.builds)
+    if (options.rollbackOnFailure && !stack.isShoal) await requireStackApi(context)
+    printSkippedBuilds(context, stack.builds)
     const request = await pinRequest(context, name, stack, { ...options, resolveImage })
     if (stack.isShoal) {
       await warnIfFollowed(context, name)
       return deployRequest(context, name, request, options).catch((error: unknown) => {
-        throw withFilePlaces(error, name, stack.model)
+        throw withFilePositions(error, name, stack.model)
       })
     }
     const before = options.wait ? await stackServices(context, name) : []

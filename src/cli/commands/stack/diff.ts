@@ -2,9 +2,9 @@ import type { StackDiff } from '../../../api/engine/stack-json.ts'
 import { print } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
 import { text } from '../../command/flag.ts'
-import { planRequest } from '../../stack/deploy/deploy-to-shoal.ts'
-import { showChanges } from '../../stack/deploy/show-changes.ts'
-import { needStacks, pathOf } from '../../stack/deploy/stack-services.ts'
+import { planRequest } from '../../stack/deploy-to-shoal.ts'
+import { showChanges } from '../../stack/show-changes.ts'
+import { requireStackApi, pathOf } from '../../stack/stack-services.ts'
 import { FILE_FLAGS, readRequest, revisionNumber, showPlan, TEXT_FORMAT } from './stack-input.ts'
 
 export const STACK_DIFF = command({
@@ -15,11 +15,11 @@ export const STACK_DIFF = command({
     const [name = '', from, to] = words
     if (flags['compose-file'].length > 0) {
       const request = await readRequest(context, name, flags)
-      await needStacks(context)
+      await requireStackApi(context)
       return showPlan(context, await planRequest(context, name, request, { prune: true }), flags.format)
     }
     const query = { from: revisionNumber(from), to: revisionNumber(to) }
-    await needStacks(context)
+    await requireStackApi(context)
     const diff = await context.api().get<StackDiff>(pathOf(name, 'diff'), query)
     if (flags.format === 'json') return print(context, JSON.stringify(diff))
     print(context, `From revision ${diff.From} to ${diff.To} of the stack ${name}:`)

@@ -5,14 +5,14 @@ import { print } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
 import { text } from '../../command/flag.ts'
 import { FORMAT_HELP, renderList } from '../../output/list.ts'
-import { needStacks, pathOf } from '../../stack/deploy/stack-services.ts'
+import { requireStackApi, pathOf } from '../../stack/stack-services.ts'
 
 export const STACK_HISTORY = command({
   usage: '[OPTIONS] STACK',
   words: [1, 1],
   flags: { format: text(FORMAT_HELP) },
   run: async (context, { words, flags }) => {
-    await needStacks(context)
+    await requireStackApi(context)
     const revisions = await context.api().get<readonly StackRevision[]>(pathOf(words[0] ?? '', 'revisions'))
     const hasCommits = revisions.some(({ Commit, Origin }) => Commit !== undefined || Boolean(Origin?.Commit))
     const hasPeople = revisions.some(({ Origin }) => Origin?.Person)

@@ -2,7 +2,7 @@ import { command } from '../../command/command.ts'
 import { text, toggle } from '../../command/flag.ts'
 import { printLogs, SEARCH_FLAGS } from '../../../features/log-retention/cli/search-logs.ts'
 import { copyLogs } from '../../output/service-log.ts'
-import { nothingFound, stackServices } from '../../stack/deploy/stack-services.ts'
+import { nothingFound, stackServices } from '../../stack/stack-services.ts'
 
 export const STACK_LOGS = command({
   usage: '[OPTIONS] STACK',

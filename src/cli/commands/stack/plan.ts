@@ -1,8 +1,8 @@
 import { command } from '../../command/command.ts'
 import { text, toggle } from '../../command/flag.ts'
-import { planRequest } from '../../stack/deploy/deploy-to-shoal.ts'
-import { savePlan } from '../../stack/deploy/plan-file.ts'
-import { needStacks } from '../../stack/deploy/stack-services.ts'
+import { planRequest } from '../../stack/deploy-to-shoal.ts'
+import { savePlan } from '../../stack/plan-file.ts'
+import { requireStackApi } from '../../stack/stack-services.ts'
 import { FILE_FLAGS, readRequest, showPlan, TEXT_FORMAT } from './stack-input.ts'
 
 export const STACK_PLAN = command({
@@ -17,7 +17,7 @@ export const STACK_PLAN = command({
   run: async (context, { words, flags }) => {
     const [name = ''] = words
     const request = await readRequest(context, name, flags)
-    await needStacks(context)
+    await requireStackApi(context)
     const plan = await planRequest(context, name, request, flags)
     if (flags.out !== undefined)
       savePlan(flags.out, { Stack: name, PlanID: plan.ID, Prune: flags.prune, Request: request })

@@ -5,7 +5,7 @@ import { command } from '../../command/command.ts'
 import { text, toggle } from '../../command/flag.ts'
 import { forEach } from '../../command/for-each.ts'
 import { warnIfFollowed } from '../../../features/git-sync/cli/follow-api.ts'
-import { removeStack } from '../../stack/deploy/remove-stack.ts'
+import { removeStack } from '../../stack/remove-stack.ts'
 import { listPreviews } from '../../../features/previews/cli/preview-api.ts'
 
 export const STACK_REMOVE = command({

@@ -1,9 +1,9 @@
 import type { StackPlan } from '../../../api/engine/stack-json.ts'
 import { command } from '../../command/command.ts'
 import { toggle } from '../../command/flag.ts'
-import { rollbackStack } from '../../stack/deploy/deploy-to-shoal.ts'
-import { awaitJobs } from '../../stack/deploy/running-jobs.ts'
-import { needStacks, pathOf } from '../../stack/deploy/stack-services.ts'
+import { rollbackStack } from '../../stack/deploy-to-shoal.ts'
+import { awaitJobs } from '../../stack/watch-stack.ts'
+import { requireStackApi, pathOf } from '../../stack/stack-services.ts'
 import { DETACH_FLAG, isWaiting, revisionNumber, showPlan } from './stack-input.ts'
 
 export const STACK_ROLLBACK = command({
@@ -18,7 +18,7 @@ export const STACK_ROLLBACK = command({
     const { words, flags } = input
     const [name = ''] = words
     const revision = revisionNumber(words[1])
-    await needStacks(context)
+    await requireStackApi(context)
     if (flags['dry-run']) {
       const body = revision === undefined ? {} : { Revision: revision }
       const plan = await context.api().post<StackPlan>(pathOf(name, 'rollback'), body, { plan: true })

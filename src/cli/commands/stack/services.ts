@@ -5,7 +5,7 @@ import { command } from '../../command/command.ts'
 import { text, texts, toggle } from '../../command/flag.ts'
 import { FORMAT_HELP, renderList } from '../../output/list.ts'
 import { listServices } from '../../output/service-list.ts'
-import { nothingFound } from '../../stack/deploy/stack-services.ts'
+import { nothingFound } from '../../stack/stack-services.ts'
 import { filtersOf } from '../../command/filter-query.ts'
 
 export const STACK_SERVICES = command({

@@ -5,11 +5,10 @@ import { text, toggle, type FlagValues } from '../../command/flag.ts'
 import { convertStack, type ConvertedStack } from '../../../compose/convert/convert-stack.ts'
 import type { ResolveImage } from '../../../compose/convert/pin-images.ts'
 import { convertBuilds, type StackBuild } from '../../stack/convert-builds.ts'
-import { countChanges, showChanges } from '../../stack/deploy/show-changes.ts'
-import { keepsStacks, needStacks } from '../../stack/deploy/stack-services.ts'
-import { loadForCommand, STACK_FILE_FLAGS } from '../../stack/load-for-command.ts'
+import { countChanges, showChanges } from '../../stack/show-changes.ts'
+import { keepsStacks, requireStackApi } from '../../stack/stack-services.ts'
+import { loadForCommand, PAUSE_FLAG, STACK_FILE_FLAGS, withPauseAfter } from '../../stack/load-for-command.ts'
 import { writeStack } from '../../../compose/load/write-stack.ts'
-import { PAUSE_FLAG, withPauseAfter } from '../../stack/pause-after.ts'
 import type { StackModel } from '../../../compose/model.ts'
 import { pinRequest } from '../../stack/pin-request.ts'
 
@@ -43,7 +42,7 @@ export async function readStack(
   const stack = checkedName(name)
   const loaded = await loadForCommand(context, flags)
   const isShoal = await keepsStacks(context)
-  if (!isShoal && flags['pause-after'] !== undefined) await needStacks(context)
+  if (!isShoal && flags['pause-after'] !== undefined) await requireStackApi(context)
   const model = (await prepare?.(loaded)) ?? loaded
   const scope = { stack, model, isShoal }
   const converted = convertStack(scope)

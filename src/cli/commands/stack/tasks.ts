@@ -5,7 +5,7 @@ import { command } from '../../command/command.ts'
 import { filtersOf } from '../../command/filter-query.ts'
 import { renderList } from '../../output/list.ts'
 import { listTasks, TASK_LIST_FLAGS, taskListOptions } from '../../output/task-list.ts'
-import { nothingFound } from '../../stack/deploy/stack-services.ts'
+import { nothingFound } from '../../stack/stack-services.ts'
 
 export const STACK_TASKS = command({
   usage: '[OPTIONS] STACK',

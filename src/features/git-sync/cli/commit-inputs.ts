@@ -10,6 +10,7 @@ import { convertStack } from '../../../compose/convert/convert-stack.ts'
 import type { Project } from '../../../compose/project/adapt-project.ts'
 import { isWithin } from '../../../compose/project/local-tree.ts'
 import { createSha256, hmacSha256 } from '../../../system/sha256.ts'
+import { contentKey } from '../../../cli/stack/project.ts'
 
 /** A file or folder that a build reads. */
 interface BuildInput {

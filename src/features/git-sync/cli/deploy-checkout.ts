@@ -13,12 +13,9 @@ import { up } from '../../../cli/commands/up/up.ts'
 import { explainFileError } from '../../../cli/file-error.ts'
 import { describeImage } from '../../../cli/registry/describe-image.ts'
 import { registryAuth } from '../../../cli/registry/pull-image.ts'
+import { readStdin, sopsFilesOf } from '../../../cli/stack/load-for-command.ts'
 import { convertBuilds } from '../../../cli/stack/convert-builds.ts'
-import { readStdin } from '../../../cli/stack/load-for-command.ts'
 import { sopsFilesOf } from '../../../cli/stack/sops-files.ts'
-import { changedContext, openCluster } from '../../../cli/up/choose-cluster.ts'
-import { findSource, type Source } from '../../../cli/up/find-source.ts'
-import { connectionLost, isOutage } from '../../../cli/up/reconnect.ts'
 import { composeVariables, findComposeFiles, findDockerfile } from '../../../compose/load/find-files.ts'
 import type { StackModel } from '../../../compose/model.ts'
 import { isWithin } from '../../../compose/project/local-tree.ts'
@@ -33,6 +30,9 @@ import {
   UNSET_IN_ENV_FILE_WARNING,
   UNSET_VARIABLE_WARNING,
 } from './sync-result.ts'
+import { changedContext, connectionLost, isOutage, openCluster } from '../../../cli/up/connection.ts'
+import { findSource, type Source } from '../../../cli/up/source.ts'
+import { up, UP_FLAGS, type UpFlags, type UpOptions } from '../../../cli/up/up.ts'
 
 const AUTH_VARIABLE = 'DOCKER_AUTH_CONFIG'
 /** Extra hints by error code, for errors of `shoal up` that suggest a flag which a followed stack cannot pass. */

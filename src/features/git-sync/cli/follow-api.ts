@@ -1,9 +1,9 @@
 import { versionNeeded } from '../../../api/swarm/capability.ts'
 import { hasCode, ShoalError } from '../../../base/errors.ts'
 import { printError, type CliContext } from '../../../cli/cli-context.ts'
-import { keepsStacks } from '../../../cli/stack/deploy/stack-services.ts'
 import { isUnknownRoute } from '../../../client/api-client.ts'
 import { FOLLOWS_PATH, type FollowJson } from '../model/json.ts'
+import { keepsStacks } from '../../../cli/stack/stack-services.ts'
 
 /** Calls a git sync API route. @throws ShoalError `managers-outdated` if the daemon lacks the route */
 export async function callFollowApi<T>(context: CliContext, method: string, path: string, body?: unknown): Promise<T> {

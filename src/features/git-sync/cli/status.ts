@@ -5,9 +5,9 @@ import { command } from '../../../cli/command/command.ts'
 import { text } from '../../../cli/command/flag.ts'
 import { fact, facts } from '../../../cli/output/facts.ts'
 import { FORMAT_HELP, renderList } from '../../../cli/output/list.ts'
-import { pathOf } from '../../../cli/stack/deploy/stack-services.ts'
 import { shortId, type FollowJson } from '../model/json.ts'
 import { callFollowApi, listFollows } from './follow-api.ts'
+import { pathOf } from '../../../cli/stack/stack-services.ts'
 
 export const STACK_STATUS = command({
   usage: '[OPTIONS] [STACK]',

@@ -3,11 +3,11 @@ import { ShoalError } from '../../../base/errors.ts'
 import { print, printError, type CliContext } from '../../../cli/cli-context.ts'
 import { command } from '../../../cli/command/command.ts'
 import { text, toggle } from '../../../cli/command/flag.ts'
-import { pathOf } from '../../../cli/stack/deploy/stack-services.ts'
-import { reconnecting } from '../../../cli/up/reconnect.ts'
 import type { FollowJson, FollowState, SyncRequest, SyncResponse } from '../model/json.ts'
 import { callFollowApi } from './follow-api.ts'
 import { formatCommit } from './status.ts'
+import { pathOf } from '../../../cli/stack/stack-services.ts'
+import { reconnecting } from '../../../cli/up/connection.ts'
 
 const POLL_MS = 300
 const DEPLOYED_STATES: readonly FollowState[] = ['synced', 'drifted']

@@ -2,8 +2,8 @@ import { wildcardOver } from '../../../api/swarm/http/certificate-names.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import { closest } from '../../../base/text/closest.ts'
 import type { CliContext } from '../../../cli/cli-context.ts'
-import { keepsStacks } from '../../../cli/stack/deploy/stack-services.ts'
 import { routesOfHost, type HttpIngress } from '../model.ts'
+import { keepsStacks } from '../../../cli/stack/stack-services.ts'
 
 /**
  * Fetches the ingress status.

@@ -1,7 +1,7 @@
 /** A Compose project under `shoal up`: a migration, a server that waits for it, and a worker behind the server. */
 import { make } from '../../../../src/api/codec/codec.ts'
 import { makeRequest } from '../../../../src/cli/up/make-request.ts'
-import { reconnecting } from '../../../../src/cli/up/reconnect.ts'
+import { reconnecting } from '../../../../src/cli/up/connection.ts'
 import { rollOut } from '../../../../src/cli/up/roll-out.ts'
 import { readState } from '../../../../src/cli/up/stack-state.ts'
 import type { ServiceModel } from '../../../../src/compose/model-service.ts'

@@ -19,10 +19,10 @@ export const FOLLOW_PLANTS: readonly Plant[] = [
     invariant: 'FollowsGit',
     edits: [
       {
-        file: 'src/cli/stack/moved-image.ts',
+        file: 'src/cli/stack/pin-request.ts',
         from: 'const range = updatedRangeIn(',
         to:
-          'if (updatesItself(service.Spec?.Labels) && !updatesItself(wanted.Labels)) return false;' +
+          'if (hasAutoUpdate(service.Spec?.Labels) && !hasAutoUpdate(wanted.Labels)) return false;' +
           'const range = updatedRangeIn(',
       },
     ],

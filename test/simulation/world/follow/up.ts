@@ -4,7 +4,7 @@ import type { StackCommit } from '../../../../src/api/engine/stack-json.ts'
 import type { Clock } from '../../../../src/base/clock.ts'
 import type { CliContext } from '../../../../src/cli/cli-context.ts'
 import { pinRequest } from '../../../../src/cli/stack/pin-request.ts'
-import { reconnecting } from '../../../../src/cli/up/reconnect.ts'
+import { reconnecting } from '../../../../src/cli/up/connection.ts'
 import { rollOut, type Outcome, type RollOutOptions } from '../../../../src/cli/up/roll-out.ts'
 import { readState } from '../../../../src/cli/up/stack-state.ts'
 import type { StackModel } from '../../../../src/compose/model.ts'
@@ -40,7 +40,7 @@ export function commandContext(world: World, control: ControlBackend, clock: Clo
   }
 }
 
-/** Takes the steps of up() in src/cli/commands/up/up.ts, with a pause in place of the build. */
+/** Takes the steps of up() in src/cli/up/up.ts, with a pause in place of the build. */
 export async function up(world: World, context: CliContext, file: StackFile, options: UpOptions): Promise<Outcome> {
   const start = await reconnecting(context, async () => readState(context, file.name))
   options.check?.()

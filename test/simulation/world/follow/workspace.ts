@@ -11,7 +11,7 @@ import {
   resultOf,
 } from '../../../../src/features/git-sync/cli/sync-result.ts'
 import { describeImage } from '../../../../src/cli/registry/describe-image.ts'
-import { connectionLost, isOutage } from '../../../../src/cli/up/reconnect.ts'
+import { connectionLost, isOutage } from '../../../../src/cli/up/connection.ts'
 import { createControlBackend } from '../../../../src/daemon/api/control-client.ts'
 import { runSyncJobs, type SyncJobDeps } from '../../../../src/features/git-sync/node/feature.ts'
 import { GitSyncer, type Workspace } from '../../../../src/features/git-sync/node/git-syncer.ts'

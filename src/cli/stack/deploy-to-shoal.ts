@@ -5,10 +5,10 @@ import type {
   StackDeployRequest,
   StackPlan,
   StackRequest,
-} from '../../../api/engine/stack-json.ts'
-import { print, printError, type CliContext } from '../../cli-context.ts'
-import { encodeCredentials } from '../../registry/credential-store.ts'
-import { storedCredentials } from '../../registry/pull-image.ts'
+} from '../../api/engine/stack-json.ts'
+import { print, printError, type CliContext } from '../cli-context.ts'
+import { encodeCredentials } from '../registry/credential-store.ts'
+import { storedCredentials } from '../registry/pull-image.ts'
 import { pathOf, stackServices } from './stack-services.ts'
 import { watchStack } from './watch-stack.ts'
 
@@ -47,14 +47,14 @@ export async function deployRequest(
   const isWatched = options.wait || options.rollbackOnFailure
   const before = isWatched ? await stackServices(context, name) : []
   const deployed = await sendRequest(context, name, request, options)
-  tellChanges(context, deployed)
+  printChanges(context, deployed)
   if (!isWatched) return
   try {
-    await watchStack(context, name, { services: namesOf(deployed), before }, options)
+    await watchStack(context, name, { services: serviceNames(deployed), before }, options)
   } catch (error) {
     if (context.signal.aborted || !deployed.HasChanges) throw error
-    if (options.rollbackOnFailure) await goBack(context, deployed, options)
-    else context.stderr.write(`${wayBack(deployed)}\n`)
+    if (options.rollbackOnFailure) await rollBackOrRemove(context, deployed, options)
+    else context.stderr.write(`${rollbackHint(deployed)}\n`)
     throw error
   }
 }
@@ -66,7 +66,7 @@ export async function sendRequest(
   request: StackRequest,
   options: Pick<DeployOptions, 'prune' | 'withRegistryAuth' | 'planId'> & { readonly isWatched?: true },
 ): Promise<StackDeployed> {
-  const body = { ...(await bodyOf(context, request, options)), ...(options.isWatched && { Watched: true }) }
+  const body = { ...(await deployBody(context, request, options)), ...(options.isWatched && { Watched: true }) }
   return context.api().json<StackDeployed>('POST', pathOf(name, 'deploy'), { body, headers: HEADERS })
 }
 
@@ -77,7 +77,7 @@ export async function planRequest(
   request: StackRequest,
   { prune, withRegistryAuth = false }: { readonly prune: boolean; readonly withRegistryAuth?: boolean },
 ): Promise<StackPlan> {
-  const body = await bodyOf(context, request, { prune, withRegistryAuth })
+  const body = await deployBody(context, request, { prune, withRegistryAuth })
   return context.api().post<StackPlan>(pathOf(name, 'plan'), body)
 }
 
@@ -95,23 +95,23 @@ export async function rollbackStack(
   }
   const before = options.wait ? await stackServices(context, name) : []
   const deployed = await context.api().json<StackDeployed>('POST', pathOf(name, 'rollback'), { body, headers: HEADERS })
-  tellChanges(context, deployed)
-  if (revision === undefined && deployed.HasChanges) await tellTarget(context, deployed)
-  if (options.wait) await watchStack(context, name, { services: namesOf(deployed), before }, options)
+  printChanges(context, deployed)
+  if (revision === undefined && deployed.HasChanges) await printRollbackTarget(context, deployed)
+  if (options.wait) await watchStack(context, name, { services: serviceNames(deployed), before }, options)
 }
 
 /** The managers choose the target, and name it in the message of the new revision. */
-async function tellTarget(context: CliContext, { Name, Revision }: StackDeployed): Promise<void> {
+async function printRollbackTarget(context: CliContext, { Name, Revision }: StackDeployed): Promise<void> {
   const { Revisions } = await context.api().get<Stack>(pathOf(Name))
   const made = Revisions.find(each => each.Number === Revision)
   if (made !== undefined) printError(context, `Revision ${Revision} of the stack ${Name}: ${made.Message}`)
 }
 
-function namesOf({ Services }: StackDeployed): readonly string[] {
+function serviceNames({ Services }: StackDeployed): readonly string[] {
   return Services.map(({ Name }) => Name)
 }
 
-function tellChanges(context: CliContext, { Changes }: Pick<StackDeployed, 'Changes'>): void {
+function printChanges(context: CliContext, { Changes }: Pick<StackDeployed, 'Changes'>): void {
   for (const { Kind, Name, Action, Problems = [] } of Changes) {
     if (Action !== 'none') print(context, `${VERBS[Action]} ${Kind} ${Name}`)
     else if (Kind === 'service') print(context, `Unchanged service ${Name}`)
@@ -119,7 +119,7 @@ function tellChanges(context: CliContext, { Changes }: Pick<StackDeployed, 'Chan
   }
 }
 
-async function bodyOf(
+async function deployBody(
   context: CliContext,
   request: StackRequest,
   { prune, withRegistryAuth, planId }: Pick<DeployOptions, 'prune' | 'withRegistryAuth' | 'planId'>,
@@ -132,13 +132,17 @@ async function bodyOf(
   return { ...request, Prune: prune, RegistryAuth: auths, ...(planId === undefined ? {} : { PlanID: planId }) }
 }
 
-function wayBack({ Name, Revision }: StackDeployed): string {
+function rollbackHint({ Name, Revision }: StackDeployed): string {
   const command = Revision > 1 ? `rollback ${Name}` : `rm ${Name}`
   return `The stack was not rolled back. Fix its file and deploy again, or roll back: shoal stack ${command}`
 }
 
 /** Rolls back to the previous revision; removes the stack if there was none. */
-async function goBack(context: CliContext, { Name, Revision }: StackDeployed, options: DeployOptions): Promise<void> {
+async function rollBackOrRemove(
+  context: CliContext,
+  { Name, Revision }: StackDeployed,
+  options: DeployOptions,
+): Promise<void> {
   const say = (text: string): void => printError(context, text)
   if (Revision === 0) {
     say('Cannot roll back: some managers are too old to keep revisions of stacks; update them')

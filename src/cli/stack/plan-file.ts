@@ -1,8 +1,8 @@
 import { existsSync, writeFileSync } from 'node:fs'
-import type { StackRequest } from '../../../api/engine/stack-json.ts'
-import { decodeOrThrow } from '../../../base/text/decode-text.ts'
-import { ShoalError } from '../../../base/errors.ts'
-import { readNamedFile } from '../../files.ts'
+import type { StackRequest } from '../../api/engine/stack-json.ts'
+import { ShoalError } from '../../base/errors.ts'
+import { decodeOrThrow } from '../../base/text/decode-text.ts'
+import { readNamedFile } from '../files.ts'
 
 /** The file of `stack plan --out`: everything that the deployment needs, with the data of secrets. */
 export interface SavedPlan {
@@ -26,12 +26,12 @@ export function readPlan(text: string, stack: string): SavedPlan | { readonly Pl
     if (/^[0-9a-f]{16}$/.test(text)) return { PlanID: text }
     throw badPlan(`--plan ${text}: no such file, and not a plan ID (16 digits)`)
   }
-  const plan = parsed(text)
+  const plan = parsePlanFile(text)
   if (plan.Stack !== stack) throw badPlan(`--plan ${text}: this plan is for the stack ${plan.Stack}, not ${stack}`)
   return plan
 }
 
-function parsed(path: string): SavedPlan {
+function parsePlanFile(path: string): SavedPlan {
   try {
     const plan = JSON.parse(decodeOrThrow(readNamedFile(path))) as Partial<SavedPlan> | null
     if (typeof plan?.PlanID === 'string' && typeof plan.Stack === 'string' && plan.Request !== undefined)

@@ -1,48 +1,99 @@
 import { relative } from 'node:path'
-import type { SystemInfo } from '../../../api/engine/engine-json.ts'
-import type { HttpIngress } from '../../../features/ingress/model.ts'
-import type { StackCommit, StackRequest } from '../../../api/engine/stack-json.ts'
-import type { Service } from '../../../api/engine/swarm-json.ts'
-import { abortable } from '../../../base/async/abort.ts'
-import type { LoadOptions } from '../../../compose/load/load-stack.ts'
-import type { Project } from '../../../compose/project/adapt-project.ts'
-import { clusterKey } from '../../../compose/project/cluster-names.ts'
-import { print, printError, type CliContext } from '../../cli-context.ts'
-import { command } from '../../command/command.ts'
-import { badUsage } from '../../command/parse.ts'
-import { warnIfFollowed } from '../../../features/git-sync/cli/follow-api.ts'
-import { needStacks, stackServices } from '../../stack/deploy/stack-services.ts'
-import { withImageNames } from '../../stack/name-images.ts'
-import { withPauseAfter } from '../../stack/pause-after.ts'
-import { loadMaybePreview } from '../../../features/previews/cli/load-preview.ts'
-import { readPreviewFlags } from '../../../features/previews/cli/preview-flags.ts'
-import { printWarnings } from '../../stack/print-warnings.ts'
-import { readProject } from '../../stack/project/read-project.ts'
-import { secretCommands } from '../../stack/project/secret-commands.ts'
-import { inFileWords } from '../../stack/refusal-places.ts'
-import { sopsFilesOf } from '../../stack/sops-files.ts'
-import { authorityLabels } from '../../swarm/http-settings.ts'
-import { hostOf, tellAddresses } from '../../up/addresses.ts'
-import { tellUnnamedVolumes, withConflictRemedy } from '../../up/check-plan.ts'
-import { changedContext, openCluster, type Cluster } from '../../up/choose-cluster.ts'
-import { readDeployedFacts } from '../../up/deployed-facts.ts'
-import { findSource, type Source } from '../../up/find-source.ts'
-import { withHostNames } from '../../up/host-names.ts'
-import { awaitCertificates, prepareIngress, readIngress, withoutRoutes } from '../../up/ingress.ts'
-import { stateText } from '../../up/last-word.ts'
-import { loadOptionsOf } from '../../up/load-source.ts'
-import { makeRequest } from '../../up/make-request.ts'
-import { readOrigin } from '../../up/origin.ts'
-import { connectionLost, isOutage, reconnecting } from '../../up/reconnect.ts'
-import { rollOut, type Outcome } from '../../up/roll-out.ts'
-import { loadNamed, selectServices } from '../../up/select-services.ts'
-import { readState, type StackState } from '../../up/stack-state.ts'
-import { UP_FLAGS, type UpFlags, type UpOptions } from './up-flags.ts'
+import type { SystemInfo } from '../../api/engine/engine-json.ts'
+import type { StackCommit, StackRequest } from '../../api/engine/stack-json.ts'
+import type { Service } from '../../api/engine/swarm-json.ts'
+import { abortable } from '../../base/async/abort.ts'
+import type { LoadOptions } from '../../compose/load/load-stack.ts'
+import type { Project } from '../../compose/project/adapt-project.ts'
+import { clusterKey } from '../../compose/project/cluster-names.ts'
+import { warnIfFollowed } from '../../features/git-sync/cli/follow-api.ts'
+import type { HttpIngress } from '../../features/ingress/model/ingress-json.ts'
+import { loadMaybePreview } from '../../features/previews/cli/load-preview.ts'
+import { PREVIEW_FLAGS, readPreviewFlags } from '../../features/previews/cli/preview-flags.ts'
+import { print, printError, type CliContext } from '../cli-context.ts'
+import { command } from '../command/command.ts'
+import { text, texts, toggle, type Flag, type FlagValues } from '../command/flag.ts'
+import { badUsage } from '../command/parse.ts'
+import {
+  PAUSE_FLAG,
+  printWarnings,
+  secretCommands,
+  sopsFilesOf,
+  STACK_FILE_FLAGS,
+  toComposeError,
+  withPauseAfter,
+} from '../stack/load-for-command.ts'
+import { readProject, withImageNames } from '../stack/project.ts'
+import { requireStackApi, stackServices } from '../stack/stack-services.ts'
+import { authorityLabels, HTTP_FLAGS } from '../swarm/http-settings.ts'
+import { readOrigin, warnOfAnonymousVolumes, withPortConflictHint } from './check-plan.ts'
+import { changedContext, connectionLost, isOutage, openCluster, reconnecting, type Cluster } from './connection.ts'
+import {
+  awaitCertificates,
+  hostOf,
+  prepareIngress,
+  readIngress,
+  printAddresses,
+  withHostNames,
+  withoutRoutes,
+} from './ingress.ts'
+import { makeRequest, readDeployedConstraints } from './make-request.ts'
+import { rollOut, type Outcome } from './roll-out.ts'
+import { findSource, loadNamed, loadOptionsOf, selectServices, type Source } from './source.ts'
+import { readState, type StackState } from './stack-state.ts'
+
+const PULL_SWITCH = toggle('Look for newer versions of images and base images', { takesWord: true })
+/** Compose's values are accepted too. `missing` is what `up` does by default. */
+const PULL_FLAG: Flag<boolean> = {
+  ...PULL_SWITCH,
+  words: /^(always|missing|never)$/,
+  read: (word, before) => ({ always: true, missing: false })[word] ?? PULL_SWITCH.read(word, before),
+  rule: 'always or missing; for never, write pull_policy in the file',
+}
+
+export const UP_FLAGS = {
+  ...STACK_FILE_FLAGS,
+  ...PAUSE_FLAG,
+  ...PREVIEW_FLAGS,
+  'acme-directory': HTTP_FLAGS['acme-directory'],
+  build: toggle('Accepted as by Compose: what has changed is always built', { isHidden: true, initial: true }),
+  'compose-file': texts('The same as --file', { short: 'c', isHidden: true }),
+  detach: toggle('Exit once the cluster has the deployment: no waiting, and no rollback', { short: 'd' }),
+  'dry-run': toggle('Build and show the plan, but deploy nothing (exit status 2 if there are changes)'),
+  file: texts('Compose file, or a Dockerfile; several Compose files are merged in order', {
+    short: 'f',
+    value: 'file',
+  }),
+  'force-recreate': toggle('Replace the tasks of the services, and run their jobs, also if nothing has changed'),
+  host: texts("Serve a service under this host name, also in later deployments; 'none' ends that", {
+    value: '[service=]name[:port]',
+  }),
+  'no-cache': toggle('Build without the cache'),
+  'no-deps': toggle('Deploy only the named services, and not those that they depend on'),
+  'no-rollback': toggle('Leave a deployment that fails as it is'),
+  'project-name': text("Name of the stack (default: the file's name:, or the folder's name)", {
+    short: 'p',
+    value: 'name',
+  }),
+  prune: toggle('Remove services that the file no longer has'),
+  pull: PULL_FLAG,
+  push: toggle('Also push built images whose names have a registry'),
+  quiet: toggle('Do not show progress', { short: 'q' }),
+  'remove-orphans': toggle('The same as --prune', { isHidden: true }),
+  'show-values': toggle('Show the values of variables, commands and files in the plan, which may be passwords'),
+  wait: toggle('Wait until the services run, also with --detach, as Compose does'),
+  'with-registry-auth': toggle('Send your registry credentials to the nodes that pull the images'),
+  yes: toggle('Deploy without asking, also if a service is parted from its data', { short: 'y' }),
+}
+export type UpFlags = FlagValues<typeof UP_FLAGS>
+
+/** `services`: those named on the command line; none stands for all. */
+export type UpOptions = UpFlags & { readonly services: readonly string[] }
 
 const EXIT_CHANGES = 2
 
 /** The cluster before the build. */
-interface Facts extends StackState {
+interface ClusterState extends StackState {
   readonly ingress: HttpIngress
   readonly info: SystemInfo
 }
@@ -73,7 +124,7 @@ export const UP = command({
     const source = await named.sops.run(() => findSource(process.cwd(), given.environment, named))
     using cluster = await openCluster(given)
     // Alone, since further connections share the login of the first.
-    await abortable(needStacks(cluster.context), given.signal)
+    await abortable(requireStackApi(cluster.context), given.signal)
     try {
       await abortable(up(cluster, source, flags), given.signal)
     } catch (error) {
@@ -90,7 +141,7 @@ export const UP = command({
 export async function up(cluster: Cluster, source: Source, flags: UpOptions, checkout?: Checkout): Promise<Outcome> {
   const { context } = cluster
   const loading = checkout === undefined ? context : changedContext(context, { environment: checkout.variables })
-  const { stack, model, start, variables } = await load(loading, source, flags)
+  const { stack, model, start, variables } = await loadModel(loading, source, flags)
   const from = source.files.map(file => (file === '-' ? 'standard input' : relative(process.cwd(), file))).join(' and ')
   print(context, `Deploying ${from} as the stack ${stack} to ${cluster.title}`)
   printWarnings(context, [...source.warnings, ...model.warnings])
@@ -99,7 +150,7 @@ export async function up(cluster: Cluster, source: Source, flags: UpOptions, che
   const mayBind = !isPreview && checkout === undefined
   const [project, origin, ingress, info] = await reconnecting(context, async () =>
     Promise.all([
-      readDeployedFacts(context, stack, model, start.services).then(async facts =>
+      readDeployedConstraints(context, stack, model, start.services).then(async facts =>
         readProject(context, stack, withImageNames(stack, model), { ...source, ...facts, mayBind }),
       ),
       checkout === undefined ? readOrigin(context, source.folder, variables) : undefined,
@@ -150,16 +201,16 @@ export async function up(cluster: Cluster, source: Source, flags: UpOptions, che
     wait: !flags.detach,
     rollback: !flags['no-rollback'],
   }).catch((error: unknown) => {
-    throw inFileWords(withConflictRemedy(error, stack), stack, project.model)
+    throw toComposeError(withPortConflictHint(error, stack), stack, project.model)
   })
-  if (!flags['dry-run']) await tellOutcome(cluster, stack, outcome, { ...start, ingress, info }, flags)
+  if (!flags['dry-run']) await printOutcome(cluster, stack, outcome, { ...start, ingress, info }, flags)
   else if (outcome.hasChanges) context.setExitCode(EXIT_CHANGES)
   else print(context, `No changes to the stack ${stack}`)
   return outcome
 }
 
 /** The stack is read before anything is built, so that what others deploy meanwhile is noticed. */
-async function load(context: CliContext, source: Source, flags: UpOptions) {
+async function loadModel(context: CliContext, source: Source, flags: UpOptions) {
   const options = await loadOptionsOf(context, source, {
     ...secretCommands(context, flags),
     envFiles: flags['env-file'],
@@ -185,11 +236,11 @@ async function load(context: CliContext, source: Source, flags: UpOptions) {
   return { stack, model, variables, start: await stateOf(stack) }
 }
 
-async function tellOutcome(
+async function printOutcome(
   cluster: Cluster,
   stack: string,
   outcome: Outcome,
-  start: Facts,
+  start: ClusterState,
   flags: UpFlags,
 ): Promise<void> {
   const { context, endpoint, unselected } = cluster
@@ -204,7 +255,7 @@ async function tellOutcome(
         )
   const isNew = ({ ID, Version }: Service): boolean =>
     !start.services.some(old => old.ID === ID && old.Version?.Index === Version?.Index)
-  if (!flags.detach) await reconnecting(context, async () => tellUnnamedVolumes(context, services.filter(isNew)))
+  if (!flags.detach) await reconnecting(context, async () => warnOfAnonymousVolumes(context, services.filter(isNew)))
   const servers = [
     ...ingress.Routes.map(route => route.Service),
     ...services.flatMap(({ Spec }) => (Spec?.EndpointSpec?.Ports?.length ? (Spec.Name ?? '') : [])),
@@ -212,7 +263,7 @@ async function tellOutcome(
   const { text, isDown } = stateText(outcome, services, { hasWaited: !flags.detach, servers })
   print(context, `${stack} ${text} (revision ${outcome.revision})`)
   if (isDown && !flags.detach) context.setExitCode(1)
-  tellAddresses(context, services, ingress, hostOf(endpoint, start.info.Swarm?.NodeAddr ?? ''))
+  printAddresses(context, services, ingress, hostOf(endpoint, start.info.Swarm?.NodeAddr ?? ''))
   if (unselected !== undefined && outcome.hasChanges)
     printError(context, `To send all other commands to this cluster too: shoal context use ${unselected}`)
 }
@@ -220,4 +271,30 @@ async function tellOutcome(
 /** Whether waiting for a service changes nothing, so that it need not be read again. */
 function isSteady({ ServiceStatus: tasks, UpdateStatus: update }: Service): boolean {
   return tasks?.RunningTasks === tasks?.DesiredTasks && (update?.State ?? 'completed').endsWith('completed')
+}
+
+/**
+ * The state of a stack when `shoal up` ends, to follow its name.
+ * @param servers names of the services that have an address, and so are not meant to exit
+ */
+export function stateText(
+  outcome: Pick<Outcome, 'paused' | 'isIdle' | 'services'>,
+  all: readonly Service[],
+  { hasWaited, servers }: { readonly hasWaited: boolean; readonly servers: readonly string[] },
+): { readonly text: string; readonly isDown?: true } {
+  if (!hasWaited && !outcome.isIdle) return { text: 'is being deployed' }
+  const services = all.filter(({ Spec }) => outcome.services.includes(Spec?.Name ?? ''))
+  const updates = services.map(({ UpdateStatus }) => UpdateStatus?.State ?? '')
+  if (outcome.paused.length > 0 || updates.some(state => state.endsWith('paused'))) return { text: 'is paused' }
+  if (!hasWaited && updates.some(state => ['updating', 'rollback_started'].includes(state)))
+    return { text: 'is being deployed' }
+  const short = services.flatMap(({ Spec, ServiceStatus }) => {
+    const { RunningTasks: running = 0, DesiredTasks: desired = 0 } = ServiceStatus ?? {}
+    const isJob = Spec?.Mode?.ReplicatedJob != null || Spec?.Mode?.GlobalJob != null
+    const mayExit = ['none', 'on-failure'].includes(Spec?.TaskTemplate?.RestartPolicy?.Condition ?? '')
+    const isOneShot = isJob || (mayExit && !servers.includes(Spec?.Name ?? ''))
+    return running < desired && !isOneShot ? `${Spec?.Name} runs ${running} of ${desired} tasks` : []
+  })
+  if (short.length > 0) return { text: `is deployed, but ${short.join(', ')}`, isDown: true }
+  return { text: outcome.isIdle ? 'is up to date' : 'is up' }
 }

@@ -1,13 +1,19 @@
 import { existsSync } from 'node:fs'
-import { ShoalError } from '../../base/errors.ts'
-import { ApiClient } from '../../client/api-client.ts'
+import { messageOf, ShoalError } from '../../base/errors.ts'
+import { ApiClient, hasRemoteCode } from '../../client/api-client.ts'
 import { DEFAULT_CONTEXT } from '../../client/context-store.ts'
 import { DEFAULT_HOST, describeEndpoint, type Endpoint } from '../../client/endpoint.ts'
 import { variable } from '../../client/environment.ts'
+import { hasText } from '../../client/error-text.ts'
 import { currentContext, hostVariable, resolveEndpoint, type Surroundings } from '../../client/resolve-endpoint.ts'
 import { shareLogin } from '../../client/shared-login.ts'
 import { KnownMachines } from '../../machine/known-machines.ts'
 import { printError, type CliContext } from '../cli-context.ts'
+
+/** Longer than an election, or the restart of a daemon. */
+const RECONNECT_TIMEOUT_MS = 30_000
+const RETRY_DELAY_MS = 1_000
+const CONNECTION_ERRORS = ['ECONNRESET', 'EPIPE', 'ETIMEDOUT', 'ERR_STREAM_PREMATURE_CLOSE']
 
 /** Where a deployment goes. */
 export interface Cluster extends Disposable {
@@ -61,4 +67,44 @@ export function onlyCluster(surroundings: Surroundings, hasOwnDaemon: () => bool
 export function changedContext(context: CliContext, changes: Partial<CliContext>): CliContext {
   const descriptors = { ...Object.getOwnPropertyDescriptors(context), ...Object.getOwnPropertyDescriptors(changes) }
   return Object.defineProperties({}, descriptors) as CliContext
+}
+
+/**
+ * Repeats work that can be repeated while the connection or the leader is lost.
+ * @throws ShoalError `connection-lost` if they stay away
+ */
+export async function reconnecting<T>(context: CliContext, work: () => Promise<T>): Promise<T> {
+  const { clock, signal } = context
+  let lostMs = -Infinity
+  for (;;) {
+    const beganMs = clock.monotonicMs()
+    try {
+      return await work()
+    } catch (error) {
+      if (signal.aborted || !isOutage(error)) throw error
+      const [cause] = messageOf(error).split('\n')
+      const nowMs = clock.monotonicMs()
+      // Work that went on for longer than any attempt to connect had its connection back.
+      if (lostMs === -Infinity || nowMs - beganMs > 2 * RECONNECT_TIMEOUT_MS) {
+        lostMs = nowMs
+        printError(context, `The cluster does not answer (${cause}); trying again`)
+      }
+      if (nowMs - lostMs >= RECONNECT_TIMEOUT_MS) throw connectionLost(error)
+      await clock.sleep(RETRY_DELAY_MS, signal)
+    }
+  }
+}
+
+export function isOutage(error: unknown): boolean {
+  if (!(error instanceof ShoalError))
+    return CONNECTION_ERRORS.includes((error as NodeJS.ErrnoException | undefined)?.code ?? '')
+  if (error.code === 'api-error') return hasRemoteCode(error, 'no-leader') || hasText(error, 'leaderUnavailable')
+  return error.code === 'cannot-connect' && error.kind === 'unavailable'
+}
+
+export function connectionLost(cause: unknown): ShoalError {
+  const message =
+    `lost the cluster: ${messageOf(cause)}\n` +
+    'It goes on with what it has received. Run the command again to finish the deployment.'
+  return new ShoalError('unavailable', 'connection-lost', message, { cause })
 }

@@ -1,12 +1,12 @@
-import type { NetworkCreateRequest } from '../../../api/engine/engine-json.ts'
-import type { StackRequest } from '../../../api/engine/stack-json.ts'
-import type { Config, Secret, Service, ServiceSpec } from '../../../api/engine/swarm-json.ts'
-import { isPredefinedNetwork } from '../../../api/swarm/predefined-networks.ts'
-import { ShoalError } from '../../../base/errors.ts'
-import { print, type CliContext } from '../../cli-context.ts'
-import { registryAuth } from '../../registry/pull-image.ts'
-import { IMAGE_LABEL } from '../../../compose/convert/convert-service.ts'
-import { withIds, type BlobIds } from '../../../compose/convert/with-ids.ts'
+import type { NetworkCreateRequest } from '../../api/engine/engine-json.ts'
+import type { StackRequest } from '../../api/engine/stack-json.ts'
+import type { Config, Secret, Service, ServiceSpec } from '../../api/engine/swarm-json.ts'
+import { isPredefinedNetwork } from '../../api/swarm/predefined-networks.ts'
+import { ShoalError } from '../../base/errors.ts'
+import { IMAGE_LABEL } from '../../compose/convert/convert-service.ts'
+import { withIds, type BlobIds } from '../../compose/convert/with-ids.ts'
+import { print, type CliContext } from '../cli-context.ts'
+import { registryAuth } from '../registry/pull-image.ts'
 import { stackServices } from './stack-services.ts'
 
 export interface DeployOptions {
@@ -34,8 +34,8 @@ export async function deployStack(
   requireNetworks(request, networks)
   const ids = { secrets: idsOf(secrets), configs: idsOf(configs) }
   // Objects of the stack get their IDs on creation; all others must exist.
-  for (const spec of request.Services ?? []) withIds(spec, withNew(ids, request))
-  if (options.prune) await removeUnnamed(context, existing, request)
+  for (const spec of request.Services ?? []) withIds(spec, withPlannedIds(ids, request))
+  if (options.prune) await pruneServices(context, existing, request)
   await createNetworks(context, request, networks)
   const made = {
     secrets: await createBlobs(context, 'secrets', request.Secrets ?? [], secrets),
@@ -52,7 +52,7 @@ function idsOf(objects: readonly (Secret | Config)[]): ReadonlyMap<string, strin
   return new Map(objects.map(({ ID = '', Spec }) => [Spec?.Name ?? '', ID]))
 }
 
-function withNew(ids: BlobIds, request: StackRequest): BlobIds {
+function withPlannedIds(ids: BlobIds, request: StackRequest): BlobIds {
   const planned = (specs: readonly { readonly Name?: string }[] | null | undefined): [string, string][] =>
     (specs ?? []).map(({ Name = '' }) => [Name, 'planned'])
   return {
@@ -136,7 +136,7 @@ async function deployService(
 }
 
 /** Removes services that the file no longer has, before all else: a renamed service needs its port. */
-async function removeUnnamed(context: CliContext, existing: readonly Service[], request: StackRequest): Promise<void> {
+async function pruneServices(context: CliContext, existing: readonly Service[], request: StackRequest): Promise<void> {
   const keep = new Set((request.Services ?? []).map(({ Name }) => Name))
   for (const service of existing) {
     if (keep.has(service.Spec?.Name)) continue

@@ -1,13 +1,17 @@
-import type { Service, Task } from '../../../api/engine/swarm-json.ts'
-import { STACK_LABEL } from '../../../api/swarm/stack.ts'
-import { WARNING_PREFIX } from '../../../api/swarm/task-state.ts'
-import { isWaitForProof } from '../../../api/swarm/update-messages.ts'
-import { ShoalError } from '../../../base/errors.ts'
-import { hasText } from '../../../client/error-text.ts'
-import { printError, type CliContext } from '../../cli-context.ts'
-import { LiveLines } from '../../output/live-lines.ts'
-import { lastHealthLines, lastLogLines } from './last-log-lines.ts'
-import { FailureWatch, withCause } from '../../service/failure-watch.ts'
+import type { ContainerInspectResponse } from '../../api/engine/engine-json.ts'
+import type { Service, Task } from '../../api/engine/swarm-json.ts'
+import { readDependsOnLabel } from '../../api/swarm/labels/depends-on.ts'
+import { orReason } from '../../api/swarm/labels/label-values.ts'
+import { COMPOSE_SERVICE_LABEL, STACK_LABEL } from '../../api/swarm/stack.ts'
+import { WARNING_PREFIX } from '../../api/swarm/task-state.ts'
+import { isWaitForProof } from '../../api/swarm/update-messages.ts'
+import { poll } from '../../base/async/poll.ts'
+import { ShoalError } from '../../base/errors.ts'
+import { hasText } from '../../client/error-text.ts'
+import { printError, type CliContext } from '../cli-context.ts'
+import { readLogFrames } from '../output/framed-stream.ts'
+import { LiveLines } from '../output/live-lines.ts'
+import { FailureWatch, withCause } from '../service/failure-watch.ts'
 import {
   endedBefore,
   hasFailed,
@@ -18,16 +22,21 @@ import {
   unreplacedEnd,
   type ServiceFailure,
   type ServiceProgress,
-} from '../../service/service-progress.ts'
-import { jobsAmong, jobsBehind, runningJobs } from './running-jobs.ts'
-import { stackServices } from './stack-services.ts'
+} from '../service/service-progress.ts'
+import { ofStack, stackServices } from './stack-services.ts'
 
 const POLL_MS = 300
 /** An unchanged service with a failure this recent may be in a crash loop. */
-const RECENT_MS = 60_000
+const RECENT_FAILURE_MS = 60_000
 const DEFAULT_MONITOR_MS = 5_000
 /** Give up after this long without any progress, which is more than a slow image pull needs. */
-const STALL_MS = 600_000
+const PROGRESS_DEADLINE_MS = 600_000
+
+const LOG_LINES_MAX = 10
+/** Time limit, so that an unreachable node does not delay the error message. */
+const LOG_TIMEOUT_MS = 5_000
+
+const JOB_POLL_MS = 500
 
 /** A deployment to watch, and the state before it. */
 export interface Deployment {
@@ -60,7 +69,7 @@ export async function watchStack(
   let ended: ReadonlySet<string> | undefined
   const failures = new FailureWatch()
   const reached = new Set<string>()
-  let movedMs = clock.monotonicMs()
+  let lastProgressMs = clock.monotonicMs()
   let stableMs: number | undefined
   for (;;) {
     const [found, tasks] = await Promise.all([stackServices(context, stack), tasksOf(context, stack)])
@@ -70,11 +79,13 @@ export async function watchStack(
     ended ??= endedBefore(services, tasks)
     const all = progressOfAll(deployment, services, tasks, ended)
     const nowMs = clock.monotonicMs()
-    const isDone = all.every(isOver)
-    const unproven = services.filter(service => !isProven(service, deployment, { tasks, all, nowMs: clock.nowMs() }))
+    const isDone = all.every(isDoneOrPaused)
+    const unproven = services.filter(
+      service => !isKnownStable(service, deployment, { tasks, all, nowMs: clock.nowMs() }),
+    )
     const leftMs = isDone ? (stableMs ??= nowMs) + monitorMs(unproven) - nowMs : Infinity
     if (!isDone) stableMs = undefined
-    lines.show(all.map(service => lineOf(service, leftMs)))
+    lines.show(all.map(service => progressLine(service, leftMs)))
     for (const progress of withFailedJobs(all, found, tasks)) {
       const failure = failures.check(progress, nowMs)
       const service = services.find(({ Spec }) => Spec?.Name === progress.name)
@@ -84,33 +95,33 @@ export async function watchStack(
         ({ ID, Version }) => ID === service?.ID && Version?.Index === service?.Version?.Index,
       )
       const advice = isOld && service !== undefined ? pauseAdvice(service) : ''
-      throw await failed(context, progress.name, await withCause(context, service, failure), advice)
+      throw await startFailure(context, progress.name, await withCause(context, service, failure), advice)
     }
     if (leftMs <= 0) {
-      tellWarnings(context, services, tasks)
-      return tellPauses(context, stack, services, all)
+      printTaskWarnings(context, services, tasks)
+      return reportPausedUpdates(context, stack, services, all)
     }
     // Progress is a state that a slot has not had before, so that restarts and scheduled runs cannot prolong the wait.
     const { size } = reached
     for (const { ServiceID, Slot, NodeID, Status } of tasks)
       reached.add(`${ServiceID} ${Slot || NodeID} ${Status?.State}`)
     const isBusy = all.some(({ note }) => isWaitForProof(note)) || runningJobs(found, tasks).length > 0
-    if (reached.size > size || isBusy) movedMs = nowMs
-    const late = all.find(service => !isOver(service))
-    if (late !== undefined && nowMs - movedMs > STALL_MS)
-      throw await failed(context, late.name, {
-        reason: `nothing has changed for ${STALL_MS / 60_000} minutes; ${late.note}`,
+    if (reached.size > size || isBusy) lastProgressMs = nowMs
+    const late = all.find(service => !isDoneOrPaused(service))
+    if (late !== undefined && nowMs - lastProgressMs > PROGRESS_DEADLINE_MS)
+      throw await startFailure(context, late.name, {
+        reason: `nothing has changed for ${PROGRESS_DEADLINE_MS / 60_000} minutes; ${late.note}`,
       })
     await clock.sleep(POLL_MS, context.signal)
   }
 }
 
-function isOver({ isDone, isHeld }: ServiceProgress): boolean {
+function isDoneOrPaused({ isDone, isHeld }: ServiceProgress): boolean {
   return isDone || isHeld === true
 }
 
 /** Whether monitoring would show nothing new: the managers have monitored its update, or it runs as it did before. */
-function isProven(
+function isKnownStable(
   service: Service,
   { before }: Deployment,
   now: { readonly tasks: readonly Task[]; readonly all: readonly ServiceProgress[]; readonly nowMs: number },
@@ -120,7 +131,7 @@ function isProven(
   if (Spec?.Mode?.ReplicatedJob != null || Spec?.Mode?.GlobalJob != null) return true
   if (now.all.some(({ name, isHeld }) => name === Spec?.Name && isHeld === true)) return true
   const hasJustFailed = (task: Task): boolean =>
-    hasFailed(service, task) && Date.parse(task.Status?.Timestamp ?? '') > now.nowMs - RECENT_MS
+    hasFailed(service, task) && Date.parse(task.Status?.Timestamp ?? '') > now.nowMs - RECENT_FAILURE_MS
   if (old === undefined || now.tasks.some(task => task.ServiceID === ID && hasJustFailed(task))) return false
   if (old.Version?.Index === Version?.Index) return true
   // Scaling and scheduled runs show as updates that took no time.
@@ -131,7 +142,7 @@ function isProven(
   )
 }
 
-function tellPauses(
+function reportPausedUpdates(
   context: CliContext,
   stack: string,
   services: readonly Service[],
@@ -144,7 +155,7 @@ function tellPauses(
   return { paused }
 }
 
-function tellWarnings({ stderr }: CliContext, services: readonly Service[], tasks: readonly Task[]): void {
+function printTaskWarnings({ stderr }: CliContext, services: readonly Service[], tasks: readonly Task[]): void {
   for (const { ID, Spec } of services) {
     const warned = tasks.find(({ ServiceID, Status }) => ServiceID === ID && Status?.Err?.startsWith(WARNING_PREFIX))
     if (warned !== undefined) stderr.write(`service ${Spec?.Name}: ${warned.Status?.Err}\n`)
@@ -164,7 +175,7 @@ function progressOfAll(
     const own = tasks.filter(task => task.ServiceID === service.ID)
     return progressOf(service, own, { ended, updateStatus, isAwaited: awaited.has(service.Spec?.Name ?? '') })
   })
-  const all = [...present, ...asked.filter(name => !names.has(name)).map(removed)]
+  const all = [...present, ...asked.filter(name => !names.has(name)).map(removedProgress)]
   return all.sort((one, other) => (one.name < other.name ? -1 : 1))
 }
 
@@ -175,7 +186,7 @@ function withFailedJobs(
   tasks: readonly Task[],
 ): readonly ServiceProgress[] {
   const byName = new Map(all.map(progress => [progress.name, progress]))
-  const unfinished = all.filter(progress => !isOver(progress)).map(({ name }) => name)
+  const unfinished = all.filter(progress => !isDoneOrPaused(progress)).map(({ name }) => name)
   for (const job of jobsBehind(services, unfinished)) {
     const name = job.Spec?.Name ?? ''
     const progress = byName.get(name) ?? { name, done: 0, wanted: 1, note: '', isDone: false }
@@ -184,7 +195,7 @@ function withFailedJobs(
   return [...byName.values()]
 }
 
-function removed(name: string): ServiceProgress {
+function removedProgress(name: string): ServiceProgress {
   const failure = { reason: 'it was removed meanwhile', afterMs: 0, isFinal: true }
   return { name, done: 0, wanted: 0, note: 'removed', isDone: false, failure }
 }
@@ -201,7 +212,7 @@ function monitorMs(services: readonly Service[]): number {
   return Math.max(0, ...monitors)
 }
 
-function lineOf({ name, done, wanted, note, isDone, isHeld }: ServiceProgress, leftMs: number): string {
+function progressLine({ name, done, wanted, note, isDone, isHeld }: ServiceProgress, leftMs: number): string {
   const count = `${name}: ${Math.min(done, wanted)} of ${wanted}`
   if (isHeld === true) return `${count}, paused`
   if (!isDone) return `${count}${note === '' ? '' : ` (${note})`}`
@@ -210,7 +221,7 @@ function lineOf({ name, done, wanted, note, isDone, isHeld }: ServiceProgress, l
     : `${count}, done`
 }
 
-async function failed(
+async function startFailure(
   context: CliContext,
   service: string,
   { reason, taskId }: Pick<ServiceFailure, 'reason' | 'taskId'>,
@@ -231,4 +242,96 @@ async function failed(
 
 function section(title: string, lines: readonly string[]): string {
   return lines.length === 0 ? '' : `\n${title}:\n${lines.map(line => `  ${line}`).join('\n')}`
+}
+
+/** The last log lines of a task; none if they cannot be read. */
+async function lastLogLines(context: CliContext, taskId: string): Promise<readonly string[]> {
+  const limit = new AbortController()
+  const timer = context.clock.after(LOG_TIMEOUT_MS, () => limit.abort())
+  const lines: string[] = []
+  try {
+    const stream = await context.api().stream('GET', `/tasks/${taskId}/logs`, {
+      query: { stdout: true, stderr: true, tail: LOG_LINES_MAX },
+      signal: AbortSignal.any([context.signal, limit.signal]),
+    })
+    for await (const { data } of readLogFrames(stream)) lines.push(...data.toString('utf8').trimEnd().split(/\r?\n/))
+  } catch (error) {
+    context.signal.throwIfAborted()
+    if (!(error instanceof ShoalError) && !limit.signal.aborted) throw error
+  } finally {
+    timer.cancel()
+  }
+  return lines.slice(-LOG_LINES_MAX)
+}
+
+/** What the last health check of a task has printed; none if its container cannot be read. */
+async function lastHealthLines(context: CliContext, taskId: string): Promise<readonly string[]> {
+  const signal = AbortSignal.any([context.signal, AbortSignal.timeout(LOG_TIMEOUT_MS)])
+  try {
+    const { Status } = await context.api().json<Task>('GET', `/tasks/${taskId}`, { signal })
+    const path = `/containers/${Status?.ContainerStatus?.ContainerID ?? taskId}/json`
+    const { State } = await context.api().json<ContainerInspectResponse>('GET', path, { signal })
+    const lines = (State?.Health?.Log?.at(-1)?.Output ?? '').split(/\r?\n/)
+    return lines.filter(line => line !== '').slice(-LOG_LINES_MAX)
+  } catch (error) {
+    context.signal.throwIfAborted()
+    if (!(error instanceof ShoalError) && !signal.aborted) throw error
+    return []
+  }
+}
+
+/** The full names of the services that others wait for to complete. */
+export function jobsAmong(services: readonly Service[]): ReadonlySet<string | undefined> {
+  return new Set(services.flatMap(dependenciesOf).flatMap(({ name, isJob }) => (isJob ? name : [])))
+}
+
+/** The jobs of `shoal up` among the named services and all that they depend on, directly or not. */
+function jobsBehind(services: readonly Service[], names: readonly string[]): readonly Service[] {
+  const byName = new Map(services.map(service => [service.Spec?.Name, service]))
+  const needed = new Set(names)
+  // The loop also visits the names that it adds.
+  for (const each of needed) for (const { name } of dependenciesOf(byName.get(each) ?? {})) needed.add(name)
+  return composeJobs(services).filter(({ Spec }) => needed.has(Spec?.Name ?? ''))
+}
+
+function composeJobs(services: readonly Service[]): readonly Service[] {
+  const jobs = jobsAmong(services)
+  return services
+    .filter(({ Spec }) => jobs.has(Spec?.Name) && Spec?.Labels?.[COMPOSE_SERVICE_LABEL] !== undefined)
+    .filter(({ Spec }) => Spec?.TaskTemplate?.RestartPolicy?.Condition !== 'any')
+}
+
+function dependenciesOf({ Spec }: Service): readonly { readonly name: string; readonly isJob: boolean }[] {
+  const dependencies = orReason(() => readDependsOnLabel(Spec?.Labels ?? {}))
+  return (typeof dependencies === 'string' ? [] : dependencies).map(({ name, condition }) => ({
+    name: `${Spec?.Labels?.[STACK_LABEL]}_${name}`,
+    isJob: condition === 'completed',
+  }))
+}
+
+/** The names of the jobs of `shoal up` that run now. Such a job is a migration, which must not be cut off. */
+function runningJobs(services: readonly Service[], tasks: readonly Task[]): readonly string[] {
+  const runs = ({ ServiceID, DesiredState, Status }: Task, id: string | undefined): boolean =>
+    ServiceID === id && DesiredState === 'running' && ['starting', 'running'].includes(Status?.State ?? '')
+  return composeJobs(services)
+    .filter(({ ID }) => tasks.some(task => runs(task, ID)))
+    .map(({ Spec }) => Spec?.Name ?? '')
+}
+
+/** Waits until no job of `shoal up` runs in the stack, before a change that would replace it. */
+export async function awaitJobs(context: CliContext, stack: string): Promise<void> {
+  const announced = new Set<string>()
+  const haveEnded = async (): Promise<boolean> => {
+    const services = await stackServices(context, stack)
+    if (jobsAmong(services).size === 0) return true
+    const running = runningJobs(
+      services,
+      await context.api().get<readonly Task[]>('/tasks', { filters: ofStack(stack) }),
+    )
+    for (const name of running.filter(each => !announced.has(each)))
+      printError(context, `Waiting for the job ${name} to end. To cut it off: shoal service rm ${name}`)
+    for (const name of running) announced.add(name)
+    return running.length === 0
+  }
+  await poll(haveEnded, { clock: context.clock, intervalMs: JOB_POLL_MS, signal: context.signal })
 }

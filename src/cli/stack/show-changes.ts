@@ -1,4 +1,4 @@
-import type { StackChange, StackFieldChange } from '../../../api/engine/stack-json.ts'
+import type { StackChange, StackFieldChange } from '../../api/engine/stack-json.ts'
 
 const SIGNS: Readonly<Record<StackChange['Action'], string>> = { create: '+', update: '~', remove: '-', none: ' ' }
 /** Maximum length of a value; `--format json` has all of it. */

@@ -1,8 +1,8 @@
-import type { SystemVersion } from '../../../api/engine/engine-json.ts'
-import type { Service } from '../../../api/engine/swarm-json.ts'
-import { STACK_LABEL } from '../../../api/swarm/stack.ts'
-import { ShoalError } from '../../../base/errors.ts'
-import type { CliContext } from '../../cli-context.ts'
+import type { SystemVersion } from '../../api/engine/engine-json.ts'
+import type { Service } from '../../api/engine/swarm-json.ts'
+import { STACK_LABEL, COMPOSE_SERVICE_LABEL, nameInStack } from '../../api/swarm/stack.ts'
+import { ShoalError } from '../../base/errors.ts'
+import type { CliContext } from '../cli-context.ts'
 
 /** The list filter for the objects of a stack. */
 export function ofStack(name: string): string {
@@ -32,7 +32,7 @@ export async function keepsStacks(context: CliContext): Promise<boolean> {
 }
 
 /** @throws ShoalError `not-supported` */
-export async function needStacks(context: CliContext): Promise<void> {
+export async function requireStackApi(context: CliContext): Promise<void> {
   if (await keepsStacks(context)) return
   throw new ShoalError('not-implemented', 'not-supported', 'only Shoal managers support plans and revisions of stacks')
 }
@@ -40,4 +40,9 @@ export async function needStacks(context: CliContext): Promise<void> {
 /** The API route of a stack. */
 export function pathOf(stack: string, what = ''): string {
   return `/shoal/stacks/${encodeURIComponent(stack)}${what === '' ? '' : `/${what}`}`
+}
+
+/** The name that a service has in its Compose file. */
+export function nameInFile(stack: string, { Spec }: Pick<Service, 'Spec'>): string {
+  return Spec?.Labels?.[COMPOSE_SERVICE_LABEL] ?? nameInStack(stack, Spec?.Name ?? '')
 }

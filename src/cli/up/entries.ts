@@ -1,4 +1,4 @@
-import type { Entry } from '../../command/command.ts'
+import type { Entry } from '../command/command.ts'
 
 export const UP_ENTRIES: readonly Entry[] = [
   {

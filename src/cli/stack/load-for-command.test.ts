@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict'
 import { PassThrough } from 'node:stream'
 import { test } from 'node:test'
-import { loadTexts } from '../../../../test/support/stack-files.ts'
-import { loadStackText, type LoadOptions } from '../../../compose/load/load-stack.ts'
-import { writeStack } from '../../../compose/load/write-stack.ts'
-import type { StackModel } from '../../../compose/model.ts'
-import type { CliContext } from '../../cli-context.ts'
-import { secretCommands } from './secret-commands.ts'
+import { loadTexts } from '../../../test/support/stack-files.ts'
+import { loadStackText, type LoadOptions } from '../../compose/load/load-stack.ts'
+import { writeStack } from '../../compose/load/write-stack.ts'
+import type { StackModel } from '../../compose/model.ts'
+import type { CliContext } from '../cli-context.ts'
+import { secretCommands } from './load-for-command.ts'
 
 const context = {
   stdin: new PassThrough(),

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { StackChange } from '../../../api/engine/stack-json.ts'
+import type { StackChange } from '../../api/engine/stack-json.ts'
 import { countChanges, showChanges } from './show-changes.ts'
 
 const CHANGES: readonly StackChange[] = [

@@ -1,7 +1,7 @@
-import type { StackChange } from '../../../api/engine/stack-json.ts'
-import type { Config, Secret, Task } from '../../../api/engine/swarm-json.ts'
-import { poll } from '../../../base/async/poll.ts'
-import { print, type CliContext } from '../../cli-context.ts'
+import type { StackChange } from '../../api/engine/stack-json.ts'
+import type { Config, Secret, Task } from '../../api/engine/swarm-json.ts'
+import { poll } from '../../base/async/poll.ts'
+import { print, type CliContext } from '../cli-context.ts'
 import { keepsStacks, ofStack, pathOf, stackServices } from './stack-services.ts'
 
 const REMOVAL_POLL_MS = 200
@@ -10,21 +10,21 @@ const REMOVAL_POLL_MS = 200
 export async function removeStack(context: CliContext, name: string, wait: boolean): Promise<void> {
   const api = context.api()
   const hasRemoved = (await keepsStacks(context))
-    ? await removeAtOnce(context, name)
-    : await removeBySteps(context, name)
+    ? await removeAtomically(context, name)
+    : await removeOneByOne(context, name)
   if (!hasRemoved) context.stderr.write(`Nothing found in stack: ${name}\n`)
   const isGone = async (): Promise<boolean> =>
     (await api.get<readonly Task[]>('/tasks', { filters: ofStack(name) })).length === 0
   if (wait) await poll(isGone, { clock: context.clock, signal: context.signal, intervalMs: REMOVAL_POLL_MS })
 }
 
-async function removeAtOnce(context: CliContext, name: string): Promise<boolean> {
+async function removeAtomically(context: CliContext, name: string): Promise<boolean> {
   const { Changes } = await context.api().json<{ readonly Changes: readonly StackChange[] }>('DELETE', pathOf(name))
   for (const { Kind, Name } of Changes) print(context, `Removing ${Kind} ${Name}`)
   return Changes.length > 0
 }
 
-async function removeBySteps(context: CliContext, name: string): Promise<boolean> {
+async function removeOneByOne(context: CliContext, name: string): Promise<boolean> {
   const api = context.api()
   const filters = ofStack(name)
   const [services, networks, secrets, configs] = await Promise.all([

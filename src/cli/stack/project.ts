@@ -1,0 +1,144 @@
+import { createReadStream } from 'node:fs'
+import { hostname } from 'node:os'
+import { posix } from 'node:path'
+import type { Readable } from 'node:stream'
+import type { SystemInfo } from '../../api/engine/engine-json.ts'
+import type { Service } from '../../api/engine/swarm-json.ts'
+import { stackImageName } from '../../api/swarm/stack-image-names.ts'
+import { ShoalError } from '../../base/errors.ts'
+import type { StackModel } from '../../compose/model.ts'
+import { adaptProject, type Project, type ProjectOptions } from '../../compose/project/adapt-project.ts'
+import { mapServices } from '../../compose/project/map-services.ts'
+import { withStoredFolders, type ShippedFolder, type StoredFolder } from '../../compose/project/ship-mounts.ts'
+import { keyOf } from '../../features/cluster-images/cli/build-order.ts'
+import { storeArchive } from '../../features/cluster-images/cli/store-archive.ts'
+import { createSha256 } from '../../system/sha256.ts'
+import { packTar } from '../../system/tar.ts'
+import type { CliContext } from '../cli-context.ts'
+import { printWarnings, sopsFilesOf } from './load-for-command.ts'
+import { stackServices } from './stack-services.ts'
+
+const KEY_LENGTH = 24
+
+export interface ReadOptions extends Pick<ProjectOptions, 'hostNodes' | 'unchanged'> {
+  /** The folder of the first file. */
+  readonly folder: string
+  /** False: writable relative mounts are refused also if the cluster is this computer. */
+  readonly mayBind?: boolean
+  /** Only the mounts change; everything else means what it does for `stack deploy`. */
+  readonly keepsMeanings?: boolean
+}
+
+/**
+ * Prepares a loaded model for this cluster, and prints the warnings. Nothing is sent yet.
+ * @throws ShoalError `bad-stack-file` with all that must be changed
+ */
+export async function readProject(
+  context: CliContext,
+  stack: string,
+  model: StackModel,
+  { folder, mayBind = true, keepsMeanings, hostNodes, unchanged }: ReadOptions,
+): Promise<Project> {
+  const api = context.api()
+  const { Name, Swarm } = await api.get<SystemInfo>('/info')
+  const nodeCount = Swarm?.Nodes ?? 1
+  // A socket alone proves nothing: ssh forwards them, and virtual machines offer theirs.
+  const isHere = (await api.endpoint()).kind === 'unix' && process.platform === 'linux' && Name === hostname()
+  const localNode = mayBind && isHere && nodeCount === 1 ? Swarm?.NodeID : undefined
+  const sops = sopsFilesOf(context)
+  const options = {
+    stack,
+    folder,
+    nodeCount,
+    localNode,
+    keepsMeanings,
+    hostNodes,
+    unchanged,
+    ...(keepsMeanings !== true && { sops }),
+  }
+  const project = await sops.run(() => adaptProject(model, options))
+  printWarnings(context, project.warnings)
+  return project
+}
+
+/**
+ * Gives each service that has `build:` and no `image:` the image STACK_SERVICE. A service that names a built image in
+ * another way gets the builder's spelling: `app:latest` for `app`, a name of `build.tags`, or Compose's STACK-SERVICE.
+ */
+export function withImageNames(stack: string, model: StackModel): StackModel {
+  const built = new Map<string | undefined, string>()
+  const named = mapServices(model, (service, name) => {
+    if (service.build === undefined) return service
+    const image = service.image || stackImageName(stack, name)
+    const names = [image, ...(service.build.tags ?? []), ...(service.image ? [] : [`${stack}-${name}`.toLowerCase()])]
+    for (const key of names.map(keyOf)) if (key !== undefined && !built.has(key)) built.set(key, image)
+    return { ...service, image }
+  })
+  return mapServices(named, service => {
+    const image = service.build === undefined ? built.get(keyOf(service.image ?? '')) : undefined
+    return image === undefined ? service : { ...service, image }
+  })
+}
+
+/**
+ * Stores the mounted folders that have changed as images in the cluster.
+ * @returns the model to deploy
+ * @throws ShoalError `files-changed`, `managers-outdated`
+ */
+export async function storeProject(context: CliContext, { stack, model, folders }: Project): Promise<StackModel> {
+  if (folders.length === 0) return model
+  const running = await stackServices(context, stack)
+  const stored = new Map<string, StoredFolder>()
+  for (const folder of folders) stored.set(folder.name, await storeFolder(context, stack, folder, running))
+  return withStoredFolders(model, stored)
+}
+
+/**
+ * Files keep their times, from which web servers make ETags. A fresh checkout has other times, and must replace no
+ * task. So the path in the image names the content, and an image that the stack mounts with that path is used again.
+ */
+async function storeFolder(
+  context: CliContext,
+  stack: string,
+  folder: ShippedFolder,
+  running: readonly Service[],
+): Promise<StoredFolder> {
+  const name = stackImageName(stack, folder.name)
+  const subpath = await contentKey(folder, context.signal)
+  const same = running
+    .flatMap(({ Spec }) => Spec?.TaskTemplate?.ContainerSpec?.Mounts ?? [])
+    .find(({ Source = '', ImageOptions }) => Source.startsWith(`${name}:`) && ImageOptions?.Subpath === subpath)
+  if (same?.Source !== undefined) return { reference: same.Source, subpath }
+  const reference = await storeArchive(context, { stack, name, open: () => packFolder(folder, subpath) })
+  if ((await contentKey(folder, context.signal)) !== subpath) throw filesChanged(`the files of ${name}`)
+  return { reference, subpath }
+}
+
+/** The archive of a mounted folder or file, which has the name `top` in it. */
+function packFolder({ entries }: Pick<ShippedFolder, 'entries'>, top: string): Readable {
+  return packTar(async tar => {
+    for (const { name, path, target, mtimeMs, ...rest } of entries) {
+      const header = { ...rest, name: posix.join(top, name), mtime: new Date(mtimeMs) }
+      if (path === undefined) await tar.add({ ...header, ...(target !== undefined && { linkname: target }) })
+      else
+        await tar.addStream(header, createReadStream(path)).catch((cause: unknown) => {
+          throw filesChanged(path, cause)
+        })
+    }
+  })
+}
+
+/** Differs with names, contents, modes and links, but not with times. */
+export async function contentKey({ entries }: ShippedFolder, signal: AbortSignal): Promise<string> {
+  const hash = createSha256()
+  const timeless = entries.map(entry => ({ ...entry, mtimeMs: 0 }))
+  for await (const chunk of packFolder({ entries: timeless }, 'files') as AsyncIterable<Uint8Array>) {
+    signal.throwIfAborted()
+    hash.update(chunk)
+  }
+  return hash.digest('hex').slice(0, KEY_LENGTH)
+}
+
+function filesChanged(what: string, cause?: unknown): ShoalError {
+  return new ShoalError('conflict', 'files-changed', `${what} changed during the deployment; try again`, { cause })
+}

@@ -1,0 +1,147 @@
+import { existsSync } from 'node:fs'
+import { basename, dirname, join, relative, resolve } from 'node:path'
+import { ShoalError } from '../../base/errors.ts'
+import type { Environment } from '../../compose/load/environment.ts'
+import { composeVariables, findComposeFiles, findDockerfile } from '../../compose/load/find-files.ts'
+import { loadStack, type LoadOptions } from '../../compose/load/load-stack.ts'
+import type { StackModel } from '../../compose/model.ts'
+import type { SopsFiles } from '../../compose/sops/sops-files.ts'
+import type { CliContext } from '../cli-context.ts'
+import { badUsage } from '../command/parse.ts'
+import { checkedName } from '../commands/stack/stack-input.ts'
+import { readStdin, sopsFilesOf } from '../stack/load-for-command.ts'
+
+/** The service of a folder that has only a Dockerfile. */
+const DOCKERFILE_SERVICE = 'web'
+const DOCKERFILE = /^(docker|container)file(\.(?!ya?ml$)[^.]+)?$|\.dockerfile$/i
+const UNUSED_ENV_FILE =
+  'The container gets no variables from .env. To pass them, write a compose.yaml with ' +
+  `services: {${DOCKERFILE_SERVICE}: {build: ., env_file: .env}}`
+
+/** What is deployed: Compose files, or else a Dockerfile. */
+export interface Source {
+  /** Absolute paths, or "-". */
+  readonly files: readonly string[]
+  readonly isDockerfile: boolean
+  /** Where relative paths start. */
+  readonly folder: string
+  readonly warnings: readonly string[]
+}
+
+/** @throws ShoalError `nothing-to-deploy` */
+export function findSource(
+  here: string,
+  environment: Environment,
+  given: { readonly files: readonly string[]; readonly envFiles: readonly string[]; readonly sops?: SopsFiles },
+): Source {
+  if (given.files.length > 0) return sourceOf(here, given.files)
+  const variables = composeVariables(here, environment, given.envFiles, given.sops)
+  const { files, ignored } = findComposeFiles(here, variables)
+  const dockerfile = findDockerfile(here)
+  const [first] = files
+  if (first === undefined && dockerfile !== undefined) return sourceOf(here, [dockerfile])
+  if (first === undefined)
+    throw nothingToDeploy(
+      `there is no compose.yaml and no Dockerfile in ${here}; name a file with -f, or change the folder`,
+    )
+  if (dockerfile !== undefined && dirname(first) !== here && !variables['COMPOSE_FILE'])
+    throw nothingToDeploy(
+      'this folder has a Dockerfile, and one above it a Compose file. Say which to deploy: ' +
+        `shoal up -f ${basename(dockerfile)}, or shoal up -f ${relative(here, first)}`,
+    )
+  const warnings = ignored.map(file => `${relative(here, file)} is not read, since another file takes precedence`)
+  return { ...sourceOf(here, files), warnings }
+}
+
+/** The Compose file that stands for a lone Dockerfile. Its port is known after the build. */
+function composeTextOf(dockerfile: string): string {
+  const service = {
+    build: { context: '.', dockerfile: basename(dockerfile).replaceAll('$', '$$$$') },
+    init: true,
+  }
+  return JSON.stringify({ services: { [DOCKERFILE_SERVICE]: service } })
+}
+
+function sourceOf(here: string, given: readonly string[]): Source {
+  const files = given.map(file => (file === '-' ? file : resolve(here, file)))
+  const [first = '-'] = files
+  const isDockerfile = files.length === 1 && DOCKERFILE.test(basename(first))
+  const folder = first === '-' ? here : dirname(first)
+  const warnings = isDockerfile && existsSync(join(folder, '.env')) ? [UNUSED_ENV_FILE] : []
+  return { files, isDockerfile, folder, warnings }
+}
+
+function nothingToDeploy(message: string): ShoalError {
+  return new ShoalError('not-found', 'nothing-to-deploy', message)
+}
+
+export interface SourceOptions extends Pick<LoadOptions, 'runCommand'> {
+  readonly envFiles: readonly string[]
+  readonly profiles: readonly string[]
+  /** The stack's name, if the user gives one. */
+  readonly name: string | undefined
+}
+
+/** How the loader reads a source: as Compose does. */
+export async function loadOptionsOf(
+  context: CliContext,
+  { files, folder, isDockerfile }: Source,
+  { envFiles, profiles, name, runCommand }: SourceOptions,
+): Promise<LoadOptions> {
+  const { environment } = context
+  const sops = sopsFilesOf(context)
+  const base = envFiles.length > 0 ? process.cwd() : folder
+  const given =
+    name ?? (await sops.run(() => composeVariables(base, environment, envFiles, sops)))['COMPOSE_PROJECT_NAME']
+  return {
+    ...(isDockerfile
+      ? { files: ['-'], folder, stdin: Buffer.from(composeTextOf(files[0] ?? '')) }
+      : { files, folder: process.cwd(), ...(files.includes('-') && { stdin: await readStdin(context) }) }),
+    environment: given ? { ...environment, COMPOSE_PROJECT_NAME: given } : environment,
+    dialect: 'compose',
+    sops,
+    ...(envFiles.length > 0 && { envFiles }),
+    ...(profiles.length > 0 && { profiles }),
+    ...(runCommand !== undefined && { runCommand }),
+  }
+}
+
+/** @throws ShoalError `bad-stack-file`, `bad-flag` for the name, `nothing-to-deploy` */
+export async function loadSource(
+  options: LoadOptions,
+): Promise<{ readonly stack: string; readonly model: StackModel }> {
+  const model = await loadStack(options)
+  const name = options.environment['COMPOSE_PROJECT_NAME'] || model.name
+  if (name === undefined)
+    throw new ShoalError('invalid-argument', 'bad-flag', "the folder's name is no name for a stack; give one with -p")
+  if (Object.keys(model.services).length === 0)
+    throw new ShoalError(
+      'not-found',
+      'nothing-to-deploy',
+      [...model.warnings, 'there is no service to deploy'].join('\n'),
+    )
+  return { stack: checkedName(name), model }
+}
+
+/** Loads a project. As under Compose, a service that is named is deployed whatever its profile. */
+export async function loadNamed(options: LoadOptions, named: readonly string[]): ReturnType<typeof loadSource> {
+  if (named.length === 0) return loadSource(options)
+  const { services } = await loadStack({ ...options, omitsData: true })
+  return loadSource(named.every(name => Object.hasOwn(services, name)) ? options : { ...options, profiles: ['*'] })
+}
+
+/** @param named none stands for all @throws ShoalError `bad-usage` */
+export function selectServices(
+  { services }: StackModel,
+  named: readonly string[],
+  { withDependencies }: { readonly withDependencies: boolean },
+): ReadonlySet<string> {
+  const all = Object.keys(services)
+  const unknown = named.find(name => !all.includes(name))
+  if (unknown !== undefined) throw badUsage(`the file has no service "${unknown}", only ${all.join(', ')}`)
+  const selected = new Set(named.length === 0 ? all : named)
+  // The loop also visits the services that it adds.
+  for (const name of withDependencies ? selected : [])
+    for (const other of Object.keys(services[name]?.depends_on ?? {})) selected.add(other)
+  return selected
+}
