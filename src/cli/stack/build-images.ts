@@ -9,7 +9,7 @@ import type { StackBuild } from './convert-builds.ts'
 import { callImageApi, hasRegistryHost, type StoredImage } from '../../features/cluster-images/cli/stored-image.ts'
 
 /**
- * The builds of `stack deploy --build`. With several nodes, images that have a registry also go there.
+ * Runs the builds of `stack deploy --build`. In a multi-node cluster, also pushes the images that have a registry.
  * @returns the images that services are pinned to, by their names
  * @throws ShoalError `build-failed`
  */
@@ -39,7 +39,10 @@ export function printSkippedBuilds(context: CliContext, builds: readonly StackBu
   context.stderr.write(`Using existing images for ${images}; build them with --build\n`)
 }
 
-/** Who sends an image with `machine push` has no registry for it, whatever its name. */
+/**
+ * The built images to push to a registry. Skips repositories that were uploaded with `machine push`: their user has no
+ * registry, whatever the image's name suggests.
+ */
 async function imagesToPush(context: CliContext, builds: readonly StackBuild[]): Promise<readonly string[]> {
   const pushed = await callImageApi<readonly PushedImageJson[]>(context, 'GET', '/swarm/images')
   const repositoryOf = (name: string): string => parseReference(name).repository
@@ -50,7 +53,7 @@ async function imagesToPush(context: CliContext, builds: readonly StackBuild[]):
   return images
 }
 
-/** "team/app" is for the default registry only if the user has logged in there. */
+/** Whether an image has a registry to push to. "team/app" counts only if the user is logged in to the default one. */
 async function hasRegistry(context: CliContext, image: string): Promise<boolean> {
   return hasRegistryHost(image) || (image.includes('/') && (await storedCredentials(context, image)) !== undefined)
 }

@@ -18,7 +18,7 @@ export interface StackBuild {
 
 const SERVICE = 'service:'
 
-/** The builds of a stack, each after those whose images it has as contexts. */
+/** The builds of a stack in dependency order: an image that is another build's context comes first. */
 export function convertBuilds(scope: Scope): readonly StackBuild[] {
   const builds = new Map<string, StackBuild>()
   const add = (name: string, users: readonly string[]): void => {
@@ -77,7 +77,10 @@ function convertBuild(scope: Scope, name: string, image: string, build: BuildMod
   return { image, context, ...(text === undefined ? {} : { dockerfile: text }), flags }
 }
 
-/** What the loader has made in memory is passed on there. The build reads files and the shell's variables itself. */
+/**
+ * The secrets of a build. Decrypted values and command output are passed in memory; the build reads plain files and
+ * environment variables itself.
+ */
 function secretsOf(scope: Scope, name: string, build: BuildModel): Pick<BuildFlags, 'secret' | 'secretData'> {
   const secretData = new Map<string, Uint8Array>()
   const secret = (build.secrets ?? []).flatMap(({ source = '', target = source }, at) => {

@@ -61,7 +61,7 @@ function withPlannedIds(ids: BlobIds, request: StackRequest): BlobIds {
   }
 }
 
-/** @throws ShoalError `no-such-network` for one that should exist already */
+/** @throws ShoalError `no-such-network` if an external network does not exist */
 function requireNetworks(request: StackRequest, existing: readonly { readonly Name?: string }[]): void {
   const known = new Set([...existing, ...(request.Networks ?? [])].map(({ Name }) => Name))
   const missing = (request.Services ?? [])
@@ -135,7 +135,7 @@ async function deployService(
   })
 }
 
-/** Removes services that the file no longer has, before all else: a renamed service needs its port. */
+/** Removes services that are no longer in the file. Runs first, because a renamed service needs the old port. */
 async function pruneServices(context: CliContext, existing: readonly Service[], request: StackRequest): Promise<void> {
   const keep = new Set((request.Services ?? []).map(({ Name }) => Name))
   for (const service of existing) {

@@ -25,7 +25,7 @@ export interface DeployOptions {
   readonly planId?: string | undefined
 }
 
-/** The history of a stack shows the client of each revision. */
+/** Identifies this client, which `stack history` shows for each revision. */
 const HEADERS = { 'user-agent': 'shoal' }
 const VERBS: Readonly<Record<StackChange['Action'], string>> = {
   create: 'Creating',
@@ -59,7 +59,7 @@ export async function deployRequest(
   }
 }
 
-/** @param options.isWatched the caller reports on the rollout */
+/** Sends a deploy request without waiting. @param options.isWatched the caller will report the rollout's state */
 export async function sendRequest(
   context: CliContext,
   name: string,
@@ -81,7 +81,7 @@ export async function planRequest(
   return context.api().post<StackPlan>(pathOf(name, 'plan'), body)
 }
 
-/** @param revision by default the latest earlier one that ran well */
+/** Rolls a stack back. @param revision the target; by default the latest earlier one that ran well */
 export async function rollbackStack(
   context: CliContext,
   name: string,
@@ -100,7 +100,7 @@ export async function rollbackStack(
   if (options.wait) await watchStack(context, name, { services: serviceNames(deployed), before }, options)
 }
 
-/** The managers choose the target, and name it in the message of the new revision. */
+/** Prints which revision the managers chose to roll back to. The new revision's message names it. */
 async function printRollbackTarget(context: CliContext, { Name, Revision }: StackDeployed): Promise<void> {
   const { Revisions } = await context.api().get<Stack>(pathOf(Name))
   const made = Revisions.find(each => each.Number === Revision)

@@ -1,3 +1,4 @@
+/** Shared by commands that read stack files: flags, loading, secrets, and messages that point into the files. */
 import { relative } from 'node:path'
 import type { StackRequest } from '../../api/engine/stack-json.ts'
 import { PAUSE_AFTER_LABEL } from '../../api/swarm/labels/update-labels.ts'
@@ -18,7 +19,7 @@ import { count, texts, toggle, type FlagValues } from '../command/flag.ts'
 const SECRET_COMMAND_FLAG = {
   'no-secret-commands': toggle("Refuse secrets with x-command, which runs the file's programs on this computer"),
 }
-/** A line end after the data does not count. */
+/** Maximum output of a secret's command: the size limit of a secret, plus a trailing CRLF. */
 const OUTPUT_BYTES_MAX = SECRET_BYTES_MAX + 2
 
 /** Flags of all commands that read stack files. */
@@ -35,13 +36,13 @@ export const STACK_FILE_FLAGS = {
   profile: texts('Also deploy the services of this profile', { value: 'name' }),
 }
 
-/** Warnings of one kind differ in their positions, paths and names, and end in the same words. */
+/** Warnings count as similar if this many final words match; positions, paths and names come earlier. */
 const WARNING_SUFFIX_WORDS = 6
-/** Up to this many of one kind are printed in full. */
+/** Maximum number of similar warnings that are printed in full. */
 const UNFOLDED_WARNINGS_MAX = 2
 const LINES_NAMED_MAX = 8
 
-/** The keys of a Compose file for the fields of a service that the managers refuse to a deployer. */
+/** Maps the service spec fields that the deployer role may be denied to their Compose keys. */
 const COMPOSE_KEYS: Readonly<Record<string, string>> = {
   mounts: 'volumes',
   endpoint: 'ports',
@@ -91,7 +92,10 @@ export async function loadForCommand(
   return model
 }
 
-/** The files of the flags, else those that Compose would read. @throws ShoalError `bad-flag` without any */
+/**
+ * The Compose files named by the flags, or else those that Compose would find.
+ * @throws ShoalError `bad-flag` without any
+ */
 export function stackFiles(context: CliContext, flags: FlagValues<typeof STACK_FILE_FLAGS>): readonly string[] {
   if (flags['compose-file'].length > 0) return flags['compose-file'].flatMap(file => file.split(','))
   const here = process.cwd()
@@ -110,7 +114,7 @@ export async function readStdin(context: CliContext): Promise<Uint8Array> {
   return Buffer.concat(chunks)
 }
 
-/** One for all loads of a command, since SOPS_AGE_KEY_CMD may ask for a password. */
+/** The SOPS decrypter, shared by all loads of a command because SOPS_AGE_KEY_CMD may prompt for a password. */
 export function sopsFilesOf(context: CliContext): SopsFiles {
   const state: SopsState = context.sops ?? { values: new Set() }
   const find = async () =>
@@ -134,7 +138,7 @@ export function secretCommands(
 async function runForSecret(context: CliContext, words: readonly string[], folder: string): Promise<Uint8Array> {
   const [program = ''] = words
   const failure = (text: string): Error => new ShoalError('failed-precondition', 'secret-command-failed', text)
-  // Arguments may have tokens from variables.
+  // Print only the program's name, because its arguments may contain interpolated tokens.
   printError(context, `Running ${program} for a secret`)
   // On a terminal a vault may ask for its password.
   const isInteractive = context.stdin.isTTY === true
@@ -155,7 +159,7 @@ async function runForSecret(context: CliContext, words: readonly string[], folde
   throw failure(`${program} ${end}${stderr === '' ? '' : `: ${stderr}`}`)
 }
 
-/** Prints warnings about stack files. Many of one kind become one line, so that the others are still read. */
+/** Prints warnings about stack files. Similar warnings are folded into one line, so that they do not bury the rest. */
 export function printWarnings(context: CliContext, warnings: readonly string[]): void {
   for (const line of foldWarnings(warnings)) printError(context, line)
 }
@@ -181,7 +185,7 @@ function lineNumberOf(warning: string): string | undefined {
   return /^.*?:(\d+):\d+: /.exec(warning)?.[1]
 }
 
-/** Rewrites the managers' refusal of a deployer, which names fields of the API, with the keys and lines of the file. */
+/** Rewrites a permission error of the deployer role to name Compose keys and lines instead of API fields. */
 export function withFilePositions(error: unknown, stack: string, model: Pick<StackModel, 'placeOf'>): unknown {
   if (!(error instanceof ShoalError) || !hasRemoteCode(error, 'out-of-scope')) return error
   const message = messageOf(error).replace(REFUSED_FIELD, (line, service: string, field: string, rest: string) => {
@@ -193,7 +197,7 @@ export function withFilePositions(error: unknown, stack: string, model: Pick<Sta
   return new ShoalError(error.kind, error.code, message, { cause: error })
 }
 
-/** As withFilePositions(), for any refusal of the managers, and without the prefixes that the Engine API gives it. */
+/** Like withFilePositions(), but for any API error. Also strips the Engine API's error prefixes. */
 export function toComposeError(
   error: unknown,
   stack: string,
@@ -211,7 +215,7 @@ export function toComposeError(
   return new ShoalError(error.kind, error.code, message, { cause: error })
 }
 
-/** Gives each service the label, in place of its own. Jobs have no rolling updates. */
+/** Applies `--pause-after` by overriding the label of each service. Skips jobs, which have no rolling updates. */
 export function withPauseAfter<Request extends StackRequest>(request: Request, tasks: number | undefined): Request {
   if (tasks === undefined) return request
   const Services = (request.Services ?? []).map(spec =>

@@ -13,7 +13,7 @@ import { registryAuth } from '../registry/pull-image.ts'
 import { stackServices } from './stack-services.ts'
 
 export interface PinOptions {
-  /** When undefined, the stack file decides; then `byDefault`, which is always. */
+  /** When to resolve tags to digests. Falls back to the stack file's setting, then `byDefault`, then "always". */
   readonly resolveImage: ResolveImage | undefined
   readonly byDefault?: ResolveImage
   /** The stack's services, if the caller has them. */
@@ -36,13 +36,14 @@ export async function pinRequest(
   const pin = async (wanted: ServiceSpec): Promise<ServiceSpec> => {
     const { Name = '', Labels } = wanted
     const built = options.built?.get(Labels?.[IMAGE_LABEL] ?? '')
-    // The tag would leave the service unchanged, or bring what a registry has under that name.
+    // Pin a built image by digest: its tag alone would not update the service, or would pull a registry's image.
     if (built !== undefined) return withImage(wanted, built.reference, built.platforms)
     const auth = options.withRegistryAuth ? await registryAuth(context, Labels?.[IMAGE_LABEL] ?? '') : {}
-    // Its least age, its window and its skipped images would count for nothing.
+    // Resolving an auto-updated image on every deployment would bypass the minimum age, the maintenance window and the
+    // skipped images of its update policy.
     const byDefault = options.byDefault ?? (hasAutoUpdate(Labels) ? 'changed' : 'always')
     const resolve = options.resolveImage ?? resolveImage[Name] ?? byDefault
-    // The flag keeps its meaning of the docker CLI, which compares only the file's earlier text.
+    // An explicit --resolve-image works as in the docker CLI, which compares only with the file's previous image.
     const hasLeft = options.resolveImage === undefined && (await hasImageDrifted(wanted, existing.get(Name)))
     const pinned = await pinImage(wanted, hasLeft ? undefined : existing.get(Name), resolve, async image =>
       describeImage(context, image, auth),
@@ -59,7 +60,10 @@ export async function pinRequest(
   return { ...request, Services: services }
 }
 
-/** A deployer's image may be stored under another name than the one that mounts of the stack file have. */
+/**
+ * Points image mounts at the stored images. An image built with the deployer role may be stored under another name than
+ * the stack file uses.
+ */
 function withRenamedMounts(spec: ServiceSpec, built: PinOptions['built']): ServiceSpec {
   const container = spec.TaskTemplate?.ContainerSpec
   if (built === undefined || !container?.Mounts) return spec
@@ -85,7 +89,10 @@ export function parseImage(text: string): { repository: string; tag: string; dig
   return typeof image === 'string' ? { repository: text, tag: '' } : { ...image, tag: image.tag ?? 'latest' }
 }
 
-/** Whether a service runs an image that its file does not allow: set by hand, or by image updates that have ended. */
+/**
+ * Whether a service runs an image that its Compose file does not allow, because the image was set by hand or by
+ * automatic updates that are now off.
+ */
 export async function hasImageDrifted(wanted: ServiceSpec, service: Service | undefined): Promise<boolean> {
   if (service === undefined) return false
   const [asked, running] = [imageIn(wanted), imageIn(service.Spec)]

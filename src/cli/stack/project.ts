@@ -1,3 +1,4 @@
+/** Adapts a Compose project to the cluster, and uploads its mounted folders as images. */
 import { createReadStream } from 'node:fs'
 import { hostname } from 'node:os'
 import { posix } from 'node:path'
@@ -10,7 +11,7 @@ import type { StackModel } from '../../compose/model.ts'
 import { adaptProject, type Project, type ProjectOptions } from '../../compose/project/adapt-project.ts'
 import { mapServices } from '../../compose/project/map-services.ts'
 import { withStoredFolders, type ShippedFolder, type StoredFolder } from '../../compose/project/ship-mounts.ts'
-import { keyOf } from '../../features/cluster-images/cli/build-order.ts'
+import { imageKey } from '../../features/cluster-images/cli/build-order.ts'
 import { storeArchive } from '../../features/cluster-images/cli/store-archive.ts'
 import { createSha256 } from '../../system/sha256.ts'
 import { packTar } from '../../system/tar.ts'
@@ -23,9 +24,9 @@ const KEY_LENGTH = 24
 export interface ReadOptions extends Pick<ProjectOptions, 'hostNodes' | 'unchanged'> {
   /** The folder of the first file. */
   readonly folder: string
-  /** False: writable relative mounts are refused also if the cluster is this computer. */
+  /** Whether writable relative mounts may stay bind mounts when the cluster is only this computer. */
   readonly mayBind?: boolean
-  /** Only the mounts change; everything else means what it does for `stack deploy`. */
+  /** Adapt only the mounts, and keep the semantics of `stack deploy` for everything else. */
   readonly keepsMeanings?: boolean
 }
 
@@ -42,7 +43,7 @@ export async function readProject(
   const api = context.api()
   const { Name, Swarm } = await api.get<SystemInfo>('/info')
   const nodeCount = Swarm?.Nodes ?? 1
-  // A socket alone proves nothing: ssh forwards them, and virtual machines offer theirs.
+  // A Unix socket does not prove that the daemon is local: ssh and virtual machines forward sockets.
   const isHere = (await api.endpoint()).kind === 'unix' && process.platform === 'linux' && Name === hostname()
   const localNode = mayBind && isHere && nodeCount === 1 ? Swarm?.NodeID : undefined
   const sops = sopsFilesOf(context)
@@ -71,11 +72,11 @@ export function withImageNames(stack: string, model: StackModel): StackModel {
     if (service.build === undefined) return service
     const image = service.image || stackImageName(stack, name)
     const names = [image, ...(service.build.tags ?? []), ...(service.image ? [] : [`${stack}-${name}`.toLowerCase()])]
-    for (const key of names.map(keyOf)) if (key !== undefined && !built.has(key)) built.set(key, image)
+    for (const key of names.map(imageKey)) if (key !== undefined && !built.has(key)) built.set(key, image)
     return { ...service, image }
   })
   return mapServices(named, service => {
-    const image = service.build === undefined ? built.get(keyOf(service.image ?? '')) : undefined
+    const image = service.build === undefined ? built.get(imageKey(service.image ?? '')) : undefined
     return image === undefined ? service : { ...service, image }
   })
 }
@@ -94,8 +95,9 @@ export async function storeProject(context: CliContext, { stack, model, folders 
 }
 
 /**
- * Files keep their times, from which web servers make ETags. A fresh checkout has other times, and must replace no
- * task. So the path in the image names the content, and an image that the stack mounts with that path is used again.
+ * Stores one folder as an image, unless the stack already mounts the same content. Files keep their modification times,
+ * from which web servers make ETags, but a fresh checkout with new times must not replace tasks. So the path inside the
+ * image is a content hash, and a mounted image with that path is reused.
  */
 async function storeFolder(
   context: CliContext,
@@ -114,7 +116,7 @@ async function storeFolder(
   return { reference, subpath }
 }
 
-/** The archive of a mounted folder or file, which has the name `top` in it. */
+/** Packs a mounted folder or file into a tar stream, under the name `top`. */
 function packFolder({ entries }: Pick<ShippedFolder, 'entries'>, top: string): Readable {
   return packTar(async tar => {
     for (const { name, path, target, mtimeMs, ...rest } of entries) {
@@ -128,7 +130,7 @@ function packFolder({ entries }: Pick<ShippedFolder, 'entries'>, top: string): R
   })
 }
 
-/** Differs with names, contents, modes and links, but not with times. */
+/** A hash of a folder's file names, contents, modes and links. Modification times are left out. */
 export async function contentKey({ entries }: ShippedFolder, signal: AbortSignal): Promise<string> {
   const hash = createSha256()
   const timeless = entries.map(entry => ({ ...entry, mtimeMs: 0 }))

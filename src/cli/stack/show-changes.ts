@@ -54,7 +54,7 @@ export function fieldLines({ Path, Before, After }: StackFieldChange): readonly 
   return [`    ${Path}: ${valueText(Before)} -> ${After === undefined ? '(none)' : valueText(After)}`]
 }
 
-/** Removes the common lines at the beginning and end. */
+/** A simple line diff: drops the common leading and trailing lines, and marks the rest with - and +. */
 function changedLines(before: readonly string[], after: readonly string[]): readonly string[] {
   let head = 0
   while (head < Math.min(before.length, after.length) && before[head] === after[head]) head++

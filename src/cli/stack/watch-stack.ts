@@ -1,3 +1,4 @@
+/** Waits for the services and jobs of a stack, shows their progress, and explains failures. */
 import type { ContainerInspectResponse } from '../../api/engine/engine-json.ts'
 import type { Service, Task } from '../../api/engine/swarm-json.ts'
 import { readDependsOnLabel } from '../../api/swarm/labels/depends-on.ts'
@@ -90,7 +91,7 @@ export async function watchStack(
       const failure = failures.check(progress, nowMs)
       const service = services.find(({ Spec }) => Spec?.Name === progress.name)
       if (failure === undefined) continue
-      // A pause from before is not the caller's to roll back, so the user needs the way out.
+      // The caller does not roll back an update that was paused before this deployment, so tell the user how to.
       const isOld = deployment.before.some(
         ({ ID, Version }) => ID === service?.ID && Version?.Index === service?.Version?.Index,
       )
@@ -101,7 +102,8 @@ export async function watchStack(
       printTaskWarnings(context, services, tasks)
       return reportPausedUpdates(context, stack, services, all)
     }
-    // Progress is a state that a slot has not had before, so that restarts and scheduled runs cannot prolong the wait.
+    // Only a task state that is new for its slot counts as progress, so that restarts and scheduled runs cannot extend
+    // the deadline.
     const { size } = reached
     for (const { ServiceID, Slot, NodeID, Status } of tasks)
       reached.add(`${ServiceID} ${Slot || NodeID} ${Status?.State}`)
@@ -120,7 +122,7 @@ function isDoneOrPaused({ isDone, isHeld }: ServiceProgress): boolean {
   return isDone || isHeld === true
 }
 
-/** Whether monitoring would show nothing new: the managers have monitored its update, or it runs as it did before. */
+/** Whether a service can skip the monitor period: the managers have monitored its update, or it is unchanged. */
 function isKnownStable(
   service: Service,
   { before }: Deployment,
@@ -179,7 +181,7 @@ function progressOfAll(
   return all.sort((one, other) => (one.name < other.name ? -1 : 1))
 }
 
-/** Adds the failures of jobs that unfinished services would wait for in vain, also of those that are not watched. */
+/** Adds the failures of jobs that block unfinished services, including jobs that are not part of this deployment. */
 function withFailedJobs(
   all: readonly ServiceProgress[],
   services: readonly Service[],
@@ -235,7 +237,7 @@ async function startFailure(
   return new ShoalError(
     'failed-precondition',
     'stack-failed',
-    `service ${service} does not come to run: ${reason}${lines}\n` +
+    `service ${service} failed to start: ${reason}${lines}\n` +
       `All its tasks: shoal service ps --no-trunc ${service}${advice}`,
   )
 }
@@ -280,7 +282,7 @@ async function lastHealthLines(context: CliContext, taskId: string): Promise<rea
   }
 }
 
-/** The full names of the services that others wait for to complete. */
+/** The full names of a stack's jobs: services that others depend on with `service_completed_successfully`. */
 export function jobsAmong(services: readonly Service[]): ReadonlySet<string | undefined> {
   return new Set(services.flatMap(dependenciesOf).flatMap(({ name, isJob }) => (isJob ? name : [])))
 }
@@ -309,7 +311,7 @@ function dependenciesOf({ Spec }: Service): readonly { readonly name: string; re
   }))
 }
 
-/** The names of the jobs of `shoal up` that run now. Such a job is a migration, which must not be cut off. */
+/** The names of the running jobs of `shoal up`. Jobs are typically migrations, which must not be interrupted. */
 function runningJobs(services: readonly Service[], tasks: readonly Task[]): readonly string[] {
   const runs = ({ ServiceID, DesiredState, Status }: Task, id: string | undefined): boolean =>
     ServiceID === id && DesiredState === 'running' && ['starting', 'running'].includes(Status?.State ?? '')

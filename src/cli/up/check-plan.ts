@@ -1,3 +1,4 @@
+/** Finds changes that need confirmation: data loss, downgrades, unset variables, or another project's stack. */
 import { userInfo } from 'node:os'
 import { isDeepStrictEqual } from 'node:util'
 import type { ContainerInspectResponse } from '../../api/engine/engine-json.ts'
@@ -17,12 +18,12 @@ import { printError, type CliContext } from '../cli-context.ts'
 import { hasImageDrifted, imageIn, parseImage } from '../stack/pin-request.ts'
 
 const GIT_TIMEOUT_MS = 5_000
-/** The variables that name who has started a job of GitHub Actions or GitLab. */
+/** The environment variables that name the user who started a GitHub Actions or GitLab job. */
 const ACTOR_VARIABLES = ['GITHUB_ACTOR', 'GITLAB_USER_LOGIN']
 
 type Mount = NonNullable<NonNullable<NonNullable<ServiceSpec['TaskTemplate']>['ContainerSpec']>['Mounts']>[number]
 
-/** A change that a person should agree to first. */
+/** A risky change, which the user must confirm before it is deployed. */
 export interface Risk {
   readonly kind: 'foreign' | 'data' | 'downgrade' | 'variables'
   readonly text: string
@@ -43,7 +44,7 @@ export function orphansOf(request: StackRequest, running: readonly Service[]): r
   return running.map(({ Spec }) => Spec?.Name ?? '').filter(name => !wanted.has(name.toLowerCase()))
 }
 
-/** What a person should agree to first: mostly that a service is parted from its data. */
+/** The changes in a plan that need confirmation, mostly because a service would lose access to its data. */
 export async function risksOf(
   context: CliContext,
   plan: StackPlan,
@@ -75,7 +76,7 @@ export async function risksOf(
   ]
 }
 
-/** Services that go back from a version that no file has named: image updates or a person have moved them to it. */
+/** Finds services that the file would downgrade after an automatic or manual update to a newer image. */
 export async function downgradesOf({ Services }: StackRequest, running: readonly Service[]): Promise<readonly Risk[]> {
   const risks: Risk[] = []
   for (const wanted of Services ?? []) {
@@ -83,7 +84,7 @@ export async function downgradesOf({ Services }: StackRequest, running: readonly
     const named = service?.Spec?.Labels?.[STACK_IMAGE_LABEL]
     const [from, to] = [imageIn(service?.Spec).tag, imageIn(wanted).tag]
     if (named === undefined || from === parseImage(named).tag || !isNewerTag(from, to)) continue
-    // With the same line in the file, a service keeps an image that its label allows.
+    // If the file's image is unchanged, the service keeps any newer image that its update policy allows.
     if (named === wanted.Labels?.[STACK_IMAGE_LABEL] && !(await hasImageDrifted(wanted, service))) continue
     const text =
       `${wanted.Name} runs ${from}, and would go back to ${to}, which may not read the newer version's data. ` +
@@ -93,7 +94,7 @@ export async function downgradesOf({ Services }: StackRequest, running: readonly
   return risks
 }
 
-/** The new service that has the mounts of one that is removed. */
+/** Finds the new service that takes over the mounts of a removed service, which suggests a rename. */
 function findRenamedService(
   { Spec }: Service,
   request: StackRequest,
@@ -105,7 +106,7 @@ function findRenamedService(
   )
 }
 
-/** After a deployment, while there is no data to lose yet. */
+/** Warns about anonymous volumes right after a deployment, while they hold no data to lose yet. */
 export async function warnOfAnonymousVolumes(context: CliContext, services: readonly Service[]): Promise<void> {
   const found = await Promise.all(services.map(async service => anonymousVolumes(context, service)))
   for (const [at, paths] of found.entries())
@@ -117,7 +118,7 @@ export async function warnOfAnonymousVolumes(context: CliContext, services: read
       )
 }
 
-/** Adds what `up` can do about a port that another service has. */
+/** Adds advice to the error for a published port that another service already uses. */
 export function withPortConflictHint(error: unknown, stack: string): unknown {
   if (!(error instanceof ShoalError) || !hasRemoteCode(error, 'port-in-use')) return error
   const [own = '', other = ''] = captureText(error, 'portConflict')
@@ -157,7 +158,7 @@ function detachedMounts(
     .filter(({ Type, Source, ReadOnly }) => ['volume', 'cluster', 'bind'].includes(Type ?? '') && Source && !ReadOnly)
     .filter(mount => !isKept(mount))
     .map(({ Source, Target }) => `${Name} would no longer have ${Source} at ${Target}; the data is not deleted`)
-  // The same mounts, but fewer replicas or another node.
+  // Even with unchanged mounts, fewer replicas or a move to another node can leave a volume behind.
   return detached.length > 0
     ? detached
     : Volumes.filter(line => hasText(line, 'volumeLeftBehind')).map(line => `${Name}: ${line}`)
@@ -169,7 +170,7 @@ export function writtenHostPaths(spec: Service['Spec']): readonly string[] {
   )
 }
 
-/** The host paths whose node a service was constrained to, and may now leave. */
+/** Warnings for a service that writes to host paths and is no longer pinned to the node that has them. */
 function unpinnedHostPaths(before: Service['Spec'], after: ServiceSpec | undefined): readonly string[] {
   const [was, is] = [before, after].map(spec => pinnedHosts(spec?.TaskTemplate?.Placement?.Constraints)[0])
   if (was === undefined || was === is) return []
@@ -179,7 +180,7 @@ function unpinnedHostPaths(before: Service['Spec'], after: ServiceSpec | undefin
     .map(path => `${before?.Name} may leave node ${was}, which has its files in ${path}: ${remedy}`)
 }
 
-/** A node keeps the options that a volume was created with. */
+/** Warnings for changed `driver_opts`, which have no effect: an existing volume keeps its original options. */
 function changedDriverOptions(before: Service['Spec'], after: ServiceSpec | undefined): readonly string[] {
   const optionsOf = ({ VolumeOptions }: Mount): object => ({ ...VolumeOptions?.DriverConfig?.Options })
   return mountsOf(after)
@@ -200,7 +201,7 @@ function mountPath(target: Mount['Target']): string {
   return (target ?? '').replace(/\/+$/, '')
 }
 
-/** Paths of an image's VOLUME that nothing is mounted on, and whose data therefore ends with the task. */
+/** The paths of a service's anonymous volumes (VOLUME in its image), whose data is deleted with the task. */
 export async function anonymousVolumes(context: CliContext, { ID, Spec }: Service): Promise<readonly string[]> {
   const filters = JSON.stringify({ service: [ID], 'desired-state': ['running'] })
   const tasks = await context.api().get<readonly Task[]>('/tasks', { filters })
@@ -225,7 +226,10 @@ export async function anonymousVolumes(context: CliContext, { ID, Spec }: Servic
 /** The variables that the files use, with whether each has a value. Undefined: it is not set at all. */
 export type UsedVariables = ReadonlyMap<string, boolean | undefined>
 
-/** Without git, or outside a checkout, only the person and the variables are known. */
+/**
+ * Reads the origin that is recorded with a revision: repository, commit, user and variable names. Outside a git
+ * checkout, or without git, only the last two are known.
+ */
 export async function readOrigin(context: CliContext, folder: string, variables: UsedVariables): Promise<StackOrigin> {
   const signal = AbortSignal.any([context.signal, AbortSignal.timeout(GIT_TIMEOUT_MS)])
   const git = async (...args: readonly string[]): Promise<string> => {
@@ -250,10 +254,10 @@ export async function readOrigin(context: CliContext, folder: string, variables:
   }
 }
 
-/** One spelling for the addresses of a repository, without the token that a CI job has in its own. */
+/** Normalises a git remote URL to host and path. Drops credentials, such as a CI job's token. */
 export function repositoryOf(remote: string): string {
   const address = remote.includes('://') ? remote : remote.replace(/^([^/]+?):\/?/, 'ssh://$1/')
-  // A clone of a folder says nothing about the project.
+  // A remote that is a local path does not identify the project.
   if (!URL.canParse(address) || address.startsWith('file:')) return ''
   const { hostname, pathname } = new URL(address)
   return `${hostname}${pathname.replace(/(\.git)?\/*$/, '')}`.toLowerCase()
@@ -268,7 +272,7 @@ function loginName(): string {
   }
 }
 
-/** A risk if both deployments name their project, and the two differ. */
+/** Reports a risk if the stack was last deployed from another repository or subfolder. */
 export function otherProjectRisks(stack: string, last: StackOrigin | undefined, now: StackOrigin | undefined): Risk[] {
   if (!last?.Repository || !now?.Repository) return []
   const [was, is] = [last, now].map(({ Repository, Folder }) => [Repository, Folder].filter(Boolean).join('/'))
@@ -278,14 +282,15 @@ export function otherProjectRisks(stack: string, last: StackOrigin | undefined, 
   return was === is ? [] : [{ kind: 'foreign', text }]
 }
 
-/** A risk if variables that had a value are no longer set, as in a checkout that lacks the ignored `.env`. */
+/** Reports a risk if variables that had a value are now unset, as in a checkout without the git-ignored `.env`. */
 export function lostVariableRisks(
   { Services }: StackRequest,
   used: UsedVariables,
   { origin, services }: { readonly origin: StackOrigin | undefined; readonly services: readonly Service[] },
 ): Risk[] {
   const isUnset = (name: string): boolean => used.has(name) && used.get(name) === undefined
-  // Also for stacks without an origin, and for variables that a service takes from the shell as they are.
+  // Comparing the services' environments also covers stacks without a recorded origin, and variables that are passed
+  // through from the shell.
   const emptied = (Services ?? []).flatMap(wanted => {
     const before = variablesOf(services.find(({ Spec }) => Spec?.Name === wanted.Name)?.Spec)
     return [...variablesOf(wanted)].flatMap(([name, value]) =>

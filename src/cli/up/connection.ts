@@ -1,3 +1,4 @@
+/** Chooses the cluster to deploy to, and retries requests during short outages. */
 import { existsSync } from 'node:fs'
 import { messageOf, ShoalError } from '../../base/errors.ts'
 import { ApiClient, hasRemoteCode } from '../../client/api-client.ts'
@@ -10,19 +11,19 @@ import { shareLogin } from '../../client/shared-login.ts'
 import { KnownMachines } from '../../machine/known-machines.ts'
 import { printError, type CliContext } from '../cli-context.ts'
 
-/** Longer than an election, or the restart of a daemon. */
+/** How long to keep retrying; exceeds a leader election or a daemon restart. */
 const RECONNECT_TIMEOUT_MS = 30_000
 const RETRY_DELAY_MS = 1_000
 const CONNECTION_ERRORS = ['ECONNRESET', 'EPIPE', 'ETIMEDOUT', 'ERR_STREAM_PREMATURE_CLOSE']
 
-/** Where a deployment goes. */
+/** An open connection to the cluster to deploy to. */
 export interface Cluster extends Disposable {
-  /** Talks to this cluster. */
+  /** A command context whose API client is connected to this cluster. */
   readonly context: CliContext
   readonly endpoint: Endpoint
-  /** For people: the context's name and its address. */
+  /** Display name: the Docker context's name and its address. */
   readonly title: string
-  /** Set if nothing selects this context, so that other commands would not use it. */
+  /** The Docker context's name if `up` picked it implicitly, in which case other commands would not use it. */
   readonly unselected: string | undefined
 }
 
@@ -63,15 +64,15 @@ export function onlyCluster(surroundings: Surroundings, hasOwnDaemon: () => bool
   )
 }
 
-/** Copies the getter of standard input without calling it. */
+/** A copy of a command context with some fields replaced. Does not invoke the lazy getter of standard input. */
 export function changedContext(context: CliContext, changes: Partial<CliContext>): CliContext {
   const descriptors = { ...Object.getOwnPropertyDescriptors(context), ...Object.getOwnPropertyDescriptors(changes) }
   return Object.defineProperties({}, descriptors) as CliContext
 }
 
 /**
- * Repeats work that can be repeated while the connection or the leader is lost.
- * @throws ShoalError `connection-lost` if they stay away
+ * Retries idempotent work while the daemon is unreachable or the cluster has no leader.
+ * @throws ShoalError `connection-lost` if the outage lasts too long
  */
 export async function reconnecting<T>(context: CliContext, work: () => Promise<T>): Promise<T> {
   const { clock, signal } = context
@@ -84,7 +85,7 @@ export async function reconnecting<T>(context: CliContext, work: () => Promise<T
       if (signal.aborted || !isOutage(error)) throw error
       const [cause] = messageOf(error).split('\n')
       const nowMs = clock.monotonicMs()
-      // Work that went on for longer than any attempt to connect had its connection back.
+      // An attempt that outlasted any connect timeout must have been connected, so this is a new outage.
       if (lostMs === -Infinity || nowMs - beganMs > 2 * RECONNECT_TIMEOUT_MS) {
         lostMs = nowMs
         printError(context, `The cluster does not answer (${cause}); trying again`)

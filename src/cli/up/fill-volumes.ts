@@ -1,4 +1,4 @@
-/** Gives the new volumes of a deployment the files of the folders that they stand for. */
+/** Seeds the new volumes of a deployment with the files of the local folders that they replace. */
 import { existsSync } from 'node:fs'
 import { basename, join, posix } from 'node:path'
 import type { Readable } from 'node:stream'
@@ -13,7 +13,7 @@ import { packTar } from '../../system/tar.ts'
 import { print, type CliContext } from '../cli-context.ts'
 import { packOne } from '../copy/pack-path.ts'
 
-/** Nodes report a volume that has got files within a second. */
+/** Timeout for a node to report a filled volume to the leader, which normally takes under a second. */
 const REPORT_TIMEOUT_MS = 30_000
 const POLL_MS = 200
 const FOLDER = { type: 'directory', mode: 0o755, uid: 0, gid: 0 } as const
@@ -54,7 +54,7 @@ export function volumesToFill(
   })
 }
 
-/** What becomes of the project's data folders, for the plan. Those whose volumes exist are named together. */
+/** Plan lines about the project's data folders: one per new volume, and one for all existing volumes. */
 export function dataLines(
   { stack, model, data }: Project,
   { Services }: StackRequest,
@@ -78,15 +78,15 @@ export function dataLines(
   return kept.length === 0 ? lines : [...lines, note]
 }
 
-/** The managers take a volume that is about to be filled for an empty one. */
+/** Drops the plan's notes on volumes that are about to be filled, which the managers describe as empty. */
 export function withoutFilled(changes: readonly StackChange[], fills: readonly VolumeFill[]): readonly StackChange[] {
   const isFilled = (line: string): boolean => fills.some(({ volume }) => line.split(' ').includes(volume.Name))
   return changes.map(change => ({ ...change, Volumes: change.Volumes?.filter(line => !isFilled(line)) }))
 }
 
 /**
- * Fills the volumes on the nodes that the plan has chosen, and waits until the leader knows: only then do their tasks
- * go there.
+ * Fills the volumes on the planned nodes, and waits until the leader knows of each volume, because only then does the
+ * scheduler place its tasks on that node.
  * @throws ShoalError `volume-not-filled`
  */
 export async function fillVolumes(
@@ -97,7 +97,7 @@ export async function fillVolumes(
 ): Promise<void> {
   let plan: StackPlan | undefined
   for (const { folder, volume } of fills) {
-    // The volumes that are filled already decide where their services go, and with them the others.
+    // Use the latest plan: a filled volume pins its service to a node, and so the service's other volumes too.
     const planned = plan?.NewVolumes?.find(({ Name }) => Name === volume.Name) ?? volume
     const { NodeID: node, Hostname: host } = planned.NodeID === '' ? await connectedNode(context) : planned
     if (folder.content !== 'none') print(context, `Copying ${folder.path} into the volume ${volume.Name} on ${host}`)
@@ -124,13 +124,13 @@ export async function fillVolumes(
   }
 }
 
-/** For a service without replicas, or one that no node can take now. */
+/** The node that the client is connected to. Holds the volume if its service has no replicas or is unschedulable. */
 async function connectedNode(context: CliContext): Promise<Pick<NewVolume, 'NodeID' | 'Hostname'>> {
   const { Name = '', Swarm } = await context.api().get<SystemInfo>('/info')
   return { NodeID: Swarm?.NodeID ?? '', Hostname: Name }
 }
 
-/** With owners and modes as they are, since a database refuses files that are not its own. */
+/** Packs a data folder, preserving owners and modes because databases refuse files that they do not own. */
 function archiveOf({ source, content, subpaths }: DataFolder): Readable {
   return packTar(async tar => {
     const mtime = new Date()

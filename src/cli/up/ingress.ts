@@ -1,3 +1,4 @@
+/** How deployed services are reached: `--host`, the HTTP ingress, certificates and the printed URLs. */
 import type { HttpIngress, IngressRoute } from '../../features/ingress/model.ts'
 import type { Service, ServiceSpec } from '../../api/engine/swarm-json.ts'
 import { hostIpsOf } from '../../api/swarm/host/host-ips.ts'
@@ -17,7 +18,7 @@ import { authorityLabels } from '../swarm/http-settings.ts'
 import { readSwarm, updateSwarm } from '../swarm/read-swarm.ts'
 import { isInteractive } from './check-plan.ts'
 
-/** Keeps the values of --host with the service, so that a deployment without the flag does not take it offline. */
+/** The service label that remembers --host, so that a later deployment without the flag keeps the host name. */
 const HOST_LABEL = 'shoal.up.host'
 const NO_HOST = 'none'
 const HOST_FLAG = /^(?:([^=]+)=)?(?:https?:\/\/)?([^=:/@\s]+)(?::(\d{1,5}))?\/?$/i
@@ -28,7 +29,7 @@ const DEFAULT_AUTHORITY = 'letsencrypt'
 const HTTPS_HINT = `For HTTPS with Let's Encrypt, under its terms of service, add --acme-directory ${DEFAULT_AUTHORITY}`
 
 const HTTPS_PORTS = [443, 8443, 9443]
-/** Databases, brokers and caches, to which no http:// leads. Below 1024 only the ports around 80 are taken for HTTP. */
+/** Well-known ports of databases, brokers and caches, which are printed without http://. */
 const NON_HTTP_PORTS = [1433, 1883, 3306, 5432, 5672, 6379, 9092, 11211, 27017]
 
 /**
@@ -81,7 +82,10 @@ function readHost(text: string): { service: string | undefined; host: string; po
   return { service, host: host.toLowerCase(), port }
 }
 
-/** Without a name: the only service, or the only one that publishes a port; if none does, the only built one. */
+/**
+ * The service that a --host value applies to. Defaults to the only service, or the only one that publishes a port, or,
+ * if none publishes a port, the only one that is built.
+ */
 function serviceFor({ services }: StackModel, named: string | undefined): string {
   const all = Object.keys(services)
   if (named !== undefined && all.includes(named)) return named
@@ -89,7 +93,7 @@ function serviceFor({ services }: StackModel, named: string | undefined): string
   const published = all.filter(name => (services[name]?.ports ?? []).length > 0)
   const built = all.filter(name => services[name]?.build !== undefined)
   const isFronted = published.length === 1 && built.length > 0 && !built.includes(published[0] ?? '')
-  // A proxy in front of the application, or a database with an open port: a guess could publish the wrong one.
+  // The published service may be a reverse proxy or a database, so a guess could expose the wrong service.
   const choices = isFronted ? [] : [all, published, published.length === 0 ? built : []]
   const [only] = choices.find(names => names.length === 1) ?? []
   if (only !== undefined) return only
@@ -103,8 +107,8 @@ export async function readIngress(context: CliContext): Promise<HttpIngress> {
 }
 
 /**
- * Turns the ingress on, which host names need. It takes ports 80 and 443 of all nodes, and the authority has terms, so
- * only a flag or a person does that.
+ * Enables the HTTP ingress, which host names need. Requires a flag or a confirmation, because the ingress binds ports
+ * 80 and 443 on all nodes and the certificate authority has terms of service.
  * @throws ShoalError `ingress-off`
  */
 export async function prepareIngress(
@@ -127,7 +131,7 @@ export async function prepareIngress(
   )
 }
 
-/** The spec for a dry run while the ingress is off, since the managers would refuse its routes. */
+/** Strips the HTTP route labels from a spec, for a dry run: the managers refuse routes while the ingress is off. */
 export function withoutRoutes(spec: ServiceSpec): ServiceSpec {
   const labels = Object.entries(spec.Labels ?? {}).filter(([name]) => !/^shoal\.http(\.|$)/.test(name))
   return { ...spec, Labels: Object.fromEntries(labels) }
@@ -149,7 +153,7 @@ async function useAuthority(context: CliContext, authority: string, wasOn: boole
   print(context, wasOn ? `The whole cluster now gets its certificates from ${authority}` : 'Turned the HTTP ingress on')
 }
 
-/** The ingress once the first certificates of these services have come, or will not come soon. */
+/** Waits, with a timeout, for the first certificates of these services, and returns the ingress status. */
 export async function awaitCertificates(context: CliContext, services: readonly string[]): Promise<HttpIngress> {
   let hasPrinted = false
   const settled = async (): Promise<HttpIngress | undefined> => {
@@ -173,7 +177,7 @@ function isCertificatePending(state: IngressRoute['State'], { Authority }: HttpI
   return state === 'ordering' || (state === 'no certificate' && Authority !== '')
 }
 
-/** Prints where the services answer, and what keeps a host name from answering. */
+/** Prints the URLs and published ports of the services, and a hint if a host name is not served yet. */
 export function printAddresses(
   context: CliContext,
   services: readonly Service[],
@@ -198,7 +202,7 @@ export function printAddresses(
   printError(context, `For the cause and its remedy: shoal ingress check ${waiting.Host}`)
 }
 
-/** The name by which this computer reaches the cluster, unless that may be an alias of ssh. */
+/** The host to print in URLs: the endpoint's host, or the node's address if that host may be an ssh alias. */
 export function hostOf(endpoint: Endpoint, nodeAddress: string): string {
   const host = 'host' in endpoint && /[.:]/.test(endpoint.host) ? endpoint.host : nodeAddress
   return host.includes(':') ? `[${host}]` : host
@@ -227,7 +231,7 @@ function portTexts({ Endpoint, Spec }: Service, host: string): readonly string[]
   })
 }
 
-/** A guess from the numbers of a TCP port. */
+/** Guesses the URL scheme of a TCP port from its numbers. Below 1024, only 80 to 99 count as plain HTTP. */
 export function schemeOf(published: number, target: number): 'http' | 'https' | undefined {
   if (target >= 80 && target < 100) return 'http'
   if (HTTPS_PORTS.includes(target) || published === 443) return 'https'

@@ -1,3 +1,4 @@
+/** Builds the deploy request of a project, taking the deployed version of its stack into account. */
 import type { SystemInfo } from '../../api/engine/engine-json.ts'
 import type { StackRequest } from '../../api/engine/stack-json.ts'
 import type { Node, Service, ServiceSpec } from '../../api/engine/swarm-json.ts'
@@ -28,14 +29,15 @@ import { anonymousVolumes, writtenHostPaths } from './check-plan.ts'
 
 export interface RequestOptions extends ClusterBuildOptions {
   readonly withRegistryAuth: boolean
-  /** A lone Dockerfile says nothing of ports but EXPOSE. */
+  /** Publish the image's EXPOSE ports. Set for a bare Dockerfile, which has no other way to name ports. */
   readonly publishesExposed: boolean
-  /** Whether the tasks of the service with this key are replaced in any case. */
+  /** Whether `--force-recreate` applies to the service with this key. */
   readonly recreates: (key: string) => boolean
 }
 
 /**
- * Builds the images and stores the folders of a project, side by side. Nothing that runs is changed.
+ * Turns a project into a deploy request: builds its images and uploads its mounted folders in parallel, and pins all
+ * images. Changes no running service.
  * @throws ShoalError `build-failed`, `bad-stack-file`
  */
 export async function makeRequest(
@@ -49,7 +51,7 @@ export async function makeRequest(
   const model = withExposedPorts(stored, built, options)
   const converted = convertStack({ stack, model, isShoal: true })
   printWarnings(context, converted.warnings)
-  // As in Compose, a tag that has moved in its registry restarts no database.
+  // As in Compose, an unchanged tag is resolved again only with --pull, so a moved tag restarts no database.
   const resolving = { resolveImage: options.pull === true ? 'always' : undefined, byDefault: 'changed' } as const
   const pinned = await pinRequest(context, stack, converted, { ...options, ...resolving, built, running })
   const paths = await readImageVolumes(context, project, pinned.Services ?? [], { ...options, running })
@@ -67,7 +69,7 @@ export async function makeRequest(
   return { ...pinned, Services: services, File: writeStack(final) }
 }
 
-/** The images are pinned already, and the volumes that they declare are known only since then. */
+/** Adds the mounts and update settings for an image's VOLUME paths, which are known only after pinning the image. */
 function withMountsOf(spec: ServiceSpec, { TaskTemplate, UpdateConfig, RollbackConfig }: ServiceSpec): ServiceSpec {
   const Mounts = [
     ...(spec.TaskTemplate?.ContainerSpec?.Mounts ?? []),
@@ -79,13 +81,16 @@ function withMountsOf(spec: ServiceSpec, { TaskTemplate, UpdateConfig, RollbackC
   return { ...spec, UpdateConfig, RollbackConfig, TaskTemplate: { ...spec.TaskTemplate, ContainerSpec } }
 }
 
-/** Replaces the tasks of the deployed service, although nothing else may change. */
+/** Increments ForceUpdate, so that a deployed service gets new tasks even if nothing else changes. */
 function withForceUpdate(spec: ServiceSpec, before: Service | undefined): ServiceSpec {
   const ForceUpdate = (before?.Spec?.TaskTemplate?.ForceUpdate ?? 0) + 1
   return before === undefined ? spec : { ...spec, TaskTemplate: { ...spec.TaskTemplate, ForceUpdate } }
 }
 
-/** The services that have failed and are not restarted. Compose starts them again: the cause may have been outside. */
+/**
+ * The failed services that their restart policy does not restart. Like Compose, `up` starts them again, since the cause
+ * may have been external.
+ */
 async function permanentlyFailed(
   context: CliContext,
   stack: string,
@@ -139,8 +144,8 @@ function withExposedPorts(
 }
 
 /**
- * The paths of VOLUME in the images of a project, by service. An image that is deployed already is not asked again,
- * since that may take a request to its registry. The paths of one that cannot be read are found after its start.
+ * The VOLUME paths of a project's images, by service. An image that is already deployed is not inspected again, since
+ * that may need a registry request. The volumes of an unreadable image are found after its task starts.
  */
 async function readImageVolumes(
   context: CliContext,
@@ -181,6 +186,7 @@ function targetsOf(spec: ServiceSpec | undefined | null): readonly string[] {
   return (spec?.TaskTemplate?.ContainerSpec?.Mounts ?? []).map(({ Target = '' }) => Target)
 }
 
+/** Reads what the deployed stack imposes on its next version: services to keep, and nodes with host data. */
 export async function readDeployedConstraints(
   context: CliContext,
   stack: string,
@@ -195,7 +201,10 @@ export async function readDeployedConstraints(
   return { unchanged, hostNodes }
 }
 
-/** Services of another client or an earlier version whose tasks have data in volumes that end with them. */
+/**
+ * Finds services, deployed by another client or an older version, that have data in anonymous volumes. Applying Compose
+ * semantics to them would replace their tasks and lose the data.
+ */
 async function servicesToKeepUnchanged(
   context: CliContext,
   stack: string,
@@ -227,7 +236,7 @@ async function readHostNodes(
 ): Promise<HostNodes | undefined> {
   const api = context.api()
   const nodes = await api.get<readonly Node[]>('/nodes').catch((error: unknown) => {
-    // A deployer may neither list nodes nor mount their paths. The plan says so.
+    // The deployer role may neither list nodes nor mount host paths. Planning reports that error later.
     if (error instanceof ShoalError && error.kind === 'permission-denied') return []
     throw error
   })

@@ -1,3 +1,4 @@
+/** Deploys a request, supervises its rollout, and rolls it back on failure. */
 import type { RolloutAnswer, RolloutReport, StackPlan, StackRequest } from '../../api/engine/stack-json.ts'
 import type { Service } from '../../api/engine/swarm-json.ts'
 import { ROLLOUT_LEASE_MS } from '../../api/swarm/stack.ts'
@@ -37,7 +38,7 @@ import {
 
 const LEASE_RENEWAL_MS = ROLLOUT_LEASE_MS / 4
 
-/** A revision that has been out this long without a stopped update is not rolled back for what fails later. */
+/** Age after which an unconfirmed revision whose updates completed is no longer rolled back for new failures. */
 const SETTLED_MS = 3_600_000
 
 export interface RollOutOptions extends SuperviseOptions {
@@ -45,7 +46,7 @@ export interface RollOutOptions extends SuperviseOptions {
   readonly withRegistryAuth: boolean
   /** Risks need no confirmation. */
   readonly isAgreed: boolean
-  /** With --pull, which asks for the file's own tags. */
+  /** Downgrades need no confirmation. Set by --pull, which explicitly asks for the file's tags. */
   readonly mayDowngrade: boolean
   readonly isDryRun: boolean
   readonly wait: boolean
@@ -65,12 +66,12 @@ export interface Outcome extends Watched {
   readonly revision: number
 }
 interface DeployResult extends PlanAndState {
-  /** Absent: nothing was deployed, and nothing is left to finish. */
+  /** The rollout to supervise; absent if nothing was deployed and no earlier rollout is unfinished. */
   readonly rollout?: Rollout
 }
 
 /**
- * Plans a request, deploys it and follows it; with nothing to change, finishes what an interrupted command has left.
+ * Plans a request, deploys it and supervises the rollout. If nothing changes, resumes an interrupted rollout.
  * @param start the stack before the request was made
  * @throws ShoalError `stack-changed`, `not-confirmed`, `stack-failed`, `connection-lost`
  */
@@ -95,7 +96,7 @@ export async function rollOut(
   }
   if (options.isDryRun || !options.wait) return outcome
   if (rollout !== undefined) return { ...outcome, ...(await superviseRollout(context, rollout, options)) }
-  // Services that have left the file are none of this deployment's business.
+  // Do not wait for orphans: services that are no longer in the file.
   const deployment = { services: serviceNames(request), before: state.services, isPartial: true }
   return { ...outcome, ...(await reconnecting(context, async () => watchStack(context, stack, deployment, options))) }
 }
@@ -163,7 +164,7 @@ function serviceNames({ Services }: StackRequest): readonly string[] {
 export interface Rollout extends Deployment {
   readonly stack: string
   readonly revision: number
-  /** It only replaces the tasks of a revision that has run before, so there is nothing to take back. */
+  /** The rollout only restarts the tasks of a confirmed revision, so there is nothing to roll back. */
   readonly isRestart?: boolean
 }
 export interface SuperviseOptions {
@@ -172,7 +173,8 @@ export interface SuperviseOptions {
 }
 
 /**
- * Waits for a revision and confirms it, or takes it back. Other clients are told to wait meanwhile.
+ * Waits for a revision to run and confirms it, or rolls it back. Holds a lease meanwhile, so that other clients wait
+ * with their deployments.
  * @throws ShoalError `stack-failed`; `stack-changed` if another deployment replaces this one
  */
 async function superviseRollout(context: CliContext, rollout: Rollout, options: SuperviseOptions): Promise<Watched> {
@@ -195,12 +197,15 @@ async function superviseRollout(context: CliContext, rollout: Rollout, options: 
     })
   } finally {
     ended.abort()
-    // Without the report the next deployment waits for a few seconds, and checks this revision itself.
+    // If this report is lost, the next deployment waits for the lease to expire and checks the revision itself.
     await reportRollout(context, rollout, state).catch(() => undefined)
   }
 }
 
-/** @returns the later revision that has replaced this one; 0: none, or the managers are too old to say */
+/**
+ * Reports a rollout's state to the managers. `watching` renews this client's lease.
+ * @returns the newer revision that has replaced this one; 0 if there is none, or the managers are too old to say
+ */
 async function reportRollout(
   context: CliContext,
   { stack, revision }: Pick<Rollout, 'stack' | 'revision'>,
@@ -222,7 +227,7 @@ async function keepLeaseAlive(
   onReplaced: (by: number) => void,
 ): Promise<void> {
   const once = async (): Promise<undefined> => {
-    // The watcher notices an outage itself.
+    // Errors are ignored here, because watchStack() detects an outage itself.
     const by = await reportRollout(context, rollout, 'watching').catch(() => 0)
     if (by !== 0) onReplaced(by)
     return undefined
@@ -242,7 +247,7 @@ function replacedError({ stack, revision }: Rollout, by: number): ShoalError {
   return new ShoalError('conflict', 'stack-changed', message)
 }
 
-/** @returns the outcome in words */
+/** Rolls a failed deployment back if possible. @returns the message for the user */
 async function handleFailure(context: CliContext, rollout: Rollout, options: SuperviseOptions): Promise<string> {
   const { stack, revision } = rollout
   const target = rollbackTarget(
@@ -278,9 +283,9 @@ async function rollBack(
   await assertNotReplaced(context, rollout)
   printError(context, `Rolling the stack ${stack} back to revision ${target}`)
   const send = async (): Promise<void> => {
-    // The plan comes before the check, so that a deployment between the two is not overwritten either.
+    // Plan before checking for a newer revision: the plan's ID then guards against a deployment after the check.
     const plan = await context.api().post<StackPlan>(pathOf(stack, 'rollback'), { Revision: target }, { plan: true })
-    // Also after an attempt whose answer was lost.
+    // Nothing to roll back, for example because an earlier attempt succeeded and its response was lost.
     if (!plan.HasChanges) return
     await assertNotReplaced(context, rollout)
     await rollbackStack(context, stack, target, { wait: false, quiet, isAfterFailure: true, planId: plan.ID })
@@ -290,8 +295,8 @@ async function rollBack(
 }
 
 /**
- * With nothing to change: runs again the jobs that have failed and cannot be rolled back, since the cause may have
- * been outside.
+ * Resumes the rollout of an interrupted or failed command when the plan has no changes. Reruns failed jobs that cannot
+ * be rolled back, since the cause may have been external.
  * @returns the rollout that an earlier command has left
  */
 async function resumeUnfinished(
@@ -310,17 +315,17 @@ async function resumeUnfinished(
     const { Spec, ServiceStatus: tasks } = state.services.find(each => each.Spec?.Name === Name) ?? {}
     if (Spec?.Mode?.ReplicatedJob != null || Spec?.Mode?.GlobalJob != null)
       return !mayRollBack && last !== undefined && !tasks?.RunningTasks && !tasks?.CompletedTasks
-    // New credentials are no change in a plan.
+    // Send the service again, because new registry credentials do not show up as a change in the plan.
     return withRegistryAuth
   })
   if (again.length > 0)
     await sendRequest(context, stack, { ...request, Services: again }, { prune: false, withRegistryAuth })
   if (unfinished === undefined) return undefined
-  print(context, `Finishing revision ${unfinished.Number}, which was not seen to run`)
+  print(context, `Finishing revision ${unfinished.Number}, whose rollout was not confirmed`)
   return { revision: unfinished.Number, before: state.services.filter(service => !isUpdatedSince(service, unfinished)) }
 }
 
-/** Before a new deployment: confirms a revision that runs well, so that a rollback returns to it. */
+/** Confirms the previous revision if it is healthy, so that the next deployment can roll back to it. */
 async function confirmUnfinished(context: CliContext, stack: string, state: StackState): Promise<void> {
   const unfinished = unconfirmedRevision(state)
   if (unfinished !== undefined && (await isRevisionHealthy(context, stack, unfinished, state)))

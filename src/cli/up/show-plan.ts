@@ -1,4 +1,4 @@
-/** The plan of `shoal up`, in the keys of a Compose file. It ends up in CI logs, so it leaves out most values. */
+/** Formats the plan of `shoal up` with Compose keys. Hides most values, because plans end up in CI logs. */
 import type { StackChange, StackFieldChange, StackRequest } from '../../api/engine/stack-json.ts'
 import type { Service, ServiceSpec } from '../../api/engine/swarm-json.ts'
 import type { PortProtocol } from '../../api/generated/specs.ts'
@@ -8,7 +8,7 @@ import { fieldLines, showChanges } from '../stack/show-changes.ts'
 
 type Spec = ServiceSpec | undefined | null
 
-/** Keys whose value is written from the whole spec, as the file would have it. */
+/** Formatters for the keys whose values are shown in Compose syntax, which needs the whole service spec. */
 const VALUE_FORMATTERS: Readonly<Record<string, (spec: Spec) => string>> = {
   Image: spec => (spec?.TaskTemplate?.ContainerSpec?.Image ?? '').replace(/(?<=@sha256:\w{12})\w+$/, ''),
   ports: portsOf,
@@ -24,7 +24,7 @@ const VALUE_FORMATTERS: Readonly<Record<string, (spec: Spec) => string>> = {
 }
 
 const CONTAINER = 'TaskTemplate.ContainerSpec.'
-/** The file's keys by the start of a field's path. The first that fits counts, and the rest of the path follows. */
+/** Maps prefixes of API field paths to Compose keys. The first match wins, and the rest of the path is appended. */
 const COMPOSE_KEYS: readonly (readonly [path: string, key: string])[] = [
   [`${CONTAINER}Image`, 'Image'],
   ['Labels."com.docker.stack.image"', 'Image'],
@@ -54,10 +54,10 @@ const COMPOSE_KEYS: readonly (readonly [path: string, key: string])[] = [
   ['Mode.Replicated.', 'deploy.'],
   ['', 'deploy.'],
 ]
-/** Keys that hold no text of the application, and so no password. */
+/** Keys whose values are safe to print: they hold no application text, and so no passwords. */
 const NON_SECRET_KEYS =
   /^(depends_on|networks|expose|init|read_only|user|working_dir|cap_\w+|secrets|configs|stop_\w+|deploy\.(?!labels))/
-/** Below these the path has a name that the user chose. */
+/** Maps with user-chosen keys, which must not be converted to snake case. */
 const USER_MAP_KEYS = /^(environment|labels|deploy\.labels|sysctls)$/
 const KEYS_SHOWN_ON_CREATE = ['Image', 'ports', 'deploy.replicas']
 
@@ -84,10 +84,13 @@ export function showPlan(changes: readonly StackChange[], { request, running, sh
   )
 }
 
-/** The managers forecast nodes as if all tasks started at once, but those of a Compose file wait for each other. */
+/**
+ * Drops the predicted placement from a change. The prediction assumes that all tasks start at once, but Compose
+ * services wait for their dependencies.
+ */
 function withoutNodes(change: StackChange, { Services }: StackRequest): StackChange {
   const { ReplicatedJob, GlobalJob } = Services?.find(({ Name }) => Name === change.Name)?.Mode ?? {}
-  // The line that says that a job runs again needs them.
+  // Jobs keep their nodes, from which showChanges() derives "runs again".
   if (ReplicatedJob != null || GlobalJob != null) return change
   return {
     ...change,
@@ -126,7 +129,7 @@ export function keyOf(path: string): string {
   if (key in VALUE_FORMATTERS) return key
   const [, head = '', name = ''] = /^([^.[]*)(.*)$/.exec(path.slice(start.length)) ?? []
   const top = `${key}${snakeCase(head)}`
-  // Arguments such as --password=x are compared by name, and the name may be half of a secret.
+  // Omit the rest of the path: it holds an argument's text up to "=", which may be part of a secret.
   if (top === 'command' || top === 'entrypoint') return top
   return top + (USER_MAP_KEYS.test(top) ? name.replaceAll('"', '') : snakeCase(name))
 }

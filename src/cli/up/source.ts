@@ -1,3 +1,4 @@
+/** Finds and loads the Compose files or the Dockerfile to deploy, and selects the named services. */
 import { existsSync } from 'node:fs'
 import { basename, dirname, join, relative, resolve } from 'node:path'
 import { ShoalError } from '../../base/errors.ts'
@@ -11,7 +12,7 @@ import { badUsage } from '../command/parse.ts'
 import { checkedName } from '../commands/stack/stack-input.ts'
 import { readStdin, sopsFilesOf } from '../stack/load-for-command.ts'
 
-/** The service of a folder that has only a Dockerfile. */
+/** The service name used when the folder has only a Dockerfile. */
 const DOCKERFILE_SERVICE = 'web'
 const DOCKERFILE = /^(docker|container)file(\.(?!ya?ml$)[^.]+)?$|\.dockerfile$/i
 const UNUSED_ENV_FILE =
@@ -23,7 +24,7 @@ export interface Source {
   /** Absolute paths, or "-". */
   readonly files: readonly string[]
   readonly isDockerfile: boolean
-  /** Where relative paths start. */
+  /** The base folder for relative paths. */
   readonly folder: string
   readonly warnings: readonly string[]
 }
@@ -53,7 +54,7 @@ export function findSource(
   return { ...sourceOf(here, files), warnings }
 }
 
-/** The Compose file that stands for a lone Dockerfile. Its port is known after the build. */
+/** Generates a Compose file for a folder with only a Dockerfile. Ports are added after the build, from EXPOSE. */
 function composeTextOf(dockerfile: string): string {
   const service = {
     build: { context: '.', dockerfile: basename(dockerfile).replaceAll('$', '$$$$') },
@@ -82,7 +83,7 @@ export interface SourceOptions extends Pick<LoadOptions, 'runCommand'> {
   readonly name: string | undefined
 }
 
-/** How the loader reads a source: as Compose does. */
+/** The loader options that read a source the way Docker Compose does. */
 export async function loadOptionsOf(
   context: CliContext,
   { files, folder, isDockerfile }: Source,
@@ -113,7 +114,11 @@ export async function loadSource(
   const model = await loadStack(options)
   const name = options.environment['COMPOSE_PROJECT_NAME'] || model.name
   if (name === undefined)
-    throw new ShoalError('invalid-argument', 'bad-flag', "the folder's name is no name for a stack; give one with -p")
+    throw new ShoalError(
+      'invalid-argument',
+      'bad-flag',
+      "the folder's name is not a valid stack name; give one with -p",
+    )
   if (Object.keys(model.services).length === 0)
     throw new ShoalError(
       'not-found',
@@ -130,7 +135,7 @@ export async function loadNamed(options: LoadOptions, named: readonly string[]):
   return loadSource(named.every(name => Object.hasOwn(services, name)) ? options : { ...options, profiles: ['*'] })
 }
 
-/** @param named none stands for all @throws ShoalError `bad-usage` */
+/** The services to deploy: the named ones, or all if none is named. @throws ShoalError `bad-usage` */
 export function selectServices(
   { services }: StackModel,
   named: readonly string[],

@@ -1,3 +1,4 @@
+/** Reads a stack's revisions, and keeps concurrent deployments from overwriting each other. */
 import type { Stack, StackPlan, StackRequest } from '../../api/engine/stack-json.ts'
 import type { Service } from '../../api/engine/swarm-json.ts'
 import { AFTER_FAILURE, NOTED_MESSAGE } from '../../api/swarm/stack.ts'
@@ -10,12 +11,12 @@ import { pathOf, stackServices } from '../stack/stack-services.ts'
 import { awaitJobs, jobsAmong } from '../stack/watch-stack.ts'
 
 const POLL_MS = 500
-/** Plans that the autoscaler or the like may outdate, one after the other. */
+/** Maximum number of plans per deployment. Background changes, such as autoscaling, can invalidate a plan. */
 const PLAN_ATTEMPTS_MAX = 5
 
 export type Revision = Stack['Revisions'][number]
 
-/** A stack at one moment; both lists are empty for a new one. */
+/** A snapshot of a stack's revisions and services. Both lists are empty for a new stack. */
 export interface StackState {
   /** Newest first. */
   readonly revisions: readonly Revision[]
@@ -36,20 +37,23 @@ export async function readRevisions(context: CliContext, stack: string): Promise
   }
 }
 
-/** The last deployment, if nobody has seen it run. */
+/** The last deployed revision, if no client has confirmed that its services started. */
 export function unconfirmedRevision({ revisions }: StackState): Revision | undefined {
   if (revisions[0]?.Unconfirmed !== true) return undefined
   return revisions.find(({ Message }) => Message !== NOTED_MESSAGE) ?? revisions.at(-1)
 }
 
-/** Where to go back to from a failed revision: others that never ran are skipped. */
+/** The revision to roll back to after a failure. Skips revisions that were never confirmed or approved. */
 export function rollbackTarget(revisions: readonly Revision[], failed: number): Revision | undefined {
   return revisions.find(
     revision => revision.Number < failed && revision.Unconfirmed !== true && revision.Unapproved !== true,
   )
 }
 
-/** Keeps a slow build from overwriting what was deployed meanwhile. @throws ShoalError `stack-changed` */
+/**
+ * Fails if the stack was deployed since `start`, so that a slow build cannot overwrite a newer deployment.
+ * @throws ShoalError `stack-changed`
+ */
 export function assertNoConcurrentDeploy(stack: string, start: StackState, now: StackState): void {
   const other = deployedBetween(start, now)
   if (other === undefined) return
@@ -62,8 +66,8 @@ export function assertNoConcurrentDeploy(stack: string, start: StackState, now: 
 }
 
 /**
- * What somebody else has deployed between two moments, in words. Scaling, scheduled runs and rollbacks after a failure
- * are nobody's work that could be lost.
+ * Describes what another client deployed between two snapshots. Ignores scaling, scheduled runs and automatic
+ * rollbacks, since overwriting them loses nobody's work.
  */
 function deployedBetween(start: StackState, now: StackState): string | undefined {
   const [base] = start.revisions
@@ -89,8 +93,8 @@ export interface PlanAndState {
 }
 
 /**
- * Plans a request once no other client follows a rollout, and no job runs that it would replace.
- * The plan's ID guards the time until the deployment.
+ * Plans a request once no other client supervises a rollout, and no job that the request would replace is running.
+ * Deploying with the plan's ID then fails if the stack changes in between.
  * @param start the stack before the request was made
  * @throws ShoalError `stack-changed`
  */
@@ -107,7 +111,7 @@ export async function planWhenIdle(
     const isAsBefore = plan.Revision === start.revisions[0]?.Number && unconfirmedRevision(start) === undefined
     const state = isAsBefore && !plan.HasChanges ? start : await readState(context, stack)
     if (plan.HasChanges) assertNoConcurrentDeploy(stack, start, state)
-    // A deployment between the plan and the state makes the plan say too little.
+    // The plan is stale if another deployment landed between planning and reading the state.
     const isFresh = (state.revisions[0]?.Number ?? 0) <= plan.Revision
     if (options.isDryRun === true) return { plan, state }
     if (plan.Watched !== true && isFresh) {

@@ -1,3 +1,7 @@
+/**
+ * `shoal up`: loads the Compose files (source.ts), connects to the cluster (connection.ts), builds a deploy request
+ * (make-request.ts), plans and deploys it (roll-out.ts), and prints the addresses (ingress.ts).
+ */
 import { relative } from 'node:path'
 import type { SystemInfo } from '../../api/engine/engine-json.ts'
 import type { StackCommit, StackRequest } from '../../api/engine/stack-json.ts'
@@ -43,7 +47,7 @@ import { findSource, loadNamed, loadOptionsOf, selectServices, type Source } fro
 import { readState, type StackState } from './stack-state.ts'
 
 const PULL_SWITCH = toggle('Look for newer versions of images and base images', { takesWord: true })
-/** Compose's values are accepted too. `missing` is what `up` does by default. */
+/** `--pull` is a switch that also accepts Compose's values. `missing` is the default behaviour. */
 const PULL_FLAG: Flag<boolean> = {
   ...PULL_SWITCH,
   words: /^(always|missing|never)$/,
@@ -64,13 +68,13 @@ export const UP_FLAGS = {
     short: 'f',
     value: 'file',
   }),
-  'force-recreate': toggle('Replace the tasks of the services, and run their jobs, also if nothing has changed'),
-  host: texts("Serve a service under this host name, also in later deployments; 'none' ends that", {
+  'force-recreate': toggle('Replace the tasks of the services, and run their jobs, even if nothing has changed'),
+  host: texts("Serve a service under this host name, also in later deployments; 'none' removes it", {
     value: '[service=]name[:port]',
   }),
   'no-cache': toggle('Build without the cache'),
   'no-deps': toggle('Deploy only the named services, and not those that they depend on'),
-  'no-rollback': toggle('Leave a deployment that fails as it is'),
+  'no-rollback': toggle('Do not roll back a failed deployment'),
   'project-name': text("Name of the stack (default: the file's name:, or the folder's name)", {
     short: 'p',
     value: 'name',
@@ -81,29 +85,29 @@ export const UP_FLAGS = {
   quiet: toggle('Do not show progress', { short: 'q' }),
   'remove-orphans': toggle('The same as --prune', { isHidden: true }),
   'show-values': toggle('Show the values of variables, commands and files in the plan, which may be passwords'),
-  wait: toggle('Wait until the services run, also with --detach, as Compose does'),
+  wait: toggle('Wait until the services run, even with --detach, as Compose does'),
   'with-registry-auth': toggle('Send your registry credentials to the nodes that pull the images'),
-  yes: toggle('Deploy without asking, also if a service is parted from its data', { short: 'y' }),
+  yes: toggle('Deploy without asking, even if a service would lose access to its data', { short: 'y' }),
 }
 export type UpFlags = FlagValues<typeof UP_FLAGS>
 
-/** `services`: those named on the command line; none stands for all. */
+/** The flags of `up`, and the services named on the command line. An empty list means all services. */
 export type UpOptions = UpFlags & { readonly services: readonly string[] }
 
 const EXIT_CHANGES = 2
 
-/** The cluster before the build. */
+/** The state of the stack and the cluster, read before the build. */
 interface ClusterState extends StackState {
   readonly ingress: HttpIngress
   readonly info: SystemInfo
 }
 
-/** What differs if the folder is a checkout of a followed stack. */
+/** Extra inputs of `up` when git sync deploys a checked-out commit. */
 export interface Checkout {
   readonly commit: StackCommit
-  /** The files read these, and not the command's own. */
+  /** The variables for interpolating the Compose files, used instead of the process environment. */
   readonly variables: CliContext['environment']
-  /** Runs before the builds, and its result after them. Either may end the deployment by an error. */
+  /** Validates the project before the builds, and returns a check for the built request. Both throw to abort. */
   readonly check: (project: Project) => Promise<(built: StackRequest) => void>
 }
 
@@ -123,7 +127,7 @@ export const UP = command({
     const named = { files, envFiles: flags['env-file'], sops: sopsFilesOf(given) }
     const source = await named.sops.run(() => findSource(process.cwd(), given.environment, named))
     using cluster = await openCluster(given)
-    // Alone, since further connections share the login of the first.
+    // The first request runs alone, so that later connections can reuse its SSH login.
     await abortable(requireStackApi(cluster.context), given.signal)
     try {
       await abortable(up(cluster, source, flags), given.signal)
@@ -209,7 +213,10 @@ export async function up(cluster: Cluster, source: Source, flags: UpOptions, che
   return outcome
 }
 
-/** The stack is read before anything is built, so that what others deploy meanwhile is noticed. */
+/**
+ * Loads the Compose files and reads the deployed stack. Reading the stack before the build lets `up` detect deployments
+ * that others make during the build.
+ */
 async function loadModel(context: CliContext, source: Source, flags: UpOptions) {
   const options = await loadOptionsOf(context, source, {
     ...secretCommands(context, flags),
@@ -226,7 +233,7 @@ async function loadModel(context: CliContext, source: Source, flags: UpOptions) 
   }
   const loadWith = async (adjust: (options: LoadOptions) => LoadOptions) => {
     const onVariable = (name: string, value: string | undefined): void => {
-      // An included file has variables of its own. A value in any of the files counts.
+      // An included file has its own variables. A variable counts as set if it has a value in any file.
       variables.set(name, variables.get(name) || (value === undefined ? variables.get(name) : value !== ''))
     }
     const { stack, model } = await loadNamed({ ...adjust(options), onVariable }, flags.services)
@@ -268,13 +275,13 @@ async function printOutcome(
     printError(context, `To send all other commands to this cluster too: shoal context use ${unselected}`)
 }
 
-/** Whether waiting for a service changes nothing, so that it need not be read again. */
+/** Whether a service has all its tasks and no open update, so that its status need not be fetched again. */
 function isSteady({ ServiceStatus: tasks, UpdateStatus: update }: Service): boolean {
   return tasks?.RunningTasks === tasks?.DesiredTasks && (update?.State ?? 'completed').endsWith('completed')
 }
 
 /**
- * The state of a stack when `shoal up` ends, to follow its name.
+ * The status in the final line of `shoal up`, such as "is up to date", printed after the stack's name.
  * @param servers names of the services that have an address, and so are not meant to exit
  */
 export function stateText(

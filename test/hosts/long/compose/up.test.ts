@@ -79,7 +79,7 @@ test('a version that crashes is rolled back with its reason and last lines, and 
   shop.save({ version: 'broken v2' })
   const said = await shop.shoal(1, 'up')
   t.diagnostic(said)
-  assert.match(said, /myshop_web does not come to run: .*exit \(1\)[^]*Last log lines:\n {2}broken v2/)
+  assert.match(said, /myshop_web failed to start: .*exit \(1\)[^]*Last log lines:\n {2}broken v2/)
   assert.match(said, /has failed, and was rolled back to revision 1\.\n$/)
   assert.equal(await lab.fetch(1, 8080), 'v1')
   shop.save({ version: 'v3' })
