@@ -287,13 +287,21 @@ export function jobsAmong(services: readonly Service[]): ReadonlySet<string | un
   return new Set(services.flatMap(dependenciesOf).flatMap(({ name, isJob }) => (isJob ? name : [])))
 }
 
-/** The jobs of `shoal up` among the named services and all that they depend on, directly or not. */
-function jobsBehind(services: readonly Service[], names: readonly string[]): readonly Service[] {
+/**
+ * The jobs of `shoal up` that are named, or whose failure blocks a named service. As in manager/start-order, a failed
+ * optional job blocks nothing, but the jobs that an optional dependency itself requires still do.
+ */
+export function jobsBehind(services: readonly Service[], names: readonly string[]): readonly Service[] {
   const byName = new Map(services.map(service => [service.Spec?.Name, service]))
-  const needed = new Set(names)
+  const reachable = new Set(names)
+  const required = new Set(names)
   // The loop also visits the names that it adds.
-  for (const each of needed) for (const { name } of dependenciesOf(byName.get(each) ?? {})) needed.add(name)
-  return composeJobs(services).filter(({ Spec }) => needed.has(Spec?.Name ?? ''))
+  for (const each of reachable)
+    for (const { name, isOptional } of dependenciesOf(byName.get(each) ?? {})) {
+      reachable.add(name)
+      if (!isOptional) required.add(name)
+    }
+  return composeJobs(services).filter(({ Spec }) => required.has(Spec?.Name ?? ''))
 }
 
 function composeJobs(services: readonly Service[]): readonly Service[] {
@@ -303,11 +311,18 @@ function composeJobs(services: readonly Service[]): readonly Service[] {
     .filter(({ Spec }) => Spec?.TaskTemplate?.RestartPolicy?.Condition !== 'any')
 }
 
-function dependenciesOf({ Spec }: Service): readonly { readonly name: string; readonly isJob: boolean }[] {
+interface Dependency {
+  readonly name: string
+  readonly isJob: boolean
+  readonly isOptional: boolean
+}
+
+function dependenciesOf({ Spec }: Service): readonly Dependency[] {
   const dependencies = orReason(() => readDependsOnLabel(Spec?.Labels ?? {}))
-  return (typeof dependencies === 'string' ? [] : dependencies).map(({ name, condition }) => ({
+  return (typeof dependencies === 'string' ? [] : dependencies).map(({ name, condition, isOptional }) => ({
     name: `${Spec?.Labels?.[STACK_LABEL]}_${name}`,
     isJob: condition === 'completed',
+    isOptional,
   }))
 }
 

@@ -1,0 +1,27 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { COMPOSE_SERVICE_LABEL, STACK_LABEL } from '../../api/swarm/stack.ts'
+import { jobsBehind } from './watch-stack.ts'
+
+/** The jobs whose failure fails the wait for one service, given the dependencies of each service. */
+function blockers(dependencies: Readonly<Record<string, string>>, watched = 'web'): readonly unknown[] {
+  const services = Object.entries({ seed: '', ...dependencies }).map(([name, label]) => ({
+    Spec: {
+      Name: `shop_${name}`,
+      Labels: { [STACK_LABEL]: 'shop', [COMPOSE_SERVICE_LABEL]: name, 'shoal.depends-on': label },
+    },
+  }))
+  return jobsBehind(services, [`shop_${watched}`]).map(({ Spec }) => Spec?.Name)
+}
+
+test('an optional job blocks no service, directly or indirectly', () => {
+  assert.deepEqual(blockers({ web: 'seed:completed:optional', other: 'seed:completed' }), [])
+  assert.deepEqual(blockers({ web: 'api', api: 'seed:completed:optional' }), [])
+})
+
+test('a job counts if it is watched itself or required, even by an optional dependency', () => {
+  assert.deepEqual(blockers({ web: 'seed:completed:optional' }, 'seed'), ['shop_seed'])
+  assert.deepEqual(blockers({ web: 'seed:completed' }), ['shop_seed'])
+  assert.deepEqual(blockers({ web: 'seed:completed:optional,api', api: 'seed:completed' }), ['shop_seed'])
+  assert.deepEqual(blockers({ web: 'api:optional', api: 'seed:completed' }), ['shop_seed'])
+})
