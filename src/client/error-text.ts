@@ -32,6 +32,8 @@ const TEXTS = {
   portConflict: /service (\S+): port .* by service '([^']*)'/,
   /** `port-unreachable`: the container runs, but does not accept the connection. */
   portClosed: /TCP port/,
+  /** A log search that found nothing: the clause about the nodes that could not be asked. */
+  unsearchedNodes: /(; .*)/,
   /** `not-supported`, from the command line itself. */
   needsShoal: /only Shoal managers/,
   /** `ssh-login-failed`, from the command line itself. */

@@ -65,6 +65,7 @@ export const JOBS: readonly Job[] = [
       String.raw`(${MESSAGE}|\bsaid)\??\.(includes|startsWith|endsWith|match)\(['"/]|\.(test|exec)\(${MESSAGE}`,
     ),
     within: /^src\/(cli|client|machine|features\/[\w-]+\/cli)\b/,
+    exceptions: { 'src/client/api-client.ts': "strips Docker's prefix from a message before it is shown" },
   },
 ]
 
