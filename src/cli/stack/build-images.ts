@@ -1,12 +1,11 @@
 import { parseReference } from '../../api/engine/image-reference.ts'
 import type { BuilderJson, PushedImageJson } from '../../api/engine/pushed-image-json.ts'
 import { hasCode } from '../../base/errors.ts'
-import { askCluster } from '../../features/cluster-images/cli/ask-cluster.ts'
-import { hasHost, type StoredImage } from '../../features/cluster-images/cli/stored-image.ts'
+import type { StoredImage } from '../../features/cluster-images/cli/stored-image.ts'
 import type { CliContext } from '../cli-context.ts'
 import { storedCredentials } from '../registry/pull-image.ts'
 import type { StackBuild } from './convert-builds.ts'
-import { callImageApi, hasRegistryHost, type StoredImage } from '../../features/cluster-images/cli/stored-image.ts'
+import { callImageApi, hasRegistryHost } from '../../features/cluster-images/cli/stored-image.ts'
 
 /**
  * Runs the builds of `stack deploy --build`. In a multi-node cluster, also pushes the images that have a registry.

@@ -125,7 +125,7 @@ export const TEST_FOLDERS: readonly TestFolder[] = [
       differential-services:120 differential-swarm:120`,
   }),
   row('long/compose', {
-    covers: `src/compose src/cli/up src/cli/stack src/cli/commands/up src/cli/commands/compose src/daemon/stack-files
+    covers: `src/compose src/cli/up src/cli/stack src/cli/commands/compose src/daemon/stack-files
       manager/stack docs/guide/tutorial.md`,
     tests: `up:150 stacks:20 apps:40 changed-secrets:25 compose-files:10 compose-commands:130 project-files:50
       running-files:15 sops-format:10 sops:30 stack-failures:20 stack-keys:20 stack-files:30 tutorial:130

@@ -12,7 +12,7 @@ import {
 } from '../../../api/engine/pushed-image-json.ts'
 import { isNamedForStack, stackImageName } from '../../../api/swarm/stack-image-names.ts'
 import { outOfScope } from '../../../api/swarm/stack-scope.ts'
-import { hasCode, messageOf, ShoalError } from '../../../base/errors.ts'
+import { hasCode, ShoalError } from '../../../base/errors.ts'
 import { type BuildFlags, BUILD_FLAGS } from '../../../cli/build/build-flags.ts'
 import { buildImage } from '../../../cli/build/build-image.ts'
 import { runBuild, type BuildOrder } from '../../../cli/build/build-with-solver.ts'
@@ -22,6 +22,7 @@ import { platformsOf } from '../../../cli/build/request/frontend-options.ts'
 import { refuseRego } from '../../../cli/build/request/policies.ts'
 import type { CliContext } from '../../../cli/cli-context.ts'
 import type { StackBuild } from '../../../cli/stack/convert-builds.ts'
+import { hasText } from '../../../client/error-text.ts'
 import { architectureOf, chooseBuilder, platformsOfNodes } from './choose-builder.ts'
 import type { StackProgress } from './stack-progress.ts'
 import { callImageApi } from './stored-image.ts'
@@ -32,7 +33,7 @@ const SOLVER_NETWORKS: readonly string[] = ['', 'default', 'host', 'none']
 /** The error for a failed build. Its cause is the builder's error, unless that was already printed. */
 export class BuildFailed extends ShoalError {
   constructor(image: string, where: string, cause?: unknown) {
-    const remedy = messageOf(cause).includes('needs emulation')
+    const remedy = hasText(cause, 'needsEmulation')
       ? `. Or build on a node with that processor (label ${BUILDER_LABEL}=true), or name others in build.platforms`
       : ''
     const message = `building the image ${image} failed on ${where}; nothing was deployed${remedy}`

@@ -1,7 +1,8 @@
 import type { Readable } from 'node:stream'
 import type { StoredImageJson, StoreFolderRequest } from '../../../api/engine/pushed-image-json.ts'
-import { hasCode, messageOf, ShoalError } from '../../../base/errors.ts'
+import { ShoalError } from '../../../base/errors.ts'
 import type { CliContext } from '../../../cli/cli-context.ts'
+import { hasRemoteCode } from '../../../client/api-client.ts'
 import { createSha256 } from '../../../system/sha256.ts'
 import { callImageApi, storedImage } from './stored-image.ts'
 
@@ -42,7 +43,7 @@ async function send(
   try {
     await sendBlob(Layer, tar, { target: api(), signal }, Stack)
   } catch (cause) {
-    if (!hasCode(cause, 'api-error') || !messageOf(cause).includes('has digest')) throw cause
+    if (!hasRemoteCode(cause, 'blob-mismatch')) throw cause
     const message = `the files of ${Name} changed while they were sent; try again`
     throw new ShoalError('conflict', 'files-changed', message, { cause })
   }

@@ -3,6 +3,7 @@ import type { StoredImageJson } from '../../../api/engine/pushed-image-json.ts'
 import { versionNeeded } from '../../../api/swarm/capability.ts'
 import { hasCode, messageOf, ShoalError } from '../../../base/errors.ts'
 import { printError, type CliContext } from '../../../cli/cli-context.ts'
+import { hasRemoteCode, isUnknownRoute } from '../../../client/api-client.ts'
 
 /** An image that the cluster's nodes can fetch. */
 export interface StoredImage {
@@ -37,8 +38,8 @@ export async function callImageApi<T>(
   } catch (cause) {
     if (!hasCode(cause, 'api-error')) throw cause
     const [need, remoteMessage] = [versionNeeded('cluster-builds'), messageOf(cause)]
-    const isUnknown = remoteMessage.endsWith('page not found')
-    if (!isUnknown && !remoteMessage.includes('on all managers; upgrade')) throw cause
+    const isUnknown = isUnknownRoute(cause)
+    if (!isUnknown && !hasRemoteCode(cause, 'managers-outdated')) throw cause
     const message = isUnknown
       ? `builds in the cluster and mounted folders need ${need}; upgrade the managers`
       : remoteMessage

@@ -5,12 +5,11 @@ import type { StackRequest } from '../../../api/engine/stack-json.ts'
 import { STACK_IMAGE_LABEL } from '../../../api/swarm/stack.ts'
 import { readIgnoreFile } from '../../../cli/build/classic/ignore-file.ts'
 import { convertBuilds, type StackBuild } from '../../../cli/stack/convert-builds.ts'
-import { contentKey } from '../../../cli/stack/project/pack-folder.ts'
+import { contentKey } from '../../../cli/stack/project.ts'
 import { convertStack } from '../../../compose/convert/convert-stack.ts'
 import type { Project } from '../../../compose/project/adapt-project.ts'
 import { isWithin } from '../../../compose/project/local-tree.ts'
 import { createSha256, hmacSha256 } from '../../../system/sha256.ts'
-import { contentKey } from '../../../cli/stack/project.ts'
 
 /** A file or folder that a build reads. */
 interface BuildInput {

@@ -9,6 +9,7 @@ import { shortId } from '../../../cli/output/human.ts'
 import type { ServiceLogOptions } from '../../../cli/output/service-log.ts'
 import { writeOutput } from '../../../cli/output/write-output.ts'
 import { isUnknownRoute } from '../../../client/api-client.ts'
+import { captureText } from '../../../client/error-text.ts'
 import { SEARCH_TAIL_MAX, type FoundLine, type LogSearchMessage } from '../model.ts'
 
 const EXIT_INCOMPLETE = 1
@@ -76,7 +77,7 @@ export async function printLogs(context: CliContext, target: LogTarget, options:
 /** Builds Docker's not-found error, which scripts match, and appends the nodes that could not be searched. */
 function notFound({ kind, code, message }: ShoalError, error: unknown): unknown {
   if (!(error instanceof ShoalError) || error.kind !== 'not-found') return error
-  return new ShoalError(kind, code, message + (/; .*/.exec(error.message)?.[0] ?? ''))
+  return new ShoalError(kind, code, message + (captureText(error, 'unsearchedNodes')[0] ?? ''))
 }
 
 async function withKeptLogHint(

@@ -7,6 +7,8 @@ import { badUsage } from '../../../cli/command/parse.ts'
 import { environmentOf } from '../../../cli/container/key-value-files.ts'
 import { runExitCode } from '../../../cli/output/run-exit-code.ts'
 import { consoleSize } from '../../../cli/terminal/window.ts'
+import { isUnknownRoute } from '../../../client/api-client.ts'
+import { hasText } from '../../../client/error-text.ts'
 import type { OneOffJson, OneOffRequestJson } from '../model.ts'
 import { OneOffClient, OneOffSession, type Outcome } from './session.ts'
 
@@ -43,8 +45,8 @@ export const TASK_RUN = command({
     } catch (error) {
       if (error === context.signal.reason) throw error
       const message = messageOf(error)
-      printError(context, /page not found/.test(message) ? 'this daemon has no one-off tasks: upgrade it' : message)
-      context.setExitCode(message.startsWith('starting container failed') ? runExitCode(error) : EXIT_NOT_RUN)
+      printError(context, isUnknownRoute(error) ? 'this daemon has no one-off tasks: upgrade it' : message)
+      context.setExitCode(hasText(message, 'startFailed') ? runExitCode(error) : EXIT_NOT_RUN)
     }
   },
 })

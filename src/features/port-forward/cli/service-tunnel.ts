@@ -3,13 +3,15 @@ import type { Task } from '../../../api/engine/swarm-json.ts'
 import { poll } from '../../../base/async/poll.ts'
 import { hasCode, messageOf, ShoalError } from '../../../base/errors.ts'
 import { printError, type CliContext } from '../../../cli/cli-context.ts'
+import { hasRemoteCode, isUnknownRoute } from '../../../client/api-client.ts'
+import { hasText } from '../../../client/error-text.ts'
 import { Tunnel } from '../../../platform/tunnel/tunnel.ts'
 
 /** How long a new connection waits for a running task. A crashed task is replaced within seconds. */
 const TASK_WAIT_MS = 30_000
 const RETRY_MS = 500
-/** Matches API errors that retrying cannot fix. */
-const PERMANENT_ERROR = /needs the role|swarm-task-access|to forward ports|page not found/
+/** The codes of API errors that retrying cannot fix. */
+const PERMANENT_ERRORS = ['role-too-low', 'task-access-off', 'node-too-old']
 
 interface TaskTunnel {
   readonly taskId: string
@@ -45,7 +47,7 @@ export class ServiceTunnel implements Disposable {
       try {
         return await target.tunnel.connect(port)
       } catch (error) {
-        const isClosedPort = hasCode(error, 'port-unreachable') && /TCP port/.test(messageOf(error))
+        const isClosedPort = hasCode(error, 'port-unreachable') && hasText(error, 'portClosed')
         // Wait before the next lookup, because managers learn of a container's exit with a short delay.
         if (!isClosedPort) await this.#context.clock.sleep(RETRY_MS, this.#context.signal)
         const next = await this.#find()
@@ -72,7 +74,7 @@ export class ServiceTunnel implements Disposable {
         return await this.#choose()
       } catch (error) {
         signal.throwIfAborted()
-        if (PERMANENT_ERROR.test(messageOf(error))) throw error
+        if (isUnknownRoute(error) || PERMANENT_ERRORS.some(code => hasRemoteCode(error, code))) throw error
         if (why === '') printError(this.#context, `Waiting: ${messageOf(error)}`)
         why = messageOf(error)
         return undefined

@@ -3,7 +3,6 @@ import { versionNeeded } from '../../../api/swarm/capability.ts'
 import { isWildcard } from '../../../api/swarm/http/certificate-names.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import type { CliContext } from '../../../cli/cli-context.ts'
-import type { HttpIngress } from '../../ingress/model/ingress-json.ts'
 import type { PreviewJson, PreviewRequest } from '../model.ts'
 import type { Wildcard } from './compose/hosts.ts'
 
