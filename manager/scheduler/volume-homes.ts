@@ -102,10 +102,13 @@ export class VolumeHomes {
   /** Why a new volume on this node would be of no use to the services that are tied to it. */
   #whyApart({ name, tied }: VolumeNeed, nodeId: string): string | undefined {
     if (tied === undefined) return undefined
-    const nodesOf = (volume: string): readonly string[] => [
-      ...this.#all(volume).map(home => home.nodeId),
-      ...this.#inventories.holdersOf(volume).filter(id => !this.#inventories.isEmpty(volume, id)),
-    ]
+    const moving = tied.volumes.find(volume => this.#all(volume).some(home => home.volume?.move !== undefined))
+    if (moving !== undefined) return `volume ${name} has to be on the node of volume ${moving}, which is moving`
+    // Records come first: a node that a volume has just left still reports it.
+    const nodesOf = (volume: string): readonly string[] =>
+      this.#all(volume).length > 0
+        ? this.#all(volume).map(home => home.nodeId)
+        : this.#inventories.holdersOf(volume).filter(id => !this.#inventories.isEmpty(volume, id))
     const placed = tied.volumes.filter(volume => nodesOf(volume).length > 0)
     if (placed.some(volume => nodesOf(volume).includes(nodeId))) return undefined
     if (placed[0] !== undefined) return `volume ${name} has to be on the node of volume ${placed[0]}`
