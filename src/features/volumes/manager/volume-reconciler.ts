@@ -14,7 +14,15 @@ import type { NodeInventories } from './node-inventories.ts'
 import { reassignToDataNode } from './node-requests.ts'
 import { reconcileTaskBindings, withSettings } from './reconcile-settings.ts'
 import { reconcileCopies, reconcileDrain, reconcileMove } from './reconcile-transfers.ts'
-import { groupsOf, liveTasksOf, nextTasksOf, nodesOf, volumesOfNode, type VolumeGroup } from './volume-group.ts'
+import {
+  groupsOf,
+  liveTasksOf,
+  nextTasksOf,
+  nodesOf,
+  volumesOfNode,
+  type VolumeGroup,
+  groupOf,
+} from './volume-group.ts'
 import { VolumePlan } from './volume-plan.ts'
 
 interface VolumeReconcilerOptions {
@@ -167,11 +175,20 @@ function reconcilePrimary(view: StoreView, volume: Volume): readonly Volume[] {
   if (isPrimary(volume) === (otherPrimaries.length === 0)) return []
   if (!liveTasksOf(view, [volume]).some(task => isTaskDesired(task) && stateOf(task) === 'running')) return []
   const { isSecondary: _promoted, ...promoted } = volume
-  if (otherPrimaries.length === 0) return [promoted]
+  if (otherPrimaries.length === 0) return hasBetterSuccessor(view, volume) ? [] : [promoted]
   const services = new Set(volume.users.map(({ service }) => service))
   return otherPrimaries
     .filter(({ users }) =>
       users.every(user => services.has(user.service) && !activeSlots(view, user.service).has(user.slot)),
     )
     .map(rival => ({ ...rival, isSecondary: true }))
+}
+
+/**
+ * Whether another replica has a volume of this name beside primary volumes, and this one's replica has none. The
+ * primaries of a service must stay with one replica, or scaling down would leave some of them behind.
+ */
+function hasBetterSuccessor(view: StoreView, volume: Volume): boolean {
+  const isBesidePrimary = (each: Volume): boolean => groupOf(view, each).some(isPrimary)
+  return !isBesidePrimary(volume) && view.volumesNamed(volumeName(volume)).some(isBesidePrimary)
 }
