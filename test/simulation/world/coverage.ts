@@ -1,4 +1,4 @@
-/** Which branches of manager/ the stories have reached, from the counts that V8 has written. */
+/** Which branches of the manager and its features the stories have reached, from the counts that V8 has written. */
 import { readdirSync, readFileSync } from 'node:fs'
 import type { Profiler } from 'node:inspector'
 import { join } from 'node:path'
@@ -6,6 +6,8 @@ import { fileURLToPath } from 'node:url'
 import ts from 'typescript'
 
 const ROOT = fileURLToPath(new URL('../../../../', import.meta.url))
+/** The row of the table for a file that runs in the manager. */
+const GROUP = /^manager(\/[\w-]+(?=\/))?|^src\/features\/[\w-]+(?=\/manager\b)/
 const SHORT_CIRCUITS = [
   ts.SyntaxKind.AmpersandAmpersandToken,
   ts.SyntaxKind.BarBarToken,
@@ -18,22 +20,26 @@ export function describeCoverage(folder: string): string {
     name => (JSON.parse(readFileSync(join(folder, name), 'utf8')) as { result: Profiler.ScriptCoverage[] }).result,
   )
   const sums = new Map<string, readonly [reached: number, all: number]>()
-  for (const source of readdirSync(join(ROOT, 'manager'), { recursive: true, encoding: 'utf8' })) {
-    if (!source.endsWith('.ts') || /\.test\.ts$|^raft-ts\//.test(source)) continue
-    const path = join(ROOT, 'dist/manager', source.replace(/\.ts$/, '.js'))
+  const sources = ['manager', 'src/features'].flatMap(top =>
+    readdirSync(join(ROOT, top), { recursive: true, encoding: 'utf8' }).map(name => `${top}/${name}`),
+  )
+  for (const source of sources) {
+    const group = GROUP.exec(source)?.[0]
+    if (group === undefined || !source.endsWith('.ts') || /\.test\.ts$|\/raft-ts\//.test(source)) continue
+    const path = join(ROOT, 'dist', source.replace(/\.ts$/, '.js'))
     const runs = scripts
       .filter(({ url }) => url.endsWith(path))
       .map(({ functions }) => functions.flatMap(each => each.ranges))
     const branches = branchesOf(readFileSync(path, 'utf8'))
     const reached = branches.filter(offset => runs.some(ranges => countAt(ranges, offset) > 0))
-    for (const name of [`manager/${source.includes('/') ? source.split('/')[0] : '*.ts'}`, 'total']) {
+    for (const name of [group, 'total']) {
       const [before, all] = sums.get(name) ?? [0, 0]
       sums.set(name, [before + reached.length, all + branches.length])
     }
   }
   return [...sums]
     .sort(([a], [b]) => (a < b ? -1 : 1))
-    .map(([name, [reached, all]]) => `${name.padEnd(24)}${((100 * reached) / all).toFixed(0).padStart(4)} % of ${all}`)
+    .map(([name, [reached, all]]) => `${name.padEnd(30)}${((100 * reached) / all).toFixed(1).padStart(6)} % of ${all}`)
     .join('\n')
 }
 

@@ -1,4 +1,8 @@
+import { refuseSecretOfVolume } from '../../../../manager/control/cluster-volume-commands.ts'
 import { imagesOf } from '../../../../manager/store/image-catalog.ts'
+import { stackObjects } from '../../../../manager/store/stack-objects.ts'
+import type { Secret } from '../../../../src/api/generated/objects.ts'
+import { orReason } from '../../../../src/api/swarm/labels/label-values.ts'
 import { livePreviews } from '../../../../src/features/previews/manager/records.ts'
 import { PREVIEWS_RPC } from '../../../../src/api/generated/methods.ts'
 import { withPreviewMark } from '../../../../src/api/swarm/labels/preview.ts'
@@ -39,6 +43,11 @@ export class PreviewObserver implements Observer {
   async atRest(): Promise<void> {
     const { view } = this.#world
     for (const [id, stack] of this.#stacks) {
+      // A preview stays, without its services, while a cluster volume uses one of its secrets.
+      const isUsed = (secret: Secret): boolean =>
+        stackOf(secret.spec?.annotations) === stack &&
+        orReason(() => refuseSecretOfVolume(view, nameOf(secret))) !== undefined
+      if (view.list('secret').some(isUsed) && stackObjects(view, stack).services.length === 0) continue
       const [left] = [
         ...livePreviews(view).flatMap(({ name }) => (name === id ? 'its record' : [])),
         ...(['service', 'network', 'secret', 'config'] as const).flatMap(kind =>
