@@ -79,7 +79,7 @@ class LostMajority implements Observer {
       await leader.manager.kill()
       leader.manager.start()
       // The flag must not be given at a later start.
-      while (world.view.get('node', lost[0]?.name ?? '')?.role === 'manager') await world.clock.sleep(1_000)
+      while (lost.every(({ name }) => world.view.get('node', name)?.role === 'manager')) await world.clock.sleep(1_000)
       this.#survivor = undefined
       for (const { name } of lost) await insist(world, () => world.control().remove('node', name, { force: true }))
     })
