@@ -20,7 +20,7 @@ import type { NetnsSockets } from '../../agent/kernel/dns-sockets.ts'
 import type { Kernel } from '../../agent/kernel/kernel.ts'
 import { toHost } from '../../agent/kernel/id-mapping.ts'
 import { FULL_VERSION } from '../base/version.ts'
-import { createTaskIngress, type TaskIngress } from '../features/ingress/node/task-ingress.ts'
+import { createAgentIngress, type AgentIngress } from '../features/ingress/node/agent-ingress.ts'
 import { NODE_FEATURES } from '../features/node.ts'
 import { hostLinks } from '../node/host-links.ts'
 import { MemoryFiles } from '../platform/files/memory-files.ts'
@@ -98,7 +98,7 @@ export async function createNodeAgent(parts: NodeAgentParts, options: NodeAgentO
   }
   const isOfTask = (containerId: string): boolean => agent.hasContainer(containerId)
   const deps: AgentDeps = { ...parts, nodeId, dialer, isOfTask, call: (...call) => agent.call(...call) }
-  const ingress = createTaskIngress(deps, () => [agent.state.managerAddress, ...known.map(({ addr }) => addr)])
+  const ingress = createAgentIngress(deps, () => [agent.state.managerAddress, ...known.map(({ addr }) => addr)])
   const { executor, volumes, csi, pulls } = await createExecutor(deps, options, ingress, () => agent)
   const api = createNodeApi(deps)
   const nodeReporter = startNodeReporter({
@@ -158,7 +158,7 @@ export async function createNodeAgent(parts: NodeAgentParts, options: NodeAgentO
 }
 
 /** Creates the executor with what its tasks wait for: images, volumes and the ingress. */
-async function createExecutor(deps: AgentDeps, options: NodeAgentOptions, ingress: TaskIngress, agent: () => Agent) {
+async function createExecutor(deps: AgentDeps, options: NodeAgentOptions, ingress: AgentIngress, agent: () => Agent) {
   const { engine, attachments, config, clock, logger } = deps
   const files = new MemoryFiles({
     folder: join(config().execRoot, 'task-files'),
@@ -232,7 +232,7 @@ function createNodeApi(deps: AgentDeps): ReturnType<typeof createTaskApi> {
 async function describeNode(
   deps: AgentDeps,
   options: NodeAgentOptions,
-  ingress: TaskIngress,
+  ingress: AgentIngress,
   agent: () => Agent,
 ): Promise<NodeDescription> {
   const { engine } = deps

@@ -8,7 +8,7 @@ import { SystemClock } from '../platform/clock/system-clock.ts'
 import { createEngine, MONITOR_PATH } from './create-engine.ts'
 import { claimDataRoot } from './host.ts'
 import type { LiveConfig } from './config/live-config.ts'
-import { createHttpIngress } from '../features/ingress/node/task-ingress.ts'
+import { createHttpIngress } from '../features/ingress/node/agent-ingress.ts'
 import { endManager } from '../node/manager-process.ts'
 
 /**

@@ -27,7 +27,7 @@ import {
 /** Maximum length of a mute's matcher; longer than any alert id. */
 const MATCH_LENGTH_MAX = 400
 const ADD_CHANNEL = object({ Name: 'string', Address: 'string', Kind: 'string', Logs: 'boolean', Replace: 'boolean' })
-const MUTE = object({ Match: 'string', Seconds: 'integer' })
+const MUTE_BODY = object({ Match: 'string', Seconds: 'integer' })
 
 /** API routes for channels, open alerts and mutes. The manager process sends the messages. */
 export function alertsApi({ swarm }: FeatureParts): FeatureApi {
@@ -69,7 +69,7 @@ function alertRoutes(backend: AlertsBackend): readonly RuledRoute[] {
       json(await backend.test(params.name ?? '', signal)),
     ),
     ruledRoute('POST', '/shoal/alerts/mutes', admin('alert mute'), async request => {
-      const { Match = '', Seconds = 0 } = await request.json<Partial<MuteRequest>>(MUTE)
+      const { Match = '', Seconds = 0 } = await request.json<Partial<MuteRequest>>(MUTE_BODY)
       if (Seconds < 1 || Match.length > MATCH_LENGTH_MAX)
         throw new ShoalError('invalid-argument', 'bad-mute', 'a mute needs a duration, and at most the id of one alert')
       return json(await backend.mute(Match.trim(), Math.min(Seconds, 2 ** 32) * 1000, request.signal))
@@ -119,7 +119,7 @@ function createAlertsBackend(call: CallManager): AlertsBackend {
 
 function troubleFields(trouble: Trouble | undefined): Omit<AlertJson, 'Remedy' | 'State'> {
   const { id = '', kind = '', subject, title = '', cause = '', sinceMs = 0 } = trouble ?? {}
-  return { ID: id, Kind: kind, Subject: subject?.name ?? '', Title: title, Cause: cause, Since: timeOf(sinceMs) }
+  return { ID: id, Kind: kind, Subject: subject?.name ?? '', Title: title, Cause: cause, Since: toIsoTime(sinceMs) }
 }
 
 function alertJson({ trouble, isMuted, isClearing }: AlertState): AlertJson {
@@ -134,7 +134,7 @@ function sentAlertJson({ messageId, atMs, news, deliveries }: SentAlert): SentAl
   return {
     ...troubleFields(news?.trouble),
     MessageID: messageId,
-    Time: timeOf(atMs),
+    Time: toIsoTime(atMs),
     Severity: news?.trouble?.severity ?? 'warning',
     Status: news?.change ?? 'firing',
     IsEvent: news?.trouble?.isEvent ?? false,
@@ -145,15 +145,15 @@ function sentAlertJson({ messageId, atMs, news, deliveries }: SentAlert): SentAl
 function channelJson({ name, kind, wantsLogs, waiting, sentAtMs, failingSinceMs, error }: ChannelState): ChannelJson {
   return {
     ...{ Name: name, Kind: kind as ChannelKind, Logs: wantsLogs, Waiting: waiting },
-    ...(sentAtMs > 0 && { SentAt: timeOf(sentAtMs) }),
-    ...(failingSinceMs > 0 && { FailingSince: timeOf(failingSinceMs), Error: error }),
+    ...(sentAtMs > 0 && { SentAt: toIsoTime(sentAtMs) }),
+    ...(failingSinceMs > 0 && { FailingSince: toIsoTime(failingSinceMs), Error: error }),
   }
 }
 
 function muteJson({ match, untilMs }: AlertMute): MuteJson {
-  return { Match: match, Until: timeOf(untilMs) }
+  return { Match: match, Until: toIsoTime(untilMs) }
 }
 
-function timeOf(ms: number): string {
+function toIsoTime(ms: number): string {
   return new Date(ms).toISOString()
 }

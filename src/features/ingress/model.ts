@@ -147,7 +147,7 @@ export function routesOfHost(routes: readonly IngressRoute[], host: string): rea
 /** Start of the proxy's error message when the `forward-auth` service does not respond. */
 export const AUTH_UNAVAILABLE_TEXT = 'The authentication service does not answer.'
 
-/** Shoal extension: a line of the response of GET /shoal/ingress/logs. */
+/** Shoal extension: one streamed message of GET /shoal/ingress/logs, with log entries or a warning. */
 export interface AccessLogMessage {
   /** Log entries, oldest first. */
   readonly Entries?: readonly AccessLogEntry[]

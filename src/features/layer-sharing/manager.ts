@@ -16,7 +16,7 @@ const HOLDERS_MAX = 64
 /** Maximum number of offers in the whole index. The least recently requested blobs are evicted. */
 export const OFFERS_MAX = 10_000
 
-const DIGEST = /^sha\d+:[0-9a-f]{64,128}$/
+const DIGEST_PATTERN = /^sha\d+:[0-9a-f]{64,128}$/
 const PORT_MAX = 65_535
 
 /** Directs nodes to peers for image blobs. A new leader starts with an empty index, which costs one more download. */
@@ -47,8 +47,9 @@ export function findBlob(
   const { image, registryAuth, digest, offer, failedOfferIds, avoidedNodeIds, usesRegistry } = request
   if (offer?.key.length !== OFFER_KEY_BYTES || offer.id.length > OFFER_ID_LENGTH_MAX || offer.port > PORT_MAX)
     throw new ShoalError('invalid-argument', 'malformed-message', 'the offer of a blob is missing or malformed')
-  if (!DIGEST.test(digest)) throw new ShoalError('invalid-argument', 'malformed-message', 'the digest is malformed')
-  if (!isAssigned(view, nodeId, request))
+  if (!DIGEST_PATTERN.test(digest))
+    throw new ShoalError('invalid-argument', 'malformed-message', 'the digest is malformed')
+  if (!isImageAssignedToNode(view, nodeId, request))
     throw new ShoalError('permission-denied', 'image-not-assigned', 'no task of this node has that image and login')
   const addressOf = (id: string): string => {
     const node = view.get('node', id)
@@ -64,7 +65,7 @@ export function findBlob(
 }
 
 /** Whether a task on the node, or its upcoming replacement, uses this image with these registry credentials. */
-function isAssigned(view: StoreView, nodeId: string, { image, registryAuth }: FindBlobRequest): boolean {
+function isImageAssignedToNode(view: StoreView, nodeId: string, { image, registryAuth }: FindBlobRequest): boolean {
   return view
     .tasksOfNode(nodeId)
     .some(
@@ -81,7 +82,7 @@ export interface Holder {
   readonly offer: BlobOffer
 }
 
-interface Entry extends Holder {
+interface IndexedHolder extends Holder {
   readonly sinceMs: number
   receivers: number
 }
@@ -96,12 +97,12 @@ export interface BlobQuery extends Holder {
  * node, so nodes never wait for each other in a cycle, and the first node pulls from the registry.
  */
 export class BlobIndex {
-  readonly #blobs = new Map<string, readonly Entry[]>()
+  readonly #blobs = new Map<string, readonly IndexedHolder[]>()
   #offers = 0
 
   /** Records that the calling node offers the blob. @returns the peer that it should download from, if any */
   find(blob: string, { nodeId, offer, failedOfferIds, isUsable }: BlobQuery, nowMs: number): Holder | undefined {
-    const isOwn = (entry: Entry): boolean => entry.nodeId === nodeId && entry.offer.id === offer.id
+    const isOwn = (entry: IndexedHolder): boolean => entry.nodeId === nodeId && entry.offer.id === offer.id
     const entries = this.#remove(blob).filter(
       entry =>
         isOwn(entry) ||
@@ -116,14 +117,14 @@ export class BlobIndex {
     return chosen
   }
 
-  #remove(blob: string): readonly Entry[] {
+  #remove(blob: string): readonly IndexedHolder[] {
     const entries = this.#blobs.get(blob) ?? []
     this.#blobs.delete(blob)
     this.#offers -= entries.length
     return entries
   }
 
-  #put(blob: string, entries: readonly Entry[]): void {
+  #put(blob: string, entries: readonly IndexedHolder[]): void {
     this.#blobs.set(blob, entries)
     this.#offers += entries.length
     for (const oldest of this.#blobs.keys()) {

@@ -13,7 +13,7 @@ import { json } from '../../http/server/reply.ts'
 import type { Handler } from '../../http/server/route.ts'
 import type { OneOffJson, OneOffRequestJson } from './model.ts'
 
-const REQUEST = object({
+const RUN_BODY = object({
   Cmd: STRINGS,
   Entrypoint: STRINGS,
   Env: STRINGS,
@@ -46,7 +46,7 @@ export function oneOffTasksApi({ swarm, control }: Pick<FeatureParts, 'swarm' | 
   return {
     routes: [
       ruledRoute('POST', '/shoal/services/{id}/run', admin('task run'), async request => {
-        const creation = fromJson(request.params.id ?? '', await request.json<OneOffRequestJson>(REQUEST))
+        const creation = fromJson(request.params.id ?? '', await request.json<OneOffRequestJson>(RUN_BODY))
         return json(toJson((await call(ONE_OFFS_RPC.create, creation, request.signal)).task), 201)
       }),
       ruledRoute('GET', '/shoal/one-offs', ADMIN, async ({ signal }) =>

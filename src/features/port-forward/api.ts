@@ -17,12 +17,14 @@ type Deps = Pick<FeatureParts, 'control' | 'taskAccess' | 'engine' | 'sockets' |
 export function portForwardApi(deps: Deps): FeatureApi {
   return {
     routes: [
-      ruledRoute('POST', '/shoal/tasks/{id}/port-forward', admin('task port-forward'), request => open(deps, request)),
+      ruledRoute('POST', '/shoal/tasks/{id}/port-forward', admin('task port-forward'), request =>
+        openTunnelToTask(deps, request),
+      ),
     ],
   }
 }
 
-async function open(deps: Deps, request: ApiRequest): Promise<Reply> {
+async function openTunnelToTask(deps: Deps, request: ApiRequest): Promise<Reply> {
   const { params, signal } = request
   if (request.header('upgrade')?.toLowerCase() !== TUNNEL_PROTOCOL)
     throw new ShoalError('invalid-argument', 'bad-header', `a tunnel needs the header Upgrade: ${TUNNEL_PROTOCOL}`)

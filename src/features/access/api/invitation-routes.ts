@@ -13,7 +13,7 @@ import { admin, ruledRoute, type RuledRoute } from '../../../http/access/route-r
 import { INVITATION } from '../../../http/json/swarm-shapes.ts'
 import { empty, json } from '../../../http/server/reply.ts'
 
-const NAME = /^[\p{L}\p{N}][\p{L}\p{N}_.@+-]{0,63}$/u
+const GUEST_NAME_PATTERN = /^[\p{L}\p{N}][\p{L}\p{N}_.@+-]{0,63}$/u
 const SECONDS_MAX = 366 * 86_400
 interface InvitationsDeps {
   /** Returns the client of the local manager. @throws ShoalError if this host is not a manager */
@@ -36,9 +36,11 @@ export function invitationRoutes(backend: InvitationsBackend): readonly RuledRou
     ruledRoute('POST', '/shoal/dashboard/invitations', admin('dashboard invite'), async request => {
       const { Name = '', Role, Seconds = 0 } = await request.json<Partial<InvitationRequest>>(INVITATION)
       const role = ROLES.find(each => each === Role)
-      if (!NAME.test(Name)) throw invalid('the name must be 1 to 64 letters, digits or _.@+-, such as ada or ops')
-      if (role === undefined) throw invalid(`the role must be one of ${ROLES.join(', ')}`)
-      if (Seconds < 1 || Seconds > SECONDS_MAX) throw invalid('it must last between one second and 366 days')
+      if (!GUEST_NAME_PATTERN.test(Name))
+        throw invalidInvitationError('the name must be 1 to 64 letters, digits or _.@+-, such as ada or ops')
+      if (role === undefined) throw invalidInvitationError(`the role must be one of ${ROLES.join(', ')}`)
+      if (Seconds < 1 || Seconds > SECONDS_MAX)
+        throw invalidInvitationError('it must last between one second and 366 days')
       return json(await backend.invite({ name: Name, role }, Seconds * 1000, request.signal), 201)
     }),
     ruledRoute('DELETE', '/shoal/dashboard/invitations', admin('dashboard revoke-all'), async ({ signal }) => {
@@ -48,7 +50,7 @@ export function invitationRoutes(backend: InvitationsBackend): readonly RuledRou
   ]
 }
 
-function invalid(rule: string): ShoalError {
+function invalidInvitationError(rule: string): ShoalError {
   return new ShoalError('invalid-argument', 'bad-invitation', `invalid invitation: ${rule}`)
 }
 

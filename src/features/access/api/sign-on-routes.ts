@@ -13,13 +13,13 @@ import { gateOrigin, type OidcDeps } from './access-store.ts'
 import { badSetting, validateIssuer, validateLifetime } from './validation.ts'
 
 export const SESSION_DAYS_MAX = 30
-const SETTINGS = object({
+const SETTINGS_BODY = object({
   ...{ Issuer: 'string', ClientID: 'string', ClientSecret: 'string', GroupsClaim: 'string' },
   ...{ Scopes: STRINGS, Roles: STRING_MAP, Seconds: 'integer' },
 })
 const CALLBACK_PATH = `${SIGN_ON_PATH}/callback`
 /** Cookie for the OIDC flow's state. `__Host-` keeps other hosts of the domain, such as previews, from setting it. */
-const COOKIE = '__Host-shoal-sign-on'
+const STATE_COOKIE = '__Host-shoal-sign-on'
 const COOKIE_SECONDS = 600
 /** Lifetime of the sign-in link. Short, because the page redeems it at once and it may stay in the browser history. */
 const LINK_LIFETIME_MS = 60_000
@@ -27,18 +27,19 @@ const LINK_LIFETIME_MS = 60_000
 /** Routes for the single sign-on settings, and for the browser's sign-in flow. */
 export function signOnRoutes(deps: OidcDeps): RuledRoute[] {
   const { store, issuers, random } = deps
-  const describe = (state: AccessState): Reply => json({ ...toJson(settingsOf(state)), Origin: store.originOf(state) })
+  const describe = (state: AccessState): Reply =>
+    json({ ...toJson(requireSettings(state)), Origin: store.originOf(state) })
   const signIn = { ...ANYONE, action: 'sso sign-in', isName: () => false }
   return [
     ruledRoute('GET', '/shoal/sso', ADMIN, async ({ signal }) => describe(await store.get(signal))),
     ruledRoute('PUT', '/shoal/sso', admin('sso set'), async request => {
-      const settings = fromJson(await request.json<Partial<SignOnJson>>(SETTINGS))
+      const settings = fromJson(await request.json<Partial<SignOnJson>>(SETTINGS_BODY))
       const { issuer, authorization_endpoint: page } = await (await issuers()).describe(settings.issuer)
       if (page === undefined) throw badSetting(`${issuer} issues tokens, but has no page on which people sign in`)
       return describe(await store.change({ signOn: { ...settings, issuer, id: createId(random) } }, request.signal))
     }),
     ruledRoute('DELETE', '/shoal/sso', admin('sso remove'), async ({ signal }) => {
-      await store.change({ removedIds: [settingsOf(await store.get(signal)).id] }, signal)
+      await store.change({ removedIds: [requireSettings(await store.get(signal)).id] }, signal)
       return empty(204)
     }),
     ruledRoute('GET', SIGN_ON_PATH, ANYONE, async ({ signal }) =>
@@ -51,18 +52,18 @@ export function signOnRoutes(deps: OidcDeps): RuledRoute[] {
 
 async function startSignIn({ store, issuers }: OidcDeps, request: ApiRequest): Promise<Reply> {
   const callback = `${gateOrigin(request)}${CALLBACK_PATH}`
-  const settings = settingsOf(await store.getLocal(request.signal))
+  const settings = requireSettings(await store.getLocal(request.signal))
   const { url, secrets } = await (await import('../node/sign-on.ts')).beginSignOn(await issuers(), settings, callback)
-  return redirect(url, secrets)
+  return redirectWithCookie(url, secrets)
 }
 
 async function handleCallback({ store, issuers, clock }: OidcDeps, request: ApiRequest): Promise<Reply> {
   const returned = new URL(`${gateOrigin(request)}${CALLBACK_PATH}`)
   for (const name of ['code', 'state', 'iss', 'error', 'error_description'])
     if (request.query.text(name) !== '') returned.searchParams.set(name, request.query.text(name))
-  const [, secrets = ''] = new RegExp(`(?:^|; *)${COOKIE}=([^;]*)`).exec(request.header('cookie') ?? '') ?? []
+  const [, secrets = ''] = new RegExp(`(?:^|; *)${STATE_COOKIE}=([^;]*)`).exec(request.header('cookie') ?? '') ?? []
   const state = await store.getLocal(request.signal)
-  const settings = settingsOf(state)
+  const settings = requireSettings(state)
   const person = await (
     await import('../node/sign-on.ts')
   ).completeSignOn(await issuers(), settings, { returned, secrets })
@@ -73,13 +74,13 @@ async function handleCallback({ store, issuers, clock }: OidcDeps, request: ApiR
     linkUntilMs: nowMs + LINK_LIFETIME_MS,
     ids: [settings.id],
   }
-  return redirect(`/#${signGrant(state.key, 'link', grant)}`, '')
+  return redirectWithCookie(`/#${signGrant(state.key, 'link', grant)}`, '')
 }
 
 /** Redirects the browser and sets the state cookie. Empty `secrets` delete the cookie. */
-function redirect(Location: string, secrets: string): Reply {
+function redirectWithCookie(Location: string, secrets: string): Reply {
   const seconds = secrets === '' ? 0 : COOKIE_SECONDS
-  const cookie = `${COOKIE}=${secrets}; Max-Age=${seconds}; Path=/; Secure; HttpOnly; SameSite=Lax`
+  const cookie = `${STATE_COOKIE}=${secrets}; Max-Age=${seconds}; Path=/; Secure; HttpOnly; SameSite=Lax`
   return { kind: 'empty', status: 303, headers: { Location, 'Set-Cookie': cookie } }
 }
 
@@ -90,7 +91,7 @@ function errorPage(error: unknown): Reply {
   return { kind: 'text', status: errorReply(error).status, body, headers }
 }
 
-function settingsOf({ signOn }: AccessState): SignOn {
+function requireSettings({ signOn }: AccessState): SignOn {
   if (signOn !== undefined) return signOn
   throw new ShoalError('not-found', 'no-such-access', 'single sign-on is not set up; see "shoal sso set"')
 }

@@ -14,9 +14,9 @@ import { badSetting, notFound, validateLifetime, validateName, validateStacks } 
 
 export const TOKEN_DAYS_MAX = 366
 const TOKEN_BYTES = 32
-const REQUEST = object({ Name: 'string', Role: 'string', Stacks: STRINGS, Seconds: 'integer' })
+const CREATE_TOKEN_BODY = object({ Name: 'string', Role: 'string', Stacks: STRINGS, Seconds: 'integer' })
 /** Whether the text is a name and safe to log. A user may paste the token itself in place of its name. */
-const isName = (text: string): boolean => !text.startsWith(TOKEN_PREFIX)
+const isLoggableName = (text: string): boolean => !text.startsWith(TOKEN_PREFIX)
 
 /** Routes that create, list and revoke tokens. Invitations are listed and revoked here too. */
 export function tokenRoutes(
@@ -28,8 +28,8 @@ export function tokenRoutes(
       const { tokens } = await store.get(signal)
       return json(tokens.toSorted((a, b) => a.createdAtMs - b.createdAtMs).map(toJson))
     }),
-    ruledRoute('POST', '/shoal/tokens', { ...admin('token create'), isName }, async request => {
-      const body = await request.json<Partial<TokenRequest>>(REQUEST)
+    ruledRoute('POST', '/shoal/tokens', { ...admin('token create'), isName: isLoggableName }, async request => {
+      const body = await request.json<Partial<TokenRequest>>(CREATE_TOKEN_BODY)
       const Token = `${TOKEN_PREFIX}${Buffer.from(random.bytes(TOKEN_BYTES)).toString('hex')}`
       const createdAtMs = clock.nowMs()
       const token = make('AccessToken', {
@@ -39,15 +39,20 @@ export function tokenRoutes(
       const state = await store.change({ token }, request.signal)
       return json({ ...toJson(token), Token, Origin: store.originOf(state) } satisfies CreatedToken, 201)
     }),
-    ruledRoute('DELETE', '/shoal/tokens/{name}', { ...admin('token remove'), isName }, async ({ params, signal }) => {
-      const { name: given = '' } = params
-      const removedIds = (await store.get(signal)).tokens
-        .filter(({ id, name, digest }) => given === id || given === name || sha256(given).equals(digest))
-        .map(({ id }) => id)
-      if (removedIds.length === 0) throw notFound('token', isName(given) ? given : 'with this value')
-      await store.change({ removedIds }, signal)
-      return empty(204)
-    }),
+    ruledRoute(
+      'DELETE',
+      '/shoal/tokens/{name}',
+      { ...admin('token remove'), isName: isLoggableName },
+      async ({ params, signal }) => {
+        const { name: given = '' } = params
+        const removedIds = (await store.get(signal)).tokens
+          .filter(({ id, name, digest }) => given === id || given === name || sha256(given).equals(digest))
+          .map(({ id }) => id)
+        if (removedIds.length === 0) throw notFound('token', isLoggableName(given) ? given : 'with this value')
+        await store.change({ removedIds }, signal)
+        return empty(204)
+      },
+    ),
   ]
 }
 

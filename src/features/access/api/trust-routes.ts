@@ -8,11 +8,11 @@ import { validateClaimPatterns } from '../node/claims.ts'
 import { gateOrigin, type OidcDeps } from './access-store.ts'
 import { notFound, validateIssuer, validateLifetime, validateName, validateStacks } from './validation.ts'
 
-const TRUST = object({
+const TRUST_BODY = object({
   ...{ Name: 'string', Issuer: 'string', Audience: 'string' },
   ...{ Claims: STRING_MAP, Stacks: STRINGS, Seconds: 'integer' },
 })
-const EXCHANGE = object({ IDToken: 'string' })
+const EXCHANGE_BODY = object({ IDToken: 'string' })
 const EXCHANGE_BYTES_MAX = 32 * 1024
 
 /** Routes that manage trusts (rules for which CI jobs may deploy), and exchange a job's OIDC token for an API token. */
@@ -23,7 +23,7 @@ export function trustRoutes({ store, issuers, clock, random }: OidcDeps): RuledR
       return json(trusts.toSorted((a, b) => (a.name < b.name ? -1 : 1)).map(toJson))
     }),
     ruledRoute('POST', '/shoal/trusts', admin('trust add'), async request => {
-      const { Claims: claims = {}, Audience = '', ...body } = await request.json<Partial<TrustJson>>(TRUST)
+      const { Claims: claims = {}, Audience = '', ...body } = await request.json<Partial<TrustJson>>(TRUST_BODY)
       const settings = {
         ...{ id: createId(random), name: validateName(body.Name), audience: Audience.trim(), claims },
         ...{ stacks: validateStacks(body.Stacks), lifetimeMs: validateLifetime(body.Seconds, 1) },
@@ -42,7 +42,7 @@ export function trustRoutes({ store, issuers, clock, random }: OidcDeps): RuledR
     }),
     ruledRoute('POST', EXCHANGE_PATH, { ...ANYONE, action: 'token exchange', isName: () => false }, async request => {
       const origin = gateOrigin(request)
-      const { IDToken = '' } = await request.json<Partial<ExchangeRequest>>(EXCHANGE, EXCHANGE_BYTES_MAX)
+      const { IDToken = '' } = await request.json<Partial<ExchangeRequest>>(EXCHANGE_BODY, EXCHANGE_BYTES_MAX)
       const { exchangeToken } = await import('../node/token-exchange.ts')
       const asked = { idToken: IDToken.trim(), origin, nowMs: clock.nowMs() }
       return json(await exchangeToken(await issuers(), await store.getLocal(request.signal), asked))

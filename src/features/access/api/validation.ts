@@ -3,10 +3,10 @@ import { STACK_PATTERN, type StackScope } from '../../../api/swarm/stack-scope.t
 import { ShoalError } from '../../../base/errors.ts'
 
 export const STACKS_MAX = 50
-const NAME = /^[a-zA-Z0-9][a-zA-Z0-9_.-]{0,63}$/
+const NAME_PATTERN = /^[a-zA-Z0-9][a-zA-Z0-9_.-]{0,63}$/
 
 export function validateName(name = ''): string {
-  if (NAME.test(name)) return name
+  if (NAME_PATTERN.test(name)) return name
   throw badSetting('the name must be 1 to 64 letters, digits or _.-, such as ci')
 }
 

@@ -4,7 +4,7 @@ import { command } from '../../../cli/command/command.ts'
 import { duration, text, toggle } from '../../../cli/command/flag.ts'
 import { badUsage } from '../../../cli/command/parse.ts'
 
-const PATH = '/shoal/dashboard/invitations'
+const INVITATIONS_PATH = '/shoal/dashboard/invitations'
 const DEFAULT_SECONDS = 8 * 3600
 
 export const INVITE = command({
@@ -19,13 +19,13 @@ export const INVITE = command({
     if (flags['revoke-all']) {
       if (name !== undefined || given.has('role') || given.has('for'))
         throw badUsage('--revoke-all takes no name, --role or --for: it revokes the invitations of everybody')
-      await context.api().delete(PATH)
+      await context.api().delete(INVITATIONS_PATH)
       return print(context, 'All invitations are revoked.')
     }
     if (name === undefined) throw badUsage('give the name of the invited person, or --revoke-all')
     const Seconds = flags.for === undefined ? DEFAULT_SECONDS : Math.ceil(flags.for / 1e9)
     const Role = flags.role ?? 'viewer'
-    const { Link, Until } = await context.api().post<Invitation>(PATH, { Name: name, Role, Seconds })
+    const { Link, Until } = await context.api().post<Invitation>(INVITATIONS_PATH, { Name: name, Role, Seconds })
     print(context, Link)
     context.stderr.write(`Anyone with this link is ${name}, with the role ${Role}, until ${Until}.\n`)
   },

@@ -10,7 +10,7 @@ import { text, texts } from '../../../cli/command/flag.ts'
 import { badUsage } from '../../../cli/command/parse.ts'
 import { lifetimeFlag, originOrWarn, parsePairs, splitCommas } from './access-flags.ts'
 
-const PATH = '/shoal/sso'
+const SSO_PATH = '/shoal/sso'
 
 export const SSO_SET = command({
   usage: '[OPTIONS]',
@@ -34,7 +34,7 @@ export const SSO_SET = command({
       ...{ Roles: parsePairs('--group', flags.group, 'last'), Scopes: splitCommas(flags.scope), Seconds: flags.for },
       ClientSecret: await readSecret(context, flags['client-secret-file']),
     }
-    show(context, await context.api().json('PUT', PATH, { body }))
+    printSettings(context, await context.api().json('PUT', SSO_PATH, { body }))
   },
 })
 
@@ -42,7 +42,7 @@ export const SSO_SHOW = command({
   usage: '',
   words: [0, 0],
   flags: {},
-  run: async context => show(context, await context.api().get(PATH)),
+  run: async context => printSettings(context, await context.api().get(SSO_PATH)),
 })
 
 export const SSO_REMOVE = command({
@@ -50,12 +50,12 @@ export const SSO_REMOVE = command({
   words: [0, 0],
   flags: {},
   run: async context => {
-    await context.api().delete(PATH)
+    await context.api().delete(SSO_PATH)
     print(context, 'Single sign-on is off, and its sessions have ended.')
   },
 })
 
-function show(context: CliContext, settings: SignOnJson & GateJson): void {
+function printSettings(context: CliContext, settings: SignOnJson & GateJson): void {
   const rows = [
     ['Issuer', settings.Issuer],
     ['Client', settings.ClientID],

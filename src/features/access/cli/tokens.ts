@@ -8,7 +8,7 @@ import { badUsage } from '../../../cli/command/parse.ts'
 import { FORMAT_HELP, renderList } from '../../../cli/output/list.ts'
 import { lifetimeFlag, originOrWarn, printMatchedStacks, splitCommas, STACK_FLAG } from './access-flags.ts'
 
-const PATH = '/shoal/tokens'
+const TOKENS_PATH = '/shoal/tokens'
 
 export const TOKEN_CREATE = command({
   usage: '[OPTIONS] NAME',
@@ -21,7 +21,7 @@ export const TOKEN_CREATE = command({
   run: async (context, { words: [Name = ''], flags }) => {
     if (flags.stack.length === 0 && flags.role === undefined) throw badUsage('give --stack NAME, or --role')
     const request = { Name, Role: flags.role, Stacks: splitCommas(flags.stack), Seconds: flags.for }
-    const token = await context.api().post<CreatedToken>(PATH, request)
+    const token = await context.api().post<CreatedToken>(TOKENS_PATH, request)
     print(context, token.Token)
     const rights = token.Role === 'deployer' ? `may deploy ${token.Stacks.join(', ')}` : `is ${token.Role}`
     printError(context, `Its holder ${rights} until ${token.ExpiresAt.slice(0, 16).replace('T', ' ')} UTC.`)
@@ -35,7 +35,7 @@ export const TOKEN_LIST = command({
   words: [0, 0],
   flags: { format: text(FORMAT_HELP), quiet: toggle('Only ids', { short: 'q' }) },
   run: async (context, { flags }) => {
-    const rows = (await context.api().get<readonly TokenJson[]>(PATH)).map(token => {
+    const rows = (await context.api().get<readonly TokenJson[]>(TOKENS_PATH)).map(token => {
       const leftMs = Date.parse(token.ExpiresAt) - context.clock.nowMs()
       const Expires = leftMs > 0 ? `in ${humanDuration(leftMs).toLowerCase()}` : 'expired'
       return { ...token, Stacks: token.Stacks.join(','), Expires }
@@ -53,7 +53,7 @@ export const TOKEN_REMOVE = command({
   flags: {},
   run: async (context, { words }) =>
     forEach(context, words, async name => {
-      await context.api().delete(`${PATH}/${encodeURIComponent(name)}`)
+      await context.api().delete(`${TOKENS_PATH}/${encodeURIComponent(name)}`)
       return name.startsWith(TOKEN_PREFIX) ? 'revoked' : name
     }),
 })

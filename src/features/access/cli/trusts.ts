@@ -7,8 +7,8 @@ import { badUsage } from '../../../cli/command/parse.ts'
 import { FORMAT_HELP, renderList } from '../../../cli/output/list.ts'
 import { lifetimeFlag, originOrWarn, parsePairs, printMatchedStacks, splitCommas, STACK_FLAG } from './access-flags.ts'
 
-const PATH = '/shoal/trusts'
-const ISSUERS = new Map([
+const TRUSTS_PATH = '/shoal/trusts'
+const ISSUER_URLS_BY_ALIAS = new Map([
   ['github', 'https://token.actions.githubusercontent.com'],
   ['gitlab', 'https://gitlab.com'],
 ])
@@ -28,12 +28,12 @@ export const TRUST_ADD = command({
     const request: TrustJson = {
       ...{
         Name,
-        Issuer: ISSUERS.get(flags.issuer.trim().toLowerCase()) ?? flags.issuer,
+        Issuer: ISSUER_URLS_BY_ALIAS.get(flags.issuer.trim().toLowerCase()) ?? flags.issuer,
         Audience: flags.audience ?? '',
       },
       ...{ Claims: parsePairs('--claim', flags.claim, 'first'), Stacks: splitCommas(flags.stack), Seconds: flags.for },
     }
-    const trust = await context.api().post<TrustJson & GateJson>(PATH, request)
+    const trust = await context.api().post<TrustJson & GateJson>(TRUSTS_PATH, request)
     const origin = originOrWarn(context, trust)
     print(context, `Jobs of ${trust.Issuer} with ${claimsText(trust)} may deploy ${trust.Stacks.join(', ')}.`)
     await printMatchedStacks(context, trust.Stacks)
@@ -46,7 +46,7 @@ export const TRUST_LIST = command({
   words: [0, 0],
   flags: { format: text(FORMAT_HELP), quiet: toggle('Only names', { short: 'q' }) },
   run: async (context, { flags }) => {
-    const trusts = await context.api().get<readonly TrustJson[]>(PATH)
+    const trusts = await context.api().get<readonly TrustJson[]>(TRUSTS_PATH)
     const rows = trusts.map(trust => ({
       ...trust,
       Seconds: String(trust.Seconds),
@@ -66,7 +66,7 @@ export const TRUST_REMOVE = command({
   flags: {},
   run: async (context, { words }) =>
     forEach(context, words, async name => {
-      await context.api().delete(`${PATH}/${encodeURIComponent(name)}`)
+      await context.api().delete(`${TRUSTS_PATH}/${encodeURIComponent(name)}`)
       return name
     }),
 })

@@ -1,7 +1,7 @@
 import { badSetting } from '../api/validation.ts'
 
 export type Claims = Readonly<Record<string, unknown>>
-type Patterns = Readonly<Record<string, string>>
+type ClaimPatterns = Readonly<Record<string, string>>
 
 /**
  * Public issuers, with the claims that identify a project's owner. Anyone can get a token from these issuers, so a
@@ -16,7 +16,7 @@ const SHARED_ISSUERS: Readonly<Record<string, readonly string[]>> = {
 }
 
 /** Rejects claim patterns that would match other people's CI jobs. @throws ShoalError `bad-access-setting` */
-export function validateClaimPatterns(issuer: string, patterns: Patterns): void {
+export function validateClaimPatterns(issuer: string, patterns: ClaimPatterns): void {
   const entries = Object.entries(patterns)
   const empty = entries.find(([name, pattern]) => name === '' || pattern === '')
   if (empty !== undefined) throw badSetting(`the claim "${empty[0]}" needs a name and a value; is its variable set?`)
@@ -30,9 +30,9 @@ export function validateClaimPatterns(issuer: string, patterns: Patterns): void 
     throw badSetting(`anybody can run jobs at ${issuer}; name the owner in one of these claims: ${owners.join(', ')}`)
 }
 
-export function matchesAll(patterns: Patterns, claims: Claims): boolean {
+export function matchesAll(patterns: ClaimPatterns, claims: Claims): boolean {
   return Object.entries(patterns).every(([name, pattern]) =>
-    claimValues(claims, name).some(each => matches(pattern, each)),
+    claimValues(claims, name).some(each => matchesWildcard(pattern, each)),
   )
 }
 
@@ -45,7 +45,7 @@ export function claimValues(claims: Claims, name: string): readonly string[] {
 }
 
 /** Matches a pattern with `*` wildcards. Avoids regular expressions, which many wildcards could make slow. */
-function matches(pattern: string, text: string): boolean {
+function matchesWildcard(pattern: string, text: string): boolean {
   const [head = '', ...parts] = pattern.split('*')
   const tail = parts.pop()
   if (tail === undefined) return text === pattern

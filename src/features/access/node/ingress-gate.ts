@@ -40,7 +40,9 @@ export class IngressGate implements AsyncDisposable {
     this.#work.run('take a connection for the dashboard', async signal => {
       await abortable(this.#hasState.opened, signal)
       const open = (parts: AsyncIterable<RelayPart>, streamSignal: AbortSignal): AsyncIterable<RelayPart> =>
-        manager.stream(DASHBOARD_RELAY_RPC.answer, withRelayId(relayId, withGreeting(parts)), { signal: streamSignal })
+        manager.stream(DASHBOARD_RELAY_RPC.answer, withRelayId(relayId, withReadySignal(parts)), {
+          signal: streamSignal,
+        })
       this.#gate.accept(new RelayStream({ open, lingers: true }))
     })
   }
@@ -52,7 +54,7 @@ export class IngressGate implements AsyncDisposable {
 }
 
 /** Prepends an empty message to the relay stream. The ingress node waits for it before sending its request. */
-async function* withGreeting(parts: AsyncIterable<RelayPart>): AsyncIterable<RelayPart> {
+async function* withReadySignal(parts: AsyncIterable<RelayPart>): AsyncIterable<RelayPart> {
   yield make('RelayPart', {})
   yield* parts
 }

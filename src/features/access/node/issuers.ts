@@ -15,7 +15,7 @@ const TIMEOUT_MS = 10_000
 const CACHE_TTL_MS = { answer: 3_600_000, failure: 2_000 }
 const CLOCK_TOLERANCE_S = 60
 
-interface Issuer {
+interface DiscoveredIssuer {
   readonly metadata: ServerMetadata
   readonly keys: JWTVerifyGetKey
 }
@@ -28,7 +28,7 @@ interface FetchOptions {
 export class OidcIssuers {
   readonly #network: Network
   readonly #clock: Clock
-  readonly #cache = new Map<string, { untilMs: number; readonly issuer: Promise<Issuer> }>()
+  readonly #cache = new Map<string, { untilMs: number; readonly issuer: Promise<DiscoveredIssuer> }>()
 
   constructor(settings: NetworkSettings, clock: Clock) {
     this.#network = new Network(settings)
@@ -68,14 +68,14 @@ export class OidcIssuers {
   /** The `fetch` for the OIDC libraries. Uses the host's CA certificates and proxies, and follows no redirects. */
   readonly fetch = async (address: string, { headers, body }: FetchOptions): Promise<Response> => {
     const url = new URL(address)
-    if (url.protocol !== 'https:') throw failed(url.origin, 'is not served by HTTPS')
+    if (url.protocol !== 'https:') throw issuerError(url.origin, 'is not served by HTTPS')
     const transport = { network: this.#network, signal: AbortSignal.timeout(TIMEOUT_MS) }
     const content = {
       headers: Object.fromEntries(new Headers(headers)),
       ...(body instanceof URLSearchParams && { body: body.toString() }),
     }
     const answer = await sendRequest(transport, url, content).catch((error: unknown) => {
-      if (transport.signal.aborted) throw failed(url.origin, `has not answered in ${TIMEOUT_MS / 1000} s`)
+      if (transport.signal.aborted) throw issuerError(url.origin, `has not answered in ${TIMEOUT_MS / 1000} s`)
       const { error: reason, serverMessage = '' } = connectionFailure(error, url.origin)
       throw new ShoalError('unavailable', 'issuer-failed', `${reason} ${serverMessage}`.trim(), { cause: error })
     })
@@ -83,7 +83,7 @@ export class OidcIssuers {
     return new Response(answer.text || null, { status: answer.status, headers: type })
   }
 
-  #find(url: string): Promise<Issuer> {
+  #find(url: string): Promise<DiscoveredIssuer> {
     const nowMs = this.#clock.monotonicMs()
     for (const [key, { untilMs }] of this.#cache) if (untilMs < nowMs) this.#cache.delete(key)
     const known = this.#cache.get(url)
@@ -94,15 +94,16 @@ export class OidcIssuers {
     return entry.issuer
   }
 
-  async #discover(url: string): Promise<Issuer> {
+  async #discover(url: string): Promise<DiscoveredIssuer> {
     const bare = url.replace(/\/$/, '')
     const address = `${bare}/.well-known/openid-configuration`
     const response = await this.fetch(address, { headers: { accept: 'application/json' } })
-    if (!response.ok) throw failed(address, `answers with the status ${response.status}`)
+    if (!response.ok) throw issuerError(address, `answers with the status ${response.status}`)
     const metadata = (await response.json().catch(() => undefined)) as ServerMetadata | undefined
     const { issuer, jwks_uri: keysUrl = '' } = metadata ?? {}
-    if (metadata === undefined || !URL.canParse(keysUrl)) throw failed(address, 'is not a discovery document')
-    if (issuer !== bare && issuer !== `${bare}/`) throw failed(address, `is that of the issuer ${issuer}; use that`)
+    if (metadata === undefined || !URL.canParse(keysUrl)) throw issuerError(address, 'is not a discovery document')
+    if (issuer !== bare && issuer !== `${bare}/`)
+      throw issuerError(address, `is that of the issuer ${issuer}; use that`)
     const options = { [customFetch]: this.fetch, timeoutDuration: TIMEOUT_MS, cooldownDuration: CACHE_TTL_MS.failure }
     return { metadata, keys: createRemoteJWKSet(new URL(keysUrl), options) }
   }
@@ -112,6 +113,6 @@ export function badToken(why: string): ShoalError {
   return new ShoalError('unauthenticated', 'bad-id-token', `the OIDC token is refused: ${why}`)
 }
 
-function failed(who: string, what: string): ShoalError {
+function issuerError(who: string, what: string): ShoalError {
   return new ShoalError('unavailable', 'issuer-failed', `${who} ${what}`)
 }

@@ -17,7 +17,7 @@ export async function beginSignOn(
   callback: string,
 ): Promise<{ readonly url: string; readonly secrets: string }> {
   const [state, nonce, verifier] = [oidc.randomState(), oidc.randomNonce(), oidc.randomPKCECodeVerifier()]
-  const url = oidc.buildAuthorizationUrl(await configure(issuers, settings), {
+  const url = oidc.buildAuthorizationUrl(await createOidcConfig(issuers, settings), {
     ...{ redirect_uri: callback, scope: settings.scopes.join(' '), state, nonce },
     ...{ code_challenge: await oidc.calculatePKCECodeChallenge(verifier), code_challenge_method: 'S256' },
   })
@@ -35,8 +35,8 @@ export async function completeSignOn(
   { returned, secrets }: { readonly returned: URL; readonly secrets: string },
 ): Promise<{ readonly name: string; readonly role: Role }> {
   const [expectedState = '', expectedNonce = '', pkceCodeVerifier = ''] = secrets.split('.')
-  if (pkceCodeVerifier === '') throw failed('it has taken too long, or began in another browser')
-  const configuration = await configure(issuers, settings)
+  if (pkceCodeVerifier === '') throw signInError('it has taken too long, or began in another browser')
+  const configuration = await createOidcConfig(issuers, settings)
   let claims: Claims
   try {
     const checks = { expectedState, expectedNonce, pkceCodeVerifier }
@@ -50,16 +50,16 @@ export async function completeSignOn(
       ...idToken,
     }
   } catch (error) {
-    throw failed(reasonOf(error))
+    throw signInError(describeOidcError(error))
   }
   const [name = ''] = ['preferred_username', 'email', 'sub'].flatMap(each => claimValues(claims, each))
-  return { name: printableLine(name).slice(0, NAME_MAX), role: roleOf(settings, claims) }
+  return { name: printableLine(name).slice(0, NAME_MAX), role: highestRoleOf(settings, claims) }
 }
 
 /** The highest role of a person's groups. */
-function roleOf({ groupsClaim, roles }: SignOn, claims: Claims): Role {
+function highestRoleOf({ groupsClaim, roles }: SignOn, claims: Claims): Role {
   if (groupsClaim === 'email' && !claimValues(claims, 'email_verified').includes('true'))
-    throw failed('the provider has not verified your email address')
+    throw signInError('the provider has not verified your email address')
   const groups = claimValues(claims, groupsClaim)
   const normalize = (group: string): string => (groupsClaim === 'email' ? group.toLowerCase() : group)
   const granted = Object.entries(roles).flatMap(([group, given]) =>
@@ -67,11 +67,12 @@ function roleOf({ groupsClaim, roles }: SignOn, claims: Claims): Role {
   )
   const role = ROLES.findLast(each => granted.includes(each))
   if (role !== undefined) return role
-  if (groups.length === 0) throw failed(`the provider has sent no claim "${groupsClaim}"; it may need another scope`)
-  throw failed(`none of your groups has a role: ${groups.slice(0, GROUPS_SHOWN).join(', ')}`)
+  if (groups.length === 0)
+    throw signInError(`the provider has sent no claim "${groupsClaim}"; it may need another scope`)
+  throw signInError(`none of your groups has a role: ${groups.slice(0, GROUPS_SHOWN).join(', ')}`)
 }
 
-async function configure(
+async function createOidcConfig(
   issuers: OidcIssuers,
   { issuer, clientId, clientSecret }: SignOn,
 ): Promise<oidc.Configuration> {
@@ -84,12 +85,12 @@ async function configure(
   return configuration
 }
 
-function reasonOf(error: unknown): string {
+function describeOidcError(error: unknown): string {
   if (error instanceof oidc.AuthorizationResponseError || error instanceof oidc.ResponseBodyError)
     return `the provider says ${error.error}${error.error_description ? ` (${error.error_description})` : ''}`
   return messageOf(error instanceof Error && error.cause instanceof Error ? error.cause : error)
 }
 
-function failed(why: string): ShoalError {
+function signInError(why: string): ShoalError {
   return new ShoalError('unauthenticated', 'sign-on-failed', `the sign-in has failed: ${printableLine(why)}`)
 }

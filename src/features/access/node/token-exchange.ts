@@ -38,7 +38,13 @@ export async function exchangeToken(
   if (matched.length === 0) throw badToken(`no trust matches ${comparedClaims(addressed, claims)}`)
   const untilMs = nowMs + Math.min(...matched.map(({ lifetimeMs }) => lifetimeMs))
   const stacks = [...new Set(matched.flatMap(trust => trust.stacks))]
-  const grant = { name: nameOf(claims), role: 'deployer', untilMs, stacks, ids: matched.map(({ id }) => id) } as const
+  const grant = {
+    name: auditNameOf(claims),
+    role: 'deployer',
+    untilMs,
+    stacks,
+    ids: matched.map(({ id }) => id),
+  } as const
   return { Token: signGrant(key, 'session', grant), Stacks: stacks, ExpiresAt: timeText(untilMs) }
 }
 
@@ -51,7 +57,7 @@ function comparedClaims(trusts: readonly Trust[], claims: Claims): string {
 }
 
 /** The caller's name for the audit log: repository and run id, from GitHub's or GitLab's claims. */
-function nameOf(claims: Claims): string {
+function auditNameOf(claims: Claims): string {
   const first = (...names: readonly string[]): string | undefined => names.flatMap(name => claimValues(claims, name))[0]
   const run = first('run_id', 'pipeline_id')
   return sanitize(`${first('repository', 'project_path', 'sub') ?? 'unknown'}${run === undefined ? '' : `#${run}`}`)

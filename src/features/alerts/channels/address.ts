@@ -5,8 +5,8 @@ import { percentDecode } from '../../../daemon/outbound/network.ts'
 const ADDRESS_LENGTH_MAX = 2_000
 /** Shorter parts of an address are not redacted: they reveal nothing, and occur in many ordinary words. */
 const PIECE_LENGTH_MIN = 4
-const INVISIBLE = /[\u00ad\u200b-\u200f\u2060\ufeff]/g
-const WRAPPED = /^["'`<“‘](.*)["'`>”’]$/s
+const INVISIBLE_CHARACTERS = /[\u00ad\u200b-\u200f\u2060\ufeff]/g
+const QUOTED_TEXT = /^["'`<“‘](.*)["'`>”’]$/s
 
 /** The parts of "scheme://login@host/path?query". Parsed by hand, because tokens and passwords break URL syntax. */
 export interface Address {
@@ -26,9 +26,9 @@ export function badAddress(message: string): ShoalError {
 /** Strips copy-and-paste artefacts from an address: whitespace, quotes, shell or HTML escapes, a curl command. */
 export function cleanAddress(pasted: string): string {
   if (pasted.length > ADDRESS_LENGTH_MAX) throw badAddress(`an address has at most ${ADDRESS_LENGTH_MAX} characters`)
-  let text = pasted.replace(INVISIBLE, '').trim()
+  let text = pasted.replace(INVISIBLE_CHARACTERS, '').trim()
   if (/^(\$ )?curl\s/.test(text)) text = /https?:\/\/[^\s"']+/.exec(text)?.[0] ?? text
-  text = (WRAPPED.exec(text)?.[1] ?? text).trim()
+  text = (QUOTED_TEXT.exec(text)?.[1] ?? text).trim()
   text = text.replace(/\\([?&=])/g, '$1').replaceAll('&amp;', '&')
   if (text === '') throw badAddress('the address is empty')
   if (/\p{Cc}/u.test(text)) throw badAddress('the address has several lines or a control character: give one address')

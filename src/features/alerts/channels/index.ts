@@ -31,7 +31,7 @@ const PROVIDERS: Readonly<Record<ChannelKind, Provider>> = {
   webhook: WEBHOOK,
   apprise: APPRISE,
 }
-const KINDS = Object.keys(PROVIDERS) as readonly ChannelKind[]
+const CHANNEL_KINDS = Object.keys(PROVIDERS) as readonly ChannelKind[]
 
 export function createChannelSender(settings: NetworkSettings, clock: Clock): SendAlert {
   const shared = new Network(settings)
@@ -91,9 +91,9 @@ interface ParsedChannel {
  */
 export function parseChannel(text: string, given = ''): ParsedChannel {
   const address = splitAddress(text)
-  const detected = KINDS.find(kind => PROVIDERS[kind].matches(address))
-  const kind = given === '' ? detected : KINDS.find(each => each === given.toLowerCase())
-  if (kind === undefined) throw badAddress(`the kind is one of ${KINDS.join(', ')}`)
+  const detected = CHANNEL_KINDS.find(kind => PROVIDERS[kind].matches(address))
+  const kind = given === '' ? detected : CHANNEL_KINDS.find(each => each === given.toLowerCase())
+  if (kind === undefined) throw badAddress(`the kind is one of ${CHANNEL_KINDS.join(', ')}`)
   // Only an HTTP URL can belong to a kind other than the detected one.
   const isWebKind = isHttp(address) && kind !== 'mail'
   if (kind !== detected && kind !== 'apprise' && !isWebKind)

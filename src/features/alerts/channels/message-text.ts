@@ -19,7 +19,7 @@ export interface MessageText {
 export function composeText(message: AlertMessage, fits: (text: MessageText) => boolean = () => true): MessageText {
   const title = truncate(titleOf(message), TITLE_LENGTH_MAX)
   const footer = footerOf(message)
-  for (const lines of bodiesOf(message)) {
+  for (const lines of bodiesLongestFirst(message)) {
     const text = { title, body: [...lines, ...footer].join('\n') }
     if (fits(text)) return text
   }
@@ -47,19 +47,19 @@ export function levelOf({ news }: AlertMessage): 'test' | 'resolved' | 'warning'
 function titleOf({ news }: AlertMessage): string {
   const [first] = news
   if (first === undefined) return 'Test of this channel'
-  if (news.length === 1) return headline(first)
+  if (news.length === 1) return notificationHeadline(first)
   const resolved = news.filter(({ change }) => change === 'resolved').length
   const firing = news.length - resolved
   if (firing === 0) return `Resolved: ${resolved} troubles`
   return `${firing} ${firing === 1 ? 'trouble' : 'troubles'}${resolved === 0 ? '' : `, and ${resolved} resolved`}`
 }
 
-function headline({ change, trouble }: Notification): string {
+function notificationHeadline({ change, trouble }: Notification): string {
   return { firing: '', worse: 'Worse: ', resolved: 'Resolved: ' }[change] + (trouble?.title ?? '')
 }
 
 /** Yields candidate message bodies, from the longest to the shortest. */
-function* bodiesOf({ news }: AlertMessage): Iterable<readonly string[]> {
+function* bodiesLongestFirst({ news }: AlertMessage): Iterable<readonly string[]> {
   const [first] = news
   if (first === undefined)
     yield ['Shoal can reach you here. It writes when something needs a person, and when that is over.']
@@ -70,19 +70,19 @@ function* bodiesOf({ news }: AlertMessage): Iterable<readonly string[]> {
 function* singleBodies(news: Notification): Iterable<readonly string[]> {
   for (let skipped = 0; skipped < news.logLines.length; skipped++)
     yield [
-      ...details(news, Infinity),
+      ...causeAndRemedyLines(news, Infinity),
       timeLine(news),
       'Last log lines:',
       ...news.logLines.slice(skipped).map(line => `| ${printableLine(line)}`),
     ]
-  for (const length of DETAIL_LENGTHS) yield [...details(news, length), timeLine(news)]
+  for (const length of DETAIL_LENGTHS) yield [...causeAndRemedyLines(news, length), timeLine(news)]
 }
 
 /** Yields candidate bodies for a digest. Only a few, because escaping and measuring each blocks the leader. */
 function* digestBodies(news: readonly Notification[]): Iterable<readonly string[]> {
   const entries = news.slice(0, DIGEST_LINES_MAX).map(notification => ({
-    title: `• ${truncate(headline(notification), TITLE_LENGTH_MAX)}`,
-    rest: details(notification, 400).map(line => `   ${line}`),
+    title: `• ${truncate(notificationHeadline(notification), TITLE_LENGTH_MAX)}`,
+    rest: causeAndRemedyLines(notification, 400).map(line => `   ${line}`),
   }))
   const lines = (shown: number, detailed: number): readonly string[] => [
     ...entries.slice(0, shown).flatMap(({ title, rest }, at) => [title, ...(at < detailed ? rest : [])]),
@@ -93,7 +93,7 @@ function* digestBodies(news: readonly Notification[]): Iterable<readonly string[
   for (let shown = entries.length; shown > 0; shown = Math.floor(shown * 0.7)) yield lines(shown, 0)
 }
 
-function details({ trouble }: Notification, length: number): readonly string[] {
+function causeAndRemedyLines({ trouble }: Notification, length: number): readonly string[] {
   const { cause = '', remedy = '' } = trouble ?? {}
   return [...(cause ? [truncate(cause, length)] : []), ...(remedy ? [`Remedy: ${truncate(remedy, length)}`] : [])]
 }
@@ -101,19 +101,19 @@ function details({ trouble }: Notification, length: number): readonly string[] {
 function timeLine({ change, trouble, endedMs, isFlapping }: Notification): string {
   const sinceMs = trouble?.sinceMs ?? 0
   if (change === 'resolved')
-    return `It began at ${timeOf(sinceMs)}, and lasted ${humanDuration(endedMs - sinceMs).toLowerCase()}.`
-  const since = `${trouble?.isEvent === true ? 'At' : 'Since'} ${timeOf(sinceMs)}.`
+    return `It began at ${formatUtcTime(sinceMs)}, and lasted ${humanDuration(endedMs - sinceMs).toLowerCase()}.`
+  const since = `${trouble?.isEvent === true ? 'At' : 'Since'} ${formatUtcTime(sinceMs)}.`
   return isFlapping ? `${since} It comes and goes: the next message comes when it has stayed away.` : since
 }
 
 function footerOf({ id, atMs, origin, dropped }: AlertMessage): readonly string[] {
   return [
     ...(dropped > 0 ? [`Older messages that were dropped while this channel failed: ${dropped}.`] : []),
-    `Shoal on ${truncate(origin, 64)}, ${timeOf(atMs)}, message ${id.slice(0, 8)}`,
+    `Shoal on ${truncate(origin, 64)}, ${formatUtcTime(atMs)}, message ${id.slice(0, 8)}`,
   ]
 }
 
-function timeOf(ms: number): string {
+function formatUtcTime(ms: number): string {
   return `${new Date(ms).toISOString().slice(0, 16).replace('T', ' ')} UTC`
 }
 

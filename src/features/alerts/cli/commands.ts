@@ -22,10 +22,10 @@ import {
   type TestChannelResponse,
 } from '../model.ts'
 
-const CHANNELS = '/shoal/alerts/channels'
+const CHANNELS_PATH = '/shoal/alerts/channels'
 /** Limit for an address on stdin. Higher than the daemon's limit, so that users see the daemon's more exact error. */
 const INPUT_BYTES_MAX = 16 * 1024
-const MUTES = '/shoal/alerts/mutes'
+const MUTES_PATH = '/shoal/alerts/mutes'
 const DEFAULT_NS = 3600e9
 
 export const ALERT_ADD = command({
@@ -46,7 +46,7 @@ export const ALERT_ADD = command({
       Logs: flags.logs,
       Replace: flags.replace,
     }
-    const { Kind, SigningKey, Warnings } = await context.api().post<AddChannelResponse>(CHANNELS, request)
+    const { Kind, SigningKey, Warnings } = await context.api().post<AddChannelResponse>(CHANNELS_PATH, request)
     for (const warning of Warnings) printError(context, warning)
     print(context, `Added ${Name} (${Kind}). To try it: shoal alert test ${Name}`)
     if (SigningKey !== undefined) print(context, `Its signing key, which is not shown again: ${SigningKey}`)
@@ -61,7 +61,7 @@ export const ALERT_REMOVE = command({
     checkNames(words)
     const { Channels } = await listAlerts(context)
     await forEach(context, words, async name => {
-      await context.api().delete(`${CHANNELS}/${name}`)
+      await context.api().delete(`${CHANNELS_PATH}/${name}`)
       const waiting = Channels.find(({ Name }) => Name === name)?.Waiting ?? 0
       if (waiting > 0) printError(context, `Messages not delivered to ${name}: ${waiting}`)
       return name
@@ -78,7 +78,7 @@ export const ALERT_TEST = command({
     const names = words.length > 0 ? words : (await listAlerts(context)).Channels.map(({ Name }) => Name)
     if (names.length === 0) throw new ShoalError('not-found', 'no-such-channel', NO_CHANNEL)
     await forEach(context, names, async name => {
-      const { Node, Error: error } = await context.api().post<TestChannelResponse>(`${CHANNELS}/${name}/test`, {})
+      const { Node, Error: error } = await context.api().post<TestChannelResponse>(`${CHANNELS_PATH}/${name}/test`, {})
       if (error === undefined) return `${name}: delivered from ${Node}`
       throw new ShoalError('unavailable', 'channel-failed', `${name}: not delivered from ${Node}: ${error}`)
     })
@@ -144,7 +144,7 @@ export const ALERT_LIST = command({
 function renderChannels(channels: readonly ChannelJson[], nowMs: number, options: ListOptions): string {
   const rows = channels.map(({ Name, Kind, Logs, Waiting, SentAt, FailingSince, Error: error = '' }) => ({
     ...{ Name, Kind, Logs, Waiting: String(Waiting), Error: error },
-    LastSent: SentAt === undefined ? 'never' : `${age(SentAt, nowMs)} ago`,
+    LastSent: SentAt === undefined ? 'never' : `${formatAge(SentAt, nowMs)} ago`,
     State: FailingSince !== undefined ? 'failing' : SentAt === undefined ? 'untested' : 'ok',
   }))
   const columns = [
@@ -158,7 +158,7 @@ function renderChannels(channels: readonly ChannelJson[], nowMs: number, options
 }
 
 function renderAlerts(alerts: readonly AlertJson[], nowMs: number, options: ListOptions): string {
-  const rows = alerts.map(alert => ({ ...alert, Age: age(alert.Since, nowMs) }))
+  const rows = alerts.map(alert => ({ ...alert, Age: formatAge(alert.Since, nowMs) }))
   const columns = [
     ['ALERT', 'Title'],
     ['KIND', 'Kind'],
@@ -178,7 +178,7 @@ function renderMutes(mutes: readonly MuteJson[], nowMs: number, options: ListOpt
   return renderList({ columns, rows }, { ...options, idField: 'Match' })
 }
 
-function age(time: string, nowMs: number): string {
+function formatAge(time: string, nowMs: number): string {
   return humanDuration(nowMs - Date.parse(time))
 }
 
@@ -226,7 +226,7 @@ export const ALERT_MUTE = command({
     const time = unknown.find(word => parseDurationWithDaysNs(word) !== undefined)
     if (time !== undefined) throw badUsage(`the time needs its flag: --for ${time}`)
     await forEach(context, words.length === 0 ? [''] : words, async Match => {
-      const { Until } = await context.api().post<MuteJson>(MUTES, { Match, Seconds } satisfies MuteRequest)
+      const { Until } = await context.api().post<MuteJson>(MUTES_PATH, { Match, Seconds } satisfies MuteRequest)
       if (Channels.some(({ Name }) => Name === Match))
         printError(context, `The channel ${Match} still gets messages: this mutes the alerts about that name.`)
       else if (unknown.includes(Match))
@@ -244,7 +244,7 @@ export const ALERT_UNMUTE = command({
     const matches = words.length > 0 ? words : (await listAlerts(context)).Mutes.map(({ Match }) => Match)
     if (matches.length === 0) print(context, 'Nothing is muted.')
     await forEach(context, matches, async match => {
-      await context.api().delete(`${MUTES}?match=${encodeURIComponent(match)}`)
+      await context.api().delete(`${MUTES_PATH}?match=${encodeURIComponent(match)}`)
       return `Unmuted ${match || 'all alerts'}`
     })
   },

@@ -15,7 +15,7 @@ const START_AFTER_MS = POLL_INTERVAL_MS + 1_000
 /** Minimum time between messages to one channel. Slack and Telegram accept one message a second. */
 export const SEND_INTERVAL_MS = 1_000
 const HEARTBEAT_MS = 60_000
-const RETRY = { baseMs: 2_000, maxMs: 60_000 }
+const RETRY_BACKOFF = { baseMs: 2_000, maxMs: 60_000 }
 const REFUSED_RETRY = { baseMs: 15_000, maxMs: 600_000 }
 const RETRY_AFTER_MAX_MS = 3_600_000
 /**
@@ -92,7 +92,7 @@ export class Dispatcher implements LeaderService {
 
 /** The delay before retrying a channel: exponential backoff, or the server's Retry-After if that is longer. */
 export function retryDelayMs(failures: number, { isRefusal, retryAfterMs = 0 }: SendFailure): number {
-  const backoffMs = delayAfter(failures, isRefusal === true ? REFUSED_RETRY : RETRY)
+  const backoffMs = delayAfter(failures, isRefusal === true ? REFUSED_RETRY : RETRY_BACKOFF)
   return Math.max(backoffMs, Math.min(retryAfterMs, RETRY_AFTER_MAX_MS))
 }
 

@@ -17,7 +17,7 @@ const GROUP_WAIT_MS = 4_000
  * Rate limit: after this many messages within the window, notifications are sent as one digest, which is delayed longer
  * unless it has a critical alert.
  */
-const STORM = { messages: 12, windowMs: 10 * 60_000, groupWaitMs: 60_000 }
+const MESSAGE_RATE_LIMIT = { messages: 12, windowMs: 10 * 60_000, groupWaitMs: 60_000 }
 const LOG_LINES_MAX = 10
 const LINE_LENGTH_MAX = 300
 /** Timeout for fetching a task's logs from its node. The alert is then sent without waiting for more. */
@@ -86,7 +86,9 @@ export class AlertEvaluator implements LeaderService {
     }, signal)
     if (messages.length === 0) return
     this.#pendingSinceMs = undefined
-    this.#recentSendsMs = [...this.#recentSendsMs, ...messages.map(() => clock.monotonicMs())].slice(-STORM.messages)
+    this.#recentSendsMs = [...this.#recentSendsMs, ...messages.map(() => clock.monotonicMs())].slice(
+      -MESSAGE_RATE_LIMIT.messages,
+    )
     this.#onMessages()
   }
 
@@ -94,12 +96,18 @@ export class AlertEvaluator implements LeaderService {
     const nowMs = this.#deps.clock.monotonicMs()
     this.#pendingSinceMs = news.length > 0 ? (this.#pendingSinceMs ?? nowMs) : undefined
     const isUrgent = news.some(({ change, trouble }) => change !== 'resolved' && trouble?.severity === 'critical')
-    return nowMs - (this.#pendingSinceMs ?? nowMs) >= (this.#isStorm() && !isUrgent ? STORM.groupWaitMs : GROUP_WAIT_MS)
+    return (
+      nowMs - (this.#pendingSinceMs ?? nowMs) >=
+      (this.#isStorm() && !isUrgent ? MESSAGE_RATE_LIMIT.groupWaitMs : GROUP_WAIT_MS)
+    )
   }
 
   #isStorm(): boolean {
     const [oldestMs = 0] = this.#recentSendsMs
-    return this.#recentSendsMs.length >= STORM.messages && this.#deps.clock.monotonicMs() - oldestMs < STORM.windowMs
+    return (
+      this.#recentSendsMs.length >= MESSAGE_RATE_LIMIT.messages &&
+      this.#deps.clock.monotonicMs() - oldestMs < MESSAGE_RATE_LIMIT.windowMs
+    )
   }
 
   async #buildGroups(
@@ -136,7 +144,7 @@ async function withTaskOutput(
   if (trouble === undefined || trouble.cause === '' || news.change === 'resolved') return news
   const view = deps.store.view()
   const task = view.get('task', trouble.taskId)
-  const secrets = task === undefined ? [] : secretsOf(view, task)
+  const secrets = task === undefined ? [] : secretValuesOfTask(view, task)
   const lines = task !== undefined && wantsLogs ? await lastLines(deps, task.id, signal) : []
   return {
     ...news,
@@ -146,7 +154,7 @@ async function withTaskOutput(
   }
 }
 
-function secretsOf(view: StoreView, { spec }: Task): readonly string[] {
+function secretValuesOfTask(view: StoreView, { spec }: Task): readonly string[] {
   const { secrets = [], env = [] } = spec?.container ?? {}
   return secretValues(
     secrets.map(({ secretId }) => view.get('secret', secretId)?.spec?.data),

@@ -159,7 +159,7 @@ function recordQueued(tx: StoreTx, message: AlertMessage, channels: readonly Sto
 
 export function recordDelivered(tx: StoreTx, message: AlertMessage, channel: string): void {
   for (const { name, value } of HISTORY.list(tx)) {
-    if (!contains(message, value)) continue
+    if (!messageContainsAlert(message, value)) continue
     const deliveries = value.deliveries.map((each): AlertDelivery =>
       each.channel === channel ? { channel, state: 'delivered' } : each,
     )
@@ -173,7 +173,7 @@ export function listHistory(view: StoreView): readonly SentAlert[] {
   const cursors = new Map(CHANNEL.list(view).map(({ name, value }) => [name, value.delivered]))
   return HISTORY.list(view)
     .map(({ value: sent }) => {
-      const sequence = Number(queue.find(({ value }) => contains(value, sent))?.name ?? 0)
+      const sequence = Number(queue.find(({ value }) => messageContainsAlert(value, sent))?.name ?? 0)
       const deliveries = sent.deliveries.map(({ channel, state }): AlertDelivery => {
         const isQueued = sequence > (cursors.get(channel) ?? Infinity)
         return { channel, state: state === 'waiting' && !isQueued ? 'dropped' : state }
@@ -183,6 +183,6 @@ export function listHistory(view: StoreView): readonly SentAlert[] {
     .reverse()
 }
 
-function contains({ id, news }: AlertMessage, sent: SentAlert): boolean {
+function messageContainsAlert({ id, news }: AlertMessage, sent: SentAlert): boolean {
   return id === sent.messageId && news.some(({ trouble }) => trouble?.id === sent.news?.trouble?.id)
 }

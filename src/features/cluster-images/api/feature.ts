@@ -31,7 +31,7 @@ type ImageVolumesDeps = Pick<FeatureParts, 'engine' | 'imageBlobs'>
 /** The route that lists an image's VOLUME paths, which `shoal up` needs before any node has pulled the image. */
 function imageVolumesRoute(deps: ImageVolumesDeps): RuledRoute {
   return ruledRoute('GET', '/shoal/image-volumes', scoped(ADMIN), async request =>
-    json({ Volumes: await volumesOf(deps, request.query.text('image'), request) }),
+    json({ Volumes: await imageVolumePaths(deps, request.query.text('image'), request) }),
   )
 }
 
@@ -39,7 +39,7 @@ function imageVolumesRoute(deps: ImageVolumesDeps): RuledRoute {
  * Reads an image's VOLUME paths from the pushed images, else from this host's images. The registry is queried only for
  * a reference that is pinned by digest.
  */
-async function volumesOf(
+async function imageVolumePaths(
   { engine, imageBlobs }: ImageVolumesDeps,
   image: string,
   request: ApiRequest,

@@ -27,7 +27,7 @@ import type { DescribeImage } from '../../../http/routes/distribution.ts'
 import { scopeOf } from '../../../http/server/caller.ts'
 import { empty, json } from '../../../http/server/reply.ts'
 import type { SwarmNode } from '../../../node/swarm-node.ts'
-import { nameOf } from '../node/holders.ts'
+import { imageName } from '../node/holders.ts'
 import { platformsOf, type ImageBlobs, type ImageContent } from '../node/image-blobs.ts'
 import { type Deployer, deployerOf, type DeployerUploads } from './deployer-uploads.ts'
 
@@ -80,7 +80,7 @@ export function pushedImageRoutes(backend: PushedImagesBackend): readonly RuledR
     ruledRoute('PUT', '/swarm/blobs/{digest}', scoped(ADMIN), async request => {
       const { params, query, body, signal } = request
       const [digest, deployer] = [params.digest ?? '', deployerOf(request, query.text('stack'))]
-      const content = request.header('content-encoding') === 'gzip' ? inflated(body) : body
+      const content = request.header('content-encoding') === 'gzip' ? gunzipStream(body) : body
       if (deployer === undefined) await backend.putBlob(digest, content)
       else await backend.putDeployerBlob(deployer, digest, content, signal)
       return empty(201)
@@ -88,7 +88,7 @@ export function pushedImageRoutes(backend: PushedImagesBackend): readonly RuledR
   ]
 }
 
-async function* inflated(body: Readable): AsyncIterable<Uint8Array> {
+async function* gunzipStream(body: Readable): AsyncIterable<Uint8Array> {
   const gunzip = createGunzip({ chunkSize: INFLATE_CHUNK_BYTES })
   // A failure destroys `gunzip`, and is thrown by its reader.
   pipeline(body, gunzip).catch(() => undefined)
@@ -112,10 +112,10 @@ export interface PushedImagesDeps {
 /** Creates the backend that stores pushed images on this manager, and reads and updates the image catalog. */
 export function createPushedImagesBackend(deps: PushedImagesDeps): PushedImagesBackend {
   const { swarm, blobs } = deps
-  const call = managerCaller(swarm, () => outdated(['the leader']))
+  const call = managerCaller(swarm, () => managersOutdatedError(['the leader']))
   const listForPush = async (signal: AbortSignal): Promise<ListImagesResponse> => {
     const cluster = await call(PUSHED_IMAGES_RPC.list, {}, signal)
-    if (cluster.outdatedManagers.length > 0) throw outdated(cluster.outdatedManagers)
+    if (cluster.outdatedManagers.length > 0) throw managersOutdatedError(cluster.outdatedManagers)
     return cluster
   }
   return {
@@ -129,7 +129,7 @@ export function createPushedImagesBackend(deps: PushedImagesDeps): PushedImagesB
         const { image } = await call(PUSHED_IMAGES_RPC.resolve, { reference }, signal)
         if (scope !== undefined && image?.owner !== undefined && !isInScope(scope, image.owner.stack))
           throw outOfScope(`the image ${reference} belongs to another stack`)
-        return image === undefined ? undefined : distributionOf(image)
+        return image === undefined ? undefined : toDistributionInspect(image)
       } catch (error) {
         if (hasCode(error, 'managers-outdated')) return undefined
         throw error
@@ -170,11 +170,11 @@ export function createPushedImagesBackend(deps: PushedImagesDeps): PushedImagesB
       const content = await blobs.commit([Config], async stored => {
         await call(PUSHED_IMAGES_RPC.record, { image: make('PushedImage', { ...stored, repository, tag }) }, signal)
       })
-      return { Digest: content.digest, Warnings: warningsOf(content, cluster) }
+      return { Digest: content.digest, Warnings: architectureWarnings(content, cluster) }
     },
     remove: async (reference, force, signal) => {
       const { removed } = await call(PUSHED_IMAGES_RPC.remove, { reference, force }, signal)
-      return removed.map(image => `${nameOf(image)}@${image.digest}`)
+      return removed.map(image => `${imageName(image)}@${image.digest}`)
     },
   }
 }
@@ -194,7 +194,7 @@ async function copyFromEngine({ blobs, engineImages, logger }: PushedImagesDeps,
   }
 }
 
-function outdated(managers: readonly string[]): ShoalError {
+function managersOutdatedError(managers: readonly string[]): ShoalError {
   return new ShoalError(
     'failed-precondition',
     'managers-outdated',
@@ -202,7 +202,10 @@ function outdated(managers: readonly string[]): ShoalError {
   )
 }
 
-function warningsOf({ platform }: ImageContent, { outdatedNodes, architectures }: ListImagesResponse): string[] {
+function architectureWarnings(
+  { platform }: ImageContent,
+  { outdatedNodes, architectures }: ListImagesResponse,
+): string[] {
   const wanted = platform?.architecture ?? ''
   const present = [...new Set(architectures.map(normalizeArchitecture))]
   const warnings: string[] = []
@@ -216,7 +219,7 @@ function warningsOf({ platform }: ImageContent, { outdatedNodes, architectures }
   return warnings
 }
 
-function distributionOf(image: PushedImage): DistributionInspect {
+function toDistributionInspect(image: PushedImage): DistributionInspect {
   const { digest, manifestBytes, platforms } = image
   return {
     Descriptor: { mediaType: platforms.length > 0 ? MEDIA.ociIndex : MEDIA.ociManifest, digest, size: manifestBytes },

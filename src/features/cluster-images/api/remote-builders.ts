@@ -47,7 +47,7 @@ export class RemoteBuilders {
       yield* stream
     } catch (cause) {
       signal.throwIfAborted()
-      throw unreachable(hostname, 'the connection to it broke', cause)
+      throw builderUnreachableError(hostname, 'the connection to it broke', cause)
     } finally {
       connection.destroy()
     }
@@ -56,21 +56,24 @@ export class RemoteBuilders {
   /** Sends an HTTP request to a node. The connection is closed when the signal aborts. */
   async #request(nodeId: string, request: ForwardedRequest, signal: AbortSignal) {
     const { connection, hostname = nodeId } = (await this.#taskAccess.find({ nodeId }, signal)) ?? {}
-    if (connection === undefined) throw unreachable(hostname, 'it is not another node of this cluster')
+    if (connection === undefined) throw builderUnreachableError(hostname, 'it is not another node of this cluster')
     try {
       const answer: Forwarded = await abortable(forwardRequest(connection, request), signal)
       if (answer.kind === 'upgraded' || answer.status === 200) return { stream: answer.stream, connection, hostname }
       const { message } = JSON.parse(await readText(answer.stream)) as { readonly message: string }
       const isOld = message.endsWith('page not found')
-      throw unreachable(hostname, isOld ? `it needs ${versionNeeded('cluster-builds')} for this build` : message)
+      throw builderUnreachableError(
+        hostname,
+        isOld ? `it needs ${versionNeeded('cluster-builds')} for this build` : message,
+      )
     } catch (error) {
       connection.destroy()
       signal.throwIfAborted()
-      throw error instanceof ShoalError ? error : unreachable(hostname, 'the connection to it broke', error)
+      throw error instanceof ShoalError ? error : builderUnreachableError(hostname, 'the connection to it broke', error)
     }
   }
 }
 
-function unreachable(hostname: string, why: string, cause?: unknown): ShoalError {
+function builderUnreachableError(hostname: string, why: string, cause?: unknown): ShoalError {
   return new ShoalError('unavailable', 'node-unreachable', `cannot build on ${hostname}: ${why}`, { cause })
 }

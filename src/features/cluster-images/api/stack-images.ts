@@ -36,7 +36,7 @@ export interface StackImagesDeps {
   readonly uploads: DeployerUploads
 }
 
-type Name = Pick<PushedImage, 'repository' | 'tag'>
+type ImageName = Pick<PushedImage, 'repository' | 'tag'>
 
 /** Stores build results and uploaded folders as pushed images that are owned by a stack, and removed with it. */
 export class StackImages {
@@ -45,7 +45,7 @@ export class StackImages {
 
   constructor(deps: StackImagesDeps) {
     this.#deps = deps
-    this.#call = managerCaller(deps.swarm, () => outdated(['the leader']))
+    this.#call = managerCaller(deps.swarm, () => managersOutdatedError(['the leader']))
   }
 
   async builders(signal: AbortSignal): Promise<readonly BuilderJson[]> {
@@ -147,14 +147,14 @@ export class StackImages {
    */
   async #list(signal: AbortSignal): Promise<ListImagesResponse> {
     const cluster = await this.#call(PUSHED_IMAGES_RPC.list, {}, signal)
-    if (cluster.nodes.length === 0) throw outdated(['the leader'])
+    if (cluster.nodes.length === 0) throw managersOutdatedError(['the leader'])
     const old = cluster.nodes.filter(({ manager, capable }) => manager && !capable)
-    if (old.length > 0) throw outdated(old.map(({ hostname }) => hostname))
+    if (old.length > 0) throw managersOutdatedError(old.map(({ hostname }) => hostname))
     return cluster
   }
 
   /** Finds the newest version with these build inputs, unless its blobs are unavailable, as after a restore. */
-  async #findByInputs(inputs: string, name: Name, cluster: ListImagesResponse): Promise<PushedImage | undefined> {
+  async #findByInputs(inputs: string, name: ImageName, cluster: ListImagesResponse): Promise<PushedImage | undefined> {
     const found = cluster.images.findLast(
       ({ repository, tag, owner }) => repository === name.repository && tag === name.tag && owner?.inputs === inputs,
     )
@@ -193,7 +193,7 @@ export class StackImages {
   }
 
   async #record(
-    image: ImageContent & Name & { readonly owner: { readonly stack: string; readonly inputs: string } },
+    image: ImageContent & ImageName & { readonly owner: { readonly stack: string; readonly inputs: string } },
     deployer: Deployer | undefined,
     signal: AbortSignal,
   ): Promise<void> {
@@ -206,13 +206,13 @@ export class StackImages {
   }
 }
 
-function readName(text: string): Name {
+function readName(text: string): ImageName {
   const { repository, tag = 'latest', digest } = parseReference(text)
   if (digest === undefined) return { repository, tag }
   throw new ShoalError('invalid-argument', 'bad-parameter', `cannot store an image as ${text}; give it a tag`)
 }
 
-function outdated(managers: readonly string[]): ShoalError {
+function managersOutdatedError(managers: readonly string[]): ShoalError {
   return new ShoalError(
     'failed-precondition',
     'managers-outdated',

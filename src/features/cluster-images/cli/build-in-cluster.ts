@@ -36,7 +36,7 @@ export async function buildInCluster(
   if (given.length === 0) return new Map()
   const nodes = await callImageApi<readonly BuilderJson[]>(context, 'GET', '/swarm/builders')
   const isDeployer = nodes.some(({ Confined }) => Confined)
-  const builds = given.map(build => withOptions(build, isDeployer ? { ...options, isTagged: false } : options))
+  const builds = given.map(build => applyBuildOptions(build, isDeployer ? { ...options, isTagged: false } : options))
   const images = [...new Set(builds.map(({ image }) => image))]
   const names = new StoredNames(images, isDeployer ? stack : undefined)
   const warning = builderWarning(nodes)
@@ -80,7 +80,7 @@ async function buildAll(
 }
 
 /** Applies the options to a build's flags. @throws ShoalError `invalid-reference`, before anything is built */
-function withOptions(build: StackBuild, { noCache, pull, isTagged }: ClusterBuildOptions): StackBuild {
+function applyBuildOptions(build: StackBuild, { noCache, pull, isTagged }: ClusterBuildOptions): StackBuild {
   const { image, flags } = build
   if (parseReference(image).digest !== undefined)
     throw new ShoalError('invalid-argument', 'invalid-reference', `cannot build ${image}: give it a tag, not a digest`)

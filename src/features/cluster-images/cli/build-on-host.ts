@@ -4,7 +4,7 @@ import { buildImage } from '../../../cli/build/build-image.ts'
 import { print, type CliContext } from '../../../cli/cli-context.ts'
 import { pushImage } from '../../../cli/registry/push-image.ts'
 import type { StackBuild } from '../../../cli/stack/convert-builds.ts'
-import { isAttested, toBuildRequest, BuildFailed } from './cluster-builds.ts'
+import { wantsAttestations, toBuildRequest, BuildFailed } from './cluster-builds.ts'
 import type { StoredImage } from './stored-image.ts'
 
 /**
@@ -32,7 +32,7 @@ export async function buildOnHost(
     print(context, `Building image ${image}`)
     const { path, flags, stdin } = toBuildRequest(build)
     // The daemon's store has one platform and no attestations, so only the build itself can push those.
-    const isPushedByBuild = hasOtherNodes && (flags.platform.length > 1 || isAttested(flags))
+    const isPushedByBuild = hasOtherNodes && (flags.platform.length > 1 || wantsAttestations(flags))
     const output = [`type=image,"name=${flags.tag.join(',')}"`, `type=registry,name=${image}`]
     const given = isPushedByBuild ? { ...flags, tag: [], output } : flags
     if (!(await buildImage(context, path, given, stdin))) throw new BuildFailed(image, 'the manager')

@@ -5,7 +5,7 @@ import { defaultDockerfile } from '../../../cli/build/request/inputs.ts'
 import type { StackBuild } from '../../../cli/stack/convert-builds.ts'
 
 const NAMED_IMAGE = /^[ \t]*FROM[ \t]+(?:--\S+[ \t]+)*(\S+)|(?:--|[=,])from=([^\s,]+)/gim
-const ARGUMENT = /^[ \t]*ARG[ \t]+(\w+)=["']?([^\s"']*)/gim
+const ARG_INSTRUCTION = /^[ \t]*ARG[ \t]+(\w+)=["']?([^\s"']*)/gim
 const IMAGE_CONTEXT = /=docker-image:\/\/(.*)$/
 
 /** A build, with the earlier ones that must be stored before it starts. */
@@ -45,10 +45,12 @@ export function imageKey(name: string): string | undefined {
 
 /** Finds possible image references in a build's Dockerfile and named contexts. A false positive only costs time. */
 function referencedImages(build: StackBuild): readonly string[] {
-  const text = dockerfileOf(build)
+  const text = readDockerfile(build)
     .replace(/^\uFEFF/, '')
     .replace(/\\[ \t]*\r?\n/g, ' ')
-  const values = new Map([...text.matchAll(ARGUMENT)].toReversed().map(([, name = '', value = '']) => [name, value]))
+  const values = new Map(
+    [...text.matchAll(ARG_INSTRUCTION)].toReversed().map(([, name = '', value = '']) => [name, value]),
+  )
   for (const [, name = '', value = ''] of (build.flags['build-arg'] ?? []).map(each => /^(\w+)=(.*)/.exec(each) ?? []))
     values.set(name, value)
   const expand = (word: string): string =>
@@ -61,7 +63,7 @@ function referencedImages(build: StackBuild): readonly string[] {
   ]
 }
 
-function dockerfileOf({ dockerfile, context, flags }: StackBuild): string {
+function readDockerfile({ dockerfile, context, flags }: StackBuild): string {
   if (dockerfile !== undefined || isAddress(context)) return dockerfile ?? ''
   try {
     return readFileSync(flags.file ?? defaultDockerfile(context), 'utf8')

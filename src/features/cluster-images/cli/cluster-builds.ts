@@ -167,14 +167,18 @@ export function toBuildRequest(
   { context, flags, dockerfile }: StackBuild,
   changes: Partial<BuildFlags> = {},
 ): BuildOrder {
-  return { path: context, flags: { ...DEFAULT_BUILD_FLAGS, ...flags, ...changes }, stdin: textOf(dockerfile ?? '') }
+  return {
+    path: context,
+    flags: { ...DEFAULT_BUILD_FLAGS, ...flags, ...changes },
+    stdin: textToStream(dockerfile ?? ''),
+  }
 }
 
-export function isAttested({ provenance = 'false', sbom = 'false' }: Partial<BuildFlags>): boolean {
+export function wantsAttestations({ provenance = 'false', sbom = 'false' }: Partial<BuildFlags>): boolean {
   return provenance !== 'false' || sbom !== 'false'
 }
 
-async function* textOf(text: string): AsyncIterable<Uint8Array> {
+async function* textToStream(text: string): AsyncIterable<Uint8Array> {
   yield Buffer.from(text)
 }
 

@@ -28,13 +28,13 @@ export async function storeArchive(context: CliContext, { stack, name, open }: A
   }
   const request: StoreFolderRequest = { Name: name, Stack: stack, Layer: `sha256:${hash.digest('hex')}` }
   const store = () => callImageApi<StoredImageJson | undefined>(context, 'POST', '/swarm/folders', request)
-  const stored = (await store()) ?? (await send(context, request, open()).then(store))
+  const stored = (await store()) ?? (await uploadArchive(context, request, open()).then(store))
   if (stored === undefined)
     throw new ShoalError('unavailable', 'push-incomplete', `the manager has lost the files of ${name}; try again`)
   return storedImage(context, name, stored).reference
 }
 
-async function send(
+async function uploadArchive(
   { api, signal }: CliContext,
   { Name, Stack, Layer }: StoreFolderRequest,
   tar: Readable,

@@ -48,7 +48,9 @@ export function clusterImages(read: ReadBlob | undefined): ManagerFeature {
         unaryRpc(resolve, { ...NODE_READ, withoutLeader: 'stale' }, ({ reference, stack }) => {
           if (stack !== undefined) checkImageUse(store.view(), store.hooks, stack, reference)
           const image = resolveImage(store.view(), reference)
-          return image === undefined ? { managers: [] } : { image, managers: holdersOf(store.view(), managers()) }
+          return image === undefined
+            ? { managers: [] }
+            : { image, managers: managersAsHolders(store.view(), managers()) }
         }),
         unaryRpc(record, MANAGER_WRITE, async ({ image, deployer }, context) => {
           if (image === undefined) throw new ShoalError('invalid-argument', 'malformed-message', 'the image is missing')
@@ -87,7 +89,7 @@ export function listImages(view: StoreView, managers: readonly WeightedPeer[]): 
   const hostnameOf = ({ id, description }: Node): string => description?.hostname ?? id
   return {
     images: imagesOf(view),
-    managers: holdersOf(view, managers),
+    managers: managersAsHolders(view, managers),
     outdatedManagers: outdated.filter(isManager).map(hostnameOf),
     outdatedNodes: outdated.map(hostnameOf),
     architectures: [...new Set(nodes.flatMap(({ description }) => description?.platform?.architecture ?? []))],
@@ -103,7 +105,7 @@ export function listImages(view: StoreView, managers: readonly WeightedPeer[]): 
   }
 }
 
-function holdersOf(view: StoreView, managers: readonly WeightedPeer[]): readonly ImageHolder[] {
+function managersAsHolders(view: StoreView, managers: readonly WeightedPeer[]): readonly ImageHolder[] {
   return managers.map(({ nodeId, addr }) => {
     const node = view.get('node', nodeId)
     return { nodeId, addr, hostname: node?.description?.hostname ?? nodeId, ready: node?.status?.state === 'ready' }

@@ -5,7 +5,7 @@ import type { PushedImage } from '../../../api/generated/objects.ts'
 
 /** How long an unused image is kept, to give the deployment that it was built for time to use it. */
 export const UNUSED_TTL_MS = 24 * 60 * 60_000
-const KEY = 'catalog'
+const RECONCILE_KEY = 'catalog'
 
 /**
  * Garbage-collects stack-owned images that no service or revision needs: immediately when the stack is removed, else
@@ -13,16 +13,20 @@ const KEY = 'catalog'
  */
 export const STACK_IMAGE_GC: Reconciler = {
   name: 'images of stacks',
-  keys: () => [KEY],
+  keys: () => [RECONCILE_KEY],
   keysOf: ({ kind }, view) =>
-    (kind === 'cluster' || kind === 'stack' || kind === 'service') && imagesOf(view).some(isOwned) ? [KEY] : [],
+    (kind === 'cluster' || kind === 'stack' || kind === 'service') && imagesOf(view).some(isOwnedByStack)
+      ? [RECONCILE_KEY]
+      : [],
   decide: (view, _key, nowMs) => {
     const [cluster, before] = [view.cluster(), imagesOf(view)]
-    if (cluster === undefined || !before.some(isOwned)) return { writes: [] }
+    if (cluster === undefined || !before.some(isOwnedByStack)) return { writes: [] }
     const isUsed = usedIn(view)
     const expiryOf = (image: PushedImage): number => (isUsed(image) ? Infinity : expiryIfUnused(image, view))
     const kept = before.filter(image => expiryOf(image) > nowMs)
-    const images = kept.map(image => withStackSeen(becomesLatest(image, before, kept) ? newest(image) : image, view))
+    const images = kept.map(image =>
+      withStackSeen(becomesLatest(image, before, kept) ? markAsNewest(image) : image, view),
+    )
     const wakeAtMs = Math.min(...images.map(expiryOf))
     const isSame = images.length === before.length && images.every((image, at) => image === before[at])
     const object = { ...cluster, imageCatalog: { ...cluster.imageCatalog, images } }
@@ -33,7 +37,7 @@ export const STACK_IMAGE_GC: Reconciler = {
   },
 }
 
-function isOwned({ owner }: PushedImage): boolean {
+function isOwnedByStack({ owner }: PushedImage): boolean {
   return owner !== undefined
 }
 
@@ -50,7 +54,7 @@ function becomesLatest(image: PushedImage, before: readonly PushedImage[], kept:
   return kept.findLast(isOfTag) === image && before.some(other => isOfTag(other) && !other.superseded)
 }
 
-function newest(image: PushedImage): PushedImage {
+function markAsNewest(image: PushedImage): PushedImage {
   return { ...image, superseded: false }
 }
 

@@ -42,20 +42,24 @@ export async function fetchFromHolders(
       })
     } catch (err) {
       signal.throwIfAborted()
-      deps.logger.debug('a manager did not deliver a pushed image', { image: nameOf(image), manager: hostname, err })
+      deps.logger.debug('a manager did not deliver a pushed image', {
+        image: imageName(image),
+        manager: hostname,
+        err,
+      })
       failures.push(`${hostname}: ${messageOf(err)}`)
     }
   }
   throw new ShoalError(
     'unavailable',
     'pushed-image-unavailable',
-    `no manager can deliver the pushed image ${nameOf(image)}; start a manager that stores it, or push it again ` +
+    `no manager can deliver the pushed image ${imageName(image)}; start a manager that stores it, or push it again ` +
       `(${failures.join('; ')})`,
   )
 }
 
 /** The image's short name and tag, such as "app:1". */
-export function nameOf({ repository, tag }: PushedImage): string {
+export function imageName({ repository, tag }: PushedImage): string {
   return `${familiarRepository(repository)}:${tag}`
 }
 

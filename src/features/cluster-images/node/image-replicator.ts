@@ -5,7 +5,7 @@ import { TaskGroup } from '../../../base/async/task-group.ts'
 import type { Clock } from '../../../base/clock.ts'
 import { hasCode, messageOf } from '../../../base/errors.ts'
 import { streamOf, type RpcClient } from '../../../base/rpc.ts'
-import { fetchFromHolders, nameOf, type HolderDeps, type ReadFromHolder } from './holders.ts'
+import { fetchFromHolders, imageName, type HolderDeps, type ReadFromHolder } from './holders.ts'
 
 /** Interval for checking whether this host has become a manager, and for reconnecting to its manager. */
 const RECONNECT_MS = 2_000
@@ -89,7 +89,7 @@ export class ImageReplicator implements AsyncDisposable {
           signal.throwIfAborted()
           failures.add(messageOf(err))
           if (!this.#failures.has(messageOf(err)))
-            logger.warn('cannot copy a pushed image', { image: nameOf(image), err })
+            logger.warn('cannot copy a pushed image', { image: imageName(image), err })
           return false
         },
       )

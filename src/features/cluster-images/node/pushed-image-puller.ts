@@ -38,7 +38,7 @@ export class PushedImagePuller implements Disposable {
     const { image, managers } = await this.#resolve(name, isLocal)
     if (image === undefined) return false
     const pull = (read: ReadFromHolder): Promise<void> =>
-      this.#deps.pullFrom(sourceOf(image, read), parseReference(name), signal)
+      this.#deps.pullFrom(managerAsImageSource(image, read), parseReference(name), signal)
     await fetchFromHolders(this.#deps, { image, managers }, pull, signal)
     return true
   }
@@ -58,7 +58,7 @@ export class PushedImagePuller implements Disposable {
     if (image === undefined) return undefined
     let digest: string | undefined
     const pull = async (read: ReadFromHolder): Promise<void> => {
-      const source = sourceOf(image, read)
+      const source = managerAsImageSource(image, read)
       const top = readManifest((await source.manifest(image.digest, signal)).bytes)
       digest = top.kind === 'image' ? image.digest : choosePlatform(top.manifests, platform)?.digest
       if (digest === undefined) return
@@ -98,7 +98,7 @@ export class PushedImagePuller implements Disposable {
 }
 
 /** Presents one image on one manager as a registry repository. The pull verifies the layers. */
-function sourceOf({ repository, digest }: PushedImage, read: ReadFromHolder): PullSource {
+function managerAsImageSource({ repository, digest }: PushedImage, read: ReadFromHolder): PullSource {
   const readVerified = async (wanted: string, signal?: AbortSignal): Promise<Buffer> => {
     const bytes = await readJsonBlob(read(wanted, 0, signal))
     if (digestOf(bytes) !== wanted) throw new ShoalError('internal', 'blob-mismatch', `its blob ${wanted} is damaged`)

@@ -73,13 +73,15 @@ export function gitSyncApi(deps: Deps): FeatureApi {
       ruledRoute('GET', FOLLOW_PATH, scoped(VIEWER), async request =>
         json((await list(request, authorizedStackName(request)))[0]),
       ),
-      ruledRoute('PUT', FOLLOW_PATH, admin('stack follow'), async request => json(await follow(deps, call, request))),
+      ruledRoute('PUT', FOLLOW_PATH, admin('stack follow'), async request =>
+        json(await handleFollowRequest(deps, call, request)),
+      ),
       ruledRoute('DELETE', FOLLOW_PATH, admin('stack unfollow'), async request => {
         await call(FOLLOWS_RPC.remove, { name: authorizedStackName(request) }, request.signal)
         return empty(204)
       }),
       ruledRoute('POST', '/shoal/stacks/{name}/sync', scoped(admin('stack sync')), async request =>
-        json({ Number: await sync(call, request) }, 202),
+        json({ Number: await handleSyncRequest(call, request) }, 202),
       ),
       ruledRoute('POST', WEBHOOK_PATH, ANYONE, async request => {
         const name = request.params.name ?? ''
@@ -99,7 +101,7 @@ function authorizedStackName(request: ApiRequest): string {
   return name
 }
 
-async function follow(deps: Deps, call: CallManager, request: ApiRequest): Promise<FollowResponse> {
+async function handleFollowRequest(deps: Deps, call: CallManager, request: ApiRequest): Promise<FollowResponse> {
   const [name, { signal }] = [authorizedStackName(request), request]
   const body = await request.json<Partial<FollowRequest>>(FOLLOW_REQUEST, REQUEST_BYTES_MAX)
   const address = parseGitSource(body.Repository ?? '')
@@ -123,7 +125,7 @@ async function follow(deps: Deps, call: CallManager, request: ApiRequest): Promi
   }
 }
 
-async function sync(call: CallManager, request: ApiRequest): Promise<number> {
+async function handleSyncRequest(call: CallManager, request: ApiRequest): Promise<number> {
   const name = authorizedStackName(request)
   const { Commit = '', Prune, Yes } = (await request.optionalJson<SyncRequest>(SYNC_REQUEST)) ?? {}
   const commit = Commit.trim().toLowerCase()

@@ -11,7 +11,7 @@ import { SECRET_PREFIX } from './webhook.ts'
 const SECRET_BYTES = 32
 const OUTPUT_BYTES_MAX = 32 * 1024
 const SCAN_SECONDS = 10
-const KEYGEN = 'ssh-keygen -q -t ed25519 -N "" -C "$0" -f /tmp/key && cat /tmp/key.pub /tmp/key'
+const KEYGEN_SCRIPT = 'ssh-keygen -q -t ed25519 -N "" -C "$0" -f /tmp/key && cat /tmp/key.pub /tmp/key'
 
 /**
  * Generates a stack's age identity, webhook secret and SSH deploy key. ssh-keygen can only write to a file, so it runs
@@ -31,7 +31,7 @@ export async function generateKeys(
   }
   if (scheme !== 'ssh') return { ...keys, deployKey: '', publicKey: '' }
   const { status, stdout, stderr } = await runInSandbox(
-    ['sh', '-c', KEYGEN, `shoal-${stack}`],
+    ['sh', '-c', KEYGEN_SCRIPT, `shoal-${stack}`],
     { root, mounts: SYSTEM_MOUNTS, hasNetwork: false },
     { signal, stdoutBytesMax: OUTPUT_BYTES_MAX },
   )

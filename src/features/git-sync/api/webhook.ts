@@ -15,29 +15,29 @@ export const SECRET_PREFIX = 'whsec_'
  */
 const HEX_HEADERS = ['x-hub-signature-256', 'x-gitea-signature', 'x-forgejo-signature', 'x-hub-signature']
 
-type Delivery = Pick<ApiRequest, 'header'> & { readonly body: AsyncIterable<Uint8Array> }
+type WebhookRequest = Pick<ApiRequest, 'header'> & { readonly body: AsyncIterable<Uint8Array> }
 
 /**
  * Whether the sender of a webhook knows the secret. The body is hashed, never parsed. The timestamp is not checked,
  * since a replayed delivery only triggers a poll of the branch.
  * @throws ShoalError `body-too-large`
  */
-export async function hasValidSignature(delivery: Delivery, secret: string): Promise<boolean> {
+export async function hasValidSignature(delivery: WebhookRequest, secret: string): Promise<boolean> {
   if (secret === '') return false
   const header = (name: string): string => delivery.header(name) ?? ''
   const standard = header('webhook-signature')
   if (standard !== '') {
     const hmac = createHmacSha256(Buffer.from(secret.slice(SECRET_PREFIX.length), 'base64'))
-    const digest = await digestOf(delivery, hmac.update(`${header('webhook-id')}.${header('webhook-timestamp')}.`))
+    const digest = await hmacOfBody(delivery, hmac.update(`${header('webhook-id')}.${header('webhook-timestamp')}.`))
     return standard.split(' ').some(each => timingSafeEquals(each, `v1,${digest.toString('base64')}`))
   }
   const hex = HEX_HEADERS.map(header).find(value => value !== '')
   if (hex === undefined) return timingSafeEquals(header('x-gitlab-token'), secret)
-  const digest = await digestOf(delivery, createHmacSha256(Buffer.from(secret)))
+  const digest = await hmacOfBody(delivery, createHmacSha256(Buffer.from(secret)))
   return timingSafeEquals(hex.replace(/^sha256=/, '').toLowerCase(), digest.toString('hex'))
 }
 
-async function digestOf({ body }: Delivery, hmac: ReturnType<typeof createHmacSha256>): Promise<Buffer> {
+async function hmacOfBody({ body }: WebhookRequest, hmac: ReturnType<typeof createHmacSha256>): Promise<Buffer> {
   let bytes = 0
   for await (const chunk of body) {
     if ((bytes += chunk.length) > BODY_BYTES_MAX)

@@ -39,7 +39,7 @@ export async function readInputs(
   const { stack, model, folders } = project
   const scope = { stack, model, isShoal: true }
   const builds = convertBuilds(scope)
-  const inputs = (await Promise.all(builds.map(async build => inputsOf(build, tree)))).flat()
+  const inputs = (await Promise.all(builds.map(async build => buildInputsOf(build, tree)))).flat()
   const contents: string[] = []
   for (const input of inputs) contents.push(await hashFiles(input))
   const specs = [convertStack(scope).request, await Promise.all(folders.map(async each => contentKey(each, signal)))]
@@ -63,7 +63,7 @@ export async function readInputs(
   }
 }
 
-async function inputsOf({ context, flags }: StackBuild, tree: string): Promise<readonly BuildInput[]> {
+async function buildInputsOf({ context, flags }: StackBuild, tree: string): Promise<readonly BuildInput[]> {
   // Keep only paths in the repository. URLs and images are skipped, and the build itself reports a missing file.
   const local = (path: string): readonly string[] =>
     existsSync(path) && isWithin(tree, realpathSync(path)) ? [realpathSync(path)] : []

@@ -24,7 +24,7 @@ import {
   checkSameSourceFiles,
   explainFailure,
   missingImage,
-  resultOf,
+  successfulSyncResult,
   UNSET_IN_ENV_FILE_WARNING,
   UNSET_VARIABLE_WARNING,
 } from './sync-result.ts'
@@ -33,7 +33,7 @@ import { findSource, type Source } from '../../../cli/up/source.ts'
 
 const AUTH_VARIABLE = 'DOCKER_AUTH_CONFIG'
 /** Extra hints by error code, for errors of `shoal up` that suggest a flag which a followed stack cannot pass. */
-const HINTS: Readonly<Record<string, string>> = {
+const HINTS_BY_ERROR_CODE: Readonly<Record<string, string>> = {
   'ingress-off': 'For a followed stack: shoal swarm update --acme-directory letsencrypt',
 }
 
@@ -44,7 +44,7 @@ interface ResolvedInputs {
 }
 
 /** Thrown to stop `shoal up` early when the commit's inputs match the last deployment. */
-class Unchanged extends Error {}
+class UnchangedCommit extends Error {}
 
 export const DEPLOY_CHECKOUT = command({
   usage: '',
@@ -59,7 +59,7 @@ export const DEPLOY_CHECKOUT = command({
         done()
       },
     })
-    const environment = { ...variablesOf(deployment), [AUTH_VARIABLE]: deployment.registryAuth }
+    const environment = { ...composeVariablesOf(deployment), [AUTH_VARIABLE]: deployment.registryAuth }
     const sops = { ageKey: deployment.ageIdentity, values: new Set<string>() }
     const context = changedContext(given, {
       stdout: tail,
@@ -69,11 +69,12 @@ export const DEPLOY_CHECKOUT = command({
       setExitCode: () => undefined,
     })
     const resolved: ResolvedInputs = { files: [], digests: [] }
-    const result = await deploy(context, deployment, resolved).catch((thrown: unknown) => {
-      if (thrown instanceof Unchanged) return { isUnchanged: true }
+    const result = await deployCommit(context, deployment, resolved).catch((thrown: unknown) => {
+      if (thrown instanceof UnchangedCommit) return { isUnchanged: true }
       const error = isOutage(thrown) ? connectionLost(thrown) : thrown
       printError(context, explainFileError(error))
-      if (error instanceof ShoalError && error.code in HINTS) printError(context, HINTS[error.code] ?? '')
+      if (error instanceof ShoalError && error.code in HINTS_BY_ERROR_CODE)
+        printError(context, HINTS_BY_ERROR_CODE[error.code] ?? '')
       const failure = explainFailure(error)
       return { ...failure, reason: maskValues(failure.reason, sops.values) }
     })
@@ -82,11 +83,11 @@ export const DEPLOY_CHECKOUT = command({
 })
 
 /** The only environment variables that the Compose files can read. */
-function variablesOf({ commit }: DeployRequest): Readonly<Record<string, string>> {
+function composeVariablesOf({ commit }: DeployRequest): Readonly<Record<string, string>> {
   return { HOME: '/nonexistent', SHOAL_COMMIT: commit.id }
 }
 
-async function deploy(
+async function deployCommit(
   context: CliContext,
   deployment: DeployRequest,
   resolved: ResolvedInputs,
@@ -98,16 +99,16 @@ async function deploy(
     return missingImage(image)
   }
   using cluster = await openCluster(context)
-  const [flags, sops] = [flagsOf(deployment), sopsFilesOf(context)]
-  const source = await sops.run(() => sourceOf(deployment, sops))
+  const [flags, sops] = [upOptionsOf(deployment), sopsFilesOf(context)]
+  const source = await sops.run(() => findComposeSource(deployment, sops))
   resolved.files.push(...relativePaths(source))
   const compare = (digest: string): void => {
     resolved.digests.push(digest)
-    if (deployment.digests.includes(digest)) throw new Unchanged()
+    if (deployment.digests.includes(digest)) throw new UnchangedCommit()
   }
   const outcome = await up({ ...cluster, title: 'this cluster' }, source, flags, {
     commit: { ID: commit.id, Subject: commit.subject },
-    variables: variablesOf(deployment),
+    variables: composeVariablesOf(deployment),
     check: async project => {
       rejectUnsetVariables(project.model)
       rejectRegistryAuthInBuilds(deployment.stack, project.model)
@@ -117,7 +118,7 @@ async function deploy(
       return request => compare(inputs.digestAfterBuild(request))
     },
   })
-  return resultOf(outcome, flags['dry-run'])
+  return successfulSyncResult(outcome, flags['dry-run'])
 }
 
 /** Paths of the source files, relative to the followed folder. */
@@ -125,7 +126,7 @@ function relativePaths({ files }: Source): readonly string[] {
   return files.map(file => relative(process.cwd(), file))
 }
 
-function flagsOf({ stack, source, registryAuth: auth }: DeployRequest): UpOptions {
+function upOptionsOf({ stack, source, registryAuth: auth }: DeployRequest): UpOptions {
   const initial = Object.fromEntries(Object.entries(UP_FLAGS).map(([name, flag]) => [name, flag.initial])) as UpFlags
   return {
     ...initial,
@@ -147,13 +148,13 @@ function flagsOf({ stack, source, registryAuth: auth }: DeployRequest): UpOption
  * Changes into the followed folder and finds its Compose files or Dockerfile. Parent folders are not searched, since
  * their files belong to other stacks.
  */
-function sourceOf(deployment: DeployRequest, sops: SopsFiles): Source {
+function findComposeSource(deployment: DeployRequest, sops: SopsFiles): Source {
   const { tree, source } = deployment
   const folder = join(tree, source.folder)
   const nothing = (what: string): Error => new ShoalError('not-found', 'nothing-to-deploy', `the commit has ${what}`)
   if (!existsSync(folder) || !isWithin(tree, realpathSync(folder))) throw nothing(`no folder ${source.folder}`)
   process.chdir(folder)
-  const [here, variables] = [process.cwd(), variablesOf(deployment)]
+  const [here, variables] = [process.cwd(), composeVariablesOf(deployment)]
   const settings = composeVariables(here, variables, source.envFiles, sops)
   if (source.files.length > 0 || settings['COMPOSE_FILE']) return findSource(here, variables, { ...source, sops })
   const hasCompose = findComposeFiles(here).files.some(file => dirname(file) === here)

@@ -45,9 +45,9 @@ export const STACK_FOLLOW = command({
     if (![undefined, 'text', 'json'].includes(flags.format)) throw badUsage('--format is text or json')
     // Validate locally, so that a URL with a password is never sent.
     parseGitSource(repository)
-    const request = { Repository: repository, ...optionsOf(flags), ...(await credentialsOf(context, flags)) }
+    const request = { Repository: repository, ...optionsFromFlags(flags), ...(await readCredentials(context, flags)) }
     const answer = await callFollowApi<FollowResponse>(context, 'PUT', pathOf(stack, 'follow'), request)
-    print(context, flags.format === 'json' ? JSON.stringify(answer) : instructionsOf(answer))
+    print(context, flags.format === 'json' ? JSON.stringify(answer) : setupInstructions(answer))
     if (flags.format !== 'json') await warnIfUnreachable(context, answer)
   },
 })
@@ -81,7 +81,7 @@ export const STACK_UNFOLLOW = command({
   },
 })
 
-function optionsOf(flags: FlagValues<typeof FLAGS>): Partial<FollowRequest> {
+function optionsFromFlags(flags: FlagValues<typeof FLAGS>): Partial<FollowRequest> {
   const paths = (given: readonly string[]): readonly string[] => given.map(path => path.replaceAll('\\', '/'))
   return {
     Files: paths(flags.file),
@@ -98,24 +98,24 @@ function optionsOf(flags: FlagValues<typeof FLAGS>): Partial<FollowRequest> {
   }
 }
 
-async function credentialsOf(context: CliContext, flags: FlagValues<typeof FLAGS>): Promise<Partial<FollowRequest>> {
+async function readCredentials(context: CliContext, flags: FlagValues<typeof FLAGS>): Promise<Partial<FollowRequest>> {
   const { username, 'ca-cert': authority, 'known-hosts': hosts, 'registry-auth': registries } = flags
   if (username !== undefined && !flags['password-stdin']) throw badUsage('--username needs --password-stdin')
   return {
     ...(username !== undefined && { Username: username.trim() }),
     ...(flags['password-stdin'] && { Password: await readPassword(context) }),
-    ...(authority !== undefined && { CACertificates: textOf(readNamedFile(authority), authority) }),
-    ...(hosts !== undefined && { KnownHosts: textOf(readNamedFile(hosts), hosts) }),
+    ...(authority !== undefined && { CACertificates: decodeTextFile(readNamedFile(authority), authority) }),
+    ...(hosts !== undefined && { KnownHosts: decodeTextFile(readNamedFile(hosts), hosts) }),
     ...(registries.length > 0 && { RegistryAuth: await registryAuthOf(context, registries) }),
   }
 }
 
 async function readPassword(context: CliContext): Promise<string> {
   if (context.stdin.isTTY === true) return askHidden({ ...context, stdout: context.stderr }, 'Password or token: ')
-  return textOf(await readStdin(context), 'standard input').trim()
+  return decodeTextFile(await readStdin(context), 'standard input').trim()
 }
 
-function textOf(bytes: Uint8Array, name: string): string {
+function decodeTextFile(bytes: Uint8Array, name: string): string {
   const decoded = decodeText(bytes)
   if (typeof decoded !== 'string') throw badUsage(`${name}: ${decoded.message}`)
   if (decoded.trim() === '') throw badUsage(`${name} is empty`)
@@ -133,7 +133,7 @@ async function registryAuthOf(context: CliContext, registries: readonly string[]
   return JSON.stringify({ auths })
 }
 
-function instructionsOf(answer: FollowResponse): string {
+function setupInstructions(answer: FollowResponse): string {
   const { Stack, Repository, DeployKey, HostKeys, WebhookURL, WebhookSecret, AgeRecipient, PlanOnly, Trusted } = answer
   const address = WebhookURL.startsWith('/') ? `https://DASHBOARD${WebhookURL}` : WebhookURL
   return [

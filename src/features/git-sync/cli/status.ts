@@ -63,7 +63,7 @@ function formatStatus(context: CliContext, follow: FollowJson): string {
     ...facts('Drift', follow.Drift),
     ...fact('Next attempt', RetryAt),
     ...fact('Checked', formatLastPoll(context, follow)),
-    ...fact('Options', optionsOf(follow).join(' ')),
+    ...fact('Options', formatOptionsAsFlags(follow).join(' ')),
     ...fact('Deploy key', follow.DeployKey),
     ...facts('Host keys', follow.HostKeys),
     ...fact('Age recipient', follow.AgeRecipient),
@@ -72,7 +72,7 @@ function formatStatus(context: CliContext, follow: FollowJson): string {
 }
 
 /** Formats the options as flags of `shoal stack follow`, which needs all of them repeated to change one. */
-function optionsOf(follow: FollowJson): readonly string[] {
+function formatOptionsAsFlags(follow: FollowJson): readonly string[] {
   const lists = { file: follow.Files, 'env-file': follow.EnvFiles, profile: follow.Profiles, host: follow.Hosts }
   const switches = {
     prune: follow.Prune,

@@ -6,7 +6,8 @@ import type { Outcome } from '../../../cli/up/roll-out.ts'
 import { ANY_COMPOSE_FILE, type DeployRequest } from '../model/deploy-request.ts'
 
 /** Matches transient errors from the network, a registry or a proxy. */
-const OUTAGE = /dial tcp|ECONN|connection reset|time(d )?out|too ?many ?requests|\b(429|50[0234]) [A-Z]/i
+const TRANSIENT_ERROR_PATTERN =
+  /dial tcp|ECONN|connection reset|time(d )?out|too ?many ?requests|\b(429|50[0234]) [A-Z]/i
 const RUN_FAILED = /did not complete successfully|returned a non-zero code/
 const NO_IMAGE = /No such image: ([^\s"]+?)[.,;:)]?(?:[\s"]|$)/
 
@@ -14,7 +15,7 @@ const NO_IMAGE = /No such image: ([^\s"]+?)[.,;:)]?(?:[\s"]|$)/
 export const UNSET_VARIABLE_WARNING = ' is not set and counts as empty'
 /** Identifies the unset-variable warning for a line of an env file, where the "$" is often part of a password. */
 export const UNSET_IN_ENV_FILE_WARNING = ` has a variable that${UNSET_VARIABLE_WARNING}`
-const RISKS: Readonly<Record<Risk['kind'], string>> = {
+const RISK_EXPLANATIONS: Readonly<Record<Risk['kind'], string>> = {
   foreign: "It has none of the stack's services.",
   variables: 'A variable that had a value is no longer set.',
   data: 'It would part a service from its data.',
@@ -31,7 +32,10 @@ export type Failure = Pick<SyncResult, 'reason'> & Partial<SyncResult>
  */
 export function explainFailure(error: unknown): Failure {
   if (error instanceof Unconfirmed)
-    return { outcome: 'unconfirmed', reason: [...new Set(error.risks.map(({ kind }) => RISKS[kind]))].join(' ') }
+    return {
+      outcome: 'unconfirmed',
+      reason: [...new Set(error.risks.map(({ kind }) => RISK_EXPLANATIONS[kind]))].join(' '),
+    }
   const code = error instanceof ShoalError ? error.code : ''
   const text = messageOf(error)
   const cause = error instanceof Error && error.cause !== undefined ? messageOf(error.cause) : ''
@@ -40,7 +44,7 @@ export function explainFailure(error: unknown): Failure {
       return rolloutFailure(text, (cause || text).split('\n')[0] ?? '')
     case 'build-failed':
       if (/a deployer/.test(cause) && !RUN_FAILED.test(cause)) return NOT_ALLOWED
-      return OUTAGE.test(cause) && !RUN_FAILED.test(cause)
+      return TRANSIENT_ERROR_PATTERN.test(cause) && !RUN_FAILED.test(cause)
         ? { reason: 'A build cannot reach a registry or a server.', retry: 'always' }
         : // Build steps may download files, so this failure can be transient too.
           { reason: 'A build has failed.', retry: 'twice' }
@@ -114,7 +118,10 @@ export function checkSameSourceFiles(
 }
 
 /** Converts the outcome of a successful `shoal up` to a sync result. */
-export function resultOf({ hasChanges, revision, orphans }: Outcome, isDryRun: boolean): Partial<SyncResult> {
+export function successfulSyncResult(
+  { hasChanges, revision, orphans }: Outcome,
+  isDryRun: boolean,
+): Partial<SyncResult> {
   if (hasChanges && isDryRun) return { outcome: 'planned' }
   const reason = orphans.length === 0 ? '' : `No longer in the files, and left running: ${someNames(orphans)}.`
   return { outcome: 'synced', revision, reason }

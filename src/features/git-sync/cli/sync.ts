@@ -22,26 +22,27 @@ export const STACK_SYNC = command({
     yes: toggle('This time, deploy even if a service is detached from its data', { short: 'y' }),
   },
   run: async (context, { words: [stack = ''], flags }) => {
-    if (flags.commit?.trim() === '') throw failure('--commit is empty. Check that its variable is set')
+    if (flags.commit?.trim() === '') throw notSyncedError('--commit is empty. Check that its variable is set')
     const request: SyncRequest = { Commit: flags.commit ?? '', Prune: flags.prune, Yes: flags.yes }
     const { Number: number } = await callFollowApi<SyncResponse>(context, 'POST', pathOf(stack, 'sync'), request)
     if (!flags.wait && flags.commit === undefined)
       return print(context, `The leader syncs ${stack} now. To see the result: shoal stack status ${stack}`)
     const follow = await waitForSync(context, stack, number)
     const { State, Reason, Remedy, Refusal, Output = '', Deployed } = follow
-    if (State === 'unreachable') throw failure(`${Reason}\n${Remedy}`)
-    if (follow.Answered === number && Refusal !== '') throw failure(`The stack ${stack} was not synced. ${Refusal}`)
+    if (State === 'unreachable') throw notSyncedError(`${Reason}\n${Remedy}`)
+    if (follow.Answered === number && Refusal !== '')
+      throw notSyncedError(`The stack ${stack} was not synced. ${Refusal}`)
     print(context, Output)
-    if (!DEPLOYED_STATES.includes(State)) throw failure(`${Reason}\n${Remedy}`)
+    if (!DEPLOYED_STATES.includes(State)) throw notSyncedError(`${Reason}\n${Remedy}`)
     // A later sync request has superseded this request.
     if (follow.Answered > number && Deployed?.ID.startsWith(flags.commit?.trim().toLowerCase() ?? '') !== true)
-      throw failure(`The stack ${stack} is at ${formatCommit(Deployed)}, and not at ${flags.commit}`)
+      throw notSyncedError(`The stack ${stack} is at ${formatCommit(Deployed)}, and not at ${flags.commit}`)
     if (Reason !== '') printError(context, `${Reason} ${Remedy}`.trim())
     print(context, `${stack} is at ${formatCommit(Deployed)}`)
   },
 })
 
-function failure(message: string): Error {
+function notSyncedError(message: string): Error {
   return new ShoalError('failed-precondition', 'not-synced', message)
 }
 

@@ -21,7 +21,7 @@ export class DriftDetector implements Reconciler {
   }
 
   keysOf(change: StoreChange, view: StoreView): Iterable<string> {
-    return view.resourcesOfType(FOLLOWED.type).length === 0 ? [] : stacksOf(change)
+    return view.resourcesOfType(FOLLOWED.type).length === 0 ? [] : stacksAffectedBy(change)
   }
 }
 
@@ -29,7 +29,7 @@ export class DriftDetector implements Reconciler {
 export function withDrift(view: StoreView, name: string, followed: FollowedStack, nowMs: number): FollowedStack {
   const { run, result } = followed
   if (run === undefined) return followed
-  const fromHead = run.isRunning ? followed.drift : driftIn(view, name, followed.fingerprints)
+  const fromHead = run.isRunning ? followed.drift : driftedObjects(view, name, followed.fingerprints)
   const revisions = view.get('stack', name)?.revisions ?? []
   const rollback = revisions.findLast(
     ({ message, createdAtMs }) =>
@@ -39,7 +39,7 @@ export function withDrift(view: StoreView, name: string, followed: FollowedStack
   const heldBy = isBackAtHead ? 0 : (rollback?.number ?? run.heldBy)
   // A manual rollback does not count as drift, but changes made after the rollback do.
   const held = revisions.find(({ number }) => number === heldBy)
-  const drift = held === undefined ? fromHead : driftIn(view, name, fingerprintsOf(held))
+  const drift = held === undefined ? fromHead : driftedObjects(view, name, fingerprintsOf(held))
   if (heldBy === run.heldBy && drift.join() === followed.drift.join()) return followed
   const driftSinceMs = followed.drift.length === 0 ? nowMs : followed.driftSinceMs
   return { ...followed, run: { ...run, heldBy }, drift, driftSinceMs }
@@ -49,14 +49,14 @@ export function withDrift(view: StoreView, name: string, followed: FollowedStack
  * Lists the objects that differ from the baseline. Added networks, secrets and configs are ignored, since they affect
  * nothing that runs.
  */
-function driftIn(view: StoreView, name: string, before: FollowedStack['fingerprints']): readonly string[] {
+function driftedObjects(view: StoreView, name: string, before: FollowedStack['fingerprints']): readonly string[] {
   if (Object.keys(before).length === 0) return []
   const now = fingerprintsOf(currentContent(view, name))
   const names = new Set([...Object.keys(before), ...Object.keys(now).filter(key => key.startsWith('service '))])
   return [...names].filter(key => before[key] !== now[key]).sort()
 }
 
-function stacksOf(change: StoreChange): readonly string[] {
+function stacksAffectedBy(change: StoreChange): readonly string[] {
   switch (change.kind) {
     case 'stack':
       return [change.object.id]

@@ -22,7 +22,7 @@ import { hasFailed } from '../model/status.ts'
 import { withDrift } from './drift.ts'
 import { FOLLOWED } from './records.ts'
 
-const RETRY = { baseMs: 10_000, maxMs: 15 * 60_000 }
+const RETRY_BACKOFF = { baseMs: 10_000, maxMs: 15 * 60_000 }
 const RETRIES_MAX: Readonly<Record<SyncResult['retry'], number>> = { never: 0, twice: 2, always: Infinity }
 
 export function reportHead(tx: StoreTx, request: ReportHeadRequest, nowMs: number): ReportHeadResponse {
@@ -36,7 +36,7 @@ export function reportHead(tx: StoreTx, request: ReportHeadRequest, nowMs: numbe
   const resolved = withResolvedRef(stored, request.ref)
   const followed = withDrift(tx, name, resolved, nowMs)
   const run = head && dueRun(followed, head, answer === undefined ? order : undefined, nowMs)
-  const begun = run !== undefined && request.begins ? begin(followed, run) : undefined
+  const begun = run !== undefined && request.begins ? beginRun(followed, run) : undefined
   // A successful ls-remote does not clear the error while a fetch is pending: the server may still fail every fetch.
   const outage = run !== undefined && !request.begins ? undefined : sourceErrorUpdate(followed, request, nowMs)
   if (resolved !== stored || (answer ?? begun ?? outage) !== undefined)
@@ -57,7 +57,7 @@ export function reportSync(tx: StoreTx, { name, generation, result }: ReportSync
 }
 
 /** Starts a run. A manually rolled-back stack must not show as drifted while the next commit is checked. */
-function begin(followed: FollowedStack, run: SyncRun): Partial<FollowedStack> {
+function beginRun(followed: FollowedStack, run: SyncRun): Partial<FollowedStack> {
   return { run, ...(followed.run?.heldBy && { drift: [] }) }
 }
 
@@ -100,7 +100,12 @@ function afterAttempt(
   const failures = hasFailed(result) ? run.failures + 1 : 0
   const isRetried = failures > 0 && failures <= RETRIES_MAX[result.retry]
   const isRepeatedFailure = run.failures > 0 && failures > 0
-  const ended = { ...run, isRunning: false, failures, retryAtMs: isRetried ? nowMs + delayAfter(failures, RETRY) : 0 }
+  const ended = {
+    ...run,
+    isRunning: false,
+    failures,
+    retryAtMs: isRetried ? nowMs + delayAfter(failures, RETRY_BACKOFF) : 0,
+  }
   return make('FollowedStack', {
     ...followed,
     ...((run.order?.number ?? 0) > followed.answered && { answered: run.order?.number, refusal: '' }),
@@ -110,7 +115,7 @@ function afterAttempt(
     resultSinceMs: isRepeatedFailure ? followed.resultSinceMs : nowMs,
     ...(result.outcome === 'synced' && { synced: run.commit }),
     ...((result.outcome === 'synced' || result.hasTouched || hasCreatedRevision(view, name, run, result)) && {
-      fingerprints: baselineOf(view, name, result),
+      fingerprints: driftBaselineOf(view, name, result),
       files: result.files,
       lastDeployment: { run: ended, result, commit: run.commit, endedAtMs: nowMs },
     }),
@@ -164,7 +169,7 @@ function sourceErrorUpdate(
  * The fingerprints that drift is measured against. Taken from the revision, so that a change made during the rollout
  * counts as drift too.
  */
-function baselineOf(view: StoreView, name: string, { revision }: SyncResult): FollowedStack['fingerprints'] {
+function driftBaselineOf(view: StoreView, name: string, { revision }: SyncResult): FollowedStack['fingerprints'] {
   const kept = view.get('stack', name)?.revisions.find(({ number }) => number === revision)
   return fingerprintsOf(kept ?? currentContent(view, name))
 }

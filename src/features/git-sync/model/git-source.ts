@@ -3,7 +3,7 @@ import { ShoalError } from '../../../base/errors.ts'
 
 const LENGTH_MAX = 1_000
 const SCP_STYLE = /^(?:(\w[\w.-]*)@)?(\w[\w.-]+|\[[0-9a-f:]+\]):(?!\/\/)([^-:].*)$/i
-const HOST = /^(\w[\w.-]*|\[[0-9a-f:]+\])$/
+const HOST_PATTERN = /^(\w[\w.-]*|\[[0-9a-f:]+\])$/
 /** Matches branch names that git does not allow. */
 const BAD_REF = /^[-/.]|[\s~^:?*[\\]|\.\.|@\{|\/\/|[/.]$/
 const SYNTAX_HINT = 'write git@HOST:PATH, ssh://… or https://…, and after it #BRANCH or #BRANCH:FOLDER if needed'
@@ -63,7 +63,7 @@ function parseRemote(address: string): Pick<GitSource, 'remote' | 'server' | 'us
     throw badRepository(
       'it is shown to viewers, so it can have no password, token or query; use --username and --password-stdin',
     )
-  if (!HOST.test(url.hostname) || url.pathname.length < 2) throw badRepository(SYNTAX_HINT)
+  if (!HOST_PATTERN.test(url.hostname) || url.pathname.length < 2) throw badRepository(SYNTAX_HINT)
   const username = scheme === 'https' ? url.username : ''
   if (scheme === 'https') url.username = ''
   return { remote: url.href, server: serverOf(scheme, url.hostname, url.port), username }

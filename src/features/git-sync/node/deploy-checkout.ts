@@ -17,9 +17,9 @@ const DEPLOY_TIMEOUT_MS = 2 * 3_600_000
 const HEAP_MIB_MAX = 1_024
 const RESULT_BYTES_MAX = 2 ** 20
 const HEADER_BYTES_MAX = 256 * 1024
-const SOCKET = '/api.sock'
+const SANDBOX_API_SOCKET = '/api.sock'
 /** Library folders that Node.js needs in the sandbox. The last is for Debian's build of Node.js. */
-const LIBRARIES = ['/lib', '/lib64', '/usr/lib', '/usr/lib64', '/usr/share/nodejs']
+const LIBRARY_FOLDERS = ['/lib', '/lib64', '/usr/lib', '/usr/lib64', '/usr/share/nodejs']
 
 export interface DeployDeps {
   readonly server: Pick<HttpServer, 'serve'>
@@ -50,14 +50,14 @@ export async function deployCheckout(
   const node = [process.execPath, '--no-warnings', `--max-old-space-size=${HEAP_MIB_MAX}`, '--', main]
   const sandbox = {
     root: deps.root,
-    mounts: [...mounts, { from: tree, at: WORK_TREE_PATH }, { from: api.path, at: SOCKET }],
+    mounts: [...mounts, { from: tree, at: WORK_TREE_PATH }, { from: api.path, at: SANDBOX_API_SOCKET }],
     hasNetwork: false,
   }
   const timeout = new AbortController()
   const timer = deps.clock.after(DEPLOY_TIMEOUT_MS, () => timeout.abort())
   try {
     const { status, stdout, stderr } = await runInSandbox(
-      [...node, '-H', `unix://${SOCKET}`, CHECKOUT_COMMAND],
+      [...node, '-H', `unix://${SANDBOX_API_SOCKET}`, CHECKOUT_COMMAND],
       sandbox,
       {
         signal: AbortSignal.any([signal, timeout.signal]),
@@ -116,7 +116,7 @@ function locateCli(): { readonly main: string; readonly mounts: readonly Mount[]
   // npm may have hoisted the dependencies into the parent folder of Shoal's package.
   const packages = [join(top, 'node_modules'), dirname(top)].find(folder => existsSync(join(folder, 'koffi'))) ?? []
   const shoalPaths = [process.execPath, build, starter, join(top, 'package.json'), packages].flat()
-  const paths = [...LIBRARIES, ...shoalPaths]
+  const paths = [...LIBRARY_FOLDERS, ...shoalPaths]
   const outermost = paths.filter(path => !paths.some(other => path.startsWith(`${other}/`)))
   return {
     main: basename(build) === 'bundle' ? starter : join(build, 'src/cli/main.js'),

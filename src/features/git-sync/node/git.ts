@@ -26,7 +26,7 @@ const GIT_CONFIG = [
   '[http]\nlowSpeedLimit = 1000\nlowSpeedTime = 60',
 ]
 /** Lines that git and ssh add to every failure. */
-const BOILERPLATE = /^(@|fatal: Could not read from remote|Please make sure|and the repository exists|hint:)/
+const STDERR_BOILERPLATE = /^(@|fatal: Could not read from remote|Please make sure|and the repository exists|hint:)/
 
 export interface GitDeps {
   /** Mount point for the sandbox's root. */
@@ -76,11 +76,11 @@ export async function git(deps: GitDeps, args: readonly string[], options: GitOp
   }
   const timeout = new AbortController()
   const timer = deps.clock.after(timeoutMs, () =>
-    timeout.abort(failed(`git has not ended within ${goDuration(timeoutMs * 1e6)}`)),
+    timeout.abort(gitError(`git has not ended within ${goDuration(timeoutMs * 1e6)}`)),
   )
   try {
     const signal = AbortSignal.any([options.signal, timeout.signal])
-    return outputOf(await runInSandbox(['git', ...args], sandbox, { signal, stdoutBytesMax: OUTPUT_BYTES_MAX }))
+    return stdoutOrThrow(await runInSandbox(['git', ...args], sandbox, { signal, stdoutBytesMax: OUTPUT_BYTES_MAX }))
   } finally {
     timer.cancel()
   }
@@ -95,16 +95,16 @@ export function programMissing(program: 'git' | 'ssh'): ShoalError {
   return new ShoalError('failed-precondition', 'git-missing', message)
 }
 
-function outputOf({ status, stdout, stderr }: ProgramResult): string {
+function stdoutOrThrow({ status, stdout, stderr }: ProgramResult): string {
   if (Buffer.byteLength(stdout) > OUTPUT_BYTES_MAX) throw tooLarge('git lists too many names')
   if (status === 0) return stdout
   if (/failed to execute git/.test(stderr)) throw programMissing('git')
   if (/ssh: (command )?not found/.test(stderr)) throw programMissing('ssh')
   if (/died of signal 25|File too large/.test(stderr)) throw tooLarge('it has more than 1 GiB')
-  if (/Host key verification failed/.test(stderr)) throw failed("the server's host key is not the pinned one")
-  const lines = stderr.split(/[\r\n]+/).filter(line => !BOILERPLATE.test(line))
+  if (/Host key verification failed/.test(stderr)) throw gitError("the server's host key is not the pinned one")
+  const lines = stderr.split(/[\r\n]+/).filter(line => !STDERR_BOILERPLATE.test(line))
   const text = lines.map(line => line.replace(/^(fatal|error): /i, '')).join(' ')
-  throw failed(text.slice(-ERROR_LENGTH_MAX) || `git has ended with status ${status}`)
+  throw gitError(text.slice(-ERROR_LENGTH_MAX) || `git has ended with status ${status}`)
 }
 
 /**
@@ -132,6 +132,6 @@ function credentialFiles(
   }
 }
 
-function failed(message: string): ShoalError {
+function gitError(message: string): ShoalError {
   return new ShoalError('unavailable', 'git-failed', message)
 }

@@ -36,11 +36,11 @@ export function resolveRef(followed: RefState, listed: string): Head {
   const [head, other] = found.length > 1 ? found.filter(({ id }) => id === followed.synced?.id) : found
   if (head !== undefined && other === undefined) return head
   const ref = followed.source?.ref ?? ''
-  const what = found.length > 1 ? `both a branch and a tag ${ref}` : `no ${describe(names, ref)}`
+  const what = found.length > 1 ? `both a branch and a tag ${ref}` : `no ${describeRef(names, ref)}`
   throw new ShoalError('failed-precondition', 'unresolved-ref', `the repository has ${what}`)
 }
 
-function describe([first = '', second]: readonly string[], ref: string): string {
+function describeRef([first = '', second]: readonly string[], ref: string): string {
   if (first === 'HEAD') return 'default branch with a commit'
   if (second === undefined) return first.replace(/^refs\/heads\//, 'branch ').replace(/^refs\/tags\//, 'tag ')
   return `branch or tag ${ref}${/^[0-9a-f]{7,}$/.test(ref) ? '. To follow a commit, give its full id' : ''}`

@@ -4,14 +4,14 @@ import { TEXT as SANDBOX } from './sandbox.sh.js'
 
 /** UID of sandboxed programs. Distributions assign it to no account, so no host user can inspect a sandbox. */
 export const SANDBOX_USER = 65_533
-const PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin'
+const SANDBOX_PATH_ENV = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin'
 const DEVICES = ['/dev/null', '/dev/urandom']
 /**
  * Command prefix that kills a process when its parent dies, so that sandboxes end with the daemon. Uses SIGKILL,
  * because `unshare` ignores SIGTERM.
  */
 const DIE_WITH_PARENT = ['setpriv', '--pdeathsig', 'KILL']
-const NAMESPACES = ['unshare', '--mount', '--ipc', '--pid', '--fork', '--kill-child']
+const UNSHARE_COMMAND = ['unshare', '--mount', '--ipc', '--pid', '--fork', '--kill-child']
 
 export interface Mount {
   readonly from: string
@@ -54,10 +54,10 @@ export async function runInSandbox(
     '--core=0',
     ...limits,
   ]
-  const inner = [...NAMESPACES, ...(hasNetwork ? [] : ['--net']), 'sh', '-c', SANDBOX, 'sandbox']
+  const inner = [...UNSHARE_COMMAND, ...(hasNetwork ? [] : ['--net']), 'sh', '-c', SANDBOX, 'sandbox']
   return runProgram([...outer, ...inner, root, String(SANDBOX_USER), folder, ...command], {
     ...options,
-    environment: { PATH, HOME: '/nonexistent', ...environment },
+    environment: { PATH: SANDBOX_PATH_ENV, HOME: '/nonexistent', ...environment },
     folder: '/',
     input: `${encodeFiles(sandbox).join('\n')}\n\n${options.input ?? ''}`,
   })

@@ -20,7 +20,7 @@ export const SERVICE_UPDATES = command({
         DueAt: each.DueAt ?? '',
         WaitsFor: each.WaitsFor ?? '',
         Newer: shortenDigest(each.Offered[0]?.Image ?? '').replace(/^[^@]*:(?=[^:]*@)/, ''),
-        State: stateOf(each, nowMs),
+        State: formatUpdateState(each, nowMs),
         Checked: each.CheckedAt === undefined ? 'not yet' : `${humanDuration(nowMs - Date.parse(each.CheckedAt))} ago`,
       }))
     const columns = [
@@ -37,7 +37,7 @@ export const SERVICE_UPDATES = command({
   },
 })
 
-function stateOf({ Offered, Skipped, CheckedAt, DueAt, Problem }: ImageUpdateJson, nowMs: number): string {
+function formatUpdateState({ Offered, Skipped, CheckedAt, DueAt, Problem }: ImageUpdateJson, nowMs: number): string {
   if (DueAt !== undefined) return `due in ${humanDuration(Math.max(0, Date.parse(DueAt) - nowMs)).toLowerCase()}`
   if (Problem !== undefined) return 'stuck'
   if (Offered.length > 0) return 'available'

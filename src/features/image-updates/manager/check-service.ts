@@ -15,7 +15,7 @@ import { safeError } from '../../../api/swarm/trouble/new-trouble.ts'
 import { invalidSpec } from '../../../api/swarm/validate-annotations.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import { findCandidates, withProblem } from './find-candidates.ts'
-import { eligibleCandidate, IMAGE_WATCH, referenceOf, shortReference, watchOf } from './records.ts'
+import { eligibleCandidate, IMAGE_WATCH, pinnedReferenceOf, shortReference, watchOf } from './records.ts'
 import type { RegistryCache } from './registry-lookups.ts'
 
 /** Maximum age of the tag lookup on which an update is based, because the image may have been withdrawn since. */
@@ -78,7 +78,7 @@ async function refreshWatch(
     if (topic === 'tags' || topic === 'digest') oldestMs = Math.min(oldestMs, result.queriedAtMs)
     return result
   }
-  const watch = await findCandidates(known, { policy, architectures: architecturesOf(view), clock, query })
+  const watch = await findCandidates(known, { policy, architectures: nodeArchitectures(view), clock, query })
   return { watch, ageMs: startMs - oldestMs }
 }
 
@@ -109,7 +109,7 @@ async function saveAndUpdate(
     if (dueMs === undefined || dueMs > nowMs || candidate === undefined) return (dueMs ?? Infinity) - nowMs
     logger.info('updating a service to a newer image', {
       service: checked.spec?.annotations?.name,
-      image: referenceOf(watch, candidate),
+      image: pinnedReferenceOf(watch, candidate),
     })
   } catch (error) {
     if (!(error instanceof ShoalError) || error.kind === 'unavailable' || candidate === undefined) throw error
@@ -128,7 +128,7 @@ function putIfChanged(tx: StoreTx, id: string, watch: ImageWatch): void {
   if (stored === undefined || !isSameContent(stored, watch)) IMAGE_WATCH.put(tx, id, watch)
 }
 
-function architecturesOf(view: StoreView): readonly string[] {
+function nodeArchitectures(view: StoreView): readonly string[] {
   const named = view.list('node').flatMap(({ description }) => description?.platform?.architecture || [])
   return [...new Set(named.map(normalizeArchitecture))].sort()
 }
@@ -169,7 +169,7 @@ export function nextUpdateOf(
 function applyUpdate(tx: StoreTx, service: Service, watch: ImageWatch, candidate: SeenImage, nowMs: number): void {
   const { id, spec, meta } = service
   if (spec === undefined) return
-  const [image, stack] = [referenceOf(watch, candidate), stackOf(spec.annotations)]
+  const [image, stack] = [pinnedReferenceOf(watch, candidate), stackOf(spec.annotations)]
   const { file = '', commit } = tx.get('stack', stack ?? '')?.revisions.at(-1) ?? {}
   if (stack !== undefined) noteRevision(tx, stack, { client: '', ...NOTED }, nowMs)
   const request = { kind: 'service', id, version: meta?.version, spec: { service: withImage(spec, image) } } as const

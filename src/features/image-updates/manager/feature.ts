@@ -12,13 +12,13 @@ import { findImageProblems, withSkippedImages } from './problems.ts'
 import { IMAGE_WATCH, watchOf } from './records.ts'
 import { RegistryRelay } from './registry-lookups.ts'
 
-interface Work extends FeatureWork {
+interface LeaderWork extends FeatureWork {
   readonly watcher: ImageWatcher
   readonly relay: RegistryRelay
 }
 
 /** The manager side of automatic image updates, for services with the label `shoal.update`. */
-export const IMAGE_UPDATES: ManagerFeature<Work> = {
+export const IMAGE_UPDATES: ManagerFeature<LeaderWork> = {
   name: 'image-updates',
   checkSpec: checkImagePolicy,
   specWarnings: downgradeWarnings,
@@ -33,7 +33,7 @@ export const IMAGE_UPDATES: ManagerFeature<Work> = {
   },
   rpcs: ({ store, clock, nodeId }, work) => [
     unaryRpc(IMAGE_UPDATES_RPC.list, MANAGER_READ, () => ({
-      services: statusesOf(store.view(), work().watcher, clock.nowMs()),
+      services: listUpdateStatuses(store.view(), work().watcher, clock.nowMs()),
     })),
     rpc(
       IMAGE_UPDATES_RPC.watchQuestions,
@@ -52,7 +52,7 @@ export const IMAGE_UPDATES: ManagerFeature<Work> = {
   ],
 }
 
-function statusesOf(view: StoreView, watcher: ImageWatcher, nowMs: number): readonly ImageUpdateStatus[] {
+function listUpdateStatuses(view: StoreView, watcher: ImageWatcher, nowMs: number): readonly ImageUpdateStatus[] {
   return view.list('service').flatMap(service => {
     const { id, spec } = service
     const policy = imagePolicyOf(spec)

@@ -56,9 +56,9 @@ async function followRange(known: ImageWatch, range: string, check: CheckContext
   const inRange = (release: string): boolean => isInRange(release, range)
   const sameForm = tagsFrom(image.tag, all, inRange)
   const outdated: string[] = []
-  const isCurrent = (tag: string): boolean => !outdated.some(old => majorOf(old) === majorOf(tag))
+  const isCurrent = (tag: string): boolean => !outdated.some(old => majorVersionOf(old) === majorVersionOf(tag))
   const isOutdated = async (tag: string): Promise<boolean> => {
-    if (majorOf(tag) === majorOf(image.tag) || !isCurrent(tag)) return !isCurrent(tag)
+    if (majorVersionOf(tag) === majorVersionOf(image.tag) || !isCurrent(tag)) return !isCurrent(tag)
     if (known.outdated.includes(tag) || (await isMuchOlder(tag, known, all, check))) outdated.push(tag)
     return !isCurrent(tag)
   }
@@ -89,7 +89,7 @@ async function followRange(known: ImageWatch, range: string, check: CheckContext
   )
 }
 
-function majorOf(tag: string): number | undefined {
+function majorVersionOf(tag: string): number | undefined {
   return versionOfTag(tag)?.numbers[0]
 }
 
@@ -136,9 +136,9 @@ async function withCandidates(
   const current = known.running?.digest ? known.running : resolved.find(({ tag }) => tag === policy.image.tag)
   const running = current ?? make('SeenImage', known.running ?? {})
   const moved = resolved.filter(({ digest }) => digest !== running.digest)
-  const others = await Promise.all(moved.map(async image => withManifests(image, known, check)))
+  const others = await Promise.all(moved.map(async image => withPlatformDigests(image, known, check)))
   // Ignore errors: the registry may have deleted the running image.
-  const present = others.length === 0 ? running : await withManifests(running, known, check).catch(() => running)
+  const present = others.length === 0 ? running : await withPlatformDigests(running, known, check).catch(() => running)
   const { isSame, missingArchitectures } = imageComparator(present, check.architectures)
   const unseen = others.filter(each => ![present, ...known.skipped].some(old => isSame(each, old)))
   const offered = unseen
@@ -162,7 +162,7 @@ async function withCandidates(
 }
 
 /** Adds an image's per-architecture digests. Prefers stored ones, because fetching a manifest counts as a pull. */
-async function withManifests(
+async function withPlatformDigests(
   image: SeenImage,
   { offered, skipped }: ImageWatch,
   check: CheckContext,

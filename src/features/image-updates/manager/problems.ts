@@ -5,7 +5,7 @@ import { imagePolicyOf, MIN_AGE_LABEL, type ImagePolicy } from '../../../api/swa
 import { someNames } from '../../../api/swarm/trouble/new-trouble.ts'
 import { humanDuration } from '../../../base/duration.ts'
 import { groupBy } from '../../../base/group-by.ts'
-import { eligibleCandidate, IMAGE_WATCH, referenceOf, shortReference, watchOf } from './records.ts'
+import { eligibleCandidate, IMAGE_WATCH, pinnedReferenceOf, shortReference, watchOf } from './records.ts'
 
 /**
  * How long a usually transient problem goes unreported. Docker's official images get their architectures one by one.
@@ -13,7 +13,7 @@ import { eligibleCandidate, IMAGE_WATCH, referenceOf, shortReference, watchOf } 
 const TRANSIENT_PROBLEM_MS = 48 * HOUR_MS
 /** Updates are reported as stuck if no candidate has become old enough after this multiple of the minimum age. */
 const STARVED_MIN_AGE_FACTOR = 3
-const SKIPPED = 'is skipped from now on.'
+const SKIPPED_IMAGE_TEXT = 'is skipped from now on.'
 
 interface WatchedService {
   readonly service: Service
@@ -41,7 +41,7 @@ export function withSkippedImages(scene: Scene, findings: readonly Finding[]): r
   return findings.map(finding => {
     const { kind, subject, cause, sinceMs = 0 } = finding
     const service =
-      kind === 'rolled-back' && !cause.includes(SKIPPED) ? scene.view.get('service', subject.id) : undefined
+      kind === 'rolled-back' && !cause.includes(SKIPPED_IMAGE_TEXT) ? scene.view.get('service', subject.id) : undefined
     return service === undefined ? finding : { ...finding, cause: cause + skippedImageNote(scene, service, sinceMs) }
   })
 }
@@ -52,7 +52,7 @@ function skippedImageNote({ view, nowMs }: Scene, service: Service, startedMs: n
   const watch = policy?.updates === true ? watchOf(view, service, policy, nowMs) : undefined
   const [left] = watch?.skipped ?? []
   if (watch === undefined || left?.wasRolledBack !== true || left.sinceMs < startedMs) return ''
-  return ` The image ${shortReference(watch, left)} ${SKIPPED}`
+  return ` The image ${shortReference(watch, left)} ${SKIPPED_IMAGE_TEXT}`
 }
 
 function findAvailableImage({ service, policy, watch }: WatchedService, nowMs: number): readonly Finding[] {
@@ -69,7 +69,7 @@ function findAvailableImage({ service, policy, watch }: WatchedService, nowMs: n
       isEvent: true,
       title: 'There is a newer image for',
       cause: `The registry has ${shortReference(watch, candidate)}.`,
-      remedy: `Deploy it, as by "shoal service update --image ${referenceOf(watch, candidate)} ${subject.name}".`,
+      remedy: `Deploy it, as by "shoal service update --image ${pinnedReferenceOf(watch, candidate)} ${subject.name}".`,
     },
   ]
 }

@@ -57,11 +57,11 @@ export function eligibleCandidate(
   return offered.find(({ sinceMs }) => sinceMs + minAgeMs <= nowMs)
 }
 
-export function referenceOf(watch: ImageWatch, { tag, digest }: SeenImage): string {
+export function pinnedReferenceOf(watch: ImageWatch, { tag, digest }: SeenImage): string {
   return `${writtenName(watch.image)}:${tag}@${digest}`
 }
 
 /** The image reference with its digest shortened to 12 digits. */
 export function shortReference(watch: ImageWatch, image: SeenImage): string {
-  return referenceOf(watch, image).replace(/(@\w+:\w{12})\w+$/, '$1')
+  return pinnedReferenceOf(watch, image).replace(/(@\w+:\w{12})\w+$/, '$1')
 }

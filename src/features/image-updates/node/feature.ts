@@ -46,7 +46,7 @@ export async function serveRegistryLookups(deps: LookupDeps, signal: AbortSignal
     const manager = deps.manager()
     if (manager === undefined) continue
     try {
-      await serve(deps, manager, signal)
+      await serveLookupStream(deps, manager, signal)
     } catch (err) {
       logger.debug('the stream of registry lookups has ended', { err })
       if (hasCode(err, 'no-such-method')) await clock.sleep(OUTDATED_RETRY_MS, signal)
@@ -54,7 +54,7 @@ export async function serveRegistryLookups(deps: LookupDeps, signal: AbortSignal
   }
 }
 
-async function serve(
+async function serveLookupStream(
   deps: LookupDeps,
   { nodeId, client }: NonNullable<ReturnType<LookupDeps['manager']>>,
   stop: AbortSignal,

@@ -23,9 +23,9 @@ export async function queryRegistry(
   const image = parseReference(reference)
   return repositories.reading(image, registryAuth || undefined, signal, async client => {
     if (topic === 'tags') return versionTags(client, signal)
-    if (topic === 'digest') return [await digestOf(client, image.tag ?? 'latest', signal)]
-    if (topic === 'created') return createdOf(client, image.digest ?? '', signal)
-    return manifestsOf(client, image.digest ?? '', signal)
+    if (topic === 'digest') return [await resolveTagToDigest(client, image.tag ?? 'latest', signal)]
+    if (topic === 'created') return fetchBuildTime(client, image.digest ?? '', signal)
+    return fetchPlatformDigests(client, image.digest ?? '', signal)
   })
 }
 
@@ -40,7 +40,7 @@ async function versionTags(client: RepositoryClient, signal: AbortSignal): Promi
  * Resolves a tag with HEAD, which does not count towards Docker Hub's pull limit. Falls back to GET, because some
  * registries reject HEAD, and only a GET response says why.
  */
-async function digestOf(client: RepositoryClient, tag: string, signal: AbortSignal): Promise<string> {
+async function resolveTagToDigest(client: RepositoryClient, tag: string, signal: AbortSignal): Promise<string> {
   const digest = await client.manifestDigest(tag, signal).catch((error: unknown) => {
     if (error instanceof RegistryRefusal && error.status !== 429 && error.status < 502) return undefined
     throw error
@@ -48,7 +48,11 @@ async function digestOf(client: RepositoryClient, tag: string, signal: AbortSign
   return digest ?? (await client.manifest(tag, signal)).digest
 }
 
-async function manifestsOf(client: RepositoryClient, digest: string, signal: AbortSignal): Promise<readonly string[]> {
+async function fetchPlatformDigests(
+  client: RepositoryClient,
+  digest: string,
+  signal: AbortSignal,
+): Promise<readonly string[]> {
   const { bytes, mediaType } = await client.manifest(digest, signal)
   const manifest = parseManifest(bytes, mediaType)
   const entries =
@@ -69,7 +73,11 @@ async function manifestsOf(client: RepositoryClient, digest: string, signal: Abo
 }
 
 /** Reads an image's build time. The images of an index are built together, so the first for Linux stands for all. */
-async function createdOf(client: RepositoryClient, digest: string, signal: AbortSignal): Promise<readonly string[]> {
+async function fetchBuildTime(
+  client: RepositoryClient,
+  digest: string,
+  signal: AbortSignal,
+): Promise<readonly string[]> {
   const read = async (wanted: string) => {
     const { bytes, mediaType } = await client.manifest(wanted, signal)
     return parseManifest(bytes, mediaType)

@@ -12,7 +12,7 @@ import {
   type IngressRoute,
   type IngressState,
 } from '../model.ts'
-import type { IngressOf, Listener } from '../node/node-ingress.ts'
+import type { NodeIngressLookup, ListeningSocket } from '../node/node-ingress.ts'
 import { allTasksRefuse, probeProblems, nameList, type RouteProbe } from './probe-problems.ts'
 import type { IngressObjects } from './status.ts'
 
@@ -32,7 +32,7 @@ const WILDCARD_SUBSTITUTE = 'shoal-check'
 const NOT_SERVED: readonly IngressState[] = ['off', 'conflict', 'standby', 'no task']
 
 export interface CheckDeps {
-  readonly ingressOf: IngressOf
+  readonly ingressOf: NodeIngressLookup
   /** The id of the local node. */
   readonly selfId: string | undefined
   readonly clock: Clock
@@ -47,7 +47,7 @@ export async function checkRoutes(
   signal: AbortSignal,
 ): Promise<IngressCheck> {
   if (!ingress.IsOn) return { ...ingress, Answers: [] }
-  const routes = (host === '' ? ingress.Routes : routesOfHost(ingress.Routes, host)).filter(isServed)
+  const routes = (host === '' ? ingress.Routes : routesOfHost(ingress.Routes, host)).filter(canBeProbed)
   const nodes = servingNodes(objects)
   const shares = distributeRoutes(routes, nodes.length)
   const probes: RouteProbe[] = []
@@ -99,7 +99,7 @@ export async function findClosedPorts(
 ): Promise<HttpIngress> {
   const nodes = servingNodes(objects)
   const node = nodes.find(({ id }) => id === deps.selfId) ?? nodes[0]
-  const routes = ingress.Routes.filter(isServed).slice(0, CHECK_REQUESTS_MAX)
+  const routes = ingress.Routes.filter(canBeProbed).slice(0, CHECK_REQUESTS_MAX)
   if (node === undefined || routes.length === 0) return ingress
   const probes: RouteProbe[] = []
   using deadline = new Deadline(deps.clock, LIST_TIMEOUT_MS, signal)
@@ -143,7 +143,7 @@ async function* probeFromNode(
 ): AsyncIterable<RouteProbe> {
   signal.throwIfAborted()
   const probed = routes.map(route => ({
-    url: urlOf(route, host),
+    url: probeUrlOf(route, host),
     service: route.Service,
     port: route.Port,
     protocol: route.Protocol,
@@ -152,11 +152,11 @@ async function* probeFromNode(
   for await (const { index, ...result } of ingressOf(node.id).probe({ ...request, routes: probed }, deadline.signal)) {
     deadline.restart()
     const [route, URL = ''] = [routes[index], probed[index]?.url]
-    if (route !== undefined) yield { route, answer: { Node: nameOf(node), URL, Service: route.Service, ...result } }
+    if (route !== undefined) yield { route, answer: { Node: nodeNameOf(node), URL, Service: route.Service, ...result } }
   }
 }
 
-function urlOf({ Host, Path, TLS, State }: IngressRoute, asked: string): string {
+function probeUrlOf({ Host, Path, TLS, State }: IngressRoute, asked: string): string {
   const hasCertificate = TLS !== 'off' && ['ready', 'maintenance', 'expired', 'not yet valid', 'closed'].includes(State)
   const label = /^[a-z0-9_-]+(?=\.)/.exec(asked.toLowerCase())?.[0] ?? WILDCARD_SUBSTITUTE
   const host = Host.includes(':') && !Host.startsWith('[') ? `[${Host}]` : Host.replace('*', label)
@@ -164,8 +164,8 @@ function urlOf({ Host, Path, TLS, State }: IngressRoute, asked: string): string 
 }
 
 /** Whether a route is served and can be probed. Excludes the few host names that are invalid in a URL. */
-function isServed(route: IngressRoute): boolean {
-  return !NOT_SERVED.includes(route.State) && URL.canParse(urlOf(route, ''))
+function canBeProbed(route: IngressRoute): boolean {
+  return !NOT_SERVED.includes(route.State) && URL.canParse(probeUrlOf(route, ''))
 }
 
 /** The ingress nodes to probe from. Skips nodes that report an ingress problem, which is already listed. */
@@ -187,7 +187,7 @@ async function lookUpListeners(
   probes: readonly RouteProbe[],
   { ingressOf, clock }: CheckDeps,
   signal: AbortSignal,
-): Promise<ReadonlyMap<string, readonly Listener[]>> {
+): Promise<ReadonlyMap<string, readonly ListeningSocket[]>> {
   const refusing = probes.flatMap(({ answer: { Service, FaultyTasks } }) =>
     FaultyTasks.filter(({ Fault }) => Fault === 'refuses').map(task => [Service, task] as const),
   )
@@ -201,15 +201,15 @@ async function lookUpListeners(
 }
 
 function nodeProblems({ nodes, cluster }: IngressObjects, failures: ReadonlyMap<Node, unknown>): IngressProblem[] {
-  const down = nodes.filter(node => isIngressNode(cluster, node) && node.status?.state !== 'ready').map(nameOf)
-  const older = [...failures].filter(([, error]) => hasCode(error, 'node-too-old')).map(([node]) => nameOf(node))
+  const down = nodes.filter(node => isIngressNode(cluster, node) && node.status?.state !== 'ready').map(nodeNameOf)
+  const older = [...failures].filter(([, error]) => hasCode(error, 'node-too-old')).map(([node]) => nodeNameOf(node))
   const unreachable = [...failures].filter(([, error]) => !hasCode(error, 'node-too-old'))
   const problem = (names: readonly string[], Level: IngressProblem['Level'], text: string, Remedy: string) =>
     names.length === 0 ? [] : [{ Level, Message: `no request was made through ${nameList(names)}: ${text}`, Remedy }]
   return [
     ...problem(down, 'error', 'the node is down', 'start it, or take it out of DNS and remove it: shoal node rm NODE'),
     ...problem(
-      unreachable.map(([node]) => nameOf(node)),
+      unreachable.map(([node]) => nodeNameOf(node)),
       'error',
       `the node does not answer (${messageOf(unreachable[0]?.[1])})`,
       'check again in some seconds; then see "shoal node ls" and the log of its daemon',
@@ -239,6 +239,6 @@ function incompleteCheckProblems({
   return [problem]
 }
 
-function nameOf({ id, description }: Node): string {
+function nodeNameOf({ id, description }: Node): string {
   return description?.hostname || id
 }

@@ -11,7 +11,7 @@ import type { ApiRequest } from '../../../http/server/api-request.ts'
 import type { Query } from '../../../http/server/query.ts'
 import type { Reply } from '../../../http/server/reply.ts'
 import { isStatusPattern, LOG_TAIL_MAX, type AccessLogEntry, type AccessLogMessage } from '../model.ts'
-import type { IngressOf, LogRequest } from '../node/node-ingress.ts'
+import type { NodeIngressLookup, LogRequest } from '../node/node-ingress.ts'
 import type { LogPosition } from '../node/proxy/access-log-files.ts'
 import type { LogFilter, NodeLogBatch } from '../node/proxy/read-access-log.ts'
 
@@ -34,7 +34,7 @@ interface LogRouteDeps extends ClusterLogDeps {
 /** Answers GET /shoal/ingress/logs. */
 export async function accessLogReply({ query, signal }: ApiRequest, deps: LogRouteDeps): Promise<Reply> {
   const { control: backend, clock } = deps
-  const filter = filterOf(query)
+  const filter = parseLogFilter(query)
   const tail = query.text('tail') === 'all' ? undefined : query.integer('tail')
   if (tail !== undefined && (tail < 0 || tail > LOG_TAIL_MAX))
     throw badParameter('tail', `${tail} is not all, or a number up to ${LOG_TAIL_MAX}`)
@@ -67,7 +67,7 @@ export async function accessLogReply({ query, signal }: ApiRequest, deps: LogRou
   return { kind: 'lines', values: messages(), progress: false }
 }
 
-function filterOf(query: Query): LogFilter {
+function parseLogFilter(query: Query): LogFilter {
   const statuses = query.all('status')
   const wrong = statuses.find(status => !isStatusPattern(status))
   if (wrong !== undefined) throw badParameter('status', `"${wrong}" is not a status such as 404 or 5xx`)
@@ -95,7 +95,7 @@ interface LogNode {
 }
 
 interface ClusterLogDeps {
-  readonly ingressOf: IngressOf
+  readonly ingressOf: NodeIngressLookup
   readonly clock: Clock
 }
 
@@ -134,7 +134,7 @@ export async function tailClusterLog(
     for await (const batch of readNodeLog(node, { ...filter, sinceMs, tail: tail + 1 }, deps, signal)) {
       positions.set(node.id, batch.position)
       dropped += batch.dropped
-      entries.push(...entriesOf(node, batch))
+      entries.push(...addNodeToEntries(node, batch))
       if (entries.length > 2 * tail) trim()
       if ((batch.entries.at(-1)?.Time ?? oldest) < oldest) break
     }
@@ -171,7 +171,7 @@ async function* readNodeLog(
   }
 }
 
-function entriesOf({ name }: LogNode, { entries }: NodeLogBatch): readonly AccessLogEntry[] {
+function addNodeToEntries({ name }: LogNode, { entries }: NodeLogBatch): readonly AccessLogEntry[] {
   return entries.map(({ Time, ...others }) => ({ Time, Node: name, ...others }))
 }
 
@@ -281,7 +281,7 @@ class LogFollower {
           isWarned = false
           after = batch.position
           this.#warnings.push(...lossWarnings(node, batch))
-          this.#buffered.push(...entriesOf(node, batch))
+          this.#buffered.push(...addNodeToEntries(node, batch))
           // Backpressure: pause for a slow client, and leave unread entries in the node's files.
           await poll(() => this.#buffered.length < BUFFERED_ENTRIES_MAX, { clock, intervalMs: MERGE_DELAY_MS, signal })
         }

@@ -15,7 +15,7 @@ export interface TrafficDeps {
   readonly clock: Clock
 }
 
-type Sums = RouteTraffic & Readonly<Record<'Requests' | 'ClientErrors' | 'ServerErrors', number[]>>
+type RouteTrafficSums = RouteTraffic & Readonly<Record<'Requests' | 'ClientErrors' | 'ServerErrors', number[]>>
 
 /**
  * Sums the request counts of each route over all nodes.
@@ -55,7 +55,7 @@ export async function clusterTraffic(
 class TrafficTable {
   /** Routes by HAProxy backend name. */
   readonly #routes: ReadonlyMap<string, IngressRoute>
-  readonly #sums = new Map<string, Sums>()
+  readonly #sums = new Map<string, RouteTrafficSums>()
 
   constructor(routes: readonly IngressRoute[]) {
     this.#routes = new Map(
@@ -83,7 +83,7 @@ class TrafficTable {
     return [...this.#sums.values()]
   }
 
-  #sumsOf({ Host, Path, IsExact }: IngressRoute): Sums {
+  #sumsOf({ Host, Path, IsExact }: IngressRoute): RouteTrafficSums {
     const key = trafficKey({ Host, Path, IsExact })
     const zeros = (): number[] => new Array<number>(TRAFFIC_MINUTES).fill(0)
     const sums = this.#sums.get(key) ?? {

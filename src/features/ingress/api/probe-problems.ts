@@ -8,7 +8,7 @@ import {
   type IngressProblem,
   type IngressRoute,
 } from '../model.ts'
-import type { Listener } from '../node/node-ingress.ts'
+import type { ListeningSocket } from '../node/node-ingress.ts'
 
 const NAMES_SHOWN = 5
 /** Middlewares that may deny a request with status 404. */
@@ -22,10 +22,10 @@ export interface RouteProbe {
 interface ProbeContext {
   readonly services: readonly Service[]
   /** By service name: the listening sockets of one task that refuses connections. */
-  readonly listeners: ReadonlyMap<string, readonly Listener[]>
+  readonly listeners: ReadonlyMap<string, readonly ListeningSocket[]>
 }
 
-interface Fault {
+interface ProbeFault {
   readonly message: string
   readonly remedy: string
   readonly isHint?: boolean
@@ -34,7 +34,7 @@ interface Fault {
 /** Turns probe results into problems. Each problem is reported once, and lists the nodes that saw it. */
 export function probeProblems(probes: readonly RouteProbe[], context: ProbeContext): readonly IngressProblem[] {
   const labels = new Map(context.services.map(({ spec }) => [spec?.annotations?.name, spec?.annotations?.labels ?? {}]))
-  const found = new Map<string, Fault & { nodes: Set<string>; hosts: Set<string>; tasks: Set<string> }>()
+  const found = new Map<string, ProbeFault & { nodes: Set<string>; hosts: Set<string>; tasks: Set<string> }>()
   for (const { route, answer } of probes) {
     const known = { labels: labels.get(route.Service) ?? {}, listeners: context.listeners.get(route.Service) }
     // If the request timed out, an unresponsive task is merely busy: report the timeout, not a wrong protocol.
@@ -79,10 +79,10 @@ export function nameList(names: readonly string[]): string {
 
 interface ServiceInfo {
   readonly labels: Readonly<Record<string, string>>
-  readonly listeners: readonly Listener[] | undefined
+  readonly listeners: readonly ListeningSocket[] | undefined
 }
 
-function taskFault(fault: FaultyTask['Fault'], route: IngressRoute, known: ServiceInfo): Fault {
+function taskFault(fault: FaultyTask['Fault'], route: IngressRoute, known: ServiceInfo): ProbeFault {
   const { Service, Port, Protocol } = route
   const tasks = `tasks of service ${Service}`
   if (fault === 'refuses') return connectionRefusedFault(route, known)
@@ -102,7 +102,7 @@ function taskFault(fault: FaultyTask['Fault'], route: IngressRoute, known: Servi
   }
 }
 
-function connectionRefusedFault(route: IngressRoute, known: ServiceInfo): Fault {
+function connectionRefusedFault(route: IngressRoute, known: ServiceInfo): ProbeFault {
   const { Service, Port } = route
   const { listeners } = known
   const refuse = `tasks of service ${Service} refuse connections on port ${Port}`
@@ -159,7 +159,7 @@ function labelFix(
   return `shoal service update --label-add ${name}=${value} ${Service}`
 }
 
-function authFault(route: IngressRoute, answer: IngressAnswer, { labels }: ServiceInfo): Fault | undefined {
+function authFault(route: IngressRoute, answer: IngressAnswer, { labels }: ServiceInfo): ProbeFault | undefined {
   if (answer.Task !== '' || !answer.Message.startsWith(AUTH_UNAVAILABLE_TEXT)) return undefined
   const read = orReason(() => readHttpRoutes(labels, { ports: [route.Port] }))
   const origins = (typeof read === 'string' ? [] : read.routes)
@@ -177,7 +177,10 @@ function authFault(route: IngressRoute, answer: IngressAnswer, { labels }: Servi
 }
 
 /** Diagnoses the response to a probe. Denied access, a redirect and the application's own 404 are not faults. */
-function responseFault({ Host, Service, State, Middlewares }: IngressRoute, answer: IngressAnswer): Fault | undefined {
+function responseFault(
+  { Host, Service, State, Middlewares }: IngressRoute,
+  answer: IngressAnswer,
+): ProbeFault | undefined {
   const { URL, Status, Task, Redirects, Certificate } = answer
   const seeLog = `see "shoal ingress logs ${Host}"`
   const seeTasks = `see "shoal service logs ${Service}"`

@@ -35,13 +35,13 @@ export function ingressToJson(objects: IngressObjects, nowMs: number): HttpIngre
   const own = new Map(secrets.map(({ spec, certificate }) => [spec?.annotations?.name ?? '', certificate]))
   const byHost = new Map(certificates.map(certificate => [certificate.host, certificate]))
   const state = { isOn, acme, nowMs, certificates: byHost, own }
-  const { routes, problems } = routesOf(objects, state)
+  const { routes, problems } = routesAndProblems(objects, state)
   const ingressNodes = nodes.map(nodeToJson)
   const faults = faultsOfNodes(nodes, problems)
   return {
     IsOn: isOn,
     Authority: acme.directory,
-    Routes: routes.map(route => (isClosed(route, faults) ? { ...route, State: 'closed' } : route)),
+    Routes: routes.map(route => (isRouteClosedByNodes(route, faults) ? { ...route, State: 'closed' } : route)),
     Certificates: certificates.map(certificate => certificateToJson(certificate, nowMs)),
     Nodes: ingressNodes,
     Problems: [
@@ -66,11 +66,11 @@ function noNodeProblem(cluster: Cluster | undefined): readonly IngressProblem[] 
   return [{ Level: 'error', Message: `no node has the label ${label}, so none serves the HTTP ingress`, Remedy }]
 }
 
-type ClusterContext = Omit<RouteContext, 'service' | 'conflict' | 'standby' | 'runningTasks'>
+type SharedRouteContext = Omit<RouteContext, 'service' | 'conflict' | 'standby' | 'runningTasks'>
 
-function routesOf(
+function routesAndProblems(
   objects: IngressObjects,
-  state: ClusterContext,
+  state: SharedRouteContext,
 ): { readonly routes: readonly IngressRoute[]; readonly problems: readonly IngressProblem[] } {
   const { cluster, services, statuses } = objects
   const counts = new Map(statuses.map(status => [status.serviceId, status]))
@@ -95,17 +95,17 @@ function routesOf(
       ...routeToJson(route, name),
       RunningTasks: runningTasks,
       DesiredTasks: desiredTasks,
-      State: stateOf(route, fault),
+      State: routeStateOf(route, fault),
     }))
   })
   const dashboard = dashboardOfCluster(objects, state, problems)
-  return { routes: [...dashboard, ...routes].sort((a, b) => keyOf(a).localeCompare(keyOf(b))), problems }
+  return { routes: [...dashboard, ...routes].sort((a, b) => routeKey(a).localeCompare(routeKey(b))), problems }
 }
 
 /** The dashboard's route, whose tasks are the managers. Adds its fault to `problems`. */
 function dashboardOfCluster(
   { cluster, nodes }: IngressObjects,
-  state: ClusterContext,
+  state: SharedRouteContext,
   problems: IngressProblem[],
 ): readonly IngressRoute[] {
   const managers = nodes.filter(({ role }) => role === 'manager')
@@ -121,11 +121,11 @@ function dashboardOfCluster(
     })
     problems.push(...faultsToJson([{ route, fault }]))
     const tasks = { RunningTasks: runningTasks, DesiredTasks: managers.length }
-    return { ...routeToJson(route, DASHBOARD_NAME), ...tasks, State: stateOf(route, fault) }
+    return { ...routeToJson(route, DASHBOARD_NAME), ...tasks, State: routeStateOf(route, fault) }
   })
 }
 
-function stateOf(route: HttpRoute, fault: RouteFault | undefined): IngressRoute['State'] {
+function routeStateOf(route: HttpRoute, fault: RouteFault | undefined): IngressRoute['State'] {
   if (fault !== undefined && (fault.isHint !== true || fault.state === 'standby')) return fault.state
   return middlewareNames(route).includes('maintenance') ? 'maintenance' : 'ready'
 }
@@ -206,14 +206,14 @@ function faultProblem(fault: string, names: readonly string[], routes: readonly 
   }
 }
 
-function isClosed(route: IngressRoute, faults: ReadonlyMap<string, unknown>): boolean {
+function isRouteClosedByNodes(route: IngressRoute, faults: ReadonlyMap<string, unknown>): boolean {
   return (
     ['ready', 'maintenance'].includes(route.State) &&
-    [...faults.keys()].some(fault => fault.includes(`${keyOf(route)} is closed`))
+    [...faults.keys()].some(fault => fault.includes(`${routeKey(route)} is closed`))
   )
 }
 
-function keyOf({ Host, Path }: IngressRoute): string {
+function routeKey({ Host, Path }: IngressRoute): string {
   return `${Host}${Path}`
 }
 

@@ -15,7 +15,7 @@ import { readIngress } from './read-ingress.ts'
 const TAIL_DEFAULT = '100'
 const EXIT_INCOMPLETE = 1
 
-const STATUS: Flag<readonly string[]> = {
+const STATUS_FLAG: Flag<readonly string[]> = {
   ...texts('Only responses with these statuses, such as 404,5xx; 0 for requests without a response'),
   rule: 'a status such as 404 or 5xx',
   read: (given, before) => {
@@ -23,7 +23,7 @@ const STATUS: Flag<readonly string[]> = {
     return patterns.every(isStatusPattern) ? [...before, ...patterns] : undefined
   },
 }
-const TAIL: Flag<string | undefined> = {
+const TAIL_FLAG: Flag<string | undefined> = {
   ...text(`Number of last requests to show, or all (default ${TAIL_DEFAULT}; with --since, all)`, { short: 'n' }),
   rule: `all, or a number up to ${LOG_TAIL_MAX}`,
   read: given => (given === 'all' || (/^\d+$/.test(given) && Number(given) <= LOG_TAIL_MAX) ? given : undefined),
@@ -37,8 +37,8 @@ export const INGRESS_LOGS = command({
     format: text(INSPECT_FORMAT),
     node: texts('Only requests that these nodes received'),
     since: text('Show requests since a time, such as 2026-01-31T15:04:05, or 42m for 42 minutes ago'),
-    status: STATUS,
-    tail: TAIL,
+    status: STATUS_FLAG,
+    tail: TAIL_FLAG,
     until: text('Show requests before a time, written as for --since'),
   },
   run: async (context, { words: [target], flags: { follow, format, node, status, ...flags } }) => {
@@ -46,7 +46,7 @@ export const INGRESS_LOGS = command({
       momentQuery(name, flags[name], context.clock.nowMs()),
     )
     const tail = flags.tail ?? (since === undefined ? TAIL_DEFAULT : 'all')
-    const lineOf = rendererOf(format)
+    const lineOf = entryFormatter(format)
     await warnOfUnknown(context, target)
     const query = { target, follow, node, status, since, until, tail }
     const stream = await context
@@ -72,7 +72,7 @@ async function warnOfUnknown(context: CliContext, target: string | undefined): P
     printError(context, `warning: no route has the host name or the service ${target}`)
 }
 
-function rendererOf(format: string | undefined): (entry: AccessLogEntry) => string {
+function entryFormatter(format: string | undefined): (entry: AccessLogEntry) => string {
   if (format === undefined) return logLine
   if (format === 'json') return entry => JSON.stringify(entry)
   const template = new Format(format)

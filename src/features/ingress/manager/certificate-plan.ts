@@ -30,7 +30,7 @@ const RETRY_AFTER_MAX_MS = 7 * 24 * HOUR_MS
 const RENEWAL_INFO_INTERVAL = { minMs: MINUTE_MS, defaultMs: 6 * HOUR_MS, maxMs: 24 * HOUR_MS }
 const ERROR_LENGTH_MAX = 1_000
 
-type Objects = Pick<StoreView, 'list' | 'cluster'>
+type StoreReader = Pick<StoreView, 'list' | 'cluster'>
 
 /** A certificate that must be ordered now. */
 export interface DueOrder {
@@ -52,7 +52,7 @@ export interface OrderFailure {
 }
 
 /** Hosts that need their own ACME certificate, because no wildcard certificate covers them. */
-export function wantedHosts(view: Objects, routes: ServiceRoutes, nowMs: number): ReadonlySet<string> {
+export function wantedHosts(view: StoreReader, routes: ServiceRoutes, nowMs: number): ReadonlySet<string> {
   const routed = routedHosts(view, routes)
   const known = secretsByHost(view)
   const isUnderWildcard = (host: string): boolean => {
@@ -69,7 +69,7 @@ export function wantedHosts(view: Objects, routes: ServiceRoutes, nowMs: number)
  * @param settings see `settingsVersion`
  */
 export function dueOrders(
-  view: Objects,
+  view: StoreReader,
   routes: ServiceRoutes,
   directory: string,
   nowMs: number,
@@ -83,7 +83,7 @@ export function dueOrders(
     const secret = known.get(host)
     const status = secret?.certificate
     const isRenewal = (status?.notAfterMs ?? 0) > 0
-    if ((isRenewal || takesNewNames) && (status === undefined || isDue(status, directory, nowMs, settings)))
+    if ((isRenewal || takesNewNames) && (status === undefined || isOrderDue(status, directory, nowMs, settings)))
       due.push({ host, secret, isRenewal })
   }
   const of = ({ secret }: DueOrder, key: 'notAfterMs' | 'failures'): number => secret?.certificate?.[key] ?? 0
@@ -92,7 +92,7 @@ export function dueOrders(
 
 /** Valid certificates in use whose renewal window (ACME Renewal Information) must be fetched now. */
 export function dueRenewalChecks(
-  view: Objects,
+  view: StoreReader,
   routes: ServiceRoutes,
   directory: string,
   nowMs: number,
@@ -113,7 +113,7 @@ export function dueRenewalChecks(
  * @param directory the CA's directory URL; a wildcard from another CA is deleted if no route renews it
  */
 export function obsoleteCertificates(
-  view: Objects,
+  view: StoreReader,
   routes: ServiceRoutes,
   nowMs: number,
   directory?: string,
@@ -175,12 +175,12 @@ export function statusAfterRenewalInfo(
   return { ...status, nextInfoMs, renewAtMs: Math.round(startMs + (endMs - startMs) * fraction) }
 }
 
-function routedHosts(view: Objects, routes: ServiceRoutes): ReadonlySet<string> {
+function routedHosts(view: StoreReader, routes: ServiceRoutes): ReadonlySet<string> {
   const served = routes.allServed(view.list('service'), view.cluster())
   return new Set(served.flatMap(({ host, tls }) => (tls === 'auto' ? [host] : [])))
 }
 
-function secretsByHost(view: Objects): ReadonlyMap<string, Secret> {
+function secretsByHost(view: StoreReader): ReadonlyMap<string, Secret> {
   const known = new Map<string, Secret>()
   for (const secret of view.list('secret'))
     if (secret.certificate !== undefined) known.set(secret.certificate.host, secret)
@@ -192,7 +192,7 @@ function retainUntilMs({ notAfterMs, nextTryMs }: HttpCertificate): number {
   return Math.max(notAfterMs, nextTryMs)
 }
 
-function isDue(status: HttpCertificate, directory: string, nowMs: number, settings: string | undefined): boolean {
+function isOrderDue(status: HttpCertificate, directory: string, nowMs: number, settings: string | undefined): boolean {
   if (isOfAnother(status, directory)) return true
   if (status.failures === 0) return nowMs >= renewalTimeMs(status)
   return nowMs >= status.nextTryMs || (status.cause !== 'limit' && hasNewSettings(status, settings))

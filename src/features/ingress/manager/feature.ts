@@ -15,7 +15,7 @@ import { CertificateManager } from './certificate-manager.ts'
 
 /** Any node may call, and any manager responds: the dashboard is needed most when there is no leader. */
 const ANY_NODE: RpcPolicy = { callers: 'node', answeredBy: 'here' }
-/** Maximum queued connection notifications; exceeds the relay's connection limit. */
+/** Maximum dashboard connections queued for the local daemon; exceeds the relay's connection limit. */
 const QUEUE_MAX = 2_000
 /** Stand-in identity for the local daemon, which presents no certificate on the Unix socket. */
 const LOCAL_DAEMON = { nodeId: 'own daemon', role: 'manager', clusterId: '' } as const

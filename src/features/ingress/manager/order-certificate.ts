@@ -47,7 +47,7 @@ export async function orderCertificate(
   const { host, secret } = due
   const settings = acmeSettings(view.cluster())
   const { directory, email } = settings
-  const minutes = validationOf(host, settings) === 'provider' ? PROVIDER_MINUTES_MAX : ORDER_MINUTES_MAX
+  const minutes = challengeMethodOf(host, settings) === 'provider' ? PROVIDER_MINUTES_MAX : ORDER_MINUTES_MAX
   const limit = new AbortController()
   const timer = clock.after(minutes * 60_000, () =>
     limit.abort(new CertificateRefusal(`the order did not finish within ${minutes} minutes`, 'unreachable')),
@@ -97,7 +97,7 @@ function buildOrder(
     profile: settings.profile || undefined,
     replaces: (isSameAuthority && secretText(secret)) || undefined,
   }
-  switch (validationOf(host, settings)) {
+  switch (challengeMethodOf(host, settings)) {
     case 'http-01':
       return order
     case 'tls-alpn-01':
@@ -114,9 +114,9 @@ function buildOrder(
 }
 
 /** ACME challenge method. DNS-01 records are served by the ingress nodes (`delegation`) or set by lego (`provider`). */
-type Validation = 'http-01' | 'tls-alpn-01' | 'delegation' | 'provider'
+type ChallengeMethod = 'http-01' | 'tls-alpn-01' | 'delegation' | 'provider'
 
-function validationOf(host: string, { challenge, dnsProvider }: AcmeSettings): Validation {
+function challengeMethodOf(host: string, { challenge, dnsProvider }: AcmeSettings): ChallengeMethod {
   if (challenge !== 'dns-01' && !isWildcard(host)) return challenge
   return dnsProvider === '' ? 'delegation' : 'provider'
 }

@@ -12,7 +12,7 @@ import type { Clock } from '../../../base/clock.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import { ipOfBytes } from '../../../base/ip-address.ts'
 import type { Logger } from '../../../base/logger.ts'
-import type { Listener, LogRequest, NodeIngress, ProbeRequest, ProbeResult } from './node-ingress.ts'
+import type { ListeningSocket, LogRequest, NodeIngress, ProbeRequest, ProbeResult } from './node-ingress.ts'
 import { AccessLogFiles } from './proxy/access-log-files.ts'
 import {
   countRequests,
@@ -28,7 +28,7 @@ const TASK_LABEL = 'com.docker.swarm.task.id'
 
 const LISTENERS_MAX = 20
 /** Matches the local address and port of a row of /proc/net/tcp in state LISTEN. */
-const LISTENING = /^ *\d+: ([0-9A-F]+):([0-9A-F]{4}) \S+ 0A /gm
+const LISTENING_SOCKET_ROW = /^ *\d+: ([0-9A-F]+):([0-9A-F]{4}) \S+ 0A /gm
 /** Address of the embedded DNS server inside containers. */
 const NAME_SERVER = '127.0.0.11'
 
@@ -105,11 +105,11 @@ export class LocalIngress implements NodeIngress {
     yield* probeRoutes(request, { table: () => this.#table ?? first, open, proxy, clock }, signal)
   }
 
-  async listeners(task: string): Promise<readonly Listener[]> {
+  async listeners(task: string): Promise<readonly ListeningSocket[]> {
     const { Config, State } = await this.#deps.containers.inspect(task)
     if (Config?.Labels?.[TASK_LABEL] === undefined || !State?.Pid)
       throw new ShoalError('not-found', 'no-such-container', `No such container: ${task}`)
-    return listenersOf(State.Pid)
+    return listeningSockets(State.Pid)
   }
 
   async traffic(): Promise<NodeTraffic> {
@@ -134,13 +134,13 @@ export function ingressPaths(execRoot: string): {
 }
 
 /** The TCP sockets that listen in the network namespace of a process. */
-export async function listenersOf(pid: number): Promise<readonly Listener[]> {
+export async function listeningSockets(pid: number): Promise<readonly ListeningSocket[]> {
   // A kernel without IPv6 has no tcp6 file.
   const tables = await Promise.all([
     readFile(`/proc/${pid}/net/tcp`, 'latin1'),
     readFile(`/proc/${pid}/net/tcp6`, 'latin1').catch(() => ''),
   ])
-  return [...tables.join('\n').matchAll(LISTENING)]
+  return [...tables.join('\n').matchAll(LISTENING_SOCKET_ROW)]
     .map(([, address = '', port = '']) => {
       const words = Buffer.from(address, 'hex')
       return { address: ipOfBytes(endianness() === 'LE' ? words.swap32() : words), port: parseInt(port, 16) }

@@ -30,7 +30,7 @@ export interface NodeIngress {
    */
   probe(request: ProbeRequest, signal: AbortSignal): AsyncIterable<ProbeResult>
   /** The TCP sockets on which a task of this node listens. */
-  listeners(task: string, signal: AbortSignal): Promise<readonly Listener[]>
+  listeners(task: string, signal: AbortSignal): Promise<readonly ListeningSocket[]>
   log(request: LogRequest, signal: AbortSignal): AsyncIterable<NodeLogBatch>
   traffic(signal: AbortSignal): Promise<NodeTraffic>
 }
@@ -56,7 +56,7 @@ export interface ProbeResult extends Omit<IngressAnswer, 'Node' | 'URL' | 'Servi
   readonly index: number
 }
 
-export interface Listener {
+export interface ListeningSocket {
   readonly address: string
   readonly port: number
 }
@@ -91,9 +91,12 @@ export function nodeIngressRoutes(local: NodeIngress, guard: () => void): readon
 }
 
 /** Returns a client for a node's ingress. Failed calls throw `node-too-old` (Shoal 0.1.0) or `node-unreachable`. */
-export type IngressOf = (nodeId: string) => NodeIngress
+export type NodeIngressLookup = (nodeId: string) => NodeIngress
 
-export function ingressOfNodes(taskAccess: Pick<TaskAccessBackend, 'find' | 'self'>, local: NodeIngress): IngressOf {
+export function ingressOfNodes(
+  taskAccess: Pick<TaskAccessBackend, 'find' | 'self'>,
+  local: NodeIngress,
+): NodeIngressLookup {
   return nodeId => {
     if (taskAccess.self()?.nodeId === nodeId) return local
     const ask = <T>(name: string, body: object, signal: AbortSignal): AsyncIterable<T> =>
@@ -106,7 +109,7 @@ export function ingressOfNodes(taskAccess: Pick<TaskAccessBackend, 'find' | 'sel
         throw new ShoalError('unavailable', 'node-unreachable', 'it answered nothing')
       },
       listeners: async (task, signal) => {
-        for await (const listeners of ask<readonly Listener[]>('listeners', { task }, signal)) return listeners
+        for await (const listeners of ask<readonly ListeningSocket[]>('listeners', { task }, signal)) return listeners
         return []
       },
     }

@@ -45,7 +45,7 @@ export interface ProxyResponse {
   readonly redirects?: FollowedRedirects | undefined
 }
 
-interface Hop extends ProxyResponse {
+interface RedirectHop extends ProxyResponse {
   readonly location?: URL | undefined
   readonly cookies?: readonly string[] | undefined
 }
@@ -53,7 +53,7 @@ interface Hop extends ProxyResponse {
 /** Sends a GET to this node's proxy, as a client without credentials would. Never rejects. */
 export async function probeProxy(url: URL, deps: ProxyProbeDeps): Promise<ProxyResponse> {
   using deadline = new Deadline(deps.clock, deps.timeoutMs ?? REQUEST_TIMEOUT_MS, deps.signal)
-  const first = await get(url, '', deps, deadline)
+  const first = await getThroughProxy(url, '', deps, deadline)
   if (first.location === undefined) return first
   const URLs: string[] = []
   // Some applications set a cookie and redirect to the same address.
@@ -75,12 +75,17 @@ export async function probeProxy(url: URL, deps: ProxyProbeDeps): Promise<ProxyR
     const isServedHere = /^https?:$/.test(at.protocol) && at.port === '' && deps.hosts.has(at.hostname)
     if (isLoop || !isServedHere) return { ...first, redirects: { URLs, Status: 0, IsLoop: isLoop && isServedHere } }
     seen.add(`${at.href} ${cookie}`)
-    hop = await get(at, cookie, deps, deadline)
+    hop = await getThroughProxy(at, cookie, deps, deadline)
   }
   return { ...first, redirects: { URLs, Status: hop.status, IsLoop: false } }
 }
 
-async function get(url: URL, cookie: string, deps: ProxyProbeDeps, deadline: Deadline): Promise<Hop> {
+async function getThroughProxy(
+  url: URL,
+  cookie: string,
+  deps: ProxyProbeDeps,
+  deadline: Deadline,
+): Promise<RedirectHop> {
   const { clock } = deps
   const startMs = clock.monotonicMs()
   const took = (): number => Math.round(clock.monotonicMs() - startMs)
@@ -88,8 +93,8 @@ async function get(url: URL, cookie: string, deps: ProxyProbeDeps, deadline: Dea
   let certificate: ServedCertificate | undefined
   try {
     socket = await connectTo(url, deps, deadline.signal)
-    certificate = socket instanceof TLSSocket ? certificateOf(socket, url.hostname) : undefined
-    const response = await abortable(send(socket, url, cookie), deadline.signal)
+    certificate = socket instanceof TLSSocket ? readServedCertificate(socket, url.hostname) : undefined
+    const response = await abortable(sendProbeRequest(socket, url, cookie), deadline.signal)
     const { statusCode: status = 0, headers } = response
     const { location = '', 'set-cookie': cookies, [TASK_HEADER]: address } = headers
     const isRedirect = [301, 302, 303, 307, 308].includes(status) && location !== '' && URL.canParse(location, url.href)
@@ -125,7 +130,11 @@ async function connectTo(
   return isSecure ? startTls(socket, url.hostname, ['http/1.1'], signal) : socket
 }
 
-async function send(socket: Socket, { host, pathname, search }: URL, cookie: string): Promise<IncomingMessage> {
+async function sendProbeRequest(
+  socket: Socket,
+  { host, pathname, search }: URL,
+  cookie: string,
+): Promise<IncomingMessage> {
   return new Promise((resolve, reject) => {
     const headers = { host, 'user-agent': CHECK_USER_AGENT, accept: '*/*', ...(cookie === '' ? {} : { cookie }) }
     request(
@@ -152,7 +161,7 @@ async function readBodyPrefix(response: IncomingMessage, clock: Clock): Promise<
   return text
 }
 
-function certificateOf(socket: TLSSocket, host: string): ServedCertificate {
+function readServedCertificate(socket: TLSSocket, host: string): ServedCertificate {
   const certificate = socket.getPeerCertificate()
   const { issuer, valid_to: validTo } = certificate as Partial<typeof certificate>
   const endMs = Date.parse(validTo ?? '')

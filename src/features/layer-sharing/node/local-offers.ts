@@ -116,7 +116,7 @@ export interface LayerFiles {
 
 export function readDocument(document: IncomingDocument, clock: Clock): ReadOffered {
   return async function* (fromByte, signal) {
-    const pause = pauses(clock, signal)
+    const pause = pollDelayWithKeepalives(clock, signal)
     while (document.bytes === undefined) yield* pause()
     yield document.bytes.subarray(fromByte)
   }
@@ -125,7 +125,7 @@ export function readDocument(document: IncomingDocument, clock: Clock): ReadOffe
 /** Reads a layer for a peer, from the growing download or the layer store. Ends early if the layer was removed. */
 export function readLayer(layer: IncomingLayer, files: LayerFiles, clock: Clock): ReadOffered {
   return async function* (fromByte, signal) {
-    const pause = pauses(clock, signal)
+    const pause = pollDelayWithKeepalives(clock, signal)
     for (; ; yield* pause()) {
       const { hasBegun, isPulling } = layer
       await using file = hasBegun ? await openLayer(layer, files) : undefined
@@ -188,7 +188,7 @@ export async function* skipBytes(bytes: number, chunks: AsyncIterable<Uint8Array
   }
 }
 
-function pauses(clock: Clock, signal: AbortSignal): () => AsyncIterable<Uint8Array> {
+function pollDelayWithKeepalives(clock: Clock, signal: AbortSignal): () => AsyncIterable<Uint8Array> {
   let count = 0
   return async function* () {
     if (count++ % POLLS_PER_KEEPALIVE === 0) yield new Uint8Array()

@@ -16,7 +16,7 @@ const PURGE_TIMEOUT_MS = 60_000
 const TAIL_BYTES_MAX = 32 * 1024 ** 2
 const MESSAGE_LINES_MAX = 500
 
-interface Source {
+interface BufferedNodeStream {
   readonly messages: AsyncIterator<LogSearchMessage>
   /** Buffered lines. Empty after a refill means that the source is exhausted. */
   lines: readonly FoundLine[]
@@ -49,16 +49,16 @@ export async function startSearch(
   const warnings = await forEachNode(nodes, async node => {
     const chunks = withIdleTimeout(inner => logsOf(node.id).search(search, inner), clock, NODE_TIMEOUT_MS, signal)
     if ((await chunks.next()).value?.hasLogs !== true) return void (await chunks.return())
-    const nodeFields = { Node: nameOf(node), NodeID: node.id }
+    const nodeFields = { Node: nodeNameOf(node), NodeID: node.id }
     async function* messages(): AsyncIterable<LogSearchMessage> {
       try {
         for await (const { lines, problem } of chunks) {
           if (lines !== undefined) yield { Lines: lines.map(line => Object.assign(line, nodeFields)) }
-          if (problem !== undefined) yield { Warnings: [warning(node, 'damaged', problem)] }
+          if (problem !== undefined) yield { Warnings: [nodeWarning(node, 'damaged', problem)] }
         }
       } catch (error) {
         signal.throwIfAborted()
-        yield { Warnings: [failure(node, error)] }
+        yield { Warnings: [nodeErrorWarning(node, error)] }
       }
     }
     sources.push(messages())
@@ -102,7 +102,7 @@ async function forEachNode(
       .filter(({ description }) => description !== undefined)
       .map(
         async node =>
-          reasonToSkip(node) ?? limiter.run(() => work(node)).catch((error: unknown) => failure(node, error)),
+          reasonToSkip(node) ?? limiter.run(() => work(node)).catch((error: unknown) => nodeErrorWarning(node, error)),
       ),
   )
   return outcomes.flatMap(outcome => outcome ?? []).sort((a, b) => a.Node.localeCompare(b.Node))
@@ -110,28 +110,28 @@ async function forEachNode(
 
 function reasonToSkip(node: Node): LogWarning | undefined {
   // Skip only nodes that are down. After an election a node's state is briefly unknown, but it may still respond.
-  if (node.status?.state === 'down') return warning(node, 'down', 'it is down')
+  if (node.status?.state === 'down') return nodeWarning(node, 'down', 'it is down')
   return supports(node, 'log-search') ? undefined : tooOld(node)
 }
 
 function tooOld(node: Node): LogWarning {
-  return warning(node, 'too-old', `it needs ${versionNeeded('log-search')}`)
+  return nodeWarning(node, 'too-old', `it needs ${versionNeeded('log-search')}`)
 }
 
-function failure(node: Node, error: unknown): LogWarning {
-  return hasCode(error, 'node-too-old') ? tooOld(node) : warning(node, 'failed', messageOf(error))
+function nodeErrorWarning(node: Node, error: unknown): LogWarning {
+  return hasCode(error, 'node-too-old') ? tooOld(node) : nodeWarning(node, 'failed', messageOf(error))
 }
 
-function warning(node: Node, Reason: LogWarning['Reason'], why: string): LogWarning {
+function nodeWarning(node: Node, Reason: LogWarning['Reason'], why: string): LogWarning {
   const what = Reason === 'damaged' ? 'lines of' : 'no answer from'
   return {
-    Message: `${what} node ${nameOf(node)}${Reason === 'damaged' ? ' are missing' : ''}: ${why}`,
-    Node: nameOf(node),
+    Message: `${what} node ${nodeNameOf(node)}${Reason === 'damaged' ? ' are missing' : ''}: ${why}`,
+    Node: nodeNameOf(node),
     Reason,
   }
 }
 
-function nameOf({ id, description }: Node): string {
+function nodeNameOf({ id, description }: Node): string {
   return description?.hostname || id
 }
 
@@ -152,15 +152,17 @@ async function* withIdleTimeout<T>(
 
 /** Merges streams that are each sorted by time. Buffers one message per stream. */
 async function* mergeByTime(all: readonly AsyncIterable<LogSearchMessage>[]): AsyncIterable<LogSearchMessage> {
-  let sources = all.map((each): Source => ({ messages: each[Symbol.asyncIterator](), lines: [] }))
+  let sources = all.map((each): BufferedNodeStream => ({ messages: each[Symbol.asyncIterator](), lines: [] }))
   try {
     for (;;) {
-      const Warnings = (await Promise.all(sources.map(refill))).flat()
+      const Warnings = (await Promise.all(sources.map(refillBuffer))).flat()
       if (Warnings.length > 0) yield { Warnings }
       sources = sources.filter(({ lines }) => lines.length > 0)
       if (sources.length === 0) return
       const complete = sources.map(({ lines }) => lines.at(-1)?.Time ?? '').reduce((a, b) => (a < b ? a : b))
-      yield* toMessages(sources.flatMap(source => take(source, complete)).sort((a, b) => byLineTime(a.Time, b.Time)))
+      yield* batchIntoMessages(
+        sources.flatMap(source => takeLinesUntil(source, complete)).sort((a, b) => byLineTime(a.Time, b.Time)),
+      )
     }
   } finally {
     await Promise.allSettled(sources.map(async ({ messages }) => messages.return?.()))
@@ -186,10 +188,10 @@ export async function* lastLines(
     const Message = `the lines are so long that only the last ${last.length} are shown`
     yield { Warnings: [{ Message, Node: '', Reason: 'damaged' }] }
   }
-  yield* toMessages(last)
+  yield* batchIntoMessages(last)
 }
 
-async function refill(source: Source): Promise<readonly LogWarning[]> {
+async function refillBuffer(source: BufferedNodeStream): Promise<readonly LogWarning[]> {
   const warnings: LogWarning[] = []
   while (source.lines.length === 0) {
     const next = await source.messages.next()
@@ -200,13 +202,13 @@ async function refill(source: Source): Promise<readonly LogWarning[]> {
   return warnings
 }
 
-function take(source: Source, until: string): readonly FoundLine[] {
+function takeLinesUntil(source: BufferedNodeStream, until: string): readonly FoundLine[] {
   const { lines } = source
   const count = lines.findLastIndex(({ Time }) => Time <= until) + 1
   source.lines = lines.slice(count)
   return lines.slice(0, count)
 }
 
-function* toMessages(lines: readonly FoundLine[]): Iterable<LogSearchMessage> {
+function* batchIntoMessages(lines: readonly FoundLine[]): Iterable<LogSearchMessage> {
   for (let at = 0; at < lines.length; at += MESSAGE_LINES_MAX) yield { Lines: lines.slice(at, at + MESSAGE_LINES_MAX) }
 }

@@ -16,7 +16,7 @@ import type { LogSelection } from '../node/search/source-queue.ts'
 import { lastLines, purgeOnNodes, startSearch, type ClusterLogDeps } from './cluster-logs.ts'
 import { withKeepAlive } from './keep-alive.ts'
 
-const SELECTORS = ['service', 'stack', 'task'] as const
+const SELECTOR_PARAMETERS = ['service', 'stack', 'task'] as const
 /**
  * Log drivers that are readable without the dual-logging cache. The empty name is the daemon's default driver, which is
  * usually such a driver.
@@ -41,8 +41,8 @@ export async function searchReply(
   deps: LogRouteDeps,
   confined?: LogRouteDeps['control'],
 ): Promise<Reply> {
-  const filter = await filterOf(query)
-  const { name, exists, unreadable, ...selection } = await selectionOf(query, confined ?? deps.control, signal)
+  const filter = await parseSearchFilter(query)
+  const { name, exists, unreadable, ...selection } = await resolveSelection(query, confined ?? deps.control, signal)
   // Deployers cannot search removed services, because the name alone does not prove which stack owned the service.
   if (confined !== undefined && !exists) throw new ShoalError('not-found', 'no-such-logs', `there is no ${name}`)
   const nodes = await control(deps.control.list('node', {}, signal))
@@ -62,28 +62,28 @@ export async function searchReply(
 /** Answers DELETE /shoal/logs/{name}. */
 export async function purgeReply({ params, signal }: ApiRequest, deps: LogRouteDeps): Promise<Reply> {
   const ref = params['name'] ?? ''
-  const { name, exists, services } = await serviceOf(ref, deps.control, signal)
+  const { name, exists, services } = await resolveService(ref, deps.control, signal)
   const nodes = await control(deps.control.list('node', {}, signal))
   const { hadLogs, purge } = await purgeOnNodes(nodes, services[0] ?? ref, deps, signal)
   if (!exists && !hadLogs) throw noLogs(name, purge.Warnings)
   return json(purge)
 }
 
-async function filterOf(query: Query): Promise<Omit<LogSearch, keyof LogSelection>> {
+async function parseSearchFilter(query: Query): Promise<Omit<LogSearch, keyof LogSelection>> {
   const [pattern, ignoreCase] = [query.text('grep'), query.flag('ignoreCase')]
   // Refuses an invalid pattern before any node is asked.
   if (pattern !== '') (await import('../../../base/go-regexp/go-regexp-grep.ts')).toGrepPattern(pattern, ignoreCase)
   const tail = query.text('tail') === 'all' ? undefined : query.integer('tail')
   if (tail !== undefined && (tail < 0 || tail > SEARCH_TAIL_MAX))
     throw badParameter(`invalid value for "tail": ${tail} is not all, or a number up to ${SEARCH_TAIL_MAX}`)
-  const [since, until] = [timeOf(query, 'since'), timeOf(query, 'until')]
+  const [since, until] = [parseTimeParameter(query, 'since'), parseTimeParameter(query, 'until')]
   if (since !== undefined && until !== undefined && since > until)
     throw badParameter(`"since" (${since}) is later than "until" (${until})`)
   return { pattern, ignoreCase, since, until, tail }
 }
 
 /** Parses a time parameter with nanosecond precision, so that a client can page from a line's exact timestamp. */
-function timeOf(query: Query, name: string): LineTime | undefined {
+function parseTimeParameter(query: Query, name: string): LineTime | undefined {
   const text = query.optional(name)
   if (text === undefined) return undefined
   const second = apiTimeMs(text.replace(/\.\d{1,9}(?=$|[Z+-])/i, ''), name) / 1000
@@ -91,16 +91,16 @@ function timeOf(query: Query, name: string): LineTime | undefined {
   return second < 0 ? EARLIEST : second * 1000 > Date.parse(LATEST) ? LATEST : lineTime({ second, ns })
 }
 
-async function selectionOf(
+async function resolveSelection(
   query: Query,
   backend: LogRouteDeps['control'],
   signal: AbortSignal,
 ): Promise<ResolvedSelection> {
-  const [given, ...others] = SELECTORS.flatMap(kind => query.all(kind).map(ref => ({ kind, ref })))
+  const [given, ...others] = SELECTOR_PARAMETERS.flatMap(kind => query.all(kind).map(ref => ({ kind, ref })))
   if (given === undefined || given.ref === '' || others.length > 0)
-    throw badParameter(`give one of the parameters ${SELECTORS.join(', ')}`)
+    throw badParameter(`give one of the parameters ${SELECTOR_PARAMETERS.join(', ')}`)
   const { kind, ref } = given
-  if (kind === 'service') return serviceOf(ref, backend, signal)
+  if (kind === 'service') return resolveService(ref, backend, signal)
   const name = `${kind} ${ref}`
   if (kind === 'task') {
     const task = await lookup(backend.get('task', ref, signal))
@@ -121,7 +121,7 @@ async function selectionOf(
 }
 
 /** Resolves a service by name or id. If none is found, `ref` is taken as the name of a removed service. */
-async function serviceOf(
+async function resolveService(
   ref: string,
   backend: LogRouteDeps['control'],
   signal: AbortSignal,

@@ -124,14 +124,14 @@ async function openSearch(
 async function printLines(context: CliContext, lines: readonly FoundLine[], options: SearchOptions): Promise<void> {
   let run = ''
   for (const [at, line] of lines.entries()) {
-    run += `${options.timestamps === true ? `${line.Time} ` : ''}${prefixOf(line, options)}${line.Text}\n`
+    run += `${options.timestamps === true ? `${line.Time} ` : ''}${linePrefix(line, options)}${line.Text}\n`
     if (lines[at + 1]?.Stream === line.Stream) continue
     await writeOutput(line.Stream === 'stderr' ? context.stderr : context.stdout, run)
     run = ''
   }
 }
 
-function prefixOf({ Service, ServiceID, Slot, TaskID, Node, NodeID }: FoundLine, options: SearchOptions): string {
+function linePrefix({ Service, ServiceID, Slot, TaskID, Node, NodeID }: FoundLine, options: SearchOptions): string {
   if (options.raw === true) return ''
   const [service, node] = options['no-resolve'] === true ? [ServiceID, NodeID] : [Service, Node]
   const task = options['no-task-ids'] === true ? '' : `.${options['no-trunc'] === true ? TaskID : shortId(TaskID)}`

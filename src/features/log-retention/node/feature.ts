@@ -8,7 +8,7 @@ import type { LogSearch } from './search/search-logs.ts'
 /** Searches and purges the logs that this node has kept. */
 export const LOG_RETENTION_NODE: NodeFeature = { routes: ({ ownLogs }) => nodeLogRoutes(ownLogs) }
 
-const SEARCH = object({
+const SEARCH_BODY = object({
   services: STRINGS,
   stack: 'string',
   task: 'string',
@@ -25,7 +25,7 @@ export function nodeLogRoutes(logs: NodeLogs): readonly Route[] {
   const lines = (values: AsyncIterable<unknown>): Reply => ({ kind: 'lines', values, progress: true })
   return [
     route('POST', '/shoal/logs/search', async request =>
-      lines(logs.search(await request.json<LogSearch>(SEARCH), request.signal)),
+      lines(logs.search(await request.json<LogSearch>(SEARCH_BODY), request.signal)),
     ),
     route('POST', '/shoal/logs/purge', async request => {
       const { service } = await request.json<{ readonly service: string }>(object({ service: 'string' }))

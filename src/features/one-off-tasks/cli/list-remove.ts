@@ -28,7 +28,7 @@ export const TASK_LIST = command({
     const columns = [
       ['NAME', 'Name'],
       ['NODE', 'Node'],
-      ['COMMAND', ({ Command }: (typeof rows)[number]) => shortened(Command)],
+      ['COMMAND', ({ Command }: (typeof rows)[number]) => truncateCommand(Command)],
       ['STATE', 'State'],
       ['AGE', 'Age'],
     ] as const
@@ -36,7 +36,7 @@ export const TASK_LIST = command({
   },
 })
 
-function shortened(line: string): string {
+function truncateCommand(line: string): string {
   const characters = Array.from(line.replace(/\s+/g, ' '))
   return characters.slice(0, COMMAND_SHOWN_MAX).join('') + (characters.length > COMMAND_SHOWN_MAX ? '…' : '')
 }

@@ -35,7 +35,7 @@ export const TASK_RUN = command({
   endsAtWord: true,
   flags: FLAGS,
   run: async (context, input) => {
-    const body = requestOf(context, input)
+    const body = buildRunRequest(context, input)
     const streams = { hasTerminal: input.flags.tty, hasInput: input.flags.interactive }
     try {
       const path = `/shoal/services/${encodeURIComponent(input.words[0] ?? '')}/run`
@@ -51,7 +51,7 @@ export const TASK_RUN = command({
   },
 })
 
-function requestOf(context: CliContext, { words: [, ...words], flags }: Input<typeof FLAGS>): OneOffRequestJson {
+function buildRunRequest(context: CliContext, { words: [, ...words], flags }: Input<typeof FLAGS>): OneOffRequestJson {
   // Accept `--` before the command, as kubectl users type it.
   const args = words[0] === '--' ? words.slice(1) : words
   if (args.length === 0 && !flags.entrypoint) throw badUsage('give the command to run, after the service')
@@ -63,7 +63,7 @@ function requestOf(context: CliContext, { words: [, ...words], flags }: Input<ty
   const here = { environment: context.environment, folder: process.cwd() }
   return {
     Cmd: args,
-    ...(flags.entrypoint !== undefined && { Entrypoint: entrypointOf(flags.entrypoint) }),
+    ...(flags.entrypoint !== undefined && { Entrypoint: parseEntrypoint(flags.entrypoint) }),
     Env: environmentOf(flags['env-file'], flags.env, here),
     User: flags.user ?? '',
     WorkingDir: flags.workdir ?? '',
@@ -78,7 +78,7 @@ function requestOf(context: CliContext, { words: [, ...words], flags }: Input<ty
 }
 
 /** Splits --entrypoint into words, as `docker service create` and Compose do. */
-function entrypointOf(given: string): readonly string[] {
+function parseEntrypoint(given: string): readonly string[] {
   const words = splitWords(given, quote => {
     throw badUsage(`--entrypoint has an unclosed ${quote}`)
   })

@@ -70,7 +70,7 @@ export class OneOffSession implements AsyncDisposable {
   async run(): Promise<Outcome> {
     const [context, api] = [this.#context, this.#context.api()]
     const ready = await this.#task.waitForState('ready', context.signal)
-    if (hasEnded(ready)) throw failureOf(ready)
+    if (hasEnded(ready)) throw taskFailureError(ready)
     const path = (this.#path = `/containers/${ready.ContainerID}`)
     const first = await this.#attach('next-exit', this.#streams.hasInput)
     const started = this.#start().catch((error: unknown) => {
@@ -118,7 +118,7 @@ export class OneOffSession implements AsyncDisposable {
     try {
       await this.#task.start(signal)
       const task = await this.#task.waitForState('running', signal)
-      if (hasEnded(task) && task.ExitCode === undefined) throw failureOf(task)
+      if (hasEnded(task) && task.ExitCode === undefined) throw taskFailureError(task)
     } catch (error) {
       const state = await this.#state().catch(() => undefined)
       if ((state?.Status ?? 'created') === 'created') throw error
@@ -134,7 +134,7 @@ export class OneOffSession implements AsyncDisposable {
     const end = await piped
     const status = end === 'ended' ? await exitCode : undefined
     close()
-    if (end === 'detached') throw failure(`${this.#task.name} was ended by the escape keys`)
+    if (end === 'detached') throw oneOffError(`${this.#task.name} was ended by the escape keys`)
     return status
   }
 
@@ -168,14 +168,14 @@ export class OneOffSession implements AsyncDisposable {
         attachment?.close()
         last = error
         const task = await this.#task.renewLease(signal)
-        if (hasEnded(task) && task.ExitCode === undefined) throw failureOf(task)
+        if (hasEnded(task) && task.ExitCode === undefined) throw taskFailureError(task)
         return task.ExitCode
       }
     }
     await clock.sleep(RETRY_MS)
     const found = await poll(attempt, { clock, intervalMs: RETRY_MS, timeoutMs: OUTAGE_TIMEOUT_MS, signal })
     if (found !== undefined) return found
-    throw failure(`${messageOf(last)}\n${this.#task.name} may still run: \`shoal task ls\` shows it`)
+    throw oneOffError(`${messageOf(last)}\n${this.#task.name} may still run: \`shoal task ls\` shows it`)
   }
 
   async #attach(condition: 'next-exit' | 'not-running', hasInput: boolean): Promise<Attachment> {
@@ -206,8 +206,8 @@ async function exitCodeIn(answer: Readable): Promise<number | undefined> {
   return undefined
 }
 
-function failureOf({ Name, State, Error: error }: OneOffJson): ShoalError {
-  return failure(error || `${Name} was stopped: its state is ${State}`)
+function taskFailureError({ Name, State, Error: error }: OneOffJson): ShoalError {
+  return oneOffError(error || `${Name} was stopped: its state is ${State}`)
 }
 
 function hasEnded({ State }: OneOffJson): boolean {
@@ -247,7 +247,7 @@ export class OneOffClient {
       if (hasEnded(task) || LIVE_STATES.indexOf(task.State) >= LIVE_STATES.indexOf(state)) return task
       const nowMs = clock.monotonicMs()
       if (task.Error === '') clearMs = nowMs
-      if (nowMs - clearMs > BLOCKED_TIMEOUT_MS) throw failure(task.Error)
+      if (nowMs - clearMs > BLOCKED_TIMEOUT_MS) throw oneOffError(task.Error)
       const reason = task.Error || (task.State === 'preparing' ? 'its node is pulling the image' : printed)
       if (reason !== printed && nowMs - beganMs > PROGRESS_DELAY_MS)
         printError(this.#context, `Waiting: ${(printed = reason)}`)
@@ -274,7 +274,7 @@ export class OneOffClient {
         return await this.#context.api().json<OneOffJson>('POST', `${this.#path}/${action}`, { signal })
       } catch (error) {
         signal.throwIfAborted()
-        if (error instanceof ShoalError && error.kind === 'not-found') throw failure(`${this.name} was removed`)
+        if (error instanceof ShoalError && error.kind === 'not-found') throw oneOffError(`${this.name} was removed`)
         last = error
         return undefined
       }
@@ -286,11 +286,11 @@ export class OneOffClient {
       signal,
     })
     if (task !== undefined) return task
-    throw failure(`${messageOf(last)}\n${this.name} may still run: \`shoal task ls\` shows it`)
+    throw oneOffError(`${messageOf(last)}\n${this.name} may still run: \`shoal task ls\` shows it`)
   }
 }
 
-function failure(message: string): ShoalError {
+function oneOffError(message: string): ShoalError {
   return new ShoalError('failed-precondition', 'one-off-failed', message)
 }
 

@@ -120,7 +120,7 @@ function dataSafetyViolation(view: StoreView, service: Service, request: CreateO
  */
 function chooseReplica(view: StoreView, service: Service, request: CreateOneOffRequest): Replica {
   const nodeId = request.node === '' ? '' : findObject(view, 'node', request.node).id
-  const [tasks, stored] = [tasksOf(view, service), replicasWithData(view, service)]
+  const [tasks, stored] = [tasksByPreference(view, service), replicasWithData(view, service)]
   const known = [...stored.filter(({ slot }) => tasks.some(task => task.slot === slot)), ...tasks, ...stored]
   const fitting = known.filter(({ slot }) => slot === (request.slot ?? slot))
   if (request.slot !== undefined && fitting.length === 0)
@@ -135,7 +135,7 @@ function chooseReplica(view: StoreView, service: Service, request: CreateOneOffR
 }
 
 /** The service's tasks in order of preference: live and desired first, then lowest slot, then newest. */
-function tasksOf(view: StoreView, service: Service): readonly Task[] {
+function tasksByPreference(view: StoreView, service: Service): readonly Task[] {
   const rank = (task: Task): number => Number(isTaskDesired(task) && isTaskLive(task))
   const age = ({ meta }: Task): number => meta?.createdAtMs ?? 0
   return view
@@ -182,8 +182,8 @@ function oneOffSpec(view: StoreView, service: Service, request: CreateOneOffRequ
   })
   return {
     ...spec,
-    container: containerOf(spec.container ?? make('ContainerSpec', {}), request),
-    networks: attachmentsOf(view, service),
+    container: oneOffContainerSpec(spec.container ?? make('ContainerSpec', {}), request),
+    networks: networkAttachmentsOf(view, service),
     restart: make('RestartPolicy', { condition: 'none' }),
     placement: {
       ...placement,
@@ -199,7 +199,7 @@ function oneOffSpec(view: StoreView, service: Service, request: CreateOneOffRequ
   }
 }
 
-function containerOf(spec: ContainerSpec, request: CreateOneOffRequest): ContainerSpec {
+function oneOffContainerSpec(spec: ContainerSpec, request: CreateOneOffRequest): ContainerSpec {
   const replaced = new Set(request.env.map(variableName))
   return {
     ...spec,
@@ -222,7 +222,7 @@ function containerOf(spec: ContainerSpec, request: CreateOneOffRequest): Contain
   }
 }
 
-function attachmentsOf(view: StoreView, { spec }: Service): readonly NetworkAttachmentConfig[] {
+function networkAttachmentsOf(view: StoreView, { spec }: Service): readonly NetworkAttachmentConfig[] {
   return networksOf(spec)
     .filter(({ target }) => view.get('network', target)?.spec?.ingress !== true)
     .map(network => ({ ...network, aliases: [], addresses: [] }))

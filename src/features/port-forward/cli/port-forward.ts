@@ -10,7 +10,7 @@ import { reset, splice, TUNNEL_CONNECTIONS_MAX } from '../../../platform/tunnel/
 import { parsePortPair, type PortPair } from './port-pair.ts'
 import { ServiceTunnel } from './service-tunnel.ts'
 
-const LOOPBACK = /^(localhost|127\..*|::1)$/
+const LOOPBACK_PATTERN = /^(localhost|127\..*|::1)$/
 /** Minimum time before the same error is printed again, so that a failing connection pool prints one line. */
 const REPEAT_AFTER_MS = 5_000
 const NO_IPV6 = ['EADDRNOTAVAIL', 'EAFNOSUPPORT']
@@ -38,7 +38,7 @@ export const SERVICE_PORT_FORWARD = command({
       for (const local of await forwarder.listen(addresses, pair))
         lines.push(`Forwarding ${local} -> ${name}:${pair.remote}`)
     await tunnel.open()
-    if (!addresses.every(address => LOOPBACK.test(address)))
+    if (!addresses.every(address => LOOPBACK_PATTERN.test(address)))
       printError(context, `Warning: everyone who reaches this computer at that address can connect to ${name}.`)
     print(context, lines.join('\n'))
     await untilAborted(context.signal)

@@ -43,10 +43,15 @@ export function readPreviewFlags(flags: FlagValues<typeof PREVIEW_FLAGS>): Previ
   const name = preview.trim()
   // Catches `--preview $BRANCH --expires=3d` with $BRANCH unset.
   if (name.startsWith('-')) throw badFlag(`--preview needs a name, and got ${name}; is the variable with it set?`)
-  return { name, slug: previewSlug(name), lifetimeSeconds, domain: domain === undefined ? undefined : domainOf(domain) }
+  return {
+    name,
+    slug: previewSlug(name),
+    lifetimeSeconds,
+    domain: domain === undefined ? undefined : parsePreviewDomain(domain),
+  }
 }
 
-function domainOf(given: string): string {
+function parsePreviewDomain(given: string): string {
   const value = given.trim().replace(/^\*?\./, '')
   const read = orReason(() => ({ domain: readHost({ name: '', value }, value) }))
   if (typeof read === 'string') throw badFlag(`--preview-domain ${given}: give a domain such as preview.example.com`)

@@ -12,7 +12,7 @@ import { stackOf } from '../../../api/swarm/stack.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import { hostsOfPreview, PREVIEW, previewOfStack } from './records.ts'
 
-const KINDS = [
+const STACK_OBJECT_KINDS = [
   ['network', 'networks'],
   ['secret', 'secrets'],
   ['config', 'configs'],
@@ -99,7 +99,7 @@ export function ownsImage(view: StoreView, stack: string, repository: string): b
  */
 export function confinePreview(view: StoreView, stack: string, content: StackContent): StackContent {
   if (previewOfStack(view, stack) === undefined) return content
-  for (const [kind, list] of KINDS)
+  for (const [kind, list] of STACK_OBJECT_KINDS)
     for (const spec of content[list]) {
       const existing = view.findByName(kind, nameOf({ spec }))
       if (existing !== undefined && stackOf(existing.spec?.annotations) !== stack)

@@ -85,7 +85,7 @@ export class PreviewReaper implements LeaderService {
       else this.#blocked.add(id)
     }
     await store.update(tx => {
-      removeLeftovers(tx, this.#routes)
+      removePreviewArtifacts(tx, this.#routes)
       updateRecords(tx, this.#routes, nowMs)
     }, signal)
   }
@@ -186,7 +186,7 @@ function bareName(name: string): string {
 }
 
 /** Removes the volume records, pushed images and certificates of previews that are gone. */
-function removeLeftovers(tx: StoreTx, routes: ServiceRoutes): void {
+function removePreviewArtifacts(tx: StoreTx, routes: ServiceRoutes): void {
   const isLeftover = leftoverFilter(tx)
   for (const volume of tx.list('volume')) if (isLeftover(volumeName(volume))) tx.remove('volume', volume.id)
   const images = imagesOf(tx).filter(({ repository }) => isLeftover(repository))

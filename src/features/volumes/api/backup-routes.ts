@@ -34,11 +34,11 @@ import type {
   StartBackupJson,
 } from '../model.ts'
 
-const REPOSITORY = { Secret: 'string', Settings: 'string', From: 'string' } as const
-const START_BODY = object({ ...REPOSITORY, Keep: 'string', Init: 'boolean' })
-const FIND_BODY = object({ ...REPOSITORY, Volume: 'string', Node: 'string' })
+const REPOSITORY_BODY_FIELDS = { Secret: 'string', Settings: 'string', From: 'string' } as const
+const START_BODY = object({ ...REPOSITORY_BODY_FIELDS, Keep: 'string', Init: 'boolean' })
+const FIND_BODY = object({ ...REPOSITORY_BODY_FIELDS, Volume: 'string', Node: 'string' })
 const RESTORE_BODY = object({
-  ...REPOSITORY,
+  ...REPOSITORY_BODY_FIELDS,
   Node: 'string',
   Backup: 'string',
   Source: 'string',
@@ -135,7 +135,7 @@ export function createBackupBackend(swarm: SwarmNode): VolumeBackupsBackend {
 function backupJson({ id, atMs, hostname, clusterId, volumes, services, images, bytes }: Backup): BackupJson {
   return {
     ID: id,
-    Time: timeOf(atMs),
+    Time: toIsoTime(atMs),
     Node: hostname,
     Cluster: clusterId,
     Volumes: volumes,
@@ -156,14 +156,14 @@ function backupStatusJson({ volume, progress, problem }: BackupStatus): readonly
       Node: volume.hostname,
       Secret: secret,
       Schedule: schedule,
-      Next: nextAtMs === 0 ? '' : timeOf(nextAtMs),
+      Next: nextAtMs === 0 ? '' : toIsoTime(nextAtMs),
       Problem: problem,
       ...(job && { Running: { JobID: job.id, ...(progress && { Done: progress.bytes, Size: progress.totalBytes }) } }),
       ...(last && {
         Last: {
           JobID: last.jobId,
           ID: last.id,
-          Time: timeOf(last.atMs),
+          Time: toIsoTime(last.atMs),
           Repository: last.repository,
           Size: last.bytes,
           Added: last.addedBytes,
@@ -179,9 +179,9 @@ function backupStatusJson({ volume, progress, problem }: BackupStatus): readonly
 }
 
 function failureJson({ transferId, atMs, message }: VolumeFailure): JobFailureJson {
-  return { JobID: transferId, Time: timeOf(atMs), Message: message }
+  return { JobID: transferId, Time: toIsoTime(atMs), Message: message }
 }
 
-function timeOf(ms: number): string {
+function toIsoTime(ms: number): string {
   return new Date(ms).toISOString()
 }

@@ -64,14 +64,16 @@ export async function awaitInstalled(
 export async function awaitMove(context: CliContext, begun: readonly StickyVolumeJson[]): Promise<void> {
   const moveId = begun[0]?.Move?.ID
   const ids = begun.map(({ ID }) => ID)
-  const ended = await showProgress(context, withId(ids), volumes => volumes.every(({ Move }) => Move?.ID !== moveId))
+  const ended = await showProgress(context, matchesAnyId(ids), volumes =>
+    volumes.every(({ Move }) => Move?.ID !== moveId),
+  )
   const stayed = ended.find(({ ID, Epoch }) => Epoch === begun.find(each => each.ID === ID)?.Epoch)
   if (stayed === undefined) {
-    await awaitInstalled(context, withId(ids))
+    await awaitInstalled(context, matchesAnyId(ids))
     return print(context, ended.map(moveResultText).join('\n'))
   }
   const why = stayed.MoveFailure?.Message ?? 'the move was ended'
-  throw failure(`volume ${stayed.Name} stays as it was on node ${stayed.Node}: ${why}`)
+  throw transferError(`volume ${stayed.Name} stays as it was on node ${stayed.Node}: ${why}`)
 }
 
 /**
@@ -80,9 +82,9 @@ export async function awaitMove(context: CliContext, begun: readonly StickyVolum
  */
 export async function awaitUse(context: CliContext, chosen: readonly StickyVolumeJson[]): Promise<void> {
   const isOver = ({ Source, State }: StickyVolumeJson): boolean => Source === undefined || State !== 'here'
-  const ended = await showProgress(context, withId(chosen.map(({ ID }) => ID)), volumes => volumes.every(isOver))
+  const ended = await showProgress(context, matchesAnyId(chosen.map(({ ID }) => ID)), volumes => volumes.every(isOver))
   const failed = ended.find(({ Source }) => Source !== undefined)
-  if (failed !== undefined) throw failure(failed.Problem ?? `volume ${failed.Name} is ${failed.State}`)
+  if (failed !== undefined) throw transferError(failed.Problem ?? `volume ${failed.Name} is ${failed.State}`)
   print(context, ended.map(moveResultText).join('\n'))
 }
 
@@ -95,8 +97,8 @@ export async function awaitDrain(context: CliContext, nodeId: string): Promise<v
   const ids = Volumes.filter(({ NodeID, Services }) => NodeID === nodeId && Services.length > 0).map(({ ID }) => ID)
   const isSettled = ({ NodeID, Stuck, State, Services }: StickyVolumeJson): boolean =>
     NodeID !== nodeId || Stuck !== undefined || State === 'away' || State === 'lost' || Services.length === 0
-  const ended = await showProgress(context, withId(ids), volumes => volumes.every(isSettled))
-  await awaitInstalled(context, withId(ids))
+  const ended = await showProgress(context, matchesAnyId(ids), volumes => volumes.every(isSettled))
+  await awaitInstalled(context, matchesAnyId(ids))
   print(
     context,
     ended
@@ -110,10 +112,10 @@ export async function awaitDrain(context: CliContext, nodeId: string): Promise<v
   if (idle.length > 0)
     print(context, `These volumes have no service, and stay on the node unless you move them: ${idle.join(', ')}`)
   const left = ended.flatMap(({ NodeID, Problem }) => (NodeID === nodeId ? (Problem ?? []) : []))
-  if (left.length > 0) throw failure(`the node is drained, but not empty: ${left.join('; ')}`)
+  if (left.length > 0) throw transferError(`the node is drained, but not empty: ${left.join('; ')}`)
 }
 
-function withId(ids: readonly string[]): (volume: StickyVolumeJson) => boolean {
+function matchesAnyId(ids: readonly string[]): (volume: StickyVolumeJson) => boolean {
   return ({ ID }) => ids.includes(ID)
 }
 
@@ -122,6 +124,6 @@ export function moveResultText({ Name, Node, Origin }: StickyVolumeJson): string
   return `${Name} is on node ${Node}${Origin === undefined ? '' : `: ${Origin.Message}`}${pause}`
 }
 
-function failure(message: string): ShoalError {
+function transferError(message: string): ShoalError {
   return new ShoalError('failed-precondition', 'volume-transfer-failed', message)
 }

@@ -5,7 +5,7 @@ import { text, toggle } from '../../../cli/command/flag.ts'
 import { badUsage } from '../../../cli/command/parse.ts'
 import { awaitMove, moveResultText } from './await-moves.ts'
 
-const ACTIONS = ['from-copy', 'empty', 'cancel', 'forget'] as const
+const ACTION_FLAGS = ['from-copy', 'empty', 'cancel', 'forget'] as const
 
 export const VOLUME_MOVE = command({
   usage: '[OPTIONS] VOLUME',
@@ -21,7 +21,7 @@ export const VOLUME_MOVE = command({
     to: text('Node to move to; by default the managers choose one'),
   },
   run: async (context, { words: [name = ''], flags }) => {
-    const [Action = 'live', other] = ACTIONS.filter(action => flags[action])
+    const [Action = 'live', other] = ACTION_FLAGS.filter(action => flags[action])
     if (other !== undefined) throw badUsage(`--${Action} and --${other} exclude each other`)
     if (flags.to !== undefined && (Action === 'cancel' || Action === 'forget'))
       throw badUsage(`--${Action} takes no --to`)

@@ -32,7 +32,7 @@ export const VOLUME_RESTORE = command({
     }
     if (!flags.yes) {
       const plan = await post({ ...body, DryRun: true })
-      const question = `Replace the data of ${plan.Replaced.join(', ')} with ${describe(plan)}?`
+      const question = `Replace the data of ${plan.Replaced.join(', ')} with ${describeBackup(plan)}?`
       if (plan.Replaced.length > 0 && !(await confirm(context, question)))
         throw jobFailed('nothing was restored; --yes replaces data without asking')
       body = { ...body, Backup: plan.Backup.ID }
@@ -43,11 +43,11 @@ export const VOLUME_RESTORE = command({
       await awaitInstalled(context, ({ Name, Node }) => Node === plan.Node && plan.Volumes.includes(Name))
     }
     const verb = flags.detach ? 'Restoring' : 'Restored'
-    print(context, `${verb} ${plan.Volumes.join(', ')} on node ${plan.Node} from ${describe(plan)}`)
+    print(context, `${verb} ${plan.Volumes.join(', ')} on node ${plan.Node} from ${describeBackup(plan)}`)
   },
 })
 
-function describe({ Backup: { ID, Time } }: RestorePlanJson): string {
+function describeBackup({ Backup: { ID, Time } }: RestorePlanJson): string {
   return `backup ${shortBackupId(ID)} of ${timeText(Math.floor(Date.parse(Time) / 1000))}`
 }
 

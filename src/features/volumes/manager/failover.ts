@@ -104,10 +104,10 @@ export function takeOver(
   return [
     ...leftovers.map(({ id }) => ({ action: 'remove', kind: 'volume', id }) as const),
     ...volumes.map(volume => ({ action: 'update', kind: 'volume', object: next(volume) }) as const),
-    ...noted.map(task => withNote(task, note)),
+    ...noted.map(task => taskNoteWrite(task, note)),
   ]
 }
 
-function withNote(task: Task, note: string): StoreWrite {
+function taskNoteWrite(task: Task, note: string): StoreWrite {
   return { action: 'update', kind: 'task', object: { ...task, volumes: { ids: task.volumes?.ids ?? [], note } } }
 }

@@ -39,20 +39,20 @@ export function moveVolume(tx: StoreTx, request: MoveVolumeRequest, context: Req
   const group = groupOf(tx, volume)
   const to = request.to === '' ? undefined : findNode(tx, request.to)
   const operation = { ...context, tx, request, volume, group, to, node: tx.get('node', volume.nodeId) }
-  if (request.action === 'cancel') cancel(operation)
+  if (request.action === 'cancel') cancelMove(operation)
   else if (group.some(({ move }) => move !== undefined))
-    throw refused(operation, 'it is being moved; --cancel ends that')
+    throw notMovableError(operation, 'it is being moved; --cancel ends that')
   else if (request.action === 'live') moveLive(operation)
-  else if (request.action === 'forget') forget(operation)
+  else if (request.action === 'forget') forgetVolume(operation)
   else replaceData(operation)
   return group.map(({ id }) => id)
 }
 
-function cancel(operation: MoveOperation): void {
+function cancelMove(operation: MoveOperation): void {
   const { tx, group, nowMs } = operation
   const move = group.find(volume => volume.move !== undefined)?.move
-  if (move === undefined) throw refused(operation, 'it is not being moved')
-  if (move.byDrain) throw refused(operation, 'its node is drained; make the node active again to end the move')
+  if (move === undefined) throw notMovableError(operation, 'it is not being moved')
+  if (move.byDrain) throw notMovableError(operation, 'its node is drained; make the node active again to end the move')
   for (const volume of group) tx.update('volume', failMove(volume, 'cancelled on request', nowMs))
 }
 
@@ -60,21 +60,21 @@ function moveLive(operation: MoveOperation): void {
   const { tx, volume, group, node, to } = operation
   if (to?.id === volume.nodeId) return
   if (node?.status?.state !== 'ready' || volume.missing !== undefined)
-    throw refused(operation, whyUnavailable(volume, node, false) ?? `node ${volume.hostname} is not ready`)
+    throw notMovableError(operation, whyUnavailable(volume, node, false) ?? `node ${volume.hostname} is not ready`)
   const why = whyCannotSend(operation, group)
-  if (why !== undefined) throw refused(operation, why)
+  if (why !== undefined) throw notMovableError(operation, why)
   const [loose] = group.flatMap(each => unboundTaskOn(tx, each.nodeId, volumeName(each)) ?? [])
   // An unbound task with sticky mounts does not block the move: the reconciler is about to bind it.
   if (loose !== undefined && stickyMounts(tx.get('service', loose.serviceId), loose).length === 0)
-    throw refused(
+    throw notMovableError(
       operation,
       `service ${loose.serviceAnnotations?.name} uses it there, and would not follow; stop it first`,
     )
-  const move = newTransfer(operation, targetOf(operation).id)
+  const move = newTransfer(operation, chooseTargetNode(operation).id)
   for (const each of group) tx.update('volume', beginMove(each, move))
 }
 
-function forget(operation: MoveOperation): void {
+function forgetVolume(operation: MoveOperation): void {
   checkNoWriter(operation, [operation.volume])
   operation.tx.remove('volume', operation.volume.id)
 }
@@ -83,7 +83,7 @@ function replaceData(operation: MoveOperation): void {
   const { tx, request, volume, group, node, to, nowMs } = operation
   if (request.action === 'from-copy') {
     const chosen = chooseCopy(tx, new TargetSelector(tx), group, to?.id)
-    if (typeof chosen === 'string') throw refused(operation, chosen)
+    if (typeof chosen === 'string') throw notMovableError(operation, chosen)
     checkNoWriter(operation, group)
     return applyWrites(tx, takeOver(tx, group, chosen, nowMs))
   }
@@ -97,26 +97,27 @@ function replaceData(operation: MoveOperation): void {
     tx.volumesNamed(volumeName(each)).some(other => other.id !== each.id && !isLeftover(tx, other)),
   )
   if (to === undefined && isOneOfSeveral) for (const { id } of group) tx.remove('volume', id)
-  else applyWrites(tx, takeOver(tx, group, { node: targetOf(operation) }, nowMs))
+  else applyWrites(tx, takeOver(tx, group, { node: chooseTargetNode(operation) }, nowMs))
 }
 
 /** Throws if the volumes' current node may still be writing to them. */
 function checkNoWriter(operation: MoveOperation, volumes: VolumeGroup): void {
   const why = whyStillWritten(operation.tx, volumes, { ...operation, force: operation.request.force })
-  if (why !== undefined) throw refused(operation, why)
+  if (why !== undefined) throw notMovableError(operation, why)
 }
 
-function targetOf(operation: MoveOperation): Node {
+function chooseTargetNode(operation: MoveOperation): Node {
   const { tx, group, to } = operation
   const targets = new TargetSelector(tx)
   const why = to === undefined ? undefined : targets.whyNot(group, to, 'move')
-  if (to !== undefined && why !== undefined) throw refused(operation, `node ${hostOf(to)} cannot take it: ${why}`)
+  if (to !== undefined && why !== undefined)
+    throw notMovableError(operation, `node ${hostOf(to)} cannot take it: ${why}`)
   const target = to ?? targets.choose(group, 'move')
-  if (typeof target === 'string') throw refused(operation, target)
+  if (typeof target === 'string') throw notMovableError(operation, target)
   return target
 }
 
-function refused({ request }: MoveOperation, why: string): ShoalError {
+function notMovableError({ request }: MoveOperation, why: string): ShoalError {
   const verb = request.action === 'forget' ? 'forget' : request.action === 'cancel' ? 'cancel the move of' : 'move'
   return new ShoalError('failed-precondition', 'volume-not-movable', `cannot ${verb} volume ${request.name}: ${why}`)
 }

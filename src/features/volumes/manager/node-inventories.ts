@@ -3,7 +3,7 @@ import type { VolumeInventory, WatchVolumesRequest } from '../../../api/generate
 import { originOf } from '../../../api/swarm/volume/set-aside-names.ts'
 
 export type NodeReport = Pick<WatchVolumesRequest, 'inventory' | 'held'>
-type Index = 'plain' | 'foreign' | 'empty' | 'origins' | 'held'
+type IndexName = 'plain' | 'foreign' | 'empty' | 'origins' | 'held'
 
 /** The latest volume report of each node, indexed by volume name. Kept only in the leader's memory. */
 export class NodeInventories implements VolumeInventories {
@@ -14,11 +14,11 @@ export class NodeInventories implements VolumeInventories {
 
   /** Replaces a node's report. @param report undefined if the node was removed */
   record(nodeId: string, report: NodeReport | undefined): void {
-    for (const key of keysOf(this.#reports.get(nodeId))) {
+    for (const key of indexKeysOfReport(this.#reports.get(nodeId))) {
       this.#nodes.get(key)?.delete(nodeId)
       if (this.#nodes.get(key)?.size === 0) this.#nodes.delete(key)
     }
-    for (const key of keysOf(report)) this.#nodes.set(key, (this.#nodes.get(key) ?? new Set()).add(nodeId))
+    for (const key of indexKeysOfReport(report)) this.#nodes.set(key, (this.#nodes.get(key) ?? new Set()).add(nodeId))
     if (report === undefined) this.#reports.delete(nodeId)
     else this.#reports.set(nodeId, report)
     for (const watcher of this.#watchers) watcher()
@@ -38,11 +38,11 @@ export class NodeInventories implements VolumeInventories {
   }
 
   isEmpty(name: string, nodeId: string): boolean {
-    return this.#nodes.get(keyOf('empty', name))?.has(nodeId) === true
+    return this.#nodes.get(indexKey('empty', name))?.has(nodeId) === true
   }
 
   isForeign(name: string): boolean {
-    return this.#nodes.has(keyOf('foreign', name))
+    return this.#nodes.has(indexKey('foreign', name))
   }
 
   setAsideFrom(origin: string): readonly SetAside[] {
@@ -65,19 +65,19 @@ export class NodeInventories implements VolumeInventories {
     return this.#reports.get(nodeId)?.inventory
   }
 
-  #find(index: Index, name: string): readonly string[] {
-    return [...(this.#nodes.get(keyOf(index, name)) ?? [])].sort()
+  #find(index: IndexName, name: string): readonly string[] {
+    return [...(this.#nodes.get(indexKey(index, name)) ?? [])].sort()
   }
 }
 
-function keyOf(index: Index, name: string): string {
+function indexKey(index: IndexName, name: string): string {
   return `${index}/${name}`
 }
 
-function keysOf(report: NodeReport | undefined): readonly string[] {
+function indexKeysOfReport(report: NodeReport | undefined): readonly string[] {
   const { plain = [], foreign = [], empty = [], setAside = {} } = report?.inventory ?? {}
   const origins = Object.keys(setAside).map(originOf)
   return Object.entries({ plain, foreign, empty, origins, held: Object.keys(report?.held ?? {}) }).flatMap(
-    ([index, names]) => names.map(name => keyOf(index as Index, name)),
+    ([index, names]) => names.map(name => indexKey(index as IndexName, name)),
   )
 }

@@ -93,7 +93,7 @@ export function reassignToDataNode(
   if (node === undefined) return undefined
   const isNewer = epoch > dataEpoch(volume)
   const hasRejoined =
-    epoch === dataEpoch(volume) && volume.move === undefined && isSuccessorOf(node, view.get('node', volume.nodeId))
+    epoch === dataEpoch(volume) && volume.move === undefined && isRejoinedHost(node, view.get('node', volume.nodeId))
   if (!(hasRejoined || isNewer) || sameNameVolumeOn(view, volume, nodeId) !== undefined) return undefined
   const { missing: _missing, leaseMs: _leaseMs, copying: _copying, move: _move, source: _source, ...rest } = volume
   const origin = 'found with newer data than the restored state of the cluster knew'
@@ -112,7 +112,7 @@ export function reassignToDataNode(
  * Whether `node` is the host of `old` after rejoining. A cloned host has the data too, so while the old entry exists,
  * only a newer node with the same host name qualifies.
  */
-function isSuccessorOf(node: Node, old: Node | undefined): boolean {
+function isRejoinedHost(node: Node, old: Node | undefined): boolean {
   if (old === undefined) return true
   const isLater = (node.meta?.createdAtMs ?? 0) > (old.meta?.createdAtMs ?? 0)
   return isLater && hostOf(node) === hostOf(old) && old.status?.state === 'down'

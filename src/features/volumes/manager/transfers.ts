@@ -29,13 +29,15 @@ export function beginMove({ copying: _ended, stuck: _stuck, ...volume }: Volume,
 
 /** Records a failed move. The volume stays on its source node, whose data was authoritative throughout. */
 export function failMove({ move, ...volume }: Volume, message: string, nowMs: number): Volume {
-  return move === undefined ? volume : { ...volume, moveFailure: failure(move, volume.moveFailure, message, nowMs) }
+  return move === undefined
+    ? volume
+    : { ...volume, moveFailure: transferFailureRecord(move, volume.moveFailure, message, nowMs) }
 }
 
 export function failCopy({ copying, ...volume }: Volume, message: string, nowMs: number): Volume {
   return copying === undefined
     ? volume
-    : { ...volume, copyFailure: failure(copying, volume.copyFailure, message, nowMs) }
+    : { ...volume, copyFailure: transferFailureRecord(copying, volume.copyFailure, message, nowMs) }
 }
 
 interface NewEpoch {
@@ -83,7 +85,7 @@ export function retryAtMs(last: VolumeFailure | undefined, limitMs: number): num
   return last === undefined ? 0 : last.atMs + delayAfter(last.count, { baseMs: 2000, maxMs: limitMs })
 }
 
-function failure(
+function transferFailureRecord(
   { id, toNodeId }: VolumeTransfer,
   last: VolumeFailure | undefined,
   message: string,

@@ -24,13 +24,13 @@ export function useVolume(tx: StoreTx, request: UseVolumeRequest, context: Reque
   const local = all.find(({ nodeId }) => nodeId === node.id)
   const source = request.isEmpty ? undefined : request.source || name
   const why = whyRefused(tx, request, node, context)
-  if (why !== undefined) throw refused(name, why)
+  if (why !== undefined) throw notUsableError(name, why)
   const primary = local !== undefined && isPrimary(local) ? local : (all.find(isPrimary) ?? local)
   const isConfirmed = primary !== undefined && primary === local && source === name && primary.missing === undefined
   const replaced = isConfirmed ? [] : [...new Set([primary ?? [], local ?? []].flat())]
   for (const volume of replaced) {
     const writer = whyStillWritten(tx, [volume], { ...context, force: request.force })
-    if (writer !== undefined) throw refused(name, writer)
+    if (writer !== undefined) throw notUsableError(name, writer)
   }
   for (const other of all.filter(volume => volume !== primary)) {
     if (other === local) tx.remove('volume', other.id)
@@ -43,7 +43,7 @@ export function useVolume(tx: StoreTx, request: UseVolumeRequest, context: Reque
       })
   }
   const { isSecondary: _promoted, ...record } = primary ?? newVolume(context.createId(), name, node, false)
-  const next = isConfirmed ? withoutUnknownCopies(tx, record) : withData(record, node, source, context.nowMs)
+  const next = isConfirmed ? withoutUnknownCopies(tx, record) : withChosenData(record, node, source, context.nowMs)
   if (primary === undefined) tx.create('volume', next)
   else tx.update('volume', next)
   return next.id
@@ -74,7 +74,7 @@ function whyRefused(
     : `service ${user} still mounts volume ${from}; first change that mount, with 0 replicas in the same update`
 }
 
-function withData(volume: Volume, node: Node, source: string | undefined, nowMs: number): Volume {
+function withChosenData(volume: Volume, node: Node, source: string | undefined, nowMs: number): Volume {
   const origin =
     source === undefined ? 'started empty on request' : `took the data of volume ${source} on its node on request`
   const next = beginEpoch(volume, { node, treeId: '', origin, keepsCopies: false, nowMs })
@@ -89,6 +89,6 @@ function withoutUnknownCopies(tx: StoreTx, volume: Volume): Volume {
   return { ...volume, copies: volume.copies.filter(({ nodeId }) => tx.get('node', nodeId)?.hasUnknownVolumes !== true) }
 }
 
-function refused(name: string, why: string): ShoalError {
+function notUsableError(name: string, why: string): ShoalError {
   return new ShoalError('failed-precondition', 'volume-not-usable', `cannot use volume ${name}: ${why}`)
 }

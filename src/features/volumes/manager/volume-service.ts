@@ -208,7 +208,7 @@ class NodeWatches {
     try {
       for (;;) {
         changed = createLatch()
-        yield volumesFor(this.#store.view(), nodeId, request)
+        yield volumeRecordsForNode(this.#store.view(), nodeId, request)
         await abortable(changed.opened, signal)
       }
     } finally {
@@ -228,7 +228,7 @@ class NodeWatches {
   }
 }
 
-function volumesFor(view: StoreView, nodeId: string, { held }: WatchVolumesRequest): WatchVolumesResponse {
+function volumeRecordsForNode(view: StoreView, nodeId: string, { held }: WatchVolumesRequest): WatchVolumesResponse {
   const volumes = view.list('volume').filter(volume => volume.id in held || nodesOf(volume).includes(nodeId))
   const arriving = volumes.filter(({ move }) => move?.toNodeId === nodeId)
   const arrivals = [...new Set(arriving.map(({ move }) => move?.id ?? ''))].map(id => {

@@ -52,11 +52,11 @@ export function createVolumeManager(deps: VolumeManagerDeps): VolumeManager {
     },
     runHook: (containerId, command, signal) =>
       runHooks(engine.execs, containerId, [make('ContainerHook', { command: ['/bin/sh', '-c', command] })], signal),
-    prepareFor: (task, signal) => prepareFor(task, deps, signal),
+    prepareFor: (task, signal) => prepareNodeForTask(task, deps, signal),
   })
 }
 
-async function prepareFor(
+async function prepareNodeForTask(
   task: Task,
   { engine, images, kernel }: VolumeManagerDeps,
   signal: AbortSignal,

@@ -7,7 +7,7 @@ import type { Volume } from '../../../api/generated/objects.ts'
 import { settingsOf, volumeName } from '../../../api/swarm/volume/volume-labels.ts'
 import { createId } from '../../../base/ids.ts'
 import { TEXT as WATCHDOG } from './lease-watchdog.sh.js'
-import { writersOf, type VolumeHost } from './volume-host.ts'
+import { containersMounting, type VolumeHost } from './volume-host.ts'
 import { forwardWatchdogLog, watchdogLog } from './watchdog-log.ts'
 
 export const RENEW_INTERVAL_MS = 3_000
@@ -49,7 +49,7 @@ export class Leases implements Disposable {
     for (const id of this.#fence.containerIds()) if (!(await this.#isStarting(id))) idle.push(id)
     const users = new Map<string, Volume[]>()
     for (const volume of leased)
-      for (const { id } of await writersOf(this.#host, [volumeName(volume)]))
+      for (const { id } of await containersMounting(this.#host, [volumeName(volume)]))
         users.set(id, [...(users.get(id) ?? []), volume])
     for (const id of idle) if (!users.has(id)) this.#fence.delete(id)
     try {

@@ -10,7 +10,7 @@ import { messageOf } from '../../../base/errors.ts'
 import type { OwnerMark, OwnerMarks } from './owner-marks.ts'
 import { dataFolderOf, dedicatedMountOf, refuseDedicatedMount, removeUnused, setAside } from './set-aside.ts'
 import type { TreeStore } from './tree-store.ts'
-import { writersOf, type VolumeHost } from './volume-host.ts'
+import { containersMounting, type VolumeHost } from './volume-host.ts'
 
 /**
  * The state of a volume's data on this node.
@@ -48,13 +48,13 @@ export class LocalData {
     if (record !== undefined && !isPlainLocalVolume(record))
       return volume.epoch === 0
         ? { kind: 'gone' }
-        : missing(`a volume ${name} with a driver or options is in its place`)
+        : missingDataState(`a volume ${name} with a driver or options is in its place`)
     const isOwn = mark?.id === volume.id && mark.isRetired !== true
     if (isOwn && mark.epoch > epoch) return { kind: 'waits', why: 'its record is outdated' }
     if (isOwn && mark.epoch === epoch) return this.#finishInstall(volume, mark)
     // Report any error as missing data, so that it reaches the user who is waiting in `volume use`.
     if (volume.source !== undefined)
-      return this.#adopt(volume, volume.source).catch((error: unknown) => missing(messageOf(error)))
+      return this.#adopt(volume, volume.source).catch((error: unknown) => missingDataState(messageOf(error)))
     if (!volume.hasData && labels === undefined) return { kind: 'unused' }
     if (volume.epoch === 0) {
       if (volume.hasData && record === undefined) return { kind: 'gone' }
@@ -64,8 +64,8 @@ export class LocalData {
       return { kind: 'ready' }
     }
     const metadata = await this.#trees.metadataOf(volume.id, volume.treeId)
-    if (volume.hasData && metadata === undefined) return missing(this.#whyMissing(name, record, mark))
-    const [writer] = await writersOf(this.#host, [name])
+    if (volume.hasData && metadata === undefined) return missingDataState(this.#whyMissing(name, record, mark))
+    const [writer] = await containersMounting(this.#host, [name])
     if (writer !== undefined) return { kind: 'waits', why: `container ${writer.name} uses other data of that name` }
     if (record !== undefined) await setAside(this.#host, volume, mark)
     await this.#host.engine.volumes.create({ Name: name, Labels: { ...(metadata?.labels ?? labels) } })
@@ -88,11 +88,12 @@ export class LocalData {
       !isPlainLocalVolume(chosen) ||
       !this.#host.files.exists(dataFolderOf(this.#host, source))
     )
-      return missing(`the chosen volume ${source} is gone`)
+      return missingDataState(`the chosen volume ${source} is gone`)
     const mark = { id: volume.id, epoch: dataEpoch(volume), ...(source !== name && { taking: source }) }
     if (source !== name) {
-      const [writer] = await writersOf(this.#host, [name, source])
-      if (writer !== undefined) return missing(`the chosen data is taken when container ${writer.name} has stopped`)
+      const [writer] = await containersMounting(this.#host, [name, source])
+      if (writer !== undefined)
+        return missingDataState(`the chosen data is taken when container ${writer.name} has stopped`)
       for (const each of [name, source]) refuseDedicatedMount(this.#host, each)
       if (engine.volumeIndex.find(name) !== undefined) await setAside(this.#host, volume, this.#marks.get(name))
       const { [EXPIRES_LABEL]: _expires, ...labels } = chosen.labels ?? {}
@@ -121,7 +122,7 @@ export class LocalData {
     const mark = this.#marks.get(name)
     if (mark?.id !== volume.id || mark.epoch >= volume.epoch) return true
     if (volume.source === name && volume.nodeId === this.#host.nodeId) return true
-    const writers = await writersOf(this.#host, [name])
+    const writers = await containersMounting(this.#host, [name])
     // Kill the tasks without a grace period: any write that they acknowledge from now on is lost.
     for (const { id, service } of writers) if (service !== '') await engine.containers.kill(id).catch(() => undefined)
     if (writers.length > 0) return false
@@ -155,8 +156,8 @@ export class LocalData {
       dedicatedMountOf(this.#host, name) === undefined &&
       (await this.#host.files.isEmpty(data))
     )
-      return missing(`the disk that was mounted at ${data} is not there`)
-    return this.#host.files.exists(data) ? { kind: 'ready' } : missing(`the folder ${data} is gone`)
+      return missingDataState(`the disk that was mounted at ${data} is not there`)
+    return this.#host.files.exists(data) ? { kind: 'ready' } : missingDataState(`the folder ${data} is gone`)
   }
 
   /**
@@ -180,7 +181,7 @@ export class LocalData {
   }
 }
 
-function missing(why: string): DataState {
+function missingDataState(why: string): DataState {
   return { kind: 'missing', why }
 }
 

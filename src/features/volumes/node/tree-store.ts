@@ -7,11 +7,11 @@ import { ShoalError } from '../../../base/errors.ts'
 import type { TreeFolders } from './job-runner.ts'
 import type { VolumeHost } from './volume-host.ts'
 
-const ID = /^[\w-]+$/
+const ID_PATTERN = /^[\w-]+$/
 /**
  * Tree id of the spare: the second-newest copy, which the next copy updates instead of relinking and rewriting files.
  */
-const SPARE = 'spare'
+const SPARE_TREE_ID = 'spare'
 
 /** The contents of `tree.json`, which is written once a copy of a volume is complete. */
 export interface TreeMetadata {
@@ -94,7 +94,7 @@ export class TreeStore implements TreeFolders {
     return this.#spareLock.run(async () => {
       const source = (await this.#spareMetadata(id))?.source
       if (source?.epoch !== epoch) return undefined
-      this.#files.rename(this.#folderOf(id, SPARE), this.#folderOf(id, treeId))
+      this.#files.rename(this.#folderOf(id, SPARE_TREE_ID), this.#folderOf(id, treeId))
       // Sync the rename, or a power failure could leave a half-updated copy under the spare's name.
       await this.#files.syncFolder(join(this.#root, id))
       return source.sinceMs
@@ -107,10 +107,10 @@ export class TreeStore implements TreeFolders {
     for (const volumeId of await this.#idsIn(this.#root)) {
       const isSpare = (metadata: TreeMetadata | undefined): boolean =>
         metadata?.source !== undefined && wantsSpare(volumeId, metadata.source.epoch)
-      const spare = this.#folderOf(volumeId, SPARE)
+      const spare = this.#folderOf(volumeId, SPARE_TREE_ID)
       await this.#spareLock.run(async () => {
         if (this.#files.exists(spare) && !isSpare(await this.#spareMetadata(volumeId)))
-          await this.remove(volumeId, SPARE)
+          await this.remove(volumeId, SPARE_TREE_ID)
       })
       const trees = await this.#treesOf(volumeId)
       for (const [at, { treeId, metadata }] of trees.entries()) {
@@ -141,7 +141,7 @@ export class TreeStore implements TreeFolders {
     const trees: { treeId: string; metadata?: TreeMetadata }[] = []
     for (const treeId of await this.#idsIn(join(this.#root, volumeId))) {
       const metadata = await this.metadataOf(volumeId, treeId)
-      if (treeId !== SPARE) trees.push({ treeId, ...(metadata && { metadata }) })
+      if (treeId !== SPARE_TREE_ID) trees.push({ treeId, ...(metadata && { metadata }) })
     }
     const none = { epoch: 0, sinceMs: 0 }
     return trees.sort((...pair) => {
@@ -160,15 +160,15 @@ export class TreeStore implements TreeFolders {
   }
 
   async #idsIn(folder: string): Promise<readonly string[]> {
-    return (await this.#files.foldersIn(folder)).filter(name => ID.test(name))
+    return (await this.#files.foldersIn(folder)).filter(name => ID_PATTERN.test(name))
   }
 
   #spareMetadata(volumeId: string): Promise<TreeMetadata | undefined> {
-    return this.#files.readJson<TreeMetadata>(join(this.#folderOf(volumeId, SPARE), 'spare.json'))
+    return this.#files.readJson<TreeMetadata>(join(this.#folderOf(volumeId, SPARE_TREE_ID), 'spare.json'))
   }
 
   #folderOf(volumeId: string, treeId: string): string {
-    if (!ID.test(volumeId) || !ID.test(treeId))
+    if (!ID_PATTERN.test(volumeId) || !ID_PATTERN.test(treeId))
       throw new ShoalError('invalid-argument', 'malformed-message', `${volumeId}/${treeId} is no id of a volume's copy`)
     return join(this.#root, volumeId, treeId)
   }

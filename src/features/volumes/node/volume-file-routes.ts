@@ -23,7 +23,7 @@ export const VOLUMES_NODE: NodeFeature = { routes: ({ engine }, guard) => nodeVo
 type Engine = Pick<LocalEngine, 'volumeArchives' | 'volumes'>
 type FileRouteDeps = Pick<FeatureParts, 'control' | 'taskAccess'> & { readonly engine: Engine }
 
-interface Operation {
+interface FileOperation {
   readonly method: 'HEAD' | 'GET' | 'PUT' | 'DELETE'
   readonly path: string
   /** The operation's name in the audit log. */
@@ -31,10 +31,10 @@ interface Operation {
   readonly run: (engine: Engine, name: string, request: ApiRequest) => Promise<Reply>
 }
 
-const ARCHIVE = '/shoal/volumes/{name}/archive'
-const pathOf = ({ query }: ApiRequest): string => query.text('path') || '/'
+const ARCHIVE_PATH = '/shoal/volumes/{name}/archive'
+const pathParameter = ({ query }: ApiRequest): string => query.text('path') || '/'
 
-const OPERATIONS: readonly Operation[] = [
+const FILE_OPERATIONS: readonly FileOperation[] = [
   {
     method: 'GET',
     path: '/shoal/volumes/{name}',
@@ -43,28 +43,28 @@ const OPERATIONS: readonly Operation[] = [
   },
   {
     method: 'HEAD',
-    path: ARCHIVE,
+    path: ARCHIVE_PATH,
     action: 'volume stat',
     run: async ({ volumeArchives }, name, request) => {
-      const stat = await volumeArchives.stat(name, pathOf(request))
+      const stat = await volumeArchives.stat(name, pathParameter(request))
       return { kind: 'empty', status: 200, headers: statHeader(stat) }
     },
   },
   {
     method: 'GET',
-    path: ARCHIVE,
+    path: ARCHIVE_PATH,
     action: 'volume copy-out',
     run: async ({ volumeArchives }, name, request) => {
-      const { stat, stream } = await volumeArchives.read(name, pathOf(request))
+      const { stat, stream } = await volumeArchives.read(name, pathParameter(request))
       return { kind: 'stream', contentType: 'application/x-tar', stream, headers: statHeader(stat) }
     },
   },
   {
     method: 'PUT',
-    path: ARCHIVE,
+    path: ARCHIVE_PATH,
     action: 'volume copy-in',
     run: async ({ volumeArchives }, name, request) => {
-      await volumeArchives.write(name, pathOf(request), request.body)
+      await volumeArchives.write(name, pathParameter(request), request.body)
       return empty(200)
     },
   },
@@ -93,7 +93,7 @@ export function volumeFileRoutes(
   deps: FileRouteDeps,
   sticky: Pick<StickyVolumesBackend, 'list'>,
 ): readonly RuledRoute[] {
-  return OPERATIONS.map(({ method, path, action, run }) =>
+  return FILE_OPERATIONS.map(({ method, path, action, run }) =>
     ruledRoute(method, path, admin(action), async request => {
       const { params, query, signal } = request
       const name = params.name ?? ''
@@ -117,7 +117,7 @@ export function volumeFileRoutes(
 }
 
 function nodeVolumeFileRoutes(engine: Engine, guard: () => void): readonly Route[] {
-  return OPERATIONS.map(({ method, path, run }) =>
+  return FILE_OPERATIONS.map(({ method, path, run }) =>
     route(method, path, async request => {
       guard()
       return run(engine, request.params.name ?? '', request)

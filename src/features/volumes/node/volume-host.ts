@@ -50,7 +50,7 @@ export interface VolumeHost {
   readonly logger: Logger
 }
 
-export interface VolumeWriter {
+export interface MountingContainer {
   readonly id: string
   readonly name: string
   readonly imageId: string
@@ -63,16 +63,16 @@ export interface VolumeWriter {
 }
 
 /** The containers that have one of the volumes mounted now. */
-export async function writersOf(
+export async function containersMounting(
   { engine }: Pick<VolumeHost, 'engine'>,
   names: readonly string[],
-): Promise<readonly VolumeWriter[]> {
+): Promise<readonly MountingContainer[]> {
   const containers = names.length === 0 ? [] : await engine.containers.list({ filters: { volume: [...names] } })
   return containers.map(({ Id = '', Names, ImageID = '', Labels, Mounts }) => ({
     id: Id,
     name: Names?.[0]?.replace(/^\//, '') ?? Id,
     imageId: ImageID,
-    writes: writable(names, Mounts),
+    writes: writableVolumeNames(names, Mounts),
     taskId: Labels?.[TASK_LABEL] ?? '',
     stack: Labels?.[STACK_LABEL],
     service: Labels?.[TASK_LABEL] === undefined ? '' : (Labels[SERVICE_LABEL] ?? ''),
@@ -80,6 +80,9 @@ export async function writersOf(
 }
 
 /** Filters `names` to the volumes that are mounted read-write. */
-export function writable(names: readonly string[], mounts: ContainerInspectResponse['Mounts']): readonly string[] {
+export function writableVolumeNames(
+  names: readonly string[],
+  mounts: ContainerInspectResponse['Mounts'],
+): readonly string[] {
   return names.filter(name => mounts?.some(({ Name, RW }) => Name === name && RW !== false))
 }

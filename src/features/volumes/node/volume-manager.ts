@@ -28,7 +28,7 @@ import { snapshotTaker } from './take-snapshot.ts'
 import { transferJobs } from './transfer/transfer-jobs.ts'
 import { RSYNC_TRANSPORT, type Transport } from './transfer/transport.ts'
 import { TreeStore, type TreeRetention } from './tree-store.ts'
-import { writable, writersOf, type VolumeHost } from './volume-host.ts'
+import { writableVolumeNames, containersMounting, type VolumeHost } from './volume-host.ts'
 
 const RECONNECT_MS = 250
 const RECONNECT_MAX_MS = 5_000
@@ -338,7 +338,7 @@ async function checkOtherWriters(
   { task, containerId }: { readonly task: Task; readonly containerId: string },
   { volumes, wantedTaskIds }: { readonly volumes: readonly Volume[]; readonly wantedTaskIds: readonly string[] },
 ): Promise<WriterCheck> {
-  const others = (await writersOf(host, volumes.map(volumeName))).filter(({ id }) => id !== containerId)
+  const others = (await containersMounting(host, volumes.map(volumeName))).filter(({ id }) => id !== containerId)
   if (others.length === 0) return {}
   // Wait for containers that are still stopping. The managers do not wait for tasks of a node that was down, or of a
   // removed service, and two databases on the same files would lose writes.
@@ -346,7 +346,7 @@ async function checkOtherWriters(
   if (stopping !== undefined) return { waitReason: `container ${stopping.name} has not stopped yet` }
   const { Image, Mounts } = await host.engine.containers.inspect(containerId)
   const shared = volumes
-    .filter(volume => writable([volumeName(volume)], Mounts).length > 0)
+    .filter(volume => writableVolumeNames([volumeName(volume)], Mounts).length > 0)
     .flatMap(volume => {
       const [name, { hasSingleWriter }] = [volumeName(volume), settingsOf(volume)]
       return others.filter(({ writes }) => writes.includes(name)).map(other => ({ name, hasSingleWriter, other }))

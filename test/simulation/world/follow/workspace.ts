@@ -8,7 +8,7 @@ import {
   checkSameSourceFiles,
   explainFailure,
   missingImage,
-  resultOf,
+  successfulSyncResult,
 } from '../../../../src/features/git-sync/cli/sync-result.ts'
 import { describeImage } from '../../../../src/cli/registry/describe-image.ts'
 import { connectionLost, isOutage } from '../../../../src/cli/up/connection.ts'
@@ -87,7 +87,7 @@ async function deploy(parts: Parts, order: Omit<DeployRequest, 'tree'>, signal: 
       if (order.digests.includes(contentKeyOf(folder))) throw new Unchanged()
     }
     const flags = { prune: source.prunes, isAgreed: source.isAgreed, isDryRun: source.isPlanOnly }
-    return resultOf(
+    return successfulSyncResult(
       await up(world, context, folder.file, { ...flags, commit: commitToJson(commit), check }),
       flags.isDryRun,
     )

@@ -8,34 +8,38 @@ import type { Provider } from '../provider.ts'
 
 /** Body length that most notification services accept; apprise truncates for the others. */
 const TEXT_LENGTH_MAX = 2_000
-const TYPES = { critical: 'failure', warning: 'warning', resolved: 'success', test: 'info' }
-const INSTALL = 'Install it on every manager: apt-get install apprise'
+const APPRISE_TYPE_BY_LEVEL = { critical: 'failure', warning: 'warning', resolved: 'success', test: 'info' }
+const INSTALL_HINT = 'Install it on every manager: apt-get install apprise'
 
 export const APPRISE: Provider = {
   matches: address => !isHttp(address),
   open: address => ({
     send: async ({ message, network, signal }) => {
       const { title, body } = composeText(message, each => each.body.length <= TEXT_LENGTH_MAX)
-      const flags = [`--title=${title}`, `--notification-type=${TYPES[levelOf(message)]}`, '--input-format=text']
+      const flags = [
+        `--title=${title}`,
+        `--notification-type=${APPRISE_TYPE_BY_LEVEL[levelOf(message)]}`,
+        '--input-format=text',
+      ]
       const trust = { REQUESTS_CA_BUNDLE: process.env['SSL_CERT_FILE'] }
       const environment = { ...proxyEnvironment(await network.proxies()), ...trust }
-      return apprise(address, flags, { input: body, environment, signal })
+      return runApprise(address, flags, { input: body, environment, signal })
     },
   }),
 }
 
 /** @throws ShoalError `bad-channel` if this host's apprise does not know the address */
 export async function checkWithApprise(address: Address, signal: AbortSignal): Promise<void> {
-  const failure = await apprise(address, ['--dry-run'], { input: 'test', environment: {}, signal })
+  const failure = await runApprise(address, ['--dry-run'], { input: 'test', environment: {}, signal })
   if (failure === undefined) return
-  if (failure.remedy === INSTALL)
-    throw badAddress(`Shoal does not know this scheme, and apprise, which knows many more, is missing. ${INSTALL}`)
+  if (failure.remedy === INSTALL_HINT)
+    throw badAddress(`Shoal does not know this scheme, and apprise, which knows many more, is missing. ${INSTALL_HINT}`)
   throw badAddress(
     `neither Shoal nor apprise accepts this address: ${redactAddress(failure.serverMessage ?? '', address)}`,
   )
 }
 
-async function apprise(
+async function runApprise(
   { text }: Address,
   flags: readonly string[],
   options: { input: string; environment: Readonly<Record<string, string | undefined>>; signal: AbortSignal },
@@ -52,6 +56,6 @@ async function apprise(
     return { error: `apprise has failed with status ${status}`, serverMessage }
   } catch (error) {
     if (!isStartError(error)) throw error
-    return { error: 'apprise is not installed', remedy: INSTALL }
+    return { error: 'apprise is not installed', remedy: INSTALL_HINT }
   }
 }

@@ -6,24 +6,26 @@ import type { Provider } from '../provider.ts'
 const CONTENT_LENGTH_MAX = 2_000
 const SUPPRESS_EMBEDS = 1 << 2
 /** Markdown to escape: inline markup, links, emoji and mentions, and headings and lists at the start of a line. */
-const MARKUP = /[\\*_~`|<>[\]:@]|(?<=^\s*)[#+-]|(?<=^\s*\d+)\./gm
+const MARKDOWN_TO_ESCAPE = /[\\*_~`|<>[\]:@]|(?<=^\s*)[#+-]|(?<=^\s*\d+)\./gm
 const WEBHOOK_GONE = 'The webhook was deleted, or its URL is not complete: copy it again'
-const REMEDIES = { 401: WEBHOOK_GONE, 404: WEBHOOK_GONE }
+const REMEDIES_BY_STATUS = { 401: WEBHOOK_GONE, 404: WEBHOOK_GONE }
 const ADDRESS_HINT = "use the webhook's URL, discord://ID/TOKEN or discord://TOKEN@ID"
 
 export const DISCORD: Provider = {
   matches: ({ scheme, text }) => scheme === 'discord' || /^https:\/\/(\w+\.)?discord(app)?\.(com|gg)\//i.test(text),
   open: address => {
-    const url = urlOf(address)
+    const url = webhookUrlOf(address)
     return {
       isInsecure: isInsecureUrl(url),
       send: async delivery => {
-        const content = contentOf(composeText(delivery.message, each => contentOf(each).length <= CONTENT_LENGTH_MAX))
+        const content = formatMarkdown(
+          composeText(delivery.message, each => formatMarkdown(each).length <= CONTENT_LENGTH_MAX),
+        )
         const body = JSON.stringify({ content, allowed_mentions: { parse: [] }, flags: SUPPRESS_EMBEDS })
         const response = await sendRequest(delivery, url, { body })
         const failure = httpFailure(response, delivery.nowMs, {
           serverMessage: response.json['message'],
-          remedies: REMEDIES,
+          remedies: REMEDIES_BY_STATUS,
         })
         return withRetryAfter(failure, response.json['retry_after'])
       },
@@ -31,7 +33,7 @@ export const DISCORD: Provider = {
   },
 }
 
-function urlOf(address: Address): URL {
+function webhookUrlOf(address: Address): URL {
   rejectUnknownOptions(address, ['thread_id', 'thread', 'wait'])
   const url = isHttp(address) ? parseHttpUrl(address.text) : fromShortForm(address)
   // Strip a /slack or /github suffix: those endpoints expect other payload formats.
@@ -49,6 +51,6 @@ function fromShortForm({ body }: Address): URL {
   return parseHttpUrl(`https://discord.com/api/webhooks/${path}`)
 }
 
-function contentOf({ title, body }: MessageText): string {
-  return `**${title.trim().replace(MARKUP, '\\$&')}**\n${body.replace(MARKUP, '\\$&')}`
+function formatMarkdown({ title, body }: MessageText): string {
+  return `**${title.trim().replace(MARKDOWN_TO_ESCAPE, '\\$&')}**\n${body.replace(MARKDOWN_TO_ESCAPE, '\\$&')}`
 }

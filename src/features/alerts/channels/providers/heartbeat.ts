@@ -4,7 +4,7 @@ import type { Provider } from '../provider.ts'
 
 /** Matches ping URLs of healthchecks.io, of self-hosted Healthchecks, and of Uptime Kuma push monitors. */
 const KNOWN_PING_URL = /^https?:\/\/(hc-ping\.com\/|.*\/ping\/[\da-f-]{36}\/?$|.*\/api\/push\/\w+\/?(\?|$))/i
-const REMEDY = 'The check is deleted or paused, or its URL is not complete'
+const UNKNOWN_CHECK_REMEDY = 'The check is deleted or paused, or its URL is not complete'
 
 export const HEARTBEAT: Provider = {
   matches: ({ text }) => KNOWN_PING_URL.test(text),
@@ -16,11 +16,14 @@ export const HEARTBEAT: Provider = {
         const response = await sendRequest(delivery, url)
         const failure = httpFailure(response, delivery.nowMs, {
           serverMessage: response.json['msg'],
-          remedies: { 404: REMEDY },
+          remedies: { 404: UNKNOWN_CHECK_REMEDY },
         })
         // healthchecks.io reports an unknown check with status 200.
         const isUnknown = response.text.startsWith('OK (not found)') || response.json['ok'] === false
-        return failure ?? (isUnknown ? { error: 'the server does not know this check', remedy: REMEDY } : undefined)
+        return (
+          failure ??
+          (isUnknown ? { error: 'the server does not know this check', remedy: UNKNOWN_CHECK_REMEDY } : undefined)
+        )
       },
     }
   },

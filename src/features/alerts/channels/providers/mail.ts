@@ -8,25 +8,25 @@ import type { Delivery, Provider } from '../provider.ts'
 /** Timeout for the SMTP greeting. Shorter than that of `alert test`, so that the test can report this cause. */
 const GREETING_TIMEOUT_MS = 12_000
 const RECIPIENTS_MAX = 20
-const MAILBOX = /^[^\s@<>,;"]+@[^\s@<>,;"]+$/
+const MAIL_ADDRESS_PATTERN = /^[^\s@<>,;"]+@[^\s@<>,;"]+$/
 const HOST_PORT_PATH = /^(\[[\da-f:]+\]|[\w.-]+)(?::(\d{1,5}))?((?:\/[^/@]+@[^/@]+)*)\/?$/i
-const OPTIONS = ['to', 'from', 'name', 'user', 'pass', 'smtp', 'mode', 'encryption', 'usestarttls']
+const URL_OPTIONS = ['to', 'from', 'name', 'user', 'pass', 'smtp', 'mode', 'encryption', 'usestarttls']
 /** Maps shoutrrr's option names to ours. */
-const ALIASES: Readonly<Record<string, string>> = {
+const OPTION_ALIASES: Readonly<Record<string, string>> = {
   toaddresses: 'to',
   fromaddress: 'from',
   fromname: 'name',
   starttls: 'usestarttls',
 }
 /** SMTP servers by mail domain, for apprise's mailto:// form, which names only the account's domain. */
-const SERVERS: Readonly<Record<string, string>> = {
+const SMTP_SERVER_BY_DOMAIN: Readonly<Record<string, string>> = {
   'gmail.com': 'smtp.gmail.com',
   'fastmail.com': 'smtp.fastmail.com',
   'icloud.com': 'smtp.mail.me.com',
   'yahoo.com': 'smtp.mail.yahoo.com',
   'zoho.com': 'smtp.zoho.com',
 }
-const MODES: Readonly<Record<string, Encryption>> = {
+const ENCRYPTION_BY_MODE: Readonly<Record<string, Encryption>> = {
   ssl: 'tls',
   implicittls: 'tls',
   starttls: 'starttls',
@@ -124,12 +124,15 @@ interface MailSettings {
 
 /** @throws ShoalError `bad-channel` */
 export function readMailAddress(address: Address): MailSettings {
-  const options = new Map([...address.options].map(([name, value]) => [lookup(ALIASES, name) ?? name, value]))
-  rejectUnknownOptions({ ...address, options }, OPTIONS)
+  const options = new Map(
+    [...address.options].map(([name, value]) => [getOwnProperty(OPTION_ALIASES, name) ?? name, value]),
+  )
+  rejectUnknownOptions({ ...address, options }, URL_OPTIONS)
   const isAccount = address.scheme.startsWith('mailto')
   const { userinfo, domain, port, inPath } = splitBody(address.body, isAccount)
   const [name = '', ...rest] = userinfo.split(':')
-  const known = isAccount && !options.has('smtp') ? lookup(SERVERS, domain.toLowerCase()) : undefined
+  const known =
+    isAccount && !options.has('smtp') ? getOwnProperty(SMTP_SERVER_BY_DOMAIN, domain.toLowerCase()) : undefined
   const given = options.get('user') ?? percentDecode(name)
   const account = given.includes('@') ? given : isAccount && given !== '' ? `${given}@${domain}` : undefined
   const pass = options.get('pass') ?? percentDecode(rest.join(':'))
@@ -164,7 +167,7 @@ function encryptionOf(
   server: { readonly host: string; readonly port: number | undefined; readonly hasLogin: boolean },
 ): Encryption {
   const named = (options.get('mode') ?? options.get('encryption') ?? 'auto').toLowerCase()
-  const mode = lookup(MODES, named)
+  const mode = getOwnProperty(ENCRYPTION_BY_MODE, named)
   if (mode !== undefined) return mode
   if (named !== 'auto') throw badAddress('the option mode is ssl, starttls or insecure')
   if (server.port === 465 || (scheme === 'smtps' && server.port !== 587)) return 'tls'
@@ -181,17 +184,17 @@ function recipientsOf(lists: readonly string[], account: string | undefined): re
   if (to.length === 0)
     throw badAddress(`the address lacks a recipient; put it in quotes, since a shell cuts it at &: ${ADDRESS_HINT}`)
   if (to.length > RECIPIENTS_MAX) throw badAddress(`a channel has at most ${RECIPIENTS_MAX} recipients`)
-  if (!to.every(each => MAILBOX.test(each))) throw badAddress('a recipient is not a mail address')
+  if (!to.every(each => MAIL_ADDRESS_PATTERN.test(each))) throw badAddress('a recipient is not a mail address')
   return to
 }
 
 function senderOf(options: ReadonlyMap<string, string>, otherwise = ''): MailSettings['from'] {
   const from = options.get('from') ?? otherwise
   const [, shown = '', address = from] = /^"?(.*?)"?\s*<(.*)>$/.exec(from) ?? []
-  if (!MAILBOX.test(address)) throw badAddress('the option from is not a mail address')
+  if (!MAIL_ADDRESS_PATTERN.test(address)) throw badAddress('the option from is not a mail address')
   return { name: options.get('name') ?? (shown || 'Shoal'), address }
 }
 
-function lookup<T>(table: Readonly<Record<string, T>>, key: string): T | undefined {
+function getOwnProperty<T>(table: Readonly<Record<string, T>>, key: string): T | undefined {
   return Object.hasOwn(table, key) ? table[key] : undefined
 }

@@ -6,7 +6,7 @@ import type { Provider } from '../provider.ts'
 
 /** ntfy turns a longer message into an attachment. It allows the JSON request to be twice as long. */
 const MESSAGE_BYTES_MAX = 4_096
-const TOPIC = /^[\w-]{1,64}$/
+const TOPIC_PATTERN = /^[\w-]{1,64}$/
 /** Tags that ntfy shows as emoji. Priority 3 is the default, and 2 makes no sound. */
 const LEVEL_STYLES = {
   critical: { priority: 4, tags: ['rotating_light'] },
@@ -14,9 +14,9 @@ const LEVEL_STYLES = {
   resolved: { priority: 2, tags: ['white_check_mark'] },
   test: { priority: 3, tags: [] },
 }
-const LOGIN =
+const LOGIN_REMEDY =
   'The topic needs a login with the right to write: ntfy://USER:PASSWORD@HOST/TOPIC or ntfy://TOKEN@HOST/TOPIC'
-const REMEDIES = { 401: LOGIN, 403: LOGIN }
+const REMEDIES_BY_STATUS = { 401: LOGIN_REMEDY, 403: LOGIN_REMEDY }
 
 export const NTFY: Provider = {
   matches: ({ scheme, text }) => /^ntfys?$/.test(scheme) || /^https?:\/\/([^/]*@)?ntfy[.:/]/i.test(text),
@@ -34,7 +34,7 @@ export const NTFY: Provider = {
         const response = await sendRequest(delivery, url, { body: json(text), headers })
         const failure = httpFailure(response, delivery.nowMs, {
           serverMessage: response.json['error'],
-          remedies: REMEDIES,
+          remedies: REMEDIES_BY_STATUS,
         })
         // A success without a message id did not come from ntfy; it may be a proxy's login page.
         return failure ?? (response.json['id'] === undefined ? { error: 'the answer is not from ntfy' } : undefined)
@@ -60,7 +60,8 @@ function fromShortForm({ scheme, body, options }: Address): URL {
 function topicOf(url: URL): { readonly url: URL; readonly topic: string } {
   const [topic = '', ...others] = url.pathname.split('/').filter(part => part !== '')
   if (others.length > 0) throw badAddress('a channel has one topic: add a channel for each')
-  if (!TOPIC.test(topic)) throw badAddress('the address must end in a topic of at most 64 letters, digits, - and _')
+  if (!TOPIC_PATTERN.test(topic))
+    throw badAddress('the address must end in a topic of at most 64 letters, digits, - and _')
   return { url: new URL('/', url), topic }
 }
 

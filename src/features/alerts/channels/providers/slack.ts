@@ -9,7 +9,7 @@ const TEXT_LENGTH_MAX = 4_000
 /** Options that stop Slack from parsing markup and from creating and fetching links. @names are off by default. */
 const AS_TEXT = { mrkdwn: false, parse: 'none', unfurl_links: false, unfurl_media: false }
 const WEBHOOK_GONE = 'The webhook is disabled or removed, or its channel is: make a new one'
-const REMEDIES = { 403: WEBHOOK_GONE, 404: WEBHOOK_GONE, 410: WEBHOOK_GONE }
+const REMEDIES_BY_STATUS = { 403: WEBHOOK_GONE, 404: WEBHOOK_GONE, 410: WEBHOOK_GONE }
 const ADDRESS_HINT = 'use the URL of an incoming webhook, slack://T…/B…/TOKEN, or slack://xoxb-TOKEN/CHANNEL'
 
 export const SLACK: Provider = {
@@ -23,7 +23,7 @@ function webhookAt(text: string): Destination {
     throw badAddress(
       `this is not the whole URL of an incoming webhook of Slack (workflows take other data): ${ADDRESS_HINT}`,
     )
-  return toSlack(url)
+  return slackDestination(url)
 }
 
 function fromShortForm(address: Address): Destination {
@@ -33,21 +33,21 @@ function fromShortForm(address: Address): Destination {
   if (parts.length > 0) return webhookAt(`https://hooks.slack.com/services/${parts.join('/')}`)
   const [, type, token, channel] = /^(xox[bp])[:-]([\w-]+)[/@](#?[\w.-]+)$/.exec(body) ?? []
   if (channel === undefined) throw badAddress(`this is not the address of one Slack channel: ${ADDRESS_HINT}`)
-  return toSlack(new URL('https://slack.com/api/chat.postMessage'), { token: `${type}-${token}`, channel })
+  return slackDestination(new URL('https://slack.com/api/chat.postMessage'), { token: `${type}-${token}`, channel })
 }
 
-function toSlack(url: URL, bot?: { readonly token: string; readonly channel: string }): Destination {
+function slackDestination(url: URL, bot?: { readonly token: string; readonly channel: string }): Destination {
   return {
     isInsecure: isInsecureUrl(url),
     send: async delivery => {
-      const text = textOf(composeText(delivery.message, each => textOf(each).length <= TEXT_LENGTH_MAX))
+      const text = escapedText(composeText(delivery.message, each => escapedText(each).length <= TEXT_LENGTH_MAX))
       const response = await sendRequest(delivery, url, {
         body: JSON.stringify({ text, ...AS_TEXT, channel: bot?.channel }),
         ...(bot && { headers: { authorization: `Bearer ${bot.token}` } }),
       })
       const failure = httpFailure(response, delivery.nowMs, {
         serverMessage: response.json['error'],
-        remedies: REMEDIES,
+        remedies: REMEDIES_BY_STATUS,
       })
       // Slack's Web API reports errors with status 200.
       if (failure !== undefined || response.json['ok'] !== false) return failure
@@ -63,6 +63,6 @@ function toSlack(url: URL, bot?: { readonly token: string; readonly channel: str
 }
 
 /** Joins title and body, and escapes &, < and >, which form mentions and links even with markup off. */
-function textOf({ title, body }: MessageText): string {
+function escapedText({ title, body }: MessageText): string {
   return `${title}\n${body}`.replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('>', '&gt;')
 }

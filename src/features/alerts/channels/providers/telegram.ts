@@ -15,10 +15,10 @@ const TEXT_LENGTH_MAX = 4_096
 const ENTITIES_MAX = 100
 /** Words in which Telegram finds mentions, commands, hashtags and links by itself, except within code. */
 const AUTO_LINKED_WORD = /[@/#]|\w\.[a-z]{2}/i
-const OPTIONS = ['chat_id', 'chats', 'channels', 'to', 'message_thread_id', 'topic', 'text']
+const URL_OPTIONS = ['chat_id', 'chats', 'channels', 'to', 'message_thread_id', 'topic', 'text']
 const ADDRESS_HINT = 'use tgram://TOKEN/CHAT_ID, or https://api.telegram.org/botTOKEN/sendMessage?chat_id=CHAT_ID'
 const WRONG_TOKEN = "The bot's token is wrong or revoked"
-const REMEDIES = {
+const REMEDIES_BY_STATUS = {
   400: "Check the chat's id: that of a group begins with a minus, and the bot must be a member",
   401: WRONG_TOKEN,
   403: 'Send /start to the bot, or add it to the group again',
@@ -45,20 +45,20 @@ export const TELEGRAM: Provider = {
           sendRequest(delivery, url, { body: JSON.stringify({ chat_id: chat, ...fields }) })
         const first = await sendTo(id)
         // A group gets a new id when it becomes a supergroup.
-        const moved = parameterOf(first, 'migrate_to_chat_id')
+        const moved = responseParameter(first, 'migrate_to_chat_id')
         const response = moved === undefined ? first : await sendTo(moved)
         const failure = httpFailure(response, delivery.nowMs, {
           serverMessage: response.json['description'],
-          remedies: REMEDIES,
+          remedies: REMEDIES_BY_STATUS,
         })
-        return withRetryAfter(failure, parameterOf(response, 'retry_after'))
+        return withRetryAfter(failure, responseParameter(response, 'retry_after'))
       },
     }
   },
 }
 
 function chatOf(address: Address): Chat {
-  rejectUnknownOptions(address, OPTIONS)
+  rejectUnknownOptions(address, URL_OPTIONS)
   const { options } = address
   const web = isHttp(address) ? parseHttpUrl(address.text) : undefined
   const path = percentDecode(web?.pathname.slice(1) ?? address.body)
@@ -92,6 +92,6 @@ function withEntities({ title, body }: MessageText): { readonly text: string; re
   return { text, entities: [...(boldLength > 0 ? [{ type: 'bold', offset: 0, length: boldLength }] : []), ...code] }
 }
 
-function parameterOf({ json }: HttpResponse, name: string): unknown {
+function responseParameter({ json }: HttpResponse, name: string): unknown {
   return (json['parameters'] as Readonly<Record<string, unknown>> | null | undefined)?.[name]
 }

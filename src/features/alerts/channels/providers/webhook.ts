@@ -8,7 +8,7 @@ import { composeText, levelOf } from '../message-text.ts'
 import type { Provider } from '../provider.ts'
 
 /** Maps the webhook schemes of apprise and shoutrrr to HTTP schemes. */
-const SCHEMES: Readonly<Record<string, string>> = {
+const HTTP_SCHEME_BY_ALIAS: Readonly<Record<string, string>> = {
   json: 'http',
   jsons: 'https',
   generic: 'https',
@@ -17,9 +17,9 @@ const SCHEMES: Readonly<Record<string, string>> = {
 }
 
 export const WEBHOOK: Provider = {
-  matches: address => isHttp(address) || Object.hasOwn(SCHEMES, address.scheme),
+  matches: address => isHttp(address) || Object.hasOwn(HTTP_SCHEME_BY_ALIAS, address.scheme),
   open: address => {
-    const url = urlOf(address)
+    const url = webhookUrlOf(address)
     return {
       isInsecure: isInsecureUrl(url),
       send: async delivery => {
@@ -37,13 +37,13 @@ export function signedHeaders(key: Uint8Array, id: string, seconds: number, body
   return { 'webhook-id': id, 'webhook-timestamp': String(seconds), 'webhook-signature': `v1,${signature}` }
 }
 
-function urlOf(address: Address): URL {
+function webhookUrlOf(address: Address): URL {
   const { scheme, body, text } = address
-  if (!Object.hasOwn(SCHEMES, scheme)) return parseHttpUrl(text)
+  if (!Object.hasOwn(HTTP_SCHEME_BY_ALIAS, scheme)) return parseHttpUrl(text)
   if (scheme.startsWith('generic+')) return parseHttpUrl(text.slice('generic+'.length))
   // With these schemes the query holds options of apprise or shoutrrr, not parameters for the server.
   rejectUnknownOptions(address, [])
-  return parseHttpUrl(`${SCHEMES[scheme]}://${body}`)
+  return parseHttpUrl(`${HTTP_SCHEME_BY_ALIAS[scheme]}://${body}`)
 }
 
 function payloadOf(message: AlertMessage): unknown {
@@ -53,11 +53,11 @@ function payloadOf(message: AlertMessage): unknown {
   return {
     type: `alert.${level === 'test' || level === 'resolved' ? level : 'firing'}`,
     timestamp: new Date(atMs).toISOString(),
-    data: { id, node: origin, title, text: body, dropped, alerts: news.map(alertOf) },
+    data: { id, node: origin, title, text: body, dropped, alerts: news.map(alertToJson) },
   }
 }
 
-function alertOf({ change, trouble, endedMs, logLines }: Notification): unknown {
+function alertToJson({ change, trouble, endedMs, logLines }: Notification): unknown {
   const { id, kind, severity, subject, sinceMs = 0, title, cause, remedy, isEvent } = trouble ?? {}
   return {
     ...{ id, status: change === 'resolved' ? 'resolved' : 'firing', kind, severity, event: isEvent, subject },

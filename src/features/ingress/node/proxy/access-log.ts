@@ -64,7 +64,7 @@ export interface LoggedRequest {
   readonly cause?: string
 }
 
-const FIELDS: Readonly<Record<keyof LoggedRequest, string>> = {
+const LOG_FIELD_FORMATS: Readonly<Record<keyof LoggedRequest, string>> = {
   time: '"%[date,utime(%Y-%m-%dT%H:%M:%SZ)]"',
   client: `"%[${CLIENT_IP}]"`,
   method: '"%[var(txn.method),bytes(0,20),json(utf8s)]"',
@@ -88,7 +88,7 @@ export const LOG_REQUESTS: readonly string[] = [
   `log ring@access len ${LINE_BYTES} local0`,
   // Load balancers test the ports with connections that carry no request.
   'option dontlognull',
-  `log-format '{${Object.entries(FIELDS)
+  `log-format '{${Object.entries(LOG_FIELD_FORMATS)
     .map(([name, value]) => `"${name}":${value}`)
     .join(',')}}'`,
   `http-request set-var(txn.check) bool(true) if { src 127.0.0.1 } { req.fhdr(user-agent) -m str ${CHECK_USER_AGENT} }`,

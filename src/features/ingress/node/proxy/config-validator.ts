@@ -8,13 +8,13 @@ import { proxyFiles, type ProxyFiles, type ProxyPaths } from './proxy-config.ts'
 
 /** Placeholder addresses for `haproxy -c`, which does not inherit the listening sockets and never binds these. */
 const PLACEHOLDER_ADDRESSES = { http: '127.0.0.1:80', https: '127.0.0.1:443' }
-const CONFIG = 'haproxy.cfg'
+const CONFIG_FILE = 'haproxy.cfg'
 const REASON_MAX = 1_000
-const ALERT = /^\[ALERT\][^:]*: (?:config : )?/
-const SUMMARY = /Error\(s\) found in configuration|Fatal errors found in configuration/
+const ALERT_LINE_PREFIX = /^\[ALERT\][^:]*: (?:config : )?/
+const ERROR_SUMMARY_LINE = /Error\(s\) found in configuration|Fatal errors found in configuration/
 
 /** HAProxy's errors for a configuration that it rejects. */
-interface Rejection {
+interface ConfigErrors {
   readonly reason: string
   /** Error messages by the id of the route or certificate that they point to. */
   readonly blamed: ReadonlyMap<string, string>
@@ -105,7 +105,7 @@ export class ConfigValidator {
     state: IngressState,
     good: readonly string[],
     suspects: readonly string[],
-    known?: Rejection,
+    known?: ConfigErrors,
   ): Promise<readonly string[]> {
     if (suspects.length === 0) return good
     const rejection = known ?? (await this.#checkItems(state, [...good, ...suspects]))
@@ -122,19 +122,21 @@ export class ConfigValidator {
   }
 
   /** Validates a configuration in which only these routes and certificates are enabled. */
-  async #checkItems(state: IngressState, ids: readonly string[]): Promise<Rejection | undefined> {
+  async #checkItems(state: IngressState, ids: readonly string[]): Promise<ConfigErrors | undefined> {
     const folder = this.#files.stagingFolder
     const open = new Set(ids)
     const paths = { folder, controlSocket: `${folder}/c.sock`, listen: PLACEHOLDER_ADDRESSES }
     const rendered = proxyFiles(state, paths, new Map(), id => (open.has(id) ? undefined : 'not being validated'))
     const output = await this.#files.withStagedFiles(rendered.files, async () => {
-      const first = await this.#checkFile(`${folder}/${CONFIG}`)
+      const first = await this.#checkFile(`${folder}/${CONFIG_FILE}`)
       // Retry once if HAProxy failed without an alert, since the process may have been killed.
-      return first?.some(line => ALERT.test(line)) === false ? this.#checkFile(`${folder}/${CONFIG}`) : first
+      return first?.some(line => ALERT_LINE_PREFIX.test(line)) === false
+        ? this.#checkFile(`${folder}/${CONFIG_FILE}`)
+        : first
     })
     return output === undefined
       ? undefined
-      : { reason: summarizeAlerts(output, folder), blamed: blame(output, rendered, folder) }
+      : { reason: summarizeAlerts(output, folder), blamed: attributeErrors(output, rendered, folder) }
   }
 
   /** Runs `haproxy -c`. Returns the output if the file is invalid. */
@@ -159,12 +161,12 @@ export function proxyFailed(reason: string): ShoalError {
 /** HAProxy's alerts without process ids, folders and line numbers, which mean nothing to users. */
 export function summarizeAlerts(output: readonly string[], folder: string): string {
   const alerts = output.flatMap((line, at) => {
-    if (!ALERT.test(line) || SUMMARY.test(line)) return []
+    if (!ALERT_LINE_PREFIX.test(line) || ERROR_SUMMARY_LINE.test(line)) return []
     const next = output[at + 1] ?? '['
     return next.startsWith('[') ? line : `${line} ${next.trim()}`
   })
   const text = (alerts.length > 0 ? alerts : output)
-    .map(line => line.replace(ALERT, ''))
+    .map(line => line.replace(ALERT_LINE_PREFIX, ''))
     .join(' ')
     .replaceAll(`${folder}/`, '')
     .replaceAll(/(?:parsing )?\[haproxy\.cfg:\d+\] ?:? ?/g, '')
@@ -175,11 +177,15 @@ export function summarizeAlerts(output: readonly string[], folder: string): stri
 }
 
 /** Attributes HAProxy's alerts to routes and certificates, by line number or file name. */
-function blame(output: readonly string[], { files, items }: ProxyFiles, folder: string): ReadonlyMap<string, string> {
-  const config = (files[CONFIG] ?? '').split('\n')
+function attributeErrors(
+  output: readonly string[],
+  { files, items }: ProxyFiles,
+  folder: string,
+): ReadonlyMap<string, string> {
+  const config = (files[CONFIG_FILE] ?? '').split('\n')
   const blamed = new Map<string, string>()
   for (const [at, line] of output.entries()) {
-    if (!ALERT.test(line)) continue
+    if (!ALERT_LINE_PREFIX.test(line)) continue
     const number = Number(/haproxy\.cfg:(\d+)\]/.exec(line)?.[1] ?? 0)
     const section = config.slice(0, number).findLast(text => !text.startsWith(' ')) ?? ''
     const next = output[at + 1] ?? '['

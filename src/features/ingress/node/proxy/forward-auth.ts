@@ -9,7 +9,7 @@ import { escapedPattern, quoted } from './quote.ts'
 import { boundedRegex } from './rewrite-rules.ts'
 import type { ServerMember } from './route-groups.ts'
 import {
-  isSet,
+  isSetCondition,
   NO_REUSE,
   respondWith,
   RETRY_LATER,
@@ -38,7 +38,7 @@ export function forwardAuthRules(auth: ForwardAuth, context: StepContext): StepR
   const authBackend = findAuthBackend(url, serviceName, state)
   shared.authBackends.set(authBackend.name, authBackend)
   const target = `http://${url.host}${url.pathname}${url.search}`
-  const options = optionsOf(auth, context)
+  const options = encodeLuaOptions(auth, context)
   return {
     request: [
       'http-request set-var(txn.passed) str(no)',
@@ -51,7 +51,7 @@ export function forwardAuthRules(auth: ForwardAuth, context: StepContext): StepR
 }
 
 /** Encodes the options of `ask_decider` in actions.lua as space-separated `NAME=VALUE`. No value contains a space. */
-function optionsOf(auth: ForwardAuth, { number, bufferBytes }: StepContext): string {
+function encodeLuaOptions(auth: ForwardAuth, { number, bufferBytes }: StepContext): string {
   const { origin, pathname } = new URL(auth.address)
   return Object.entries({
     step: number,
@@ -75,8 +75,11 @@ function optionsOf(auth: ForwardAuth, { number, bufferBytes }: StepContext): str
 function cookieRules(name: string, variable: string): readonly ResponseRule[] {
   const pattern = quoted(`^${escapedPattern(name)}=.*`)
   return [
-    [`replace-header Set-Cookie ${pattern} %[var(${variable})]`, isSet(variable)],
-    [`add-header Set-Cookie %[var(${variable})]`, `${isSet(variable)} !{ res.fhdr(set-cookie) -m reg ${pattern} }`],
+    [`replace-header Set-Cookie ${pattern} %[var(${variable})]`, isSetCondition(variable)],
+    [
+      `add-header Set-Cookie %[var(${variable})]`,
+      `${isSetCondition(variable)} !{ res.fhdr(set-cookie) -m reg ${pattern} }`,
+    ],
   ]
 }
 
@@ -107,7 +110,7 @@ function findAuthBackend(url: URL, serviceName: string, state: IngressState): Au
   const addresses = findService(host, serviceName, state)
   if (addresses !== undefined) return { name, protocol, members: [{ port, addresses }] }
   const backend = findRoute(host, url.pathname, state)
-  if (backend !== undefined) return { name, ...routeOf(backend.route, backend.addresses) }
+  if (backend !== undefined) return { name, ...serversOfAuthRoute(backend.route, backend.addresses) }
   throw unknownAuthService(`no service with a route or a published port is called ${host}`)
 }
 
@@ -128,7 +131,7 @@ function findRoute(host: string, path: string, { backends }: IngressState): Ingr
 }
 
 /** The servers for an auth URL that this ingress serves itself: auth requests go directly to the route's tasks. */
-function routeOf(
+function serversOfAuthRoute(
   { port, protocol }: HttpRoute,
   addresses: readonly string[],
 ): { readonly protocol: HttpRoute['protocol']; readonly members: readonly ServerMember[] } {

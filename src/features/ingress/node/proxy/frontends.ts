@@ -231,15 +231,15 @@ function tlsAlpnStage(listener: readonly string[], shared: SharedConfig, threads
   ]
 }
 
-type Frontend = 'http' | 'https'
-const FRONTENDS: readonly Frontend[] = ['http', 'https']
+type FrontendName = 'http' | 'https'
+const FRONTENDS: readonly FrontendName[] = ['http', 'https']
 const IS_HANDED_OVER = '{ var(txn.successor) -m found }'
 
 /**
  * Frontend rules that forward requests from an old HAProxy process to the newest, unchanged. After a reload the old
  * process keeps its idle connections, but its tasks and access rules are outdated. These rules must come first.
  */
-function handOver(frontend: Frontend, shared: SharedConfig, threads: string): readonly string[] {
+function handOver(frontend: FrontendName, shared: SharedConfig, threads: string): readonly string[] {
   return [
     `bind ${shared.socket(`successor-${frontend}`)} ${threads} accept-proxy`,
     'http-request set-var(txn.successor) bool(true) if { stopping }',
@@ -249,7 +249,7 @@ function handOver(frontend: Frontend, shared: SharedConfig, threads: string): re
 }
 
 /** Rule that routes a handed-over request to the newest HAProxy process. Must precede other `use_backend` rules. */
-function useSuccessor(frontend: Frontend): string {
+function useSuccessor(frontend: FrontendName): string {
   return `use_backend successor-${frontend}-%[fc_http_major] if ${IS_HANDED_OVER}`
 }
 

@@ -1,7 +1,7 @@
 import type { Cors, StepOf } from '../../../../api/swarm/http/http-step.ts'
 import { quoted, quotedFormat, removeHeader } from './quote.ts'
 import { boundedRegex } from './rewrite-rules.ts'
-import { isSet, respondWith, type ResponseRule, type StepContext, type StepRules } from './rule-helpers.ts'
+import { isSetCondition, respondWith, type ResponseRule, type StepContext, type StepRules } from './rule-helpers.ts'
 
 export function requestHeaderRules({ headers }: StepOf<'requestHeaders'>): readonly string[] {
   return Object.entries(headers).flatMap(([name, value]) => [
@@ -23,7 +23,7 @@ export function responseHeaderRules({ headers, secureIf }: StepOf<'responseHeade
     request: ['{ var(txn.scheme) -m str https }', ...signs].map(
       sign => `http-request set-var(${secure}) bool(true) if ${sign}`,
     ),
-    response: actions.map(action => [action, isSet(secure)]),
+    response: actions.map(action => [action, isSetCondition(secure)]),
   }
 }
 
@@ -53,7 +53,7 @@ export function taskHostRules({ shared }: StepContext): readonly string[] {
   const [address, port] = [1, 2].map(field => `%[var(txn.task),field(${field},/)]`)
   return [
     `http-request set-var(txn.task) be_name,map_str(${shared.folder}/relay.map)`,
-    `http-request set-header Host ${address}:${port} if ${isSet('txn.task')}`,
+    `http-request set-header Host ${address}:${port} if ${isSetCondition('txn.task')}`,
     `http-request set-header Host [${address}]:${port} if { var(txn.task) -m sub : }`,
   ]
 }
@@ -75,21 +75,28 @@ export function corsRules(cors: Cors, context: StepContext): StepRules {
       `http-request set-var(${preflight}) bool(true) if ${isPreflight}`,
       ...asked.flatMap(([, allowed, name]) => {
         const fetch = `req.fhdr(access-control-request-${name},1)`
-        return allowed === 'asked' ? `http-request set-var(${preflight}_${name}) ${fetch} if ${isSet(preflight)}` : []
+        return allowed === 'asked'
+          ? `http-request set-var(${preflight}_${name}) ${fetch} if ${isSetCondition(preflight)}`
+          : []
       }),
-      `http-request return status 200 if ${isSet(preflight)}`,
+      `http-request return status 200 if ${isSetCondition(preflight)}`,
     ],
     response: [
-      [`set-header Access-Control-Allow-Origin %[var(${origin})]`, isSet(origin)],
+      [`set-header Access-Control-Allow-Origin %[var(${origin})]`, isSetCondition(origin)],
       ...set('Allow-Credentials', cors.credentials ? ['true'] : []),
       ...set('Expose-Headers', cors.exposed),
       ...asked.flatMap(([kind, allowed, name]): readonly ResponseRule[] =>
         allowed === 'asked'
-          ? [[`set-header Access-Control-Allow-${kind} %[var(${preflight}_${name})]`, isSet(`${preflight}_${name}`)]]
-          : set(`Allow-${kind}`, allowed, isSet(preflight)),
+          ? [
+              [
+                `set-header Access-Control-Allow-${kind} %[var(${preflight}_${name})]`,
+                isSetCondition(`${preflight}_${name}`),
+              ],
+            ]
+          : set(`Allow-${kind}`, allowed, isSetCondition(preflight)),
       ),
-      ...set('Max-Age', cors.maxAgeS === undefined ? [] : [String(cors.maxAgeS)], isSet(preflight)),
-      ...(cors.vary ? varyRules(`!${isSet(preflight)} !{ res.hdr(vary) -m str -i origin }`) : []),
+      ...set('Max-Age', cors.maxAgeS === undefined ? [] : [String(cors.maxAgeS)], isSetCondition(preflight)),
+      ...(cors.vary ? varyRules(`!${isSetCondition(preflight)} !{ res.hdr(vary) -m str -i origin }`) : []),
     ],
   }
 }

@@ -30,7 +30,7 @@ const SERVERS_FILE = 'servers.json'
 /** Marker file that exists while HAProxy may be out of sync with its files. It makes the next change a reload. */
 const DIRTY_MARKER_FILE = 'unfinished'
 
-type Servers = readonly (readonly [backend: string, servers: readonly ProxyServer[]])[]
+type ServersByBackend = readonly (readonly [backend: string, servers: readonly ProxyServer[]])[]
 
 export interface HttpIngressOptions {
   readonly kernel: Pick<Kernel, 'processes'>
@@ -57,7 +57,7 @@ export class HttpIngress implements AsyncDisposable {
   readonly #group: TaskGroup
   #isWatched = false
   #isShuttingDown = false
-  #servers: Servers
+  #servers: ServersByBackend
   /** The last applied state. Undefined after a failure, and until a restarted daemon receives its network table. */
   #served: { readonly state: IngressState; readonly digest: string } | undefined
   #reloadedMs = -Infinity
@@ -71,7 +71,7 @@ export class HttpIngress implements AsyncDisposable {
     this.#supervisor = new ProxySupervisor({ processes: kernel.processes, files, monitorPath, clock })
     this.#validator = new ConfigValidator(kernel.processes, files)
     this.#upgrades = new UpgradeWatcher({ processes: kernel.processes, control: this.#control, files, clock, logger })
-    this.#servers = (files.read(SERVERS_FILE) as Servers | undefined) ?? []
+    this.#servers = (files.read(SERVERS_FILE) as ServersByBackend | undefined) ?? []
     this.#group = new TaskGroup(logger)
     this.#watch()
   }
@@ -96,7 +96,7 @@ export class HttpIngress implements AsyncDisposable {
       await this.#mutex.run(() => this.#serve(table, secrets))
       this.#problem = undefined
     } catch (error) {
-      this.#problem = problemOf(error)
+      this.#problem = stableErrorText(error)
       throw error
     }
   }
@@ -136,7 +136,7 @@ export class HttpIngress implements AsyncDisposable {
     const { digest } = next
     const present = files.has(DIRTY_MARKER_FILE) ? undefined : await this.#control.description()
     await files.write({ [DIRTY_MARKER_FILE]: 'x' })
-    const changed = await files.write(withDescription(next.files, digest))
+    const changed = await files.write(embedConfigDigest(next.files, digest))
     const load = async (served: string | undefined): Promise<void> => {
       try {
         await this.#load(netns, digest, served)
@@ -257,7 +257,7 @@ export class HttpIngress implements AsyncDisposable {
 }
 
 /** The error text for the node's description. Strips process ids, since each change makes the node register again. */
-function problemOf(error: unknown): string {
+function stableErrorText(error: unknown): string {
   return messageOf(error)
     .replaceAll(/ *\(\d+\) */g, ' ')
     .slice(0, PROBLEM_LENGTH_MAX)
@@ -266,7 +266,7 @@ function problemOf(error: unknown): string {
 /**
  * Embeds the digest as HAProxy's `description`, from which a restarted daemon learns which configuration is running.
  */
-function withDescription(files: Readonly<Record<string, string>>, digest: string): Readonly<Record<string, string>> {
+function embedConfigDigest(files: Readonly<Record<string, string>>, digest: string): Readonly<Record<string, string>> {
   const config = files['haproxy.cfg'] ?? ''
   return { ...files, 'haproxy.cfg': config.replace('global\n', `global\n  description ${digest}\n`) }
 }

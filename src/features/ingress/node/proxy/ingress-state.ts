@@ -18,7 +18,7 @@ import { orReason } from '../../../../api/swarm/labels/label-values.ts'
 const NO_TIMES: RouteTimes = { sinceMs: 0, laterMs: {} }
 
 const RSA_BITS_MIN = 2048
-const CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g
+const PEM_CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g
 
 /** The desired state of this node's HAProxy. */
 export interface IngressState extends HttpIngress {
@@ -81,15 +81,15 @@ export function ingressState(
     [...secrets.values()].map(secret => [secret.spec?.annotations?.name.toLowerCase() ?? '', secret]),
   )
   const faults: string[] = []
-  const claimants = claimantsOf(table, cache, faults)
+  const claimants = routeClaimants(table, cache, faults)
   const settled = settleRoutes(claimants)
   for (const { name, routes } of claimants)
     for (const route of routes) {
       const reason = settled.lost.get(route) ?? settled.overruled.get(route)
       if (reason !== undefined) faults.push(`service ${name}: ${reason}`)
     }
-  const certificates = certificatesOf(claimants, settled, byName, cache, faults)
-  const addresses = new Map(table.services.map(service => [service.serviceId, addressesOf(service)]))
+  const certificates = certificatesByHost(claimants, settled, byName, cache, faults)
+  const addresses = new Map(table.services.map(service => [service.serviceId, taskAddressesOf(service)]))
   addresses.set(DASHBOARD_NAME, [DASHBOARD_ADDRESS])
   return {
     ...(table.httpIngress ?? make('HttpIngress', {})),
@@ -107,13 +107,13 @@ export function ingressState(
     ),
     cookieKey: table.networkId,
     secrets: new Map([...byName].map(([name, secret]) => [name, savedText(secret.spec?.data)])),
-    services: table.services.map(service => ({ ...service, addresses: addressesOf(service) })),
+    services: table.services.map(service => ({ ...service, addresses: taskAddressesOf(service) })),
     faults: [...new Set(faults)],
   }
 }
 
 /** Everything that claims routes: the services, and the dashboard, whose host name no service may use. */
-function claimantsOf(
+function routeClaimants(
   { services, httpIngress }: NetworkTable,
   cache: IngressCache,
   faults: string[],
@@ -128,14 +128,14 @@ function claimantsOf(
     }
     const routes = read.routes.filter(({ host }) => host !== dashboard?.host)
     if (routes.length < read.routes.length) faults.push(`service ${name}: ${takenByDashboard(dashboard?.host ?? '')}`)
-    return [{ id, name, routes, times, takesFrom, isReady: addressesOf(service).length > 0 }]
+    return [{ id, name, routes, times, takesFrom, isReady: taskAddressesOf(service).length > 0 }]
   })
   const dashboardClaimant = { id: DASHBOARD_NAME, name: DASHBOARD_NAME, times: NO_TIMES, isReady: true }
   return [{ ...dashboardClaimant, routes: dashboardRoutes(dashboard) }, ...claimants]
 }
 
 /** The certificate for each host: the ACME certificate, unless the route that owns the host's TLS names a secret. */
-function certificatesOf(
+function certificatesByHost(
   claimants: readonly Claimant[],
   settled: Settlement,
   secrets: ReadonlyMap<string, Secret>,
@@ -167,7 +167,7 @@ function lacksCertificate(host: string, secret: string): string {
   return `${host} has no HTTPS: secret ${secret} needs a certificate and its key in PEM`
 }
 
-function addressesOf({ backends, backends6 }: NetworkService): readonly string[] {
+function taskAddressesOf({ backends, backends6 }: NetworkService): readonly string[] {
   return backends.length > 0 ? backends : backends6
 }
 
@@ -178,7 +178,7 @@ function addressesOf({ backends, backends6 }: NetworkService): readonly string[]
 function usableCertificate(text: string): string | undefined {
   try {
     const key = createPrivateKey(text)
-    const chain = (text.match(CERTIFICATE) ?? []).map(pem => new X509Certificate(pem))
+    const chain = (text.match(PEM_CERTIFICATE) ?? []).map(pem => new X509Certificate(pem))
     const bits = key.asymmetricKeyDetails?.modulusLength ?? RSA_BITS_MIN
     if (bits < RSA_BITS_MIN || chain[0]?.checkPrivateKey(key) !== true) return undefined
     return [...chain, key.export({ type: 'pkcs8', format: 'pem' })].map(part => part.toString()).join('')

@@ -5,21 +5,21 @@ import { respondWith } from './rule-helpers.ts'
 const TIME_MAX_MS = 2 ** 31 - 1
 const CLIENTS_MAX = 100_000
 /** The HAProxy stick counters available for limits. Basic auth uses counter 1. */
-const COUNTERS = [0, 2]
+const STICK_COUNTERS = [0, 2]
 /** Maximum span of a token bucket in ticks: a small part of the stored 32 bits, so that wraparound can be detected. */
 const TICKS_MAX = 2 ** 28
 const TICKS_MASK = 2 ** 32 - 1
 /** How far the clocks of threads may differ. */
 const SKEW_US = 1_000_000
 
-type Limiter = StepOf<'rate' | 'inFlight'>
+type LimitStep = StepOf<'rate' | 'inFlight'>
 
-export function isLimiter(step: HttpStep): step is Limiter {
+export function isLimitStep(step: HttpStep): step is LimitStep {
   return step.kind === 'rate' || step.kind === 'inFlight'
 }
 
 /** The stick table for a route's limits. A backend can have only one, so keys are prefixed with the counter number. */
-export function limiterTable(limiters: readonly Limiter[]): readonly string[] {
+export function limiterTable(limiters: readonly LimitStep[]): readonly string[] {
   if (limiters.length === 0) return []
   const fillsMs = limiters.map(step => (step.kind === 'rate' ? (step.periodMs * step.burst) / step.requests : 0))
   const expireMs = Math.min(Math.ceil(Math.max(...fillsMs)) + 1_000, TIME_MAX_MS)
@@ -30,11 +30,11 @@ export function limiterTable(limiters: readonly Limiter[]): readonly string[] {
  * Rules for one rate or concurrency limit.
  * @param at the limit's index among the route's limits
  */
-export function limiterRules(step: Limiter, at: number): readonly string[] {
-  const counter = COUNTERS[at]
-  if (counter === undefined) throw new RangeError(`a route has at most ${COUNTERS.length} limits on requests`)
+export function limiterRules(step: LimitStep, at: number): readonly string[] {
+  const counter = STICK_COUNTERS[at]
+  if (counter === undefined) throw new RangeError(`a route has at most ${STICK_COUNTERS.length} limits on requests`)
   return [
-    `http-request set-var-fmt(txn.subject) '${counter} %[${sourceOf(step.per)}]'`,
+    `http-request set-var-fmt(txn.subject) '${counter} %[${clientKeyExpression(step.per)}]'`,
     `http-request track-sc${counter} var(txn.subject),sha1`,
     ...(step.kind === 'rate'
       ? bucketRules(step, counter)
@@ -45,7 +45,7 @@ export function limiterRules(step: Limiter, at: number): readonly string[] {
 /**
  * The expression that identifies a client. IPv6 clients default to their /64, since a subscriber has a whole prefix.
  */
-function sourceOf(per: RequestSource = { ipv6Prefix: 64 }): string {
+function clientKeyExpression(per: RequestSource = { ipv6Prefix: 64 }): string {
   return 'header' in per ? `req.fhdr(${per.header},1)` : `src,ipmask(32,${per.ipv6Prefix})`
 }
 

@@ -6,7 +6,7 @@ import { loginRules } from './basic-auth.ts'
 import { forwardAuthRules } from './forward-auth.ts'
 import { allowedHostRules, corsRules, requestHeaderRules, responseHeaderRules, taskHostRules } from './header-rules.ts'
 import type { IngressState } from './ingress-state.ts'
-import { bodyFilter, bodyRules, isLimiter, limiterRules, limiterTable } from './limit-rules.ts'
+import { bodyFilter, bodyRules, isLimitStep, limiterRules, limiterTable } from './limit-rules.ts'
 import { quoted, removeHeader } from './quote.ts'
 import {
   addPrefixRules,
@@ -43,7 +43,9 @@ export function middlewareRules(group: RouteGroup, state: IngressState, shared: 
     const before = steps.slice(0, at)
     const path = before.some(({ kind }) => PATH_CHANGING_STEPS.includes(kind)) ? 'path' : 'var(txn.path)'
     const context = { number: at + 1, path, serviceName, state, shared, bufferBytes }
-    const made = isLimiter(step) ? limiterRules(step, before.filter(isLimiter).length) : rulesOf(step, context)
+    const made = isLimitStep(step)
+      ? limiterRules(step, before.filter(isLimitStep).length)
+      : rulesOfMiddleware(step, context)
     const { request = [], response = [] } = 'length' in made ? { request: made } : made
     const isReached = `{ var(txn.step) -m int ge ${context.number} }`
     return {
@@ -57,9 +59,9 @@ export function middlewareRules(group: RouteGroup, state: IngressState, shared: 
     }
   })
   return [
-    ...limiterTable(steps.filter(isLimiter)),
+    ...limiterTable(steps.filter(isLimitStep)),
     ...bodyFilter(steps.filter(step => step.kind === 'bodyMax')),
-    ...compression(steps.filter(step => step.kind === 'compress')),
+    ...compressionRules(steps.filter(step => step.kind === 'compress')),
     ...(needsNormalPath(steps) ? ['http-request set-path %[var(txn.path)]'] : []),
     ...rules.flatMap(({ request }) => request),
     ...rules.toReversed().flatMap(({ response }) => response),
@@ -80,7 +82,7 @@ function needsNormalPath(steps: readonly HttpStep[]): boolean {
   )
 }
 
-function rulesOf(
+function rulesOfMiddleware(
   step: Exclude<HttpStep, StepOf<'rate' | 'inFlight'>>,
   context: StepContext,
 ): StepRules | readonly string[] {
@@ -89,7 +91,7 @@ function rulesOf(
       return respondWith(
         step.status ?? 403,
         'This address may not enter.',
-        `!${isClientIn(step.addresses, context.shared)}`,
+        `!${clientIpCondition(step.addresses, context.shared)}`,
       )
     case 'allowedHosts':
       return allowedHostRules(step, context)
@@ -132,7 +134,7 @@ function rulesOf(
   }
 }
 
-function isClientIn(addresses: readonly string[], shared: SharedConfig): string {
+function clientIpCondition(addresses: readonly string[], shared: SharedConfig): string {
   return `{ ${CLIENT_IP} -f ${shared.list('allow', addresses)} }`
 }
 
@@ -150,12 +152,12 @@ function maintenanceRules({ text, except }: Maintenance, shared: SharedConfig): 
   return [
     `http-request return status 503 content-type ${type} file ${shared.list('page', [text])} ` +
       'hdr Retry-After 60 hdr Cache-Control no-store ' +
-      (except.length === 0 ? 'if TRUE' : `unless ${isClientIn(except, shared)}`),
+      (except.length === 0 ? 'if TRUE' : `unless ${clientIpCondition(except, shared)}`),
   ]
 }
 
 /** Rules for gzip compression. HAProxy compresses after all other rules, and only responses from tasks. */
-function compression(steps: readonly StepOf<'compress'>[]): readonly string[] {
+function compressionRules(steps: readonly StepOf<'compress'>[]): readonly string[] {
   if (steps.length === 0) return []
   const types = new Set(steps.flatMap(step => step.types))
   return ['filter compression', 'compression algo gzip', ...[...types].map(type => `compression type ${quoted(type)}`)]

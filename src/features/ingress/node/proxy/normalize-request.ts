@@ -4,9 +4,9 @@ const NEEDS_NORMALIZING = String.raw`{ path -m reg '//|/\.|[^\w.~!$&()*+,=:@/-]'
 const HAS_PATH = '{ var(txn.sent) -m found }'
 const HAS_DOT_SEGMENT = String.raw`{ var(txn.sent) -m reg -i '/(\.|%2e){1,2}(/|$)' }`
 /** Converter that percent-encodes UTF-8 and the other characters that are always encoded in route paths. */
-const ESCAPE = "url_enc,regsub('%(?=[89A-F]|22|3[CE]|5[BDE]|60|7[BCD])',%25,g),url_dec"
+const PERCENT_ENCODE_CONVERTER = "url_enc,regsub('%(?=[89A-F]|22|3[CE]|5[BDE]|60|7[BCD])',%25,g),url_dec"
 /** Converter that decodes the backslash, and the characters that route paths may contain literally. */
-const DECODE = "regsub('%(?!2[146-9A-CF]|3[ABD]|40|5C)',%25,g),url_dec"
+const PERCENT_DECODE_CONVERTER = "regsub('%(?!2[146-9A-CF]|3[ABD]|40|5C)',%25,g),url_dec"
 
 /** Relaxes HAProxy's request parsing to allow unescaped UTF-8 in URLs, which curl and small devices send. */
 export const ACCEPT_UTF8: readonly string[] = [
@@ -44,7 +44,7 @@ export function routeByPath(lookUp: BackendLookup): readonly string[] {
     ...lookUp('txn.to', 'txn.path'),
     // Fast path. The remaining rules handle unusual paths, and HAProxy's own responses, whose targets have no colon.
     `http-request allow if { var(txn.to) -m sub : } !${NEEDS_NORMALIZING}`,
-    ...NORMALIZE,
+    ...NORMALIZE_PATH_RULES,
     'http-request unset-var(txn.to)',
     ...lookUp('txn.to', 'txn.path'),
     ...rejectAmbiguousPath(lookUp),
@@ -52,7 +52,7 @@ export function routeByPath(lookUp: BackendLookup): readonly string[] {
   ]
 }
 
-const NORMALIZE: readonly string[] = [
+const NORMALIZE_PATH_RULES: readonly string[] = [
   'http-request set-var(txn.sent) path',
   `http-request set-var(txn.query) "pathq,regsub('^[^?]*',)"`,
   // The first two normalizers also change the query string.
@@ -63,7 +63,7 @@ const NORMALIZE: readonly string[] = [
     'path-strip-dot',
     'path-strip-dotdot full',
   ].map(normalizer => `http-request normalize-uri ${normalizer}`),
-  `http-request set-var(txn.path) "path,${ESCAPE}"`,
+  `http-request set-var(txn.path) "path,${PERCENT_ENCODE_CONVERTER}"`,
 ]
 
 /**
@@ -73,7 +73,7 @@ const NORMALIZE: readonly string[] = [
 function rejectAmbiguousPath(lookUp: BackendLookup): readonly string[] {
   const isOdd = '{ var(txn.other) -m found }'
   return [
-    String.raw`http-request set-var(txn.other) "var(txn.path),${DECODE},"` +
+    String.raw`http-request set-var(txn.other) "var(txn.path),${PERCENT_DECODE_CONVERTER},"` +
       String.raw`'regsub(\\\\,/,g),regsub(;[^/]*,,g),regsub(//+,/,g)' if { var(txn.path) -m reg '[%;\\]' }`,
     String.raw`http-request deny status 400 if { var(txn.other) -m reg '(^|/)\.\.?(/|$)' }`,
     ...lookUp('txn.also', 'txn.other', isOdd),

@@ -9,7 +9,7 @@ import { frontends, type FrontendPaths } from './frontends.ts'
 import type { IngressState } from './ingress-state.ts'
 import { FAIL_CLOSED_RULES, middlewareRules } from './middleware-rules.ts'
 import { TEXT as LUA_NO_ANSWER } from './no-answer.lua.js'
-import { globalSection, httpDefaults, serverLine, threadsFor } from './proxy-settings.ts'
+import { globalSection, httpDefaults, serverLine, threadDirectives } from './proxy-settings.ts'
 import { assignServerSlots, routeGroups, type RouteGroup, type ServerGroup } from './route-groups.ts'
 import { routeMaps } from './route-maps.ts'
 import { joinLines, SharedConfig, shortDigest } from './rule-helpers.ts'
@@ -18,7 +18,7 @@ import { relayMap, relaySections, transportRules } from './transport-rules.ts'
 
 /** Longest host name used verbatim in a file name. Both may have 255 bytes, which would leave no room for a suffix. */
 const HOST_IN_FILE_MAX = 200
-const SUFFIXES = { certificates: '.pem', challenges: '+challenge.pem' }
+const PEM_FILE_SUFFIXES = { certificates: '.pem', challenges: '+challenge.pem' }
 
 /** A rendered HAProxy configuration. */
 export interface ProxyFiles {
@@ -40,7 +40,7 @@ export interface ProxyPaths extends FrontendPaths {
 }
 
 /** A backend without its servers. */
-interface Section extends ServerGroup {
+interface BackendSection extends ServerGroup {
   readonly protocol: HttpRoute['protocol']
   readonly lines: readonly string[]
 }
@@ -54,20 +54,20 @@ export function proxyFiles(
   wanted: IngressState,
   paths: ProxyPaths,
   before: ReadonlyMap<string, readonly ProxyServer[]> = new Map(),
-  rejectionOf: RejectionOf = () => undefined,
+  rejectionOf: RejectionLookup = () => undefined,
 ): ProxyFiles {
-  const { state, routes, faults, items } = admit(wanted, backendRules, rejectionOf)
+  const { state, routes, faults, items } = selectValidItems(wanted, backendRules, rejectionOf)
   const groups = routes.map(({ group }) => group)
   const open = routes.flatMap(({ group, isOpen }) => (isOpen ? group : []))
   const shared = new SharedConfig(paths.folder)
-  const backends = routes.map(({ group, isOpen }): Section => {
+  const backends = routes.map(({ group, isOpen }): BackendSection => {
     if (!isOpen)
       return { name: group.name, members: [], protocol: 'http', lines: [`backend ${group.name}`, ...FAIL_CLOSED_RULES] }
     const rules = backendRules(group, state, shared)
     return { ...group, protocol: group.route.protocol, lines: [`backend ${group.name}`, ...rules] }
   })
-  const threads = threadsFor(shared.logins.size > 0)
-  const authBackends = [...shared.authBackends.values()].map((authBackend): Section => ({
+  const threads = threadDirectives(shared.logins.size > 0)
+  const authBackends = [...shared.authBackends.values()].map((authBackend): BackendSection => ({
     ...authBackend,
     lines: authBackendSection(authBackend, shared, threads.requests),
   }))
@@ -127,7 +127,7 @@ function certificateFiles(
   }
 }
 
-type CertificateKind = keyof typeof SUFFIXES
+type CertificateKind = keyof typeof PEM_FILE_SUFFIXES
 
 /** A route or certificate: the unit that can be validated and left out of a configuration individually. */
 interface ConfigItem {
@@ -138,10 +138,10 @@ interface ConfigItem {
   readonly file?: string
 }
 
-type RejectionOf = (itemId: string) => string | undefined
-type Render = (group: RouteGroup, state: IngressState, shared: SharedConfig) => readonly string[]
+type RejectionLookup = (itemId: string) => string | undefined
+type RenderRoute = (group: RouteGroup, state: IngressState, shared: SharedConfig) => readonly string[]
 
-interface Admitted {
+interface AcceptedItems {
   /** The desired state without the rejected certificates. */
   readonly state: IngressState
   readonly routes: readonly { readonly group: RouteGroup; readonly isOpen: boolean }[]
@@ -153,7 +153,7 @@ interface Admitted {
  * Decides which routes and certificates enter the configuration. A route with any invalid or rejected rule is closed
  * entirely (503), since omitting one rule could remove the service's protection.
  */
-function admit(state: IngressState, render: Render, rejectionOf: RejectionOf): Admitted {
+function selectValidItems(state: IngressState, render: RenderRoute, rejectionOf: RejectionLookup): AcceptedItems {
   const items: ConfigItem[] = []
   const faults = [...state.faults]
   const reasonFor = (makeItem: () => ConfigItem): string | undefined => {
@@ -186,11 +186,11 @@ function admit(state: IngressState, render: Render, rejectionOf: RejectionOf): A
 
 function certificateFile(host: string, kind: CertificateKind): string {
   const isPlain = host.length <= HOST_IN_FILE_MAX && !host.startsWith('_.')
-  return `${isPlain ? host.replace('*', '_') : `+${shortDigest(host)}`}${SUFFIXES[kind]}`
+  return `${isPlain ? host.replace('*', '_') : `+${shortDigest(host)}`}${PEM_FILE_SUFFIXES[kind]}`
 }
 
 /** Renders a route in isolation, so that a rejected route leaves nothing behind in the shared sections. */
-function routeItem(group: RouteGroup, state: IngressState, render: Render): ConfigItem {
+function routeItem(group: RouteGroup, state: IngressState, render: RenderRoute): ConfigItem {
   const isolated = new SharedConfig('')
   const rules = render(group, state, isolated)
   return {

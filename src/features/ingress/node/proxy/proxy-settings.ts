@@ -29,14 +29,14 @@ const REWRITE_BYTES = 4_096
 /** User and group id of HAProxy. Numeric, because the group is `nogroup` on Debian and `nobody` on Red Hat. */
 const NOBODY_ID = 65_534
 
-interface Threads {
+interface ThreadDirectives {
   readonly settings: readonly string[]
   readonly requests: string
   readonly passwords: string
 }
 
 /** Assigns HAProxy's threads. Password checks get a dedicated thread, so that they do not block other requests. */
-export function threadsFor(hasLogins: boolean): Threads {
+export function threadDirectives(hasLogins: boolean): ThreadDirectives {
   if (!hasLogins) return { settings: [], requests: '', passwords: '' }
   const count = Math.min(availableParallelism(), THREADS_MAX - 1)
   return {

@@ -6,12 +6,12 @@ import type { TaskNames } from './task-names.ts'
 
 const BATCH_SIZE = 1_000
 const POLL_INTERVAL_MS = 200
-const UNREADABLE = 'the request is not valid HTTP, or its headers are too large'
+const INVALID_REQUEST_TEXT = 'the request is not valid HTTP, or its headers are too large'
 /** Interval of empty batches while following the log, so that the reader can tell an idle node from a dead node. */
 const HEARTBEAT_MS = 2_000
 
 /** Meaning of the first letter of HAProxy's termination state: who ended the request. */
-const CAUSES: Readonly<Record<string, string>> = {
+const TERMINATION_CAUSES: Readonly<Record<string, string>> = {
   C: 'the client closed the connection',
   c: 'the client timed out',
   S: 'the task closed the connection',
@@ -25,7 +25,7 @@ const CAUSES: Readonly<Record<string, string>> = {
 }
 
 /** Meaning of the second letter of HAProxy's termination state: how far the request got. */
-const PHASES: Readonly<Record<string, string>> = {
+const TERMINATION_PHASES: Readonly<Record<string, string>> = {
   R: 'before the request was complete',
   Q: 'while the request waited for a task',
   C: 'while the proxy connected to a task',
@@ -85,7 +85,7 @@ export async function* lastRequests(
   let left = tail
   for await (const { lines, end } of files.backwards()) {
     position ??= end
-    const { entries, dropped } = select(lines, filter, names)
+    const { entries, dropped } = filterEntries(lines, filter, names)
     const newest = entries.reverse().slice(0, left)
     left -= newest.length
     yield* inBatches({ entries: newest, position, dropped })
@@ -105,7 +105,7 @@ export async function* followRequests(
   let sentMs = -Infinity
   for (;;) {
     for await (const { lines, end, hasGap } of files.after(position)) {
-      const part = { ...select(lines, filter, names), position: end, hasGap }
+      const part = { ...filterEntries(lines, filter, names), position: end, hasGap }
       if (part.entries.length > 0 || part.dropped > 0 || hasGap) {
         sentMs = clock.monotonicMs()
         yield* inBatches(part, position)
@@ -131,7 +131,7 @@ function* inBatches(whole: NodeLogBatch, before = whole.position): Iterable<Node
   yield { ...whole, entries: whole.entries.slice(at) }
 }
 
-function select(
+function filterEntries(
   lines: readonly LogLine[],
   { target, statuses, sinceMs = 0, untilMs = Infinity }: LogFilter,
   names: LogSources['names'],
@@ -143,18 +143,18 @@ function select(
     if (line.at < sinceMs || line.at > untilMs) continue
     if ('dropped' in line) dropped += line.dropped
     else if (statuses.length === 0 || statuses.some(status => matchesStatus(status, statusOf(line)))) {
-      const entry = entryOf(line, names)
-      if (target === '' || entry.Service === target || isHost(host, entry.Host)) entries.push(entry)
+      const entry = toLogEntry(line, names)
+      if (target === '' || entry.Service === target || matchesHost(host, entry.Host)) entries.push(entry)
     }
   }
   return { entries, dropped }
 }
 
-function isHost(wanted: string, host: string): boolean {
+function matchesHost(wanted: string, host: string): boolean {
   return wanted === (wanted.startsWith('*') ? host.replace(/^[^.]+/, '*') : host)
 }
 
-function entryOf(line: LoggedRequest, names: LogSources['names']): Omit<AccessLogEntry, 'Node'> {
+function toLogEntry(line: LoggedRequest, names: LogSources['names']): Omit<AccessLogEntry, 'Node'> {
   const server = dashToEmpty(line.via) || line.task
   const address = taskAddressOf(line)
   const task = names.find(address, line.at - line.ms)
@@ -173,7 +173,7 @@ function entryOf(line: LoggedRequest, names: LogSources['names']): Omit<AccessLo
     TaskAddr: address === '' ? '' : server,
     Retries: Number(line.retries) || 0,
     TerminationState: line.end,
-    Reason: reasonOf(line, address !== ''),
+    Reason: terminationReason(line, address !== ''),
   }
 }
 
@@ -182,9 +182,9 @@ export function taskAddressOf({ via, task }: LoggedRequest): string {
   return /^(.*[.:].*):\d+$/.exec(dashToEmpty(via) || task)?.[1] ?? ''
 }
 
-function reasonOf({ cause, end, method, status }: LoggedRequest, hasTask: boolean): string {
+function terminationReason({ cause, end, method, status }: LoggedRequest, hasTask: boolean): string {
   if (cause === 'auth') return 'the authentication service does not answer'
-  return end === 'PR' && method === '-' ? UNREADABLE : terminationText(end, status, hasTask)
+  return end === 'PR' && method === '-' ? INVALID_REQUEST_TEXT : terminationText(end, status, hasTask)
 }
 
 function dashToEmpty(text: string): string {
@@ -202,7 +202,10 @@ function terminationText(state: string, status: number, hasTask: boolean): strin
   const isHidden = hasTask ? state.startsWith('L') : state === '--' || state === 'SC'
   const [cause = '', phase = ''] = (isHidden ? STATE_BY_STATUS[status] : undefined) ?? state
   if (isHidden && status === 503) return 'no task is running or accepts connections'
-  return STATE_TEXTS[cause + phase] ?? `${CAUSES[cause] ?? `ended in state ${state}`} ${PHASES[phase] ?? ''}`.trim()
+  return (
+    STATE_TEXTS[cause + phase] ??
+    `${TERMINATION_CAUSES[cause] ?? `ended in state ${state}`} ${TERMINATION_PHASES[phase] ?? ''}`.trim()
+  )
 }
 
 /** A backend's counts for one minute. `age` 0 is the last 60 s; it is relative because node clocks may differ. */

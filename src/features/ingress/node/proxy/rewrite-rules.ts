@@ -2,9 +2,9 @@ import type { PathRedirect, Rewrite, StepOf } from '../../../../api/swarm/http/h
 import { normalPath } from '../../../../api/swarm/http/normal-path.ts'
 import type { Pcre } from '../../../../base/go-regexp/go-regexp-pcre.ts'
 import { escapedFormat, quoted, quotedFormat } from './quote.ts'
-import { isSet, QUERY, respondWith, type StepContext } from './rule-helpers.ts'
+import { isSetCondition, QUERY, respondWith, type StepContext } from './rule-helpers.ts'
 
-const IS_CHANGED = isSet('txn.result')
+const IS_CHANGED = isSetCondition('txn.result')
 /** Rules that apply a rewritten path and reject dot segments: stripping `/api` from `/api../x` is a path traversal. */
 const SET_PATH: readonly string[] = [
   `http-request set-path '/%[var(txn.result),regsub(^/,)]' if ${IS_CHANGED}`,
@@ -20,7 +20,7 @@ const CUT_PREFIX: readonly string[] = [
   ...SET_PATH,
 ]
 
-const ORIGIN = '%[var(txn.scheme)]://%[req.hdr(host)]'
+const URL_ORIGIN = '%[var(txn.scheme)]://%[req.hdr(host)]'
 
 /**
  * Regex prefix that makes PCRE give up after a few milliseconds. Unlike Go, PCRE backtracks, so a long URL could block
@@ -56,7 +56,7 @@ export function stripRegexRules({ patterns }: StepOf<'stripRegex'>, { bufferByte
       const pattern = { source: `(${source}).*`, isAnchored: true, isSingle: true, lengthMin: 0, groups: [] }
       return [
         ...rewriteRules({ pattern, template: [1] }, bufferBytes),
-        `http-request set-var(txn.prefix) var(txn.result) if !${isSet('txn.prefix')} { var(txn.result) -m len gt 0 }`,
+        `http-request set-var(txn.prefix) var(txn.result) if !${isSetCondition('txn.prefix')} { var(txn.result) -m len gt 0 }`,
       ]
     }),
     'http-request unset-var(txn.result)',
@@ -86,14 +86,14 @@ export function replaceRegexRules({ rewrite }: StepOf<'replacePathRegex'>, conte
  * Redirect rules. As in Traefik, GET gets 301 or 302, and other methods get 308 or 307, which preserve the method.
  * @param location an HAProxy log-format string
  */
-function redirect(location: string, permanent: boolean, condition: string): readonly string[] {
+function redirectRules(location: string, permanent: boolean, condition: string): readonly string[] {
   const rule = (code: number): string =>
     `http-request redirect code ${code} location ${quoted(location)} if ${condition}`
   return [`${rule(permanent ? 301 : 302)} { method GET }`, rule(permanent ? 308 : 307)]
 }
 
 export function redirectToHttps(permanent: boolean, condition: string): readonly string[] {
-  return redirect('https://%[var(txn.host)]%[pathq]', permanent, condition)
+  return redirectRules('https://%[var(txn.host)]%[pathq]', permanent, condition)
 }
 
 export function wwwRules({ change }: StepOf<'www'>): readonly string[] {
@@ -105,18 +105,18 @@ export function regexRedirectRules(
   { rewrite, permanent }: StepOf<'redirectRegex'>,
   { path, bufferBytes }: StepContext,
 ): readonly string[] {
-  const isChanged = `${isSet('txn.result')} !{ var(txn.result),strcmp(txn.subject) eq 0 }`
+  const isChanged = `${isSetCondition('txn.result')} !{ var(txn.result),strcmp(txn.subject) eq 0 }`
   return [
-    `http-request set-var-fmt(txn.subject) ${quoted(`${ORIGIN}%[${path}]${QUERY}`)}`,
+    `http-request set-var-fmt(txn.subject) ${quoted(`${URL_ORIGIN}%[${path}]${QUERY}`)}`,
     ...rewriteRules(rewrite, bufferBytes),
-    ...redirect('%[var(txn.result)]', permanent, isChanged),
+    ...redirectRules('%[var(txn.result)]', permanent, isChanged),
   ]
 }
 
 export function pathRedirectRules({ redirects }: StepOf<'redirectPaths'>, { path }: StepContext): readonly string[] {
   return redirects.flatMap(each =>
-    redirect(
-      locationOf(each, path),
+    redirectRules(
+      redirectLocation(each, path),
       each.permanent,
       `{ ${path} -m ${each.isPrefix ? 'beg' : 'str'} ${quoted(each.from)} }`,
     ),
@@ -124,18 +124,18 @@ export function pathRedirectRules({ redirects }: StepOf<'redirectPaths'>, { path
 }
 
 /** The Location of a path redirect. Includes the host, so that a crafted path cannot yield `//another.host`. */
-function locationOf({ from, to, keepsRest }: PathRedirect, path: string): string {
+function redirectLocation({ from, to, keepsRest }: PathRedirect, path: string): string {
   const rest = keepsRest ? `%[${path},bytes(${from.length})]` : ''
-  return `${to.startsWith('/') ? ORIGIN : ''}${escapedFormat(to)}${rest}${/[?#]/.test(to) ? '' : QUERY}`
+  return `${to.startsWith('/') ? URL_ORIGIN : ''}${escapedFormat(to)}${rest}${/[?#]/.test(to) ? '' : QUERY}`
 }
 
-function unanchored({ source, isAnchored }: Pcre, start = ''): string {
+function unanchoredPattern({ source, isAnchored }: Pcre, start = ''): string {
   return `${isAnchored ? '' : `(?:.*?)${start}`}(?:${source})`
 }
 
 /** A regular expression for HAProxy that finds the pattern, unless that takes too long. */
 export function boundedRegex(pattern: Pcre): string {
-  return MATCH_LIMIT + unanchored(pattern, '\\K')
+  return MATCH_LIMIT + unanchoredPattern(pattern, '\\K')
 }
 
 /**
@@ -145,12 +145,12 @@ export function boundedRegex(pattern: Pcre): string {
 function rewriteRules(rewrite: Rewrite, bufferBytes: number): readonly string[] {
   const { pattern, template } = rewrite
   const matches = (regex: string): string => `{ var(txn.subject) -m reg ${quoted(regex)} }`
-  const mayMatch = isSet('txn.result')
+  const mayMatch = isSetCondition('txn.result')
   const replacement = template.map(part => (typeof part === 'number' ? `\\${part}` : hexEscaped(part))).join('')
   const converter = `regsub("${boundedRegex(pattern)}",${replacement}${pattern.isSingle ? '' : ',g'})`
   return [
     'http-request unset-var(txn.result)',
-    `http-request set-var(txn.result) bool(true) unless ${matches(`${MATCH_LIMIT}(?!${unanchored(pattern)})`)}`,
+    `http-request set-var(txn.result) bool(true) unless ${matches(`${MATCH_LIMIT}(?!${unanchoredPattern(pattern)})`)}`,
     ...respondWith(
       414,
       'The address is too long.',

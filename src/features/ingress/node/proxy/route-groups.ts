@@ -23,7 +23,7 @@ type RouteMatch = Pick<HttpRoute, 'host' | 'path' | 'exact'>
 export function routeGroups(backends: readonly IngressBackend[]): readonly RouteGroup[] {
   const groups = new Map<string, IngressBackend[]>()
   for (const backend of backends) {
-    const key = keyOf(backend.route)
+    const key = routeKey(backend.route)
     const members = groups.get(key)
     if (members === undefined) groups.set(key, [backend])
     else members.push(backend)
@@ -50,11 +50,11 @@ export function routeGroups(backends: readonly IngressBackend[]): readonly Route
 
 /** The names that the backends of a service's route have in the access log. */
 export function backendNamesOf(serviceName: string, route: RouteMatch): readonly string[] {
-  const name = backendName(serviceName, keyOf(route))
+  const name = backendName(serviceName, routeKey(route))
   return [name, plainName(serviceName, name)]
 }
 
-function keyOf({ host, path, exact = false }: RouteMatch): string {
+function routeKey({ host, path, exact = false }: RouteMatch): string {
   return `${exact ? '=' : ''}${host}${normalPath(path)}`
 }
 

@@ -39,12 +39,12 @@ export type ResponseRule = readonly [action: string, condition?: string]
 /** The query with its question mark, in a log format. */
 export const QUERY = '%[pathq,regsub("^[^?]*",)]'
 
-export function isSet(variable: string): string {
+export function isSetCondition(variable: string): string {
   return `{ var(${variable}) -m found }`
 }
 
 /** Name and hashed password. */
-interface User {
+interface BasicAuthUser {
   readonly name: string
   readonly hash: string
 }
@@ -59,7 +59,7 @@ export class SharedConfig {
   readonly folder: string
   readonly files = new Map<string, string>()
   /** Lists of users, by their digest. */
-  readonly logins = new Map<string, readonly User[]>()
+  readonly logins = new Map<string, readonly BasicAuthUser[]>()
   /** Forward authentication backends by name. */
   readonly authBackends = new Map<string, AuthBackend>()
 
@@ -109,15 +109,15 @@ export const RETRY_LATER = ' hdr Retry-After 5 hdr Cache-Control no-store'
 
 const NO_TASK = 'The service is starting, or has no running task. Try again in a few seconds.'
 /** Internal header that marks error responses whose Content-Type is still to be set. */
-const MARKER = 'x-shoal-answer'
+const ERROR_MARKER_HEADER = 'x-shoal-answer'
 
 /** The 503 response for a request that no task accepts. All backends share it. */
 export const NO_TASK_RESPONSE =
   `http-error status 503 content-type text/plain lf-string ` +
-  `'%[var(txn.html),bool,iif(${HTML_PREFIX}503</title><p>,)]${NO_TASK}'"\\n"${RETRY_LATER} hdr ${MARKER} 1`
+  `'%[var(txn.html),bool,iif(${HTML_PREFIX}503</title><p>,)]${NO_TASK}'"\\n"${RETRY_LATER} hdr ${ERROR_MARKER_HEADER} 1`
 
 export const SET_ERROR_CONTENT_TYPE: readonly string[] = [
   `http-after-response set-header Content-Type 'text/html; charset=utf-8' ` +
-    `if { var(txn.html) -m found } { res.hdr(${MARKER}) -m found }`,
-  `http-after-response del-header ${MARKER}`,
+    `if { var(txn.html) -m found } { res.hdr(${ERROR_MARKER_HEADER}) -m found }`,
+  `http-after-response del-header ${ERROR_MARKER_HEADER}`,
 ]

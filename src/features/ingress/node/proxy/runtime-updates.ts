@@ -25,7 +25,7 @@ export function runtimeCommands(
     if (name.endsWith('.pem')) changed.push(...certificateCommands(path, text))
     else if (name.endsWith('.map')) changed.push(...mapCommands(path, old, text))
     else if (CERTIFICATE_LISTS.includes(name)) {
-      const [was, is] = [entriesOf(old), entriesOf(text)]
+      const [was, is] = [parseMapFile(old), parseMapFile(text)]
       for (const [file, host] of is)
         if (!was.has(file))
           added.push(
@@ -47,7 +47,7 @@ function certificateCommands(path: string, pem: string): readonly string[] {
 }
 
 function mapCommands(path: string, old: string, text: string): readonly string[] {
-  const [before, after] = [entriesOf(old), entriesOf(text)]
+  const [before, after] = [parseMapFile(old), parseMapFile(text)]
   return [
     ...[...after].flatMap(([key, value]) => {
       if (before.get(key) === value) return []
@@ -62,7 +62,7 @@ function escapeArgument(text: string): string {
   return text.replaceAll(/[\\; ]/g, '\\$&')
 }
 
-function entriesOf(map: string): ReadonlyMap<string, string> {
+function parseMapFile(map: string): ReadonlyMap<string, string> {
   return new Map(
     map
       .split('\n')

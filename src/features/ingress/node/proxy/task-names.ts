@@ -4,7 +4,7 @@ import type { NetworkTable } from '../../../../api/generated/dispatcher.ts'
 import { groupBy } from '../../../../base/group-by.ts'
 import { replaceFile } from '../../../../system/replace-file.ts'
 
-const FILE = 'task-names.json'
+const TASK_NAMES_FILE = 'task-names.json'
 /** Maximum number of tasks remembered after they have left the network table. */
 const FORMER_TASKS_MAX = 5_000
 
@@ -27,7 +27,7 @@ export class TaskNames {
   #isSaved = true
 
   constructor(folder: string) {
-    this.#path = join(folder, FILE)
+    this.#path = join(folder, TASK_NAMES_FILE)
     try {
       this.#setTasks(JSON.parse(readFileSync(this.#path, 'utf8')) as readonly NamedTask[])
     } catch {

@@ -13,7 +13,7 @@ const TUNNEL_TIMEOUT_MS = 86_400_000
 const RETRY_RATE_MAX = 2_000
 
 /** Server name of the relay: a route's backup server, which waits for a task when all tasks are marked down. */
-const RELAY = 'relay'
+const RELAY_SERVER = 'relay'
 /** An address that refuses connections, so that a route without tasks gets the usual 503. */
 const DEAD_END = '127.0.0.1/1'
 const PROTOCOLS: readonly HttpRoute['protocol'][] = ['http', 'h2c', 'https']
@@ -51,7 +51,9 @@ export function transportRules({ protocol, transport = {} }: HttpRoute, shared: 
  */
 function relayServerLine(protocol: HttpRoute['protocol'], shared: SharedConfig): readonly string[] {
   const options = 'backup send-proxy-v2 proxy-v2-options unique-id pool-max-conn 0'
-  return [`server ${RELAY} ${shared.socket(`relay-${protocol}`)} ${options}${protocol === 'h2c' ? ' proto h2' : ''}`]
+  return [
+    `server ${RELAY_SERVER} ${shared.socket(`relay-${protocol}`)} ${options}${protocol === 'h2c' ? ' proto h2' : ''}`,
+  ]
 }
 
 /** The relay's `listen` sections. They limit only the connect time; the route's backend applies the other timeouts. */

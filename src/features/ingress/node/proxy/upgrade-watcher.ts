@@ -88,7 +88,9 @@ export class UpgradeWatcher {
     const pid = (await control.serving())?.pid
     if (pid === undefined) return ''
     const program = this.installed()
-    return [...(files.read(RECORD_FILE) === program ? [] : [program]), ...replacedLibraries(mapsOf(pid))].join(', ')
+    return [...(files.read(RECORD_FILE) === program ? [] : [program]), ...replacedLibraries(readProcessMaps(pid))].join(
+      ', ',
+    )
   }
 }
 
@@ -101,7 +103,7 @@ export function replacedLibraries(maps: string): readonly string[] {
   return [...new Set(paths)]
 }
 
-function mapsOf(pid: number): string {
+function readProcessMaps(pid: number): string {
   try {
     return readFileSync(`/proc/${pid}/maps`, 'utf8')
   } catch {

@@ -40,7 +40,7 @@ interface SubmittedBlock extends Pick<SourceBlock, 'task' | 'first' | 'marks'> {
   readonly to: number
 }
 
-interface Round {
+interface GrepRound {
   readonly sent: SubmittedBlock[]
   readonly isOver: () => boolean
   markBytes: number
@@ -75,7 +75,7 @@ export class BlockScanner {
     let hitBytes = 0
     const isFull = (): boolean =>
       hitBytes >= ROUND_HIT_BYTES || hits.length >= hitsWanted || round.markBytes >= ROUND_MARK_BYTES
-    const round: Round = {
+    const round: GrepRound = {
       sent: [],
       markBytes: 0,
       isOver: () => !hasMore() || isFull() || (round.sent.length > 0 && this.#clock.monotonicMs() > endMs),
@@ -102,7 +102,7 @@ export class BlockScanner {
 
   async *#batches(
     queue: SourceQueue,
-    round: Round,
+    round: GrepRound,
     range: TimeRange,
     signal: AbortSignal,
   ): AsyncGenerator<Buffer, void> {

@@ -51,7 +51,7 @@ export class GrepMatcher implements LineMatcher {
   async run(input: AsyncIterable<Buffer>, onMatch: OnMatch, signal: AbortSignal): Promise<void> {
     let rest: Buffer = Buffer.alloc(0)
     const onStdout = (chunk: Uint8Array): void => {
-      rest = readNumbered(Buffer.concat([rest, chunk]), onMatch)
+      rest = parseGrepMatches(Buffer.concat([rest, chunk]), onMatch)
     }
     const { code, stderr } = await this.#processes
       .run(this.#argv, { input, onStdout, onSpawn: raiseOomScore, signal, fd: this.#pattern, env: { LC_ALL: 'C' } })
@@ -77,7 +77,7 @@ function raiseOomScore(pid: number): void {
 }
 
 /** Parses `grep -n` output and reports each match. Returns the trailing incomplete line. */
-function readNumbered(bytes: Buffer, onMatch: OnMatch): Buffer {
+function parseGrepMatches(bytes: Buffer, onMatch: OnMatch): Buffer {
   let at = 0
   for (let end = bytes.indexOf(NEWLINE); end >= 0; at = end + 1, end = bytes.indexOf(NEWLINE, at)) {
     let number = 0

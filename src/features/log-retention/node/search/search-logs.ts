@@ -47,7 +47,7 @@ export async function* searchLogs(
   deps: SearchDeps,
   signal: AbortSignal,
 ): AsyncGenerator<readonly Hit[], void> {
-  using matcher = await matcherOf(search, deps)
+  using matcher = await createLineMatcher(search, deps)
   const passes = new SearchPasses(search, deps, new BlockScanner(matcher, deps.clock, deps.onProblem), signal)
   const range = { since: search.since ?? EARLIEST, until: search.until ?? LATEST }
   if (search.tail !== undefined) {
@@ -60,7 +60,7 @@ export async function* searchLogs(
   while (since !== undefined) since = yield* passes.forwards({ since, until })
 }
 
-async function matcherOf({ pattern, ignoreCase }: LogSearch, deps: SearchDeps): Promise<LineMatcher> {
+async function createLineMatcher({ pattern, ignoreCase }: LogSearch, deps: SearchDeps): Promise<LineMatcher> {
   if (pattern === '') return ALL_LINES
   const { toGrepPattern } = await import('../../../../base/go-regexp/go-regexp-grep.ts')
   return new GrepMatcher(toGrepPattern(pattern, ignoreCase), deps.processes, deps.folder)

@@ -35,7 +35,7 @@ export interface SourceQueueOptions {
 
 export function hasLogs(kept: KeptLogs, selection: LogSelection): boolean {
   return (
-    [...kept.present, ...kept.waiting].some(({ task }) => isSelected(task, selection)) ||
+    [...kept.present, ...kept.waiting].some(({ task }) => isTaskSelected(task, selection)) ||
     kept.archive.services.some(service => mayBeSelected(service, selection))
   )
 }
@@ -78,7 +78,8 @@ export class SourceQueue implements AsyncDisposable {
           compressor,
           onDamage,
           scratchBuffer: length => this.#reserve(length),
-          isWanted: block => overlaps(block, range) && isSelected(block.task, selection) && !opened.has(block.task.id),
+          isWanted: block =>
+            overlaps(block, range) && isTaskSelected(block.task, selection) && !opened.has(block.task.id),
         })
         await this.#add(source)
       }
@@ -107,7 +108,7 @@ export class SourceQueue implements AsyncDisposable {
 
   async #openFiles(log: TaskLog, opened: Set<string>): Promise<void> {
     const { selection, range, direction, tail } = this.#options
-    if (!isSelected(log.task, selection) || opened.has(log.task.id)) return
+    if (!isTaskSelected(log.task, selection) || opened.has(log.task.id)) return
     const reader = new TaskLogReader(log)
     if (!reader.exists) return
     opened.add(log.task.id)
@@ -134,7 +135,7 @@ export class SourceQueue implements AsyncDisposable {
   }
 }
 
-function isSelected({ id, service, stack }: LoggedTask, selection: LogSelection): boolean {
+function isTaskSelected({ id, service, stack }: LoggedTask, selection: LogSelection): boolean {
   if (selection.task !== '' && selection.task !== id) return false
   return selection.services.includes(service) || (selection.stack !== '' && selection.stack === stack)
 }

@@ -12,7 +12,7 @@ import type { PreviewRoutes } from './routes.ts'
 
 const TRAEFIK_DEFINITION = /^(traefik\.(?:http|tcp|udp)\.(routers|services|middlewares)\.)([^.]+)(\..+)$/i
 const TRAEFIK_REFERENCE = /\.(service|middlewares)$/i
-const AUTOMATION: readonly (readonly [labels: RegExp, change: string])[] = [
+const AUTOMATION_LABELS: readonly (readonly [labels: RegExp, change: string])[] = [
   [/^(?:swarm|shoal)\.cronjob\./, 'no schedule, and so no task'],
   [/^swarm\.autoscaler(?:\.|$)/, 'no autoscaling'],
   [/^shoal\.update(?:\.(?:every|min-age|window))?$/, 'no image updates'],
@@ -81,7 +81,7 @@ export class PreviewLabels {
    */
   #withoutAutomation(service: string, labels: TextMap): TextMap {
     let rest = labels
-    for (const [pattern, change] of AUTOMATION) {
+    for (const [pattern, change] of AUTOMATION_LABELS) {
       const names = Object.keys(labels).filter(name => pattern.test(name))
       if (names.length === 0) continue
       if (names.some(name => this.#context.isOverridden(['services', service, 'deploy', 'labels', name]))) continue

@@ -5,13 +5,13 @@ import type { ConfigModel, NetworkModel, SecretModel, VolumeModel } from '../../
 import { mapValues, omit, type PreviewContext } from './context.ts'
 import { withoutBackupLabels } from './labels.ts'
 
-type Kind = 'networks' | 'volumes' | 'secrets' | 'configs'
+type ComposeSection = 'networks' | 'volumes' | 'secrets' | 'configs'
 /** The keys that say where the data of a secret or config comes from. */
-const SOURCES = ['external', 'file', 'environment', 'content', 'driver', 'x-command'] as const
+const DATA_SOURCE_KEYS = ['external', 'file', 'environment', 'content', 'driver', 'x-command'] as const
 const NON_SECRET_SUFFIX = /\.(?:example|sample|preview|[cm]?[jt]s|php|py|rb|sh|html|sql)$/i
 
 /** Whether the override file declares or names this external object, so that the preview may share it. */
-export function isShared(context: PreviewContext, kind: Kind, key: string): boolean {
+export function isShared(context: PreviewContext, kind: ComposeSection, key: string): boolean {
   const definition = context.model[kind][key]
   if (definition?.external !== true) return false
   if (context.isOverridden([kind, key, 'external'])) return true
@@ -72,7 +72,7 @@ export function previewSecrets(context: PreviewContext): Named<SecretModel> {
   const isUsed = (key: string, { name = `${context.plan.of}_${key}` }: SecretModel): boolean =>
     used.some(({ source }) => source === key) || context.isOverridden(['secrets', key]) || isAuthSecret(labels, name)
   const kept = omit(secrets, key => !isUsed(key, secrets[key] ?? {}))
-  return mapValues(kept, (secret, key) => isolateData(context, 'secrets', key, secret, SOURCES))
+  return mapValues(kept, (secret, key) => isolateData(context, 'secrets', key, secret, DATA_SOURCE_KEYS))
 }
 
 /** Keeps the configs in use. Those from project files count as code, so the preview gets its own copies. */
@@ -87,13 +87,13 @@ export function previewConfigs(context: PreviewContext): Named<ConfigModel> {
     isolateData(context, 'configs', key, config, [
       'external',
       'environment',
-      ...(isConfidential(config.file) || config['x-sops'] === true ? SOURCES : []),
+      ...(looksLikeCredentials(config.file) || config['x-sops'] === true ? DATA_SOURCE_KEYS : []),
     ]),
   )
 }
 
 /** Whether a file or folder name suggests credentials rather than code: `.env.production`, `tls.key`, `secrets`. */
-export function isConfidential(path = ''): boolean {
+export function looksLikeCredentials(path = ''): boolean {
   const name = path.split(/[\\/]/).at(-1) ?? ''
   return (
     /(?:^|\.)(?:env|htpasswd|key|p12|pfx|jks)(?:\.|$)|secret|password|credential/i.test(name) &&

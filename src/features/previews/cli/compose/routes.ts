@@ -9,11 +9,11 @@ import type { PreviewContext } from './context.ts'
 import { previewHost, type PreviewHost } from './hosts.ts'
 
 const HOST_LABEL = /^shoal\.http(?:(?:\.routes\.[^.]+)?\.host)?$/
-const RULE = /^traefik\.http\.routers\.[^.]+\.rule$/i
+const TRAEFIK_RULE_LABEL = /^traefik\.http\.routers\.[^.]+\.rule$/i
 /** Captures the last part of a `shoal.http.*` label's name. */
-const SETTING = /^shoal\.http\.(?:routes\.[^.]+\.)?([a-z-]+)$/
+const HTTP_LABEL_SUFFIX = /^shoal\.http\.(?:routes\.[^.]+\.)?([a-z-]+)$/
 /** Matches a host name, service name or secret name within a label's value. */
-const NAME = /(?:\*\.)?[\p{L}\p{N}_](?:[\p{L}\p{N}_.-]*[\p{L}\p{N}_])?/gu
+const NAME_IN_LABEL_VALUE = /(?:\*\.)?[\p{L}\p{N}_](?:[\p{L}\p{N}_.-]*[\p{L}\p{N}_])?/gu
 const LABEL_WITH_NAMES = /^(?:shoal\.(?:http|depends-on$|up\.host$|reaches$|takes-routes-from$)|traefik\.)/i
 
 /** A label and its key path in the Compose model. For `x-shoal-http`, the path is that of the equivalent key. */
@@ -48,7 +48,9 @@ export class PreviewRoutes {
 
   /** Finds the production host names that occur in a text. */
   mentionedIn(text: string): readonly string[] {
-    return [...text.matchAll(NAME)].flatMap(([word]) => (this.#hosts.has(word.toLowerCase()) ? word : []))
+    return [...text.matchAll(NAME_IN_LABEL_VALUE)].flatMap(([word]) =>
+      this.#hosts.has(word.toLowerCase()) ? word : [],
+    )
   }
 
   /** The label's value in the preview; undefined if the preview does not have the label. */
@@ -60,13 +62,16 @@ export class PreviewRoutes {
       return undefined
     }
     if (!LABEL_WITH_NAMES.test(name)) return value
-    const setting = SETTING.exec(name)?.[1]
+    const setting = HTTP_LABEL_SUFFIX.exec(name)?.[1]
     // Drop the www redirect and Traefik's tls.domains: both would add host names that no wildcard covers.
     if (setting === 'www' || /^traefik\..*\.tls\.domains\[/i.test(name)) return undefined
     if (setting === 'tls' && value.trim().startsWith('secret:')) return this.certificateOf(service) ?? 'auto'
     if (setting === 'tls' && value.trim() === 'auto') return this.certificateOf(service) ?? value
     if (name === 'shoal.http.maintenance') return value
-    const next = value.replace(NAME, word => this.#hosts.get(normalizeHost(word))?.host ?? this.#objectName(word))
+    const next = value.replace(
+      NAME_IN_LABEL_VALUE,
+      word => this.#hosts.get(normalizeHost(word))?.host ?? this.#objectName(word),
+    )
     if (name === TAKES_ROUTES_FROM && next === value) return undefined
     if (setting === 'auth' && next === value && value !== '')
       this.#context.addError(
@@ -105,7 +110,7 @@ export class PreviewRoutes {
   #hostsIn(label: LabelWithPath): readonly string[] {
     if (HOST_LABEL.test(label.name)) return label.value.split(/[\s,]+/).flatMap(word => normalizeHost(word) || [])
     if (!/^traefik\.(?:(?:http|tcp|udp)\.routers\.[^.]+|(?:[^.]+\.)?frontend)\.rule$/i.test(label.name)) return []
-    const matches = RULE.test(label.name) ? orReason(() => readTraefikRule(label)) : ''
+    const matches = TRAEFIK_RULE_LABEL.test(label.name) ? orReason(() => readTraefikRule(label)) : ''
     const hosts = typeof matches === 'string' ? [undefined] : matches.map(({ host }) => host)
     if (hosts.includes(undefined) && !this.#context.isOverridden(label.path))
       this.#context.addError(

@@ -3,7 +3,7 @@ import type { TextMap } from '../../../../compose/model-parts.ts'
 import type { MountModel, ServiceModel } from '../../../../compose/model-service.ts'
 import { mapValues, omit, type PreviewContext } from './context.ts'
 import { withoutBackupLabels } from './labels.ts'
-import { isConfidential, isShared, sharingHint } from './objects.ts'
+import { looksLikeCredentials, isShared, sharingHint } from './objects.ts'
 
 /** Host paths that a preview may mount read-only: they are the same on every host and hold no user data. */
 const HARMLESS_PATHS = /^\/(?:etc\/(?:localtime|timezone|ssl\/certs)|usr\/share\/zoneinfo)(?:\/[\w+/-]*)?$/
@@ -87,9 +87,14 @@ function previewMount(context: PreviewContext, service: string, at: number, moun
   const path = ['services', service, 'volumes', at]
   const instead = `mount a volume or another file at ${mount.target ?? ''} there`
   const isOverridden = context.isOverridden(path)
-  if (type === 'bind' && !isOverridden && isConfidential(source))
+  if (type === 'bind' && !isOverridden && looksLikeCredentials(source))
     context.addError(path, `by its name, this has production's values; ${sharingHint(context)}, or ${instead}`)
-  else if ((type === 'bind' || type === 'npipe') && !isOverridden && !isProjectFile(mount) && !isHarmless(mount))
+  else if (
+    (type === 'bind' || type === 'npipe') &&
+    !isOverridden &&
+    !isProjectFile(mount) &&
+    !isHarmlessHostMount(mount)
+  )
     context.addError(path, `production has this path of the host too; ${sharingHint(context)}, or ${instead}`)
   if (type === 'cluster' && source.startsWith('group:') && !isOverridden)
     context.addError(path, `these volumes are production's; ${sharingHint(context)}, or ${instead}`)
@@ -104,6 +109,6 @@ function isProjectFile({ relative }: MountModel): boolean {
   return relative !== undefined
 }
 
-function isHarmless({ source = '', read_only: isReadOnly }: MountModel): boolean {
+function isHarmlessHostMount({ source = '', read_only: isReadOnly }: MountModel): boolean {
   return isReadOnly === true && HARMLESS_PATHS.test(source)
 }

@@ -28,9 +28,9 @@ export function startBackup(tx: StoreTx, id: string, request: StartBackupRequest
   const peers = volumesBackedUpWith(groupOf(tx, volume), volume)
   const why = whyCannotBackUp([volume, ...peers], tx.get('node', volume.nodeId))
   if (why !== undefined || !volume.hasData)
-    throw refused(`cannot back up volume ${name}: ${why ?? 'it has no data yet'}`)
+    throw backupRefusedError(`cannot back up volume ${name}: ${why ?? 'it has no data yet'}`)
   if (peers.some(({ backups }) => backups?.job !== undefined))
-    throw refused(`volume ${name} is being backed up; wait, or end that with --cancel`)
+    throw backupRefusedError(`volume ${name} is being backed up; wait, or end that with --cancel`)
   // The retention policy in the volume's labels applies only to the repository named in those labels.
   const keep = request.keep || (secret === secretOfLabel(tx, volume) ? settingsOf(volume).backup.keep : '')
   for (const peer of peers) tx.update('volume', beginBackup(peer, { id, secret, keep, mayInit, isScheduled: false }))
@@ -38,7 +38,7 @@ export function startBackup(tx: StoreTx, id: string, request: StartBackupRequest
 
 export function cancelBackup(tx: StoreTx, { name, from }: CancelBackupRequest, context: RequestContext): void {
   const job = findVolume(tx, name, from, context).backups?.job
-  if (job === undefined) throw refused(`volume ${name} is not being backed up`)
+  if (job === undefined) throw backupRefusedError(`volume ${name} is not being backed up`)
   for (const volume of tx.list('volume').filter(({ backups }) => backups?.job?.id === job.id)) {
     // Clear isScheduled, so that the cancelled backup is not retried before its next scheduled run.
     const cancelled = beginBackup(volume, { ...job, isScheduled: false })
@@ -46,7 +46,7 @@ export function cancelBackup(tx: StoreTx, { name, from }: CancelBackupRequest, c
   }
 }
 
-function refused(message: string): ShoalError {
+function backupRefusedError(message: string): ShoalError {
   return new ShoalError('failed-precondition', 'backup-refused', message)
 }
 
@@ -56,7 +56,7 @@ const MESSAGE_LENGTH_MAX = 1_000
 const RETRY_FIRST_MS = 60_000
 const RETRY_LIMIT_MS = 3_600_000
 
-export function backupsOf(volume: Volume): VolumeBackups {
+export function backupStateOf(volume: Volume): VolumeBackups {
   return volume.backups ?? make('VolumeBackups', {})
 }
 
@@ -78,11 +78,11 @@ export function whyCannotBackUp(volumes: readonly Volume[], node: Node | undefin
 }
 
 export function beginBackup(volume: Volume, job: BackupJob): Volume {
-  return { ...volume, backups: { ...backupsOf(volume), job } }
+  return { ...volume, backups: { ...backupStateOf(volume), job } }
 }
 
 export function completeBackup(volume: Volume, last: BackupResult): Volume {
-  const { job: _done, failure: _failure, ...backups } = backupsOf(volume)
+  const { job: _done, failure: _failure, ...backups } = backupStateOf(volume)
   return { ...volume, backups: { ...backups, last } }
 }
 
@@ -91,7 +91,7 @@ export function completeBackup(volume: Volume, last: BackupResult): Volume {
  * run comes first.
  */
 export function failBackup(volume: Volume, message: string, nowMs: number): Volume {
-  const { job, ...backups } = backupsOf(volume)
+  const { job, ...backups } = backupStateOf(volume)
   if (job === undefined) return volume
   const count = (backups.failure?.count ?? 0) + 1
   const retryAtMs = nowMs + delayAfter(count, { baseMs: RETRY_FIRST_MS, maxMs: RETRY_LIMIT_MS })

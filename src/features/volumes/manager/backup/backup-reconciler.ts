@@ -7,7 +7,7 @@ import { settingsOf } from '../../../../api/swarm/volume/volume-labels.ts'
 import { groupsOf, nextTasksOf, volumesOfNode, type VolumeGroup } from '../volume-group.ts'
 import { VolumePlan } from '../volume-plan.ts'
 import {
-  backupsOf,
+  backupStateOf,
   beginBackup,
   failBackup,
   secretOfLabel,
@@ -44,7 +44,7 @@ export class BackupReconciler implements Reconciler {
 
 function reconcileGroup(plan: VolumePlan, group: VolumeGroup): void {
   const { nowMs } = plan
-  const changed = group.filter(volume => backupsOf(volume).schedule !== settingsOf(volume).backup.schedule)
+  const changed = group.filter(volume => backupStateOf(volume).schedule !== settingsOf(volume).backup.schedule)
   if (changed.length > 0) return plan.update(changed, volume => withNextRun(volume, nowMs))
   const running = group.filter(({ backups }) => backups?.job !== undefined)
   if (running.length > 0) {
@@ -70,6 +70,6 @@ function withNextRun(volume: Volume, nowMs: number): Volume {
   const nextAtMs = schedule === '' ? 0 : orReason(() => parseSchedule(schedule)(nowMs))
   return {
     ...volume,
-    backups: { ...backupsOf(volume), schedule, nextAtMs: typeof nextAtMs === 'number' ? nextAtMs : 0 },
+    backups: { ...backupStateOf(volume), schedule, nextAtMs: typeof nextAtMs === 'number' ? nextAtMs : 0 },
   }
 }

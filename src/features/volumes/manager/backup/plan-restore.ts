@@ -32,22 +32,24 @@ export function findTarget(
   context: RequestContext,
 ): RestoreTarget {
   const { name } = request
-  if (!isVolumeName(name)) throw refused(name, 'that is not a valid name for a volume')
-  if (!areVolumesKept(view)) throw refused(name, 'upgrade all managers first: some do not know volumes')
+  if (!isVolumeName(name)) throw restoreRefusedError(name, 'that is not a valid name for a volume')
+  if (!areVolumesKept(view)) throw restoreRefusedError(name, 'upgrade all managers first: some do not know volumes')
   const volume = lookUpVolume(view, name, request.from, context)
   const requested = request.node === '' ? undefined : findNode(view, request.node)
   if (volume === undefined) {
-    if (request.from !== '') throw refused(name, `node ${request.from} has no such volume; --node creates one`)
-    if (context.inventories.isForeign(name)) throw refused(name, 'it has a driver or options; choose another name')
+    if (request.from !== '')
+      throw restoreRefusedError(name, `node ${request.from} has no such volume; --node creates one`)
+    if (context.inventories.isForeign(name))
+      throw restoreRefusedError(name, 'it has a driver or options; choose another name')
     return { volume, node: requested ?? findObject(view, 'node', callerId) }
   }
   const group = groupOf(view, volume)
   if (group.some(({ move }) => move !== undefined))
-    throw refused(name, `it is being moved or restored; \`shoal volume move ${name} --cancel\` ends that`)
+    throw restoreRefusedError(name, `it is being moved or restored; \`shoal volume move ${name} --cancel\` ends that`)
   const own = view.get('node', volume.nodeId)
   if (own !== undefined && own.status?.state !== 'down') {
     if (requested !== undefined && requested.id !== own.id)
-      throw refused(
+      throw restoreRefusedError(
         name,
         `it is on node ${hostOf(own)}; restore it there and move it, or restore it under another name`,
       )
@@ -55,7 +57,7 @@ export function findTarget(
   }
   const isFenced = (fencedAtMs(group, own, context.leadsSinceMs) ?? Infinity) <= context.nowMs
   if (own !== undefined && !isFenced && !request.force && liveTasksOf(view, group).length > 0)
-    throw refused(
+    throw restoreRefusedError(
       name,
       `node ${hostOf(own)} may only be cut off, and still write to it; make sure that it is off, then add --force`,
     )
@@ -63,7 +65,7 @@ export function findTarget(
   const node =
     requested === undefined ? targets.choose(group, 'move') : (targets.whyNot(group, requested, 'move') ?? requested)
   if (typeof node === 'string')
-    throw refused(name, requested === undefined ? node : `node ${hostOf(requested)}: ${node}`)
+    throw restoreRefusedError(name, requested === undefined ? node : `node ${hostOf(requested)}: ${node}`)
   return { volume, node }
 }
 
@@ -137,7 +139,7 @@ export function volumesToRestore(
     const found = lookUpVolume(view, name, volume?.nodeId ?? node.id, context)
     if (found === undefined && view.volumesNamed(name).length === 0) return create(name)
     if (found !== undefined && found.move === undefined && groupOf(view, found).length === 1) return found
-    throw refused(
+    throw restoreRefusedError(
       request.name,
       `its backup also has volume ${name}, which is in use elsewhere; --only leaves that alone`,
     )
@@ -145,7 +147,7 @@ export function volumesToRestore(
   const volumes = [volume ?? create(request.name), ...companions]
   const left = group.find(({ id, nodeId }) => nodeId !== node.id && !volumes.some(each => each.id === id))
   if (left !== undefined)
-    throw refused(
+    throw restoreRefusedError(
       request.name,
       `volume ${volumeName(left)} of its service would stay on node ${left.hostname}; ` +
         `\`shoal volume move ${request.name} --empty\` starts all of them anew, then restore`,
@@ -153,6 +155,6 @@ export function volumesToRestore(
   return volumes
 }
 
-function refused(name: string, why: string): ShoalError {
+function restoreRefusedError(name: string, why: string): ShoalError {
   return new ShoalError('failed-precondition', 'restore-refused', `cannot restore volume ${name}: ${why}`)
 }

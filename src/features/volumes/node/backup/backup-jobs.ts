@@ -15,7 +15,7 @@ import { hasCode, messageOf, ShoalError } from '../../../../base/errors.ts'
 import type { RpcCallOptions, RpcMethod } from '../../../../base/rpc.ts'
 import { sha256Hex } from '../../../../system/sha256.ts'
 import type { FindJobs, LatestVolumes, TakeSnapshot, TreeFolders, VolumeJob } from '../job-runner.ts'
-import { writersOf, type VolumeHost, type VolumeWriter } from '../volume-host.ts'
+import { containersMounting, type VolumeHost, type MountingContainer } from '../volume-host.ts'
 import type { OpenRepository } from './repository.ts'
 import { resticFailed } from './restic-errors.ts'
 import type { BackupSource } from './save-backup.ts'
@@ -38,7 +38,7 @@ export function backupJobs(
     open,
     trees,
     takeSnapshot,
-    writersOf: names => writersOf(host, names),
+    writersOf: names => containersMounting(host, names),
     call: (method, request, options) => host.leader.call(method, request, options),
   }
   return volumes => findBackupJobs(deps, volumes)
@@ -83,7 +83,7 @@ interface BackupJobDeps {
   readonly open: OpenRepository
   readonly trees: TreeFolders
   readonly takeSnapshot: TakeSnapshot
-  readonly writersOf: (names: readonly string[]) => Promise<readonly VolumeWriter[]>
+  readonly writersOf: (names: readonly string[]) => Promise<readonly MountingContainer[]>
   readonly call: <Req, Res>(method: RpcMethod<Req, Res>, request: Req, options: RpcCallOptions) => Promise<Res>
 }
 
@@ -98,7 +98,7 @@ function findBackupJobs(deps: BackupJobDeps, volumes: readonly Volume[]): readon
     }
     if (move?.restore !== undefined && move.toNodeId === deps.nodeId) {
       const names = volumes.filter(volume => volume.move?.id === move.id).map(volumeName)
-      const run: VolumeJob['run'] = (signal, latest) => restore(deps, move, names, latest, signal)
+      const run: VolumeJob['run'] = (signal, latest) => runRestoreJob(deps, move, names, latest, signal)
       jobs.set(move.id, { id: `restore/${move.id}`, trees: [move.id], run })
     }
   }
@@ -136,7 +136,7 @@ async function backUp(
   }
   let outcome: Partial<ReportBackupRequest>
   try {
-    const { settings, clusterId, services, images, expectsRepository } = await claim(deps, job.id, signal)
+    const { settings, clusterId, services, images, expectsRepository } = await acquireRepository(deps, job.id, signal)
     onProgress(0, 0)
     const repository = deps.open(settings)
     const volumeIds = volumes.map(({ id }) => id).sort()
@@ -151,7 +151,7 @@ async function backUp(
   await callWithRetry(deps, BACKUP_NODE_RPC.report, request(outcome), signal)
 }
 
-async function restore(
+async function runRestoreJob(
   deps: BackupJobDeps,
   move: VolumeTransfer,
   names: readonly string[],
@@ -186,7 +186,7 @@ async function restore(
  * Throws if a container uses the volume. The leader stops only tasks for which the volume is sticky, and any other
  * container would keep running on the old data.
  */
-function refuseWriters([writer]: readonly VolumeWriter[]): void {
+function refuseWriters([writer]: readonly MountingContainer[]): void {
   if (writer === undefined) return
   const remedy =
     writer.service === ''
@@ -197,7 +197,7 @@ function refuseWriters([writer]: readonly VolumeWriter[]): void {
 
 async function restoreIntoTrees(deps: BackupJobDeps, move: VolumeTransfer, signal: AbortSignal): Promise<void> {
   const { backupId = '', names = {} } = move.restore ?? {}
-  const { settings } = await claim(deps, move.id, signal)
+  const { settings } = await acquireRepository(deps, move.id, signal)
   const repository = deps.open(settings)
   const [backup] = await repository.find({ volume: '', backupId }, signal)
   if (backup === undefined || !Object.values(names).every(name => backup.volumes.includes(name)))
@@ -209,7 +209,11 @@ async function restoreIntoTrees(deps: BackupJobDeps, move: VolumeTransfer, signa
 }
 
 /** Polls the leader until the job may use its repository, and returns the repository settings. */
-async function claim(deps: BackupJobDeps, jobId: string, signal: AbortSignal): Promise<ClaimBackupResponse> {
+async function acquireRepository(
+  deps: BackupJobDeps,
+  jobId: string,
+  signal: AbortSignal,
+): Promise<ClaimBackupResponse> {
   for (; ; await deps.clock.sleep(RETRY_INTERVAL_MS, signal)) {
     const answer = await callWithRetry(deps, BACKUP_NODE_RPC.claim, { jobId }, signal)
     if (answer.error !== '') throw new ShoalError('failed-precondition', 'backup-refused', answer.error)

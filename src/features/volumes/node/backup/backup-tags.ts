@@ -13,7 +13,7 @@ export const CONFIRMS_TAG = 'confirms='
 const VOLUME_NAME = /^[a-zA-Z0-9][\w.-]*$/
 
 /** A snapshot as `restic snapshots --json` prints it. */
-interface Snapshot {
+interface ResticSnapshot {
   readonly id: string
   /** The snapshot's id before its tags were changed. */
   readonly original?: string
@@ -36,7 +36,7 @@ export function tagsOf(backup: Omit<Backup, 'id' | 'atMs' | 'hostname'>): readon
   ]
 }
 
-function backupOf({ id, time, hostname = '', tags = [] }: Snapshot): Backup {
+function snapshotToBackup({ id, time, hostname = '', tags = [] }: ResticSnapshot): Backup {
   const values = (key: string): string[] =>
     tags.filter(tag => tag.startsWith(`${key}=`)).map(tag => tag.slice(key.length + 1))
   return {
@@ -59,23 +59,23 @@ export async function findSnapshots(
   restic: Restic,
   tags: readonly string[],
   signal: AbortSignal,
-): Promise<readonly Snapshot[]> {
+): Promise<readonly ResticSnapshot[]> {
   const args = ['snapshots', '--no-lock', '--json', '--tag', ['shoal', ...tags].join(',')]
   const { stdout } = await restic.run(args, signal)
-  const snapshots = (JSON.parse(stdout.toString()) as Snapshot[] | null) ?? []
+  const snapshots = (JSON.parse(stdout.toString()) as ResticSnapshot[] | null) ?? []
   return snapshots.sort((a, b) => Date.parse(a.time) - Date.parse(b.time))
 }
 
 /**
  * Returns the snapshots that are still tagged `incomplete`, but that a receipt (see CONFIRMS_TAG) marks as complete.
  */
-export function confirmedSnapshots(snapshots: readonly Snapshot[]): readonly Snapshot[] {
+export function confirmedSnapshots(snapshots: readonly ResticSnapshot[]): readonly ResticSnapshot[] {
   const ids = snapshots.flatMap(each => confirmedBy(each) ?? [])
   return snapshots.filter(({ id, tags }) => tags?.includes(INCOMPLETE_TAG) && ids.some(short => id.startsWith(short)))
 }
 
 /** Snapshots of failed backups, and receipts that are no longer needed. */
-export function leftoverSnapshots(snapshots: readonly Snapshot[]): readonly Snapshot[] {
+export function leftoverSnapshots(snapshots: readonly ResticSnapshot[]): readonly ResticSnapshot[] {
   const confirmed = confirmedSnapshots(snapshots)
   return snapshots.filter(each => {
     const target = confirmedBy(each)
@@ -84,7 +84,7 @@ export function leftoverSnapshots(snapshots: readonly Snapshot[]): readonly Snap
   })
 }
 
-function confirmedBy({ tags = [] }: Snapshot): string | undefined {
+function confirmedBy({ tags = [] }: ResticSnapshot): string | undefined {
   return tags.find(tag => tag.startsWith(CONFIRMS_TAG))?.slice(CONFIRMS_TAG.length) || undefined
 }
 
@@ -100,6 +100,6 @@ export async function findBackups(
   return snapshots
     .filter(each => each.tags?.includes(COMPLETE_TAG) || confirmed.includes(each))
     .filter(({ id, original }) => id.startsWith(backupId) || original?.startsWith(backupId))
-    .map(backupOf)
+    .map(snapshotToBackup)
     .filter(({ volumes }) => volume === '' || volumes.includes(volume))
 }

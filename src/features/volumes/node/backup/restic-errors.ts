@@ -3,16 +3,16 @@ import type { BackupSettings } from '../../../../api/swarm/volume/backup-setting
 import { ShoalError } from '../../../../base/errors.ts'
 
 const DETAIL_LENGTH_MAX = 400
-const DISK_FULL = anyOf(
+const DISK_FULL = anyOfPatterns(
   'no space left on device|quota ?exceeded|insufficient storage|storage backend has reached|cap exceeded',
   // OpenSSH reports a full disk or an exceeded quota only with this generic message.
   'Write: sftp: "Failure"',
 )
-const ACCESS_DENIED = anyOf(
+const ACCESS_DENIED = anyOfPatterns(
   'permission denied|read-only file system',
   'access ?denied|access key|signature (?:we calculated )?does ?not ?match|forbidden',
 )
-const UNREACHABLE = anyOf(
+const CONNECTION_ERROR_PATTERN = anyOfPatterns(
   'connection (?:refused|reset|lost|closed|timed out)|i/o timeout|broken pipe|\\bEOF\\b',
   'dial tcp|no route to host|network is unreachable|no such host|could not resolve',
   'ssh command exited|unable to start the sftp session|not responding',
@@ -22,7 +22,7 @@ const NO_CONFIG = /unable to open config file.*(?:no such file or directory|(?:f
 /** Matches a missing bucket. restic 0.17 and newer retry for 15 minutes before they report the missing config file. */
 const NO_BUCKET = /^Stat\(<config\/.*(?:bucket does not exist|NoSuchBucket)/i
 /** Lines that explain nothing: Go's stack traces, and restic's answer to a signal. */
-const NOISE = /^\s|^(?:github\.com|golang\.org|main\.|runtime\.)|signal \w+ received|context canceled|^$/
+const IGNORED_STDERR_LINES = /^\s|^(?:github\.com|golang\.org|main\.|runtime\.)|signal \w+ received|context canceled|^$/
 
 /** Whether a line of restic's stderr shows a failure that retrying cannot fix. */
 export function isPermanentFailure(line: string, command: string): boolean {
@@ -37,10 +37,10 @@ export function retriedOperation(line: string): string | undefined {
 
 /** Converts restic's stderr into a ShoalError. */
 export function resticError(lines: readonly string[], settings: BackupSettings): ShoalError {
-  const relevant = lines.flatMap(plainLines).filter(line => !NOISE.test(line))
+  const relevant = lines.flatMap(plainLines).filter(line => !IGNORED_STDERR_LINES.test(line))
   const find = (pattern: RegExp): string | undefined => {
     const line = relevant.find(each => pattern.test(each.replaceAll(settings.repository, '')))
-    return line === undefined ? undefined : detailOf(line, settings)
+    return line === undefined ? undefined : sanitizeErrorLine(line, settings)
   }
   const where = `repository ${settings.repository}`
   if (find(/wrong password or no key found/) !== undefined)
@@ -48,11 +48,15 @@ export function resticError(lines: readonly string[], settings: BackupSettings):
   if (find(/exec: .*restic: not found/) !== undefined) return notInstalled('restic')
   if (find(/exec: ssh: not found/) !== undefined) return notInstalled('ssh')
   if (find(/Host key verification failed/) !== undefined)
-    return refused(`the host key of ${where} is not in SSH_KNOWN_HOSTS; compare it with what ssh-keyscan prints`)
+    return repositoryRefusedError(
+      `the host key of ${where} is not in SSH_KNOWN_HOSTS; compare it with what ssh-keyscan prints`,
+    )
   if (find(/Permission denied \(|Load key /) !== undefined)
-    return refused(`the server of ${where} refused SSH_PRIVATE_KEY; the key must be authorized and have no passphrase`)
+    return repositoryRefusedError(
+      `the server of ${where} refused SSH_PRIVATE_KEY; the key must be authorized and have no passphrase`,
+    )
   if (find(/x509: /) !== undefined)
-    return refused(`the certificate of ${where} is not trusted (${find(/x509: /)}); set CA_CERTIFICATE`)
+    return repositoryRefusedError(`the certificate of ${where} is not trusted (${find(/x509: /)}); set CA_CERTIFICATE`)
   // Errors of restored files and temporary files concern the node's disk.
   if (find(/(?:ignoring error for|restic-temp-pack).*no space left on device/) !== undefined)
     return new ShoalError('resource-exhausted', 'backup-no-room', "no space left on the node's disk; make room there")
@@ -71,16 +75,17 @@ export function resticError(lines: readonly string[], settings: BackupSettings):
     )
   if ((find(NO_CONFIG) ?? find(NO_BUCKET)) !== undefined)
     return new ShoalError('not-found', 'no-backup-repository', `there is no repository at ${settings.repository}`)
-  if (find(ACCESS_DENIED) !== undefined) return refused(`${where} refused access: ${find(ACCESS_DENIED)}`)
-  if (settings.place.kind !== 'folder' && find(UNREACHABLE) !== undefined)
-    return unreachable(settings, find(UNREACHABLE) ?? '')
+  if (find(ACCESS_DENIED) !== undefined)
+    return repositoryRefusedError(`${where} refused access: ${find(ACCESS_DENIED)}`)
+  if (settings.place.kind !== 'folder' && find(CONNECTION_ERROR_PATTERN) !== undefined)
+    return unreachableError(settings, find(CONNECTION_ERROR_PATTERN) ?? '')
   if (find(/internal (?:server )?error/i) !== undefined)
     return resticFailed(`the server of ${where} reports an internal error; see its log, and whether its disk is full`)
-  const reason = detailOf(relevant.slice(-3).join('; '), settings)
+  const reason = sanitizeErrorLine(relevant.slice(-3).join('; '), settings)
   return resticFailed(`restic failed with ${where}: ${reason === '' ? 'it was ended by a signal' : reason}`)
 }
 
-export function unreachable({ repository }: BackupSettings, detail: string): ShoalError {
+export function unreachableError({ repository }: BackupSettings, detail: string): ShoalError {
   const message = `no connection to repository ${repository}: ${detail}`
   return new ShoalError('failed-precondition', 'backup-repository-unreachable', message)
 }
@@ -89,7 +94,7 @@ export function resticFailed(message: string): ShoalError {
   return new ShoalError('failed-precondition', 'restic-failed', message)
 }
 
-function refused(message: string): ShoalError {
+function repositoryRefusedError(message: string): ShoalError {
   return new ShoalError('failed-precondition', 'backup-repository-refused', message)
 }
 
@@ -110,7 +115,7 @@ function plainLines(line: string): readonly string[] {
 }
 
 /** The line without restic's prefixes, and without credentials that a server may have echoed. */
-function detailOf(line: string, { environment }: BackupSettings): string {
+function sanitizeErrorLine(line: string, { environment }: BackupSettings): string {
   return ['AWS_SECRET_ACCESS_KEY', 'AWS_SESSION_TOKEN', 'HTTPS_PROXY', 'HTTP_PROXY']
     .flatMap(name => environment[name] || [])
     .reduce((text, secret) => text.replaceAll(secret, '***'), line)
@@ -119,6 +124,6 @@ function detailOf(line: string, { environment }: BackupSettings): string {
     .slice(0, DETAIL_LENGTH_MAX)
 }
 
-function anyOf(...patterns: readonly string[]): RegExp {
+function anyOfPatterns(...patterns: readonly string[]): RegExp {
   return new RegExp(patterns.join('|'), 'i')
 }

@@ -6,7 +6,7 @@ import type { KernelProcesses } from '../../../../../agent/kernel/kernel.ts'
 import type { BackupSettings } from '../../../../api/swarm/volume/backup-settings.ts'
 import type { Clock, Timer } from '../../../../base/clock.ts'
 import { TEXT as PREPARE_SCRIPT } from './prepare-stage.sh.js'
-import { isPermanentFailure, resticError, resticFailed, retriedOperation, unreachable } from './restic-errors.ts'
+import { isPermanentFailure, resticError, resticFailed, retriedOperation, unreachableError } from './restic-errors.ts'
 
 const SIGINT = 2
 const SIGKILL = 9
@@ -128,12 +128,12 @@ class ResticWatchdog {
     const { clock, limits } = this.#host
     const stallMs = limits.stallMs * (this.#settings.place.kind === 'folder' ? FOLDER_STALL_FACTOR : 1)
     const checks = 6
-    const samples = [usageOf(pid)]
+    const samples = [readProcessUsage(pid)]
     const check = (): void => {
-      const now = usageOf(pid)
+      const now = readProcessUsage(pid)
       const then = samples.push(now) > checks ? samples.shift() : undefined
       if (now && then && now.bytes - then.bytes < IDLE_USAGE_MAX.bytes && now.ticks - then.ticks < IDLE_USAGE_MAX.ticks)
-        this.stop(unreachable(this.#settings, `it has not answered for ${stallMs / 1000} s`))
+        this.stop(unreachableError(this.#settings, `it has not answered for ${stallMs / 1000} s`))
       else this.#timer = clock.after(stallMs / checks, check)
     }
     this.#timer = clock.after(stallMs / checks, check)
@@ -154,7 +154,7 @@ class ResticWatchdog {
 }
 
 /** Bytes that a process has read from files and sockets, and its processor time; see proc(5). */
-function usageOf(pid: number): { readonly bytes: number; readonly ticks: number } | undefined {
+function readProcessUsage(pid: number): { readonly bytes: number; readonly ticks: number } | undefined {
   try {
     const stat = readFileSync(`/proc/${pid}/stat`, 'utf8')
     const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ')

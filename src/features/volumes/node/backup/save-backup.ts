@@ -15,7 +15,7 @@ import { SPARSE_LIST, type Restic } from './restic.ts'
 import { scanSparseFiles } from './sparse-files.ts'
 
 const LOCK_RETRY_MS = 3_000
-const LOCKED = 'backup-repository-locked'
+const LOCKED_ERROR_CODE = 'backup-repository-locked'
 
 /** A point-in-time snapshot of the volumes to back up. Disposal releases the snapshot. */
 export interface BackupSource extends AsyncDisposable {
@@ -77,10 +77,11 @@ export async function saveBackup(
     if (isTagged && confirmed.length > 0 && (await tagComplete(restic, confirmed, signal)))
       snapshots = await findSnapshots(restic, [series], signal)
     const leftovers = leftoverSnapshots(snapshots).map(each => each.id)
-    if (leftovers.length > 0) await withLock(restic, () => restic.run(['forget', '-q', ...leftovers], signal), signal)
+    if (leftovers.length > 0)
+      await retryWhileLocked(restic, () => restic.run(['forget', '-q', ...leftovers], signal), signal)
     const rules = keepOptions(request.keep) ?? []
     const forget = ['forget', '-q', '--prune', '--tag', `${series},${COMPLETE_TAG}`, '--group-by', '', ...rules]
-    if (rules.length > 0) await withLock(restic, () => restic.run(forget, signal), signal)
+    if (rules.length > 0) await retryWhileLocked(restic, () => restic.run(forget, signal), signal)
     return { ...saved, id, warning: '' }
   } catch (error) {
     signal.throwIfAborted()
@@ -130,8 +131,8 @@ async function saveSnapshot(
       unread.first = message.item ?? ''
   }
   const options = { volumes, sparseList, onLine, onErrorLine: onLine, allowsIncomplete: true }
-  const { code } = await withLock(restic, () => restic.run(args, signal, options), signal)
-  if (code !== 0) throw incomplete(unread.count, unread.first.replace(`${restic.host.folders.stage}/`, ''))
+  const { code } = await retryWhileLocked(restic, () => restic.run(args, signal, options), signal)
+  if (code !== 0) throw incompleteBackupError(unread.count, unread.first.replace(`${restic.host.folders.stage}/`, ''))
   if (summary?.snapshot_id === undefined) throw resticFailed('restic did not report a snapshot')
   return { id: summary.snapshot_id, atMs, bytes, addedBytes: summary.data_added ?? 0 }
 }
@@ -151,12 +152,13 @@ async function tagComplete(restic: Restic, ids: readonly string[], signal: Abort
         return true
       } catch (error) {
         // No `--no-lock` on the first attempt: the lock may be a dead process's, and would not prevent a prune.
-        if (attempt === 0 || !hasCode(error, LOCKED) || messageOf(error).includes('locked exclusively')) throw error
+        if (attempt === 0 || !hasCode(error, LOCKED_ERROR_CODE) || messageOf(error).includes('locked exclusively'))
+          throw error
       }
     }
     return false
   }
-  return withLock(restic, tag, signal)
+  return retryWhileLocked(restic, tag, signal)
 }
 
 /**
@@ -170,7 +172,7 @@ async function saveReceipt(
   signal: AbortSignal,
 ): Promise<void> {
   const args = ['backup', '-q', '--host', hostname, '--tag', `shoal,series=${series},${CONFIRMS_TAG}${id}`, SPARSE_LIST]
-  await withLock(restic, () => restic.run(args, signal), signal)
+  await retryWhileLocked(restic, () => restic.run(args, signal), signal)
 }
 
 /** Removes what the failed backup has left, if the repository still answers. Its own errors are dropped. */
@@ -189,14 +191,18 @@ async function cleanUpAfter(error: unknown, restic: Restic, series: string, sign
 }
 
 /** Repeats `work` while the repository is locked. `restic unlock` removes only the locks of dead processes. */
-async function withLock<T>(restic: Restic, work: (attempt: number) => Promise<T>, signal: AbortSignal): Promise<T> {
+async function retryWhileLocked<T>(
+  restic: Restic,
+  work: (attempt: number) => Promise<T>,
+  signal: AbortSignal,
+): Promise<T> {
   const { clock, limits } = restic.host
   const endMs = clock.monotonicMs() + limits.lockMs
   for (let attempt = 0; ; attempt++) {
     try {
       return await work(attempt)
     } catch (error) {
-      if (!hasCode(error, LOCKED) || (attempt > 0 && clock.monotonicMs() >= endMs)) throw error
+      if (!hasCode(error, LOCKED_ERROR_CODE) || (attempt > 0 && clock.monotonicMs() >= endMs)) throw error
     }
     if (attempt > 0) await clock.sleep(LOCK_RETRY_MS, signal)
     await restic.run(['unlock', '-q'], signal)
@@ -211,7 +217,7 @@ function parseMessage(line: string): BackupMessage {
   }
 }
 
-function incomplete(count: number, first: string): ShoalError {
+function incompleteBackupError(count: number, first: string): ShoalError {
   return new ShoalError(
     'failed-precondition',
     'backup-incomplete',

@@ -8,7 +8,7 @@ const LIST_BYTES_MAX = 8 * 2 ** 20
 const BLOCK_BYTES = 512
 /** Minimum unallocated bytes for a file to count as sparse. Small files may be stored in the inode, without blocks. */
 const HOLE_BYTES_MIN = 4096
-const CAPABILITY = 'security.capability'
+const CAPABILITY_XATTR = 'security.capability'
 const NS_PER_SECOND = 1_000_000_000n
 
 export type SparseFileKernel = {
@@ -69,7 +69,7 @@ async function punchFile({ processes, mounts }: SparseFileKernel, path: Buffer, 
     const own = `/proc/self/fd/${file.fd}`
     // Save the mtime and file capabilities: punching a hole counts as a write, which resets both.
     const { mtimeNs } = await file.stat({ bigint: true })
-    const capability = mounts.attribute(own, CAPABILITY)
+    const capability = mounts.attribute(own, CAPABILITY_XATTR)
     const size = mtimeNs < 0n ? -mtimeNs : mtimeNs
     const time = `@${mtimeNs < 0n ? '-' : ''}${size / NS_PER_SECOND}.${String(size % NS_PER_SECOND).padStart(9, '0')}`
     for (const argv of [
@@ -80,7 +80,7 @@ async function punchFile({ processes, mounts }: SparseFileKernel, path: Buffer, 
       if (code !== 0 && !stderr.includes('supported'))
         throw resticFailed(`cannot make ${path.toString()} sparse: ${stderr.toString().trim()}`)
     }
-    if (capability !== undefined) mounts.setAttribute(own, CAPABILITY, capability)
+    if (capability !== undefined) mounts.setAttribute(own, CAPABILITY_XATTR, capability)
   } finally {
     await file.close()
   }

@@ -9,7 +9,7 @@ import { ShoalError } from '../../../../base/errors.ts'
 import { createId } from '../../../../base/ids.ts'
 import { dataFolderOf } from '../set-aside.ts'
 import type { TreeStore } from '../tree-store.ts'
-import { writersOf, type VolumeHost } from '../volume-host.ts'
+import { containersMounting, type VolumeHost } from '../volume-host.ts'
 import { freezeWriters, type Freeze } from './freeze-writers.ts'
 import { serveRsync } from './rsync.ts'
 import { transferFailed, type Source, type SurveyQuery, type VolumeStats } from './source.ts'
@@ -210,8 +210,8 @@ export class LocalSource implements Source, AsyncDisposable {
     return join(this.#folder, `${volumeId}.survey`)
   }
 
-  #writers(): ReturnType<typeof writersOf> {
-    return writersOf(this.#options.host, this.#options.volumes.map(volumeName))
+  #writers(): ReturnType<typeof containersMounting> {
+    return containersMounting(this.#options.host, this.#options.volumes.map(volumeName))
   }
 }
 
@@ -219,7 +219,7 @@ export class LocalSource implements Source, AsyncDisposable {
 const BEFORE_HOOK_TIMEOUT_MS = 3_600_000
 const AFTER_HOOK_TIMEOUT_MS = 30_000
 
-interface Hook {
+interface SnapshotHook {
   readonly containerId: string
   readonly before: string
   readonly after: string
@@ -229,7 +229,7 @@ interface Hook {
 class SnapshotHooks {
   readonly #host: VolumeHost
   readonly #volumes: readonly Volume[]
-  readonly #begun: Hook[] = []
+  readonly #begun: SnapshotHook[] = []
 
   constructor(host: VolumeHost, volumes: readonly Volume[]) {
     this.#host = host
@@ -242,9 +242,9 @@ class SnapshotHooks {
    * @throws ShoalError `hook-failed`
    */
   async before(signal: AbortSignal): Promise<boolean> {
-    const hooks = new Map<string, Hook>()
+    const hooks = new Map<string, SnapshotHook>()
     for (const volume of this.#volumes) {
-      const writers = await writersOf(this.#host, [volumeName(volume)])
+      const writers = await containersMounting(this.#host, [volumeName(volume)])
       const first = { ...settingsOf(volume), service: volume.spec?.hookService ?? '' }
       for (const { service, before, after } of [first, ...(volume.spec?.otherHooks ?? [])]) {
         const containerId = writers.find(writer => service !== '' && writer.service === service)?.id

@@ -8,8 +8,8 @@ import type { Clock, Timer } from '../../../../base/clock.ts'
 import { streamOf } from '../../../../base/rpc.ts'
 import { transferFailed } from './source.ts'
 
-const MODULE = 'volume'
-const USER = 'shoal'
+const RSYNC_MODULE = 'volume'
+const RSYNC_USER = 'shoal'
 /** rsync options for an exact copy: numeric owners, hard links, ACLs, extended attributes and nanosecond times. */
 const PRESERVE_OPTIONS = ['--archive', '--hard-links', '--acls', '--xattrs', '--numeric-ids', '--modify-window=-1']
 /** Exit codes for "some files were not transferred" and "some files vanished". */
@@ -17,7 +17,7 @@ const PARTIAL_CODES = [23, 24]
 /** Matches rsync's messages about files that a running service changed during the pass. The next pass copies them. */
 const FILE_CHANGED_MESSAGE =
   /vanished|No such file or dir|No data available|failed verification|a directory|skipping file deletion|get_acl: /
-const SUMMARY = /^rsync (?:error|warning): /
+const ERROR_SUMMARY_LINE = /^rsync (?:error|warning): /
 
 /** @throws ShoalError `volume-transfer-failed` if rsync is not installed */
 export async function requireRsync(processes: Pick<KernelProcesses, 'run'>, hostname: string): Promise<void> {
@@ -35,11 +35,11 @@ export function serveRsync(
   { folder, password, configFolder, name }: Readonly<Record<'folder' | 'password' | 'configFolder' | 'name', string>>,
 ): Duplex {
   const [config, secrets] = [join(configFolder, `${name}.conf`), join(configFolder, `${name}.secret`)]
-  writeFileSync(secrets, `${USER}:${password.replace(/\W/g, '')}\n`, { mode: 0o600 })
+  writeFileSync(secrets, `${RSYNC_USER}:${password.replace(/\W/g, '')}\n`, { mode: 0o600 })
   const settings = [
-    ...['log file = /dev/null', 'reverse lookup = no', `[${MODULE}]`, `path = ${folder}`, 'read only = yes'],
+    ...['log file = /dev/null', 'reverse lookup = no', `[${RSYNC_MODULE}]`, `path = ${folder}`, 'read only = yes'],
     ...['use chroot = yes', 'uid = 0', 'gid = 0', 'numeric ids = yes', 'munge symlinks = no'],
-    ...[`auth users = ${USER}`, `secrets file = ${secrets}`],
+    ...[`auth users = ${RSYNC_USER}`, `secrets file = ${secrets}`],
   ]
   writeFileSync(config, `${settings.join('\n')}\n`, { mode: 0o600 })
   // Without --server, rsync 3.5 does not accept a Unix socket as its connection, and listens on port 873 instead.
@@ -78,16 +78,16 @@ export async function pullWithRsync(
   })
   try {
     await new Promise<void>((resolve, reject) => server.once('error', reject).listen(0, '127.0.0.1', resolve))
-    const url = `rsync://${USER}@127.0.0.1:${(server.address() as AddressInfo).port}/${MODULE}/`
+    const url = `rsync://${RSYNC_USER}@127.0.0.1:${(server.address() as AddressInfo).port}/${RSYNC_MODULE}/`
     const argv = ['rsync', ...PRESERVE_OPTIONS, ...options, '--password-file=-', url, `${into}/`]
     const { code, stderr } = await processes.run(argv, { signal, input: streamOf(Buffer.from(`${password}\n`)) })
     const lines = stderr
       .toString()
       .split('\n')
       .filter(line => line !== '')
-    const errors = lines.filter(line => !SUMMARY.test(line) && !(isLive && FILE_CHANGED_MESSAGE.test(line)))
+    const errors = lines.filter(line => !ERROR_SUMMARY_LINE.test(line) && !(isLive && FILE_CHANGED_MESSAGE.test(line)))
     if (code === 0 || (isLive && PARTIAL_CODES.includes(code) && errors.length === 0)) return
-    throw transferFailed(explain([...errors, ...lines], code))
+    throw transferFailed(explainRsyncError([...errors, ...lines], code))
   } finally {
     server.close()
     client?.destroy()
@@ -95,7 +95,7 @@ export async function pullWithRsync(
   }
 }
 
-function explain(lines: readonly string[], code: number): string {
+function explainRsyncError(lines: readonly string[], code: number): string {
   const all = lines.join('\n')
   if (/No space left on device|Disk quota exceeded/.test(all)) return 'the disk is full'
   if (/connection unexpectedly closed|Connection reset|Broken pipe|did not see server greeting/.test(all))
@@ -112,11 +112,11 @@ const BUFFER_BYTES_MAX = 4 * BATCH_BYTES
 
 /** Pipes two connections into each other. When one closes, the other is flushed and ended. */
 export function splice(a: Duplex, b: Duplex, clock: Clock): void {
-  pump(a, b, clock)
-  pump(b, a, clock)
+  pipeBatched(a, b, clock)
+  pipeBatched(b, a, clock)
 }
 
-function pump(from: Duplex, to: Duplex, clock: Clock): void {
+function pipeBatched(from: Duplex, to: Duplex, clock: Clock): void {
   let batch: { bytes: number; readonly timer: Timer } | undefined
   const flush = (): void => {
     batch?.timer.cancel()

@@ -12,7 +12,7 @@ import { transferFailed, type Source, type SurveyQuery, type VolumeStats } from 
 
 const LINE_BYTES_MAX = 2 ** 20
 
-type Call =
+type SourceRequest =
   | { readonly op: 'describe' | 'stamp' | 'before' | 'release' }
   | { readonly op: 'hold'; readonly sinceMs: number }
   | { readonly op: 'survey'; readonly volumeId: string; readonly query: SurveyQuery }
@@ -27,7 +27,7 @@ interface CallResponse {
 export async function serveCall(source: Source, connection: Duplex, clock: Clock): Promise<void> {
   const send = (answer: CallResponse): boolean => connection.write(`${JSON.stringify(answer)}\n`)
   try {
-    const call = await readLine<Call>(connection)
+    const call = await readLine<SourceRequest>(connection)
     if (call.op === 'rsync') {
       const daemon = await source.rsync(call.volumeId, String(call.password))
       send({})
@@ -36,7 +36,7 @@ export async function serveCall(source: Source, connection: Duplex, clock: Clock
     if (call.op === 'survey') {
       const list = await source.survey(call.volumeId, call.query)
       send({})
-      return await pipeline(terminated(list), connection.resume()).catch(() => void connection.destroy())
+      return await pipeline(withFinalNul(list), connection.resume()).catch(() => void connection.destroy())
     }
     if (call.op === 'hold') await source.hold(Number(call.sinceMs)).then(() => send({}))
     else if (['describe', 'stamp', 'before', 'release'].includes(call.op)) send({ result: await source[call.op]() })
@@ -78,13 +78,13 @@ export class RemoteSource implements Source {
     return (await this.#open({ op: 'rsync', volumeId, password })).connection
   }
 
-  async #call<T>(call: Call): Promise<T> {
+  async #call<T>(call: SourceRequest): Promise<T> {
     const { connection, result } = await this.#open(call)
     connection.destroy()
     return result as T
   }
 
-  async #open(call: Call): Promise<{ readonly connection: Duplex; readonly result: unknown }> {
+  async #open(call: SourceRequest): Promise<{ readonly connection: Duplex; readonly result: unknown }> {
     const connection = await this.#connect()
     try {
       connection.write(`${JSON.stringify(call)}\n`)
@@ -98,7 +98,7 @@ export class RemoteSource implements Source {
   }
 }
 
-async function* terminated(list: AsyncIterable<Uint8Array>): AsyncIterable<Uint8Array> {
+async function* withFinalNul(list: AsyncIterable<Uint8Array>): AsyncIterable<Uint8Array> {
   yield* list
   yield Buffer.of(0)
 }

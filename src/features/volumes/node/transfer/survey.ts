@@ -58,7 +58,7 @@ export async function saveSurvey(records: AsyncIterable<Uint8Array>, file: strin
 }
 
 /** Splits a stream of NUL-terminated items into batches. File names are bytes, which latin1 preserves. */
-export async function* itemsOf(list: AsyncIterable<Uint8Array>): AsyncIterable<readonly string[]> {
+export async function* splitAtNul(list: AsyncIterable<Uint8Array>): AsyncIterable<readonly string[]> {
   let rest = ''
   for await (const chunk of list) {
     const items = (rest + Buffer.from(chunk).toString('latin1')).split('\0')
@@ -73,7 +73,7 @@ export async function measureTree(
   signal: AbortSignal,
 ): Promise<Omit<VolumeStats, 'labels'>> {
   let totals = ''
-  for await (const items of itemsOf(survey(host, folder, queryOf(RECORD.totals), signal))) totals += items.join('')
+  for await (const items of splitAtNul(survey(host, folder, queryOf(RECORD.totals), signal))) totals += items.join('')
   const [bytes = 0, files = 0, largeFiles = 0, holeBytes = 0] = totals.slice(1).split(' ').map(Number)
   return { bytes, files, largeFiles, holeBytes }
 }
@@ -81,12 +81,12 @@ export async function measureTree(
 /** The digests of all folders of a tree. Equal ones mean the same path, entries, sizes, times, owners and modes. */
 export async function folderDigests(host: SurveyHost, tree: string, signal: AbortSignal): Promise<ReadonlySet<bigint>> {
   const digests = new Set<bigint>()
-  for await (const records of itemsOf(survey(host, tree, queryOf(RECORD.folder), signal)))
-    for (const record of records) digests.add(digestOf(record))
+  for await (const records of splitAtNul(survey(host, tree, queryOf(RECORD.folder), signal)))
+    for (const record of records) digests.add(parseFolderDigest(record))
   return digests
 }
 
 /** Parses a folder record's digest. Returns a bigint, since a string slice would keep the whole chunk in memory. */
-export function digestOf(folderRecord: string): bigint {
+export function parseFolderDigest(folderRecord: string): bigint {
   return BigInt(`0x${folderRecord.slice(1, 1 + DIGEST_LENGTH)}`)
 }

@@ -10,7 +10,7 @@ import type { FindJobs, LatestVolumes, VolumeJob } from '../job-runner.ts'
 import { isPlainLocalVolume } from '../local-data.ts'
 import { refuseDedicatedMount } from '../set-aside.ts'
 import type { TreeStore } from '../tree-store.ts'
-import { writersOf, type VolumeHost } from '../volume-host.ts'
+import { containersMounting, type VolumeHost } from '../volume-host.ts'
 import { transferFailed } from './source.ts'
 import type { Receiver, Transport } from './transport.ts'
 
@@ -54,7 +54,7 @@ export function transferJobs(deps: TransferDeps): FindJobs {
         }
         try {
           await deps.transport.require(host)
-          await (nodeId === host.nodeId ? send(context) : receive(context, latest))
+          await (nodeId === host.nodeId ? runSendJob(context) : runReceiveJob(context, latest))
         } catch (error) {
           signal.throwIfAborted()
           const message = `${nodeId === host.nodeId ? 'from' : 'to'} node ${host.hostname}: ${messageOf(error)}`
@@ -90,7 +90,7 @@ async function reportStep(
   }
 }
 
-async function send(context: TransferContext): Promise<void> {
+async function runSendJob(context: TransferContext): Promise<void> {
   const { host, transfer, signal } = context
   if (transfer.endpoint !== undefined) throw transferFailed('its daemon was restarted')
   for (const volume of context.volumes) await context.check(volume)
@@ -99,7 +99,7 @@ async function send(context: TransferContext): Promise<void> {
   )
 }
 
-async function receive(context: TransferContext, latest: LatestVolumes): Promise<void> {
+async function runReceiveJob(context: TransferContext, latest: LatestVolumes): Promise<void> {
   const { host, volumes, purpose, signal } = context
   const transferId = context.transfer.id
   const until = (isDue: (transfer: VolumeTransfer) => boolean): Promise<VolumeTransfer> =>
@@ -132,7 +132,7 @@ async function checkMoveTarget({ host, volumes, transfer, incomingTasksOf, signa
     if (record !== undefined && !isPlainLocalVolume(record))
       throw transferFailed(`it has a volume ${name} with a driver or options`)
     refuseDedicatedMount(host, name)
-    const [writer] = await writersOf(host, [name])
+    const [writer] = await containersMounting(host, [name])
     if (writer !== undefined) throw transferFailed(`its container ${writer.name} uses another volume ${name}`)
   }
   for (const task of incomingTasksOf(transfer.id)) await host.prepareFor(task, signal)

@@ -10,7 +10,7 @@ import { SystemClock } from '../../../../platform/clock/system-clock.ts'
 import { serveRsync } from './rsync.ts'
 import type { Source } from './source.ts'
 import { measureTree, survey } from './survey.ts'
-import { TreePuller, type Basis } from './tree-puller.ts'
+import { TreePuller, type IncrementalBase } from './tree-puller.ts'
 import * as fs from 'node:fs'
 
 /** Among its changes is a folder that becomes a hard link. */
@@ -103,7 +103,7 @@ async function copyGenerations(top: string): Promise<void> {
       return serveRsync(kernel.processes, { folder: volume, password, configFolder: top, name: String(served++) })
     },
   }
-  const copies: Basis[] = []
+  const copies: IncrementalBase[] = []
   change(40)
   for (let generation = 0; generation < GENERATIONS; generation++) {
     const [spare, previous] = [copies.at(-2), copies.at(-1)]

@@ -6,7 +6,7 @@ import { createId } from '../../../../base/ids.ts'
 import type { VolumeHost } from '../volume-host.ts'
 import { pullWithRsync } from './rsync.ts'
 import { LARGE_FILE_BYTES, transferFailed, type Source, type SurveyQuery, type VolumeStats } from './source.ts'
-import { changesSince, DIGEST_LENGTH, digestOf, folderDigests, itemsOf, queryOf, RECORD } from './survey.ts'
+import { changesSince, DIGEST_LENGTH, parseFolderDigest, folderDigests, splitAtNul, queryOf, RECORD } from './survey.ts'
 
 /** Compression is enabled for volumes with more sparse-file holes than this, since rsync sends holes as zeros. */
 const COMPRESS_HOLE_BYTES = 256 * 2 ** 20
@@ -16,7 +16,7 @@ const LARGE_FILES = `--min-size=${LARGE_FILE_BYTES}`
 /**
  * The previous copy, as the base of an incremental copy. Unchanged files are hard-linked to it; it is never modified.
  */
-export interface Basis {
+export interface IncrementalBase {
   readonly folder: string
   /** The previous copy includes every change before this time, by the source's clock. */
   readonly sinceMs: number
@@ -31,7 +31,7 @@ interface TreePullerOptions {
   readonly facts: Omit<VolumeStats, 'labels'>
   /** The folder to fill, which nothing else writes to. */
   readonly into: string
-  readonly basis?: Basis | undefined
+  readonly basis?: IncrementalBase | undefined
   readonly onBytes: (count: number) => void
   readonly signal: AbortSignal
 }
@@ -80,7 +80,7 @@ export class TreePuller {
     await awaitAll(this.#rsync([...sparse, SMALL_FILES], true), large())
   }
 
-  async #copyIncrementally({ folder, sinceMs, spareSinceMs }: Basis): Promise<void> {
+  async #copyIncrementally({ folder, sinceMs, spareSinceMs }: IncrementalBase): Promise<void> {
     const { facts, into } = this.#options
     if (spareSinceMs === undefined) await this.#link(folder)
     await using lists = await this.#survey(changesSince(sinceMs, spareSinceMs))
@@ -100,7 +100,8 @@ export class TreePuller {
   async #syncFolders({ folder, hardLinked }: SurveyLists, isLive: boolean): Promise<void> {
     const { host, into, signal } = this.#options
     const ours = (this.#digests ??= await folderDigests(host, into, signal))
-    const differs = (record: string): boolean => record[0] === RECORD.changedFolder || !ours.has(digestOf(record))
+    const differs = (record: string): boolean =>
+      record[0] === RECORD.changedFolder || !ours.has(parseFolderDigest(record))
     await using list = new PathList(`${into}.differing`)
     for await (const records of folder.read())
       await list.add(records.filter(differs).map(record => record.slice(1 + DIGEST_LENGTH)))
@@ -141,7 +142,7 @@ export class TreePuller {
       large: listOf('large'),
     }
     const folder = listOf('folders')
-    for await (const records of itemsOf(await source.survey(volumeId, query))) {
+    for await (const records of splitAtNul(await source.survey(volumeId, query))) {
       const ofKind = (...kinds: string[]): string[] => records.filter(record => kinds.includes(record.charAt(0)))
       await folder.add(ofKind(RECORD.folder, RECORD.changedFolder))
       for (const [kind, list] of Object.entries(paths))
@@ -200,7 +201,7 @@ class PathList implements AsyncDisposable {
   }
 
   async *read(): AsyncIterable<readonly string[]> {
-    if (!this.#isEmpty) yield* itemsOf(createReadStream(this.file, { highWaterMark: READ_BYTES }))
+    if (!this.#isEmpty) yield* splitAtNul(createReadStream(this.file, { highWaterMark: READ_BYTES }))
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

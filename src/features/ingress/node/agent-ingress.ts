@@ -10,7 +10,7 @@ import type { Clock } from '../../../base/clock.ts'
 import type { AgentDeps } from '../../../daemon/node-feature.ts'
 import { Deadline } from '../../../daemon/task-access/deadline.ts'
 import { DashboardListener, DashboardTunnel } from './dashboard-tunnel.ts'
-import { ingressPaths, listenersOf } from './local-ingress.ts'
+import { ingressPaths, listeningSockets } from './local-ingress.ts'
 import { waitForConnect } from './probe-socket.ts'
 import { HttpIngress } from './proxy/http-ingress.ts'
 import { IngressFiles } from './proxy/ingress-files.ts'
@@ -19,7 +19,7 @@ import { IngressFiles } from './proxy/ingress-files.ts'
 const CONNECT_TIMEOUT_MS = 1_500
 
 /** What the executor needs of the HTTP ingress. */
-export interface TaskIngress extends AsyncDisposable {
+export interface AgentIngress extends AsyncDisposable {
   readonly proxy: IngressProxy
   readonly ports: ReturnType<typeof portProbe>
   /** The state of the ingress, for the node's description. */
@@ -29,7 +29,7 @@ export interface TaskIngress extends AsyncDisposable {
 }
 
 /** Creates this node's HTTP ingress, with its DNS challenges and its route to the dashboard. */
-export function createTaskIngress(deps: AgentDeps, managers: () => readonly string[]): TaskIngress {
+export function createAgentIngress(deps: AgentDeps, managers: () => readonly string[]): AgentIngress {
   const { dialer, clock, logger } = deps
   const { execRoot } = deps.config()
   const proxy = createHttpIngress(execRoot, deps)
@@ -70,7 +70,7 @@ export function createHttpIngress(
 function withDnsChallenges(proxy: IngressProxy, server: ChallengeServer): IngressProxy {
   return {
     apply: (table, secrets) => {
-      server.serve(zonesOf(secrets.values()))
+      server.serve(dnsChallengeZones(secrets.values()))
       return proxy.apply(table, secrets)
     },
     stop: networkId => {
@@ -81,7 +81,7 @@ function withDnsChallenges(proxy: IngressProxy, server: ChallengeServer): Ingres
 }
 
 /** The DNS zones for pending challenges. A wildcard and its base domain share a zone. */
-function zonesOf(secrets: Iterable<Secret>): readonly ChallengeZone[] {
+function dnsChallengeZones(secrets: Iterable<Secret>): readonly ChallengeZone[] {
   const zones = new Map<string, ChallengeZone>()
   for (const { certificate } of secrets) {
     if (certificate?.dnsChallenge === undefined) continue
@@ -110,7 +110,7 @@ function portProbe(deps: {
       }
     },
     listeners: async pid =>
-      (await listenersOf(pid).catch(() => [])).map(
+      (await listeningSockets(pid).catch(() => [])).map(
         ({ address, port }) => `${address.includes(':') ? `[${address}]` : address}:${port}`,
       ),
   }
