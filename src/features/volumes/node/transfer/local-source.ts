@@ -226,7 +226,7 @@ interface SnapshotHook {
 }
 
 /** Runs the user's commands before and after a copy or backup: each once, even if its service has several volumes. */
-class SnapshotHooks {
+export class SnapshotHooks {
   readonly #host: VolumeHost
   readonly #volumes: readonly Volume[]
   readonly #begun: SnapshotHook[] = []
@@ -260,8 +260,11 @@ class SnapshotHooks {
 
   /** Runs the `after` hooks to undo what `before` did, even after a failure. Idempotent. */
   async after(): Promise<void> {
+    const errors: unknown[] = []
+    // One service's failing hook must not leave the database of another service locked.
     for (let hook = this.#begun.pop(); hook !== undefined; hook = this.#begun.pop())
-      await this.#run(hook.containerId, hook.after, AFTER_HOOK_TIMEOUT_MS)
+      await this.#run(hook.containerId, hook.after, AFTER_HOOK_TIMEOUT_MS).catch((error: unknown) => errors.push(error))
+    if (errors.length > 0) throw errors[0]
   }
 
   async #run(containerId: string, command: string, limitMs: number, signal?: AbortSignal): Promise<void> {
