@@ -14,6 +14,7 @@ import { HTTP_INGRESS } from '../../src/api/swarm/http/ingress-settings.ts'
 import type { Labels } from '../../src/api/swarm/labels/label-values.ts'
 import type { Service, StoreObject } from '../../src/api/generated/objects.ts'
 import type { ServiceSpec } from '../../src/api/generated/specs.ts'
+import { managerFeatures } from '../../src/features/manager.ts'
 
 const NETWORK = make('Network', { id: 'in', spec: { annotations: { name: 'ingress' }, ingress: true } })
 
@@ -43,7 +44,10 @@ export class RoutedCluster {
     const clock = { nowMs: Date.now() }
     const cluster = { id: 'c', spec: { annotations: { name: 'default', labels } } }
     const all = [{ cluster }, { network: NETWORK }, ...objects]
-    return new RoutedCluster((await createTestStore({ objects: all, nowMs: () => clock.nowMs })).store, clock)
+    return new RoutedCluster(
+      (await createTestStore({ objects: all, hooks: managerFeatures(), nowMs: () => clock.nowMs })).store,
+      clock,
+    )
   }
 
   async write(change: (tx: StoreTx, nowMs: number) => unknown): Promise<void> {

@@ -1,7 +1,7 @@
 import {
   trafficKey,
   type HttpIngress,
-  type IngressCertificate,
+  type CertificateStatusJson,
   type IngressRoute,
   type IngressTraffic,
   type RouteTraffic,
@@ -10,7 +10,7 @@ import {
 export interface RouteSummary {
   readonly route: IngressRoute
   /** Of the authority: the host's own, or else that of its wildcard. */
-  readonly certificate: IngressCertificate | undefined
+  readonly certificate: CertificateStatusJson | undefined
   readonly traffic: RouteTraffic | undefined
   readonly requests: number
   readonly clientErrors: number

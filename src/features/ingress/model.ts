@@ -8,7 +8,7 @@ export interface HttpIngress {
   /** All routes, listed even while the ingress is off. */
   readonly Routes: readonly IngressRoute[]
   /** Status of the ACME certificates, without PEM data. */
-  readonly Certificates: readonly IngressCertificate[]
+  readonly Certificates: readonly CertificateStatusJson[]
   readonly Nodes: readonly IngressNode[]
   readonly Problems: readonly IngressProblem[]
 }
@@ -51,7 +51,7 @@ export type IngressState =
   | 'expired'
   | 'not yet valid'
 
-export interface IngressCertificate {
+export interface CertificateStatusJson {
   readonly Host: string
   /** Start of the validity period; absent if no certificate has been issued yet. */
   readonly NotBefore?: string

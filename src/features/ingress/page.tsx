@@ -7,7 +7,7 @@ import { useDashboard, useMay } from '../../dashboard/page/dashboard.ts'
 import { Heading, Mark, More, Panel, ServiceLink, Table, Unread, When } from '../../dashboard/page/parts.tsx'
 import { usePoll } from '../../dashboard/page/polling.ts'
 import { CauseAndRemedy, ProblemLine, ProblemList } from '../../dashboard/page/problem-list.tsx'
-import type { HttpIngress, IngressCertificate, IngressTraffic, RouteTraffic } from './model.ts'
+import type { HttpIngress, CertificateStatusJson, IngressTraffic, RouteTraffic } from './model.ts'
 
 const POLL_MS = 5_000
 /** Poll interval for traffic counts. Long, because each poll makes every node read its access log. */
@@ -154,7 +154,7 @@ function Gaps({ traffic: { CompleteSince, UnreadNodes } }: { readonly traffic: I
   )
 }
 
-function CertificateTable({ certificates }: { readonly certificates: readonly IngressCertificate[] }): VNode {
+function CertificateTable({ certificates }: { readonly certificates: readonly CertificateStatusJson[] }): VNode {
   const sorted = certificates.toSorted(
     (a, b) => b.Failures - a.Failures || (a.NotAfter ?? '').localeCompare(b.NotAfter ?? ''),
   )

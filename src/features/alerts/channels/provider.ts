@@ -3,7 +3,7 @@ import type { RequestFailure } from '../../../daemon/outbound/connection-error.t
 import type { Network } from '../../../daemon/outbound/network.ts'
 import type { Address } from './address.ts'
 
-/** One attempt to deliver a message. */
+/** The message and context passed to `Destination.send`. */
 export interface Delivery {
   readonly message: AlertMessage
   readonly signingKey: Uint8Array

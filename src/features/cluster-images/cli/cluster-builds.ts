@@ -123,7 +123,7 @@ export class ClusterBuilds implements AsyncDisposable {
     }
   }
 
-  /** Builds with the classic builder, which alone supports user-defined networks, and only on the daemon's host. */
+  /** Builds on the connected manager with the classic builder, which alone supports user-defined networks. */
   async #buildClassic(build: StackBuild, platform: string): Promise<BuildResultJson> {
     const { context, nodes } = this.#deps
     const { ID = '', Hostname = 'the manager', Confined } = nodes.find(({ Self }) => Self) ?? {}

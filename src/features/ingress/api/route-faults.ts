@@ -7,7 +7,7 @@ import { isEndingSoon, isNotYetValid } from '../../../api/swarm/http/certificate
 import type { HttpRoute } from '../../../api/swarm/http/http-route.ts'
 import type { RefusalCause } from '../../../base/certificate-authority.ts'
 import { timeText } from '../../../http/convert/json-value.ts'
-import type { IngressCertificate, IngressState } from '../model.ts'
+import type { CertificateStatusJson, IngressState } from '../model.ts'
 
 /** The cluster and service state that determines whether a route can serve requests. */
 export interface RouteContext {
@@ -128,7 +128,7 @@ export function certificateFault(host: string, state: CertificateContext): Route
   }
 }
 
-export function certificateToJson(certificate: HttpCertificate, nowMs: number): IngressCertificate {
+export function certificateToJson(certificate: HttpCertificate, nowMs: number): CertificateStatusJson {
   const { host, notBeforeMs, notAfterMs, failures, error, nextTryMs, cause } = certificate
   return {
     Host: host,

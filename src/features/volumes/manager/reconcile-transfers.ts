@@ -14,7 +14,7 @@ import type { VolumePlan } from './volume-plan.ts'
 const DOWNTIME_MAX_MS = 15 * 60_000
 const MOVE_BACKOFF_MAX_MS = 5 * 60_000
 /** Retry interval while no node is eligible to receive a drained node's volumes. */
-const MOVE_TARGET_RETRY_MS = 10_000
+const NO_MOVE_TARGET_RETRY_MS = 10_000
 
 /** Aborts a move that cannot finish, or starts its final sync once all tasks have stopped. */
 export function reconcileMove(plan: VolumePlan, group: VolumeGroup, move: VolumeTransfer): void {
@@ -61,7 +61,7 @@ export function reconcileDrain(plan: VolumePlan, group: VolumeGroup): boolean {
     plan.update(group, volume => beginMove(volume, move))
     return true
   }
-  plan.wakeAfter(MOVE_TARGET_RETRY_MS)
+  plan.wakeAfter(NO_MOVE_TARGET_RETRY_MS)
   if (group.every(({ stuck }) => stuck === target)) return false
   plan.update(group, volume => ({ ...volume, stuck: target }))
   return true

@@ -12,7 +12,7 @@ import { NextBackup, useVolumes, VolumeProblem, VolumeTags } from './volumes.tsx
 
 const BACKUPS_MAX = 100
 /** Length of restic's short snapshot ids. */
-const ID_LENGTH = 8
+const SHORT_SNAPSHOT_ID_LENGTH = 8
 
 /** The detail page of a volume, with its copies and backups. @param name the volume's id or name */
 export function VolumeView({ name }: { readonly name: string }): VNode {
@@ -119,7 +119,7 @@ function Backups({ volume, backup }: Pick<VolumeSummary, 'volume' | 'backup'>): 
           {found.backups.slice(0, BACKUPS_MAX).map(({ ID, Time, Node, Size }) => (
             <tr key={ID}>
               <th scope="row">
-                <code>{ID.slice(0, ID_LENGTH)}</code>
+                <code>{ID.slice(0, SHORT_SNAPSHOT_ID_LENGTH)}</code>
               </th>
               <td>
                 <When time={Time} />

@@ -9,7 +9,7 @@ import { escapedPattern, quoted } from './quote.ts'
 import { boundedRegex } from './rewrite-rules.ts'
 import type { ServerMember } from './route-groups.ts'
 import {
-  isSetCondition,
+  hasVar,
   NO_REUSE,
   respondWith,
   RETRY_LATER,
@@ -75,11 +75,8 @@ function encodeLuaOptions(auth: ForwardAuth, { number, bufferBytes }: StepContex
 function cookieRules(name: string, variable: string): readonly ResponseRule[] {
   const pattern = quoted(`^${escapedPattern(name)}=.*`)
   return [
-    [`replace-header Set-Cookie ${pattern} %[var(${variable})]`, isSetCondition(variable)],
-    [
-      `add-header Set-Cookie %[var(${variable})]`,
-      `${isSetCondition(variable)} !{ res.fhdr(set-cookie) -m reg ${pattern} }`,
-    ],
+    [`replace-header Set-Cookie ${pattern} %[var(${variable})]`, hasVar(variable)],
+    [`add-header Set-Cookie %[var(${variable})]`, `${hasVar(variable)} !{ res.fhdr(set-cookie) -m reg ${pattern} }`],
   ]
 }
 

@@ -1,7 +1,7 @@
 import type { Cors, StepOf } from '../../../../api/swarm/http/http-step.ts'
 import { quoted, quotedFormat, removeHeader } from './quote.ts'
 import { boundedRegex } from './rewrite-rules.ts'
-import { isSetCondition, respondWith, type ResponseRule, type StepContext, type StepRules } from './rule-helpers.ts'
+import { hasVar, respondWith, type ResponseRule, type StepContext, type StepRules } from './rule-helpers.ts'
 
 export function requestHeaderRules({ headers }: StepOf<'requestHeaders'>): readonly string[] {
   return Object.entries(headers).flatMap(([name, value]) => [
@@ -23,7 +23,7 @@ export function responseHeaderRules({ headers, secureIf }: StepOf<'responseHeade
     request: ['{ var(txn.scheme) -m str https }', ...signs].map(
       sign => `http-request set-var(${secure}) bool(true) if ${sign}`,
     ),
-    response: actions.map(action => [action, isSetCondition(secure)]),
+    response: actions.map(action => [action, hasVar(secure)]),
   }
 }
 
@@ -53,7 +53,7 @@ export function taskHostRules({ shared }: StepContext): readonly string[] {
   const [address, port] = [1, 2].map(field => `%[var(txn.task),field(${field},/)]`)
   return [
     `http-request set-var(txn.task) be_name,map_str(${shared.folder}/relay.map)`,
-    `http-request set-header Host ${address}:${port} if ${isSetCondition('txn.task')}`,
+    `http-request set-header Host ${address}:${port} if ${hasVar('txn.task')}`,
     `http-request set-header Host [${address}]:${port} if { var(txn.task) -m sub : }`,
   ]
 }
@@ -75,28 +75,21 @@ export function corsRules(cors: Cors, context: StepContext): StepRules {
       `http-request set-var(${preflight}) bool(true) if ${isPreflight}`,
       ...asked.flatMap(([, allowed, name]) => {
         const fetch = `req.fhdr(access-control-request-${name},1)`
-        return allowed === 'asked'
-          ? `http-request set-var(${preflight}_${name}) ${fetch} if ${isSetCondition(preflight)}`
-          : []
+        return allowed === 'asked' ? `http-request set-var(${preflight}_${name}) ${fetch} if ${hasVar(preflight)}` : []
       }),
-      `http-request return status 200 if ${isSetCondition(preflight)}`,
+      `http-request return status 200 if ${hasVar(preflight)}`,
     ],
     response: [
-      [`set-header Access-Control-Allow-Origin %[var(${origin})]`, isSetCondition(origin)],
+      [`set-header Access-Control-Allow-Origin %[var(${origin})]`, hasVar(origin)],
       ...set('Allow-Credentials', cors.credentials ? ['true'] : []),
       ...set('Expose-Headers', cors.exposed),
       ...asked.flatMap(([kind, allowed, name]): readonly ResponseRule[] =>
         allowed === 'asked'
-          ? [
-              [
-                `set-header Access-Control-Allow-${kind} %[var(${preflight}_${name})]`,
-                isSetCondition(`${preflight}_${name}`),
-              ],
-            ]
-          : set(`Allow-${kind}`, allowed, isSetCondition(preflight)),
+          ? [[`set-header Access-Control-Allow-${kind} %[var(${preflight}_${name})]`, hasVar(`${preflight}_${name}`)]]
+          : set(`Allow-${kind}`, allowed, hasVar(preflight)),
       ),
-      ...set('Max-Age', cors.maxAgeS === undefined ? [] : [String(cors.maxAgeS)], isSetCondition(preflight)),
-      ...(cors.vary ? varyRules(`!${isSetCondition(preflight)} !{ res.hdr(vary) -m str -i origin }`) : []),
+      ...set('Max-Age', cors.maxAgeS === undefined ? [] : [String(cors.maxAgeS)], hasVar(preflight)),
+      ...(cors.vary ? varyRules(`!${hasVar(preflight)} !{ res.hdr(vary) -m str -i origin }`) : []),
     ],
   }
 }

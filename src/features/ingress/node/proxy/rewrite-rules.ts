@@ -2,9 +2,9 @@ import type { PathRedirect, Rewrite, StepOf } from '../../../../api/swarm/http/h
 import { normalPath } from '../../../../api/swarm/http/normal-path.ts'
 import type { Pcre } from '../../../../base/go-regexp/go-regexp-pcre.ts'
 import { escapedFormat, quoted, quotedFormat } from './quote.ts'
-import { isSetCondition, QUERY, respondWith, type StepContext } from './rule-helpers.ts'
+import { hasVar, QUERY, respondWith, type StepContext } from './rule-helpers.ts'
 
-const IS_CHANGED = isSetCondition('txn.result')
+const IS_CHANGED = hasVar('txn.result')
 /** Rules that apply a rewritten path and reject dot segments: stripping `/api` from `/api../x` is a path traversal. */
 const SET_PATH: readonly string[] = [
   `http-request set-path '/%[var(txn.result),regsub(^/,)]' if ${IS_CHANGED}`,
@@ -56,7 +56,7 @@ export function stripRegexRules({ patterns }: StepOf<'stripRegex'>, { bufferByte
       const pattern = { source: `(${source}).*`, isAnchored: true, isSingle: true, lengthMin: 0, groups: [] }
       return [
         ...rewriteRules({ pattern, template: [1] }, bufferBytes),
-        `http-request set-var(txn.prefix) var(txn.result) if !${isSetCondition('txn.prefix')} { var(txn.result) -m len gt 0 }`,
+        `http-request set-var(txn.prefix) var(txn.result) if !${hasVar('txn.prefix')} { var(txn.result) -m len gt 0 }`,
       ]
     }),
     'http-request unset-var(txn.result)',
@@ -105,7 +105,7 @@ export function regexRedirectRules(
   { rewrite, permanent }: StepOf<'redirectRegex'>,
   { path, bufferBytes }: StepContext,
 ): readonly string[] {
-  const isChanged = `${isSetCondition('txn.result')} !{ var(txn.result),strcmp(txn.subject) eq 0 }`
+  const isChanged = `${hasVar('txn.result')} !{ var(txn.result),strcmp(txn.subject) eq 0 }`
   return [
     `http-request set-var-fmt(txn.subject) ${quoted(`${URL_ORIGIN}%[${path}]${QUERY}`)}`,
     ...rewriteRules(rewrite, bufferBytes),
@@ -145,7 +145,7 @@ export function boundedRegex(pattern: Pcre): string {
 function rewriteRules(rewrite: Rewrite, bufferBytes: number): readonly string[] {
   const { pattern, template } = rewrite
   const matches = (regex: string): string => `{ var(txn.subject) -m reg ${quoted(regex)} }`
-  const mayMatch = isSetCondition('txn.result')
+  const mayMatch = hasVar('txn.result')
   const replacement = template.map(part => (typeof part === 'number' ? `\\${part}` : hexEscaped(part))).join('')
   const converter = `regsub("${boundedRegex(pattern)}",${replacement}${pattern.isSingle ? '' : ',g'})`
   return [

@@ -44,7 +44,9 @@ export function routeGroups(backends: readonly IngressBackend[]): readonly Route
       })),
     }
     const { plain } = first.route
-    return plain === undefined || bareRedirect(plain) !== undefined ? [group] : [group, plainGroup(group, plain, first)]
+    return plain === undefined || soleHttpsRedirect(plain) !== undefined
+      ? [group]
+      : [group, plainGroup(group, plain, first)]
   })
 }
 
@@ -74,7 +76,7 @@ function plainGroup(group: RouteGroup, plain: HttpTarget, { addresses }: Ingress
 }
 
 /** The redirect to HTTPS, if the target does nothing else. The frontend answers then, and it needs no backend. */
-export function bareRedirect({ middlewares: { steps = [] } }: HttpTarget): StepOf<'redirectScheme'> | undefined {
+export function soleHttpsRedirect({ middlewares: { steps = [] } }: HttpTarget): StepOf<'redirectScheme'> | undefined {
   const [first] = steps
   return first?.kind === 'redirectScheme' ? first : undefined
 }

@@ -1,7 +1,7 @@
 import type { HttpRoute } from '../../../../api/swarm/http/http-route.ts'
 import type { IngressState } from './ingress-state.ts'
 import { redirectToHttps } from './rewrite-rules.ts'
-import { bareRedirect, type RouteGroup } from './route-groups.ts'
+import { soleHttpsRedirect, type RouteGroup } from './route-groups.ts'
 import { joinLines, respondWith, RETRY_LATER } from './rule-helpers.ts'
 
 /** Map files from host and path to backend: for plain HTTP, for HTTPS, and for TLS terminated by a load balancer. */
@@ -29,7 +29,7 @@ export function routeMaps(
     // Without a certificate, serve plain HTTP, unless basic auth would then send passwords in clear text.
     if (route.redirect && !isSecured(route)) return steps.some(({ kind }) => kind === 'auth') ? 'unsecured' : name
     if (route.plain === undefined) return route.redirect ? 'redirect' : name
-    const bare = bareRedirect(route.plain)
+    const bare = soleHttpsRedirect(route.plain)
     return bare === undefined
       ? plainNames.get(matchKeyOf(group))
       : `redirect-${bare.permanent ? 'permanent' : 'temporary'}`

@@ -39,7 +39,7 @@ export type ResponseRule = readonly [action: string, condition?: string]
 /** The query with its question mark, in a log format. */
 export const QUERY = '%[pathq,regsub("^[^?]*",)]'
 
-export function isSetCondition(variable: string): string {
+export function hasVar(variable: string): string {
   return `{ var(${variable}) -m found }`
 }
 

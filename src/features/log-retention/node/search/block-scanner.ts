@@ -11,7 +11,7 @@ import type { SourceQueue } from './source-queue.ts'
  * all matches in the blocks so far.
  */
 const ROUND_HIT_BYTES = 2 * 1024 ** 2
-const ROUND_MARK_BYTES = 6 * 1024 ** 2
+const ROUND_METADATA_BYTES_MAX = 6 * 1024 ** 2
 const ROUND_MS = 1000
 /** Estimated memory for a hit or a pending block, excluding its text and marks (per-line time and stream). */
 const OBJECT_OVERHEAD_BYTES = 200
@@ -74,7 +74,7 @@ export class BlockScanner {
     const hits: Hit[] = []
     let hitBytes = 0
     const isFull = (): boolean =>
-      hitBytes >= ROUND_HIT_BYTES || hits.length >= hitsWanted || round.markBytes >= ROUND_MARK_BYTES
+      hitBytes >= ROUND_HIT_BYTES || hits.length >= hitsWanted || round.markBytes >= ROUND_METADATA_BYTES_MAX
     const round: GrepRound = {
       sent: [],
       markBytes: 0,

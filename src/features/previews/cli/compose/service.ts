@@ -8,13 +8,13 @@ import { looksLikeCredentials, isShared, sharingHint } from './objects.ts'
 /** Host paths that a preview may mount read-only: they are the same on every host and hold no user data. */
 const HARMLESS_PATHS = /^\/(?:etc\/(?:localtime|timezone|ssl\/certs)|usr\/share\/zoneinfo)(?:\/[\w+/-]*)?$/
 const sharesNamespace = (mode: unknown): boolean => typeof mode === 'string' && /^(?:host$|container:)/.test(mode)
-const isSet = (value: unknown): boolean => value === true || (Array.isArray(value) && value.length > 0)
+const isTrueOrNonEmpty = (value: unknown): boolean => value === true || (Array.isArray(value) && value.length > 0)
 /** Service keys that give access to the host, and so to production's containers and data. */
 const HOST_ACCESS: { readonly [Key in keyof ServiceModel]?: (value: ServiceModel[Key]) => boolean } = {
-  privileged: isSet,
-  use_api_socket: isSet,
-  devices: isSet,
-  device_cgroup_rules: isSet,
+  privileged: isTrueOrNonEmpty,
+  use_api_socket: isTrueOrNonEmpty,
+  devices: isTrueOrNonEmpty,
+  device_cgroup_rules: isTrueOrNonEmpty,
   pid: sharesNamespace,
   ipc: sharesNamespace,
   uts: sharesNamespace,
