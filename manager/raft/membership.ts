@@ -126,10 +126,13 @@ export class Membership implements AsyncDisposable {
     })
   }
 
-  /** Whether enough reachable voters remain without the member. */
+  /**
+   * Whether enough reachable managers remain without the member. Learners count, because users see them as reachable;
+   * remove() refuses until they are voters.
+   */
   canRemove(nodeId: string): boolean {
     const member = this.#raft.table.members.find(candidate => candidate.nodeId === nodeId)
-    return member === undefined || this.#isRemovable(member)
+    return member === undefined || this.#isRemovable(member) || this.#isRemovable(member, { withLearners: true })
   }
 
   /**
@@ -270,9 +273,11 @@ export class Membership implements AsyncDisposable {
     )
   }
 
-  #isRemovable(member: RaftMember): boolean {
+  #isRemovable(member: RaftMember, { withLearners = false } = {}): boolean {
     if (member.learner) return true
-    const left = this.#raft.table.members.filter(other => !other.learner && other.raftId !== member.raftId)
+    const left = this.#raft.table.members.filter(
+      other => (withLearners || !other.learner) && other.raftId !== member.raftId,
+    )
     const reachable = left.filter(other => this.#isReachable(other.raftId)).length
     return left.length > 0 && reachable >= Math.floor(left.length / 2) + 1
   }

@@ -147,6 +147,16 @@ test('a removed member is refused for good, and knows it', async () => {
   await cluster.stopAll()
 })
 
+test('the only voter may be demoted as soon as a new manager is listed as reachable', async () => {
+  const cluster = new RaftCluster()
+  const [a, b] = [await cluster.bootstrap('a'), await cluster.boot('b')]
+  await b.raft.start(await cluster.running(b.client.join('a:1', { addr: 'b:1', raftId: 0 })))
+  const joiner = () => a.membership.members().find(({ nodeId }) => nodeId === 'b')
+  while (joiner()?.isReachable !== true) await cluster.clock.advance(1)
+  assert.deepEqual([joiner()?.learner, a.membership.canRemove('a')], [true, true])
+  await cluster.stopAll()
+})
+
 test('a removal that would cost the quorum is refused', async () => {
   const cluster = new RaftCluster()
   const [a] = await cluster.three()
