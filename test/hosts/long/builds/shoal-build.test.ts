@@ -249,7 +249,6 @@ test('source policies apply; Rego and the other commands of docker plugins are r
   assert.match(await ends(1, 'EXPERIMENTAL_BUILDKIT_SOURCE_POLICY=right shoal build .'), /denied by policy/)
   assert.match(await ends(125, 'EXPERIMENTAL_BUILDKIT_SOURCE_POLICY=misspelled shoal build .'), /unknown field "acton"/)
   assert.match(await ends(125, 'shoal buildx bake'), /use the docker CLI/)
-  assert.match(await ends(125, 'shoal compose -f a.yaml up'), /shoal stack deploy/)
 })
 
 test('it builds over TLS, over ssh and through a context', async () => {

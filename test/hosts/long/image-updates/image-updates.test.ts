@@ -90,6 +90,8 @@ test('a moved tag comes with the stored login; a bad image is rolled back, told 
   })
   assert.match(await shoal('up', '-f', file, '-p', 'a'), /a is up to date/)
   project.write({ 'compose.yaml': `services: {web: ${web}}` })
+  // The first deployment drops the Compose defaults that `up` has added.
+  await shoal('stack', 'deploy', '--detach=false', '-c', file, 'a')
   assert.match(await shoal('stack', 'deploy', '-c', file, 'a'), /Unchanged service a_web/)
   await checks(HEAD, 2)
   assert.deepEqual(await statusOf('a_web').then(each => [each?.Image, each?.Skipped]), [second, [broken]])
