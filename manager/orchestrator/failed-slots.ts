@@ -71,25 +71,28 @@ export interface Inherited {
 
 /**
  * Changing a service's labels or update config restarts its update. Tasks of the interrupted update that do not run yet
- * still count, or each restart would update another slot (D-883).
+ * still count, or each restart would update another slot (D-883). A rollback does not wait for the update that it
+ * undoes, only for the replacements of its own tasks.
  */
 export function inheritedBy(plan: ServicePlan, split: readonly UpdateSlot[], ownIds: ReadonlySet<string>): Inherited {
   const waiting: Task[] = []
   const failed: Task[] = []
   const { updateStatus } = plan.service
-  if (updateStatus?.state !== 'updating') return { waiting, failed }
+  const isRollback = updateStatus?.state === 'rollback-started'
+  if (updateStatus?.state !== 'updating' && !isRollback) return { waiting, failed }
   for (const { slot, clean } of split) {
     const task = clean.find(occupiesSlot)
     if (task?.restart === undefined || clean.some(isTaskServing)) continue
     const own = slot.tasks.filter(({ id }) => ownIds.has(id))
-    if (!own.every(wasStopped)) continue
+    if (!own.every(wasStopped) || (isRollback && own.length === 0)) continue
     const before = plan.task(task.restart.predecessorId)
     const isRetry = before !== undefined && (hasFailedByItself(before) || isEvicted(before)) && !plan.isDirty(before)
     if (task.restart.byUpdate || isRetry || own.length > 0) waiting.push(task)
     if (isRetry && !isEvicted(before) && (before.status?.appliedAtMs ?? 0) >= updateStatus.startedAtMs)
       failed.push(before)
   }
-  return { waiting: [...waiting, ...startingOnPausedNodes(plan).filter(({ id }) => !ownIds.has(id))], failed }
+  const starting = isRollback ? [] : startingOnPausedNodes(plan)
+  return { waiting: [...waiting, ...starting.filter(({ id }) => !ownIds.has(id))], failed }
 }
 
 /** Replacements that a global service's update skips, although their slots are down until they have started. */

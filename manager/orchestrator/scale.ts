@@ -33,16 +33,16 @@ export function scaleSlots(plan: ServicePlan, occupied: readonly Slot[]): readon
 }
 
 /**
- * The slots that stay when the service is scaled down: first those with a task to fall back on, then those that an
- * update need not replace. An update that is left with one replica keeps a second slot until its version has proved
- * itself there, or has failed.
+ * The slots that stay when the service is scaled down: first those with a task to fall back on, and among equals those
+ * that have a healthy task of the wanted version. An update that is left with one replica keeps a second slot until its
+ * version has proved itself there, or has failed.
  */
 function keepFallback(plan: ServicePlan, ranked: readonly Slot[], replicas: number): readonly Slot[] {
   const isFallback = (slot: Slot): boolean => slot.live.some(task => plan.fallback.has(task))
   const isUpdated = (slot: Slot): boolean => slot.live.some(task => !plan.isDirty(task))
   const hasOutdated = ranked.some(slot => slot.live.some(task => plan.isDirty(task)))
   const isDone = (slot: Slot): boolean => slot.live.some(task => !plan.isDirty(task) && isTaskHealthy(task))
-  const valueOf = (slot: Slot): number => (isFallback(slot) ? 2 : Number(hasOutdated && isDone(slot)))
+  const valueOf = (slot: Slot): number => 2 * Number(isFallback(slot)) + Number(hasOutdated && isDone(slot))
   const kept = ranked.toSorted((a, b) => valueOf(b) - valueOf(a)).slice(0, replicas)
   const isUnderWay = isRolling(plan.service) || plan.service.updateStatus === undefined
   if (replicas !== 1 || !isUnderWay || !kept.every(isFallback) || kept.some(isUpdated)) return kept

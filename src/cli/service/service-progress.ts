@@ -71,7 +71,9 @@ export function progressOf(service: Service, tasks: readonly Task[], earlier: Ea
   const failed = present.filter(task => hasFailed(service, task) && !earlier.ended.has(task.ID ?? ''))
   const last = newest(failed)
   const message = service.UpdateStatus?.Message ?? ''
-  const isPaused = state.endsWith('paused') && isPausedOnRequest(message)
+  // Pausing the rollback of the watched update does not undo that update's failure.
+  const isUndone = state === 'rollback_paused' && service.UpdateStatus?.StartedAt !== earlier.updateStatus?.StartedAt
+  const isPaused = state.endsWith('paused') && isPausedOnRequest(message) && !isUndone
   const isHeld = isPaused && live.every(task => stateOf(task) === 'running')
   const note = noteOf(live, last) || (isWaitForImage(message) || isWaitForProof(message) ? message : '')
   const common = { name, done, wanted, isDone, note, ...(isHeld && { isHeld }) }

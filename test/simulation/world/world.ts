@@ -211,10 +211,11 @@ export class World {
         return this.#commits.follow(store)
       },
     }
+    const contacts = this.hosts.filter(({ isManager }) => isManager).map(({ manager }) => manager.address)
     const io = this.observers.reduce<ManagerIo>((all, observer) => ({ ...all, ...observer.managerIo?.(host) }), {})
     return this.observers.reduce<Partial<ManagerOptions>>(
       (options, observer) => ({ ...options, ...observer.managerOptions?.(host) }),
-      { features: [...managerFeatures(io), probe], raftTickMs: RAFT_TICK_MS },
+      { features: [...managerFeatures(io), probe], raftTickMs: RAFT_TICK_MS, contacts },
     )
   }
 
