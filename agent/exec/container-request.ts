@@ -1,3 +1,4 @@
+import { make } from '../../src/api/codec/codec.ts'
 import type {
   ContainerConfig,
   EndpointSettings,
@@ -7,12 +8,19 @@ import type {
   PortBinding,
 } from '../../src/api/engine/engine-json.ts'
 import { GATEWAY_PRIORITY, LINK_LOCAL_IPS, listOption } from '../../src/api/swarm/host/endpoint-options.ts'
+import { gpuIdIn, isGpu, withAssignedGpus } from '../../src/api/swarm/host/gpus.ts'
 import { hostIpsOf } from '../../src/api/swarm/host/host-ips.ts'
 import { isPredefinedNetwork } from '../../src/api/swarm/predefined-networks.ts'
 import type { Task } from '../../src/api/generated/objects.ts'
 import { COMPOSE_SERVICE_LABEL } from '../../src/api/swarm/stack.ts'
 import { labelsForPorts, portSourceLabels } from '../../src/api/engine/port-sources.ts'
-import type { ContainerSpec, HealthConfig, PortConfig, Privileges } from '../../src/api/generated/specs.ts'
+import type {
+  ContainerSpec,
+  HealthConfig,
+  PortConfig,
+  Privileges,
+  HostSettings,
+} from '../../src/api/generated/specs.ts'
 import { expandTemplate, type TemplateContext } from '../../src/api/swarm/template.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import { withoutMask } from '../../src/base/ip-address.ts'
@@ -102,7 +110,7 @@ function hostConfig(
     ReadOnly: true,
   }))
   return {
-    ...plainHostConfig(spec.host),
+    ...plainHostConfig(hostSettings(task, spec)),
     NetworkMode: networkMode(task),
     Mounts: [...spec.mounts.map(mount => engineMount(mount, context)), ...fileMounts],
     PortBindings: portBindings(task),
@@ -170,11 +178,18 @@ function expandEnv(entry: string, context: TemplateContext): string {
   return at < 0 ? entry : entry.slice(0, at + 1) + expandTemplate(entry.slice(at + 1), context)
 }
 
+/** The service's host settings, with the GPUs that the scheduler has assigned to this task. */
+function hostSettings({ genericResources }: Task, { host }: ContainerSpec): HostSettings | undefined {
+  if (!genericResources.some(isGpu)) return host
+  const settings = host ?? make('HostSettings', {})
+  return { ...settings, deviceRequests: withAssignedGpus(settings.deviceRequests, genericResources) }
+}
+
 /** Environment variables with the task's generic resources. */
 function resourceEnv(task: Task): readonly string[] {
   const byKind = new Map<string, string[]>()
-  for (const resource of task.genericResources)
-    byKind.set(resource.kind, [...(byKind.get(resource.kind) ?? []), resource.named ?? String(resource.discrete ?? 0)])
+  for (const { kind, named, discrete = 0 } of task.genericResources)
+    byKind.set(kind, [...(byKind.get(kind) ?? []), gpuIdIn(named) ?? named ?? String(discrete)])
   return [...byKind].map(([kind, values]) => `DOCKER_RESOURCE_${kind.toUpperCase()}=${values.join(',')}`)
 }
 

@@ -1,4 +1,5 @@
 import { nodeMeetsConstraints } from '../../src/api/swarm/constraint.ts'
+import { gpuIdIn } from '../../src/api/swarm/host/gpus.ts'
 import { lastGoodOf } from '../../src/api/swarm/last-good.ts'
 import type { Node, Task } from '../../src/api/generated/objects.ts'
 import { isOneOff } from '../../src/api/swarm/one-off.ts'
@@ -98,6 +99,8 @@ class NodeRoom {
   }
 
   #has({ kind, discrete = 0, named }: GenericResource): boolean {
+    // A running task keeps its GPU while the CDI file is missing or is generated again.
+    if (gpuIdIn(named) !== undefined) return true
     return named !== undefined ? this.#named.has(`${kind}/${named}`) : (this.#discrete.get(kind) ?? 0) >= discrete
   }
 }

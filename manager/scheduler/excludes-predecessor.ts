@@ -7,8 +7,8 @@ import type { Filter } from './filter.ts'
 import { isFit } from './filters.ts'
 import type { NodeLoad } from './node-load.ts'
 
-/** Filters for what only tasks of the same service block. Other resources may also be freed by other services. */
-const OWN_FILTERS: ReadonlySet<string> = new Set(['host-ports', 'max-replicas'])
+/** Filters for what a task holds exclusively, so that its successor has to wait for it to stop. */
+const OWN_FILTERS: ReadonlySet<string> = new Set(['host-ports', 'max-replicas', 'gpus'])
 
 export interface Stage {
   readonly view: StoreView

@@ -1,5 +1,7 @@
 import { normalizeArchitecture } from '../../src/api/swarm/architecture.ts'
+import { supports } from '../../src/api/swarm/capability.ts'
 import { compileConstraints } from '../../src/api/swarm/constraint.ts'
+import { gpuDemandOf } from '../../src/api/swarm/host/gpus.ts'
 import { ALLOWED_POWERS, askedPowers, powersOf, type AskedPower } from '../../src/api/swarm/host/host-powers.ts'
 import type { Task } from '../../src/api/generated/objects.ts'
 import type { Platform } from '../../src/api/generated/specs.ts'
@@ -33,6 +35,7 @@ export function createFilters(given: Task, surroundings: Surroundings): readonly
     // Late, so that a disk is blamed only on nodes that would do with room.
     diskFilter(),
     nearlyFullFilter(),
+    gpuFilter(task),
     hostPortFilter(task),
     replicasMaxFilter(task),
     clusterVolumeFilter(task, surroundings.clusterVolumes),
@@ -88,9 +91,26 @@ function resourceFilter(task: Task): Filter | undefined {
     isFit: load =>
       (wanted.nanoCpus === 0 || load.nanoCpusFree >= wanted.nanoCpus) &&
       (wanted.memoryBytes === 0 || load.memoryBytesFree >= wanted.memoryBytes) &&
-      load.generic.has(wanted.generic),
+      load.generic.has(load.withoutGpus(wanted.generic)),
     explain: onNodes(INSUFFICIENT_RESOURCES),
     lacks: load => lackingResources(wanted, load),
+  }
+}
+
+function gpuFilter(task: Task): Filter | undefined {
+  const demand = gpuDemandOf(task.spec)
+  if (demand === undefined) return undefined
+  // Without cards, a generic resource named gpu is a plain counter. Older nodes do not report their cards.
+  const isExempt = ({ gpus, node }: NodeLoad): boolean =>
+    gpus.isEmpty && (demand.genericKind !== undefined || !supports(node, 'gpus'))
+  return {
+    name: 'gpus',
+    isFit: load => isExempt(load) || load.gpus.lacks(demand).length === 0,
+    explain: (count, loads = []) =>
+      loads.every(({ gpus }) => gpus.isEmpty)
+        ? onNodes('no GPU in the CDI files of')(count)
+        : `${onNodes('not enough free GPUs on')(count)}, and only tasks with the option shared=true share one`,
+    lacks: load => load.gpus.lacks(demand),
   }
 }
 

@@ -20,7 +20,7 @@ export function lackingResources(wanted: Resources, load: NodeLoad): readonly La
     lacks.push(amount('processors', wanted.nanoCpus, load.nanoCpusFree, nano => String(Math.floor(nano / 1e7) / 100)))
   if (wanted.memoryBytes > load.memoryBytesFree)
     lacks.push(amount('memory', wanted.memoryBytes, load.memoryBytesFree, sizeText))
-  for (const { kind, discrete = 0 } of wanted.generic) {
+  for (const { kind, discrete = 0 } of load.withoutGpus(wanted.generic)) {
     const free = load.generic.count(kind)
     if (free < discrete) lacks.push(amount(kind, discrete, free, String))
   }

@@ -1,6 +1,9 @@
 import type { Node, Task } from '../../src/api/generated/objects.ts'
+import type { GenericResource } from '../../src/api/generated/specs.ts'
+import { gpuDemandOf, isGpu, isGpuKind } from '../../src/api/swarm/host/gpus.ts'
 import { isTaskDesired } from '../../src/api/swarm/task-state.ts'
 import { GenericPool } from './generic-resources.ts'
+import { GpuPool } from './gpu-pool.ts'
 import { hostPortsOf } from './host-ports.ts'
 
 /** Failures older than this no longer count against a node. */
@@ -10,6 +13,7 @@ const FAILURE_MEMORY_MS = 5 * 60_000
 export class NodeLoad {
   readonly node: Node
   readonly generic: GenericPool
+  readonly gpus: GpuPool
   nanoCpusFree: number
   memoryBytesFree: number
   /** Tasks that are desired to run there. */
@@ -25,6 +29,19 @@ export class NodeLoad {
     this.nanoCpusFree = resources?.nanoCpus ?? 0
     this.memoryBytesFree = resources?.memoryBytes ?? 0
     this.generic = new GenericPool(resources?.generic ?? [])
+    this.gpus = new GpuPool(resources?.generic ?? [])
+  }
+
+  /** The reservations that `generic` has to serve: on a node with GPUs, all but those of GPUs. */
+  withoutGpus(wanted: readonly GenericResource[]): readonly GenericResource[] {
+    return this.gpus.isEmpty ? wanted : wanted.filter(({ kind }) => !isGpuKind(kind))
+  }
+
+  /** Chooses the generic resources and GPUs for a task that fits; add() claims them. */
+  chooseResources({ spec }: Task): readonly GenericResource[] {
+    const generic = this.generic.choose(this.withoutGpus(spec?.resources?.reservations?.generic ?? []))
+    const demand = gpuDemandOf(spec)
+    return demand === undefined ? generic : [...generic, ...this.gpus.choose(demand)]
   }
 
   /** Counts a task that has not ended. Its reservations are held until it ends, even while it is being stopped. */
@@ -36,13 +53,14 @@ export class NodeLoad {
   /** Undoes add(). */
   remove(task: Task): void {
     this.#reserve(task, -1)
-    this.generic.give(task.genericResources)
+    this.generic.give(task.genericResources.filter(resource => !isGpu(resource)))
   }
 
   #reserve(task: Task, times: 1 | -1): void {
     const reserved = task.spec?.resources?.reservations
     this.nanoCpusFree -= times * (reserved?.nanoCpus ?? 0)
     this.memoryBytesFree -= times * (reserved?.memoryBytes ?? 0)
+    this.gpus.count(task, times)
     for (const port of hostPortsOf(task)) addTo(this.#hostPorts, port, times)
     if (!isTaskDesired(task)) return
     this.tasksTotal += times

@@ -2,7 +2,8 @@ import assert from 'node:assert/strict'
 import test from 'node:test'
 import type { Draft } from '../../src/api/codec/codec.ts'
 import type { Node, StoreObject, Task, TaskState } from '../../src/api/generated/objects.ts'
-import type { HostSettings, TaskSpec } from '../../src/api/generated/specs.ts'
+import type { HostSettings, TaskSpec, DeviceRequest } from '../../src/api/generated/specs.ts'
+import { CAPABILITY } from '../../src/api/swarm/capability.ts'
 import type { StoreView } from '../store/object-store.ts'
 import { createTestStore } from '../store/test-store.ts'
 import { planPlacements } from './plan-placements.ts'
@@ -191,6 +192,41 @@ test('generic resources are claimed by name or by count', async () => {
     [[{ kind: 'gpu', named: 'g2' }], 'explain'],
   )
   assert.equal(plan.unplaced, 1)
+})
+
+const gpus = (request: Draft<DeviceRequest>): Draft<TaskSpec> => ({
+  container: { host: { deviceRequests: [{ capabilities: ['gpu'], ...request }] } },
+})
+
+/** The cards, a and b, that one node gives to tasks of these specs; "-" for a task that stays pending. */
+async function cardsFor(specs: readonly Draft<TaskSpec>[], ...running: Draft<StoreObject>[]): Promise<string> {
+  const generic = ['a', 'b'].map((id, i) => ({ kind: 'gpu', named: `nvidia.com/gpu=GPU-1${id}`, aliases: `${i}` }))
+  const host = node('a', { description: { capability: CAPABILITY, resources: { generic } } })
+  const tasks = specs.map((spec, i) => task(`p${i}`, spec, { specVersion: i + 1 }))
+  return planPlacements(await viewOf(host, ...running, ...tasks), NOW_MS)
+    .placements.map(p => (p.kind === 'assign' ? p.generic.map(({ named }) => named?.at(-1)).join('') : '-'))
+    .join(' ')
+}
+
+test('a GPU has one task however it is asked for, or only tasks that ask to share it', async () => {
+  const [one, all, first] = [gpus({ count: 1 }), gpus({ count: -1 }), gpus({ deviceIds: ['0'] })]
+  const shared = gpus({ count: 1, options: { shared: 'true' } })
+  const byCdi = gpus({ driver: 'cdi', deviceIds: ['nvidia.com/gpu=GPU-1a'] })
+  const generic = { resources: { reservations: { generic: [{ kind: 'NVIDIA-GPU', discrete: 1 }] } } }
+  assert.equal(await cardsFor([one, generic, one, generic]), 'a b - -')
+  assert.equal(await cardsFor([all, one, shared]), 'ab - -')
+  assert.equal(await cardsFor([first, byCdi, all, gpus({ deviceIds: ['2'] }), { ...all, ...generic }]), 'a - - - b')
+  assert.equal(await cardsFor([shared, shared, shared, one]), 'a b a -')
+  assert.equal(await cardsFor([one, shared, shared]), 'a b b')
+})
+
+test('tasks and nodes of 0.2.0, which did not count GPUs, keep working', async () => {
+  const one = gpus({ count: 1 })
+  assert.equal(await cardsFor([one, one], task('r', one, at('running', 'a'))), 'b -')
+  assert.deepEqual(await outcome(node('old', { description: { capability: 5 } }), ...many(1, one)), { old: 1 })
+  assert.deepEqual(await outcome(node('new', { description: { capability: CAPABILITY } }), ...many(1, one)), {
+    err: 'no suitable node (no GPU in the CDI files of 1 node)',
+  })
 })
 
 test('host ports and the maximum per node limit a node to its share', async () => {

@@ -220,7 +220,7 @@ class Run implements Disposable {
   }
 
   #assign(task: Task, load: NodeLoad, isPreassigned: boolean): void {
-    const generic = load.generic.choose(task.spec?.resources?.reservations?.generic ?? [])
+    const generic = load.chooseResources(task)
     const placed = { ...task, nodeId: load.node.id, genericResources: generic }
     load.add(placed)
     this.#added.push([load, placed])

@@ -5,11 +5,11 @@ import type { Engine } from '../../agent/engine/engine.ts'
 import type { LocalEngine } from '../../agent/engine/local-engine.ts'
 import { EngineExecutor } from '../../agent/exec/engine-executor.ts'
 import { nodeDescription } from '../../agent/exec/node-description.ts'
+import { offeredResources } from '../../agent/exec/offered-resources.ts'
 import { TaskImages } from '../../agent/exec/pull-image.ts'
 import { NodePort } from '../../agent/node-port/node-port.ts'
 import type { PlainAttachments } from '../../agent/exec/plain-attachments.ts'
 import type { NodeDescription } from '../api/generated/objects.ts'
-import type { GenericResource } from '../api/generated/specs.ts'
 import type { Clock } from '../base/clock.ts'
 import type { Logger } from '../base/logger.ts'
 import { poll } from '../base/async/poll.ts'
@@ -28,6 +28,7 @@ import type { DaemonConfig } from './config/daemon-config.ts'
 import type { NodeAgent, NodeAgentOptions } from '../node/swarm-node-parts.ts'
 import type { AuditLog } from './api/audit-log.ts'
 import type { DiskPressureManager } from '../features/disk-cleanup/node/disk-pressure-manager.ts'
+import { deviceFolders } from './config/device-folders.ts'
 import type { SelfCheck } from './doctor/self-check.ts'
 import type { LocalIngress } from '../features/ingress/node/local-ingress.ts'
 import type { LoadSampler } from './load/load-sampler.ts'
@@ -249,20 +250,11 @@ async function describeNode(
     engineLabels: Object.fromEntries(
       config.labels.map(label => [label.slice(0, label.indexOf('=')), label.slice(label.indexOf('=') + 1)]),
     ),
-    genericResources: genericResources(config.nodeGenericResources),
+    genericResources: offeredResources(config.nodeGenericResources, deviceFolders(config)),
     tlsInfo: options.tlsInfo(),
     encryption: engine.networks.encryption?.(),
     ...ingress.describe(),
     diskProblem: deps.diskProblem() ?? agent().storeProblem,
     diskPressure: deps.diskPressureManager.pressure,
-  })
-}
-
-/** "gpu=2" is a count, "gpu=UUID-1" one of a named set. */
-function genericResources(texts: readonly string[]): readonly GenericResource[] {
-  return texts.map(text => {
-    const at = text.indexOf('=')
-    const [kind, value] = [text.slice(0, at), text.slice(at + 1)]
-    return /^\d+$/.test(value) ? { kind, discrete: Number(value) } : { kind, named: value }
   })
 }

@@ -76,13 +76,13 @@ function listOf(folder: string): readonly string[] {
 }
 
 function readSpec(path: string): CdiSpec | undefined {
-  const text = readFileSync(path, 'utf8')
-  if (text.length > SPEC_BYTES_MAX) return undefined
   try {
+    const text = readFileSync(path, 'utf8')
+    if (text.length > SPEC_BYTES_MAX) return undefined
     const spec: unknown = path.endsWith('.json') ? JSON.parse(text) : parse(text)
     return typeof spec === 'object' && spec !== null ? spec : undefined
   } catch {
-    return undefined // Neither JSON nor YAML, so it describes no device.
+    return undefined // Unreadable, or neither JSON nor YAML, so it describes no device.
   }
 }
 

@@ -1,5 +1,6 @@
 import { statSync } from 'node:fs'
 import type { DeviceRequest, HostConfig } from '../../../src/api/engine/engine-json.ts'
+import { GPU_CDI_KIND, gpuCdiName, isGpuRequest } from '../../../src/api/swarm/host/gpus.ts'
 import { ShoalError } from '../../../src/base/errors.ts'
 import { checkDescription, findDevice, readSpecs, type CdiEdits, type CdiFile, type CdiNode } from './cdi-specs.ts'
 import { devicesAt } from './host-devices.ts'
@@ -10,8 +11,7 @@ import type { OciMount, OciUser } from './oci-spec.ts'
 export const CDI_FOLDERS: readonly string[] = ['/etc/cdi', '/var/run/cdi']
 /** A fully qualified device name: vendor.com/class=name. */
 const DEVICE_NAME = /^([A-Za-z][\w.-]*\/[A-Za-z][\w.-]*)=([A-Za-z0-9](?:[\w.:-]*[A-Za-z0-9])?)$/
-/** CDI kind of the GPUs for --gpus, as nvidia-ctk writes it. */
-const CARD_KIND = 'nvidia.com/gpu'
+
 export interface OciHook {
   readonly path: string
   readonly args?: readonly string[]
@@ -90,10 +90,8 @@ function namesOf(request: DeviceRequest, files: readonly CdiFile[]): readonly st
   const { Driver: driver = '', Count: count = 0 } = request
   const [ids, capabilities] = [request.DeviceIDs ?? [], request.Capabilities ?? []]
   if (driver !== 'cdi') {
-    const isForCards =
-      ['', 'nvidia'].includes(driver) && capabilities.some(set => set.includes('gpu') || set.includes('nvidia'))
-    if (isForCards && files.some(({ spec }) => spec?.kind === CARD_KIND))
-      return (ids.length > 0 ? ids : cards(count)).map(id => `${CARD_KIND}=${id}`)
+    if (isGpuRequest(driver, capabilities.flat()) && files.some(({ spec }) => spec?.kind === GPU_CDI_KIND))
+      return (ids.length > 0 ? ids : cards(count)).map(gpuCdiName)
     throw new ShoalError(
       'invalid-argument',
       'unsupported-device-request',

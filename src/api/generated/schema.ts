@@ -10729,6 +10729,11 @@ export const SCHEMA = {
          "oneof": [
           "named"
          ]
+        },
+        "_aliases": {
+         "oneof": [
+          "aliases"
+         ]
         }
        },
        "fields": {
@@ -10746,6 +10751,13 @@ export const SCHEMA = {
         "named": {
          "type": "string",
          "id": 3,
+         "options": {
+          "proto3_optional": true
+         }
+        },
+        "aliases": {
+         "type": "string",
+         "id": 4,
          "options": {
           "proto3_optional": true
          }

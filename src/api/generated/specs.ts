@@ -327,6 +327,8 @@ export interface GenericResource {
   readonly kind: string
   readonly discrete?: number
   readonly named?: string
+  /** of a GPU that a node offers: its other CDI names, separated by commas */
+  readonly aliases?: string
 }
 
 export interface Resources {

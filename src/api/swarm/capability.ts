@@ -27,7 +27,7 @@ const CAPABILITIES = [
     ],
   },
   { number: 5, version: '0.2.0', adds: ['early-pulls'] },
-  { number: 6, version: '0.3.0', adds: ['closed-ports', 'early-names'] },
+  { number: 6, version: '0.3.0', adds: ['closed-ports', 'early-names', 'gpus'] },
 ] as const
 
 export type Ability = (typeof CAPABILITIES)[number]['adds'][number]

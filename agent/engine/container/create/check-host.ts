@@ -84,8 +84,10 @@ export function checkHost(host: HostConfig, facts: HostFacts): void {
         : `Unknown option ${key}`,
     )
   }
-  if (host.Runtime !== undefined && host.Runtime !== null && !facts.runtimes.includes(host.Runtime))
-    throw invalid('unknown-runtime', `unknown or invalid runtime name: ${host.Runtime}`)
+  if (host.Runtime !== undefined && host.Runtime !== null && !facts.runtimes.includes(host.Runtime)) {
+    const hint = host.Runtime === 'nvidia' ? '; leave it out, and ask for GPUs with --gpus or the key gpus' : ''
+    throw invalid('unknown-runtime', `unknown or invalid runtime name: ${host.Runtime}${hint}`)
+  }
 }
 
 /** @throws `invalid-config` (invalid-argument) */

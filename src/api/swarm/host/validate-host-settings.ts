@@ -24,6 +24,9 @@ export function validateHostSettings(settings: HostSettings | undefined): void {
     if (!/^[rwm]{1,3}$/.test(cgroupPermissions))
       throw invalidSpec(`ContainerSpec: device ${pathOnHost}: "${cgroupPermissions}" is not of the letters r, w and m`)
   }
+  for (const { options } of settings.deviceRequests)
+    if (!['true', 'false', undefined].includes(options['shared']))
+      throw invalidSpec(`ContainerSpec: the device option shared is "${options['shared']}"; it can be true or false`)
   for (const port of settings.exposedPorts)
     if (!/^\d{1,5}(-\d{1,5})?\/(tcp|udp|sctp)$/.test(port))
       throw invalidSpec(`ContainerSpec: the exposed port "${port}" is not written like 80/tcp`)

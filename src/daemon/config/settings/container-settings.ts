@@ -1,3 +1,4 @@
+import { GPU_REMEDY } from '../../../api/swarm/host/gpus.ts'
 import { accepted, refused, working } from './setting.ts'
 import {
   ANYTHING,
@@ -185,7 +186,7 @@ export const CONTAINER_SETTINGS = {
     flag: '--add-runtime <name=path>',
     key: 'runtimes',
     type: ANYTHING,
-    why: 'only crun and runc are supported',
+    why: `only crun and runc are supported. NVIDIA's runtime is not needed: ${GPU_REMEDY}`,
   }),
   initPath: refused({
     flag: '--init-path <path>',

@@ -16,7 +16,7 @@ import { isLeftover, nextTasksOf, sameNameVolumeOn, type VolumeGroup } from './v
 /**
  * Scheduler filters for capacity. Ignored when placing a standby copy: capacity may be free by the time of a failover.
  */
-const CAPACITY_FILTERS: readonly string[] = ['resources', 'host-ports', 'max-replicas']
+const CAPACITY_FILTERS: readonly string[] = ['resources', 'gpus', 'host-ports', 'max-replicas']
 const REASONS_SHOWN = 3
 
 type TransferPurpose = 'move' | 'copy'

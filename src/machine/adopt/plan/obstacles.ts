@@ -1,6 +1,7 @@
 /** Why a group of services cannot move, each with its remedy. Pure. */
 import type { Network } from '../../../api/engine/engine-json.ts'
 import { missingLogDriver } from '../../../api/engine/log-drivers.ts'
+import { GPU_REMEDY, gpuIdIn, isGpuKind } from '../../../api/swarm/host/gpus.ts'
 import { hasOwnData, type HostState, type Survey } from '../survey.ts'
 import { containerName, SERVICE_ID_LABEL, volumePlaceholders, type PlannedService } from './service-needs.ts'
 import { constraintsOf, mountsOf } from './service-specs.ts'
@@ -60,12 +61,15 @@ function* missingOnNodes({ spec }: PlannedService, { docker, shoal }: Survey): I
     })
     if (!isSame) yield `is placed by the engine label ${label}, ${remedy}`
   }
-  const offered = (shoal?.nodes ?? [])
-    .flatMap(({ Description }) => Description?.Resources?.GenericResources ?? [])
-    .map(each => (each.DiscreteResourceSpec ?? each.NamedResourceSpec)?.Kind)
+  const resources = (shoal?.nodes ?? []).flatMap(({ Description }) => Description?.Resources?.GenericResources ?? [])
+  const offered = resources.map(each => (each.DiscreteResourceSpec ?? each.NamedResourceSpec)?.Kind)
+  const hasGpus = resources.some(each => gpuIdIn(each.NamedResourceSpec?.Value) !== undefined)
   for (const each of spec.TaskTemplate?.Resources?.Reservations?.GenericResources ?? []) {
     const kind = (each.DiscreteResourceSpec ?? each.NamedResourceSpec)?.Kind ?? ''
-    if (!offered.includes(kind)) yield `reserves the generic resource ${kind}, ${remedy}`
+    if (offered.includes(kind) || (isGpuKind(kind) && hasGpus)) continue
+    yield isGpuKind(kind)
+      ? `reserves the generic resource ${kind}, but Shoal's nodes have no GPUs: ${GPU_REMEDY}`
+      : `reserves the generic resource ${kind}, ${remedy}`
   }
 }
 

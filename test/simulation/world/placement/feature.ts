@@ -1,4 +1,5 @@
 /** Services that fit only on some nodes, or prefer some, and nodes that differ. */
+import type { DeviceRequest } from '../../../../src/api/engine/engine-json.ts'
 import type { NodeDescription } from '../../../../src/api/generated/objects.ts'
 import { oneOf } from '../commands.ts'
 import type { Container, ContainerEvent } from '../container.ts'
@@ -16,6 +17,8 @@ const spread = (SpreadDescriptor: string): Extra =>
   inTask({ Placement: { Preferences: [{ Spread: { SpreadDescriptor } }] } })
 const reserve = (Kind: string): Extra =>
   inTask({ Resources: { Reservations: { GenericResources: [{ DiscreteResourceSpec: { Kind, Value: 1 } }] } } })
+const gpus = (request: DeviceRequest): Extra =>
+  inContainer({ HostConfig: { DeviceRequests: [{ ...request, Capabilities: [['gpu']] }] } })
 
 const NEEDS: Readonly<Record<string, Extra>> = {
   ...Object.fromEntries(
@@ -35,6 +38,10 @@ const NEEDS: Readonly<Record<string, Extra>> = {
   ),
   'cpus=1.5': inTask({ Resources: { Reservations: { NanoCPUs: 1.5e9 } } }),
   'gpu=1': reserve('gpu'),
+  'gpus=1': gpus({ Count: 1 }),
+  'gpus=all': gpus({ Count: -1 }),
+  'gpus=device:1': gpus({ DeviceIDs: ['1'] }),
+  'gpus=1,shared': gpus({ Count: 1, Options: { shared: 'true' } }),
   'licence=1': reserve('licence'),
   'platform=amd64': inTask({ Placement: { Platforms: [{ OS: 'linux', Architecture: 'amd64' }] } }),
   'platform=arm64': inTask({ Placement: { Platforms: [{ OS: 'linux', Architecture: 'arm64' }] } }),
@@ -105,7 +112,7 @@ function labelNode(world: World, host: string, labels: Readonly<Record<string, s
   }))
 }
 
-/** Describes the hosts, and checks that no two containers have the same card. */
+/** Describes the hosts, and checks that no two containers have the same card unless both ask to share it. */
 class Machines implements Observer {
   readonly #world: World
   readonly #conditions = new Set<string>()
@@ -132,7 +139,7 @@ class Machines implements Observer {
     if (resources === undefined || !this.#world.mentions('"extras"')) return description
     const isSmaller = this.#conditions.has(`${name} is smaller`)
     const generic = [
-      ...['a', 'b'].map(named => ({ kind: 'gpu', named })),
+      ...['a', 'b'].map((id, index) => ({ kind: 'gpu', named: `nvidia.com/gpu=GPU-${id}`, aliases: `${index}` })),
       ...(isSmaller ? [] : [{ kind: 'licence', discrete: 2 }]),
     ]
     return {
@@ -152,7 +159,10 @@ class Machines implements Observer {
     const cardsOf = ({ task }: Container): readonly string[] =>
       task.genericResources.flatMap(({ named }) => named ?? [])
     if (event !== 'started' || cardsOf(container).length === 0 || !this.#world.hasRecovered) return
-    for (const other of container.host.containers.values())
+    const shares = ({ task }: Container): boolean =>
+      task.spec?.container?.host?.deviceRequests[0]?.options['shared'] === 'true'
+    const rivals = [...container.host.containers.values()].filter(other => !shares(other) || !shares(container))
+    for (const other of rivals)
       if (other !== container && other.isRunning && cardsOf(other).some(card => cardsOf(container).includes(card)))
         this.#world.violate('OneOwner', `${other.name} and ${container.name} have the same card`)
   }

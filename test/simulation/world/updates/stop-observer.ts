@@ -3,6 +3,7 @@ import type { StoreView } from '../../../../manager/store/object-store.ts'
 import { nodeMeetsConstraints } from '../../../../src/api/swarm/constraint.ts'
 import { DRAIN_PLACE_LIMIT_MS, type EffectiveUpdateConfig } from '../../../../src/api/swarm/defaults.ts'
 import type { Service, Task } from '../../../../src/api/generated/objects.ts'
+import { gpuDemandOf } from '../../../../src/api/swarm/host/gpus.ts'
 import { isTaskHealthy, isTerminal, occupiesSlot, stateOf } from '../../../../src/api/swarm/task-state.ts'
 import { behaviourOf, isGoodImage } from '../behaviour.ts'
 import type { Commit, Observer } from '../feature.ts'
@@ -142,6 +143,7 @@ function isCrowded({ spec }: Service): boolean {
   return (
     spec?.endpoint?.ports.some(({ publishMode }) => publishMode === 'host') === true ||
     (spec?.task?.placement?.replicasMax ?? 0) > 0 ||
+    gpuDemandOf(spec?.task) !== undefined ||
     spec?.task?.container?.mounts.some(({ type }) => type === 'cluster') === true
   )
 }

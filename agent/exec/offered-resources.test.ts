@@ -1,0 +1,29 @@
+import assert from 'node:assert/strict'
+import { symlinkSync } from 'node:fs'
+import { join } from 'node:path'
+import { test } from 'node:test'
+import { isGpu } from '../../src/api/swarm/host/gpus.ts'
+import { writeFakeGpus } from '../../test/support/fake-gpus.ts'
+import { ProjectFolder } from '../../test/support/project-folder.ts'
+import { offeredResources } from './offered-resources.ts'
+
+test('each card is offered once, and node-generic-resources limits the offer', () => {
+  using folder = new ProjectFolder({ 'broken.yaml': '{' })
+  symlinkSync('missing', join(folder.path, 'dangling.json'))
+  writeFakeGpus(folder.path, ['GPU-aa-1', 'GPU-bb-2'])
+  assert.deepEqual(offeredResources(['ssd=2'], [folder.path]), [
+    { kind: 'ssd', discrete: 2 },
+    { kind: 'gpu', named: 'nvidia.com/gpu=GPU-aa-1', aliases: '0' },
+    { kind: 'gpu', named: 'nvidia.com/gpu=GPU-bb-2', aliases: '1' },
+  ])
+  const indexes = (setting: string) =>
+    offeredResources([setting], [folder.path])
+      .filter(isGpu)
+      .map(({ aliases }) => aliases)
+  assert.deepEqual(['NVIDIA-GPU=GPU-bb', 'gpu=1', 'gpu=0', 'gpu=9'].map(indexes), [['1'], ['0'], [], ['0', '1']])
+})
+
+test('a malformed CDI file offers no card', () => {
+  using folder = new ProjectFolder({ 'a.yaml': 'kind: nvidia.com/gpu\ndevices: [null]' })
+  assert.deepEqual(offeredResources([], [folder.path]), [])
+})

@@ -1,0 +1,50 @@
+import type { GenericResource } from '../../src/api/generated/specs.ts'
+import { GPU_CDI_KIND, gpuCdiName, isGpuKind, isNameOfGpu } from '../../src/api/swarm/host/gpus.ts'
+import { readSpecs } from '../engine/runtime/cdi-specs.ts'
+
+/**
+ * The generic resources of a node: those of `node-generic-resources`, and the GPUs of its CDI files. If the setting
+ * names or counts GPUs, only those are offered.
+ * @param configured "ssd=2" is a count, "gpu=UUID-1" one of a named set
+ */
+export function offeredResources(
+  configured: readonly string[],
+  cdiFolders: readonly string[],
+): readonly GenericResource[] {
+  const resources = configured.map((text): GenericResource => {
+    const at = text.indexOf('=')
+    const [kind, value] = [text.slice(0, at), text.slice(at + 1)]
+    return /^\d+$/.test(value) ? { kind, discrete: Number(value) } : { kind, named: value }
+  })
+  const limits = resources.filter(({ kind }) => isGpuKind(kind))
+  const cards = findGpus(cdiFolders)
+  const listed = cards.filter(card => limits.some(({ named = '' }) => isNameOfGpu(card, named)))
+  const count = limits.length === 0 ? Infinity : limits.reduce((sum, { discrete = 1 }) => sum + discrete, 0)
+  return [...resources, ...(listed.length > 0 ? listed : cards.slice(0, count))]
+}
+
+/** nvidia-ctk lists each card by index and by UUID. The UUID is the longer name, and is stable across reboots. */
+function findGpus(folders: readonly string[]): readonly GenericResource[] {
+  const devices = deviceNodesByName(folders)
+  // "all" is a card only where it is the only device, as under WSL.
+  if (devices.size > 1) devices.delete('all')
+  const cards = new Map<string, readonly string[]>()
+  for (const [name, nodes] of devices) cards.set(nodes, [...(cards.get(nodes) ?? []), name])
+  return [...cards.values()].map(names => {
+    const [id = '', ...aliases] = names.toSorted((a, b) => b.length - a.length)
+    return { kind: 'gpu', named: gpuCdiName(id), ...(aliases.length > 0 && { aliases: aliases.join() }) }
+  })
+}
+
+function deviceNodesByName(folders: readonly string[]): Map<string, string> {
+  try {
+    const devices = readSpecs(folders).flatMap(({ spec }) => (spec?.kind === GPU_CDI_KIND ? (spec.devices ?? []) : []))
+    return new Map(
+      devices.flatMap(({ name, containerEdits: edits }) =>
+        typeof name === 'string' ? [[name, edits?.deviceNodes?.map(({ path }) => path).join() || name] as const] : [],
+      ),
+    )
+  } catch {
+    return new Map() // A malformed file must not keep the node from registering.
+  }
+}

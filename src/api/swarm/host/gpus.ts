@@ -1,0 +1,87 @@
+/**
+ * GPUs as resources of a cluster. A node offers each card as a generic resource whose value is the card's CDI name, and
+ * the scheduler records the cards of a task in the same form.
+ */
+import type { DeviceRequest, GenericResource, TaskSpec } from '../../generated/specs.ts'
+
+/** The CDI kind of GPUs, as nvidia-ctk writes it. */
+export const GPU_CDI_KIND = 'nvidia.com/gpu'
+export const GPU_REMEDY = 'run "nvidia-ctk cdi generate --output=/etc/cdi/nvidia.yaml" on each host with a GPU'
+const CDI_PREFIX = `${GPU_CDI_KIND}=`
+
+/** The GPUs that a task asks for. */
+export interface GpuDemand {
+  /** Particular cards, by index or UUID. */
+  readonly ids: readonly string[]
+  /** The least number of cards, including `ids`; Infinity for all cards of the node. */
+  readonly count: number
+  readonly isShared: boolean
+  /** The kind of generic resource, if the task reserves its cards as it would on Swarm. */
+  readonly genericKind: string | undefined
+}
+
+/** Whether generic resources of this kind mean GPUs. These are the names in Docker's and NVIDIA's instructions. */
+export function isGpuKind(kind: string): boolean {
+  return /^(nvidia-)?gpu$/i.test(kind)
+}
+
+export function gpuCdiName(id: string): string {
+  return CDI_PREFIX + id
+}
+
+/** The index or UUID in the CDI name of a GPU; undefined for any other text. */
+export function gpuIdIn(name: string | undefined): string | undefined {
+  return name?.startsWith(CDI_PREFIX) === true ? name.slice(CDI_PREFIX.length) : undefined
+}
+
+export function isGpu({ named }: GenericResource): boolean {
+  return gpuIdIn(named) !== undefined
+}
+
+/** Whether `name` is a CDI name, an index or the UUID of the card. NVIDIA's tools also accept a UUID's beginning. */
+export function isNameOfGpu({ named, aliases }: GenericResource, name: string): boolean {
+  const id = gpuIdIn(name) ?? name
+  const ids = [gpuIdIn(named), ...(aliases?.split(',') ?? [])]
+  return ids.some(own => own === id || (/^(GPU|MIG)-./.test(id) && own?.startsWith(id) === true))
+}
+
+/** Whether a device request is one of `--gpus`. */
+export function isGpuRequest(driver: string, capabilities: readonly string[]): boolean {
+  return ['', 'nvidia'].includes(driver) && capabilities.some(each => /(^|,)(gpu|nvidia)(,|$)/.test(each))
+}
+
+/** A generic reservation decides the number of cards, because files for Swarm add `gpus: all` to get access to them. */
+export function gpuDemandOf(spec: TaskSpec | undefined): GpuDemand | undefined {
+  const requests = spec?.container?.host?.deviceRequests.filter(asksForGpus) ?? []
+  const generic = spec?.resources?.reservations?.generic.find(({ kind, discrete }) => isGpuKind(kind) && discrete)
+  if (requests.length === 0 && generic === undefined) return undefined
+  const ids = requests.flatMap(requestedIds)
+  const counts = requests.map(({ count, deviceIds }) => (deviceIds.length > 0 ? 0 : count < 0 ? Infinity : count))
+  return {
+    ids: ids.filter(id => id !== 'all'),
+    count: generic?.discrete ?? (ids.includes('all') ? Infinity : Math.max(...counts)),
+    isShared: requests.some(({ options }) => options['shared'] === 'true'),
+    genericKind: generic?.kind,
+  }
+}
+
+/** Replaces the requests for GPUs by one for the cards that the scheduler has assigned. */
+export function withAssignedGpus(
+  requests: readonly DeviceRequest[],
+  assigned: readonly GenericResource[],
+): readonly DeviceRequest[] {
+  const deviceIds = assigned.filter(isGpu).map(({ named = '' }) => named)
+  const others = requests
+    .filter(({ driver, capabilities }) => !isGpuRequest(driver, capabilities))
+    .map(request => ({ ...request, deviceIds: request.deviceIds.filter(name => gpuIdIn(name) === undefined) }))
+  return [...others, { driver: 'cdi', count: 0, deviceIds, capabilities: [], options: {} }]
+}
+
+function asksForGpus(request: DeviceRequest): boolean {
+  return requestedIds(request).length > 0 || (request.count !== 0 && isGpuRequest(request.driver, request.capabilities))
+}
+
+function requestedIds({ driver, capabilities, deviceIds }: DeviceRequest): readonly string[] {
+  if (driver === 'cdi') return deviceIds.flatMap(name => gpuIdIn(name) ?? [])
+  return isGpuRequest(driver, capabilities) ? deviceIds : []
+}
