@@ -8,6 +8,7 @@ import { startApi } from '../../test/support/fake-api.ts'
 import { fakeBackends } from '../../test/support/fake-backends.ts'
 import { hasCode, ShoalError } from '../base/errors.ts'
 import { ApiClient, apiError, hasRemoteCode, isOutOfSequence, isUnknownRoute } from './api-client.ts'
+import { hasText } from './error-text.ts'
 
 test("an API error has the daemon's message, without its error code", async () => {
   await using api = await startApi(fakeBackends())
@@ -59,4 +60,9 @@ test("over TLS the daemon's certificate must name the host that the client conne
     new ApiClient({ kind: 'tcp', host, port, tls: { ca: pair, rejectUnauthorized: true } }).get('/info')
   assert.deepEqual(await ask('localhost'), {})
   await assert.rejects(ask('127.0.0.1'), /IP: 127\.0\.0\.1 is not in the cert's list/)
+})
+
+test('a refusal keeps its kind, and an image of another platform counts as missing', () => {
+  assert.equal(apiError(403, 'refused', { kind: 'unix', path: '/none' }, '/nodes').kind, 'permission-denied')
+  assert.ok(hasText('image with reference app was found but its platform (linux/amd64) does not match', 'noSuchImage'))
 })

@@ -276,6 +276,11 @@ class RemoteError extends ShoalError {
   }
 }
 
+const KIND_BY_STATUS: Readonly<Record<number, ShoalError['kind']>> = {
+  403: 'permission-denied',
+  404: 'not-found',
+  409: 'conflict',
+}
 const RPC_PREFIX = /^rpc error: code = \w+ desc = /
 
 /** The error for an answer with this status and body. */
@@ -299,7 +304,7 @@ export function apiError(status: number, text: string, from: Endpoint, path: str
   // Docker has neither roles nor these routes, so no script expects its prefixes before their refusals.
   const isOwnRefusal = (status === 403 || (status < 500 && path.startsWith('/shoal/'))) && RPC_PREFIX.test(message)
   return new RemoteError(
-    status === 404 ? 'not-found' : status === 409 ? 'conflict' : 'unknown',
+    KIND_BY_STATUS[status] ?? 'unknown',
     typeof code === 'string' ? code : undefined,
     isOwnRefusal
       ? message.replace(RPC_PREFIX, '')

@@ -8,8 +8,7 @@ const TEXTS = {
   // dockerd sends no codes. Shoal's daemon uses the same words.
   unknownRoute: /page not found$/,
   outOfSequence: /update out of sequence/,
-  /** Narrower than the code `no-such-image`, which also covers an image that exists for another platform. */
-  noSuchImage: /No such image/,
+  noSuchImage: /No such image|image with reference \S+ was found but/,
   commandNotFound: /executable file not found|no such file or directory/,
   commandNotExecutable: /permission denied|not permitted|is a directory|exec format error/,
   /** Matches the gRPC status in Docker's prefix, which stands for many error codes. */

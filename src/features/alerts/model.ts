@@ -102,3 +102,8 @@ export const CHANNEL_NAME_RULE =
 export function isChannelName(text: string): boolean {
   return /^[a-z\d](?:[\w-]{0,30}[a-z\d])?$/i.test(text)
 }
+
+/** Whether a mute applies to a problem with this id, kind and subject. An empty `match` applies to all. */
+export function muteMatches(match: string, names: readonly string[]): boolean {
+  return match === '' || names.some(name => name.toLowerCase() === match.toLowerCase())
+}

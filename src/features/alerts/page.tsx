@@ -10,7 +10,7 @@ import { Button, Heading, Mark, Panel, Table, Unread, When } from '../../dashboa
 import { usePoll } from '../../dashboard/page/polling.ts'
 import { ProblemDetails, ProblemLine, ProblemList } from '../../dashboard/page/problem-list.tsx'
 import { request } from '../../dashboard/page/session.ts'
-import type { AlertJson, AlertsJson, ChannelJson, MuteJson, SentAlertJson, TestChannelResponse } from './model.ts'
+import { type AlertJson, type AlertsJson, type ChannelJson, type MuteJson, type SentAlertJson, type TestChannelResponse, muteMatches } from './model.ts'
 
 const PATH = '/shoal/alerts'
 const POLL_MS = 3_000
@@ -36,7 +36,7 @@ export function AlertsView(): VNode {
   const mute = (match: string): void => showDialog(<MuteDialog match={match} onChange={refresh} />)
   const stateOf = ({ ID, Kind, Subject }: TroubleJson): AlertJson['State'] | undefined =>
     alerts.get(ID)?.State ??
-    (value?.Mutes.some(({ Match }) => ['', ID, Kind, Subject.Name].includes(Match)) ? 'muted' : undefined)
+    (value?.Mutes.some(({ Match }) => muteMatches(Match, [ID, Kind, Subject.Name])) ? 'muted' : undefined)
   const lines = problems
     .filter(problem => problem.troubles.length > 0)
     .map(problem => {

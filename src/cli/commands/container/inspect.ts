@@ -54,7 +54,8 @@ async function findAny(context: CliContext, name: string, size: boolean): Promis
       return await context.api().get(path(name), type === 'container' ? { size } : {})
     } catch (error) {
       // Only managers answer for the types of the cluster, and only admins see images, volumes and plugins.
-      const isElsewhere = error instanceof ShoalError && (error.kind === 'not-found' || error.kind === 'unknown')
+      const isElsewhere =
+        error instanceof ShoalError && ['not-found', 'permission-denied', 'unknown'].includes(error.kind)
       if (!isElsewhere || error.code !== 'api-error') throw error
     }
   throw new ShoalError('not-found', 'no-such-object', `no such object: ${name}`)

@@ -3,6 +3,7 @@ import { resourceKind } from '../../../../manager/store/resource-kind.ts'
 import type { AlertMute } from '../../../api/generated/alerts.ts'
 import type { Trouble } from '../../../api/generated/troubles.ts'
 import { ShoalError } from '../../../base/errors.ts'
+import { muteMatches } from '../model.ts'
 
 const MUTES_MAX = 100
 /** Maximum duration of a mute. A permanent mute would be forgotten, along with the problem that it hides. */
@@ -17,8 +18,7 @@ export function activeMutes(view: StoreView, nowMs: number): readonly AlertMute[
 }
 
 export function isMuted({ id, kind, subject }: Trouble, mutes: readonly AlertMute[]): boolean {
-  const names = ['', id, kind, subject?.name ?? ''].map(name => name.toLowerCase())
-  return mutes.some(({ match }) => names.includes(match.toLowerCase()))
+  return mutes.some(({ match }) => muteMatches(match, [id, kind, subject?.name ?? '']))
 }
 
 /**
