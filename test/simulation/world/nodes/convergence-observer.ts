@@ -151,7 +151,7 @@ function mayWait(view: StoreView, service: Service, task: Task): boolean {
     service.spec?.global !== undefined ||
     (placement?.constraints.length ?? 0) + (placement?.replicasMax ?? 0) + (container?.mounts.length ?? 0) > 0 ||
     resources?.reservations !== undefined ||
-    /platform|plugin|encryption|other services|not allow/.test(task.status?.err ?? '') ||
+    /platform|plugin|GPU|encryption|other services|not allow/.test(task.status?.err ?? '') ||
     task.endpoint?.ports.some(({ publishMode }) => publishMode === 'host') === true
   return isLimited && (task.status?.err ?? '') !== ''
 }
