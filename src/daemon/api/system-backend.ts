@@ -11,7 +11,7 @@ import type { DaemonConfig } from '../config/daemon-config.ts'
 import { goArch } from './machine-facts.ts'
 import { localSwarmInfo } from './swarm-info.ts'
 import type { SwarmNode } from '../../node/swarm-node.ts'
-import { systemInfo } from './system-info.ts'
+import { serverVersion, systemInfo } from './system-info.ts'
 import { VERSION } from '../version.ts'
 
 /** Data sources for /info and /version. */
@@ -74,7 +74,7 @@ export interface RuntimeVersion {
 
 function systemVersion({ config, runtime }: SystemBackendParts, { version, commit }: RuntimeVersion): SystemVersion {
   return {
-    Version: VERSION,
+    Version: serverVersion(config()),
     GitCommit: BUILD_ID,
     Os: 'linux',
     Arch: goArch(),
@@ -84,6 +84,7 @@ function systemVersion({ config, runtime }: SystemBackendParts, { version, commi
     Components: [
       { Name: runtime, Version: version, Details: { GitCommit: commit } },
       { Name: 'shoal-monitor', Version: VERSION, Details: { GitCommit: BUILD_ID } },
+      { Name: 'Shoal', Version: VERSION, Details: { GitCommit: BUILD_ID } },
     ],
   }
 }

@@ -5,9 +5,11 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { FakeKernel } from '../../../agent/kernel/fake-kernel.ts'
 import { completeInfo } from '../../http/convert/system-info.ts'
+import { completeVersion } from '../../http/convert/system-version.ts'
 import { SystemClock } from '../../platform/clock/system-clock.ts'
 import { parseDaemonConfig } from '../config/daemon-config.ts'
-import type { SystemBackendParts } from './system-backend.ts'
+import { VERSION } from '../version.ts'
+import { createSystemBackend, type SystemBackendParts } from './system-backend.ts'
 import { systemInfo } from './system-info.ts'
 
 /** Fields of SystemInfo in API 1.50. */
@@ -101,4 +103,20 @@ test('info has every field of the API, with the configured values', async t => {
     { version: '1', commit: 'c' },
   )
   assert.deepEqual(security?.[0], 'name=apparmor')
+
+  for (const [flags, wanted] of [
+    [[], '29.8.0'],
+    [['--server-version', 'shoal'], VERSION],
+  ] as const) {
+    const backend = createSystemBackend({
+      ...parts,
+      config: () => parseDaemonConfig(['--data-root', folder, ...flags]),
+    })
+    const { Version, ApiVersion, Platform, Components } = completeVersion(await backend.version())
+    const versionOf = (name: string): unknown => Components?.find(({ Name }) => Name === name)?.Version
+    assert.deepEqual([Version, versionOf('Engine'), (await backend.info()).ServerVersion], [wanted, wanted, wanted])
+    assert.equal(ApiVersion, '1.56', 'a newer API needs its DOCKER_RELEASE')
+    assert.equal(versionOf('Shoal'), VERSION)
+    assert.equal(Platform?.Name, 'Shoal', 'released command lines recognize Shoal by this name')
+  }
 })

@@ -1,6 +1,7 @@
 import type { DiskState } from '../../api/swarm/node-disk.ts'
 import { hostname, release } from 'node:os'
 import type { ContainerSummary, SystemInfo } from '../../api/engine/engine-json.ts'
+import { DOCKER_RELEASE } from '../../http/server/api-version.ts'
 import type { DaemonConfig } from '../config/daemon-config.ts'
 import {
   backingFilesystem,
@@ -33,7 +34,7 @@ export async function systemInfo(parts: SystemBackendParts, runtimeVersion: Runt
   return {
     ID: parts.engineId,
     Name: hostname(),
-    ServerVersion: VERSION,
+    ServerVersion: serverVersion(config),
     SystemTime: new Date(clock.nowMs()).toISOString(),
     ...containerCounts(containers),
     Images: images.length,
@@ -95,6 +96,11 @@ export async function systemInfo(parts: SystemBackendParts, runtimeVersion: Runt
     ]),
     Swarm: swarmPart.info,
   }
+}
+
+/** The engine's version in /info and /version. Tools compare it with Docker's releases, and refuse a low one. */
+export function serverVersion(config: DaemonConfig): string {
+  return config.serverVersion === 'docker' ? DOCKER_RELEASE : VERSION
 }
 
 function backupWarnings(failure: string, folder: string): readonly string[] {

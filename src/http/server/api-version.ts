@@ -7,6 +7,8 @@ export interface ApiVersion {
 }
 
 export const API_VERSION_MAX: ApiVersion = { major: 1, minor: 56 }
+/** The Docker release that introduced API_VERSION_MAX. */
+export const DOCKER_RELEASE = '29.8.0'
 /** Version for requests to other nodes. All nodes support it, also during a rolling upgrade of the cluster. */
 export const API_VERSION_OF_ALL_NODES: ApiVersion = { major: 1, minor: 50 }
 export const API_VERSION_MIN: ApiVersion = { major: 1, minor: 24 }

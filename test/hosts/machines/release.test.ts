@@ -71,7 +71,10 @@ async function startServer(machine: number): Promise<() => Promise<void>> {
   return async () => assert.deepEqual(await state(), was)
 }
 const daemonVersion = async (machine: number): Promise<string> =>
-  machines.sh(machine, 'shoal version -f {{.Server.Version}}')
+  machines.sh(
+    machine,
+    `shoal version -f '{{range .Server.Components}}{{if eq .Name "Shoal"}}{{.Version}}{{end}}{{end}}'`,
+  )
 
 test('a release is refused unless tag, versions, changelog and key are right', options, async () => {
   const refusal = async (key?: string): Promise<string> => (await publisher.release(URL, site, { key })).stderr

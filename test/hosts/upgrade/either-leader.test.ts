@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { after, before, test } from 'node:test'
 import { BUILD_ID } from '../../../src/base/build-id.ts'
 import { FULL_VERSION, VERSION } from '../../../src/base/version.ts'
+import { DOCKER_RELEASE } from '../../../src/http/server/api-version.ts'
 import { dispose } from '../../support/dispose.ts'
 import { CURL, Lab, run } from '../../support/lab.ts'
 import { eventually } from '../../support/until.ts'
@@ -117,13 +118,13 @@ async function checkUnder(leader: number): Promise<void> {
   await untilLedBy(leader)
 }
 
-test('version tells the builds apart, and the version itself stays plain for clients', async () => {
+test("version tells the builds apart, and gives clients Docker's release", async () => {
   const server = ['version', '--format', '{{.Server.Version}} {{.Server.GitCommit}}']
   assert.deepEqual(
     [await lab.ok(RELEASED, ...server), await lab.ok(PRESENT, ...server)],
-    ['0.1.0', `${VERSION} ${BUILD_ID}`],
+    ['0.1.0', `${DOCKER_RELEASE} ${BUILD_ID}`],
   )
-  assert.equal(await lab.ok(PRESENT, 'info', '--format', '{{.ServerVersion}}'), VERSION)
+  assert.equal(await lab.ok(PRESENT, 'info', '--format', '{{.ServerVersion}}'), DOCKER_RELEASE)
   assert.equal(
     (await shoal(PRESENT, 'version')).split(/Git commit: +/).filter(rest => rest.startsWith(BUILD_ID)).length,
     2,

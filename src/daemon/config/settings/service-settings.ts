@@ -92,6 +92,17 @@ export const SERVICE_SETTINGS = {
     reloadable: true,
     help: `Log level: ${LOG_LEVELS.join(', ')} (default info)`,
   }),
+  serverVersion: working({
+    flag: '--server-version <product>',
+    key: 'server-version',
+    type: choiceType(
+      ['docker', 'shoal'] as const,
+      product => `unknown product ${product} for server-version: docker or shoal`,
+    ),
+    fallback: 'docker',
+    reloadable: true,
+    help: "Engine version to report: docker for the release with the same API, or shoal for Shoal's own (default docker)",
+  }),
   labels: working({
     flag: '--label <key=value>',
     key: 'labels',
