@@ -7,6 +7,7 @@ import type { Kernel } from '../kernel/kernel.ts'
 import type { ConnectableContainers, ContainerNetworks } from '../network/container-networks.ts'
 import type { Networks } from '../network/networks.ts'
 import type { BuilderParts, EngineBuilder } from './builder-parts.ts'
+import { staleBindWarnings } from './container/stale-binds.ts'
 import { CgroupUsages, type CgroupUsage } from './container/cgroup-usage.ts'
 import { commitContainer } from './container/commit-container.ts'
 import type { ApiSocket, SocketOwner } from './container/create/bind-sources.ts'
@@ -143,6 +144,7 @@ export interface LocalEngine extends Engine {
   readonly eventLog: EventLog
   readonly imageStore: ImageStore
   readonly imageCleaner: ImageCleaner
+  readonly staleBindWarnings: () => readonly string[]
   /** Deletes downloads that no pull uses. @returns the freed bytes */
   readonly pruneDownloads: () => Promise<number>
   /** The files that a layer may be in while it is pulled. */
@@ -200,6 +202,7 @@ export async function createLocalEngine(options: LocalEngineOptions): Promise<Lo
       const container = table.all().find(({ record }) => record.id === id)
       return container === undefined ? undefined : runner.cgroupPath(container)
     },
+    staleBindWarnings: () => staleBindWarnings(table, parts.binds, parts.launcher),
     imageStore: images,
     imageCleaner,
     pruneDownloads: () => parts.downloads.prune(),

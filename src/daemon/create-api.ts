@@ -95,6 +95,7 @@ export function createApi(host: Host, member: Member, parts: ApiParts): HttpServ
 export function createSystem(host: Host, { swarm, backups, diskState }: Member): SystemBackend {
   const { live, clock, kernel, id, engine, selfCheck } = host
   const clusterTlsInfo = createClusterTlsReader()
+  const hostWarnings = createHostWarnings(kernel, clock, engine.runtimeWarnings)
   return createSystemBackend({
     config: () => live.current,
     clock,
@@ -102,7 +103,7 @@ export function createSystem(host: Host, { swarm, backups, diskState }: Member):
     engineId: id,
     runtime: engine.runtime.name,
     runtimes: engine.runtimeNames,
-    hostWarnings: createHostWarnings(kernel, clock, engine.runtimeWarnings),
+    hostWarnings: async () => [...(await hostWarnings()), ...engine.staleBindWarnings()],
     backupFailure: () => backups.failure,
     diskState,
     networkWarnings: () => [...(engine.networks.warnings?.() ?? []), ...selfCheck.warnings()],

@@ -75,6 +75,7 @@ export class Daemon implements AsyncDisposable {
       listening.team = this.#own(await openTeamAccess(config.dashboard, { ...deps, record: host.audit.record }))
     }
     await engine.restore({ stopsRunning: !config.liveRestore })
+    for (const warning of engine.staleBindWarnings()) logger.warn(warning)
     work.run('sample the load', signal => host.sampler.run(signal))
     await member.diskPressureManager.resume()
     await swarm.restore()

@@ -125,6 +125,14 @@ export class Launcher {
   directory(id: string): string {
     return join(this.#execRoot, 'c', id.slice(0, ID_LENGTH))
   }
+  /** The spec that a container was launched with; undefined after forget(), or if a crash left it incomplete. */
+  specOf(id: string): OciSpec | undefined {
+    try {
+      return JSON.parse(readFileSync(join(this.directory(id), 'config.json'), 'utf8')) as OciSpec
+    } catch {
+      return undefined
+    }
+  }
   #stateRoot(runtime: OciRuntime): string {
     return join(this.#execRoot, runtime.name)
   }

@@ -36,7 +36,7 @@ export interface SystemBackendParts {
   readonly backupFailure: () => string
   /** Undefined while this host's disk has room. */
   readonly diskState: () => DiskState | undefined
-  /** Programs that are too old, and what the kernel lacks. */
+  /** Problems of the host, such as programs that are too old, and what the kernel lacks. */
   readonly hostWarnings: () => Promise<readonly string[]>
   /** Problems that prevent container networking. */
   readonly networkWarnings: () => readonly string[]

@@ -15,6 +15,7 @@ import { inParallel, refusal } from './requests.ts'
 import { copyImage } from './steps/copy-images.ts'
 import { copyConfigs, copyHeartbeat, copyNetworks, copyNodes } from './steps/copy-objects.ts'
 import { copySecrets, isReadable, needsData, type SecretSources } from './steps/copy-secrets.ts'
+import { recordDockerRoots } from './steps/copy-volumes.ts'
 import { measureDisk, survey, type DiskState, type Survey } from './survey.ts'
 
 export interface Selection {
@@ -62,6 +63,7 @@ export async function adoptSwarm(hosts: readonly AdoptHost[], options: AdoptOpti
     else if (!isSetUp) await options.confirm('Set up Shoal?')
     await options.setUp(cluster)
     const clusters = { ...swarm, shoal: await connectShoal(swarm.hosts) }
+    await recordDockerRoots(clusters.hosts)
     await copyHeartbeat(clusters)
     await copyNodes(clusters.shoal, state.docker.nodes, parts)
     const secrets = secretsFor(state, pending, options)

@@ -71,4 +71,5 @@ async function check(hosts: readonly AdoptHost[], shoal: ApiClient, parts: Adopt
   parts.report('Deleted with the Docker swarm: its stopped services and their logs')
   for (const object of lost) parts.report(`Deleted with the Docker swarm, and not in Shoal: ${object}`)
   for (const folder of kept) parts.report(`Kept until you delete it: ${folder}`)
+  parts.report("Backups that run outside of containers must read the volumes in Shoal's data root, not these copies")
 }

@@ -1,12 +1,11 @@
-import { statSync } from 'node:fs'
+import { existsSync, readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
+import { ADOPTED_ROOT_FILE, belowDockerRoot } from '../../../../src/base/docker-root.ts'
 import { requireAnswer, type ProbedMounts } from '../../volume/require-answer.ts'
 import type { ContainerMount } from '../record/container-record.ts'
 
 /** Paths of Docker's API socket, in containers as on the host. */
 const SOCKETS: readonly string[] = ['/var/run/docker.sock', '/run/docker.sock']
-/** dockerd's data root. Agents for backups, logs and metrics read its `volumes` and `containers`. */
-const DOCKER_ROOT = '/var/lib/docker'
 
 /**
  * Which daemon's API a container gets when it mounts Docker's socket. auto: dockerd's if that socket exists, else ours.
@@ -30,8 +29,8 @@ export interface BindSourcesOptions {
 }
 
 /**
- * Resolves the sources of bind mounts. Stacks mount Docker's socket and data root to reach the engine; where dockerd
- * has none, they get ours.
+ * Resolves the sources of bind mounts. Stacks mount Docker's socket and data root to reach the engine; where no
+ * dockerd runs, they get ours. So does the data root from the start of an adoption, since dockerd's copies are stale.
  */
 export class BindSources {
   readonly #options: BindSourcesOptions
@@ -44,12 +43,33 @@ export class BindSources {
 
   /** The host path that a bind of this source mounts now. */
   actual(source: string): string {
-    if (SOCKETS.includes(source)) return this.#socket(source)
+    return SOCKETS.includes(source) ? this.#socket(source) : (this.ownFolder(source) ?? source)
+  }
+
+  /** The path in our data root that replaces one in dockerd's; undefined if the source stays. */
+  ownFolder(source: string): string | undefined {
     const { dataRoot } = this.#options
-    if ((source !== DOCKER_ROOT && !source.startsWith(`${DOCKER_ROOT}/`)) || this.#look(source) !== undefined)
-      return source
-    const own = join(dataRoot, source.slice(DOCKER_ROOT.length))
-    return this.#look(own) === undefined ? source : own
+    const below = belowDockerRoot(source, this.#adoptedRoot())
+    if (below === undefined) return undefined
+    // The check ends at volumes/NAME, because a server's share below it may hang.
+    const has = (root: string): boolean => this.#look(join(root, ...below.split('/', 3))) !== undefined
+    const dockerRoot = source.slice(0, source.length - below.length)
+    return has(dataRoot) && (this.replacesDockerRoot() || !has(dockerRoot)) ? join(dataRoot, below) : undefined
+  }
+
+  /** Whether our data root stands for dockerd's, also where that one exists. */
+  replacesDockerRoot(): boolean {
+    const { apiSocket, socketOwner } = this.#options
+    const owner = socketOwner?.() ?? 'auto'
+    if (owner !== 'auto') return owner === 'shoal'
+    const isDockerd = (path: string): boolean =>
+      this.#look(path) === 'socket' && !isSameFile(path, apiSocket?.()?.path ?? '')
+    return this.#adoptedRoot() !== undefined || !SOCKETS.some(isDockerd)
+  }
+
+  #adoptedRoot(): string | undefined {
+    const file = join(this.#options.dataRoot, ADOPTED_ROOT_FILE)
+    return existsSync(file) ? readFileSync(file, 'utf8').trim() || undefined : undefined
   }
 
   /** As actual(), for a path that is about to be read. @throws ShoalError `mount-hung` */

@@ -1,5 +1,6 @@
 /** Which services must move together. Pure. */
 import type { PlannedService } from './service-needs.ts'
+import { mountsOf } from './service-specs.ts'
 
 export interface ServiceGroup {
   readonly stacks: readonly string[]
@@ -37,10 +38,11 @@ export function groupServices(services: readonly PlannedService[]): readonly Ser
   return groups
 }
 
-function sharable({ networks, volumes, paths }: PlannedService): readonly string[] {
+function sharable({ networks, volumes, paths, spec }: PlannedService): readonly string[] {
+  const bound = mountsOf(spec).flatMap(({ Source = '' }) => /\/volumes\/([^/]+)\/_data(\/|$)/.exec(Source)?.[1] ?? [])
   return [
     ...networks.map(({ Name = '' }) => `the network ${Name}`),
-    ...volumes.map(name => `the volume ${name}`),
+    ...[...volumes, ...bound].map(name => `the volume ${name}`),
     ...paths.map(path => `the host path ${path}`),
   ]
 }

@@ -1,9 +1,16 @@
 /** What the user should know before a move, although it does not prevent one. Pure. */
 import { FOLLOW_LABEL } from '../../../api/swarm/volume/volume-labels.ts'
+import { belowDockerRoot } from '../../../base/docker-root.ts'
 import type { Survey } from '../survey.ts'
 import { pinsInShoal } from './data-placement.ts'
 import { hasEnded, staysInDocker } from './placement.ts'
-import { anonymousVolumes, SERVICE_ID_LABEL, usesVolumePerNode, type PlannedService } from './service-needs.ts'
+import {
+  anonymousVolumes,
+  containerName,
+  SERVICE_ID_LABEL,
+  usesVolumePerNode,
+  type PlannedService,
+} from './service-needs.ts'
 import { isDockerSocket, mountsOf } from './service-specs.ts'
 
 export function* serviceNotes(
@@ -24,7 +31,9 @@ export function* serviceNotes(
   for (const { hostname, docker: engine } of hosts) {
     const root = `${engine.info.DockerRootDir ?? ''}/`
     for (const { Type, Source = '' } of mountsOf(spec))
-      if (Type === 'bind' && `${Source}/`.startsWith(root))
+      if (Type === 'bind' && belowDockerRoot(Source, engine.info.DockerRootDir) !== undefined)
+        yield `${name} mounts ${Source} and gets Shoal's folder, if there is one: it shows only the stacks that have moved`
+      else if (Type === 'bind' && `${Source}/`.startsWith(root))
         yield `${name} mounts ${Source}, which keeps showing dockerd's files: change it to Shoal's data root`
     for (const container of engine.containers.filter(({ Labels }) => Labels?.[SERVICE_ID_LABEL] === id))
       for (const { Target = '' } of anonymousVolumes(container, service))
@@ -50,6 +59,13 @@ export function swarmNotes({ docker, hosts }: Survey): readonly string[] {
     }).flatMap(([key, isSet]) => (isSet ? key : []))
     if (settings.length > 0)
       notes.push(`dockerd on ${hostname} has settings that belong in /etc/shoal/daemon.json: ${settings.join(', ')}`)
+    const roots = [engine.info.DockerRootDir, `${engine.info.DockerRootDir ?? ''}/volumes`]
+    for (const container of engine.containers)
+      if (container.Mounts?.some(({ Source = '' }) => roots.includes(Source.replace(/\/$/, ''))))
+        notes.push(
+          `container ${containerName(container)} on ${hostname} reads dockerd's volumes: until it moves too, ` +
+            'it sees only the old copies of those that have moved',
+        )
     const plain = engine.containers.filter(({ Labels }) => Labels?.[SERVICE_ID_LABEL] === undefined).length
     if (plain > 0) notes.push(`${plain} container(s) on ${hostname} belong to no service and stay with dockerd`)
     if (Swarm?.Cluster?.Spec?.EncryptionConfig?.AutoLockManagers === true)

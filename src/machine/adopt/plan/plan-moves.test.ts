@@ -244,3 +244,9 @@ test('finishing lists jobs as lost and unused volumes as kept, and needs the ser
   assert.equal(kept[0], '/var/lib/docker on a, with the only copy of the volumes old')
   assert.match(plan([]).obstacles.join(), /db has no running task in Shoal/)
 })
+
+test("a service that binds a volume's folder moves with the volume", () => {
+  const reader = mounting({ Type: 'bind', Source: '/var/lib/docker/volumes/data/_data/dumps', ReadOnly: true })
+  const move = only(swarm({ services: [service('backup', reader), service('db', volume('data'))] }))
+  assert.deepEqual(move.stacks, ['backup', 'db'])
+})

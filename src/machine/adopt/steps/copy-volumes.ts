@@ -1,5 +1,6 @@
 /** Copies volumes between the two engines of each host. The data never leaves its host. */
-import type { ContainerSummary, Volume } from '../../../api/engine/engine-json.ts'
+import type { ContainerSummary, SystemInfo, Volume } from '../../../api/engine/engine-json.ts'
+import { ADOPTED_ROOT_FILE } from '../../../base/docker-root.ts'
 import { messageOf } from '../../../base/errors.ts'
 import type { ApiClient } from '../../../client/api-client.ts'
 import type { AdoptHost, AdoptParts, Clusters, EngineName } from '../adopt-host.ts'
@@ -8,6 +9,20 @@ import { ifFound, inParallel, refusal, waitFor } from '../requests.ts'
 import { hasOwnData, readStickyVolumes } from '../survey.ts'
 import { withArguments } from '../../ssh/with-arguments.ts'
 import { TEXT as COPY_VOLUME } from '../../scripts/copy-volume.sh.js'
+
+/** Makes Shoal's containers that mount dockerd's data root get Shoal's, which has the current data of moved volumes. */
+export async function recordDockerRoots(hosts: readonly AdoptHost[]): Promise<void> {
+  const rootOf = async (api: ApiClient): Promise<string> => (await api.get<SystemInfo>('/info')).DockerRootDir ?? ''
+  await inParallel(hosts, async ({ docker, shoal, run }) =>
+    run(
+      withArguments(
+        'echo "$1" >"$2" && sync "$2"',
+        await rootOf(docker),
+        `${await rootOf(shoal)}/${ADOPTED_ROOT_FILE}`,
+      ),
+    ),
+  )
+}
 
 /** Docker's data stays as it is. */
 export async function copyVolumesToShoal(
