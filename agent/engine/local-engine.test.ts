@@ -111,7 +111,7 @@ test('an aborted start removes the cgroup, even if the runtime has no state', as
   const made: string[] = []
   const world = await open({
     failStart: () => {
-      world.kernel.cgroups.write(`/t/${made[0]}`, 'pids', 'pids.max', '5')
+      world.kernel.cgroups.write(`/t/docker-${made[0]}`, 'pids', 'pids.max', '5')
       return 1
     },
   })

@@ -90,6 +90,8 @@ export interface LocalEngineOptions {
   readonly apiSocket?: () => ApiSocket | undefined
   /** Which daemon's socket such containers get; read at each start. Default: auto. */
   readonly socketOwner?: () => SocketOwner
+  /** dockerd's folder of containers, which gets links to ours for log shippers on the host. Default: no links. */
+  readonly dockerContainers?: string | undefined
   /** Id mapping of containers (userns-remap), except those with --userns=host. */
   readonly idMapping?: IdMapping | undefined
   /** Architecture, "amd64" or "arm64". Default: this machine's. */
@@ -302,6 +304,7 @@ function lifetimeOf(
     restore: async ({ stopsRunning } = { stopsRunning: false }) => {
       await plugins.restore()
       await parts.steps.restore()
+      parts.dockerFiles.restore(table.all().flatMap(({ id, state }) => (isUp(state) ? id : [])))
       await restoreContainers({
         pluginIds: plugins.ids(),
         stopsRunning,

@@ -3,6 +3,7 @@ import { join } from 'node:path'
 import { TaskGroup } from '../../src/base/async/task-group.ts'
 import { rootOf } from '../kernel/id-mapping.ts'
 import { BindSources } from './container/create/bind-sources.ts'
+import { DockerFiles } from './container/docker-files.ts'
 import { isActive, imagesOf } from './container/record/container-record.ts'
 import { ContainerTable } from './container/record/container-table.ts'
 import { EventLog } from './event-log.ts'
@@ -62,10 +63,24 @@ export async function openStores(options: LocalEngineOptions) {
   })
   const { plugins, volumes } = createVolumes(options, { ...basics, table, registries, downloads })
   const binds = new BindSources({ ...options, mounts: kernel.mounts })
+  const dockerFiles = new DockerFiles({ ...options, binds })
   const subpaths = new SubpathMounts(join(options.execRoot, 'subpaths'), kernel.mounts)
   await Promise.all([images.open(), downloads.open(), table.open(), volumes.open(), subpaths.open()])
   const mapped = await openMappedFolders(options)
-  return { ...basics, images, table, snapshotter, downloads, registries, plugins, volumes, binds, subpaths, mapped }
+  return {
+    ...basics,
+    images,
+    table,
+    snapshotter,
+    downloads,
+    registries,
+    plugins,
+    volumes,
+    binds,
+    dockerFiles,
+    subpaths,
+    mapped,
+  }
 }
 
 async function openBasics(options: LocalEngineOptions) {

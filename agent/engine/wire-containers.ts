@@ -113,6 +113,7 @@ function createProcesses(options: LocalEngineOptions, stores: EngineStores, logs
     architecture,
     deviceFolders: options.deviceFolders ?? CDI_FOLDERS,
     binds,
+    dockerFiles: stores.dockerFiles,
   })
 }
 
@@ -185,6 +186,7 @@ function createLifecycle(
     tasks,
     onRemoved: container => {
       execs.forget(container)
+      parts.dockerFiles.remove(container.id)
       tasks.run('note the use of an image', () => images.marks.touch(container.record.imageId))
       // A forced removal may already have deleted the container's images.
       const left = imagesOf(container.record).filter(({ id }) => images.find(id) === undefined)

@@ -12,6 +12,7 @@ import type { Kernel } from '../../agent/kernel/kernel.ts'
 import type { NetworkKernel } from '../../agent/kernel/network-kernel.ts'
 import { createLocalNetworks } from '../../agent/network/create-local-networks.ts'
 import type { Compressor } from '../base/compressor.ts'
+import { DOCKER_ROOT } from '../base/docker-root.ts'
 import type { Logger } from '../base/logger.ts'
 import { CryptoRandom } from '../platform/clock/crypto-random.ts'
 import { SystemClock } from '../platform/clock/system-clock.ts'
@@ -22,6 +23,7 @@ import { deviceFolders } from './config/device-folders.ts'
 import type { LiveConfig } from './config/live-config.ts'
 import { networkOptions } from './config/network-options.ts'
 import { proxiesOf } from './config/proxies.ts'
+import { SETTINGS } from './config/settings/settings.ts'
 import { idMapping, readHostText } from './config/user-namespaces.ts'
 import { protectFromOomKiller } from './oom-score.ts'
 
@@ -63,6 +65,7 @@ export async function createEngine(
     apiSocket,
     deviceFolders: deviceFolders(config),
     socketOwner: () => live.current.socketOwner,
+    dockerContainers: config.execRoot === SETTINGS.execRoot.fallback ? `${DOCKER_ROOT}/containers` : undefined,
     registries: () => registryConfig(live.current),
     idMapping: await idMapping(config.usernsRemap, { processes: kernel.processes, read: readHostText }),
     ...(config.runtime === '' ? {} : { runtimes: [config.runtime] }),

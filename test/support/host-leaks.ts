@@ -125,7 +125,7 @@ export async function hostLeaks(lab: Lab, host: number, api: EngineClient): Prom
       ...upIds.map(id => join(folder, 'data/snapshots', id, 'merged')),
       ...owned.map(({ Id }) => join(folder, 'exec/netns', Id)),
     ]),
-    ...groups.filter(path => !upIds.some(id => path.includes(`/${id}`))).map(path => `cgroup: ${path}`),
+    ...groups.filter(path => !upIds.some(id => path.includes(id))).map(path => `cgroup: ${path}`),
     ...compare(
       'bridge',
       links.filter(name => /^(docker|shoal|br-)/.test(name)),

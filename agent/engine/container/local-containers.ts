@@ -41,6 +41,9 @@ import { containerStats } from './stats.ts'
 import { topProcesses } from './top.ts'
 import { untilMs, type Filters } from '../../../src/api/engine/filters.ts'
 
+/** How long an inspect waits for the runtime, so that a hung start does not block it. */
+const LAUNCH_WAIT_MS = 10_000
+
 export interface LocalContainersOptions {
   readonly table: ContainerTable
   readonly images: ImageStore
@@ -169,6 +172,7 @@ export class LocalContainers implements Containers {
   async inspect(ref: string, options: { readonly size?: boolean } = {}): Promise<ContainerInspectResponse> {
     const { table, roots, snapshotter } = this.#options
     const container = this.#get(ref)
+    if (container.launching !== undefined) await this.#awaitLaunch(container.launching.promise)
     const json = inspectContainer(container.record, {
       directory: table.directory(container.id),
       logPath: this.#options.logs.path(container),
@@ -178,6 +182,13 @@ export class LocalContainers implements Containers {
       nameOf: target => table.find(target)?.record.name ?? target,
     })
     return options.size === true ? { ...json, ...(await this.#sizes(container)) } : json
+  }
+
+  /** cAdvisor inspects a container as soon as its cgroup appears, and never names it unless it is running by then. */
+  async #awaitLaunch(launch: Promise<void>): Promise<void> {
+    const launched = new AbortController()
+    void launch.then(() => launched.abort())
+    await this.#options.clock.sleep(LAUNCH_WAIT_MS, launched.signal).catch(() => undefined)
   }
 
   async list(options: ListOptions): Promise<readonly ContainerSummary[]> {

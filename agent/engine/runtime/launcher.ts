@@ -357,7 +357,7 @@ export class Launcher {
       .filter(existsSync)
       .flatMap(root => readdirSync(root))
     const id = states.find(state => state.startsWith(directoryName)) ?? directoryName
-    await this.cleanUp(id, join(cgroupParent, id))
+    await this.cleanUp(id, this.specOf(id)?.linux.cgroupsPath ?? join(cgroupParent, id))
     this.forget(id)
   }
 

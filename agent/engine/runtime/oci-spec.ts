@@ -14,7 +14,7 @@ export interface OciSpec {
   readonly mounts: readonly OciMount[]
   readonly annotations?: Readonly<Record<string, string>>
   readonly hooks?: Readonly<Record<string, readonly OciHook[]>>
-  readonly linux: Readonly<Record<string, unknown>>
+  readonly linux: Readonly<Record<string, unknown>> & { readonly cgroupsPath?: string }
 }
 
 export interface OciProcess {

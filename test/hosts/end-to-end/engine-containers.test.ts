@@ -253,7 +253,7 @@ test('limits of memory, processors and processes reach the cgroup', { skip }, as
     cgroupParent,
   } = fixture.options
   const read = (controller: 'memory' | 'pids', v1: string, v2: string): string | undefined =>
-    cgroups.read(`${cgroupParent}/${id}`, controller, cgroups.version === 1 ? v1 : v2)?.trim()
+    cgroups.read(`${cgroupParent}/docker-${id}`, controller, cgroups.version === 1 ? v1 : v2)?.trim()
   assert.equal(read('memory', 'memory.limit_in_bytes', 'memory.max'), String(64 << 20))
   assert.equal(read('pids', 'pids.max', 'pids.max'), '50')
   for await (const stats of engine.containers.stats(id, { stream: false, oneShot: true }))

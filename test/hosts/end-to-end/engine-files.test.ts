@@ -485,14 +485,14 @@ test('docker update changes limits of a running container, and they stay after a
   const limits = (): readonly (string | undefined)[] =>
     (kernel.cgroups.version === 2
       ? [
-          kernel.cgroups.read(`${cgroupParent}/${id}`, 'memory', 'memory.max'),
-          kernel.cgroups.read(`${cgroupParent}/${id}`, 'pids', 'pids.max'),
-          kernel.cgroups.read(`${cgroupParent}/${id}`, 'cpu', 'cpu.max'),
+          kernel.cgroups.read(`${cgroupParent}/docker-${id}`, 'memory', 'memory.max'),
+          kernel.cgroups.read(`${cgroupParent}/docker-${id}`, 'pids', 'pids.max'),
+          kernel.cgroups.read(`${cgroupParent}/docker-${id}`, 'cpu', 'cpu.max'),
         ]
       : [
-          kernel.cgroups.read(`${cgroupParent}/${id}`, 'memory', 'memory.limit_in_bytes'),
-          kernel.cgroups.read(`${cgroupParent}/${id}`, 'pids', 'pids.max'),
-          kernel.cgroups.read(`${cgroupParent}/${id}`, 'cpu', 'cpu.cfs_quota_us'),
+          kernel.cgroups.read(`${cgroupParent}/docker-${id}`, 'memory', 'memory.limit_in_bytes'),
+          kernel.cgroups.read(`${cgroupParent}/docker-${id}`, 'pids', 'pids.max'),
+          kernel.cgroups.read(`${cgroupParent}/docker-${id}`, 'cpu', 'cpu.cfs_quota_us'),
         ]
     ).map(text => text?.trim())
   await containers.update(id, {

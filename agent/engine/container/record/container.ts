@@ -19,6 +19,10 @@ export class Container {
   readonly #writes = new Mutex()
   /** The monitored process; undefined when the container is down. */
   launched: Launched | undefined
+  /** The cgroup of its last run, once that is known. */
+  cgroupPath: string | undefined
+  /** The start in progress, from just before the cgroup appears until the record shows the outcome. */
+  launching: Deferred<void> | undefined
   /** Variables of its process that are written to no record: secrets of a build step. */
   secretEnv: readonly string[] = []
   /** Clients that attached before the start. */

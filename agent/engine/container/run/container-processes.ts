@@ -10,6 +10,7 @@ import { buildSpec, type OciProcess, type OciSpec } from '../../runtime/oci-spec
 import { commandFailure, interpreterFailure, isUnexplained } from '../../runtime/runtime-error.ts'
 import { securityOptions } from '../../runtime/security-options.ts'
 import type { BindSources } from '../create/bind-sources.ts'
+import type { DockerFiles } from '../docker-files.ts'
 import { commandFault } from './command-fault.ts'
 import type { Container } from '../record/container.ts'
 import type { ContainerLogs } from './container-logs.ts'
@@ -35,6 +36,7 @@ export interface ContainerProcessesOptions {
   /** Folders with CDI specifications. */
   readonly deviceFolders: readonly string[]
   readonly binds: BindSources
+  readonly dockerFiles: DockerFiles
 }
 
 /** The file system and namespaces that a process starts in. */
@@ -52,9 +54,16 @@ export class ContainerProcesses {
     return this.#options.cgroupParent
   }
 
-  cgroupPath({ id, record }: Container): string {
+  /** A container keeps the cgroup that it was launched in, also if another version or setting named it. */
+  cgroupPath(container: Container): string {
+    container.cgroupPath ??= this.#options.launcher.specOf(container.id)?.linux.cgroupsPath
+    return container.cgroupPath ?? this.#newCgroupPath(container)
+  }
+
+  /** Monitoring agents such as Netdata recognize a container by "docker" before its id. */
+  #newCgroupPath({ id, record }: Container): string {
     const parent = record.hostConfig.CgroupParent
-    return join('/', parent === undefined || parent === '' ? this.#options.cgroupParent : parent, id)
+    return parent ? join('/', parent, id) : join('/', this.#options.cgroupParent, `docker-${id}`)
   }
 
   /** The AppArmor profile for the record; undefined where the kernel has no AppArmor. */
@@ -80,12 +89,14 @@ export class ContainerProcesses {
     const { table, launcher, logs, kernel, architecture, deviceFolders } = this.#options
     const { record } = container
     const log = await logs.prepare(container)
+    this.#options.dockerFiles.add(container.id)
+    container.cgroupPath = this.#newCgroupPath(container)
     const input = await planStart(record, {
       ...surroundings,
       kernel,
       architecture,
       deviceFolders,
-      cgroupPath: this.cgroupPath(container),
+      cgroupPath: container.cgroupPath,
       initPath: launcher.monitorPath,
       pidOf: ref => runningPid(table, ref),
       linkEnv: [...this.#linkEnvironment(record), ...container.secretEnv],

@@ -4,6 +4,7 @@ import { messageOf } from '../../../../src/base/errors.ts'
 import type { Logger } from '../../../../src/base/logger.ts'
 import type { TaskGroup } from '../../../../src/base/async/task-group.ts'
 import type { EventLog } from '../../event-log.ts'
+import { createDeferred } from '../../runtime/deferred.ts'
 import { RuntimeFailed, type Launched } from '../../runtime/launcher.ts'
 import type { ExitStatus } from '../../runtime/monitor-process.ts'
 import type { MountedSubpath } from '../../volume/subpath-mounts.ts'
@@ -94,6 +95,9 @@ export class ContainerRunner {
       })
       this.forget(container)
       throw reason
+    } finally {
+      container.launching?.resolve()
+      container.launching = undefined
     }
   }
 
@@ -186,6 +190,7 @@ export class ContainerRunner {
       const prepared = await mounts.prepare(container, sandbox, subpaths)
       const shm = await mounts.sharedMemory(container.record)
       const userns = namespaces.userNamespace(container.record, sandbox)
+      container.launching = createDeferred()
       try {
         return await processes.start(container, { rootfs, sandbox, mounts: prepared, userns, shm })
       } finally {

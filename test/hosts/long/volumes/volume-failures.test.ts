@@ -216,7 +216,10 @@ test('after the loss of a host the service goes on from a copy, and says from wh
 test('a daemon that is killed during a freeze leaves the database running', async () => {
   const host = await untilCopied()
   const [id] = (await lab.ok(host, 'ps', '-q', '--no-trunc')).split('\n')
-  const files = [`freezer/shoalfaults-lab/h${host}/${id}/freezer.state`, `shoalfaults-lab/h${host}/${id}/cgroup.events`]
+  const files = [
+    `freezer/shoalfaults-lab/h${host}/docker-${id}/freezer.state`,
+    `shoalfaults-lab/h${host}/docker-${id}/cgroup.events`,
+  ]
   const file = files.map(each => join('/sys/fs/cgroup', each)).find(existsSync) ?? ''
   const isFrozen = (): boolean => /FROZEN|frozen 1/.test(readFileSync(file, 'utf8'))
   await eventually('a copy freezes the database', WAIT_MS, async () => isFrozen() || undefined, 5)
