@@ -21,6 +21,7 @@ export interface HostFacts {
   readonly architecture: string
   readonly cpus: number
   readonly memoryBytes: number
+  readonly reservedMemoryBytes?: number | undefined
   readonly engineVersion: string
   readonly engineLabels: Readonly<Record<string, string>>
   readonly drivers: Drivers
@@ -53,6 +54,7 @@ export function nodeDescription(facts: HostFacts): NodeDescription {
     plugins: pluginsOf(facts.drivers),
     dataAddress: facts.dataAddress,
     ...(facts.links === undefined ? {} : { links: facts.links }),
+    ...(facts.reservedMemoryBytes ? { reservedMemoryBytes: facts.reservedMemoryBytes } : {}),
     ...OWN_CAPABILITY,
     ...(facts.tlsInfo === undefined ? {} : { tlsInfo: facts.tlsInfo }),
     ...(facts.encryption === undefined ? {} : { encryption: facts.encryption }),

@@ -18,7 +18,7 @@ export function lackingResources(wanted: Resources, load: NodeLoad): readonly La
   const lacks: Lack[] = []
   if (wanted.nanoCpus > load.nanoCpusFree)
     lacks.push(amount('processors', wanted.nanoCpus, load.nanoCpusFree, nano => String(Math.floor(nano / 1e7) / 100)))
-  if (wanted.memoryBytes > load.memoryBytesFree)
+  if (wanted.memoryBytes > Math.max(0, load.memoryBytesFree))
     lacks.push(amount('memory', wanted.memoryBytes, load.memoryBytesFree, sizeText))
   for (const { kind, discrete = 0 } of wanted.generic) {
     const free = load.generic.count(kind)

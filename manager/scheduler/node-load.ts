@@ -23,7 +23,7 @@ export class NodeLoad {
     this.node = node
     const resources = node.description?.resources
     this.nanoCpusFree = resources?.nanoCpus ?? 0
-    this.memoryBytesFree = resources?.memoryBytes ?? 0
+    this.memoryBytesFree = (resources?.memoryBytes ?? 0) - (node.description?.reservedMemoryBytes ?? 0)
     this.generic = new GenericPool(resources?.generic ?? [])
   }
 

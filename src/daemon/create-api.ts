@@ -103,7 +103,11 @@ export function createSystem(host: Host, { swarm, backups, diskState }: Member):
     engineId: id,
     runtime: engine.runtime.name,
     runtimes: engine.runtimeNames,
-    hostWarnings: async () => [...(await hostWarnings()), ...engine.staleBindWarnings()],
+    hostWarnings: async () => [
+      ...(await hostWarnings()),
+      ...engine.staleBindWarnings(),
+      ...host.memoryReserve.warnings(),
+    ],
     backupFailure: () => backups.failure,
     diskState,
     networkWarnings: () => [...(engine.networks.warnings?.() ?? []), ...selfCheck.warnings()],

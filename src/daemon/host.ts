@@ -33,6 +33,7 @@ import { ingressPaths, LocalIngress } from '../features/ingress/node/local-ingre
 import { createLoadSampler } from './load/create-load.ts'
 import type { LoadSampler } from './load/load-sampler.ts'
 import { LocalLogs } from '../features/log-retention/node/node-logs.ts'
+import { MemoryReserve } from './memory-reserve.ts'
 import type { DaemonMetrics } from './metrics/daemon-metrics.ts'
 import { MetricsServer } from './metrics/metrics-server.ts'
 import { HostBuilds } from '../features/cluster-images/node/host-builds.ts'
@@ -56,6 +57,7 @@ export interface Host {
   readonly selfCheck: SelfCheck
   readonly work: TaskGroup
   readonly disks: DiskWatch
+  readonly memoryReserve: MemoryReserve
   readonly sampler: LoadSampler
   readonly imageBlobs: ImageBlobs
   readonly builds: HostBuilds
@@ -105,6 +107,8 @@ export async function openHost(
   const work = own(new TaskGroup(logger))
   const disks = new DiskWatch({ folders: [config.dataRoot, config.execRoot], clock, logger })
   work.run('watch the disks', signal => disks.run(signal))
+  const memoryReserve = new MemoryReserve(kernel, () => live.current)
+  work.run('reserve memory', signal => memoryReserve.run(clock, signal))
   const sampler = createLoadSampler(engine, config.dataRoot, { kernel, clock, logger, own })
   const imageBlobs = new ImageBlobs(new BlobFolder(join(config.dataRoot, 'swarm', BLOB_FOLDER)), clock)
   const { sockets } = networkKernel
@@ -117,7 +121,7 @@ export async function openHost(
   })
   const ownLogs = new LocalLogs({ kept: engine.keptLogs, processes: kernel.processes, folder: config.execRoot, clock })
   const builds = own(new HostBuilds(engine, { config, clock, logger }))
-  const base = { ...given, builds, ownLogs, clock, random, kernel, sockets, kv, id }
+  const base = { ...given, builds, ownLogs, clock, random, kernel, sockets, kv, id, memoryReserve }
   return { ...base, engine, attachments, metrics, audit, selfCheck, work, disks, sampler, imageBlobs, ingress }
 }
 

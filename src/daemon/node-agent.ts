@@ -25,6 +25,7 @@ import { NODE_FEATURES } from '../features/node.ts'
 import { hostLinks } from '../node/host-links.ts'
 import { MemoryFiles } from '../platform/files/memory-files.ts'
 import type { DaemonConfig } from './config/daemon-config.ts'
+import { reservedMemoryBytes } from './memory-reserve.ts'
 import type { NodeAgent, NodeAgentOptions } from '../node/swarm-node-parts.ts'
 import type { AuditLog } from './api/audit-log.ts'
 import type { DiskPressureManager } from '../features/disk-cleanup/node/disk-pressure-manager.ts'
@@ -242,6 +243,7 @@ async function describeNode(
     architecture: machine(),
     cpus: cpus().length,
     memoryBytes: totalmem(),
+    reservedMemoryBytes: reservedMemoryBytes(config, totalmem()),
     engineVersion: FULL_VERSION,
     drivers,
     dataAddress: options.dataAddress(),

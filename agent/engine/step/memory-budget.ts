@@ -35,7 +35,7 @@ export function memoryBudget(kernel: MemoryKernel, cgroup: string, reservedBytes
 }
 
 /** Memory of a cgroup that the kernel cannot take back, as it can cached files. */
-function heldBytes({ cgroups }: MemoryKernel, cgroup: string): number {
+export function heldBytes({ cgroups }: MemoryKernel, cgroup: string): number {
   const { usage, cache } = MEMORY_FILES[cgroups.version]
   const cached = [...(cgroups.read(cgroup, 'memory', 'memory.stat') ?? '').matchAll(cache)]
   const usedBytes = Number(cgroups.read(cgroup, 'memory', usage) ?? 0)

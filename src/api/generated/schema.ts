@@ -6593,6 +6593,11 @@ export const SCHEMA = {
           "keepsClusterVolumes"
          ]
         },
+        "_reservedMemoryBytes": {
+         "oneof": [
+          "reservedMemoryBytes"
+         ]
+        },
         "_diskProblem": {
          "oneof": [
           "diskProblem"
@@ -6695,6 +6700,13 @@ export const SCHEMA = {
         "csi": {
          "type": "CsiPlugins",
          "id": 171
+        },
+        "reservedMemoryBytes": {
+         "type": "int64",
+         "id": 64,
+         "options": {
+          "proto3_optional": true
+         }
         },
         "diskProblem": {
          "type": "string",

@@ -1,3 +1,4 @@
+import { totalmem } from 'node:os'
 import { accepted, refused, working } from './setting.ts'
 import {
   ANYTHING,
@@ -40,6 +41,17 @@ const STORAGE_DRIVER = textType(name => {
   return name
 })
 
+const RESERVED_MEMORY: SettingType<number | undefined> = {
+  ...BYTES,
+  fromFlag: (words, name) => checkReserve(BYTES.fromFlag(words, name)),
+  fromJson: (value, name) => checkReserve(BYTES.fromJson(value, name)),
+}
+
+function checkReserve(bytes: number): number {
+  if (bytes >= totalmem()) throw badConfig("reserved-memory must be less than this host's memory")
+  return bytes
+}
+
 /** nofile=1024:2048, or in the file {"nofile": {"Name": "nofile", "Soft": 1024, "Hard": 2048}}. */
 const ULIMITS: SettingType<readonly Ulimit[]> = {
   flagForm: 'words',
@@ -80,6 +92,14 @@ export const CONTAINER_SETTINGS = {
     type: TEXT,
     fallback: '/shoal',
     help: 'Parent cgroup for all containers (default /shoal)',
+  }),
+  reservedMemoryBytes: working({
+    flag: '--reserved-memory <bytes>',
+    key: 'reserved-memory',
+    type: RESERVED_MEMORY,
+    fallback: undefined,
+    reloadable: true,
+    help: 'Memory that all containers together leave to the host, 0 for none (default 256m plus 5 %, at most 2g)',
   }),
   runtime: working({
     flag: '--default-runtime <name>',
