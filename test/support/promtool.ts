@@ -5,8 +5,12 @@ import { run, type Output } from './lab.ts'
 
 const FOLDER = join(homedir(), '.cache/shoal/prometheus-bookworm')
 
-/** Runs Debian's promtool, which is unpacked at the first call. */
-export async function promtool(args: readonly string[], input = ''): Promise<Output> {
+/** The path of a program of Debian's Prometheus, which is unpacked at the first call. */
+export async function prometheusProgram(name: 'prometheus' | 'promtool'): Promise<string> {
   await unpackDebianPackages(FOLDER, 'bookworm', ['prometheus'])
-  return run(join(FOLDER, 'usr/bin/promtool'), args, { input })
+  return join(FOLDER, 'usr/bin', name)
+}
+
+export async function promtool(args: readonly string[], input = ''): Promise<Output> {
+  return run(await prometheusProgram('promtool'), args, { input })
 }
