@@ -82,7 +82,7 @@ export interface NodeDescription {
   readonly keepsClusterVolumes?: boolean
   /** absent: it has none */
   readonly csi?: CsiPlugins
-  /** The part of resources.memory_bytes that the host keeps. It counts for new tasks only, so that a change evicts none. */
+  /** The part of resources.memory_bytes that the host keeps. It counts for new tasks only, so it evicts none. */
   readonly reservedMemoryBytes?: number
   /** why the node cannot store new tasks; absent: it can */
   readonly diskProblem?: string

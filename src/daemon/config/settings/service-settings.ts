@@ -101,7 +101,7 @@ export const SERVICE_SETTINGS = {
     ),
     fallback: 'docker',
     reloadable: true,
-    help: "Engine version to report: docker for the release with the same API, or shoal for Shoal's own (default docker)",
+    help: 'Engine version to report: docker for the release with the same API, or shoal (default docker)',
   }),
   labels: working({
     flag: '--label <key=value>',

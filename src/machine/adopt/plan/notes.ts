@@ -32,7 +32,7 @@ export function* serviceNotes(
     const root = `${engine.info.DockerRootDir ?? ''}/`
     for (const { Type, Source = '' } of mountsOf(spec))
       if (Type === 'bind' && belowDockerRoot(Source, engine.info.DockerRootDir) !== undefined)
-        yield `${name} mounts ${Source} and gets Shoal's folder, if there is one: it shows only the stacks that have moved`
+        yield `${name} mounts ${Source} and gets Shoal's folder, if there is one: it shows only moved stacks`
       else if (Type === 'bind' && `${Source}/`.startsWith(root))
         yield `${name} mounts ${Source}, which keeps showing dockerd's files: change it to Shoal's data root`
     for (const container of engine.containers.filter(({ Labels }) => Labels?.[SERVICE_ID_LABEL] === id))
