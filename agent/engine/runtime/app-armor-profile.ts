@@ -1,5 +1,7 @@
 /** Separate from Docker's profile, which a dockerd on the same host replaces at each start. */
 export const DEFAULT_PROFILE = 'shoal-default'
+/** The labels of containers. With no-new-privileges, crun may stack the profile on its own: `crun//&shoal-default`. */
+const PEERS = `"{,*//&}${DEFAULT_PROFILE}{,//&*}"`
 
 /** Patterns for all paths in a folder that do not begin with `name`, since AppArmor has no negation. */
 function allBut(folder: string, name: string): readonly string[] {
@@ -42,9 +44,9 @@ export function defaultProfileText(abi: string | undefined): string {
     'deny network alg',
     // From any sender: the runtime, the monitor and the administrator run under other profiles, or unconfined.
     'signal (receive)',
-    `signal (send) peer=${DEFAULT_PROFILE}`,
+    `signal (send) peer=${PEERS}`,
     'ptrace (readby, tracedby)',
-    `ptrace (read, trace) peer=${DEFAULT_PROFILE}`,
+    `ptrace (read, trace) peer=${PEERS}`,
     ...readOnly.map(path => `deny ${path} wkl`),
     ...hidden.map(path => `deny ${path} rwklx`),
   ]
