@@ -12,3 +12,8 @@ test('kernels and core libraries need a reboot, whether they are to come or were
   assert.equal(reason('update=kernel-core\nchanged=glibc'), 'glibc, kernel-core')
   assert.equal(reason('flag=/run/reboot-required'), '/run/reboot-required')
 })
+
+test("Amazon Linux's kernels, whose names have a version, need a reboot", () => {
+  const { rebootReason } = readUpdates('update=kernel6.12\nchanged=kernel6.18\nupdate=kernel6.12-headers')
+  assert.equal(rebootReason, 'kernel6.12, kernel6.18')
+})

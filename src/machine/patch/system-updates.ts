@@ -6,7 +6,7 @@ import { TEXT as SYSTEM_UPDATES } from '../scripts/system-updates.sh.js'
 
 /** Packages whose old version runs on until a reboot. Debian's own flag file is written only by optional packages. */
 const CORE = new RegExp(
-  '^(?:linux-image-.*|kernel(?:-(?:rt|uek|64k))?(?:-core)?|linux-firmware|.*-microcode|microcode_ctl|' +
+  '^(?:linux-image-.*|kernel[\\d.]*(?:-(?:rt|uek|64k))?(?:-core)?|linux-firmware|.*-microcode|microcode_ctl|' +
     'libc6|glibc|libssl\\d.*|openssl-libs|systemd|dbus(?:-daemon|-broker)?)$',
 )
 

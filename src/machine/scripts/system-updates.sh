@@ -34,13 +34,17 @@ if command -v apt-get >/dev/null && ! grep -Eq '^ID(_LIKE)?=.*(rhel|fedora)' /et
     dpkg-query -W -f='${db:Status-Status} ${Package} ${db-fsys:Last-Modified}\n' | sed -n 's/^installed //p'
   }
 elif command -v dnf >/dev/null; then
+  # Amazon Linux locks dnf to the release of its image, which gets no updates. A release that the owner has set stays.
+  release=
+  if grep -Eq '^ID="?amzn' /etc/os-release && [ ! -s /etc/dnf/vars/releasever ]; then release=latest; fi
+  updates() { dnf -y --exclude=shoal ${release:+"--releasever=$release"} "$@"; }
   list() {
     status=0
-    logged dnf -q -y --refresh --exclude=shoal check-update || status=$?
+    logged updates -q --refresh check-update || status=$?
     [ $status = 0 ] || [ $status = 100 ] || fail 'dnf cannot read its repositories'
     awk '/^Obsoleting/ { exit } /^[^ ]+\.[a-z0-9_]+( |$)/ { sub(/\.[^.]*$/, "", $1); print "update=" $1 }' "$log"
   }
-  install() { logged dnf -y --exclude=shoal upgrade || fail 'dnf cannot install the updates'; }
+  install() { logged updates upgrade || fail 'dnf cannot install the updates'; }
   install_times() { rpm -qa --qf '%{NAME} %{INSTALLTIME}\n'; }
 else
   echo 'it has neither apt nor dnf' >&2
