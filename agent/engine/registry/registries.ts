@@ -19,6 +19,12 @@ export interface RegistriesOptions {
   readonly checkTarget?: CheckTarget
 }
 
+export interface EndpointUse {
+  /** Whether to try mirrors before the registry; with `last`, only if it refuses or cannot be reached. */
+  readonly mirrors: boolean | 'last'
+  readonly signal?: AbortSignal | undefined
+}
+
 /** Selects the endpoint for a registry domain, among mirrors, TLS and plain HTTP. */
 export class Registries {
   readonly #options: RegistriesOptions
@@ -38,24 +44,27 @@ export class Registries {
 
   /**
    * Runs the work with each endpoint until one succeeds. Any error of a mirror moves on to the next; other endpoints
-   * are skipped only if unreachable.
+   * are skipped only if unreachable, or for a mirror.
    * @throws the error of the last endpoint
    */
   async at<T>(
     domain: string,
     credentials: RegistryCredentials,
-    use: { readonly mirrors: boolean; readonly signal?: AbortSignal | undefined },
+    use: EndpointUse,
     work: (session: RegistrySession) => Promise<T>,
   ): Promise<T> {
     const endpoints = (await endpointsOf(domain, this.config, this.#options.lookup, use.signal)).filter(
-      ({ isMirror }) => use.mirrors || !isMirror,
+      ({ isMirror }) => use.mirrors !== false || !isMirror,
     )
+    if (use.mirrors === 'last') endpoints.sort((a, b) => Number(a.isMirror) - Number(b.isMirror))
     for (const [at, endpoint] of endpoints.entries()) {
       const attempt = { hasAnswered: false }
       try {
         return await this.#try(endpoint, credentials, attempt, use.signal, work)
       } catch (error) {
         use.signal?.throwIfAborted()
+        const hasFailed = error instanceof RegistryRefusal || error instanceof RegistryUnreachable
+        if (hasFailed && endpoints[at + 1]?.isMirror === true) continue
         const mayBeElsewhere = endpoint.isMirror || (!attempt.hasAnswered && error instanceof RegistryUnreachable)
         if (!mayBeElsewhere || at === endpoints.length - 1) throw error
       }
@@ -67,7 +76,7 @@ export class Registries {
   async atRepository<T>(
     repository: string,
     credentials: RegistryCredentials,
-    use: { readonly mirrors: boolean; readonly signal?: AbortSignal | undefined },
+    use: EndpointUse,
     work: (session: RegistrySession, path: string) => Promise<T>,
   ): Promise<T> {
     const { domain, path } = splitRepository(repository)

@@ -11,6 +11,7 @@ import type { Descriptor } from './manifest.ts'
 import { pullError } from './pull-error.ts'
 import { fetchLayers } from './pull-image.ts'
 import type { PushSurroundings } from './push-image.ts'
+import type { EndpointUse } from './registries.ts'
 import { decodeRegistryAuth, type RegistryConfig } from './registry-config.ts'
 import { clientError } from './registry-error.ts'
 import type { RegistryImagesOptions } from './registry-images.ts'
@@ -35,12 +36,13 @@ export class Repositories {
     auth: string | undefined,
     signal: AbortSignal,
     work: (client: RepositoryClient) => Promise<T>,
+    mirrors: EndpointUse['mirrors'] = true,
   ): Promise<T> {
     try {
       return await this.#options.registries.atRepository(
         reference.repository,
         decodeRegistryAuth(auth),
-        { mirrors: true, signal },
+        { mirrors, signal },
         (session, path) => work(new RepositoryClient(session, path)),
       )
     } catch (error) {

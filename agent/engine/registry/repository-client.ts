@@ -1,4 +1,5 @@
 import type { Readable } from 'node:stream'
+import { ShoalError } from '../../../src/base/errors.ts'
 import { DIGEST, digestOf } from './digest.ts'
 import { discard, readBody, type HttpReply } from './http-connections.ts'
 import { ACCEPTED_MANIFESTS, MANIFEST_BYTES_MAX } from './manifest.ts'
@@ -11,6 +12,7 @@ import type { RegistrySession } from './registry-session.ts'
  */
 const STORING_TIMEOUT_MS = 15 * 60_000
 const TAG_PAGES_MAX = 1000
+const TAGS_PER_PAGE = 1000
 const TAG_PAGE_BYTES_MAX = 4 * 1024 * 1024
 
 export interface FetchedManifest {
@@ -107,17 +109,23 @@ export class RepositoryClient {
     }
   }
 
+  /** @throws ShoalError `too-many-tags` */
   async tags(signal?: AbortSignal): Promise<readonly string[]> {
     const tags: string[] = []
-    let next: string | undefined = 'tags/list'
-    for (let page = 0; next !== undefined && page < TAG_PAGES_MAX; page++) {
+    let next = 'tags/list'
+    for (let page = 0; page < TAG_PAGES_MAX; page++) {
       const reply = await this.#call('GET', next, { signal })
       const { tags: some } = JSON.parse((await readBody(reply, TAG_PAGE_BYTES_MAX)).toString()) as { tags?: unknown }
       if (Array.isArray(some)) tags.push(...some.filter((tag): tag is string => typeof tag === 'string'))
       const link = /<([^>]+)>\s*;\s*rel="?next"?/.exec(reply.headers.get('link') ?? '')?.[1]
-      next = link === undefined ? undefined : new URL(link, reply.url).href
+      if (link === undefined) return tags
+      // GHCR's default page has 100 tags. The first request names no size: a registry may cut the list without a link.
+      const url = new URL(link, reply.url)
+      if (Number(url.searchParams.get('n')) < TAGS_PER_PAGE) url.searchParams.set('n', String(TAGS_PER_PAGE))
+      next = url.href
     }
-    return tags
+    const message = `the repository has more than ${TAG_PAGES_MAX} pages of tags; name a tag, or follow its digest`
+    throw new ShoalError('resource-exhausted', 'too-many-tags', message)
   }
 
   /**

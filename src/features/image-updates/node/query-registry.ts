@@ -21,8 +21,10 @@ export async function queryRegistry(
   signal: AbortSignal,
 ): Promise<readonly string[]> {
   const image = parseReference(reference)
-  return repositories.reading(image, registryAuth || undefined, signal, async client => {
-    if (topic === 'tags') return versionTags(client, signal)
+  const auth = registryAuth || undefined
+  // Mirrors come last for tags, because some list only those that they have cached.
+  if (topic === 'tags') return repositories.reading(image, auth, signal, client => versionTags(client, signal), 'last')
+  return repositories.reading(image, auth, signal, async client => {
     if (topic === 'digest') return [await resolveTagToDigest(client, image.tag ?? 'latest', signal)]
     if (topic === 'created') return fetchBuildTime(client, image.digest ?? '', signal)
     return fetchPlatformDigests(client, image.digest ?? '', signal)
