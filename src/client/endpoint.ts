@@ -31,6 +31,8 @@ export type Endpoint =
       readonly user?: string
       readonly port?: number
       readonly path?: string
+      /** Without a path, use Shoal's socket, although the host's docker CLI may have a dockerd as its default. */
+      readonly isShoal?: boolean
       /** All arguments of ssh, instead of those that the other fields give. */
       readonly sshArguments?: readonly string[]
     }

@@ -66,7 +66,8 @@ export async function resolveEndpoint(surroundings: Surroundings): Promise<Endpo
   if (name === DEFAULT_CONTEXT)
     return withToken(defaultHost(surroundings), parseHost(defaultHost(surroundings), tlsOf(surroundings)))
   const store = new ContextStore(configFolder(surroundings.environment))
-  const { Host = '', SkipTLSVerify = false } = (await store.get(name)).Endpoints['docker'] ?? {}
+  const { Endpoints, Metadata } = await store.get(name)
+  const { Host = '', SkipTLSVerify = false } = Endpoints['docker'] ?? {}
   if (Host === '')
     throw new ShoalError(
       'invalid-argument',
@@ -75,7 +76,10 @@ export async function resolveEndpoint(surroundings: Surroundings): Promise<Endpo
     )
   const { 'ca.pem': ca, 'cert.pem': cert, 'key.pem': key } = await store.tlsOf(name)
   const hasTls = (ca ?? cert ?? key) !== undefined || SkipTLSVerify
-  return withToken(Host, parseHost(Host, hasTls ? material(ca, cert, key, !SkipTLSVerify) : undefined))
+  const endpoint = parseHost(Host, hasTls ? material(ca, cert, key, !SkipTLSVerify) : undefined)
+  // A context of `shoal machine` means Shoal, also if Docker was installed on its host later.
+  const isShoal = (Metadata['ShoalMachine'] ?? Metadata['ShoalCluster']) !== undefined
+  return withToken(Host, isShoal && endpoint.kind === 'ssh' ? { ...endpoint, isShoal } : endpoint)
 }
 
 /** TLS files from flags and variables; undefined without TLS. */

@@ -1,7 +1,7 @@
 import { spawn, type ChildProcess } from 'node:child_process'
 import { Duplex } from 'node:stream'
 import { ShoalError } from '../base/errors.ts'
-import type { Endpoint } from './endpoint.ts'
+import { DEFAULT_HOST, type Endpoint } from './endpoint.ts'
 import { shellQuote } from './shell-quote.ts'
 
 type SshEndpoint = Extract<Endpoint, { readonly kind: 'ssh' }>
@@ -88,8 +88,9 @@ export class SshConnection extends Duplex {
 }
 
 /** Arguments for ssh that run `docker system dial-stdio` on the host, or shoal's where there is no docker. */
-export function sshArguments({ host, user, port, path }: SshEndpoint): readonly string[] {
-  const at = path === undefined ? '' : ` --host ${shellQuote(`unix://${path}`)}`
+export function sshArguments({ host, user, port, path, isShoal }: SshEndpoint): readonly string[] {
+  const usual = isShoal === true ? ` --host ${DEFAULT_HOST}` : ''
+  const at = path === undefined ? usual : ` --host ${shellQuote(`unix://${path}`)}`
   return [
     ...(user === undefined ? [] : ['-l', user]),
     ...(port === undefined ? [] : ['-p', String(port)]),

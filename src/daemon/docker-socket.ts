@@ -19,10 +19,9 @@ const PATHS: DockerSocketPaths = {
   own: '/run/shoal.sock',
   replacedMarker: '/etc/shoal/replaces-dockerd',
   programs: [
-    ...['/usr/bin', '/usr/sbin', '/usr/local/bin', '/usr/local/sbin', '/snap/bin'].map(folder =>
-      join(folder, 'dockerd'),
-    ),
+    ...['/usr/bin', '/usr/sbin', '/usr/local/bin', '/usr/local/sbin'].map(folder => join(folder, 'dockerd')),
     ...['/etc', '/lib', '/usr/lib'].map(folder => join(folder, 'systemd/system/docker.socket')),
+    '/etc/systemd/system/snap.docker.dockerd.service',
   ],
 }
 

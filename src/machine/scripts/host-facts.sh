@@ -8,7 +8,10 @@ if command -v ip >/dev/null; then
   ip -o address show scope global | awk '$2 !~ /^(docker|br-|shoal|sh[bv])/ && !/ (temporary|deprecated) / {
     sub("/.*", "", $4); print "address=" $4 }'
 else for address in $(hostname -I 2>/dev/null); do echo "address=$address"; done; fi
-if command -v dockerd >/dev/null; then
+# Docker's snap has no command dockerd, and a unit with another name.
+snap=snap.docker.dockerd.service
+if command -v dockerd >/dev/null || [ -e /etc/systemd/system/$snap ]; then
   echo dockerd=yes
-  ! systemctl -q is-active docker.service || echo "containers=$(docker -H unix:///var/run/docker.sock ps -aq | wc -l)"
+  ! systemctl -q is-active docker.service $snap ||
+    echo "containers=$(PATH=$PATH:/snap/bin docker -H unix:///var/run/docker.sock ps -aq | wc -l)"
 fi

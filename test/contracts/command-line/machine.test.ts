@@ -5,6 +5,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
 import { parse } from 'yaml'
+import { resolveEndpoint } from '../../../src/client/resolve-endpoint.ts'
+import { sshArguments } from '../../../src/client/ssh-connection.ts'
 import { KnownMachines } from '../../../src/machine/known-machines.ts'
 import { run, type Output } from '../../support/lab.ts'
 
@@ -20,6 +22,14 @@ before(async () => {
   await known.saveCluster({ name: 'harbour', id: 'c1', url: 'ssh://root@127.0.0.1:1' })
 })
 after(() => rmSync(home, { recursive: true }))
+
+test("the contexts of machines and clusters lead to Shoal's socket, whatever the host's docker would use", async () => {
+  for (const context of ['tern', 'harbour']) {
+    const endpoint = await resolveEndpoint({ environment: env, connection: { context } })
+    assert.ok(endpoint.kind === 'ssh')
+    assert.match(sshArguments(endpoint).at(-1) ?? '', /^docker --host unix:\/\/\/run\/shoal\.sock system/)
+  }
+})
 
 test('env, config, url, ip and inspect print what scripts for docker-machine expect', async () => {
   assert.equal(await said('url', 'puffin'), 'ssh://ops@127.0.0.2:1/run/shoal.sock')
