@@ -49,12 +49,15 @@ export async function restoreBackup(
   signal: AbortSignal,
 ): Promise<void> {
   for (const folder of volumes.values()) await emptyFolder(folder)
-  const writesHoles = backup.hasHoles && (await restic.run(['restore', '--help'], signal)).stdout.includes('--sparse')
+  const { stdout: help } = await restic.run(['restore', '--help'], signal)
+  const writesHoles = backup.hasHoles && help.includes('--sparse')
   // Check free space only when restoring all volumes, since only the backup's total size is known.
   if (!writesHoles && volumes.size === backup.volumes.length)
     await checkFreeSpace(backup, [...volumes.values()][0] ?? '')
   const args = [
     ...['restore', '-q', '--no-lock', backup.id, '--target', '.', ...(writesHoles ? ['--sparse'] : [])],
+    // SELinux labels belong to the host, whose kernel refuses to remove them.
+    ...(help.includes('--exclude-xattr') ? ['--exclude-xattr', 'security.selinux'] : []),
     ...[...volumes.keys()].flatMap(name => ['--include', `/${name}`]),
   ]
   await restic.run(args, signal, { volumes, isWritable: true })

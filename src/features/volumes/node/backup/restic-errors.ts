@@ -57,6 +57,8 @@ export function resticError(lines: readonly string[], settings: BackupSettings):
     )
   if (find(/x509: /) !== undefined)
     return repositoryRefusedError(`the certificate of ${where} is not trusted (${find(/x509: /)}); set CA_CERTIFICATE`)
+  if (find(/xattr\.LRemove .* security\.selinux/) !== undefined)
+    return resticFailed('restic 0.17 cannot restore this backup on a node with SELinux; install restic 0.18 or newer')
   // Errors of restored files and temporary files concern the node's disk.
   if (find(/(?:ignoring error for|restic-temp-pack).*no space left on device/) !== undefined)
     return new ShoalError('resource-exhausted', 'backup-no-room', "no space left on the node's disk; make room there")

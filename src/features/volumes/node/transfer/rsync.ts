@@ -12,6 +12,11 @@ const RSYNC_MODULE = 'volume'
 const RSYNC_USER = 'shoal'
 /** rsync options for an exact copy: numeric owners, hard links, ACLs, extended attributes and nanosecond times. */
 const PRESERVE_OPTIONS = ['--archive', '--hard-links', '--acls', '--xattrs', '--numeric-ids', '--modify-window=-1']
+/**
+ * SELinux labels belong to the host, whose kernel refuses to remove them. Any such filter replaces rsync's default one,
+ * which is for `system.*`.
+ */
+const XATTR_FILTERS = ['--filter=-x security.selinux', '--filter=-x system.*']
 /** Exit codes for "some files were not transferred" and "some files vanished". */
 const PARTIAL_CODES = [23, 24]
 /** Matches rsync's messages about files that a running service changed during the pass. The next pass copies them. */
@@ -79,7 +84,7 @@ export async function pullWithRsync(
   try {
     await new Promise<void>((resolve, reject) => server.once('error', reject).listen(0, '127.0.0.1', resolve))
     const url = `rsync://${RSYNC_USER}@127.0.0.1:${(server.address() as AddressInfo).port}/${RSYNC_MODULE}/`
-    const argv = ['rsync', ...PRESERVE_OPTIONS, ...options, '--password-file=-', url, `${into}/`]
+    const argv = ['rsync', ...PRESERVE_OPTIONS, ...XATTR_FILTERS, ...options, '--password-file=-', url, `${into}/`]
     const { code, stderr } = await processes.run(argv, { signal, input: streamOf(Buffer.from(`${password}\n`)) })
     const lines = stderr
       .toString()
