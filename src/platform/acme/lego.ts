@@ -5,6 +5,7 @@ import { lstat, mkdir, mkdtemp, readdir, readFile, rm, statfs, writeFile } from 
 import { join } from 'node:path'
 import { CertificateRefusal, type AcmeAccount, type DnsProvider } from '../../base/certificate-authority.ts'
 import { installRemedy } from '../../base/host-remedies.ts'
+import { isAtLeast } from '../../base/version-order.ts'
 import { hostFamily } from '../../system/host-family.ts'
 import { isStartError, runProgram, STDERR_CHARACTERS_MAX } from '../../system/run-program.ts'
 import { refusalOf } from './acme-problem.ts'
@@ -18,6 +19,9 @@ const USER = 'shoal'
 const INHERITED = ['PATH', 'HTTPS_PROXY', 'HTTP_PROXY', 'NO_PROXY', 'https_proxy', 'http_proxy', 'no_proxy']
 /** Shorter values are numbers and switches. */
 const CREDENTIAL_LENGTH_MIN = 6
+const HETZNER_REMEDY =
+  'Hetzner has closed its old DNS API; put lego 4.27 or later into /usr/local/bin on every manager, ' +
+  'and a token of the Hetzner Console into the secret as HETZNER_API_TOKEN'
 
 export interface LegoOrder {
   readonly account: AcmeAccount
@@ -39,10 +43,16 @@ export async function orderByLego(order: LegoOrder, signal: AbortSignal): Promis
   await removeLeftovers()
   const folder = await mkdtemp(join(MEMORY_FOLDER, `shoal-lego-${process.pid}-`))
   try {
-    await writeFiles(folder, order)
-    const environment = environmentOf(folder, order.provider)
-    const { status, stderr } = await runProgram(commandOf(folder, order), { environment, signal })
-    if (status !== 0) throw refusalIn(stderr, order)
+    const { provider } = order
+    const options = { environment: environmentOf(folder, provider), signal }
+    // Debian's lego 4.9 calls its version "dev", which counts as the oldest.
+    const { stdout: version } = await runProgram(['lego', '--version'], options)
+    if (provider.name === 'hetzner' && !(isAtLeast(version, '4.27') && provider.variables['HETZNER_API_TOKEN']))
+      throw new CertificateRefusal(HETZNER_REMEDY, 'provider')
+    const isLego5 = isAtLeast(version, '5')
+    await writeFiles(folder, order, isLego5)
+    const { status, stdout, stderr } = await runProgram(commandOf(folder, order, isLego5), options)
+    if (status !== 0) throw refusalIn(lastJsonError(stdout) ?? stderr, order)
     const names = await readdir(join(folder, 'certificates'))
     const [chain = ''] = names.filter(name => name.endsWith('.crt')).sort((a, b) => a.length - b.length)
     return await readFile(join(folder, 'certificates', chain), 'utf8')
@@ -66,26 +76,37 @@ async function removeLeftovers(): Promise<void> {
   }
 }
 
-async function writeFiles(folder: string, { account, accountUrl, request, roots }: LegoOrder): Promise<void> {
+async function writeFiles(
+  folder: string,
+  { account, accountUrl, request, roots }: LegoOrder,
+  isLego5: boolean,
+): Promise<void> {
   const own = join(folder, 'accounts', new URL(account.directory).host.replaceAll(':', '_'), USER)
-  await mkdir(join(own, 'keys'), { recursive: true })
-  await writeFile(
-    join(own, 'keys', `${USER}.key`),
-    createPrivateKey(account.keyPem).export({ type: 'sec1', format: 'pem' }),
-  )
-  const registration = { body: { status: 'valid' }, uri: accountUrl }
+  const keys = isLego5 ? own : join(own, 'keys')
+  await mkdir(keys, { recursive: true })
+  await writeFile(join(keys, `${USER}.key`), createPrivateKey(account.keyPem).export({ type: 'sec1', format: 'pem' }))
+  const registration = isLego5
+    ? { status: 'valid', accountURL: accountUrl }
+    : { body: { status: 'valid' }, uri: accountUrl }
   await writeFile(join(own, 'account.json'), JSON.stringify({ email: USER, registration }))
   await writeFile(join(folder, 'request.pem'), request)
   await writeFile(join(folder, 'roots.pem'), roots)
 }
 
-function commandOf(folder: string, { account, provider, profile }: LegoOrder): readonly string[] {
-  return [
-    ...['lego', `--path=${folder}`, `--server=${account.directory}`, `--email=${USER}`, `--csr=${folder}/request.pem`],
+function commandOf(folder: string, { account, provider, profile }: LegoOrder, isLego5: boolean): readonly string[] {
+  const flags = [
+    ...[`--path=${folder}`, `--server=${account.directory}`, `--email=${USER}`, `--csr=${folder}/request.pem`],
     // Without --eab it refuses an authority that requires a binding. It needs the key only to register.
     ...['--eab', `--dns=${provider.name}`, ...provider.resolvers.map(server => `--dns.resolvers=${server}`)],
-    ...['run', ...(profile === undefined ? [] : [`--profile=${profile}`])],
   ]
+  const run = ['run', ...(profile === undefined ? [] : [`--profile=${profile}`])]
+  return isLego5 ? ['lego', ...run, ...flags] : ['lego', ...flags, ...run]
+}
+
+/** The last error in the log of lego 5, which goes to the standard output. */
+function lastJsonError(log: string): string | undefined {
+  const quoted = [...log.matchAll(/"error":("(?:[^"\\]|\\.)*")/g)].at(-1)?.[1]
+  return quoted === undefined ? undefined : (JSON.parse(quoted) as string)
 }
 
 function environmentOf(folder: string, { variables }: DnsProvider): Readonly<Record<string, string | undefined>> {
@@ -95,6 +116,9 @@ function environmentOf(folder: string, { variables }: DnsProvider): Readonly<Rec
     SSL_CERT_FILE: join(folder, 'roots.pem'),
     // It would follow a wildcard CNAME of the domain, and set the record at its target.
     LEGO_DISABLE_CNAME_SUPPORT: 'true',
+    LEGO_LOG_FORMAT: 'json',
+    // Azure's other methods use the identity of the host, or run its programs.
+    AZURE_AUTH_METHOD: 'env',
     ...variables,
   }
 }
@@ -114,7 +138,7 @@ export function refusalIn(
   said = said.replace(/^Could not obtain certificates: (?:error: one or more domains had a problem: )?/, '')
   if (/unrecognized DNS provider/.test(said))
     return new CertificateRefusal(
-      `the leader's lego is built without the provider ${provider.name}; install a lego 4 that has it on every manager`,
+      `the leader's lego is built without the provider ${provider.name}; install a lego that has it on every manager`,
       'provider',
     )
   if (profile !== undefined && /not defined: -profile/.test(said))

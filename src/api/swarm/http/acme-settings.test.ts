@@ -52,3 +52,16 @@ test('credentials are read as people save environment files', () => {
     'line 2: the quotes of HETZNER_API_KEY are not closed, or text follows them',
   )
 })
+
+// The names are those of providers/dns/NAME/NAME.toml in https://github.com/go-acme/lego, v5.3.1.
+test("lego's other names of variables are accepted, but none that uses a file or program of the host", () => {
+  const read = (provider: string, name: string) => readDnsCredentials(provider, Buffer.from(`${name}=x`))
+  for (const [provider, names] of Object.entries({
+    cloudflare: ['CF_DNS_API_TOKEN', 'CF_API_EMAIL', 'CLOUDFLARE_DNS_API_TOKEN'],
+    scaleway: ['SCW_SECRET_KEY', 'SCW_TTL'],
+    azuredns: ['AZURE_CLIENT_SECRET'],
+  }))
+    for (const name of names) assert.deepEqual(read(provider, name), { [name]: 'x' })
+  for (const name of ['AZURE_AUTH_METHOD', 'AZURE_CLIENT_CERTIFICATE_PATH', 'AZURE_CLIENT_SECRET_FILE'])
+    assert.equal(typeof read('azuredns', name), 'string')
+})

@@ -2,17 +2,19 @@ import { decodeCommented } from '../../../base/text/decode-commented.ts'
 import { shellVariables } from '../../../base/text/shell-variables.ts'
 
 /**
- * DNS providers of lego 4 that may be used: the prefix of their variables, then the names. lego runs as root on the
+ * DNS providers of lego that may be used: each prefix of their variables, then its names. lego runs as root on the
  * leader, so providers and variables that run programs or read files of the host are left out.
  */
 const PROVIDERS: Readonly<Record<string, string>> = {
   allinkl: 'ALL_INKL_ LOGIN PASSWORD',
   arvancloud: 'ARVANCLOUD_ API_KEY',
   autodns: 'AUTODNS_ API_USER API_PASSWORD ENDPOINT CONTEXT',
+  azuredns: 'AZURE_ CLIENT_ID CLIENT_SECRET TENANT_ID SUBSCRIPTION_ID RESOURCE_GROUP ZONE_NAME ENVIRONMENT',
   bluecat: 'BLUECAT_ SERVER_URL USER_NAME PASSWORD CONFIG_NAME DNS_VIEW',
   checkdomain: 'CHECKDOMAIN_ TOKEN ENDPOINT',
   clouddns: 'CLOUDDNS_ CLIENT_ID EMAIL PASSWORD',
-  cloudflare: 'CLOUDFLARE_ EMAIL API_KEY DNS_API_TOKEN ZONE_API_TOKEN BASE_URL',
+  cloudflare:
+    'CLOUDFLARE_ EMAIL API_KEY DNS_API_TOKEN ZONE_API_TOKEN BASE_URL, CF_ API_EMAIL API_KEY DNS_API_TOKEN ZONE_API_TOKEN',
   cloudns: 'CLOUDNS_ AUTH_ID AUTH_PASSWORD SUB_AUTH_ID',
   conoha: 'CONOHA_ TENANT_ID API_USERNAME API_PASSWORD REGION',
   constellix: 'CONSTELLIX_ API_KEY SECRET_KEY',
@@ -73,7 +75,7 @@ const PROVIDERS: Readonly<Record<string, string>> = {
     'AWS_ ACCESS_KEY_ID SECRET_ACCESS_KEY REGION HOSTED_ZONE_ID ASSUME_ROLE_ARN ' +
     'MAX_RETRIES EXTERNAL_ID WAIT_FOR_RECORD_SETS_CHANGED PRIVATE_ZONE SESSION_TOKEN',
   safedns: 'SAFEDNS_ AUTH_TOKEN',
-  scaleway: 'SCALEWAY_ API_TOKEN PROJECT_ID',
+  scaleway: 'SCALEWAY_ API_TOKEN PROJECT_ID, SCW_ ACCESS_KEY SECRET_KEY PROJECT_ID',
   selectel: 'SELECTEL_ API_TOKEN BASE_URL',
   servercow: 'SERVERCOW_ USERNAME PASSWORD',
   simply: 'SIMPLY_ ACCOUNT_NAME API_KEY',
@@ -99,8 +101,11 @@ export const DNS_PROVIDERS: readonly string[] = Object.keys(PROVIDERS)
  */
 export function readDnsCredentials(provider: string, file: Uint8Array): Readonly<Record<string, string>> | string {
   if (!DNS_PROVIDERS.includes(provider)) return `the DNS provider ${provider} is not supported`
-  const [prefix = '', ...names] = (PROVIDERS[provider] ?? '').split(' ')
-  const allowed = [...[...names, ...TIMINGS].map(name => prefix + name), 'LEGO_DISABLE_CNAME_SUPPORT']
+  const own = (PROVIDERS[provider] ?? '').split(', ').flatMap(group => {
+    const [prefix = '', ...names] = group.split(' ')
+    return [...names, ...TIMINGS].map(name => prefix + name)
+  })
+  const allowed = [...own, 'LEGO_DISABLE_CNAME_SUPPORT']
   const text = decodeCommented(file)
   if (typeof text !== 'string') return `line ${text.line} is not UTF-8 or UTF-16; save the file as UTF-8`
   const variables: Record<string, string> = {}
