@@ -1,4 +1,5 @@
 /** OIDC's authorization code flow. Its state is kept in a browser cookie, so any manager can complete the flow. */
+import { decodeJwt } from 'jose'
 import * as oidc from 'openid-client'
 import { ROLES, type Role } from '../../../api/dashboard/access.ts'
 import type { SignOn } from '../../../api/generated/access.ts'
@@ -40,12 +41,20 @@ export async function completeSignOn(
   let claims: Claims
   try {
     const checks = { expectedState, expectedNonce, pkceCodeVerifier }
-    const tokens = await oidc.authorizationCodeGrant(configuration, returned, checks)
+    const tokens = await oidc.authorizationCodeGrant(configuration, returned, checks).catch(async (error: unknown) => {
+      if (!isClientRefused(error)) throw error
+      // A provider lists the methods of all its clients, and may accept only the default one from this client.
+      const basic = await createOidcConfig(issuers, settings, { mayPost: false })
+      return oidc.authorizationCodeGrant(basic, returned, checks).catch((second: unknown) => {
+        throw isClientRefused(second) ? error : second
+      })
+    })
     const idToken = tokens.claims() as oidc.IDToken
     // Many providers return groups and names only from the userinfo endpoint.
     const needsUserInfo =
       claimValues(idToken, settings.groupsClaim).length === 0 && configuration.serverMetadata().userinfo_endpoint
     claims = {
+      ...keycloakRoles(tokens.access_token),
       ...(needsUserInfo ? await oidc.fetchUserInfo(configuration, tokens.access_token, idToken.sub) : {}),
       ...idToken,
     }
@@ -54,6 +63,21 @@ export async function completeSignOn(
   }
   const [name = ''] = ['preferred_username', 'email', 'sub'].flatMap(each => claimValues(claims, each))
   return { name: printableLine(name).slice(0, NAME_MAX), role: highestRoleOf(settings, claims) }
+}
+
+function isClientRefused(error: unknown): boolean {
+  if (error instanceof oidc.ResponseBodyError) return error.error === 'invalid_client'
+  return error instanceof oidc.WWWAuthenticateChallengeError
+}
+
+/** Keycloak's roles, which by default are only in the access token. That came straight from the provider, over TLS. */
+function keycloakRoles(accessToken: string): Claims {
+  try {
+    const { realm_access, resource_access } = decodeJwt(accessToken)
+    return { realm_access, resource_access }
+  } catch {
+    return {} // Other providers' access tokens are opaque.
+  }
 }
 
 /** The highest role of a person's groups. */
@@ -68,16 +92,19 @@ function highestRoleOf({ groupsClaim, roles }: SignOn, claims: Claims): Role {
   const role = ROLES.findLast(each => granted.includes(each))
   if (role !== undefined) return role
   if (groups.length === 0)
-    throw signInError(`the provider has sent no claim "${groupsClaim}"; it may need another scope`)
+    throw signInError(
+      `the provider has sent no claim "${groupsClaim}"; it may need another scope, or in Keycloak a mapper`,
+    )
   throw signInError(`none of your groups has a role: ${groups.slice(0, GROUPS_SHOWN).join(', ')}`)
 }
 
 async function createOidcConfig(
   issuers: OidcIssuers,
   { issuer, clientId, clientSecret }: SignOn,
+  { mayPost = true } = {},
 ): Promise<oidc.Configuration> {
   const metadata = await issuers.describe(issuer)
-  const takesPost = metadata.token_endpoint_auth_methods_supported?.includes('client_secret_post') === true
+  const takesPost = mayPost && metadata.token_endpoint_auth_methods_supported?.includes('client_secret_post') === true
   const login =
     clientSecret === '' ? oidc.None() : (takesPost ? oidc.ClientSecretPost : oidc.ClientSecretBasic)(clientSecret)
   const configuration = new oidc.Configuration(metadata, clientId, undefined, login)
