@@ -1,3 +1,5 @@
+import { hostname } from 'node:os'
+import { domainToASCII } from 'node:url'
 import type { SMTPTransportOptions } from 'nodemailer'
 import type { RequestFailure } from '../../../../daemon/outbound/connection-error.ts'
 import { isLoopback, percentDecode } from '../../../../daemon/outbound/network.ts'
@@ -62,8 +64,11 @@ async function sendMail(
   const { host, port, encryption, login, from, to } = settings
   const { createTransport } = await import('nodemailer')
   const socket = await network.connect(host, port, signal)
+  const domain = from.address.replace(/.*@/, '')
   const options: SMTPTransportOptions = {
     ...{ host, port, greetingTimeout: GREETING_TIMEOUT_MS },
+    // On a host without a full name, nodemailer greets with [127.0.0.1], which Google's relay refuses.
+    ...(!hostname().includes('.') && domain.includes('.') && { name: domainToASCII(domain) }),
     ...(login && { auth: login, forceAuth: true }),
     connection: encryption === 'tls' ? await network.secure(socket, host, signal) : socket,
     secure: encryption === 'tls',
@@ -77,7 +82,7 @@ async function sendMail(
     const { rejected } = await createTransport(options).sendMail({
       ...{ from, to: [...to], subject: `[Shoal] ${title}`, text: `${body}\n`, date: new Date(message.atMs), signal },
       // The Message-ID is the same for each attempt, so that a mailbox can drop duplicates.
-      messageId: `<${message.id}@${from.address.replace(/.*@/, '')}>`,
+      messageId: `<${message.id}@${domain}>`,
       headers: { 'Auto-Submitted': 'auto-generated', 'X-Auto-Response-Suppress': 'All' },
     })
     // Some rejected recipients fail only a test message, because a retry would send duplicates to the others.
