@@ -11,7 +11,9 @@ import { SECRET_PREFIX } from './webhook.ts'
 const SECRET_BYTES = 32
 const OUTPUT_BYTES_MAX = 32 * 1024
 const SCAN_SECONDS = 10
-const KEYGEN_SCRIPT = 'ssh-keygen -q -t ed25519 -N "" -C "$0" -f /tmp/key && cat /tmp/key.pub /tmp/key'
+const KEYGEN_SCRIPT = 'ssh-keygen -q -t "$1" -N "" -C "$0" -f /tmp/key && cat /tmp/key.pub /tmp/key'
+/** The SSH servers of Azure DevOps, which accepts only RSA keys. */
+const RSA_HOSTS = ['ssh.dev.azure.com', 'vs-ssh.visualstudio.com']
 
 /**
  * Generates a stack's age identity, webhook secret and SSH deploy key. ssh-keygen can only write to a file, so it runs
@@ -20,7 +22,7 @@ const KEYGEN_SCRIPT = 'ssh-keygen -q -t ed25519 -N "" -C "$0" -f /tmp/key && cat
  */
 export async function generateKeys(
   stack: string,
-  { scheme }: GitServer,
+  { scheme, host }: GitServer,
   { root, random, signal }: { readonly root: string; readonly random: Random; readonly signal: AbortSignal },
 ): Promise<FollowKeys> {
   const ageIdentity = await generateIdentity()
@@ -31,7 +33,7 @@ export async function generateKeys(
   }
   if (scheme !== 'ssh') return { ...keys, deployKey: '', publicKey: '' }
   const { status, stdout, stderr } = await runInSandbox(
-    ['sh', '-c', KEYGEN_SCRIPT, `shoal-${stack}`],
+    ['sh', '-c', KEYGEN_SCRIPT, `shoal-${stack}`, RSA_HOSTS.includes(host) ? 'rsa' : 'ed25519'],
     { root, mounts: SYSTEM_MOUNTS, hasNetwork: false },
     { signal, stdoutBytesMax: OUTPUT_BYTES_MAX },
   )

@@ -28,9 +28,12 @@ export function getFollowedStack(view: StoreView, name: string): FollowedStack {
 export function putFollow(tx: StoreTx, request: PutFollowRequest): void {
   const old = FOLLOWED.get(tx, request.name)?.value
   const isSameServer = old?.login?.server === request.login?.server
+  // An RSA key is offered only for a server that accepts no other type, so it replaces a deploy key of another type.
+  const [needsRsa, hasRsa] = [request.keys, old?.keys].map(keys => keys?.publicKey.startsWith('ssh-rsa '))
+  const keptKeys = { ...old?.keys, ...(needsRsa && !hasRsa && { deployKey: '', publicKey: '' }) }
   const settings = {
     source: make('FollowSource', request.source ?? {}),
-    keys: make('FollowKeys', { ...request.keys, ...nonEmptyFields(old?.keys) }),
+    keys: make('FollowKeys', { ...request.keys, ...nonEmptyFields(keptKeys) }),
     login: make('FollowLogin', { ...(isSameServer && old?.login), ...nonEmptyFields(request.login) }),
     registryAuth: request.registryAuth || (old?.registryAuth ?? ''),
   }

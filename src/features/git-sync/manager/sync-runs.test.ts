@@ -148,3 +148,13 @@ test('a record of 0.2.0 gets its ref and its files at the first poll, and a new 
     assert.deepEqual(record().files, [])
   }
 })
+
+test('a deploy key is kept, unless the server needs RSA and the key has another type', async () => {
+  const { put, record } = await following()
+  const kept: unknown[] = []
+  for (const key of ['ssh-ed25519 1', 'ssh-ed25519 2', 'ssh-rsa 3', 'ssh-rsa 4', 'ssh-ed25519 5']) {
+    await put({ keys: { publicKey: key, deployKey: key.slice(-1), ageIdentity: key } })
+    kept.push(record().keys?.deployKey)
+  }
+  assert.deepEqual([kept.join(''), record().keys?.ageIdentity], ['11333', 'ssh-ed25519 1'])
+})
