@@ -23,5 +23,7 @@ export function assertAccess(fake: FakeCloud, name: string): void {
     ? ['machines all']
     : ['machines tcp/2377', 'machines tcp/7946', 'machines udp/4787-4789']
   assert.deepEqual(keys, [PUBLIC_KEY])
-  assert.deepEqual(ports, ['everybody tcp/22', 'everybody tcp/80', 'everybody tcp/443', ...cluster])
+  // Name servers answer over both UDP and TCP (RFC 7766, section 5).
+  const open = ['tcp/22', 'tcp/80', 'tcp/443', 'tcp/53', 'udp/53'].map(port => `everybody ${port}`)
+  assert.deepEqual(ports, [...open, ...cluster])
 }

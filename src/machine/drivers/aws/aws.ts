@@ -1,7 +1,7 @@
 import { CloudDriver } from '../cloud/cloud-driver.ts'
 import { readVariable } from '../cloud/environment.ts'
 import { unlessExists, unlessMissing } from '../cloud/provider-errors.ts'
-import { CLUSTER_PORTS, PUBLIC_TCP_PORTS, requestIdOf, TAG } from '../cloud/provider.ts'
+import { CLUSTER_PORTS, PUBLIC_PORTS, requestIdOf, TAG } from '../cloud/provider.ts'
 import type { Call, CloudMachine, CloudResource, Offer, PowerAction, Provider, Request } from '../cloud/provider.ts'
 import type { DriverParts, MachineDriver } from '../driver.ts'
 import { waitFor } from '../wait-for.ts'
@@ -144,7 +144,10 @@ class Aws implements Provider {
     // Rules that the user has changed stay as they are.
     if (select(group, 'ipPermissions/item').length > 0) return GroupId
     const IpPermissions = [
-      ...PUBLIC_TCP_PORTS.map(port => ({ ...rangeOf('tcp', port), IpRanges: [{ CidrIp: '0.0.0.0/0' }] })),
+      ...PUBLIC_PORTS.map(({ protocol, ports }) => ({
+        ...rangeOf(protocol, ports),
+        IpRanges: [{ CidrIp: '0.0.0.0/0' }],
+      })),
       ...CLUSTER_PORTS.map(({ protocol, ports }) => ({ ...rangeOf(protocol, ports), Groups: [{ GroupId }] })),
     ]
     await unlessExists(this.#ec2.call('AuthorizeSecurityGroupIngress', { GroupId, IpPermissions }))

@@ -1,21 +1,24 @@
-import { PRIVATE_SUBNET, PUBLIC_TCP_PORTS } from '../cloud/provider.ts'
+import { PRIVATE_SUBNET, PUBLIC_PORTS } from '../cloud/provider.ts'
 
 export const USER = 'shoal'
 export const SUBNET = 'machines'
 
 /** Azure's default rules allow everything inside the virtual network, and so the cluster's ports. */
 export function securityGroup(): object {
-  const properties = {
-    priority: 1000,
-    direction: 'Inbound',
-    access: 'Allow',
-    protocol: 'Tcp',
-    sourceAddressPrefix: '*',
-    sourcePortRange: '*',
-    destinationAddressPrefix: '*',
-    destinationPortRanges: PUBLIC_TCP_PORTS,
-  }
-  return { properties: { securityRules: [{ name: 'public', properties }] } }
+  const securityRules = ['Tcp', 'Udp'].map((protocol, at) => ({
+    name: `public-${protocol.toLowerCase()}`,
+    properties: {
+      priority: 1000 + at,
+      direction: 'Inbound',
+      access: 'Allow',
+      protocol,
+      sourceAddressPrefix: '*',
+      sourcePortRange: '*',
+      destinationAddressPrefix: '*',
+      destinationPortRanges: PUBLIC_PORTS.flatMap(rule => (rule.protocol === protocol.toLowerCase() ? rule.ports : [])),
+    },
+  }))
+  return { properties: { securityRules } }
 }
 
 export function virtualNetwork(securityGroupId: string): object {

@@ -7,8 +7,14 @@ import type { Architecture, DriverParts, MachineAction, ProvidedMachine, TaggedR
 /** The tag or label on everything that a driver creates. Its value is the machine's name. */
 export const TAG = 'shoal-machine'
 
-/** Open to everybody: SSH and the HTTP ingress. */
-export const PUBLIC_TCP_PORTS = ['22', '80', '443'] as const
+/** Open to everybody: SSH, the HTTP ingress, and its answers to the DNS-01 challenges of wildcard certificates. */
+export const PUBLIC_PORTS = [
+  { protocol: 'tcp', ports: '22' },
+  { protocol: 'tcp', ports: '80' },
+  { protocol: 'tcp', ports: '443' },
+  { protocol: 'tcp', ports: '53' },
+  { protocol: 'udp', ports: '53' },
+] as const
 /** Open between machines: control plane, volume transfers, WireGuard of overlays (4787, 4788), VXLAN (4789). */
 export const CLUSTER_PORTS = [
   { protocol: 'tcp', ports: '2377' },

@@ -1,7 +1,7 @@
 import { CloudDriver } from '../cloud/cloud-driver.ts'
 import type { ProviderApi } from '../cloud/provider-api.ts'
 import { unlessMissing } from '../cloud/provider-errors.ts'
-import { CLUSTER_PORTS, fingerprintOf, PUBLIC_TCP_PORTS, TAG } from '../cloud/provider.ts'
+import { CLUSTER_PORTS, fingerprintOf, PUBLIC_PORTS, TAG } from '../cloud/provider.ts'
 import type { Call, CloudMachine, CloudResource, Offer, PowerAction, Provider, Request } from '../cloud/provider.ts'
 import type { DriverParts, MachineDriver } from '../driver.ts'
 import { waitFor } from '../wait-for.ts'
@@ -139,7 +139,7 @@ function firewallOf(name: string): object {
     name: PREFIX + name,
     tags: [TAG],
     inbound_rules: [
-      ...PUBLIC_TCP_PORTS.map(ports => ({ protocol: 'tcp', ports, sources: EVERYBODY })),
+      ...PUBLIC_PORTS.map(rule => ({ ...rule, sources: EVERYBODY })),
       ...CLUSTER_PORTS.map(rule => ({ ...rule, sources: { tags: [TAG] } })),
     ],
     // Without outbound rules nothing leaves a droplet. "0" stands for all ports.

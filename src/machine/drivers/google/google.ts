@@ -2,7 +2,7 @@ import { CloudDriver } from '../cloud/cloud-driver.ts'
 import { badCredentials, readVariable } from '../cloud/environment.ts'
 import type { ApiRequest, ProviderApi } from '../cloud/provider-api.ts'
 import { unlessExists, unlessMissing, type Refusal } from '../cloud/provider-errors.ts'
-import { CLUSTER_PORTS, PUBLIC_TCP_PORTS, requestIdOf, TAG } from '../cloud/provider.ts'
+import { CLUSTER_PORTS, PUBLIC_PORTS, requestIdOf, TAG } from '../cloud/provider.ts'
 import type { Call, CloudMachine, CloudResource, Offer, PowerAction, Provider, Request } from '../cloud/provider.ts'
 import type { DriverParts, MachineDriver } from '../driver.ts'
 import { waitFor } from '../wait-for.ts'
@@ -99,7 +99,7 @@ class Google implements Provider {
     const network = `global/networks/${this.#call.settings.network}`
     await this.#ensureFirewall('public', name, {
       sourceRanges: ['0.0.0.0/0'],
-      allowed: [{ IPProtocol: 'tcp', ports: PUBLIC_TCP_PORTS }],
+      allowed: PUBLIC_PORTS.map(({ protocol, ports }) => ({ IPProtocol: protocol, ports: [ports] })),
     })
     await this.#ensureFirewall('cluster', name, {
       sourceTags: [TAG],

@@ -1,7 +1,7 @@
 import { CloudDriver } from '../cloud/cloud-driver.ts'
 import type { ProviderApi } from '../cloud/provider-api.ts'
 import { unlessMissing } from '../cloud/provider-errors.ts'
-import { fingerprintOf, PRIVATE_SUBNET, PUBLIC_TCP_PORTS, TAG } from '../cloud/provider.ts'
+import { fingerprintOf, PRIVATE_SUBNET, PUBLIC_PORTS, TAG } from '../cloud/provider.ts'
 import type { Call, CloudMachine, CloudResource, Offer, PowerAction, Provider, Request } from '../cloud/provider.ts'
 import type { DriverParts, MachineDriver } from '../driver.ts'
 import { waitFor } from '../wait-for.ts'
@@ -88,10 +88,10 @@ class Hetzner implements Provider {
     const keyName = `${TAG}-${fingerprint.replaceAll(':', '')}`
     const key = await this.#ensure('ssh_keys', { name: keyName, labels, public_key: publicKey }, { fingerprint })
     // Firewalls do not filter private networks, so the cluster's ports need no rule.
-    const rules = PUBLIC_TCP_PORTS.map(port => ({
+    const rules = PUBLIC_PORTS.map(({ protocol, ports }) => ({
       direction: 'in',
-      protocol: 'tcp',
-      port,
+      protocol,
+      port: ports,
       source_ips: ['0.0.0.0/0', '::/0'],
     }))
     const firewall = await this.#ensure('firewalls', { name: TAG, labels, rules })
