@@ -76,7 +76,7 @@ export type ModuleName = keyof typeof MODULES
 
 /**
  * The package with the modules that small images leave out, to be followed by the release of the running kernel: the
- * bare name may bring those of a newer one. Among apt's systems only Ubuntu has it.
+ * bare name may bring those of a newer one. Among apt's systems only Ubuntu has it, before Linux 7.0.
  */
 export const EXTRA_MODULES: Readonly<Record<Family, string>> = {
   apt: 'linux-modules-extra-',

@@ -59,3 +59,9 @@ test('a system whose own package is missing or too old gets a remedy that works 
   assert.equal(installRemedy('haproxy', 'dnf', systemOf(RELEASES.amazon)), 'run "dnf install haproxy"')
   assert.equal(installRemedy('restic', 'dnf', systemOf(RELEASES.fedora)), 'run "dnf install restic"')
 })
+
+// https://github.com/ROCm/gpu-operator/issues/631
+test("Ubuntu's package of extra modules is named only for kernels before 7.0", () => {
+  assert.match(modulesRemedy('apt', '6.8.0-50-generic'), /linux-modules-extra-6\.8\.0-50-generic/)
+  assert.equal(modulesRemedy('apt', '7.0.0-38-generic'), "boot the distribution's standard kernel")
+})

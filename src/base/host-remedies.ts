@@ -70,7 +70,8 @@ function upgradeRemedy(name: ProgramName, family: Family | undefined): string {
 
 /** For kernel modules that are not installed. */
 export function modulesRemedy(family: Family | undefined, kernelRelease: string): string {
-  if (family === undefined) return "boot the distribution's standard kernel"
+  if (family === undefined || (family === 'apt' && isAtLeast(kernelRelease, '7.0')))
+    return "boot the distribution's standard kernel"
   const command = `run "${installCommand(family, EXTRA_MODULES[family] + kernelRelease)}"`
   return family === 'dnf' ? command : `boot the distribution's standard kernel, or on Ubuntu ${command}`
 }

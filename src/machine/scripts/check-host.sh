@@ -58,7 +58,8 @@ fi
 if [ -n "$missing" ]; then
   remedy="Boot the distribution's standard kernel"
   if [ "$family" = dnf ]; then remedy="Run: dnf install $dnf_modules$kernel"; fi
-  if [ "$ID" = ubuntu ]; then remedy="Run: apt-get install $apt_modules$kernel"; fi
+  # From Linux 7.0, Ubuntu has no package of extra modules.
+  if [ "$ID" = ubuntu ] && is_older "$kernel" 7.0; then remedy="Run: apt-get install $apt_modules$kernel"; fi
   echo "problem=its kernel lacks the module(s) $missing. $remedy"
 fi
 
