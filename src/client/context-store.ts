@@ -92,7 +92,9 @@ export class ContextStore {
 function readMeta(file: string): StoredContext | undefined {
   if (!existsSync(file)) return undefined
   try {
-    return JSON.parse(readFileSync(file, 'utf8')) as StoredContext
+    const stored = JSON.parse(readFileSync(file, 'utf8')) as StoredContext
+    // Other tools may write a context without metadata.
+    return { ...stored, Metadata: { ...stored.Metadata } }
   } catch (cause) {
     const message = `${file} is damaged: ${messageOf(cause)}; remove its folder and make the context anew`
     throw new ShoalError('failed-precondition', 'bad-cli-config', message, { cause })
