@@ -110,7 +110,7 @@ test('a wrong setting of single sign-on is named to the person who signs in', as
   assert.match(await setUp(), /Redirect URI: +https:\/\/shoal\.example\.test\/shoal\/public\/sso\/callback/)
   assert.match(await visit('ada'), /invalid_client/)
   await setUp('--client-secret-file', file('secret'))
-  assert.match(await visit('ada'), /no claim "groups"; it may need another scope/)
+  assert.match(await visit('ada'), /no claim "groups"; it may need another scope, or in Keycloak a mapper/)
 })
 
 test('people get the highest role of their groups, until the settings change', async () => {
@@ -125,4 +125,21 @@ test('people get the highest role of their groups, until the settings change', a
   assert.equal(found.stdout, '')
   await admin('sso', 'rm')
   assert.equal(await statusWith(ada.Key, '/info'), '401')
+})
+
+test('people sign in whichever method the client has for its secret, and a wrong secret is named', async () => {
+  await setUp('--client-secret-file', file('secret'), '--scope', 'groups')
+  for (const place of ['header', 'body', undefined] as const) {
+    provider.secretIn = place
+    assert.equal((await signIn('vic')).Role, 'viewer')
+  }
+  writeFileSync(file('wrong'), 'another-secret')
+  await setUp('--client-secret-file', file('wrong'))
+  assert.match(await visit('vic'), /invalid_client/)
+})
+
+test("Keycloak's realm roles need no mapper", async () => {
+  provider.hasRealmRoles = true
+  await setUp('--client-secret-file', file('secret'), '--groups-claim', 'realm_access.roles', '--group', 'ops=admin')
+  assert.deepEqual([(await signIn('ada')).Role, (await signIn('vic')).Role], ['admin', 'viewer'])
 })

@@ -1,5 +1,7 @@
 /** Files that the real sops wrote: they mean what `sops decrypt` prints, and their values are not shown. */
 import assert from 'node:assert/strict'
+import { execFileSync } from 'node:child_process'
+import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { generateHybridIdentity } from 'age-encryption'
@@ -297,4 +299,14 @@ test('a .env without its key stops a load only if a value of it is needed', { sk
   assert.match(await faultsOf(files('user: "${A:-b}"'), up()), locked)
   assert.equal(await faultsOf(files('user: "${B}"'), { sops: sopsFiles(key) }), '')
   assert.equal(await faultsOf(files('user: "${A}"'), { ...up(), environment: { A: '1' } }), '')
+})
+
+test("the key of the manual's first example is found on Linux and macOS", async () => {
+  using home = new ProjectFolder({})
+  const [, lines] = /```\n([^]*?)^sops /m.exec(readFileSync('docs/guide/encrypted-files.md', 'utf8')) ?? []
+  const script = `age-keygen() { echo ${key.identity} >"$2"; }\n${lines}"$0" -p 'JSON.stringify(process.env)'`
+  const printed = execFileSync('bash', ['--norc', '-ec', script, process.execPath], { env: { HOME: home.path } })
+  const environment = JSON.parse(printed.toString()) as Record<string, string>
+  for (const platform of ['linux', 'darwin'] as const)
+    assert.ok((await findIdentities(environment, undefined, platform)).keys.includes(key.identity), platform)
 })

@@ -4,6 +4,9 @@ import { createHmac } from 'node:crypto'
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
+import { generateKeys } from '../../../../src/features/git-sync/api/keys.ts'
+import { parseGitSource } from '../../../../src/features/git-sync/model/git-source.ts'
+import { SeededRandom } from '../../../../src/platform/clock/seeded-random.ts'
 import { DebianRegistry } from '../../../support/debian-registry.ts'
 import { dispose } from '../../../support/dispose.ts'
 import type { Changes } from '../../../support/git-server.ts'
@@ -183,6 +186,7 @@ test("webhooks need each forge's proof, and an unknown stack is refused like a w
     const standard = createHmac('sha256', Buffer.from(key.slice(6), 'base64')).update(`id.1700000000.${body}`)
     return [
       [`X-Hub-Signature-256: sha256=${hex}`],
+      // Bitbucket: https://github.com/semaphoreui/semaphore/issues/2796
       [`X-Hub-Signature: sha256=${hex}`],
       [`X-Gitea-Signature: ${hex}`],
       [`X-Forgejo-Signature: ${hex}`],
@@ -301,3 +305,12 @@ test(
     assert.deepEqual([found.status, found.stdout], [1, ''])
   },
 )
+
+// https://github.com/MicrosoftDocs/azure-devops-docs/issues/13301
+test('the deploy key for Azure DevOps is RSA', async ({ signal }) => {
+  const parts = { root: join(world.lab.folder, 'sandbox'), random: new SeededRandom(1), signal }
+  const keyFor = async (address: string) =>
+    (await generateKeys('shop', parseGitSource(address).server, parts)).publicKey
+  assert.match(await keyFor('git@ssh.dev.azure.com:v3/acme/shop/shop'), /^ssh-rsa /)
+  assert.match(await keyFor('git@git.example:acme/shop'), /^ssh-ed25519 /)
+})

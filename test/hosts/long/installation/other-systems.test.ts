@@ -28,9 +28,9 @@ function overlay(files: Files): string {
   return folders.map(name => `mount -t overlay overlay -o lowerdir=${root}/${name}:/${name} /${name}`).join(' && ')
 }
 
-function modulesWithout(...missing: readonly string[]): Files {
-  const lines = Object.keys(MODULES).flatMap(name => (missing.includes(name) ? [] : `kernel/net/${name}.ko.xz:\n`))
-  const lists = `usr/lib/modules/${release()}/modules`
+function modulesWithout(missing?: string, kernel = release()): Files {
+  const lines = Object.keys(MODULES).flatMap(name => (name === missing ? [] : `kernel/net/${name}.ko.xz:\n`))
+  const lists = `usr/lib/modules/${kernel}/modules`
   return { [`${lists}.dep`]: lines.join(''), [`${lists}.builtin`]: '' }
 }
 
@@ -70,8 +70,26 @@ test('missing modules are named with the package for the running kernel', async 
   assert.deepEqual(rhel.problems, [
     `its kernel lacks the module(s) br_netfilter. Run: dnf install kernel-modules-extra-${release()}`,
   ])
-  const ubuntu = await factsOf({ 'etc/os-release': 'ID=ubuntu\n', ...modulesWithout('vxlan') }, NO_LOADED_MODULES)
-  assert.match(ubuntu.problems.join(), /vxlan\. Run: apt-get install linux-modules-extra-/)
+  const onUbuntu = async (kernel: string): Promise<string> => {
+    const files = { 'etc/os-release': 'ID=ubuntu\n', 'usr/bin/uname': `#!/bin/sh\necho ${kernel}\n` }
+    return (await factsOf({ ...files, ...modulesWithout('vxlan', kernel) }, NO_LOADED_MODULES)).problems.join()
+  }
+  assert.match(await onUbuntu('6.8.0-50-generic'), /vxlan\. Run: apt-get install linux-modules-extra-6\.8/)
+  assert.match(await onUbuntu('7.0.0-38-generic'), /vxlan\. Boot the distribution's standard kernel/)
+})
+
+// dockerd is a service without a command: `apps` in snap/snapcraft.yaml of https://github.com/canonical/docker-snap
+test('Docker from a snap is noticed, with its containers', async () => {
+  const unit = 'snap.docker.dockerd.service'
+  const snap = {
+    [`etc/systemd/system/${unit}`]: '',
+    'usr/bin/systemctl': `#!/bin/sh\necho "$@" | grep -q 'is-active.* ${unit}'\n`,
+    'usr/bin/docker': '#!/bin/sh\necho one; echo two\n',
+  }
+  const hideDockerd = '{ [ ! -e /usr/bin/dockerd ] || mount --bind /dev/null /usr/bin/dockerd; }'
+  const shell = ['env', 'PATH=/usr/bin', 'sh']
+  const [without, facts] = [await factsOf({}, hideDockerd, shell), await factsOf(snap, hideDockerd, shell)]
+  assert.deepEqual([without.hasDockerd, facts.hasDockerd, facts.dockerContainers], [false, true, 2])
 })
 
 test('a system with only BusyBox is refused for its C library', async () => {

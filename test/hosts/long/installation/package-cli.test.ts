@@ -1,6 +1,9 @@
 /** The npm package of the command line alone, installed and used on Linux; and what else is made of it. */
 import assert from 'node:assert/strict'
+import { once } from 'node:events'
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
 import { homedir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
@@ -120,4 +123,22 @@ test("winget's manifests agree, and have the executable's address and hash", opt
     { Architecture: 'x64', InstallerUrl: url, InstallerSha256: hashOf(exe).toUpperCase() },
   ])
   await assert.rejects(packages.make('winget', ...flags, 'Shoal'), /not PUBLISHER\.NAME/)
+})
+
+test("npm 12 installs it from a URL by the manual's lines for CI", options, async () => {
+  const [tools, slow] = [join(lab.folder, 'npm12'), { timeoutMs: 300_000 }]
+  const got = await run('npm', ['install', '--prefix', tools, '--no-audit', 'npm@12.2.3'], slow)
+  assert.equal(got.status, 0, got.stderr)
+  const tarball = readFileSync(await packages.make('npm', ...NAME))
+  await using server = createServer((_, response) => response.end(tarball)).listen(0, '127.0.0.1')
+  await once(server, 'listening')
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/shoal-cli.tgz`
+  const install = (flags: string): Promise<Output> =>
+    run(join(tools, 'node_modules/.bin/npm'), ['install', ...flags.split(' '), '--prefix', tools, url], slow)
+  assert.match((await install('--global')).stderr, /EALLOWREMOTE/)
+  for (const flags of readFileSync('docs/guide/ci.md', 'utf8').match(/(?<=npm install ).*(?= ADDRESS)/g) ?? []) {
+    const { status, stderr } = await install(flags)
+    assert.equal(status, 0, stderr)
+  }
+  assert.ok((await run(join(tools, 'bin/shoal'), ['--version'])).stdout.includes(VERSION))
 })

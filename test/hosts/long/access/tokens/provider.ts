@@ -5,7 +5,7 @@ import { createServer, type Server } from 'node:https'
 import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { exportJWK, generateKeyPair, SignJWT, type CryptoKey } from 'jose'
+import { exportJWK, generateKeyPair, SignJWT, UnsecuredJWT, type CryptoKey } from 'jose'
 import Provider from 'oidc-provider'
 import { LAB_ADDRESS, listener } from '../../../../support/channel-servers.ts'
 import type { Lab } from '../../../../support/lab.ts'
@@ -22,6 +22,10 @@ export class OidcProvider implements Disposable {
   issuer = ''
   /** Who signs in next. */
   person = 'ada'
+  /** Accepts the client's secret in this place only, as Authelia: https://github.com/authelia/authelia/pull/10131 */
+  secretIn: 'header' | 'body' | undefined
+  /** Has roles in the access token only, as Keycloak: https://github.com/keycloak/keycloak/issues/14356 */
+  hasRealmRoles = false
   #key: CryptoKey | undefined
   #server: Server | undefined
 
@@ -50,6 +54,16 @@ export class OidcProvider implements Disposable {
       features: { devInteractions: { enabled: false } },
       cookies: { keys: ['of the test'] },
     })
+    provider.use(async (context, next) => {
+      const { headers } = context.req
+      // The provider's own access token stands in the place of the signature.
+      if (headers.authorization) headers.authorization = headers.authorization.replace(/^Bearer .*\./, 'Bearer ')
+      await next()
+      if (!this.hasRealmRoles || context.path !== '/token') return
+      const tokens = context.body as { access_token: string }
+      tokens.access_token =
+        new UnsecuredJWT({ realm_access: { roles: GROUPS[this.person] } }).encode() + tokens.access_token
+    })
     const pair = { cert: readFileSync(this.caPath), key: readFileSync(join(this.#folder, 'key.pem')) }
     this.#server = createServer(pair, (request, response) => void this.#answer(provider, request, response))
     this.#server.listen(socket)
@@ -71,6 +85,8 @@ export class OidcProvider implements Disposable {
     const { pathname, searchParams } = new URL(request.url ?? '', this.issuer)
     if (pathname === '/actions' && request.headers.authorization === 'Bearer of-the-job')
       return void response.end(JSON.stringify({ value: await this.jobToken({ aud: searchParams.get('audience') }) }))
+    if (pathname === '/token' && this.secretIn === (request.headers.authorization ? 'body' : 'header'))
+      return void response.writeHead(401, { 'content-type': 'application/json' }).end('{"error":"invalid_client"}')
     if (!pathname.startsWith('/interaction/')) return provider.callback()(request, response)
     const { params } = await provider.interactionDetails(request, response)
     const grant = new provider.Grant({ accountId: this.person, clientId: CLIENT.id })
