@@ -12,7 +12,7 @@ import { ProjectFolder } from '../../../support/project-folder.ts'
 const PATH = process.env['PATH']
 /**
  * Stands in for lego 5, which neither Debian nor conda-forge has. After v5.3.1 of https://github.com/go-acme/lego:
- * docs/content/migration/cli.md, cmd/internal/storage/storage_accounts.go, cmd/logger.go and main.go.
+ * its migration guide, cmd/internal/storage/storage_accounts.go, cmd/logger.go and main.go.
  */
 const LEGO_5 = String.raw`#!/bin/sh -e
 [ "$1" != --version ] || exec echo lego version 5.3.1 linux/amd64
