@@ -81,7 +81,7 @@ function missing(name: string, found: StoredImage | undefined, platform: string)
 }
 
 /** The docker CLI stores Docker Hub credentials under the Hub's old address. */
-function registryAuth(host: string, known: Readonly<Record<string, string>>): string | undefined {
+export function registryAuth(host: string, known: Readonly<Record<string, string>>): string | undefined {
   return (
     known[host] ??
     (host === 'docker.io'

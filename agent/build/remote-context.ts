@@ -34,7 +34,7 @@ export async function receiveRemote(
     throw new ShoalError(
       'not-implemented',
       'unsupported-context',
-      'BuildKit sessions are not supported by shoal: set DOCKER_BUILDKIT=0, or use "shoal build"',
+      'the classic builder takes no context from a session: ask for BuildKit with version=2',
     )
   const repository = parseGitAddress(remote)
   if (repository !== undefined) return receiveRepository(repository, parts, signal)

@@ -67,6 +67,14 @@ export interface BuildRequest {
   readonly buildId: string
 }
 
+/** Parameters of POST /build?version=2, which asks for BuildKit. */
+export interface PostedBuild extends BuildRequest {
+  /** Id of the client's session; '' for none. */
+  readonly session: string
+  /** Empty for an image on this host. */
+  readonly outputs: readonly { readonly Type?: string; readonly Attrs?: Readonly<Record<string, string>> }[]
+}
+
 /** A deployer's build shares nothing with those of other stacks, and has no access to its host. */
 export interface Confinement {
   readonly stack: string

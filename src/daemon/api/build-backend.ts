@@ -44,7 +44,11 @@ export function createBuildBackend(
     service,
     backend: {
       build: (request, context, signal) => builder.build(request, context, signal),
-      cancel: id => builder.cancel(id),
+      solve: (request, context, signal) => service.posted.build(request, context, signal),
+      cancel: async id => {
+        service.posted.cancel(id)
+        await builder.cancel(id)
+      },
       prune: options => builder.prune(options),
       usage: () => builder.usage(),
       serve: (connection: Socket) => server.accept(connection),

@@ -202,11 +202,12 @@ test("empty build options from Docker's Go SDK count as absent", async () => {
 
 test('an unsupported build option is refused with an alternative', async () => {
   await using api = await startApi({ ...fakeBackends(), builder: fakeBuilder() })
-  for (const path of ['/session', '/grpc', '/build?version=2', '/build?outputs=[{}]']) {
+  for (const path of ['/session', '/grpc', '/build?version=2']) {
     const { status, body } = await api.call('POST', path)
     assert.equal(status, 501, path)
     assert.match(body.message, /DOCKER_BUILDKIT=0.*shoal build/, path)
   }
+  assert.match((await api.call('POST', '/build?outputs=[{}]')).body.message, /classic builder.*version=2/)
   assert.equal((await api.call('POST', '/build?squash=1')).status, 400)
   assert.equal((await api.call('POST', '/build?isolation=hyperv')).body.message, 'Unsupported isolation: "hyperv"')
 })

@@ -1,11 +1,11 @@
 import type { Readable } from 'node:stream'
-import type { BuildCacheRecord, BuildMessage, BuildRequest } from '../../api/engine/build-request.ts'
+import type { BuildCacheRecord, BuildMessage, BuildRequest, PostedBuild } from '../../api/engine/build-request.ts'
 import type { HostConfig } from '../../api/engine/engine-json.ts'
 import { ShoalError } from '../../base/errors.ts'
 import { parseFilters } from '../convert/filters.ts'
 import { ULIMITS } from '../json/container-shapes.ts'
 import { parseJson } from '../json/parse-json.ts'
-import { map, shaped, STRINGS, type Shape } from '../json/shape.ts'
+import { list, map, object, shaped, STRINGS, type Shape } from '../json/shape.ts'
 import type { ApiRequest } from '../server/api-request.ts'
 import { notSupported, requireMethod } from '../server/not-supported.ts'
 import type { Query } from '../server/query.ts'
@@ -18,6 +18,8 @@ import type { Filters } from '../../api/engine/filters.ts'
 /** Implemented by the engine's Builder. */
 export interface BuildBackend {
   build(request: BuildRequest, context: Readable, signal: AbortSignal): AsyncIterable<BuildMessage>
+  /** The same with BuildKit. */
+  solve?(request: PostedBuild, context: Readable, signal: AbortSignal): AsyncIterable<BuildMessage>
   cancel(buildId: string): Promise<void>
   prune(options: {
     readonly all: boolean
@@ -43,6 +45,7 @@ export const SECRETS_HEADER = 'x-shoal-build-secrets'
 const PROTOCOL = 'h2c'
 const SESSION_HEADER = 'x-docker-expose-session-uuid'
 const FOLDER_KEY_HEADER = 'x-docker-expose-session-sharedkey'
+const OUTPUTS = list(object({ Type: 'string', Attrs: map('string') }))
 const WAY_OUT = 'set DOCKER_BUILDKIT=0 (and COMPOSE_DOCKER_CLI_BUILD=0) to build without BuildKit, or use "shoal build"'
 
 export function buildRoutes(backend: BuildBackend | undefined): readonly Route[] {
@@ -53,11 +56,7 @@ export function buildRoutes(backend: BuildBackend | undefined): readonly Route[]
   }
   return [
     route('POST', '/build', async request => {
-      const { query, body, signal } = request
-      if (query.text('version') === '2') throw notSupported('BuildKit (version=2)', WAY_OUT)
-      if (!['', 'null', '[]'].includes(query.text('outputs')))
-        throw notSupported('build outputs other than an image', WAY_OUT)
-      const messages = builder().build(buildRequest(request), body, signal)[Symbol.asyncIterator]()
+      const messages = startBuild(builder(), request)[Symbol.asyncIterator]()
       // An invalid request can still set the status, until the first message is sent.
       const first = await messages.next()
       return progress(continued(first, messages))
@@ -79,6 +78,17 @@ export function buildRoutes(backend: BuildBackend | undefined): readonly Route[]
       return { kind: 'upgrade', protocol: PROTOCOL, take: socket => addSession(id, socket, folderKey) }
     }),
   ]
+}
+
+function startBuild(builder: BuildBackend, request: ApiRequest): AsyncIterable<BuildMessage> {
+  const { query, body, signal } = request
+  const outputs = fromJson<PostedBuild['outputs']>(query, 'outputs', OUTPUTS) ?? []
+  if (query.text('version') === '2') {
+    const solve = requireMethod(builder, 'solve', 'BuildKit', WAY_OUT)
+    return solve({ ...buildRequest(request), outputs, session: query.text('session') }, body, signal)
+  }
+  if (outputs.length > 0) throw notSupported('an output of the classic builder', 'ask for BuildKit with version=2')
+  return builder.build(buildRequest(request), body, signal)
 }
 
 async function prune(builder: BuildBackend, request: ApiRequest): Promise<Reply> {

@@ -24,12 +24,20 @@ export function takeSocket(incoming: IncomingMessage): Socket {
 
 /**
  * Switches the connection to another protocol.
- * @throws `bad-header` for a request with a body: its bytes would be taken for the other protocol's
+ * @throws `bad-header` for a request with a Content-Length: its bytes would be taken for the other protocol's
  */
-export function upgrade(incoming: IncomingMessage, { protocol, take }: Reply & { readonly kind: 'upgrade' }): void {
+export function upgrade(incoming: IncomingMessage, reply: Reply & { readonly kind: 'upgrade' }): void {
+  const { protocol, take } = reply
   const { 'content-length': length = '0', 'transfer-encoding': encoding } = incoming.headers
-  if (length !== '0' || encoding !== undefined)
+  if (length !== '0')
     throw new ShoalError('invalid-argument', 'bad-header', `a request that switches to ${protocol} cannot have a body`)
+  // dockerode sends an empty chunked body, whose end is no part of the other protocol.
+  if (encoding !== undefined && !incoming.readableEnded)
+    return afterBody(
+      incoming,
+      () => upgrade(incoming, reply),
+      () => undefined,
+    )
   const socket = takeSocket(incoming)
   if (socket.destroyed) return
   const head = `HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: ${protocol}\r\n\r\n`
@@ -73,7 +81,7 @@ export function hijack(incoming: IncomingMessage, reply: Reply & { readonly kind
   joinOutput(reply.stream, socket, clock)
 }
 
-/** Drops a request body with a known length before the upgrade. It is not input: dockerode repeats its query there. */
+/** Drops a request body before the upgrade. It is not input: dockerode repeats its query there. */
 function afterBody(incoming: IncomingMessage, go: () => void, giveUp: () => void): void {
   incoming.removeAllListeners('data')
   incoming.once('end', go)

@@ -18,6 +18,7 @@ import { StackBases } from '../confined/stack-bases.ts'
 import { StackMemory } from '../confined/stack-memory.ts'
 import { BuildHistory } from '../history/build-history.ts'
 import { noteBuild, serveHistory } from '../history/history-calls.ts'
+import { PostedBuilds } from '../posted/posted-builds.ts'
 import { ClientSessions, type BuildClient } from '../session/client-session.ts'
 import { connectionOver } from '../session/connection-over.ts'
 import { serveCache } from './cache-calls.ts'
@@ -53,6 +54,7 @@ export interface BuildkitParts {
 
 /** BuildKit's API, as `docker build`, buildx and Compose call it, on the daemon's builder. */
 export class BuildkitService {
+  readonly posted: PostedBuilds
   readonly #parts: BuildkitParts & { readonly builds: ClientBuilds; readonly sessions: ClientSessions }
   readonly #history: BuildHistory
   readonly #bases = new StackBases()
@@ -62,6 +64,7 @@ export class BuildkitService {
   constructor(parts: BuildkitParts) {
     this.#parts = { ...parts, builds: new ClientBuilds(parts.clock), sessions: new ClientSessions(parts.clock) }
     this.#history = new BuildHistory(join(parts.engine.root, 'history'))
+    this.posted = new PostedBuilds({ ...this.#parts, solve: (call, signal) => this.#solve(call, this.#parts, signal) })
   }
 
   /** A connection on which a client serves its files, secrets and credentials. */

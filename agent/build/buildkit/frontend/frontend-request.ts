@@ -9,7 +9,7 @@ export type FrontendOptions = Readonly<Record<string, string>>
 export { notSupported } from '../control/option-table.ts'
 
 /** Limits of RUN's containers, by their options. */
-const LIMITS = {
+export const LIMITS = {
   memory: 'Memory',
   memswap: 'MemorySwap',
   cpushares: 'CpuShares',

@@ -97,6 +97,8 @@ export function lentBy(
 ): Required<Pick<BuildRequest, 'openAgent' | 'readSecret'>> {
   return {
     openAgent: id => openAgentSocket(client, id, join(root, 'secrets', createHexId(random).slice(0, 12)), signal),
-    readSecret: async id => (await unlessMissing(client.unary(SECRETS_RPC.getSecret, { id }, { signal })))?.data,
+    readSecret: async id =>
+      client.posted?.secrets.get(id) ??
+      (await unlessMissing(client.unary(SECRETS_RPC.getSecret, { id }, { signal })))?.data,
   }
 }

@@ -11,8 +11,8 @@ import { folderSender, selectionOf, type FilesRequest } from '../session/receive
 import type { Source } from './definition.ts'
 import { notSupported } from './frontend-request.ts'
 
-/** Host of addresses whose files the client has on its standard input. */
-const UPLOAD_HOST = 'buildkit-session'
+/** Host of addresses whose files the client has on its standard input, or sends with POST /build. */
+export const UPLOAD_HOST = 'buildkit-session'
 
 export interface FolderParts {
   readonly client: BuildClient
@@ -52,7 +52,7 @@ export async function openAddress(
     const archive = async function* (): AsyncIterable<Uint8Array> {
       for await (const { data } of client.stream(UPLOAD_RPC.pull, nothing(), { metadata, signal })) yield data
     }
-    return receiveContext(archive(), contextParts(engine))
+    return receiveContext(client.posted?.archive ?? archive(), contextParts(engine))
   }
   return receiveRemote(address, dockerfile, { ...contextParts(engine), openAgent, readSecret, keepsGitDir }, signal)
 }

@@ -1,3 +1,4 @@
+import type { BuildRequest } from '../../../../src/api/engine/build-request.ts'
 import type { Clock } from '../../../../src/base/clock.ts'
 import { ShoalError } from '../../../../src/base/errors.ts'
 import type { RpcMethod } from '../../../../src/base/rpc.ts'
@@ -13,6 +14,8 @@ interface CallOptions {
 
 /** What a build asks of the client that started it: files, secrets, credentials. The client serves on its session. */
 export interface BuildClient {
+  /** What the client has sent with POST /build. */
+  readonly posted?: Pick<BuildRequest, 'registryAuth' | 'secrets'> & { readonly archive: AsyncIterable<Uint8Array> }
   unary<Req, Res>(method: RpcMethod<Req, Res>, request: Req, options?: CallOptions): Promise<Res>
   stream<Req, Res>(method: RpcMethod<Req, Res>, requests: AsyncIterable<Req>, options?: CallOptions): AsyncIterable<Res>
   /** As `stream`, for many small messages: those that leave together, and those that arrive so, still encoded. */

@@ -1,4 +1,5 @@
 import { AUTH_RPC } from '../../../../src/api/generated/buildkit/methods.ts'
+import { registryAuth } from '../../base-image.ts'
 import type { BuildClient } from './client-session.ts'
 import { unlessMissing } from './unless-missing.ts'
 
@@ -13,7 +14,7 @@ export async function credentialsFor(
 ): Promise<string | undefined> {
   const host = registry === 'docker.io' ? HUB_SERVER : registry
   const found = await unlessMissing(client.unary(AUTH_RPC.credentials, { host }, { signal }))
-  if (found === undefined || found.secret === '') return undefined
+  if (found === undefined || found.secret === '') return registryAuth(registry, client.posted?.registryAuth ?? {})
   const { username, secret } = found
   const auth = username === '' ? { identitytoken: secret } : { username, password: secret }
   return Buffer.from(JSON.stringify({ ...auth, serveraddress: registry })).toString('base64url')

@@ -1,0 +1,87 @@
+import type { Readable } from 'node:stream'
+import type { ControlSolveRequest } from '../../../../src/api/generated/buildkit/control.ts'
+import { encode } from '../../../../src/api/codec/codec.ts'
+import type { BuildMessage, PostedBuild } from '../../../../src/api/engine/build-request.ts'
+import { abortable } from '../../../../src/base/async/abort.ts'
+import { ShoalError } from '../../../../src/base/errors.ts'
+import { createHexId } from '../../../../src/base/ids.ts'
+import type { BuilderParts } from '../../../engine/builder-parts.ts'
+import type { ExportAnswer } from '../../export/export-parts.ts'
+import type { ClientBuild, ClientBuilds } from '../control/client-builds.ts'
+import type { ClientSessions } from '../session/client-session.ts'
+import { RequestSession } from './request-session.ts'
+import { hasArchive, isImage, toSolveRequest, UPLOAD_REQUEST } from './to-solve-request.ts'
+
+interface PostedParts {
+  readonly builds: ClientBuilds
+  readonly sessions: ClientSessions
+  readonly engine: Pick<BuilderParts, 'random'>
+  readonly solve: (request: ControlSolveRequest, signal: AbortSignal) => Promise<ExportAnswer>
+}
+
+/** Builds of POST /build?version=2, by which SDKs ask for BuildKit. Each becomes one Control.Solve. */
+export class PostedBuilds {
+  readonly #parts: PostedParts
+  /** Running builds, with the ids by which their clients may cancel them. */
+  readonly #running = new Map<ClientBuild, string>()
+
+  constructor(parts: PostedParts) {
+    this.#parts = parts
+  }
+
+  async *build(request: PostedBuild, body: Readable, signal: AbortSignal): AsyncGenerator<BuildMessage, void> {
+    const { sessions, engine } = this.#parts
+    const { buildId, remote } = request
+    if (buildId.startsWith(`${UPLOAD_REQUEST}:`)) return await this.#offerUpload(request, body, signal)
+    using upload = remote === UPLOAD_REQUEST ? await this.#findUpload(buildId, signal) : undefined
+    const call = toSolveRequest(request, createHexId(engine.random).slice(0, 25))
+    const client = request.session === '' ? undefined : await sessions.find(request.session, signal)
+    using session = new RequestSession(request, upload?.body ?? body, client)
+    sessions.add(call.session, session, client === undefined ? '' : sessions.folderKeyOf(client))
+    const answer = yield* this.#solve(request, call, session, signal)
+    const id = call.exporters.some(({ type }) => isImage(type)) ? answer['containerimage.config.digest'] : undefined
+    if (request.quiet) yield { stream: `${id ?? ''}\n` }
+    else if (id !== undefined) yield { id: 'moby.image.id', aux: { ID: id } }
+  }
+
+  cancel(buildId: string): void {
+    for (const [build, id] of this.#running)
+      if (id === buildId) build.stop.abort(new ShoalError('cancelled', 'build-cancelled', 'build cancelled'))
+  }
+
+  /** Yields the progress, that of a quiet build only if it fails. */
+  async *#solve(
+    request: PostedBuild,
+    call: ControlSolveRequest,
+    session: RequestSession,
+    signal: AbortSignal,
+  ): AsyncGenerator<BuildMessage, ExportAnswer> {
+    const build = this.#parts.builds.get(call.ref)
+    if (request.buildId !== '') this.#running.set(build, request.buildId)
+    const answer = this.#parts.solve(call, signal).finally(() => this.#running.delete(build))
+    const ended = Promise.allSettled([answer])
+    if (request.quiet && (await ended)[0].status === 'fulfilled') return await answer
+    // The answer waits for the archive, since proxies may stop forwarding a request once its answer has begun.
+    if (hasArchive(request)) await Promise.race([session.received.promise, ended])
+    for await (const status of build.progress.read(signal))
+      yield { id: 'moby.buildkit.trace', aux: Buffer.from(encode('BuildStatus', status)).toString('base64') }
+    return await answer
+  }
+
+  /** Keeps the request with the archive open until its build has ended. */
+  async #offerUpload(request: PostedBuild, body: Readable, signal: AbortSignal): Promise<void> {
+    using upload = new RequestSession(request, body)
+    this.#parts.sessions.add(uploadKey(request.buildId), upload, '')
+    await abortable(upload.closed.promise, signal)
+  }
+
+  async #findUpload(buildId: string, signal: AbortSignal): Promise<RequestSession | undefined> {
+    const found = await this.#parts.sessions.find(uploadKey(`${UPLOAD_REQUEST}:${buildId}`), signal)
+    return found instanceof RequestSession ? found : undefined
+  }
+}
+
+/** The id of an upload's session. The slash keeps it apart from those of deployers, which are "STACK:ID". */
+function uploadKey(buildId: string): string {
+  return `/${buildId}`
+}
