@@ -56,8 +56,12 @@ test("SDKs that use the daemon's newest version are treated as clients without a
     return body.NetworkSettings?.IPAddress
   }
   assert.deepEqual(
-    [await asked('docker-sdk-python/7.1.0'), await asked('Docker-Client/29.5.2 (linux)')],
-    ['172.17.0.2', undefined],
+    [
+      await asked('docker-sdk-python/7.1.0'),
+      await asked('ansible-community.docker'),
+      await asked('Docker-Client/29.5.2 (linux)'),
+    ],
+    ['172.17.0.2', '172.17.0.2', undefined],
   )
 })
 

@@ -1,4 +1,9 @@
-import type { ContainerSummary, ImageInspect, ImageSummary } from '../../api/engine/engine-json.ts'
+import type {
+  ContainerInspectResponse,
+  ContainerSummary,
+  ImageInspect,
+  ImageSummary,
+} from '../../api/engine/engine-json.ts'
 import { parseReference } from '../../api/engine/image-reference.ts'
 import { isAtLeast, type ApiVersion } from '../server/api-version.ts'
 import type { ClientVersion } from '../server/client-version.ts'
@@ -33,8 +38,8 @@ const EMPTY_CONFIG = {
   OnBuild: null,
   Labels: null,
 }
-/** Before 1.50 it had the fields of a container's configuration. */
-const LEGACY_CONFIG = {
+/** Fields that a container's configuration always has, as had an image's before version 1.50. */
+const CONTAINER_CONFIG = {
   Hostname: '',
   Domainname: '',
   AttachStdin: false,
@@ -56,7 +61,7 @@ export function completeImageInspect(
   { version, writtenFor }: ClientVersion,
   userAgent = '',
 ): ImageInspect & Readonly<Record<string, unknown>> {
-  const legacyConfig = { ...LEGACY_CONFIG, ...image.Config }
+  const legacyConfig = { ...CONTAINER_CONFIG, ...image.Config }
   const { Parent, Comment, DockerVersion, Author, ...rest } = image
   const texts = { Parent, Comment, DockerVersion, Author }
   const config = { ...(isAtLeast(writtenFor, 52) ? {} : EMPTY_CONFIG), ...withoutEmpty(image.Config ?? {}) }
@@ -86,6 +91,33 @@ function withoutEmpty<T extends object>(config: T): Partial<T> {
       ([, value]) => value !== null && value !== undefined && value !== '' && value !== false,
     ),
   ) as Partial<T>
+}
+
+/** Resources that a container's record has only if its request had them. */
+const UNSET_RESOURCES = {
+  BlkioWeightDevice: null,
+  BlkioDeviceReadBps: null,
+  BlkioDeviceWriteBps: null,
+  BlkioDeviceReadIOps: null,
+  BlkioDeviceWriteIOps: null,
+  CpuRealtimePeriod: 0,
+  CpuRealtimeRuntime: 0,
+  CpuCount: 0,
+  CpuPercent: 0,
+  IOMaximumIOps: 0,
+  IOMaximumBandwidth: 0,
+}
+
+/** GET /containers/{id}/json. Clients such as Ansible read fields that they have not sent, since dockerd has them all. */
+export function completeContainerInspect(container: ContainerInspectResponse): ContainerInspectResponse {
+  const ports = Object.entries(container.HostConfig?.PortBindings ?? {}).map(
+    ([port, bindings]) => [port, bindings && bindings.map(each => ({ HostIp: '', HostPort: '', ...each }))] as const,
+  )
+  return {
+    ...container,
+    Config: { ...CONTAINER_CONFIG, ...container.Config },
+    HostConfig: { ...UNSET_RESOURCES, ...container.HostConfig, PortBindings: Object.fromEntries(ports) },
+  }
 }
 
 /** An element of GET /containers/json. Service discovery clients read the networks without checking that they exist. */

@@ -12,7 +12,7 @@ import { ShoalError } from '../../base/errors.ts'
 import { parseFilters, parsePruneFilters } from '../convert/filters.ts'
 import { emptyBindingWarnings, hostConfigFor, updateFor } from '../convert/host-config.ts'
 import { withoutRemovedFields } from '../convert/removed-fields.ts'
-import { completeContainer } from '../convert/summaries.ts'
+import { completeContainer, completeContainerInspect } from '../convert/summaries.ts'
 import { CONTAINER_CREATE, CONTAINER_UPDATE } from '../json/container-shapes.ts'
 import type { ApiRequest } from '../server/api-request.ts'
 import { isAtLeast } from '../server/api-version.ts'
@@ -132,7 +132,7 @@ export function containerRoutes(backend: ContainersBackend, turn = async (): Pro
     }),
     route('GET', '/containers/{id}/json', async ({ params, query, version, writtenFor }) => {
       const container = await backend.inspect(params.id ?? '', { size: query.flag('size') })
-      return json(withoutRemovedFields(withLegacyAliases(container, version), writtenFor))
+      return json(withoutRemovedFields(withLegacyAliases(completeContainerInspect(container), version), writtenFor))
     }),
     route('GET', '/containers/{id}/top', async ({ params, query }) =>
       json(await backend.top(params.id ?? '', query.optional('ps_args'))),

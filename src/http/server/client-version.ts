@@ -7,7 +7,7 @@ export const ASKED_VERSION_HEADER = 'x-shoal-api-version'
 /** Default for clients without a version: the newest one that still has all fields such clients read. */
 const UNVERSIONED_MAX: ApiVersion = { major: 1, minor: 50 }
 /** SDKs that request the daemon's newest version, whichever it is. */
-const TAKES_ANY_VERSION = /^(docker-sdk-python\/[0-7]\.|docker-compose\/1\.)/
+const TAKES_ANY_VERSION = /^(docker-sdk-python\/[0-7]\.|docker-compose\/1\.|ansible-community\.docker)/
 
 export interface ClientVersion {
   /** Fields added up to this version are in the response. */
