@@ -108,7 +108,7 @@ const UNSET_RESOURCES = {
   IOMaximumBandwidth: 0,
 }
 
-/** GET /containers/{id}/json. Clients such as Ansible read fields that they have not sent, since dockerd has them all. */
+/** GET /containers/{id}/json. Clients such as Ansible read fields that they have not sent, as dockerd has all. */
 export function completeContainerInspect(container: ContainerInspectResponse): ContainerInspectResponse {
   const ports = Object.entries(container.HostConfig?.PortBindings ?? {}).map(
     ([port, bindings]) => [port, bindings && bindings.map(each => ({ HostIp: '', HostPort: '', ...each }))] as const,

@@ -34,7 +34,7 @@ async function describeAll(socketPath: string): Promise<object> {
     running: await container.inspect(),
     listed: await docker.listContainers(),
     exec: await (await container.exec({ Cmd: ['true'] })).inspect(),
-    network: await network.inspect(),
+    network: (await network.inspect()) as unknown,
     volume: await docker.getVolume('data').inspect(),
     image: await docker.getImage('busybox').inspect(),
   }
@@ -51,7 +51,7 @@ async function describeAll(socketPath: string): Promise<object> {
   return { ...local, task: await docker.getContainer(Id).inspect(), services: await docker.listServices() }
 }
 
-/** Paths of the fields that only `theirs` has. Keys that are ids, labels or paths of the storage driver do not count. */
+/** Paths of the fields that only `theirs` has. Keys that are ids, labels or a driver's own do not count. */
 function missingFields(ours: unknown, theirs: unknown, path = ''): readonly string[] {
   if (ours === undefined) return [path]
   if (typeof theirs !== 'object' || theirs === null || /\.(Containers|Labels|Options|Data)$/.test(path)) return []
