@@ -17,7 +17,8 @@ export async function missingPackages(
   if (existsSync(join(folder, 'bin', program))) return false
   // Other test files may install them at the same time.
   const own = `${folder}-${process.pid}`
-  const args = ['create', '-y', '-p', own, '-c', 'conda-forge', ...packages]
+  // Compiling all of Ansible's Python ahead would take minutes.
+  const args = ['create', '-y', '--no-pyc', '-p', own, '-c', 'conda-forge', ...packages]
   const { status, stderr } = await run('micromamba', args, { timeoutMs: INSTALL_MS })
   if (status !== 0) return `needs micromamba and conda-forge: ${stderr.trim().slice(-200)}`
   try {
