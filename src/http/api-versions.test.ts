@@ -40,10 +40,13 @@ test('since 1.52 a container has its addresses in Networks alone; clients withou
   const { SandboxID, SandboxKey, Ports, Networks } = NETWORK_SETTINGS
   assert.deepEqual(old?.['NetworkSettings'], NETWORK_SETTINGS)
   assert.deepEqual(unaware, old)
+  const { OnBuild, MacAddress, ...config } = old['Config'] as Json
+  const { KernelMemoryTCP, ...host } = old['HostConfig'] as Json
+  assert.deepEqual([OnBuild, MacAddress, KernelMemoryTCP], [null, '02:42:00:00:00:01', 0])
   assert.deepEqual(now, {
     Id: 'c',
-    Config: { Image: 'busybox' },
-    HostConfig: { Memory: 5 },
+    Config: { ...config, Image: 'busybox', Tty: false },
+    HostConfig: { ...host, Memory: 5 },
     NetworkSettings: { SandboxID, SandboxKey, Ports, Networks },
   })
 })
