@@ -63,6 +63,7 @@ declare -A why=(
   [pebble]='is the certificate authority of tests'
   [apprise]='sends alerts to further services in tests'
   [lego]='sets DNS records for wildcard certificates in tests'
+  [keepalived]='moves a floating address between the nodes of tests'
   [knot]='is the name server of the domain in tests of wildcard certificates'
   [unbound]='is the resolver of the certificate authority of tests'
   [postgresql-15]='is the database whose volume tests move'
@@ -96,7 +97,7 @@ if [ "$level" = list ]; then echo "${packages[@]}"; exit; fi
   packages=(qemu-system-arm busybox-static kmod gcc-aarch64-linux-gnu libc6-dev-arm64-cross docker-registry)
 [ "$level" != wine ] || packages=(wine64)
 [ "$level" = bench ] && packages+=(etcd-server openssl)
-[ "$level" != peer ] || packages+=(apprise etcd-client etcd-server knot lego unbound)
+[ "$level" != peer ] || packages+=(apprise etcd-client etcd-server keepalived knot lego unbound)
 if [[ $level = test || $level = peer ]]; then
   packages+=(acl apparmor attr dnsutils docker-registry iptables lua-check openssh-server pebble shellcheck skopeo)
   packages+=(wireguard-go)

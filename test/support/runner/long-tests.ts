@@ -118,6 +118,11 @@ export const TEST_FOLDERS: readonly TestFolder[] = [
     tests: `same-as-docker:20 current-clients:30 client-habits:12 compose-projects:30 containers-on-any-node:15
       newest-clients:25 old-clients:20 sdk-dockerode:15 sdk-go:20 sdk-compose:30 windows:100`,
   }),
+  row('long/tools', {
+    covers: 'src/http src/daemon/api agent/build/buildkit docs/guide/https.md',
+    tests: `sparse-requests:15 sdk-builds:30 opentofu:50 ansible:110 act:25 dev-containers:35 docker-in-docker:20
+      keepalived:40`,
+  }),
   row('long/compatibility', {
     covers: 'src/http src/api src/base src/daemon/api agent/engine manager/control',
     tests: `differential-containers:70 differential-cluster:120 differential-images:45 differential-volumes:45
