@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util'
 import { make } from '../../api/codec/codec.ts'
 import type { SwarmSpec } from '../../api/engine/engine-json.ts'
 import type { SwarmInitRequest, SwarmJoinRequest } from '../../api/engine/swarm-json.ts'
@@ -5,6 +6,7 @@ import type { SigningCa } from '../../api/generated/control.ts'
 import type { Cluster, TlsInfo } from '../../api/generated/objects.ts'
 import type { ClusterSpec, NodeAvailability } from '../../api/generated/specs.ts'
 import { defaultClusterSpec } from '../../api/swarm/default-cluster-spec.ts'
+import { hasCode } from '../../base/errors.ts'
 import { mergeClusterSpec, signingCaFromJson, swarmToJson } from '../convert/cluster.ts'
 import { wordOf } from '../convert/json-value.ts'
 import { objectVersion } from '../convert/object-version.ts'
@@ -50,6 +52,8 @@ export interface SwarmBackend {
   tlsInfo(cluster: Cluster): TlsInfo | undefined
 }
 
+const UPDATE_ATTEMPTS_MAX = 5
+
 export type ClusterBackend = Pick<ControlBackend, 'list' | 'update'>
 
 export function swarmRoutes(backend: SwarmBackend, cluster: ClusterBackend): readonly Route[] {
@@ -58,9 +62,12 @@ export function swarmRoutes(backend: SwarmBackend, cluster: ClusterBackend): rea
       const object = await clusterOf(cluster, signal)
       return json(swarmToJson(object, backend.tlsInfo(object)))
     }),
-    route('POST', '/swarm/init', async request =>
-      json(await backend.init(readInit(await request.json<SwarmInitRequest>(SWARM_INIT)), request.signal)),
-    ),
+    route('POST', '/swarm/init', async request => {
+      const body = await request.json<SwarmInitRequest>(SWARM_INIT)
+      const nodeId = await backend.init(readInit(body), request.signal)
+      if (body.ForceNewCluster === true) await applyForcedSettings(cluster, body, request.signal)
+      return json(nodeId)
+    }),
     route('POST', '/swarm/join', async request => {
       const body = await request.json<SwarmJoinRequest>(SWARM_JOIN)
       await backend.join(
@@ -109,23 +116,51 @@ async function update(backend: ClusterBackend, request: ApiRequest): Promise<Rep
   return empty(200)
 }
 
+/** A forced new cluster keeps its settings, and gets those of the request in addition. */
+async function applyForcedSettings(backend: ClusterBackend, body: SwarmInitRequest, signal: AbortSignal): Promise<void> {
+  const signingCa = signingCaFromJson(body.Spec ?? {})
+  const empty = mergeClusterSpec(make('ClusterSpec', {}), {})
+  if (signingCa === undefined && isDeepStrictEqual(withInitSettings(empty, body), empty)) return
+  for (let attempt = 1; ; attempt++) {
+    const { id, meta, spec = defaultClusterSpec() } = await clusterOf(backend, signal)
+    const change = { id, version: meta?.version ?? 0, spec: withInitSettings(spec, body), signingCa }
+    const rotations = { rotateWorkerToken: false, rotateManagerToken: false, rotateUnlockKey: false }
+    try {
+      await backend.update({ kind: 'cluster', ...change, ...rotations }, signal)
+      return
+    } catch (error) {
+      // The new leader is writing to the cluster object too.
+      if (!hasCode(error, 'out-of-sequence') || attempt === UPDATE_ATTEMPTS_MAX) throw error
+    }
+  }
+}
+
+/**
+ * Adds the settings of an init request. Clients send empty values for flags that were not given, so these remove
+ * nothing. Old clients send AutoLockManagers outside the spec.
+ */
+function withInitSettings(base: ClusterSpec, { Spec, AutoLockManagers }: SwarmInitRequest): ClusterSpec {
+  const spec = mergeClusterSpec(base, { ...Spec, Labels: { ...base.annotations?.labels, ...Spec?.Labels } })
+  return {
+    ...spec,
+    externalCas: spec.externalCas.length > 0 ? spec.externalCas : base.externalCas,
+    autoLockManagers: base.autoLockManagers || spec.autoLockManagers || AutoLockManagers === true,
+  }
+}
+
 async function clusterOf(backend: ClusterBackend, signal: AbortSignal): Promise<Cluster> {
   const [cluster] = await control(backend.list('cluster', {}, signal))
   if (cluster === undefined) throw new Error('the swarm has no cluster object')
   return cluster
 }
 
-/** Old clients send AutoLockManagers outside the spec. */
 function readInit(body: SwarmInitRequest): SwarmInit {
   const base = defaultClusterSpec()
   // Raft's timing from the host's settings is applied later.
-  const spec = mergeClusterSpec(
-    { ...base, raft: make('RaftConfig', { ...base.raft, heartbeatTick: 0, electionTick: 0 }) },
-    body.Spec ?? {},
-  )
+  const raft = make('RaftConfig', { ...base.raft, heartbeatTick: 0, electionTick: 0 })
   return {
     ...addressesOf(body),
-    spec: body.AutoLockManagers === true ? { ...spec, autoLockManagers: true } : spec,
+    spec: withInitSettings({ ...base, raft }, body),
     signingCa: signingCaFromJson(body.Spec ?? {}),
     dataPathPort: body.DataPathPort ?? 0,
     addressPool: body.DefaultAddrPool ?? [],

@@ -159,7 +159,9 @@ test(
     await eventually('the others write without it', WAIT_MS, async () =>
       (await write(2, 'theirs')) ? true : undefined,
     )
-    await lab.ok(1, 'swarm', 'init', '--force-new-cluster', '--advertise-addr', '10.99.0.1')
+    await lab.ok(1, 'swarm', 'init', '--force-new-cluster', '--advertise-addr', '10.99.0.1', '--task-history-limit=7')
+    const settings = '{{.Orchestration.TaskHistoryRetentionLimit}} {{.EncryptionConfig.AutoLockManagers}}'
+    assert.equal(await lab.ok(1, 'info', '--format', `{{with .Swarm.Cluster.Spec}}${settings}{{end}}`), '7 true')
     assert.equal(await managers(1), 'h1:Leader h2: h3:')
     assert(await write(1, 'alone'))
     await lab.lab('mend', '1')
