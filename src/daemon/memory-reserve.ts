@@ -9,7 +9,7 @@ import { SETTINGS } from './config/settings/settings.ts'
 
 const MIB = 1024 * 1024
 /** The default: a base for the system, the daemon and a manager, and a share for what grows with the containers. */
-const RESERVE = { baseBytes: 256 * MIB, share: 0.05, bytesMax: 2048 * MIB, shareMax: 0.5 }
+const RESERVE = { baseBytes: 320 * MIB, share: 0.05, bytesMax: 2048 * MIB, shareMax: 0.5 }
 /** A lower limit waits until containers use at most this share of it, so that it kills none of them. */
 const FITTING_SHARE = 0.9
 const CHECK_MS = 10_000

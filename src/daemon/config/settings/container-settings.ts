@@ -99,7 +99,7 @@ export const CONTAINER_SETTINGS = {
     type: RESERVED_MEMORY,
     fallback: undefined,
     reloadable: true,
-    help: 'Memory that all containers together leave to the host, 0 for none (default 256m plus 5 %, at most 2g)',
+    help: 'Memory that all containers together leave to the host, 0 for none (default 320m plus 5 %, at most 2g)',
   }),
   runtime: working({
     flag: '--default-runtime <name>',
