@@ -37,6 +37,12 @@ services:
     ports: [{ published: ${PORT}, target: 80, mode: ${PUBLISH_MODE} }]
     secrets: [word]
     deploy: { endpoint_mode: ${ENDPOINT_MODE}, ${WEB_TASKS} }
+  backup:
+    image: busybox
+    command: sh -c 'echo "backup $$HOSTNAME"; exec sleep 9999'
+    init: true
+    volumes: ["/var/lib/docker/volumes:/volumes:ro"]
+    deploy: { endpoint_mode: dnsrr, placement: { constraints: ["node.labels.disk==ssd"] } }
 volumes: { data: {} }
 secrets: { word: { external: true } }
 configs: { page: { external: true } }`
@@ -98,6 +104,9 @@ async function watchingPage(t: TestContext, move: () => Promise<unknown>): Promi
 
 const write = async (cli: string, text: string): Promise<string> =>
   machines.sh(3, `${cli} exec $(${cli} ps -qf name=shop_db) sh -c 'echo ${text} >/data/index.html'`)
+const READ_VOLUME = 'cat /volumes/shop_data/_data/index.html'
+const backedUp = async (): Promise<string> =>
+  machines.sh(3, `docker exec $(docker ps -qf name=shop_backup) ${READ_VOLUME}`)
 
 test('a Docker swarm serves a page from a volume and a secret', options, async () => {
   for (const node of NODES) await machines.machine(['boot', node, 'crowded'])
@@ -138,6 +147,7 @@ test('the swarm is adopted with its data, its secret and its port', options, asy
   )
   for (const node of NODES) assert.equal(await machines.sh(node, `${DOCKERD} ps -q`), '')
   await write('docker', 'second')
+  assert.equal(await backedUp(), 'second')
   await pageIs('second swordfish')
 })
 
@@ -177,4 +187,18 @@ test('it is adopted again after ctrl-C, and finished', options, async t => {
   assert.match(await adopt(t, '--finish'), /Nothing to finish/)
   await pageIs('third swordfish')
   assert.equal(await machines.sh(3, 'cat /var/lib/docker/volumes/shop_data/_data/index.html'), 'third')
+})
+
+test("containers that mount dockerd's volumes see what is written after the finish", options, async () => {
+  await write('docker', 'fourth')
+  assert.equal(await backedUp(), 'fourth')
+  const read = `docker run --rm -v /var/lib/docker/volumes:/volumes busybox ${READ_VOLUME}`
+  assert.equal(await machines.sh(3, read), 'fourth')
+  assert.equal(await machines.sh(3, `rm /var/lib/shoal/adopted-root; ${read}`), 'fourth', 'as 0.2.0 leaves a host')
+})
+
+test("a log shipper on the host finds the logs in dockerd's folder", options, async () => {
+  const id = await machines.sh(3, 'docker ps -qf name=shop_backup')
+  assert.match(await machines.sh(3, 'cat /var/lib/docker/containers/*/*-json.log'), new RegExp(`"log":"backup ${id}`))
+  assert.equal(await machines.sh(3, 'find /var/lib/docker/containers -xtype l'), '', 'links to removed containers')
 })

@@ -172,6 +172,10 @@ export const TEST_FOLDERS: readonly TestFolder[] = [
       sites:110 slow-hosts:400`,
     related: 'upgrade/rolling',
   }),
+  row('long/monitoring-tools', {
+    covers: 'agent/engine/container src/daemon/api src/http/convert',
+    tests: 'host-agents:30 prometheus-discovery:40',
+  }),
   row('long/networks', {
     covers: 'agent/network agent/kernel manager/allocator manager/dispatcher src/daemon/doctor docs/guide/networks.md',
     tests: `hand-over:40 network-cycles:30 network-services:30 network-connections:40 network-doctor:95
@@ -198,13 +202,13 @@ export const TEST_FOLDERS: readonly TestFolder[] = [
     covers: 'proto src/api manager/store manager/feature src/features/*',
     tests: `either-leader:60 one-host:60 mixed-cluster:120 rolling:120 team-access:25 log-search:30 pushed-images:30
       build-cache:40 ingress-log:40 volumes:40 compose-meaning:45 shared-layers:50 previews:55 cluster-data:60
-      networks:60 http-ingress:65 working-cluster:70 volume-history:185`,
+      networks:60 http-ingress:65 working-cluster:70 volume-history:185 host-resources:60`,
   }),
   row('machines', {
     covers: 'deploy src/machine src/cli/commands/machine',
     tests: `machine-origins:60 first-deployment:150 machine-commands:310 cluster:600 adopt:90 from-windows:120
       system-services:150 local-driver:300 shared-storage:300 crowded:500 machine-patch:520 release:520
-      reachability:540 arm64:600`,
+      reachability:540 arm64:600 memory-reserve:300`,
   }),
 ]
 
