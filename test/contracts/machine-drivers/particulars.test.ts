@@ -64,7 +64,7 @@ test("aws takes Debian's newest image for the architecture, and a subnet of the 
   assert.match((await driver.check([orderOf('tern', { size: 't4g.small' })], signal))[0]?.description ?? '', /arm64/)
   await assert.rejects(driver.check([orderOf('tern', { subnet: 'subnet-2' })], signal), /no subnet "subnet-2"/)
   await driver.create(orderOf('tern', { subnet: 'subnet-1' }), signal)
-  assert.equal(world.fake.access('tern').ports.length, 6)
+  assert.equal(world.fake.access('tern').ports.length, 8)
 })
 
 test('azure keeps its resource group when the user has put something into it', async t => {
