@@ -222,3 +222,21 @@ test('dnf installs the updates but not Shoal, and a new kernel is followed by a 
   assert.match(await patch([DNF], '--yes', 'm4'), /plan +reboot for kernel-core[^]*reboot +done/)
   assert.match(await user.ok('machine', 'patch', '--dry-run', 'm4'), /up to date$/)
 })
+
+// Each release has a repository that never changes: https://github.com/awslabs/amazon-eks-ami/pull/2350
+test("dnf on Amazon Linux gets the latest release's updates, unless the owner has set a release", options, async () => {
+  await machines.sh(
+    DNF,
+    `echo 'ID="amzn"' >/etc/os-release; rpm -U --oldpackage /srv/rpms/noarch/tool-1-1.noarch.rpm
+    cd /srv; cp -r rpms latest; cp -r rpms 10; cd 10/repodata
+    old=$(sha256sum <primary.xml | cut -c1-64); sed -i "s/ver='2'/ver='1'/" primary.xml
+    sed -i "s/$old/$(sha256sum <primary.xml | cut -c1-64)/" repomd.xml
+    sed -i 's/rpms/$releasever/' /etc/yum.repos.d/updates.repo
+    dnf -y --refresh check-update </dev/null
+    mkdir -p /etc/dnf/vars; echo 10 >/etc/dnf/vars/releasever`,
+  )
+  assert.match(await user.ok('machine', 'patch', '--dry-run', 'm4'), /up to date$/)
+  await machines.sh(DNF, 'rm /etc/dnf/vars/releasever')
+  assert.match(await patch([], 'm4'), /plan +1 update \(tool\)/)
+  assert.equal(await machines.sh(DNF, 'rpm -q --qf "%{VERSION} " tool shoal'), '2 1')
+})
