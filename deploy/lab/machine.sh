@@ -10,6 +10,7 @@
 #                                debian12, debian13, crowded, arm64: see machine-image.sh
 #   machine.sh exec I CMD…     run a command there as root; standard input goes along
 #   machine.sh put I FILE… FOLDER   copy files there
+#   machine.sh kernel I OPTION…   add to its kernel's command line, from the next boot on
 #   machine.sh cut I | mend I  pull its network cable, plug it in again
 #   machine.sh off I           pull the plug: `boot` continues with the same disk
 #   machine.sh reset I         pull the plug, and boot
@@ -80,7 +81,8 @@ power_on() {
   # A reboot ends qemu, so that its moment can be seen.
   ip netns exec "$lan" setsid "${qemu[@]}" -accel tcg,thread=multi,tb-size=512 -smp 2 \
     -m "$mib" -nodefaults -vga none -display none -no-reboot -pidfile "$dir/pid" -serial "file:$dir/console" \
-    -kernel "$store/kernel" -initrd "$store/initrd" -append "$KERNEL_OPTIONS console=$console" \
+    -kernel "$store/kernel" -initrd "$store/initrd" \
+    -append "$KERNEL_OPTIONS console=$console $(cat "$dir/kernel-options" 2>/dev/null)" \
     -drive "file=$disk,if=virtio,format=qcow2" -drive "file=$second,if=virtio,format=raw,readonly=on" \
     -netdev "tap,id=lan,ifname=t$i,script=no,downscript=no" -device "virtio-net-pci,netdev=lan,mac=$(mac "$i")" \
     "$@" <&0 7>&- 8>&- >"$dir/qemu.log" 2>&1 &
@@ -208,7 +210,7 @@ await_off() {
   ssh -o ControlPath="$(folder "$1")/ssh" -O exit machine >/dev/null 2>&1 || true
 }
 
-command=${1:?boot|exec|put|cut|mend|off|reset|await-off|rm|console|make|forget}; shift
+command=${1:?boot|exec|put|kernel|cut|mend|off|reset|await-off|rm|console|make|forget}; shift
 case $command in
   boot) boot "$@" ;;
   exec) enter "$@" ;;
@@ -216,6 +218,7 @@ case $command in
     i=$1; shift
     ip netns exec "$lan" scp -qr "${ssh_options[@]}" -o ControlPath="$(folder "$i")/ssh" "${@:1:$#-1}" \
       "root@$(address "$i"):${*: -1}" ;;
+  kernel) echo "${*:2}" >"$(folder "${1:?machine}")/kernel-options" ;;
   cut) ip -n "$lan" link set "t${1:?machine}" down ;;
   mend) ip -n "$lan" link set "t${1:?machine}" up ;;
   off) off "${1:?machine}" ;;

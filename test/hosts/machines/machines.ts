@@ -34,8 +34,9 @@ export class Machines implements AsyncDisposable {
     this.#lab = lab
     this.areContainers = areContainers
   }
-  static async up(name: string, { areContainers = false, hasRegistry = false } = {}): Promise<Machines> {
-    const lab = await Lab.up(name, 0, { images: false, idleHosts: hasRegistry ? 1 : 0 })
+  /** `hosts` are ordinary hosts of the lab beside the machines; not together with a registry. */
+  static async up(name: string, { areContainers = false, hasRegistry = false, hosts = 0 } = {}): Promise<Machines> {
+    const lab = await Lab.up(name, hosts, { images: hosts > 0, idleHosts: hasRegistry ? 1 : 0 })
     // It ends with the lab's host.
     if (hasRegistry) await DebianRegistry.start(lab, 1, { address: '10.99.0.1', port: 5000 })
     return new Machines(lab, areContainers)
