@@ -68,13 +68,13 @@ export const TEST_FOLDERS: readonly TestFolder[] = [
   }),
   row('long/image-updates', {
     covers: 'src/features/image-updates',
-    tests: 'image-updates:110 image-updates-follow:30',
+    tests: 'image-updates:110 tag-lists:5 image-updates-follow:30',
   }),
   row('long/ingress', {
     covers: 'src/features/ingress agent/haproxy src/api/swarm/http src/platform/acme src/base/go-regexp agent/monitor',
     tests: `http-routes:65 differential-traefik:45 http-certificates:100 http-probes:10 http-authority:20
       http-access-log:25 http-check:40 http-any-labels:45 http-applications:60 http-leftovers:60
-      http-proxy-versions:60 http-proxy-updates:75 http-wildcards:80 http-handover:150`,
+      http-proxy-versions:60 http-proxy-updates:75 lego-versions:25 http-wildcards:80 http-handover:150`,
     related: 'upgrade/http-ingress upgrade/ingress-log upgrade/cluster-data',
   }),
   row('long/layer-sharing', {
@@ -208,7 +208,7 @@ export const TEST_FOLDERS: readonly TestFolder[] = [
     covers: 'deploy src/machine src/cli/commands/machine',
     tests: `machine-origins:60 first-deployment:150 machine-commands:310 cluster:600 adopt:90 from-windows:120
       system-services:150 local-driver:300 shared-storage:300 crowded:500 machine-patch:520 release:520
-      reachability:540 arm64:600 memory-reserve:300`,
+      memory-reserve:300 security-modules:400 reachability:540 arm64:600`,
   }),
 ]
 
