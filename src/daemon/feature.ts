@@ -11,7 +11,7 @@ import type { TaskAccessBackend } from '../http/task-access/task-access-backend.
 import type { SwarmNode } from '../node/swarm-node.ts'
 import type { OwnAgent } from './api/live-backend.ts'
 import type { LiveConfig } from './config/live-config.ts'
-import type { NodeIngress } from '../features/ingress/node/node-ingress.ts'
+import type { IngressDiagnostics } from '../features/ingress/node/node-ingress.ts'
 import type { NodeLogs } from '../features/log-retention/node/node-logs.ts'
 import type { HostBuilds } from '../features/cluster-images/node/host-builds.ts'
 import type { ImageBlobs } from '../features/cluster-images/node/image-blobs.ts'
@@ -30,7 +30,7 @@ export interface FeatureParts {
   readonly diskState: () => DiskState | undefined
   readonly engine: LocalEngine
   readonly sockets: NetnsSockets
-  readonly ingress: NodeIngress
+  readonly ingress: IngressDiagnostics
   readonly builds: HostBuilds
   readonly imageBlobs: ImageBlobs
   readonly ownLogs: NodeLogs

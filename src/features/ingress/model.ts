@@ -106,14 +106,14 @@ export interface IngressAnswer {
   readonly Task: string
   /** The beginning of an error message of the proxy. */
   readonly Message: string
-  readonly Certificate?: ServedCertificate | undefined
+  readonly Certificate?: CertificateCheckResult | undefined
   readonly Redirects?: FollowedRedirects | undefined
   /** Number of tasks to which the node has also connected directly. */
   readonly TasksTried: number
   readonly FaultyTasks: readonly FaultyTask[]
 }
 
-export interface ServedCertificate {
+export interface CertificateCheckResult {
   readonly Issuer: string
   readonly NotAfter: string
   readonly CoversHost: boolean

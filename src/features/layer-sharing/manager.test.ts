@@ -3,7 +3,7 @@ import test from 'node:test'
 import { createTestStore } from '../../../manager/store/test-store.ts'
 import { make, type Draft } from '../../api/codec/codec.ts'
 import type { FindBlobRequest } from '../../api/generated/shared-layers.ts'
-import { BlobIndex, OFFERS_MAX, findBlob } from './manager.ts'
+import { BlobIndex, INDEXED_OFFERS_MAX, findBlob } from './manager.ts'
 import { OFFER_KEY_BYTES, OFFER_TTL_MS } from './model.ts'
 
 const digestOf = (number: number): string => `sha256:${number.toString(16).padStart(64, '0')}`
@@ -71,8 +71,8 @@ test('nodes that are down or avoided, and offers that have expired, are passed o
 
 test('the leader forgets the blobs that were asked for longest ago', async () => {
   const find = await leader()
-  for (let number = 0; number <= OFFERS_MAX; number++) find('a', { digest: digestOf(number) })
-  assert.equal(find('b', { digest: digestOf(OFFERS_MAX) }), 'a')
+  for (let number = 0; number <= INDEXED_OFFERS_MAX; number++) find('a', { digest: digestOf(number) })
+  assert.equal(find('b', { digest: digestOf(INDEXED_OFFERS_MAX) }), 'a')
   assert.equal(find('b'), 'registry')
 })
 

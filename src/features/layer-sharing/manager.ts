@@ -12,9 +12,9 @@ import { OFFER_ID_LENGTH_MAX, OFFER_KEY_BYTES, OFFER_TTL_MS } from './model.ts'
 /** Number of peers that each node serves a blob to: its link is not the bottleneck, and the tree stays shallow. */
 const FAN_OUT = 2
 /** Maximum number of nodes indexed for one blob. The oldest are evicted. */
-const HOLDERS_MAX = 64
+const NODES_PER_BLOB_MAX = 64
 /** Maximum number of offers in the whole index. The least recently requested blobs are evicted. */
-export const OFFERS_MAX = 10_000
+export const INDEXED_OFFERS_MAX = 10_000
 
 const DIGEST_PATTERN = /^sha\d+:[0-9a-f]{64,128}$/
 const PORT_MAX = 65_535
@@ -113,7 +113,7 @@ export class BlobIndex {
     const chosen =
       earlier.find(({ receivers }) => receivers < FAN_OUT) ?? earlier.sort((a, b) => a.receivers - b.receivers)[0]
     if (chosen !== undefined) chosen.receivers++
-    this.#put(blob, entries.slice(-HOLDERS_MAX))
+    this.#put(blob, entries.slice(-NODES_PER_BLOB_MAX))
     return chosen
   }
 
@@ -128,7 +128,7 @@ export class BlobIndex {
     this.#blobs.set(blob, entries)
     this.#offers += entries.length
     for (const oldest of this.#blobs.keys()) {
-      if (this.#offers <= OFFERS_MAX) return
+      if (this.#offers <= INDEXED_OFFERS_MAX) return
       this.#remove(oldest)
     }
   }

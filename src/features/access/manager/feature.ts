@@ -14,7 +14,7 @@ import { ACCESS_KINDS, changeAccess, readAccessState, removeInvitations, TOKEN, 
 
 const KEY_BYTES = 32
 /** Maximum number of updates buffered for a watcher. A slower watcher gets an error and reconnects. */
-const QUEUE_MAX = 64
+const WATCH_QUEUE_MAX = 64
 
 /** Tokens, trusted issuers, single sign-on, and the key that signs links and sessions. */
 export const ACCESS: ManagerFeature = {
@@ -54,7 +54,7 @@ function ensureSigningKey(tx: StoreTx, random: Random, renew: boolean): AccessSt
 
 async function* watchAccess(deps: FeatureParts, signal: AbortSignal): AsyncIterable<AccessState> {
   await using following = new TaskGroup(deps.logger)
-  const states = channelUntil<AccessState>(signal, QUEUE_MAX, () => {})
+  const states = channelUntil<AccessState>(signal, WATCH_QUEUE_MAX, () => {})
   let seen: { readonly key: unknown } | undefined
   const onCommit = ({ view, changes }: StoreCommit): void => {
     const cluster = view.cluster()

@@ -5,7 +5,7 @@ import { servedDashboard } from '../../../api/swarm/http/ingress-settings.ts'
 import { ShoalError } from '../../../base/errors.ts'
 
 /** How long an expired token stays listed, to help diagnose a failed CI job. */
-const EXPIRED_RETENTION_MS = 30 * 86_400_000
+const EXPIRED_TOKEN_RETENTION_MS = 30 * 86_400_000
 const TOKENS_MAX = 2_000
 const TRUSTS_MAX = 500
 
@@ -42,7 +42,7 @@ export function changeAccess(
     const hasSameName = (other: typeof token): boolean =>
       other.name === token.name && other.id !== token.id && other.digest.length > 0 && token.digest.length > 0
     for (const { name, value } of TOKEN.list(tx)) {
-      const keptMs = value.digest.length === 0 || hasSameName(value) ? 0 : EXPIRED_RETENTION_MS
+      const keptMs = value.digest.length === 0 || hasSameName(value) ? 0 : EXPIRED_TOKEN_RETENTION_MS
       if (value.expiresAtMs + keptMs <= nowMs) TOKEN.remove(tx, name)
       else if (hasSameName(value)) throw nameConflict('token', token.name)
     }

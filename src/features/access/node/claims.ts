@@ -7,7 +7,7 @@ type ClaimPatterns = Readonly<Record<string, string>>
  * Public issuers, with the claims that identify a project's owner. Anyone can get a token from these issuers, so a
  * trust must constrain one of the claims.
  */
-const SHARED_ISSUERS: Readonly<Record<string, readonly string[]>> = {
+const PUBLIC_ISSUER_OWNER_CLAIMS: Readonly<Record<string, readonly string[]>> = {
   'https://token.actions.githubusercontent.com': [
     ...['repository', 'repository_id', 'repository_owner', 'repository_owner_id'],
     ...['sub', 'workflow_ref'],
@@ -22,7 +22,7 @@ export function validateClaimPatterns(issuer: string, patterns: ClaimPatterns): 
   if (empty !== undefined) throw badSetting(`the claim "${empty[0]}" needs a name and a value; is its variable set?`)
   if (!entries.some(([, pattern]) => /[^*]/.test(pattern)))
     throw badSetting('give at least one claim, such as repository=acme/shop: otherwise every job of the issuer deploys')
-  const owners = SHARED_ISSUERS[issuer]
+  const owners = PUBLIC_ISSUER_OWNER_CLAIMS[issuer]
   // `acme*` would match the projects of `acme-evil`.
   const namesOwner = ([name, pattern]: readonly [string, string]): boolean =>
     owners?.includes(name) === true && /^[^*]+$|^[^*]+\//.test(pattern)

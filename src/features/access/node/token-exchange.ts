@@ -35,7 +35,7 @@ export async function exchangeToken(
   if (addressed.length === 0)
     throw badToken(`its audience is ${sanitize(audiences.join(', '))}, not ${origin} or the one that the trust names`)
   const matched = addressed.filter(trust => matchesAll(trust.claims, claims))
-  if (matched.length === 0) throw badToken(`no trust matches ${comparedClaims(addressed, claims)}`)
+  if (matched.length === 0) throw badToken(`no trust matches ${describeComparedClaims(addressed, claims)}`)
   const untilMs = nowMs + Math.min(...matched.map(({ lifetimeMs }) => lifetimeMs))
   const stacks = [...new Set(matched.flatMap(trust => trust.stacks))]
   const grant = {
@@ -49,7 +49,7 @@ export async function exchangeToken(
 }
 
 /** Describes the token's claims for an error message, without revealing the values that the trusts expect. */
-function comparedClaims(trusts: readonly Trust[], claims: Claims): string {
+function describeComparedClaims(trusts: readonly Trust[], claims: Claims): string {
   const names = new Set(trusts.flatMap(trust => Object.keys(trust.claims)))
   const values = [...names].map(name => `${name}=${sanitize(claimValues(claims, name).join()) || '(none)'}`).join(' ')
   const isComplete = [...names].every(name => claimValues(claims, name).length > 0)

@@ -9,7 +9,7 @@ const INVISIBLE_CHARACTERS = /[\u00ad\u200b-\u200f\u2060\ufeff]/g
 const QUOTED_TEXT = /^["'`<“‘](.*)["'`>”’]$/s
 
 /** The parts of "scheme://login@host/path?query". Parsed by hand, because tokens and passwords break URL syntax. */
-export interface Address {
+export interface ParsedChannelUrl {
   readonly text: string
   /** The scheme, in lower case. */
   readonly scheme: string
@@ -38,7 +38,7 @@ export function cleanAddress(pasted: string): string {
 }
 
 /** @throws ShoalError `bad-channel` */
-export function splitAddress(text: string): Address {
+export function splitAddress(text: string): ParsedChannelUrl {
   const [, scheme, body = '', query = ''] = /^([a-z][a-z0-9+.-]*):\/\/(.*?)(?:\?([\w+:@$-]+=.*))?$/i.exec(text) ?? []
   if (scheme === undefined) throw badAddress(missingSchemeHint(text))
   const pairs = query.split('&').filter(pair => pair !== '')
@@ -57,7 +57,7 @@ function missingSchemeHint(text: string): string {
 }
 
 /** @throws ShoalError `bad-channel` for an option that would have no effect */
-export function rejectUnknownOptions({ options }: Address, allowed: readonly string[]): void {
+export function rejectUnknownOptions({ options }: ParsedChannelUrl, allowed: readonly string[]): void {
   const other = [...options.keys()].find(name => !allowed.includes(name))
   if (other === undefined) return
   const known = allowed.length === 0 ? 'this kind has none' : `there are ${allowed.join(', ')}`
@@ -73,12 +73,12 @@ export function parseHttpUrl(text: string): URL {
   return url
 }
 
-export function isHttp({ scheme }: Address): boolean {
+export function isHttp({ scheme }: ParsedChannelUrl): boolean {
   return scheme === 'http' || scheme === 'https'
 }
 
 /** Masks every part of the address in an error text, since servers and programs often quote the request. */
-export function redactAddress(serverMessage: string, { body, options }: Address): string {
+export function redactAddress(serverMessage: string, { body, options }: ParsedChannelUrl): string {
   const whole = [body, ...options.values()].flatMap(part => [part, percentDecode(part)])
   const pieces = whole
     .flatMap(part => [part, ...part.split(/[/@,#]/), ...part.split(/[/:@,#?]/)])

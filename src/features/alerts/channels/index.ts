@@ -7,7 +7,7 @@ import { connectionFailure, type RequestFailure } from '../../../daemon/outbound
 import { Network, type NetworkSettings } from '../../../daemon/outbound/network.ts'
 import type { SendAlert, SendFailure } from '../manager/delivery.ts'
 import type { ChannelKind } from '../model.ts'
-import { badAddress, isHttp, redactAddress, splitAddress, type Address } from './address.ts'
+import { badAddress, isHttp, redactAddress, splitAddress, type ParsedChannelUrl } from './address.ts'
 import { withTitlesOnly } from './message-text.ts'
 import type { Destination, Provider } from './provider.ts'
 import { APPRISE } from './providers/apprise.ts'
@@ -67,7 +67,7 @@ export function createChannelSender(settings: NetworkSettings, clock: Clock): Se
 
 function toSendFailure(
   { error, serverMessage = '', remedy, retryAfterMs, isRefusal }: RequestFailure,
-  address: Address,
+  address: ParsedChannelUrl,
 ): SendFailure {
   const quote = plainOutput(redactAddress(serverMessage, address)).slice(0, QUOTE_LENGTH_MAX).replace(/\.$/, '')
   return {
@@ -79,7 +79,7 @@ function toSendFailure(
 
 interface ParsedChannel {
   readonly kind: ChannelKind
-  readonly address: Address
+  readonly address: ParsedChannelUrl
   readonly destination: Destination
 }
 

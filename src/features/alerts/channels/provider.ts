@@ -1,7 +1,7 @@
 import type { AlertMessage } from '../../../api/generated/alerts.ts'
 import type { RequestFailure } from '../../../daemon/outbound/connection-error.ts'
 import type { Network } from '../../../daemon/outbound/network.ts'
-import type { Address } from './address.ts'
+import type { ParsedChannelUrl } from './address.ts'
 
 /** The message and context passed to `Destination.send`. */
 export interface Delivery {
@@ -23,7 +23,7 @@ export interface Destination {
 /** The implementation of one channel kind, such as Slack or mail. */
 export interface Provider {
   /** Whether an address belongs to this provider. Used when the user names no kind. */
-  matches(address: Address): boolean
+  matches(address: ParsedChannelUrl): boolean
   /** Validates the address without connecting. @throws ShoalError `bad-channel` */
-  open(address: Address): Destination
+  open(address: ParsedChannelUrl): Destination
 }

@@ -28,7 +28,7 @@ const STORE_RETRY_MS = 5_000
 export const SEND_TIMEOUT_MS = 30_000
 
 /** Runs one delivery worker per channel, so that a slow channel does not block the others. */
-export class Dispatcher implements LeaderService {
+export class DeliveryWorkers implements LeaderService {
   readonly #deps: FeatureParts & SenderDeps
   readonly #group: TaskGroup
   readonly #running = new Map<string, { readonly worker: ChannelWorker; readonly stop: AbortController }>()

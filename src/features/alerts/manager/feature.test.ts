@@ -16,7 +16,7 @@ import type { SenderDeps, SendFailure } from './delivery.ts'
 import { alerts, listAlerts } from './feature.ts'
 import { putMute } from './mutes.ts'
 import { enqueue, HISTORY_MAX } from './outbox.ts'
-import { failingChannels, MESSAGE, MESSAGES_MAX } from './records.ts'
+import { failingChannels, MESSAGE, QUEUED_MESSAGES_MAX } from './records.ts'
 
 const MINUTE_MS = 60_000
 const OBJECTS = [
@@ -258,7 +258,7 @@ test('a channel that is behind gets only the end of a trouble that is over, and 
 test('beyond the limit the oldest messages go, and the channel is told how many', async () => {
   await using world = await createWorld('ops')
   await world.store.update(tx => {
-    for (let at = 0; at < MESSAGES_MAX + 7; at++) enqueue(tx, messageOfNews({ trouble: troubleOf(`s${at}`) }))
+    for (let at = 0; at < QUEUED_MESSAGES_MAX + 7; at++) enqueue(tx, messageOfNews({ trouble: troubleOf(`s${at}`) }))
   })
   await world.during(0.2)
   assert.deepEqual(world.told().slice(0, 2), ['firing s7', 'firing s8'])
@@ -270,7 +270,10 @@ test('beyond the limit the oldest messages go, and the channel is told how many'
     [7, 0],
   )
   const { history } = world.state()
-  assert.deepEqual([history.length, history[0]?.news?.trouble?.subject?.name], [HISTORY_MAX, `s${MESSAGES_MAX + 6}`])
+  assert.deepEqual(
+    [history.length, history[0]?.news?.trouble?.subject?.name],
+    [HISTORY_MAX, `s${QUEUED_MESSAGES_MAX + 6}`],
+  )
 })
 
 test('the failure of a channel is told to the others only', async () => {

@@ -5,7 +5,7 @@ import { ALERTS_RPC } from '../../../api/generated/methods.ts'
 import type { Trouble } from '../../../api/generated/troubles.ts'
 import { createId } from '../../../base/ids.ts'
 import { findChannelProblems, getChannel, putChannel, removeChannel } from './channels.ts'
-import { Dispatcher, trySend, type SendAlert, type SenderDeps } from './delivery.ts'
+import { DeliveryWorkers, trySend, type SendAlert, type SenderDeps } from './delivery.ts'
 import { AlertEvaluator } from './evaluator.ts'
 import { activeMutes, isMuted, MUTE, putMute, removeMute } from './mutes.ts'
 import { endOutage, OutageWatcher, readOutageNote } from './outage.ts'
@@ -18,7 +18,7 @@ const SIGNING_KEY_BYTES = 32
 const TEST_TIMEOUT_MS = 15_000
 
 interface AlertWork extends FeatureWork {
-  readonly dispatcher: Dispatcher
+  readonly dispatcher: DeliveryWorkers
 }
 
 /** The manager side of alerts: evaluates the cluster's problems and notifies the configured channels. */
@@ -28,7 +28,7 @@ export function alerts(sendAlert: SendAlert | undefined): ManagerFeature<AlertWo
     findProblems: findChannelProblems,
     kinds: [ALERT, CHANNEL, HISTORY, MESSAGE, MUTE],
     lead: deps => {
-      const dispatcher = new Dispatcher({ ...deps, sendAlert })
+      const dispatcher = new DeliveryWorkers({ ...deps, sendAlert })
       return { dispatcher, services: [dispatcher, new AlertEvaluator(deps, () => dispatcher.refresh())] }
     },
     attend: deps => new OutageWatcher({ ...deps, sendAlert }),
@@ -51,7 +51,7 @@ export function alerts(sendAlert: SendAlert | undefined): ManagerFeature<AlertWo
   }
 }
 
-function channelRpcs(deps: ManagerParts & SenderDeps, dispatcher: () => Dispatcher): readonly Rpc[] {
+function channelRpcs(deps: ManagerParts & SenderDeps, dispatcher: () => DeliveryWorkers): readonly Rpc[] {
   const { store, clock, random, nodeId } = deps
   return [
     unaryRpc(ALERTS_RPC.putChannel, MANAGER_WRITE, async (request, { signal }) => {
@@ -81,7 +81,7 @@ function channelRpcs(deps: ManagerParts & SenderDeps, dispatcher: () => Dispatch
   ]
 }
 
-function outageRpcs(deps: ManagerParts, dispatcher: () => Dispatcher): readonly Rpc[] {
+function outageRpcs(deps: ManagerParts, dispatcher: () => DeliveryWorkers): readonly Rpc[] {
   const { store, clock, random, nodeId, kv } = deps
   return [
     unaryRpc(ALERTS_RPC.askOutage, { callers: 'manager', answeredBy: 'here' }, async () => {

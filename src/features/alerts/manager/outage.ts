@@ -20,7 +20,7 @@ import { ALERT, isDue, OUTAGE_ALERT, resolutionOf } from './transitions.ts'
 
 const PEER_TIMEOUT_MS = 2_000
 /** Delay per rank (by node id) before a surviving manager creates the outage message, so that only the first does. */
-const STAGGER_MS = 15_000
+const OUTAGE_MESSAGE_STAGGER_MS = 15_000
 /**
  * How long the outage message's author has to deliver it before other managers try. The author may be unable to reach
  * the channel.
@@ -84,8 +84,9 @@ export class OutageWatcher implements LeaderService {
     const known = mergeOutageNotes(notes.filter(note => !isOutageResolved(store.view(), note)))
     if (known !== undefined) {
       await this.#saveNote(known)
-      this.#sendFromMs ??= clock.monotonicMs() + (peers.length === 0 ? 0 : TAKEOVER_DELAY_MS + rank * STAGGER_MS)
-    } else if (isDue(trouble, clock.nowMs() - rank * STAGGER_MS)) await this.#createNote(trouble)
+      this.#sendFromMs ??=
+        clock.monotonicMs() + (peers.length === 0 ? 0 : TAKEOVER_DELAY_MS + rank * OUTAGE_MESSAGE_STAGGER_MS)
+    } else if (isDue(trouble, clock.nowMs() - rank * OUTAGE_MESSAGE_STAGGER_MS)) await this.#createNote(trouble)
     if (clock.monotonicMs() >= (this.#sendFromMs ?? Infinity)) for (const { name } of channels) this.#startSending(name)
   }
 

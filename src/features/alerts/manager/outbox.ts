@@ -7,12 +7,19 @@ import { resourceKind, type Stored } from '../../../../manager/store/resource-ki
 import { encode, make } from '../../../api/codec/codec.ts'
 import type { AlertChannel, AlertDelivery, AlertMessage, SentAlert } from '../../../api/generated/alerts.ts'
 import type { Notification } from '../model.ts'
-import { CHANNEL, MESSAGE, MESSAGE_BYTES_MAX, MESSAGES_MAX, receivesMessages, sequencesAfter } from './records.ts'
+import {
+  CHANNEL,
+  MESSAGE,
+  MESSAGE_BYTES_MAX,
+  QUEUED_MESSAGES_MAX,
+  receivesMessages,
+  sequencesAfter,
+} from './records.ts'
 
 /** More simultaneous notifications than this are grouped into a digest. */
 const SEPARATE_MESSAGES_MAX = 3
 /** Number of notifications in a digest that keep their cause and remedy. The rest have only a title. */
-const DETAILS_MAX = 10
+const DETAILED_NOTIFICATIONS_MAX = 10
 /** Size limit for the notifications of one message; leaves room for the message's other fields. */
 const NOTIFICATIONS_BYTES_MAX = MESSAGE_BYTES_MAX - 4096
 /** Messages are named by zero-padded sequence numbers, so that they sort in queue order. */
@@ -40,7 +47,8 @@ export function groupNotifications(
   const groups: Notification[][] = []
   let bytes = Infinity
   for (const [at, whole] of news.entries()) {
-    const trouble = whole.trouble && (at < DETAILS_MAX ? whole.trouble : { ...whole.trouble, cause: '', remedy: '' })
+    const trouble =
+      whole.trouble && (at < DETAILED_NOTIFICATIONS_MAX ? whole.trouble : { ...whole.trouble, cause: '', remedy: '' })
     const notification = { ...whole, ...(trouble && { trouble }), logLines: [] }
     const size = encode('AlertNews', notification).length + 4
     if (bytes + size > NOTIFICATIONS_BYTES_MAX) {
@@ -76,7 +84,7 @@ export function enqueue(tx: StoreTx, message: AlertMessage, skipped: readonly st
   )
   const sequences = sequencesAfter(tx, 0)
   const [oldest = 0] = sequences
-  if (sequences.length >= MESSAGES_MAX) {
+  if (sequences.length >= QUEUED_MESSAGES_MAX) {
     MESSAGE.remove(tx, messageName(oldest))
     for (const { name, value } of channels)
       if (value.delivered < oldest) CHANNEL.put(tx, name, { ...value, delivered: oldest, dropped: value.dropped + 1 })

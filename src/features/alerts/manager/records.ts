@@ -4,7 +4,7 @@ import { resourceKind } from '../../../../manager/store/resource-kind.ts'
 
 export const CHANNELS_MAX = 16
 /** Capacity of the queue, which keeps each message until the slowest channel has received it. */
-export const MESSAGES_MAX = 500
+export const QUEUED_MESSAGES_MAX = 500
 export const MESSAGE_BYTES_MAX = 64 * 1024
 
 export const CHANNEL = resourceKind({
@@ -16,7 +16,7 @@ export const CHANNEL = resourceKind({
 export const MESSAGE = resourceKind({
   type: 'alert-message',
   message: 'AlertMessage',
-  countMax: MESSAGES_MAX,
+  countMax: QUEUED_MESSAGES_MAX,
   bytesMax: MESSAGE_BYTES_MAX,
 })
 

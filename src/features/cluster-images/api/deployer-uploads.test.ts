@@ -8,7 +8,7 @@ import type { Clock } from '../../../base/clock.ts'
 import { streamOf } from '../../../base/rpc.ts'
 import { BlobFolder } from '../../../platform/files/blob-folder.ts'
 import { sha256Digest } from '../../../system/sha256.ts'
-import { ImageBlobs, LEASE_MS } from '../node/image-blobs.ts'
+import { ImageBlobs, UNFINISHED_PUSH_TTL_MS } from '../node/image-blobs.ts'
 import { DeployerUploads } from './deployer-uploads.ts'
 import test, { type TestContext } from 'node:test'
 
@@ -42,7 +42,7 @@ test('uploads of all stacks of a deployer count against its share, each once, un
   await assert.rejects(send('shop-2', b), FULL)
   assert.equal(await blobs.folder.sizeOf(sha256Digest(b)), undefined)
   await send('bank', b)
-  time.ms = LEASE_MS + 1
+  time.ms = UNFINISHED_PUSH_TTL_MS + 1
   await send('shop-2', b)
 })
 

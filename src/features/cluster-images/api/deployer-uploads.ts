@@ -5,7 +5,7 @@ import { ShoalError } from '../../../base/errors.ts'
 import { binarySize } from '../../../base/human-size.ts'
 import type { ApiRequest } from '../../../http/server/api-request.ts'
 import { scopeOf } from '../../../http/server/caller.ts'
-import { LEASE_MS, type ImageBlobs } from '../node/image-blobs.ts'
+import { UNFINISHED_PUSH_TTL_MS, type ImageBlobs } from '../node/image-blobs.ts'
 
 const STACK_NAME = /^[\w.-]{1,255}$/
 
@@ -15,7 +15,7 @@ const DISK_QUOTA_FRACTION = 0.25
  * Maximum number of a deployer's uploaded blobs that belong to no image yet. An image has up to 125 layers, and four
  * images are stored concurrently.
  */
-const PENDING_MAX = 1_000
+const PENDING_BLOBS_MAX = 1_000
 
 /** A caller with the deployer role, which is limited to certain stacks, and the stack that it stores an image for. */
 export interface Deployer {
@@ -69,8 +69,15 @@ export class DeployerUploads {
       const quotaBytes = diskBytes * DISK_QUOTA_FRACTION
       // Called only to validate the digest before it is stored.
       await blobs.folder.sizeOf(digest)
-      if (pending().length >= PENDING_MAX) throw quotaExceeded(scope, `${PENDING_MAX} uploads that are in no image`)
-      const entry = { stack, digest, endMs: this.#clock.monotonicMs() + LEASE_MS, bytes: 0, isComplete: false }
+      if (pending().length >= PENDING_BLOBS_MAX)
+        throw quotaExceeded(scope, `${PENDING_BLOBS_MAX} uploads that are in no image`)
+      const entry = {
+        stack,
+        digest,
+        endMs: this.#clock.monotonicMs() + UNFINISHED_PUSH_TTL_MS,
+        bytes: 0,
+        isComplete: false,
+      }
       async function* counted(): AsyncIterable<Uint8Array> {
         for await (const chunk of chunks) {
           entry.bytes += chunk.length
@@ -108,7 +115,7 @@ function quotaExceeded(scope: StackScope, limit: string): ShoalError {
 }
 
 /** Validates a stack name. @throws ShoalError `bad-parameter` (invalid-argument) */
-export function readStack(text = ''): string {
+export function parseStackName(text = ''): string {
   if (STACK_NAME.test(text)) return text
   throw new ShoalError('invalid-argument', 'bad-parameter', 'Stack must be the name of a stack')
 }
@@ -121,6 +128,6 @@ export function deployerOf(request: Pick<ApiRequest, 'caller'>, stack = ''): Dep
   const scope = scopeOf(request)
   if (scope === undefined) return undefined
   if (stack === '') throw outOfScope('a deployer builds and stores images only for a stack, with "shoal up"')
-  checkInScope(scope, readStack(stack))
+  checkInScope(scope, parseStackName(stack))
   return { scope, stack }
 }

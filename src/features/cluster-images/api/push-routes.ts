@@ -32,7 +32,7 @@ import { platformsOf, type ImageBlobs, type ImageContent } from '../node/image-b
 import { type Deployer, deployerOf, type DeployerUploads } from './deployer-uploads.ts'
 
 /** Maximum number of digests in one request. An image has at most 125 layers. */
-const DIGESTS_MAX = 256
+const DIGESTS_PER_REQUEST_MAX = 256
 const INFLATE_CHUNK_BYTES = 256 * 1024
 const BLOB_LIST = object({ Digests: STRINGS })
 const PUSH_IMAGE = object({ Name: 'string', Config: 'string' })
@@ -73,8 +73,12 @@ export function pushedImageRoutes(backend: PushedImagesBackend): readonly RuledR
     // These two routes only prepare a push. It takes effect, and is audited, with POST /swarm/images.
     ruledRoute('POST', '/swarm/blobs/missing', ADMIN, async request => {
       const { Digests = [] } = await request.json<Partial<BlobList>>(BLOB_LIST)
-      if (Digests.length > DIGESTS_MAX)
-        throw new ShoalError('invalid-argument', 'bad-parameter', `ask for at most ${DIGESTS_MAX} digests at once`)
+      if (Digests.length > DIGESTS_PER_REQUEST_MAX)
+        throw new ShoalError(
+          'invalid-argument',
+          'bad-parameter',
+          `ask for at most ${DIGESTS_PER_REQUEST_MAX} digests at once`,
+        )
       return json({ Digests: await backend.findMissing(Digests, request.signal) } satisfies BlobList)
     }),
     ruledRoute('PUT', '/swarm/blobs/{digest}', scoped(ADMIN), async request => {

@@ -7,7 +7,7 @@ import { readText } from '../../../http/server/json-body.ts'
 import type { Headers, Reply } from '../../../http/server/reply.ts'
 import type { TaskAccessBackend } from '../../../http/task-access/task-access-backend.ts'
 import { joinStreams } from '../../../system/join-streams.ts'
-import { BUILD_PROTOCOL, NODE_BLOBS_PATH, NODE_STACKS_PATH } from '../node/host-builds.ts'
+import { BUILD_PROTOCOL, NODE_BLOBS_PATH, DEPLOYER_BUILDS_PATH } from '../node/host-builds.ts'
 
 /** Client for the builders of other nodes, over the tunnels that also carry `exec`. Throws `node-unreachable`. */
 export class RemoteBuilders {
@@ -26,7 +26,7 @@ export class RemoteBuilders {
 
   /** Whether the image was built on that node by a deployer's build for this stack. */
   async hasBuilt(nodeId: string, stack: string, imageId: string, signal: AbortSignal): Promise<boolean> {
-    const path = `${NODE_STACKS_PATH}/${stack}/results/${encodeURIComponent(imageId)}`
+    const path = `${DEPLOYER_BUILDS_PATH}/${stack}/results/${encodeURIComponent(imageId)}`
     const { stream, connection } = await this.#request(
       nodeId,
       { method: 'GET', path, headers: {}, body: undefined },

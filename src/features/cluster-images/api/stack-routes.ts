@@ -5,8 +5,8 @@ import { list, object } from '../../../http/json/shape.ts'
 import type { ApiRequest } from '../../../http/server/api-request.ts'
 import { scopeOf } from '../../../http/server/caller.ts'
 import { empty, json, type Reply } from '../../../http/server/reply.ts'
-import { type HostBuilds, NODE_STACKS_PATH, SESSION_HEADERS } from '../node/host-builds.ts'
-import { deployerOf, readStack } from './deployer-uploads.ts'
+import { type HostBuilds, DEPLOYER_BUILDS_PATH, SESSION_HEADERS } from '../node/host-builds.ts'
+import { deployerOf, parseStackName } from './deployer-uploads.ts'
 import type { RemoteBuilders } from './remote-builders.ts'
 import type { StackImages } from './stack-images.ts'
 
@@ -33,7 +33,7 @@ export function stackImageRoutes(
     if (stack === undefined) return nodes.connect(nodeId, path, headers, signal)
     if ((await images.deployerBuilder(nodeId, signal)).Self)
       return builds.acceptDeployer(stack, path, name => headers[name])
-    return nodes.connect(nodeId, `${NODE_STACKS_PATH}/${stack}${path}`, headers, signal)
+    return nodes.connect(nodeId, `${DEPLOYER_BUILDS_PATH}/${stack}${path}`, headers, signal)
   }
   return [
     ruledRoute('GET', '/swarm/builders', scoped(ADMIN), async request => {
@@ -45,7 +45,7 @@ export function stackImageRoutes(
     ruledRoute('POST', '/swarm/builds', scoped(admin('image store')), async request => {
       const body = await request.json<Partial<StoreBuildRequest>>(STORE_BUILD)
       const { Name = '', Fresh = false } = body
-      const Stack = readStack(body.Stack)
+      const Stack = parseStackName(body.Stack)
       const deployer = deployerOf(request, Stack)
       const Results = (body.Results ?? []).map(({ Node = '', Image = '', Inputs = '' }) => ({ Node, Image, Inputs }))
       if (Results.length === 0 || Results.length > PLATFORMS_MAX)
@@ -55,7 +55,7 @@ export function stackImageRoutes(
     ruledRoute('POST', '/swarm/folders', scoped(admin('image store')), async request => {
       const body = await request.json<Partial<StoreFolderRequest>>(STORE_FOLDER)
       const { Name = '', Layer = '' } = body
-      const Stack = readStack(body.Stack)
+      const Stack = parseStackName(body.Stack)
       const stored = await images.storeFolder({ Name, Stack, Layer }, deployerOf(request, Stack), request.signal)
       return stored === undefined ? empty(204) : json(stored, 201)
     }),

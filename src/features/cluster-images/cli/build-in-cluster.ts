@@ -6,9 +6,9 @@ import { printError, type CliContext } from '../../../cli/cli-context.ts'
 import type { StackBuild } from '../../../cli/stack/convert-builds.ts'
 import { imageKey, orderBuilds } from './build-order.ts'
 import { builderWarning } from './choose-builder.ts'
-import { BuildFailed, ClusterBuilds, type ClusterBuildsDeps, StoredNames } from './cluster-builds.ts'
+import { BuildFailed, ClusterBuilds, type ClusterBuildsDeps, ImageNameMapping } from './cluster-builds.ts'
 import { StackProgress } from './stack-progress.ts'
-import { callImageApi, hasRegistryHost, storedImage, type StoredImage } from './stored-image.ts'
+import { callImageApi, hasRegistryHost, toStoredImage, type StoredImage } from './stored-image.ts'
 
 const CONCURRENT_BUILDS_MAX = 4
 
@@ -38,12 +38,12 @@ export async function buildInCluster(
   const isDeployer = nodes.some(({ Confined }) => Confined)
   const builds = given.map(build => applyBuildOptions(build, isDeployer ? { ...options, isTagged: false } : options))
   const images = [...new Set(builds.map(({ image }) => image))]
-  const names = new StoredNames(images, isDeployer ? stack : undefined)
+  const names = new ImageNameMapping(images, isDeployer ? stack : undefined)
   const warning = builderWarning(nodes)
   if (warning !== undefined) printError(context, `WARNING: ${warning}`)
   const answers = await buildAll({ context, stack, nodes, names }, builds, options)
   const answerOf = (image: string): StoredImageJson => answers.get(imageKey(image) ?? '') as StoredImageJson
-  return new Map(images.map(image => [image, storedImage(context, names.of(image), answerOf(image))]))
+  return new Map(images.map(image => [image, toStoredImage(context, names.of(image), answerOf(image))]))
 }
 
 /** Runs the builds concurrently, in dependency order. The first failure cancels the others. */

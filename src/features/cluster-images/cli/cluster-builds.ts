@@ -45,7 +45,7 @@ export interface ClusterBuildsDeps {
   readonly context: CliContext
   readonly stack: string
   readonly nodes: readonly BuilderJson[]
-  readonly names: StoredNames
+  readonly names: ImageNameMapping
   readonly progress: StackProgress
 }
 
@@ -186,7 +186,7 @@ async function* textToStream(text: string): AsyncIterable<Uint8Array> {
  * Maps a stack's image names to the names under which the cluster stores them. Pushed names are shared by all stacks,
  * so a deployer's images get a prefix: `nginx:1` becomes `shop__nginx:1`.
  */
-export class StoredNames {
+export class ImageNameMapping {
   /** The stored names of renamed images, by their normalized name in the stack file. */
   readonly #renamed = new Map<string, string>()
 

@@ -5,7 +5,7 @@ import type { BuilderJson } from '../../../api/engine/pushed-image-json.ts'
 import { isNamedForStack, stackImageName } from '../../../api/swarm/stack-image-names.ts'
 import { orderBuilds } from './build-order.ts'
 import { builderWarning, chooseBuilder, platformsOfNodes } from './choose-builder.ts'
-import { StoredNames } from './cluster-builds.ts'
+import { ImageNameMapping } from './cluster-builds.ts'
 import { hasRegistryHost } from './stored-image.ts'
 
 function node(ID: string, Architecture: string, more: Partial<BuilderJson> = {}): BuilderJson {
@@ -80,7 +80,7 @@ test('each stack and service gives a valid name, without a host', () => {
 
 test("a deployer's images get names of the stack, which other builds find under those of the file", () => {
   const images = ['shop_web', 'nginx', 'host:5000/team/api:2']
-  const names = new StoredNames(images, 'shop')
+  const names = new ImageNameMapping(images, 'shop')
   assert.deepEqual(
     images.map(image => names.of(image)),
     ['shop_web', 'shop__nginx:latest', 'shop__host-5000-team-api:2'],
@@ -89,5 +89,5 @@ test("a deployer's images get names of the stack, which other builds find under 
     'shoal.image': 'shop__nginx:latest',
     'shoal.alias:host:5000/team/api:2': 'shop__host-5000-team-api:2',
   })
-  assert.deepEqual(new StoredNames(images, undefined).optionsFor('nginx'), { 'shoal.image': 'nginx' })
+  assert.deepEqual(new ImageNameMapping(images, undefined).optionsFor('nginx'), { 'shoal.image': 'nginx' })
 })

@@ -8,17 +8,17 @@ import { ShoalError } from '../../../base/errors.ts'
 export type ReadBlob = (digest: string, offset: number) => AsyncIterable<Uint8Array>
 
 /** Limit on concurrent transfers, each of which buffers about 2 MiB. Further ones wait. */
-const TRANSFERS_MAX = 16
+const CONCURRENT_TRANSFERS_MAX = 16
 /** Rate limit for all transfers together, which leaves processor time and bandwidth to Raft. */
 export const BYTES_PER_SECOND_MAX = 80 * 1024 * 1024
 /** How far transfers may run ahead of the rate: timers are too coarse for a pause after each chunk. */
-const BURST_MS = 10
+const RATE_LIMIT_BURST_MS = 10
 
 /** Sends blobs of pushed images to nodes. */
 export class BlobServer {
   readonly #clock: Clock
   readonly #read: ReadBlob | undefined
-  readonly #transfers = new Limiter(TRANSFERS_MAX)
+  readonly #transfers = new Limiter(CONCURRENT_TRANSFERS_MAX)
   /** The time at which the bytes sent so far no longer exceed the rate limit. */
   #nextSendMs = 0
 
@@ -52,6 +52,6 @@ export class BlobServer {
   async #throttle(bytes: number, signal: AbortSignal): Promise<void> {
     const nowMs = this.#clock.monotonicMs()
     this.#nextSendMs = Math.max(this.#nextSendMs, nowMs) + (bytes * 1000) / BYTES_PER_SECOND_MAX
-    if (this.#nextSendMs - nowMs > BURST_MS) await this.#clock.sleep(this.#nextSendMs - nowMs, signal)
+    if (this.#nextSendMs - nowMs > RATE_LIMIT_BURST_MS) await this.#clock.sleep(this.#nextSendMs - nowMs, signal)
   }
 }

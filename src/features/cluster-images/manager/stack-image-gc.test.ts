@@ -12,7 +12,7 @@ import { createTestStore } from '../../../../manager/store/test-store.ts'
 import { make } from '../../../api/codec/codec.ts'
 import { hasCode } from '../../../base/errors.ts'
 import { neededImages } from '../../disk-cleanup/manager.ts'
-import { STACK_IMAGE_GC, UNUSED_TTL_MS } from './stack-image-gc.ts'
+import { STACK_IMAGE_GC, UNUSED_IMAGE_TTL_MS } from './stack-image-gc.ts'
 
 const digest = (version: number): string => `sha256:${String(version).repeat(64)}`
 const OWNER = { stack: 'shop', inputs: '' }
@@ -42,8 +42,8 @@ test('a stack keeps the newest version and those of its revisions; others stay f
   const { store, record, versionsAt } = await cluster()
   for (const version of [1, 2, 3]) await record(version)
   assert.deepEqual(await versionsAt(0), [1, 2, 3])
-  assert.equal(STACK_IMAGE_GC.decide(store.view(), '', 0).wakeAtMs, UNUSED_TTL_MS)
-  assert.deepEqual(await versionsAt(UNUSED_TTL_MS), [1, 3])
+  assert.equal(STACK_IMAGE_GC.decide(store.view(), '', 0).wakeAtMs, UNUSED_IMAGE_TTL_MS)
+  assert.deepEqual(await versionsAt(UNUSED_IMAGE_TTL_MS), [1, 3])
   assert.deepEqual(spareImages(store.view()), [])
   assert.ok(neededImages(store.view(), 'n').references.includes(`app@${digest(1)}`))
 })
@@ -64,8 +64,8 @@ test('the image of a stack that does not exist yet waits a day from its last bui
   const owner = { ...OWNER, stack: 'new' }
   await record(2, { owner })
   await record(2, { owner, pushedAtMs: 1000 })
-  assert.deepEqual(await versionsAt(UNUSED_TTL_MS), [2])
-  assert.deepEqual(await versionsAt(UNUSED_TTL_MS + 1000), [])
+  assert.deepEqual(await versionsAt(UNUSED_IMAGE_TTL_MS), [2])
+  assert.deepEqual(await versionsAt(UNUSED_IMAGE_TTL_MS + 1000), [])
 })
 
 test('what a user has pushed outlasts all builds of its tag, and gets the tag back', async () => {
@@ -75,7 +75,7 @@ test('what a user has pushed outlasts all builds of its tag, and gets the tag ba
   for (let version = 2; version <= SUPERSEDED_MAX + 3; version++) await record(version)
   await versionsAt(0)
   await store.update(tx => tx.remove('stack', 'shop'))
-  assert.deepEqual(await versionsAt(UNUSED_TTL_MS), [0])
+  assert.deepEqual(await versionsAt(UNUSED_IMAGE_TTL_MS), [0])
   assert.equal(resolveImage(store.view(), 'app')?.digest, digest(0))
 })
 

@@ -4,12 +4,12 @@ import type { Reconciler } from '../../../../manager/store/reconciler.ts'
 import type { PushedImage } from '../../../api/generated/objects.ts'
 
 /** How long an unused image is kept, to give the deployment that it was built for time to use it. */
-export const UNUSED_TTL_MS = 24 * 60 * 60_000
+export const UNUSED_IMAGE_TTL_MS = 24 * 60 * 60_000
 const RECONCILE_KEY = 'catalog'
 
 /**
  * Garbage-collects stack-owned images that no service or revision needs: immediately when the stack is removed, else
- * after UNUSED_TTL_MS. While the stack exists, each tag's newest version is kept, since builds may use it in FROM.
+ * after UNUSED_IMAGE_TTL_MS. While the stack exists, each tag's newest version is kept, since builds may use it in FROM.
  */
 export const STACK_IMAGE_GC: Reconciler = {
   name: 'images of stacks',
@@ -43,8 +43,8 @@ function isOwnedByStack({ owner }: PushedImage): boolean {
 
 function expiryIfUnused({ owner, superseded, pushedAtMs }: PushedImage, view: StoreView): number {
   if (owner === undefined) return Infinity
-  if (view.get('stack', owner.stack) === undefined) return owner.stackSeen ? 0 : pushedAtMs + UNUSED_TTL_MS
-  return superseded ? pushedAtMs + UNUSED_TTL_MS : Infinity
+  if (view.get('stack', owner.stack) === undefined) return owner.stackSeen ? 0 : pushedAtMs + UNUSED_IMAGE_TTL_MS
+  return superseded ? pushedAtMs + UNUSED_IMAGE_TTL_MS : Infinity
 }
 
 /** Whether the tag falls back to this version, which a user may have pushed, because its newest version is removed. */

@@ -14,14 +14,14 @@ import { hostGatewaysOf } from '../../../daemon/config/network-options.ts'
 import { type BuildBackend, buildRoutes } from '../../../http/routes/build.ts'
 import { type Reply, json } from '../../../http/server/reply.ts'
 import { route, type Route } from '../../../http/server/route.ts'
-import { readStack } from '../api/deployer-uploads.ts'
+import { parseStackName } from '../api/deployer-uploads.ts'
 import { deployerEgressPolicy } from './egress-policy.ts'
 import type { PushedImagePuller } from './pushed-image-puller.ts'
 
 export const BUILD_PROTOCOL = 'h2c'
 export const NODE_BLOBS_PATH = '/shoal/builder/blobs'
 /** Path prefix for deployers' builds. It is separate so that a node too old to confine such builds refuses them. */
-export const NODE_STACKS_PATH = '/shoal/builder/stacks'
+export const DEPLOYER_BUILDS_PATH = '/shoal/builder/stacks'
 
 /** Runs this host's builds, both for local clients and for builds that managers forward. */
 export class HostBuilds implements AsyncDisposable {
@@ -113,12 +113,12 @@ export function nodeBuildRoutes(builds: HostBuilds, images: ImageStore, guard: (
   }))
   const connections = buildRoutes(builds.backend).filter(({ path }) => BUILDKIT_PATHS.includes(path))
   const confined = BUILDKIT_PATHS.map(path =>
-    route('POST', `${NODE_STACKS_PATH}/{stack}${path}`, request =>
-      builds.acceptDeployer(readStack(request.params.stack), path, name => request.header(name)),
+    route('POST', `${DEPLOYER_BUILDS_PATH}/{stack}${path}`, request =>
+      builds.acceptDeployer(parseStackName(request.params.stack), path, name => request.header(name)),
     ),
   )
-  const result = route('GET', `${NODE_STACKS_PATH}/{stack}/results/{id}`, ({ params }) =>
-    json(builds.hasBuilt(readStack(params.stack), params.id ?? '')),
+  const result = route('GET', `${DEPLOYER_BUILDS_PATH}/{stack}/results/{id}`, ({ params }) =>
+    json(builds.hasBuilt(parseStackName(params.stack), params.id ?? '')),
   )
   return [...connections, ...confined, result, blobs].map(each => ({
     ...each,

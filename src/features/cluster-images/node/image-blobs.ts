@@ -11,7 +11,7 @@ const LAYER_MEDIA_TYPE = 'application/vnd.oci.image.layer.v1.tar'
 /** Limit for manifests and configurations, which are read into memory. */
 const JSON_BYTES_MAX = 8 * 1024 * 1024
 /** How long the blobs of an unfinished push are kept, so that a slow or repeated push finds them. */
-export const LEASE_MS = 6 * 60 * 60_000
+export const UNFINISHED_PUSH_TTL_MS = 6 * 60 * 60_000
 
 /** What the catalog records of an image's content. */
 export type ImageContent = Pick<PushedImage, 'digest' | 'manifestBytes' | 'sizeBytes' | 'platform' | 'platforms'>
@@ -41,7 +41,7 @@ export class ImageBlobs {
 
   /** Protects a blob from garbage collection until its image is recorded. */
   lease(digest: string): void {
-    this.#leases.set(digest, this.#clock.monotonicMs() + LEASE_MS)
+    this.#leases.set(digest, this.#clock.monotonicMs() + UNFINISHED_PUSH_TTL_MS)
   }
 
   release(digests: readonly string[]): void {

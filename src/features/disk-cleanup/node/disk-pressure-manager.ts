@@ -20,7 +20,7 @@ const HYSTERESIS_PERCENT = 2
 /** Minimum time between two purges of the build cache by makeRoom(), in case an image can never fit. */
 const MAKE_ROOM_COOLDOWN_MS = 60 * 60_000
 /** Window in which deletions of irreplaceable data are summed into one alert. */
-const DELETED_REPORT_MS = 12 * 3_600_000
+const DELETION_ALERT_WINDOW_MS = 12 * 3_600_000
 
 export interface CleanupRequest {
   readonly marks: DiskMarks
@@ -77,7 +77,7 @@ export class DiskPressureManager {
 
   /** The irreplaceable data that cleaning has deleted lately. */
   get deleted(): DeletedData | undefined {
-    return this.#deps.clock.nowMs() < (this.#deleted?.atMs ?? 0) + DELETED_REPORT_MS ? this.#deleted : undefined
+    return this.#deps.clock.nowMs() < (this.#deleted?.atMs ?? 0) + DELETION_ALERT_WINDOW_MS ? this.#deleted : undefined
   }
 
   recordDeleted({ logBytes, pushedImages }: Omit<DeletedData, 'atMs'>): void {

@@ -30,7 +30,7 @@ export interface CommitInputs {
 }
 
 /** Hashes a commit's inputs. @param key a secret HMAC key, since passwords could be guessed from a plain digest */
-export async function readInputs(
+export async function hashCommitInputs(
   project: Project,
   tree: string,
   key: string,

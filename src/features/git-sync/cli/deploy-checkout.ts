@@ -19,7 +19,7 @@ import type { StackModel } from '../../../compose/model.ts'
 import { isWithin } from '../../../compose/project/local-tree.ts'
 import type { SopsFiles } from '../../../compose/sops/sops-files.ts'
 import { OUTPUT_LENGTH_MAX, type DeployRequest } from '../model/deploy-request.ts'
-import { readInputs, type CommitInputs } from './commit-inputs.ts'
+import { hashCommitInputs, type CommitInputs } from './commit-inputs.ts'
 import {
   checkSameSourceFiles,
   explainFailure,
@@ -44,7 +44,7 @@ interface ResolvedInputs {
 }
 
 /** Thrown to stop `shoal up` early when the commit's inputs match the last deployment. */
-class UnchangedCommit extends Error {}
+class UnchangedCommitError extends Error {}
 
 export const DEPLOY_CHECKOUT = command({
   usage: '',
@@ -70,7 +70,7 @@ export const DEPLOY_CHECKOUT = command({
     })
     const resolved: ResolvedInputs = { files: [], digests: [] }
     const result = await deployCommit(context, deployment, resolved).catch((thrown: unknown) => {
-      if (thrown instanceof UnchangedCommit) return { isUnchanged: true }
+      if (thrown instanceof UnchangedCommitError) return { isUnchanged: true }
       const error = isOutage(thrown) ? connectionLost(thrown) : thrown
       printError(context, explainFileError(error))
       if (error instanceof ShoalError && error.code in HINTS_BY_ERROR_CODE)
@@ -104,7 +104,7 @@ async function deployCommit(
   resolved.files.push(...relativePaths(source))
   const compare = (digest: string): void => {
     resolved.digests.push(digest)
-    if (deployment.digests.includes(digest)) throw new UnchangedCommit()
+    if (deployment.digests.includes(digest)) throw new UnchangedCommitError()
   }
   const outcome = await up({ ...cluster, title: 'this cluster' }, source, flags, {
     commit: { ID: commit.id, Subject: commit.subject },
@@ -112,7 +112,7 @@ async function deployCommit(
     check: async project => {
       rejectUnsetVariables(project.model)
       rejectRegistryAuthInBuilds(deployment.stack, project.model)
-      const inputs = await readInputs(project, deployment.tree, deployment.ageIdentity, context.signal)
+      const inputs = await hashCommitInputs(project, deployment.tree, deployment.ageIdentity, context.signal)
       rejectIncompleteCheckout(deployment, inputs)
       compare(inputs.digest)
       return request => compare(inputs.digestAfterBuild(request))

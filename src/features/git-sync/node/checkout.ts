@@ -11,7 +11,7 @@ const LS_REMOTE_TIMEOUT_MS = 30_000
 const FETCH_TIMEOUT_MS = 600_000
 const FILES_MAX = 100_000
 /** Maximum number of pack files. Each fetch adds one; above the limit, the clone is recreated. */
-const PACKS_MAX = 50
+const PACK_FILES_BEFORE_RECLONE = 50
 const SUBJECT_LENGTH_MAX = 200
 const SUBMODULE_MODE = '160000'
 /** Local ref for the fetched commit. It keeps the next fetch small, because git advertises it to the server. */
@@ -112,7 +112,7 @@ export class Checkout implements AsyncDisposable {
   async #exceedsPackLimits(): Promise<boolean> {
     const folder = join(this.#folder, 'git/objects/pack')
     const packs = (await readdir(folder).catch(() => undefined))?.filter(name => name.endsWith('.pack'))
-    if (packs === undefined || packs.length > PACKS_MAX) return true
+    if (packs === undefined || packs.length > PACK_FILES_BEFORE_RECLONE) return true
     const sizes = await Promise.all(packs.map(async name => (await stat(join(folder, name))).size))
     return sizes.reduce((sum, size) => sum + size, 0) > CHECKOUT_BYTES_MAX
   }

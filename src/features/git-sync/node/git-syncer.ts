@@ -37,7 +37,7 @@ export interface GitSyncerDeps {
 }
 
 /** The external programs that a GitSyncer runs: git, and `shoal up` for a fetched commit. Simulations replace them. */
-export interface Workspace {
+export interface SyncPrograms {
   readonly checkout: Pick<Checkout, 'fetched' | 'findHead' | 'fetch' | 'write'> & AsyncDisposable
   deploy(order: Omit<DeployRequest, 'tree'>, signal: AbortSignal): Promise<SyncResult>
 }
@@ -45,7 +45,7 @@ export interface Workspace {
 /** Creates a GitSyncer that keeps its clone in `folder`. */
 export function createGitSyncer(job: FollowJob, folder: string, deps: GitSyncerDeps & GitDeps & DeployDeps): GitSyncer {
   const checkout = new Checkout(folder, job.followed ?? make('FollowedStack', {}), deps)
-  const deploy: Workspace['deploy'] = (order, signal) => deployCheckout(deps, checkout.tree, order, signal)
+  const deploy: SyncPrograms['deploy'] = (order, signal) => deployCheckout(deps, checkout.tree, order, signal)
   return new GitSyncer(job, { checkout, deploy }, deps)
 }
 
@@ -57,8 +57,8 @@ export class GitSyncer implements AsyncDisposable {
   readonly generation: number
   readonly #deps: GitSyncerDeps
   readonly #name: string
-  readonly #checkout: Workspace['checkout']
-  readonly #workspace: Workspace
+  readonly #checkout: SyncPrograms['checkout']
+  readonly #workspace: SyncPrograms
   readonly #group: TaskGroup
   readonly #alarm: Alarm
   #followed: FollowedStack
@@ -68,7 +68,7 @@ export class GitSyncer implements AsyncDisposable {
 
   constructor(
     { name, followed = make('FollowedStack', {}), nudges }: FollowJob,
-    workspace: Workspace,
+    workspace: SyncPrograms,
     deps: GitSyncerDeps,
   ) {
     this.generation = followed.generation

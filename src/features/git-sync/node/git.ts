@@ -4,7 +4,7 @@ import type { Clock } from '../../../base/clock.ts'
 import { goDuration } from '../../../base/duration.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import type { ProgramResult } from '../../../system/run-program.ts'
-import { runInSandbox, type Mount, type Sandbox } from './sandbox.ts'
+import { runInSandbox, type Mount, type SandboxPermissions } from './sandbox.ts'
 
 /** Size limit for one fetch, and for the checked-out files of a commit. */
 export const CHECKOUT_BYTES_MAX = 2 ** 30
@@ -54,7 +54,7 @@ export interface GitOptions {
  */
 export async function git(deps: GitDeps, args: readonly string[], options: GitOptions): Promise<string> {
   const { remote, mounts = [], timeoutMs } = options
-  const sandbox: Sandbox = {
+  const sandbox: SandboxPermissions = {
     root: deps.root,
     mounts: [...SYSTEM_MOUNTS, ...mounts],
     files: {
@@ -114,7 +114,7 @@ function stdoutOrThrow({ status, stdout, stderr }: ProgramResult): string {
 function credentialFiles(
   { keys, login }: Pick<FollowedStack, 'keys' | 'login'>,
   { proxies }: GitDeps,
-): Sandbox['files'] {
+): SandboxPermissions['files'] {
   const { server = '', knownHosts = '', caCertificates = '', username = '', password = '' } = login ?? {}
   if (server.startsWith('ssh:')) return { '/keys/deploy': keys?.deployKey ?? '', '/keys/hosts': knownHosts }
   const { http, https = http } = proxies()

@@ -21,7 +21,7 @@ export interface Mount {
 }
 
 /** Everything that a sandboxed program can access. */
-export interface Sandbox {
+export interface SandboxPermissions {
   /** Host folder used as the mount point of the sandbox's root. It stays empty on the host. */
   readonly root: string
   /** Bind mounts. Sources that do not exist on the host are skipped. */
@@ -38,7 +38,7 @@ export interface Sandbox {
 /** Runs a program without privileges, and without the host's files, processes and variables. */
 export async function runInSandbox(
   command: readonly string[],
-  sandbox: Sandbox,
+  sandbox: SandboxPermissions,
   options: { readonly signal: AbortSignal; readonly stdoutBytesMax: number; readonly input?: string },
 ): Promise<ProgramResult> {
   const { root, hasNetwork, environment, folder = '/', limits = [] } = sandbox
@@ -63,7 +63,7 @@ export async function runInSandbox(
   })
 }
 
-function encodeFiles({ root, mounts, files }: Sandbox): readonly string[] {
+function encodeFiles({ root, mounts, files }: SandboxPermissions): readonly string[] {
   const wanted: readonly Mount[] = [...mounts, ...DEVICES.map(from => ({ from }))]
   const present = wanted.filter(({ from }) => existsSync(from))
   const field = (path: string): string =>

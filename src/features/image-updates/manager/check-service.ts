@@ -15,14 +15,14 @@ import { safeError } from '../../../api/swarm/trouble/new-trouble.ts'
 import { invalidSpec } from '../../../api/swarm/validate-annotations.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import { findCandidates, withProblem } from './find-candidates.ts'
-import { eligibleCandidate, IMAGE_WATCH, pinnedReferenceOf, shortReference, watchOf } from './records.ts'
+import { eligibleCandidate, IMAGE_WATCH, pinnedReferenceOf, shortReference, imageWatchOf } from './records.ts'
 import type { RegistryCache } from './registry-lookups.ts'
 
 /** Maximum age of the tag lookup on which an update is based, because the image may have been withdrawn since. */
 const LOOKUP_AGE_MAX_MS = 60_000
 const CLUSTER_IMAGE_PROBLEM = 'The image was built in the cluster or pushed to it, so it is not taken from a registry.'
 /** How long an unconfirmed stack revision blocks image updates. After this, `shoal up` no longer rolls it back. */
-const UNCONFIRMED_MS = 3_600_000
+const UNCONFIRMED_REVISION_WAIT_MS = 3_600_000
 const MINUTE_MS = 60_000
 const FIVE_FIELDS = /^(?:(?:CRON_TZ|TZ)=\S*\s+)?(?:@[a-z]+|\S+(?:\s+\S+){4})$/
 
@@ -62,7 +62,7 @@ async function refreshWatch(
   signal: AbortSignal,
 ): Promise<{ readonly watch: ImageWatch; readonly ageMs: number }> {
   const [view, nowMs, startMs] = [store.view(), clock.nowMs(), clock.monotonicMs()]
-  const known = watchOf(view, service, policy, nowMs)
+  const known = imageWatchOf(view, service, policy, nowMs)
   // Never look up an image built in or pushed to the cluster: Docker Hub may have a stranger's image of that name.
   if (imagesOf(view).some(({ repository }) => repository === policy.image.repository))
     return { watch: withProblem({ ...known, offered: [] }, CLUSTER_IMAGE_PROBLEM, nowMs), ageMs: 0 }
@@ -155,7 +155,7 @@ export function nextUpdateOf(
     return { atMs: Infinity, waitsFor: `the service's ${state.endsWith('paused') ? 'paused' : 'running'} update` }
   const eligibleMs = Math.min(...watch.offered.map(({ sinceMs }) => sinceMs)) + policy.minAgeMs
   const last = view.get('stack', stackOf(service.spec?.annotations) ?? '')?.revisions.at(-1)
-  const settledMs = last?.unconfirmed === true ? last.createdAtMs + UNCONFIRMED_MS : 0
+  const settledMs = last?.unconfirmed === true ? last.createdAtMs + UNCONFIRMED_REVISION_WAIT_MS : 0
   const atMs = windowOpensMs(policy.window, Math.max(nowMs, eligibleMs, settledMs))
   const waits = [
     [nowMs, ''],

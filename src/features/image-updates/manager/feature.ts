@@ -9,7 +9,7 @@ import { checkImagePolicy, downgradeWarnings, keepUpdatedImage } from './admissi
 import { nextUpdateOf } from './check-service.ts'
 import { ImageWatcher } from './image-watcher.ts'
 import { findImageProblems, withSkippedImages } from './problems.ts'
-import { IMAGE_WATCH, watchOf } from './records.ts'
+import { IMAGE_WATCH, imageWatchOf } from './records.ts'
 import { RegistryRelay } from './registry-lookups.ts'
 
 interface LeaderWork extends FeatureWork {
@@ -57,7 +57,7 @@ function listUpdateStatuses(view: StoreView, watcher: ImageWatcher, nowMs: numbe
     const { id, spec } = service
     const policy = imagePolicyOf(spec)
     if (policy === undefined) return []
-    const watch = watchOf(view, service, policy, nowMs)
+    const watch = imageWatchOf(view, service, policy, nowMs)
     const { atMs: dueMs, waitsFor } = nextUpdateOf(view, service, watch, policy, nowMs)
     return {
       serviceId: id,

@@ -11,7 +11,7 @@ import type { LookupResult } from './registry-lookups.ts'
 /** Maximum number of versions that can be waiting to reach the minimum age. */
 const CANDIDATES_MAX = 6
 /** A higher major version that was built this long before the running image belongs to an abandoned numbering. */
-const OUTDATED_MS = 365 * 86_400_000
+const OUTDATED_BUILD_AGE_MS = 365 * 86_400_000
 /** Reproducible builds give their images a fixed date before this one. */
 const EARLIEST_REAL_DATE_MS = Date.UTC(2013, 0)
 
@@ -113,7 +113,7 @@ async function isMuchOlder(
     all.includes(current) ? createdMs(current) : NaN,
   )
   const otherMs = await createdMs(tag)
-  return otherMs > EARLIEST_REAL_DATE_MS && otherMs < currentMs - OUTDATED_MS
+  return otherMs > EARLIEST_REAL_DATE_MS && otherMs < currentMs - OUTDATED_BUILD_AGE_MS
 }
 
 async function resolveTag(tag: string, check: CheckContext): Promise<SeenImage> {

@@ -5,7 +5,7 @@ import { imagePolicyOf, MIN_AGE_LABEL, type ImagePolicy } from '../../../api/swa
 import { someNames } from '../../../api/swarm/trouble/new-trouble.ts'
 import { humanDuration } from '../../../base/duration.ts'
 import { groupBy } from '../../../base/group-by.ts'
-import { eligibleCandidate, IMAGE_WATCH, pinnedReferenceOf, shortReference, watchOf } from './records.ts'
+import { eligibleCandidate, IMAGE_WATCH, pinnedReferenceOf, shortReference, imageWatchOf } from './records.ts'
 
 /**
  * How long a usually transient problem goes unreported. Docker's official images get their architectures one by one.
@@ -26,7 +26,7 @@ export function findImageProblems({ view, nowMs }: Scene): readonly Finding[] {
   const all = IMAGE_WATCH.list(view).flatMap(({ name }) => {
     const service = view.get('service', name)
     const policy = imagePolicyOf(service?.spec)
-    return service && policy ? { service, policy, watch: watchOf(view, service, policy, nowMs) } : []
+    return service && policy ? { service, policy, watch: imageWatchOf(view, service, policy, nowMs) } : []
   })
   const found = all.flatMap(each => [...findAvailableImage(each, nowMs), ...findStuckUpdate(each, nowMs)])
   return [...groupBy(found, ({ kind, title, cause }) => `${kind} ${title} ${cause}`).values()].flatMap(same => {
@@ -49,7 +49,7 @@ export function withSkippedImages(scene: Scene, findings: readonly Finding[]): r
 /** A sentence naming the image that is skipped due to the rollback begun at `startedMs`; empty if there is none. */
 function skippedImageNote({ view, nowMs }: Scene, service: Service, startedMs: number): string {
   const policy = imagePolicyOf(service.spec)
-  const watch = policy?.updates === true ? watchOf(view, service, policy, nowMs) : undefined
+  const watch = policy?.updates === true ? imageWatchOf(view, service, policy, nowMs) : undefined
   const [left] = watch?.skipped ?? []
   if (watch === undefined || left?.wasRolledBack !== true || left.sinceMs < startedMs) return ''
   return ` The image ${shortReference(watch, left)} ${SKIPPED_IMAGE_TEXT}`

@@ -29,7 +29,7 @@ export function checkWatchLimit(view: StoreView): void {
  * mismatch means that a user or a rollback replaced the image. That image is skipped from then on, because deploying it
  * again would undo their change.
  */
-export function watchOf(view: StoreView, service: Service, policy: ImagePolicy, nowMs: number): ImageWatch {
+export function imageWatchOf(view: StoreView, service: Service, policy: ImagePolicy, nowMs: number): ImageWatch {
   const image = imageOf(service.spec)
   const { tag, digest = '' } = policy.image
   const known = IMAGE_WATCH.get(view, service.id)?.value

@@ -5,7 +5,7 @@ import { HTTP_INGRESS } from '../../../api/swarm/http/ingress-settings.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import { SystemClock } from '../../../platform/clock/system-clock.ts'
 import { AUTH_UNAVAILABLE_TEXT, type IngressCheck } from '../model.ts'
-import type { NodeIngress, ProbeResult } from '../node/node-ingress.ts'
+import type { IngressDiagnostics, ProbeResult } from '../node/node-ingress.ts'
 import { checkRoutes } from './check-routes.ts'
 import { ingressToJson } from './status.ts'
 
@@ -26,7 +26,7 @@ async function check(
     nodes: states.map((state, at) => make('Node', { id: `h${at}`, status: make('NodeStatus', { state }) })),
     secrets: [],
   }
-  const ingressOf = (nodeId: string): NodeIngress => ({
+  const ingressOf = (nodeId: string): IngressDiagnostics => ({
     probe: async function* ({ routes }) {
       for (const index of routes.keys()) yield { ...ANSWERED, FaultyTasks: [], ...answer(nodeId), index }
     },

@@ -25,7 +25,7 @@ const NODE_TIMEOUT_MS = 30_000
 /** How long `ingress ls` and `ingress inspect` wait for the detection of closed ports. */
 const LIST_TIMEOUT_MS = 2_000
 /** Maximum number of services for which a task's listening ports are looked up. */
-const LOOKUPS_MAX = 64
+const PORT_LOOKUPS_MAX = 64
 const LOOKUP_TIMEOUT_MS = 5_000
 /** Replaces the `*` of a wildcard host in the probed URL. */
 const WILDCARD_SUBSTITUTE = 'shoal-check'
@@ -192,7 +192,7 @@ async function lookUpListeners(
     FaultyTasks.filter(({ Fault }) => Fault === 'refuses').map(task => [Service, task] as const),
   )
   const found = await Promise.allSettled(
-    [...new Map(refusing)].slice(0, LOOKUPS_MAX).map(async ([service, { NodeID, Name }]) => {
+    [...new Map(refusing)].slice(0, PORT_LOOKUPS_MAX).map(async ([service, { NodeID, Name }]) => {
       using deadline = new Deadline(clock, LOOKUP_TIMEOUT_MS, signal)
       return [service, await ingressOf(NodeID).listeners(Name, deadline.signal)] as const
     }),

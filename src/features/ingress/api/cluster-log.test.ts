@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ShoalError } from '../../../base/errors.ts'
 import { SystemClock } from '../../../platform/clock/system-clock.ts'
-import type { NodeIngress } from '../node/node-ingress.ts'
+import type { IngressDiagnostics } from '../node/node-ingress.ts'
 import type { NodeLogBatch } from '../node/proxy/read-access-log.ts'
 import { tailClusterLog } from './cluster-log.ts'
 
@@ -11,7 +11,7 @@ const EACH = 50
 
 test('the last requests of 1,000 nodes are merged by time, and unread nodes are named', async () => {
   const count = { open: 0, most: 0, sent: 0 }
-  const log = (node: number): NodeIngress['log'] =>
+  const log = (node: number): IngressDiagnostics['log'] =>
     async function* ({ tail, sinceMs = 0 }) {
       if (node === 1) throw new ShoalError('failed-precondition', 'node-too-old', 'it runs Shoal 0.1.0')
       count.most = Math.max(count.most, ++count.open)
@@ -29,7 +29,10 @@ test('the last requests of 1,000 nodes are merged by time, and unread nodes are 
     name: `h${at}`,
     state: at ? 'ready' : 'down',
   }))
-  const parts = { ingressOf: (id: string) => ({ log: log(Number(id)) }) as NodeIngress, clock: new SystemClock() }
+  const parts = {
+    ingressOf: (id: string) => ({ log: log(Number(id)) }) as IngressDiagnostics,
+    clock: new SystemClock(),
+  }
   const request = { target: '', statuses: [], tail: 100 }
   const { messages, positions, isTruncated } = await tailClusterLog(nodes, request, parts, new AbortController().signal)
   assert.deepEqual(

@@ -3,7 +3,7 @@ import { Limiter } from '../../../base/async/limiter.ts'
 import type { Clock } from '../../../base/clock.ts'
 import { Deadline } from '../../../daemon/task-access/deadline.ts'
 import { TRAFFIC_MINUTES, trafficKey, type IngressRoute, type IngressTraffic, type RouteTraffic } from '../model.ts'
-import type { NodeIngress } from '../node/node-ingress.ts'
+import type { IngressDiagnostics } from '../node/node-ingress.ts'
 import type { NodeTraffic } from '../node/proxy/read-access-log.ts'
 import { backendNamesOf } from '../node/proxy/route-groups.ts'
 
@@ -11,7 +11,7 @@ const NODE_CONCURRENCY = 32
 const TIMEOUT_MS = 10_000
 
 export interface TrafficDeps {
-  readonly ingressOf: (nodeId: string) => Pick<NodeIngress, 'traffic'>
+  readonly ingressOf: (nodeId: string) => Pick<IngressDiagnostics, 'traffic'>
   readonly clock: Clock
 }
 

@@ -11,9 +11,9 @@ import type {
   IngressCheck,
   IngressNode,
   IngressProblem,
-  ServedCertificate,
+  CertificateCheckResult,
 } from '../model.ts'
-import { filterByHost, readIngress, unknownHost } from './read-ingress.ts'
+import { filterByHost, fetchIngressStatus, unknownHost } from './read-ingress.ts'
 
 const DNS_TIMEOUT_MS = 2_000
 const EXIT_PROBLEMS = 1
@@ -58,7 +58,7 @@ async function runCheck(context: CliContext, host: string | undefined): Promise<
       .json<IngressCheck>('POST', '/shoal/ingress/check', { query: { host }, signal: context.signal })
   } catch (error) {
     if (!isUnknownRoute(error)) throw error
-    const ingress = await readIngress(context)
+    const ingress = await fetchIngressStatus(context)
     const Message = 'no request was made: this manager runs Shoal 0.1.0'
     return {
       ...ingress,
@@ -120,7 +120,7 @@ function statusText({ Status, IsTimeout, Redirects }: IngressAnswer): string {
   return Redirects.Status === 0 ? `${Status} to ${Redirects.URLs.at(-1) ?? ''}` : `${Status}, then ${Redirects.Status}`
 }
 
-function certificateText(certificate: ServedCertificate | undefined): string {
+function certificateText(certificate: CertificateCheckResult | undefined): string {
   if (certificate === undefined) return '-'
   const { Issuer, NotAfter, IsTrusted } = certificate
   return `${Issuer || 'no issuer'}, until ${NotAfter.slice(0, 10)}${IsTrusted ? '' : ', not publicly trusted'}`

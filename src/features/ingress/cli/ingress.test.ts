@@ -8,12 +8,15 @@ import { HTTP_INGRESS } from '../../../api/swarm/http/ingress-settings.ts'
 import { SystemClock } from '../../../platform/clock/system-clock.ts'
 import { ingressApi } from '../api/feature.ts'
 import type { HttpIngress } from '../model.ts'
-import type { NodeIngress } from '../node/node-ingress.ts'
+import type { IngressDiagnostics } from '../node/node-ingress.ts'
 import { dnsHints } from './check.ts'
 import { logLine } from './logs.ts'
 import { filterByHost } from './read-ingress.ts'
 
-const NO_NODES = { taskAccess: { self: () => undefined, find: async () => undefined }, ingress: {} as NodeIngress }
+const NO_NODES = {
+  taskAccess: { self: () => undefined, find: async () => undefined },
+  ingress: {} as IngressDiagnostics,
+}
 
 test('ingress ls and inspect show the routes of services', async () => {
   const backends = fakeBackends()

@@ -2,14 +2,14 @@ import { print } from '../../../cli/cli-context.ts'
 import { command } from '../../../cli/command/command.ts'
 import { text } from '../../../cli/command/flag.ts'
 import { INSPECT_FORMAT, renderObjects } from '../../../cli/output/format.ts'
-import { filterByHost, readIngress, unknownHost } from './read-ingress.ts'
+import { filterByHost, fetchIngressStatus, unknownHost } from './read-ingress.ts'
 
 export const INGRESS_INSPECT = command({
   usage: '[OPTIONS] HOST [HOST...]',
   words: [1],
   flags: { format: text(INSPECT_FORMAT, { short: 'f' }) },
   run: async (context, { words, flags }) => {
-    const ingress = await readIngress(context, true)
+    const ingress = await fetchIngressStatus(context, true)
     const parts = words.map(host => {
       const part = filterByHost(ingress, host)
       if (part.Routes.length === 0) throw unknownHost(ingress, host)

@@ -2,14 +2,14 @@ import { print } from '../../../cli/cli-context.ts'
 import { command } from '../../../cli/command/command.ts'
 import { text } from '../../../cli/command/flag.ts'
 import { FORMAT_HELP, renderList } from '../../../cli/output/list.ts'
-import { readIngress } from './read-ingress.ts'
+import { fetchIngressStatus } from './read-ingress.ts'
 
 export const INGRESS_LIST = command({
   usage: '[OPTIONS]',
   words: [0, 0],
   flags: { format: text(FORMAT_HELP) },
   run: async (context, { flags }) => {
-    const { Routes, Problems } = await readIngress(context, true)
+    const { Routes, Problems } = await fetchIngressStatus(context, true)
     const rows = [
       ...Routes.map(({ Host, Path, Service, RunningTasks, DesiredTasks, TLS, State }) => ({
         Host,

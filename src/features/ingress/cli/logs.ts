@@ -10,7 +10,7 @@ import { Format, INSPECT_FORMAT } from '../../../cli/output/format.ts'
 import { writeOutput } from '../../../cli/output/write-output.ts'
 import { isUnknownRoute } from '../../../client/api-client.ts'
 import { isStatusPattern, LOG_TAIL_MAX, routesOfHost, type AccessLogEntry, type AccessLogMessage } from '../model.ts'
-import { readIngress } from './read-ingress.ts'
+import { fetchIngressStatus } from './read-ingress.ts'
 
 const TAIL_DEFAULT = '100'
 const EXIT_INCOMPLETE = 1
@@ -66,7 +66,7 @@ export const INGRESS_LOGS = command({
 
 /** Warns if no route matches the target. Not an error: the log also covers removed services and unknown hosts. */
 async function warnOfUnknown(context: CliContext, target: string | undefined): Promise<void> {
-  const { Routes } = await readIngress(context)
+  const { Routes } = await fetchIngressStatus(context)
   if (target === undefined || Routes.some(({ Service }) => Service === target)) return
   if (routesOfHost(Routes, target).length === 0)
     printError(context, `warning: no route has the host name or the service ${target}`)

@@ -10,7 +10,7 @@ import { keepsStacks } from '../../../cli/stack/stack-services.ts'
  * @param connect also have a node connect to the tasks, to find closed ports
  * @throws ShoalError `not-supported` for Docker's managers
  */
-export async function readIngress(context: CliContext, connect = false): Promise<HttpIngress> {
+export async function fetchIngressStatus(context: CliContext, connect = false): Promise<HttpIngress> {
   if (!(await keepsStacks(context)))
     throw new ShoalError('not-implemented', 'not-supported', 'only Shoal managers have an HTTP ingress')
   return context.api().get<HttpIngress>('/shoal/ingress', { connect })

@@ -15,7 +15,7 @@ import {
   dueRenewalChecks,
   obsoleteCertificates,
   statusAfterRenewalInfo,
-  wantedHosts,
+  hostsNeedingCertificates,
   type DueOrder,
 } from './certificate-plan.ts'
 import { orderCertificate, PROPAGATION_DELAY_MS, secretText, settingsVersion } from './order-certificate.ts'
@@ -177,7 +177,7 @@ export class CertificateManager implements AsyncDisposable {
     const withUnusedChallenge = (view: Pick<StoreView, 'list' | 'cluster'>): readonly Secret[] => {
       const secrets = view.list('secret').filter(({ certificate }) => certificate?.dnsChallenge !== undefined)
       if (secrets.length === 0 || directory === undefined) return secrets
-      const wanted = wantedHosts(view, this.#routes, nowMs)
+      const wanted = hostsNeedingCertificates(view, this.#routes, nowMs)
       return secrets.filter(({ certificate }) => !wanted.has(certificate?.host ?? ''))
     }
     if (obsolete(store.view()).length + withUnusedChallenge(store.view()).length === 0) return

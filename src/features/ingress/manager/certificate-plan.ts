@@ -52,7 +52,7 @@ export interface OrderFailure {
 }
 
 /** Hosts that need their own ACME certificate, because no wildcard certificate covers them. */
-export function wantedHosts(view: StoreReader, routes: ServiceRoutes, nowMs: number): ReadonlySet<string> {
+export function hostsNeedingCertificates(view: StoreReader, routes: ServiceRoutes, nowMs: number): ReadonlySet<string> {
   const routed = routedHosts(view, routes)
   const known = secretsByHost(view)
   const isUnderWildcard = (host: string): boolean => {
@@ -79,7 +79,7 @@ export function dueOrders(
   const statuses = [...known.values()].flatMap(({ certificate }) => certificate ?? [])
   const takesNewNames = newOrderLimit(statuses, directory, nowMs) === undefined
   const due: DueOrder[] = []
-  for (const host of wantedHosts(view, routes, nowMs)) {
+  for (const host of hostsNeedingCertificates(view, routes, nowMs)) {
     const secret = known.get(host)
     const status = secret?.certificate
     const isRenewal = (status?.notAfterMs ?? 0) > 0
@@ -102,7 +102,7 @@ export function dueRenewalChecks(
     return nowMs >= (status.nextInfoMs ?? 0) && nowMs < renewalTimeMs(status)
   })
   if (due.length === 0) return []
-  const wanted = wantedHosts(view, routes, nowMs)
+  const wanted = hostsNeedingCertificates(view, routes, nowMs)
   return due.filter(({ certificate }) => wanted.has(certificate?.host ?? ''))
 }
 
@@ -129,7 +129,7 @@ export function obsoleteCertificates(
     .list('secret')
     .filter(({ certificate: status }) => status !== undefined && (nowMs >= retainUntilMs(status) || isReplaced(status)))
   if (obsolete.length === 0) return []
-  const wanted = wantedHosts(view, routes, nowMs)
+  const wanted = hostsNeedingCertificates(view, routes, nowMs)
   return obsolete.filter(({ certificate }) => !wanted.has(certificate?.host ?? ''))
 }
 

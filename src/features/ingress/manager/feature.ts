@@ -16,7 +16,7 @@ import { CertificateManager } from './certificate-manager.ts'
 /** Any node may call, and any manager responds: the dashboard is needed most when there is no leader. */
 const ANY_NODE: RpcPolicy = { callers: 'node', answeredBy: 'here' }
 /** Maximum dashboard connections queued for the local daemon; exceeds the relay's connection limit. */
-const QUEUE_MAX = 2_000
+const QUEUED_DASHBOARD_CONNECTIONS_MAX = 2_000
 /** Stand-in identity for the local daemon, which presents no certificate on the Unix socket. */
 const LOCAL_DAEMON = { nodeId: 'own daemon', role: 'manager', clusterId: '' } as const
 
@@ -51,7 +51,7 @@ function dashboardRelayRpcs({ store, clock, random }: ManagerParts): readonly Rp
     rpc(DASHBOARD_RELAY_RPC.open, ANY_NODE, (parts, context) => relay.ask(parts, context)),
     rpc(DASHBOARD_RELAY_RPC.listen, OWN_HOST, (_requests, { signal }) => {
       daemon?.close()
-      return (daemon = channelUntil<DashboardVisit>(signal, QUEUE_MAX, () => {}))
+      return (daemon = channelUntil<DashboardVisit>(signal, QUEUED_DASHBOARD_CONNECTIONS_MAX, () => {}))
     }),
     rpc(DASHBOARD_RELAY_RPC.answer, OWN_HOST, (parts, context) =>
       relay.answer(parts, { ...context, identity: LOCAL_DAEMON }),

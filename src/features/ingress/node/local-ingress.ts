@@ -12,7 +12,7 @@ import type { Clock } from '../../../base/clock.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import { ipOfBytes } from '../../../base/ip-address.ts'
 import type { Logger } from '../../../base/logger.ts'
-import type { ListeningSocket, LogRequest, NodeIngress, ProbeRequest, ProbeResult } from './node-ingress.ts'
+import type { ListeningSocket, LogRequest, IngressDiagnostics, ProbeRequest, ProbeResult } from './node-ingress.ts'
 import { AccessLogFiles } from './proxy/access-log-files.ts'
 import {
   countRequests,
@@ -43,7 +43,7 @@ interface LocalIngressDeps {
 }
 
 /** Probes this node's HTTP ingress and reads its access log, on demand. Does no background work. */
-export class LocalIngress implements NodeIngress {
+export class LocalIngress implements IngressDiagnostics {
   readonly #deps: LocalIngressDeps
   readonly #names: TaskNames
   readonly #newTables = new WorkQueue<'table'>()

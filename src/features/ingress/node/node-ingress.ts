@@ -23,7 +23,7 @@ const LOG_REQUEST_SHAPE = object({
 })
 
 /** Diagnostics of one node's ingress. A manager calls its own node directly, and others over the task access relay. */
-export interface NodeIngress {
+export interface IngressDiagnostics {
   /**
    * Probes routes, and yields the results as they complete, in any order.
    * @throws ShoalError `ingress-not-loaded` (unavailable)
@@ -36,7 +36,7 @@ export interface NodeIngress {
 }
 
 export interface ProbeRequest {
-  readonly routes: readonly ProbedRoute[]
+  readonly routes: readonly RouteToProbe[]
   /** Only connect to the tasks: no application gets a request. */
   readonly connectsOnly: boolean
   /** The node's index among the probing nodes, so that each node samples different tasks of a large service. */
@@ -44,7 +44,7 @@ export interface ProbeRequest {
 }
 
 /** A route to probe. Has no address: a node connects only to its local proxy and to tasks in its own network table. */
-export interface ProbedRoute {
+export interface RouteToProbe {
   readonly url: string
   readonly service: string
   readonly port: number
@@ -68,10 +68,10 @@ export interface LogRequest extends LogFilter {
 }
 
 /**
- * The HTTP routes that expose a node's NodeIngress to managers. `ingressOfNodes` is the client.
+ * The HTTP routes that expose a node's IngressDiagnostics to managers. `ingressOfNodes` is the client.
  * @param guard throws if managers may not inspect this node's containers
  */
-export function nodeIngressRoutes(local: NodeIngress, guard: () => void): readonly Route[] {
+export function nodeIngressRoutes(local: IngressDiagnostics, guard: () => void): readonly Route[] {
   // With `progress`, an error is sent as the last line of the stream.
   const lines = (values: AsyncIterable<unknown>): Reply => ({ kind: 'lines', values, progress: true })
   return [
@@ -91,11 +91,11 @@ export function nodeIngressRoutes(local: NodeIngress, guard: () => void): readon
 }
 
 /** Returns a client for a node's ingress. Failed calls throw `node-too-old` (Shoal 0.1.0) or `node-unreachable`. */
-export type NodeIngressLookup = (nodeId: string) => NodeIngress
+export type NodeIngressLookup = (nodeId: string) => IngressDiagnostics
 
 export function ingressOfNodes(
   taskAccess: Pick<TaskAccessBackend, 'find' | 'self'>,
-  local: NodeIngress,
+  local: IngressDiagnostics,
 ): NodeIngressLookup {
   return nodeId => {
     if (taskAccess.self()?.nodeId === nodeId) return local

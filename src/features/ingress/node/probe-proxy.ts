@@ -5,7 +5,7 @@ import { abortable } from '../../../base/async/abort.ts'
 import type { Clock } from '../../../base/clock.ts'
 import { messageOf } from '../../../base/errors.ts'
 import { Deadline } from '../../../daemon/task-access/deadline.ts'
-import type { FollowedRedirects, ServedCertificate } from '../model.ts'
+import type { FollowedRedirects, CertificateCheckResult } from '../model.ts'
 import { startTls, waitForConnect, type OpenSocket } from './probe-socket.ts'
 import { CHECK_USER_AGENT, TASK_HEADER } from './proxy/access-log.ts'
 
@@ -41,7 +41,7 @@ export interface ProxyResponse {
   readonly address?: string | undefined
   /** The beginning of the body. */
   readonly text: string
-  readonly certificate?: ServedCertificate | undefined
+  readonly certificate?: CertificateCheckResult | undefined
   readonly redirects?: FollowedRedirects | undefined
 }
 
@@ -90,7 +90,7 @@ async function getThroughProxy(
   const startMs = clock.monotonicMs()
   const took = (): number => Math.round(clock.monotonicMs() - startMs)
   let socket: Socket | undefined
-  let certificate: ServedCertificate | undefined
+  let certificate: CertificateCheckResult | undefined
   try {
     socket = await connectTo(url, deps, deadline.signal)
     certificate = socket instanceof TLSSocket ? readServedCertificate(socket, url.hostname) : undefined
@@ -161,7 +161,7 @@ async function readBodyPrefix(response: IncomingMessage, clock: Clock): Promise<
   return text
 }
 
-function readServedCertificate(socket: TLSSocket, host: string): ServedCertificate {
+function readServedCertificate(socket: TLSSocket, host: string): CertificateCheckResult {
   const certificate = socket.getPeerCertificate()
   const { issuer, valid_to: validTo } = certificate as Partial<typeof certificate>
   const endMs = Date.parse(validTo ?? '')

@@ -7,14 +7,14 @@ import type { Clock } from '../../../base/clock.ts'
 import { parseIp, parseIpSubnet, subnetHas } from '../../../base/ip-address.ts'
 import { Deadline } from '../../../daemon/task-access/deadline.ts'
 import type { FaultyTask } from '../model.ts'
-import type { ProbedRoute, ProbeRequest, ProbeResult } from './node-ingress.ts'
+import type { RouteToProbe, ProbeRequest, ProbeResult } from './node-ingress.ts'
 import { LOOPBACK_ADDRESS, probeProxy, type ProxyProbeDeps, type ProxyResponse } from './probe-proxy.ts'
 import { startTls, waitForConnect, type OpenSocket } from './probe-socket.ts'
 import { CHECK_USER_AGENT } from './proxy/access-log.ts'
 
 const ROUTE_CONCURRENCY = 16
 /** Maximum tasks per route that one node connects to. */
-const TASKS_MAX = 10
+const PROBED_TASKS_PER_ROUTE_MAX = 10
 const NOT_REQUESTED: ProxyResponse = { status: 0, error: '', isTimeout: false, durationMs: 0, text: '' }
 
 const TASK_TIMEOUT_MS = 4_000
@@ -74,11 +74,11 @@ class RouteProber {
     this.#deps = { ...deps, signal, hosts, expectsHeader }
   }
 
-  async probe(route: ProbedRoute): Promise<Omit<ProbeResult, 'index'>> {
+  async probe(route: RouteToProbe): Promise<Omit<ProbeResult, 'index'>> {
     const { connectsOnly, turn } = this.#request
     const all = this.#tasksOf(route.service)
-    const start = all.length > TASKS_MAX ? (turn * TASKS_MAX) % all.length : 0
-    const tried = [...all.slice(start), ...all.slice(0, start)].slice(0, TASKS_MAX)
+    const start = all.length > PROBED_TASKS_PER_ROUTE_MAX ? (turn * PROBED_TASKS_PER_ROUTE_MAX) % all.length : 0
+    const tried = [...all.slice(start), ...all.slice(0, start)].slice(0, PROBED_TASKS_PER_ROUTE_MAX)
     const answer = connectsOnly ? NOT_REQUESTED : await probeProxy(new URL(route.url), this.#deps)
     const checksProtocol = !connectsOnly && (answer.address === undefined || answer.status === 400)
     const faults = await Promise.all(tried.map(task => this.#faultOf(task, route, checksProtocol)))
@@ -101,7 +101,7 @@ class RouteProber {
 
   async #faultOf(
     task: NetworkEndpoint,
-    { port, protocol, url }: ProbedRoute,
+    { port, protocol, url }: RouteToProbe,
     checksProtocol: boolean,
   ): Promise<FaultyTask['Fault'] | undefined> {
     const target = { address: addressOf(task), port }

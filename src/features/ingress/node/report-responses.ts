@@ -4,7 +4,7 @@ import { recentSeconds, REPORTED_TASKS_MAX, RESPONSES_KEPT_S } from '../../../ap
 import type { Clock } from '../../../base/clock.ts'
 import type { Logger } from '../../../base/logger.ts'
 import type { AccessLogFiles, LogLine, LogPosition } from './proxy/access-log-files.ts'
-import { RETRY_AFTER_CAUSE, type LoggedRequest } from './proxy/access-log.ts'
+import { RETRY_AFTER_CAUSE, type RawAccessLogLine } from './proxy/access-log.ts'
 import { statusOf, taskAddressOf } from './proxy/read-access-log.ts'
 import type { TaskNames } from './proxy/task-names.ts'
 
@@ -131,7 +131,7 @@ export class ResponseCounter {
   }
 
   /** The task to which a 503 is attributed when all tasks refused the connection and the log names none. */
-  #presumedTask({ status, cause, end, route, at, ms }: LoggedRequest): ReturnType<TaskNames['find']> {
+  #presumedTask({ status, cause, end, route, at, ms }: RawAccessLogLine): ReturnType<TaskNames['find']> {
     const service = /^(.+):/.exec(route)?.[1]
     const isUnserved = status === 503 && cause !== 'auth' && !PROXY_RESPONSE.test(end)
     return isUnserved && service !== undefined ? this.#names.servingAt(service, at - ms) : undefined

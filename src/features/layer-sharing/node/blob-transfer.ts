@@ -23,12 +23,12 @@ const WAITING_WINDOW_MS = 15_000
 const RECEIVER_TIMEOUT_MS = 60_000
 
 /** Streams a blob from an offset, with empty chunks while no data is available. A chunk is valid until the next. */
-export type ReadOffered = (fromByte: number, signal: AbortSignal) => AsyncIterable<Uint8Array>
+export type OfferedBlobReader = (fromByte: number, signal: AbortSignal) => AsyncIterable<Uint8Array>
 
 /** The error for a slow or unresponsive peer. Unlike an immediate refusal, it has cost the pull time. */
 export class SlowPeerError extends Error {}
 
-export async function sendBlob(connection: Duplex, read: ReadOffered, clock: Clock): Promise<void> {
+export async function sendBlob(connection: Duplex, read: OfferedBlobReader, clock: Clock): Promise<void> {
   const closed = new AbortController()
   connection.once('close', () => closed.abort(new Error('the receiver has gone')))
   const withTimeout = async <T>(work: Promise<T>): Promise<T> => {

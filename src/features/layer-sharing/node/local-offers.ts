@@ -7,7 +7,7 @@ import { createHexId } from '../../../base/ids.ts'
 import type { Logger } from '../../../base/logger.ts'
 import type { Random } from '../../../base/random.ts'
 import { OFFER_KEY_BYTES, OFFER_TTL_MS } from '../model.ts'
-import { sendBlob, type ReadOffered, FRAME_BYTES } from './blob-transfer.ts'
+import { sendBlob, type OfferedBlobReader, FRAME_BYTES } from './blob-transfer.ts'
 
 /** Polling interval of a reader that has caught up with a running download. */
 const TAIL_INTERVAL_MS = 20
@@ -47,7 +47,7 @@ export class LocalOffers implements Disposable {
     this.#deps = deps
   }
 
-  add(read: ReadOffered): LocalOffer {
+  add(read: OfferedBlobReader): LocalOffer {
     const { port, isOn, clock, random, logger } = this.#deps
     const secret = { id: createHexId(random), key: random.bytes(OFFER_KEY_BYTES) }
     const open = port.offer(secret, connection => {
@@ -114,7 +114,7 @@ export interface LayerFiles {
   readonly downloadPaths: (digest: string) => readonly string[]
 }
 
-export function readDocument(document: IncomingDocument, clock: Clock): ReadOffered {
+export function readDocument(document: IncomingDocument, clock: Clock): OfferedBlobReader {
   return async function* (fromByte, signal) {
     const pause = pollDelayWithKeepalives(clock, signal)
     while (document.bytes === undefined) yield* pause()
@@ -123,7 +123,7 @@ export function readDocument(document: IncomingDocument, clock: Clock): ReadOffe
 }
 
 /** Reads a layer for a peer, from the growing download or the layer store. Ends early if the layer was removed. */
-export function readLayer(layer: IncomingLayer, files: LayerFiles, clock: Clock): ReadOffered {
+export function readLayer(layer: IncomingLayer, files: LayerFiles, clock: Clock): OfferedBlobReader {
   return async function* (fromByte, signal) {
     const pause = pollDelayWithKeepalives(clock, signal)
     for (; ; yield* pause()) {

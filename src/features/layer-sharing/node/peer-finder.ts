@@ -10,12 +10,12 @@ const LEADER_TIMEOUT_MS = 3_000
 /** Maximum number of peers tried for one blob. Most failures are instant: a pruned image, or a restarted daemon. */
 const PEER_ATTEMPTS_MAX = 8
 /** How long a slow or silent node is avoided. */
-const AVOID_MS = 5 * 60_000
+const SLOW_PEER_BACKOFF_MS = 5 * 60_000
 /**
  * Number of avoided peers at which this node goes straight to the registry: the fault is then probably local, or a
  * firewall's.
  */
-const AVOIDED_MAX = 2
+const FAILED_PEERS_BEFORE_REGISTRY = 2
 
 export type Peer = Required<BlobNeighbour>
 
@@ -59,7 +59,9 @@ export class PeerFinder {
     const failedOfferIds = this.#tried.get(digest) ?? []
     const avoidedNodeIds = [...this.#avoided.keys()]
     const usesRegistry =
-      this.usesRegistry || failedOfferIds.length >= PEER_ATTEMPTS_MAX || avoidedNodeIds.length >= AVOIDED_MAX
+      this.usesRegistry ||
+      failedOfferIds.length >= PEER_ATTEMPTS_MAX ||
+      avoidedNodeIds.length >= FAILED_PEERS_BEFORE_REGISTRY
     const request = { ...this.#wanted, digest, offer, failedOfferIds, avoidedNodeIds, usesRegistry }
     try {
       const { neighbour } = await call(SHARED_LAYERS_RPC.find, request, { signal, timeoutMs: LEADER_TIMEOUT_MS })
@@ -77,7 +79,7 @@ export class PeerFinder {
   recordFailure({ nodeId, address, offer }: Peer, digest: string, error: unknown): void {
     const { clock, logger } = this.#deps
     const isSlow = error instanceof SlowPeerError
-    if (isSlow) this.#avoided.set(nodeId, clock.monotonicMs() + AVOID_MS)
+    if (isSlow) this.#avoided.set(nodeId, clock.monotonicMs() + SLOW_PEER_BACKOFF_MS)
     const fields = { image: this.#wanted.image, digest, address, port: offer.port, reason: messageOf(error) }
     logger[isSlow ? 'info' : 'debug']('another node did not deliver a part of an image', fields)
   }

@@ -13,7 +13,7 @@ import type { OneOffJson } from '../model.ts'
 const ESCAPE_KEYS = 'ctrl-],ctrl-],ctrl-]'
 const EXIT_HUNG_UP = 129
 /** Intervals for renewing the lease: short while waiting for a state change, long otherwise. */
-const POLL_MS = 100
+const LEASE_RENEWAL_MS = 100
 const RENEW_MS = 5_000
 const RETRY_MS = 500
 /** How long failed API calls are retried; well above the seconds that a leader election takes. */
@@ -242,7 +242,7 @@ export class OneOffClient {
     const { clock } = this.#context
     const beganMs = clock.monotonicMs()
     let [clearMs, printed] = [beganMs, '']
-    for (; ; await clock.sleep(POLL_MS, signal)) {
+    for (; ; await clock.sleep(LEASE_RENEWAL_MS, signal)) {
       const task = await this.renewLease(signal)
       if (hasEnded(task) || LIVE_STATES.indexOf(task.State) >= LIVE_STATES.indexOf(state)) return task
       const nowMs = clock.monotonicMs()

@@ -25,7 +25,7 @@ const DATABASE_SERVER = /(?:^|\/)(?:postgres|mysqld|mariadbd|mongod|redis-server
 const ROUTING_LABEL = /^(traefik|caddy)\b/i
 
 /** The replica whose data a one-off task gets. */
-interface Replica {
+interface DataSourceReplica {
   readonly slot: number
   /** The node to run on. If empty, the scheduler chooses, following the slot's sticky volumes. */
   readonly nodeId: string
@@ -118,7 +118,7 @@ function dataSafetyViolation(view: StoreView, service: Service, request: CreateO
  * give any other slot a new, empty volume.
  * @throws ShoalError `one-off-refused` (failed-precondition), `object-not-found`
  */
-function chooseReplica(view: StoreView, service: Service, request: CreateOneOffRequest): Replica {
+function chooseReplica(view: StoreView, service: Service, request: CreateOneOffRequest): DataSourceReplica {
   const nodeId = request.node === '' ? '' : findObject(view, 'node', request.node).id
   const [tasks, stored] = [tasksByPreference(view, service), replicasWithData(view, service)]
   const known = [...stored.filter(({ slot }) => tasks.some(task => task.slot === slot)), ...tasks, ...stored]
@@ -145,7 +145,7 @@ function tasksByPreference(view: StoreView, service: Service): readonly Task[] {
 }
 
 /** The slots that are bound to sticky volumes, the primary volume's first. */
-function replicasWithData(view: StoreView, service: Service): readonly Replica[] {
+function replicasWithData(view: StoreView, service: Service): readonly DataSourceReplica[] {
   const mounts = plainVolumeMounts(service, service.spec?.task).filter(mount => isSticky(service, mount))
   if (mounts.length === 0) return []
   const name = service.spec?.annotations?.name

@@ -7,7 +7,7 @@ import { TextFiles } from '../../../compose/load/text-files.ts'
 import type { StackModel } from '../../../compose/model.ts'
 import type { PreviewJson } from '../model.ts'
 import { previewModel, type PreviewModel } from './compose/preview-model.ts'
-import { readWildcards, reservePreview } from './preview-api.ts'
+import { fetchWildcardHosts, reservePreview } from './preview-api.ts'
 import { readPreviewFlags, type PREVIEW_FLAGS, type PreviewOptions } from './preview-flags.ts'
 
 const FILE_NAMES = ['compose', 'docker-compose'].flatMap(name => [`${name}.preview.yaml`, `${name}.preview.yml`])
@@ -33,7 +33,7 @@ export async function loadMaybePreview<T extends LoadedStack>(
 ): Promise<T> {
   const requested = readPreviewFlags(flags)
   if (requested === undefined) return load(options => options)
-  const domains = { given: requested.domain, wildcards: await readWildcards(context) }
+  const domains = { given: requested.domain, wildcards: await fetchWildcardHosts(context) }
   // The first pass finds the host names for the variables, and rejects unsafe files before any secret is read or
   // command is run.
   const draft = await loadWith(load, previewVariables(requested.slug), { omitsData: true })

@@ -23,7 +23,7 @@ export async function listPreviews(context: CliContext): Promise<readonly Previe
 }
 
 /** Lists the wildcard host names that have a route. Certificates of wildcards without a route are not renewed. */
-export async function readWildcards(context: CliContext): Promise<readonly Wildcard[]> {
+export async function fetchWildcardHosts(context: CliContext): Promise<readonly Wildcard[]> {
   const { Routes } = await requirePreviewSupport(context.api().get<HttpIngress>('/shoal/ingress'))
   return Routes.flatMap(({ Host, TLS }) => (isWildcard(Host) ? { domain: Host.slice(2), tls: TLS } : []))
 }

@@ -167,7 +167,7 @@ export function leftoverFilter(view: StoreView): (name: string) => boolean {
     const id = previewMarkOf(name)
     if (id === undefined || live.has(id)) return false
     used ??= markedNamesInUse(view)
-    return !used.includes(bareName(name))
+    return !used.includes(imageBaseName(name))
   }
 }
 
@@ -177,11 +177,11 @@ function markedNamesInUse(view: StoreView): readonly string[] {
     .flatMap(({ spec }) => spec?.task?.container ?? [])
     .flatMap(({ image, mounts }) => [image, ...mounts.map(({ source }) => source)])
     .filter(name => previewMarkOf(name) !== undefined)
-    .map(bareName)
+    .map(imageBaseName)
 }
 
 /** Strips the registry, tag and digest from an image name. */
-function bareName(name: string): string {
+function imageBaseName(name: string): string {
   return name.replace(/^.*\//, '').replace(/[:@].*/, '')
 }
 

@@ -5,7 +5,7 @@ import { ServiceRoutes } from '../../../api/swarm/http/service-routes.ts'
 import { previewIdOf } from '../../../api/swarm/labels/preview.ts'
 
 /** Maximum number of host names recorded per preview. Certificates of further hosts stay until they expire. */
-const HOSTS_MAX = 100
+const HOST_NAMES_PER_PREVIEW_MAX = 100
 
 /** The stored record of a preview, keyed by the preview's id. */
 export const PREVIEW = resourceKind({ type: 'preview', message: 'Preview', countMax: 2_000, bytesMax: 32 * 1024 })
@@ -27,5 +27,5 @@ export function hostsOfPreview(
 ): readonly string[] {
   const services = view.list('service').filter(({ spec }) => previewIdOf(spec?.annotations?.labels) === id)
   const present = services.flatMap(service => routes.of(service)).map(({ host }) => host)
-  return [...new Set([...value.hosts, ...present])].slice(0, HOSTS_MAX)
+  return [...new Set([...value.hosts, ...present])].slice(0, HOST_NAMES_PER_PREVIEW_MAX)
 }

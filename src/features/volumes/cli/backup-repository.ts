@@ -27,7 +27,7 @@ export const REPOSITORY_FLAGS = {
  * Builds the repository settings. Flags override the settings file, and environment variables supply missing values.
  * @param asksTwice confirm the passphrase, since a new repository would be created with a mistyped one
  */
-export async function readRepository(
+export async function resolveRepositorySettings(
   context: CliContext,
   flags: FlagValues<typeof REPOSITORY_FLAGS>,
   asksTwice = false,

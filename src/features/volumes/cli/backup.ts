@@ -5,7 +5,7 @@ import { text, toggle } from '../../../cli/command/flag.ts'
 import { badUsage } from '../../../cli/command/parse.ts'
 import { LiveLines } from '../../../cli/output/live-lines.ts'
 import type { BackupStatusJson, StartBackupJson } from '../model.ts'
-import { readRepository, REPOSITORY_FLAGS } from './backup-repository.ts'
+import { resolveRepositorySettings, REPOSITORY_FLAGS } from './backup-repository.ts'
 import { jobFailed, pollJob, shortBackupId } from './backup-status.ts'
 
 export const VOLUME_BACKUP = command({
@@ -28,7 +28,11 @@ export const VOLUME_BACKUP = command({
       return context.api().delete(path, { from: flags.from })
     }
     if (flags.to !== undefined && flags.repository !== undefined) throw badUsage('--to excludes --repository')
-    const repository = await readRepository(context, { ...flags, repository: flags.repository ?? flags.to }, true)
+    const repository = await resolveRepositorySettings(
+      context,
+      { ...flags, repository: flags.repository ?? flags.to },
+      true,
+    )
     const body: StartBackupJson = { ...repository, Keep: flags.keep, Init: flags.init }
     const { JobID } = await context.api().post<{ JobID: string }>(path, body)
     if (flags.detach) return

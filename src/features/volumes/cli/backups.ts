@@ -5,7 +5,7 @@ import { text, toggle } from '../../../cli/command/flag.ts'
 import { FORMAT_HELP, renderListOf } from '../../../cli/output/list.ts'
 import { timeText } from '../../../cli/output/time-text.ts'
 import type { BackupJson, FindBackupsJson } from '../model.ts'
-import { readRepository, REPOSITORY_FLAGS } from './backup-repository.ts'
+import { resolveRepositorySettings, REPOSITORY_FLAGS } from './backup-repository.ts'
 import { shortBackupId } from './backup-status.ts'
 
 export const VOLUME_BACKUPS = command({
@@ -18,7 +18,11 @@ export const VOLUME_BACKUPS = command({
     quiet: toggle('Only show IDs', { short: 'q' }),
   },
   run: async (context, { words: [name], flags }) => {
-    const body: FindBackupsJson = { ...(await readRepository(context, flags)), Volume: name, Node: flags.node }
+    const body: FindBackupsJson = {
+      ...(await resolveRepositorySettings(context, flags)),
+      Volume: name,
+      Node: flags.node,
+    }
     const backups = await context.api().post<BackupJson[]>('/shoal/backups/search', body)
     const rows = backups.map(backup => ({
       ID: shortBackupId(backup.ID),

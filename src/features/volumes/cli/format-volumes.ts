@@ -44,7 +44,7 @@ export function volumeProblems({ Volumes, Loose, Undecided = [] }: StickyVolumeL
 }
 
 /** Describes secondary, unused and set-aside volumes, one per line. */
-export function unusedData({ Volumes, Unused = [] }: StickyVolumeList): readonly string[] {
+export function describeUnusedVolumes({ Volumes, Unused = [] }: StickyVolumeList): readonly string[] {
   const kept = (expires: string): string =>
     expires === 'never' ? 'until you remove it' : `until ${timeText(Date.parse(expires))}`
   return [

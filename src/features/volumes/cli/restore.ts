@@ -6,7 +6,7 @@ import { LiveLines } from '../../../cli/output/live-lines.ts'
 import { timeText } from '../../../cli/output/time-text.ts'
 import type { RestoreJson, RestorePlanJson } from '../model.ts'
 import { awaitInstalled } from './await-moves.ts'
-import { readRepository, REPOSITORY_FLAGS } from './backup-repository.ts'
+import { resolveRepositorySettings, REPOSITORY_FLAGS } from './backup-repository.ts'
 import { jobFailed, pollJob, shortBackupId } from './backup-status.ts'
 
 export const VOLUME_RESTORE = command({
@@ -24,7 +24,7 @@ export const VOLUME_RESTORE = command({
   },
   run: async (context, { words: [name = ''], flags }) => {
     const { backup: Backup, node: Node, source: Source, only: Only, force: Force } = flags
-    let body: RestoreJson = { ...(await readRepository(context, flags)), Backup, Node, Source, Only, Force }
+    let body: RestoreJson = { ...(await resolveRepositorySettings(context, flags)), Backup, Node, Source, Only, Force }
     const post = async (sent: RestoreJson): Promise<RestorePlanJson> => {
       const plan = await context.api().post<RestorePlanJson>(`/shoal/volumes/${encodeURIComponent(name)}/restore`, sent)
       for (const warning of plan.Warnings ?? []) context.stderr.write(`Warning: ${warning}\n`)

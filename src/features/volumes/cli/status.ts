@@ -4,7 +4,7 @@ import { print } from '../../../cli/cli-context.ts'
 import { command } from '../../../cli/command/command.ts'
 import { text, toggle } from '../../../cli/command/flag.ts'
 import { FORMAT_HELP, renderListOf } from '../../../cli/output/list.ts'
-import { listStickyVolumes, unusedData, volumeHistory, volumeProblems } from './format-volumes.ts'
+import { listStickyVolumes, describeUnusedVolumes, volumeHistory, volumeProblems } from './format-volumes.ts'
 
 /** Exit status when a volume has a problem; the same as for `network doctor`. */
 const EXIT_PROBLEMS = 2
@@ -33,7 +33,7 @@ export const VOLUME_STATUS = command({
       throw new ShoalError('not-found', 'no-such-volume', `${unknown} is not a sticky volume of a service`)
     print(context, renderListOf(listStickyVolumes(list.Volumes, context.clock.nowMs()), { ...flags, idField: 'Name' }))
     const problems = volumeProblems(list)
-    const notes = [...volumeHistory(list.Volumes), ...unusedData(list), ...problems]
+    const notes = [...volumeHistory(list.Volumes), ...describeUnusedVolumes(list), ...problems]
     if (notes.length > 0 && flags.format === undefined && !flags.quiet) print(context, `\n${notes.join('\n')}`)
     if (problems.length > 0) context.setExitCode(EXIT_PROBLEMS)
   },

@@ -11,7 +11,7 @@ import type { Node, Task } from '../../../api/generated/objects.ts'
 import { supports, versionNeeded } from '../../../api/swarm/capability.ts'
 import { zoneOf } from '../../../api/swarm/labels/node-zone.ts'
 import { volumeName } from '../../../api/swarm/volume/volume-labels.ts'
-import { isLeftover, nextTasksOf, sameNameVolumeOn, type VolumeGroup } from './volume-group.ts'
+import { isOrphanedSecondary, nextTasksOf, sameNameVolumeOn, type VolumeGroup } from './volume-group.ts'
 
 /**
  * Scheduler filters for capacity. Ignored when placing a standby copy: capacity may be free by the time of a failover.
@@ -77,7 +77,7 @@ export class TargetSelector {
       this.#view
         .volumesNamed(volumeName(volume))
         .filter(other => other.id !== volume.id && (other.nodeId === node.id || other.move?.toNodeId === node.id))
-        .some(other => !isPrimary(volume) || !isLeftover(this.#view, other)),
+        .some(other => !isPrimary(volume) || !isOrphanedSecondary(this.#view, other)),
     )
     if (taken !== undefined) return `it has a volume ${volumeName(taken)} of its own`
     if (purpose === 'move') return this.#whyUnfit(tasks, node, [])

@@ -6,7 +6,7 @@ import { areVolumesKept, newVolume } from '../../../../manager/store/volume-reco
 import type { Node, Volume } from '../../../api/generated/objects.ts'
 import { versionNeeded } from '../../../api/swarm/capability.ts'
 import { ShoalError } from '../../../base/errors.ts'
-import { isLeftover } from './volume-group.ts'
+import { isOrphanedSecondary } from './volume-group.ts'
 
 /**
  * Finds a volume's record, and creates one for a local volume that so far appears only in a node's inventory.
@@ -56,7 +56,7 @@ export function lookUpVolume(
   const isOn = (nodeId: string, hostname: string): boolean =>
     from === '' || (isHostname ? isNamed(hostname) : nodeId.startsWith(from))
   const named = tx.volumesNamed(name).filter(volume => isOn(volume.nodeId, hostnameOf(volume)))
-  const current = named.filter(volume => !isLeftover(tx, volume))
+  const current = named.filter(volume => !isOrphanedSecondary(tx, volume))
   const known = current.length > 0 ? current : named
   const found = inventories
     .holdersOf(name)

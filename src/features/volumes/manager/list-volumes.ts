@@ -33,7 +33,7 @@ export function listVolumes(view: StoreView, { nowMs, inventories, progressOf }:
     return {
       volume: withoutKeys(volume),
       state,
-      ...(state === 'here' && isInstalling(volume, inventories) && { installing: true }),
+      ...(state === 'here' && awaitsDataOnNode(volume, inventories) && { installing: true }),
       services: [...new Set(volume.users.map(user => user.service))].filter(name => view.findByName('service', name)),
       problem: problemOf(view, volume, nowMs, inventories),
       ...(progress !== undefined && { progress }),
@@ -52,7 +52,7 @@ export function listVolumes(view: StoreView, { nowMs, inventories, progressOf }:
 /**
  * Whether the node has yet to put the data in place. A move or restore commits in the store before the node does so.
  */
-function isInstalling(volume: Volume, inventories: NodeInventories): boolean {
+function awaitsDataOnNode(volume: Volume, inventories: NodeInventories): boolean {
   if (volume.epoch === 0 || !volume.hasData) return false
   return !inventories.dataOf(volume.id).some(held => held.nodeId === volume.nodeId && held.epoch === dataEpoch(volume))
 }

@@ -13,7 +13,7 @@ import { chooseCopy, takeOver, whyStillWritten } from './failover.ts'
 import { findNode, findVolume } from './find-volume.ts'
 import { whyCannotSend } from './reconcile-transfers.ts'
 import { beginMove, failMove, newTransfer, type TransferStart } from './transfers.ts'
-import { groupOf, isLeftover, unboundTaskOn, type VolumeGroup } from './volume-group.ts'
+import { groupOf, isOrphanedSecondary, unboundTaskOn, type VolumeGroup } from './volume-group.ts'
 
 export interface RequestContext extends TransferStart {
   readonly inventories: VolumeInventories
@@ -94,7 +94,7 @@ function replaceData(operation: MoveOperation): void {
   // If other replicas have volumes of these names, just drop the records. The task slot can then share another
   // replica's volume when no node is free.
   const isOneOfSeveral = group.every(each =>
-    tx.volumesNamed(volumeName(each)).some(other => other.id !== each.id && !isLeftover(tx, other)),
+    tx.volumesNamed(volumeName(each)).some(other => other.id !== each.id && !isOrphanedSecondary(tx, other)),
   )
   if (to === undefined && isOneOfSeveral) for (const { id } of group) tx.remove('volume', id)
   else applyWrites(tx, takeOver(tx, group, { node: chooseTargetNode(operation) }, nowMs))

@@ -7,7 +7,7 @@ import { dataEpoch } from '../../../api/swarm/volume/data-epoch.ts'
 import { volumeName } from '../../../api/swarm/volume/volume-labels.ts'
 import { delayAfter } from '../../../base/async/backoff.ts'
 import { ShoalError } from '../../../base/errors.ts'
-import { isLeftover, sameNameVolumeOn } from './volume-group.ts'
+import { isOrphanedSecondary, sameNameVolumeOn } from './volume-group.ts'
 
 // State transitions of moves and copies, each on one volume record. All volumes of a transfer change in one
 // transaction.
@@ -125,7 +125,7 @@ export function reportTransfer(tx: StoreTx, nodeId: string, report: ReportTransf
   const sameNamed = found.isMove
     ? found.volumes.flatMap(each => sameNameVolumeOn(tx, each, found.transfer.toNodeId) ?? [])
     : []
-  const taken = sameNamed.find(other => !isLeftover(tx, other))
+  const taken = sameNamed.find(other => !isOrphanedSecondary(tx, other))
   const error = taken && `its target has a volume ${volumeName(taken)} in use now`
   const effective = error === undefined ? report : { ...report, step: 'failed' as const, error }
   for (const volume of found.volumes) {

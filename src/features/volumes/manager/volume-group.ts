@@ -84,7 +84,7 @@ export function sameNameVolumeOn(view: StoreView, volume: Volume, nodeId: string
  * Whether this is a secondary volume whose replica no longer exists. The primary volume may replace such a volume, and
  * the node then sets the replaced data aside.
  */
-export function isLeftover(view: StoreView, volume: Volume): boolean {
+export function isOrphanedSecondary(view: StoreView, volume: Volume): boolean {
   return (
     !isPrimary(volume) &&
     volume.move === undefined &&

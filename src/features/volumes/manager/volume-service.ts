@@ -59,7 +59,7 @@ export class VolumeService implements AsyncDisposable {
   readonly reconciler: VolumeReconciler
   readonly #deps: VolumeServiceDeps
   readonly #group: TaskGroup
-  readonly #watches: NodeWatches
+  readonly #watches: VolumeAssignmentStreams
   readonly #removedIds = new Set<string>()
   readonly #leadsSinceMs: number
   readonly #tunnels = new TransferTunnels()
@@ -70,7 +70,7 @@ export class VolumeService implements AsyncDisposable {
     this.#deps = deps
     this.#group = new TaskGroup(deps.logger)
     this.#leadsSinceMs = deps.clock.nowMs()
-    this.#watches = new NodeWatches(deps.store)
+    this.#watches = new VolumeAssignmentStreams(deps.store)
     this.reconciler = new VolumeReconciler(this.context())
   }
 
@@ -187,7 +187,7 @@ function nodeIdOf({ identity }: Caller): string {
 }
 
 /** Streams to each node the volumes that concern it. */
-class NodeWatches {
+class VolumeAssignmentStreams {
   readonly #store: ObjectStore
   readonly #watchers = new Map<string, Set<() => void>>()
 

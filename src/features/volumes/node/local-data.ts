@@ -186,7 +186,7 @@ function missingDataState(why: string): DataState {
 }
 
 /** Maximum number of volumes reported to the leader. Further volumes are still sticky once a task has used them. */
-const INVENTORY_MAX = 5_000
+const REPORTED_VOLUMES_MAX = 5_000
 
 export function isPlainLocalVolume({ driver, options }: VolumeRecord): boolean {
   return driver === undefined && Object.keys(options ?? {}).length === 0
@@ -196,7 +196,9 @@ export function isPlainLocalVolume({ driver, options }: VolumeRecord): boolean {
 export async function takeInventory(host: VolumeHost, marks: OwnerMarks): Promise<VolumeInventory> {
   const named = host.engine.volumeIndex.all().filter(({ anonymous }) => !anonymous)
   const ids = new Map(marks.entries().map(([name, mark]) => [name, mark.isBlank === true ? undefined : mark.id]))
-  const listed = named.toSorted((a, b) => Number(ids.has(b.name)) - Number(ids.has(a.name))).slice(0, INVENTORY_MAX)
+  const listed = named
+    .toSorted((a, b) => Number(ids.has(b.name)) - Number(ids.has(a.name)))
+    .slice(0, REPORTED_VOLUMES_MAX)
   const hasData = (name: string): boolean =>
     (!ids.has(name) || ids.get(name) !== undefined) && host.files.exists(dataFolderOf(host, name))
   const plain = listed.filter(record => isPlainLocalVolume(record) && hasData(record.name))

@@ -33,14 +33,14 @@ import { writableVolumeNames, containersMounting, type VolumeHost } from './volu
 const RECONNECT_MS = 250
 const RECONNECT_MAX_MS = 5_000
 /** Reconcile interval while containers still use outdated data. RESYNC_INTERVAL_MS applies when nothing is pending. */
-const RECHECK_MS = 500
+const STALE_MOUNT_RECHECK_MS = 500
 const RESYNC_INTERVAL_MS = 60_000
 /** Retry interval while data is missing, or the leader has not decided whether a copy may be deleted. */
 const RETRY_INTERVAL_MS = 5_000
 /** Interval between checks of empty volumes, which may be filled by hand for a service that is about to be created. */
 const EMPTY_CHECK_MS = 500
 /** Delay that batches the creation of many volumes into one report to the leader. */
-const DEBOUNCE_MS = 50
+const REPORT_DEBOUNCE_MS = 50
 
 /**
  * Manages a node's sticky volumes: watches the leader's records, gates task starts, installs data and runs transfers.
@@ -213,7 +213,7 @@ export class VolumeManager implements AsyncDisposable {
       } finally {
         signal.removeEventListener('abort', stop)
       }
-      await clock.sleep(end.signal.aborted ? DEBOUNCE_MS : pauseMs, signal)
+      await clock.sleep(end.signal.aborted ? REPORT_DEBOUNCE_MS : pauseMs, signal)
     }
   }
 
@@ -226,10 +226,10 @@ export class VolumeManager implements AsyncDisposable {
       if (this.#watch?.report !== JSON.stringify(this.#diskReport())) this.#watch?.end.abort(new Error('new findings'))
       this.#cleanupTrigger.ring()
       if (this.#inventory.empty.length > 0) this.#foundEmpty.ring()
-      await this.#host.clock.sleep(DEBOUNCE_MS, signal)
+      await this.#host.clock.sleep(REPORT_DEBOUNCE_MS, signal)
       const isMissing = [...this.#states.values()].some(({ kind }) => kind === 'missing')
       await this.#reconcileTrigger.wait(
-        !isSettled ? RECHECK_MS : isMissing ? RETRY_INTERVAL_MS : RESYNC_INTERVAL_MS,
+        !isSettled ? STALE_MOUNT_RECHECK_MS : isMissing ? RETRY_INTERVAL_MS : RESYNC_INTERVAL_MS,
         signal,
       )
     }

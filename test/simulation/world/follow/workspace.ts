@@ -14,7 +14,7 @@ import { describeImage } from '../../../../src/cli/registry/describe-image.ts'
 import { connectionLost, isOutage } from '../../../../src/cli/up/connection.ts'
 import { createControlBackend } from '../../../../src/daemon/api/control-client.ts'
 import { runSyncJobs, type SyncJobDeps } from '../../../../src/features/git-sync/node/feature.ts'
-import { GitSyncer, type Workspace } from '../../../../src/features/git-sync/node/git-syncer.ts'
+import { GitSyncer, type SyncPrograms } from '../../../../src/features/git-sync/node/git-syncer.ts'
 import type { Head } from '../../../../src/features/git-sync/node/resolve-ref.ts'
 import { deployerControl } from '../../../../src/http/access/deployer-control.ts'
 import { commitToJson } from '../../../../src/http/convert/stack.ts'
@@ -41,7 +41,7 @@ export function startFollowers(daemon: Daemon, repository: Repository): void {
   void runSyncJobs({ ...daemon, manager: () => manager, follow }, new AbortController().signal)
 }
 
-function checkoutOf({ world, clock, repository }: Parts): Workspace['checkout'] {
+function checkoutOf({ world, clock, repository }: Parts): SyncPrograms['checkout'] {
   let fetched: Head | undefined
   const readHead = async (signal: AbortSignal) => {
     const { id, subject } = repository.head

@@ -2,7 +2,7 @@
 import { proxyEnvironment } from '../../../../daemon/config/proxy-file.ts'
 import type { RequestFailure } from '../../../../daemon/outbound/connection-error.ts'
 import { isStartError, runProgram } from '../../../../system/run-program.ts'
-import { badAddress, isHttp, redactAddress, type Address } from '../address.ts'
+import { badAddress, isHttp, redactAddress, type ParsedChannelUrl } from '../address.ts'
 import { composeText, levelOf } from '../message-text.ts'
 import type { Provider } from '../provider.ts'
 
@@ -29,7 +29,7 @@ export const APPRISE: Provider = {
 }
 
 /** @throws ShoalError `bad-channel` if this host's apprise does not know the address */
-export async function checkWithApprise(address: Address, signal: AbortSignal): Promise<void> {
+export async function checkWithApprise(address: ParsedChannelUrl, signal: AbortSignal): Promise<void> {
   const failure = await runApprise(address, ['--dry-run'], { input: 'test', environment: {}, signal })
   if (failure === undefined) return
   if (failure.remedy === INSTALL_HINT)
@@ -40,7 +40,7 @@ export async function checkWithApprise(address: Address, signal: AbortSignal): P
 }
 
 async function runApprise(
-  { text }: Address,
+  { text }: ParsedChannelUrl,
   flags: readonly string[],
   options: { input: string; environment: Readonly<Record<string, string | undefined>>; signal: AbortSignal },
 ): Promise<RequestFailure | undefined> {

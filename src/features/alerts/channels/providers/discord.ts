@@ -1,5 +1,5 @@
 import { httpFailure, isInsecureUrl, sendRequest, withRetryAfter } from '../../../../daemon/outbound/http-request.ts'
-import { badAddress, isHttp, parseHttpUrl, rejectUnknownOptions, type Address } from '../address.ts'
+import { badAddress, isHttp, parseHttpUrl, rejectUnknownOptions, type ParsedChannelUrl } from '../address.ts'
 import { composeText, type MessageText } from '../message-text.ts'
 import type { Provider } from '../provider.ts'
 
@@ -33,7 +33,7 @@ export const DISCORD: Provider = {
   },
 }
 
-function webhookUrlOf(address: Address): URL {
+function webhookUrlOf(address: ParsedChannelUrl): URL {
   rejectUnknownOptions(address, ['thread_id', 'thread', 'wait'])
   const url = isHttp(address) ? parseHttpUrl(address.text) : fromShortForm(address)
   // Strip a /slack or /github suffix: those endpoints expect other payload formats.
@@ -46,7 +46,7 @@ function webhookUrlOf(address: Address): URL {
   return url
 }
 
-function fromShortForm({ body }: Address): URL {
+function fromShortForm({ body }: ParsedChannelUrl): URL {
   const path = body.replace(/^([\w-]+)@(\d+)\/?$/, '$2/$1')
   return parseHttpUrl(`https://discord.com/api/webhooks/${path}`)
 }

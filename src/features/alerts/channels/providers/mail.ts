@@ -3,7 +3,7 @@ import { domainToASCII } from 'node:url'
 import type { SMTPTransportOptions } from 'nodemailer'
 import type { RequestFailure } from '../../../../daemon/outbound/connection-error.ts'
 import { isLoopback, percentDecode } from '../../../../daemon/outbound/network.ts'
-import { badAddress, rejectUnknownOptions, type Address } from '../address.ts'
+import { badAddress, rejectUnknownOptions, type ParsedChannelUrl } from '../address.ts'
 import { composeText } from '../message-text.ts'
 import type { Delivery, Provider } from '../provider.ts'
 
@@ -128,7 +128,7 @@ interface MailSettings {
 }
 
 /** @throws ShoalError `bad-channel` */
-export function readMailAddress(address: Address): MailSettings {
+export function readMailAddress(address: ParsedChannelUrl): MailSettings {
   const options = new Map(
     [...address.options].map(([name, value]) => [getOwnProperty(OPTION_ALIASES, name) ?? name, value]),
   )

@@ -1,6 +1,6 @@
 import { httpFailure, isInsecureUrl, sendRequest } from '../../../../daemon/outbound/http-request.ts'
 import { percentDecode } from '../../../../daemon/outbound/network.ts'
-import { badAddress, isHttp, parseHttpUrl, rejectUnknownOptions, type Address } from '../address.ts'
+import { badAddress, isHttp, parseHttpUrl, rejectUnknownOptions, type ParsedChannelUrl } from '../address.ts'
 import { composeText, levelOf, type MessageText } from '../message-text.ts'
 import type { Provider } from '../provider.ts'
 
@@ -47,7 +47,7 @@ export const NTFY: Provider = {
  * Expands an ntfy:// address to a URL. The scheme means HTTP in apprise and HTTPS in shoutrrr; here it means HTTP only
  * for hosts that cannot have a public certificate.
  */
-function fromShortForm({ scheme, body, options }: Address): URL {
+function fromShortForm({ scheme, body, options }: ParsedChannelUrl): URL {
   const [, login = '', hostAndPath = ''] = /^(.*@)?(.*?)\/?$/.exec(body) ?? []
   if (!hostAndPath.includes('/') && !/[.:]/.test(hostAndPath))
     return parseHttpUrl(`https://${login}ntfy.sh/${hostAndPath}`)
@@ -66,7 +66,7 @@ function topicOf(url: URL): { readonly url: URL; readonly topic: string } {
 }
 
 /** The Authorization header for a token or the `auth` option. A user and password stay in the URL instead. */
-function authHeaders({ options }: Address, { username, password }: URL): Readonly<Record<string, string>> {
+function authHeaders({ options }: ParsedChannelUrl, { username, password }: URL): Readonly<Record<string, string>> {
   const auth = options.get('auth') ?? ''
   const token = options.get('token') ?? (password === '' ? percentDecode(username) : '')
   // In ntfy's URLs `auth` is the whole header in base64; in apprise's it only names the method.

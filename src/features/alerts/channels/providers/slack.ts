@@ -1,6 +1,6 @@
 import { httpFailure, isInsecureUrl, sendRequest } from '../../../../daemon/outbound/http-request.ts'
 import { percentDecode } from '../../../../daemon/outbound/network.ts'
-import { badAddress, isHttp, parseHttpUrl, rejectUnknownOptions, type Address } from '../address.ts'
+import { badAddress, isHttp, parseHttpUrl, rejectUnknownOptions, type ParsedChannelUrl } from '../address.ts'
 import { composeText, type MessageText } from '../message-text.ts'
 import type { Destination, Provider } from '../provider.ts'
 
@@ -26,7 +26,7 @@ function webhookAt(text: string): Destination {
   return slackDestination(url)
 }
 
-function fromShortForm(address: Address): Destination {
+function fromShortForm(address: ParsedChannelUrl): Destination {
   rejectUnknownOptions(address, [])
   const body = percentDecode(address.body).replace(/\/$/, '')
   const [, ...parts] = /^(?:hook:)?(T\w+)[/-](B\w+)[/-](\w+)(?:@webhook)?$/.exec(body) ?? []

@@ -6,13 +6,13 @@ import {
   type HttpResponse,
 } from '../../../../daemon/outbound/http-request.ts'
 import { percentDecode } from '../../../../daemon/outbound/network.ts'
-import { badAddress, isHttp, parseHttpUrl, rejectUnknownOptions, type Address } from '../address.ts'
+import { badAddress, isHttp, parseHttpUrl, rejectUnknownOptions, type ParsedChannelUrl } from '../address.ts'
 import { composeText, type MessageText } from '../message-text.ts'
 import type { Provider } from '../provider.ts'
 
 const TEXT_LENGTH_MAX = 4_096
 /** Telegram ignores formatting entities beyond this number. */
-const ENTITIES_MAX = 100
+const FORMAT_ENTITIES_MAX = 100
 /** Words in which Telegram finds mentions, commands, hashtags and links by itself, except within code. */
 const AUTO_LINKED_WORD = /[@/#]|\w\.[a-z]{2}/i
 const URL_OPTIONS = ['chat_id', 'chats', 'channels', 'to', 'message_thread_id', 'topic', 'text']
@@ -57,7 +57,7 @@ export const TELEGRAM: Provider = {
   },
 }
 
-function chatOf(address: Address): Chat {
+function chatOf(address: ParsedChannelUrl): Chat {
   rejectUnknownOptions(address, URL_OPTIONS)
   const { options } = address
   const web = isHttp(address) ? parseHttpUrl(address.text) : undefined
@@ -86,7 +86,7 @@ function withEntities({ title, body }: MessageText): { readonly text: string; re
   const code = [...text.matchAll(/\S+/g)]
     .filter(([word]) => AUTO_LINKED_WORD.test(word))
     .map(({ 0: word, index }) => ({ type: 'code', offset: index, length: word.length }))
-  if (code.length >= ENTITIES_MAX) return { text, entities: [{ type: 'pre', offset: 0, length: text.length }] }
+  if (code.length >= FORMAT_ENTITIES_MAX) return { text, entities: [{ type: 'pre', offset: 0, length: text.length }] }
   // Bold text cannot contain code.
   const boldLength = Math.min(title.length, code[0]?.offset ?? Infinity)
   return { text, entities: [...(boldLength > 0 ? [{ type: 'bold', offset: 0, length: boldLength }] : []), ...code] }

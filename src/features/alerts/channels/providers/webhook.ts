@@ -3,7 +3,7 @@ import type { AlertMessage } from '../../../../api/generated/alerts.ts'
 import { httpFailure, isInsecureUrl, sendRequest } from '../../../../daemon/outbound/http-request.ts'
 import { hmacSha256 } from '../../../../system/sha256.ts'
 import type { Notification } from '../../model.ts'
-import { isHttp, parseHttpUrl, rejectUnknownOptions, type Address } from '../address.ts'
+import { isHttp, parseHttpUrl, rejectUnknownOptions, type ParsedChannelUrl } from '../address.ts'
 import { composeText, levelOf } from '../message-text.ts'
 import type { Provider } from '../provider.ts'
 
@@ -37,7 +37,7 @@ export function signedHeaders(key: Uint8Array, id: string, seconds: number, body
   return { 'webhook-id': id, 'webhook-timestamp': String(seconds), 'webhook-signature': `v1,${signature}` }
 }
 
-function webhookUrlOf(address: Address): URL {
+function webhookUrlOf(address: ParsedChannelUrl): URL {
   const { scheme, body, text } = address
   if (!Object.hasOwn(HTTP_SCHEME_BY_ALIAS, scheme)) return parseHttpUrl(text)
   if (scheme.startsWith('generic+')) return parseHttpUrl(text.slice('generic+'.length))

@@ -1,14 +1,14 @@
 import { closeSync, fstatSync, openSync, readdirSync, readSync } from 'node:fs'
 import { join } from 'node:path'
-import type { LoggedRequest } from './access-log.ts'
+import type { RawAccessLogLine } from './access-log.ts'
 
 /** A marker that HAProxy's supervisor writes in place of log lines that it dropped under load. */
-export interface DroppedLines {
+export interface DroppedLinesMarker {
   readonly at: number
   readonly dropped: number
 }
 
-export type LogLine = LoggedRequest | DroppedLines
+export type LogLine = RawAccessLogLine | DroppedLinesMarker
 
 /** A position in the access log, at the end of a line. File 0 is before all files. */
 export interface LogPosition {

@@ -38,7 +38,7 @@ export function accessLog(overrides: AddressOverrides | undefined): readonly str
 }
 
 /** A raw line of the access log. HAProxy writes `-` for a missing string. */
-export interface LoggedRequest {
+export interface RawAccessLogLine {
   readonly time: string
   readonly client: string
   readonly method: string
@@ -64,7 +64,7 @@ export interface LoggedRequest {
   readonly cause?: string
 }
 
-const LOG_FIELD_FORMATS: Readonly<Record<keyof LoggedRequest, string>> = {
+const LOG_FIELD_FORMATS: Readonly<Record<keyof RawAccessLogLine, string>> = {
   time: '"%[date,utime(%Y-%m-%dT%H:%M:%SZ)]"',
   client: `"%[${CLIENT_IP}]"`,
   method: '"%[var(txn.method),bytes(0,20),json(utf8s)]"',

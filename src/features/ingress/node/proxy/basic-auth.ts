@@ -2,7 +2,7 @@ import { htpasswdLines, readHtpasswd } from '../../../../api/swarm/http/htpasswd
 import type { Users } from '../../../../api/swarm/http/http-step.ts'
 import { ShoalError } from '../../../../base/errors.ts'
 import type { IngressState } from './ingress-state.ts'
-import { quoted, quotedFormat } from './quote.ts'
+import { quoted, quoteLogFormat } from './quote.ts'
 import { NO_REUSE, respondWith, RETRY_LATER, shortDigest, type SharedConfig } from './rule-helpers.ts'
 
 /** Password hash formats that crypt(3) can verify. It does not support those of `htpasswd -m` and `htpasswd -s`. */
@@ -58,7 +58,7 @@ export function loginRules(
       401,
       'Log in with a name and password.',
       `!${isRight}`,
-      ` hdr WWW-Authenticate ${quotedFormat(`Basic realm=${JSON.stringify(realm)}`)}`,
+      ` hdr WWW-Authenticate ${quoteLogFormat(`Basic realm=${JSON.stringify(realm)}`)}`,
     ),
     // Refresh the login's cache entry on each use.
     'http-request track-sc1 var(txn.login) table logins',

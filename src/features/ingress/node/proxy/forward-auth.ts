@@ -5,8 +5,8 @@ import { parseIp } from '../../../../base/ip-address.ts'
 import { AUTH_UNAVAILABLE_TEXT } from '../../model.ts'
 import type { IngressBackend, IngressState } from './ingress-state.ts'
 import { HEADER_LINES_MAX } from './proxy-settings.ts'
-import { escapedPattern, quoted } from './quote.ts'
-import { boundedRegex } from './rewrite-rules.ts'
+import { escapeRegex, quoted } from './quote.ts'
+import { stepLimitedRegex } from './rewrite-rules.ts'
 import type { ServerMember } from './route-groups.ts'
 import {
   hasVar,
@@ -23,7 +23,7 @@ import {
 
 const AUTH_TIMEOUT = '30s'
 /** Number of header lines reserved for what the Lua client and the auth backend add to an auth request. */
-const ADDED_LINES = 16
+const RESERVED_HEADER_LINES = 16
 const METHOD_HEADER = 'x-shoal-method'
 const NOT_AUTHORIZED = '!{ var(txn.passed) -m str yes }'
 
@@ -56,12 +56,12 @@ function encodeLuaOptions(auth: ForwardAuth, { number, bufferBytes }: StepContex
   return Object.entries({
     step: number,
     room: bufferBytes,
-    lines: HEADER_LINES_MAX - ADDED_LINES,
+    lines: HEADER_LINES_MAX - RESERVED_HEADER_LINES,
     asked: auth.requestHeaders?.join(',').toLowerCase(),
     forwarded: auth.forwarded,
     method: auth.keepsMethod,
     passed: auth.responseHeaders.join(',').toLowerCase(),
-    pattern: auth.responsePattern === undefined ? undefined : boundedRegex(auth.responsePattern),
+    pattern: auth.responsePattern === undefined ? undefined : stepLimitedRegex(auth.responsePattern),
     cookies: auth.cookies?.join(','),
     base: auth.resolvesLocation === true ? origin + pathname : undefined,
     signin: auth.signInUrl,
@@ -73,7 +73,7 @@ function encodeLuaOptions(auth: ForwardAuth, { number, bufferBytes }: StepContex
 
 /** Rules that copy a cookie from the auth service to the response, replacing the task's cookie of that name. */
 function cookieRules(name: string, variable: string): readonly ResponseRule[] {
-  const pattern = quoted(`^${escapedPattern(name)}=.*`)
+  const pattern = quoted(`^${escapeRegex(name)}=.*`)
   return [
     [`replace-header Set-Cookie ${pattern} %[var(${variable})]`, hasVar(variable)],
     [`add-header Set-Cookie %[var(${variable})]`, `${hasVar(variable)} !{ res.fhdr(set-cookie) -m reg ${pattern} }`],

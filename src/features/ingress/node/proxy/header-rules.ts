@@ -1,18 +1,18 @@
 import type { Cors, StepOf } from '../../../../api/swarm/http/http-step.ts'
-import { quoted, quotedFormat, removeHeader } from './quote.ts'
-import { boundedRegex } from './rewrite-rules.ts'
+import { quoted, quoteLogFormat, removeHeader } from './quote.ts'
+import { stepLimitedRegex } from './rewrite-rules.ts'
 import { hasVar, respondWith, type ResponseRule, type StepContext, type StepRules } from './rule-helpers.ts'
 
 export function requestHeaderRules({ headers }: StepOf<'requestHeaders'>): readonly string[] {
   return Object.entries(headers).flatMap(([name, value]) => [
     removeHeader(name),
-    ...(value === '' ? [] : [`http-request set-header ${quoted(name)} ${quotedFormat(value)}`]),
+    ...(value === '' ? [] : [`http-request set-header ${quoted(name)} ${quoteLogFormat(value)}`]),
   ])
 }
 
 export function responseHeaderRules({ headers, secureIf }: StepOf<'responseHeaders'>, context: StepContext): StepRules {
   const actions = Object.entries(headers).map(([name, value]) =>
-    value === '' ? `del-header ${quoted(name)}` : `set-header ${quoted(name)} ${quotedFormat(value)}`,
+    value === '' ? `del-header ${quoted(name)}` : `set-header ${quoted(name)} ${quoteLogFormat(value)}`,
   )
   if (secureIf === undefined) return { response: actions.map(action => [action]) }
   const secure = `txn.secure${context.number}`
@@ -62,7 +62,7 @@ export function taskHostRules({ shared }: StepContext): readonly string[] {
 export function corsRules(cors: Cors, context: StepContext): StepRules {
   const [origin = '', preflight = ''] = ['origin', 'preflight'].map(name => `txn.${name}${context.number}`)
   const set = (name: string, words: readonly string[], condition?: string): readonly ResponseRule[] =>
-    words.length === 0 ? [] : [[`set-header Access-Control-${name} ${quotedFormat(words.join(','))}`, condition]]
+    words.length === 0 ? [] : [[`set-header Access-Control-${name} ${quoteLogFormat(words.join(','))}`, condition]]
   const asked = [
     ['Methods', cors.methods, 'method'],
     ['Headers', cors.headers, 'headers'],
@@ -99,7 +99,7 @@ function originRules(cors: Cors, variable: string, { shared }: StepContext): rea
   const origin = 'req.fhdr(origin,1)'
   const tests = [
     ...(cors.origins.length === 0 ? [] : [`-m str -f ${shared.list('origins', cors.origins)}`]),
-    ...cors.originPatterns.map(pattern => `-m reg ${quoted(boundedRegex(pattern))}`),
+    ...cors.originPatterns.map(pattern => `-m reg ${quoted(stepLimitedRegex(pattern))}`),
   ]
   return [
     ...(cors.anyOrigin ? [`http-request set-var(${variable}) ${cors.credentials ? origin : 'str(*)'}`] : []),

@@ -18,11 +18,11 @@ import { UpgradeWatcher } from './upgrade-watcher.ts'
 const START_TIMEOUT_MS = 20_000
 const POLL_MS = 10
 /** Poll interval for HAProxy's supervisor. HAProxy keeps serving if it dies. */
-const WATCH_MS = 1_000
+const SUPERVISOR_POLL_MS = 1_000
 /** Minimum interval between reloads: each leaves a process until its last connection ends. */
 const RELOAD_INTERVAL_MIN_MS = 1_000
 /** Maximum commands per control socket connection: HAProxy reads a line of at most 16 KiB. */
-const COMMANDS_MAX = 50
+const COMMANDS_PER_CONNECTION_MAX = 50
 const PROBLEM_LENGTH_MAX = 500
 const LOG_LINES = 8
 /** File with the server slots of each backend, so that a restarted daemon keeps tasks in their slots. */
@@ -198,7 +198,7 @@ export class HttpIngress implements AsyncDisposable {
               await this.#supervisor.start(netns, (await this.#control.description()) !== undefined)
             })
           await this.#mutex.run(() => this.#applyUpgrade())
-          await clock.sleep(WATCH_MS, signal)
+          await clock.sleep(SUPERVISOR_POLL_MS, signal)
         }
       } finally {
         this.#isWatched = false
@@ -217,8 +217,8 @@ export class HttpIngress implements AsyncDisposable {
     after: ReadonlyMap<string, readonly ProxyServer[]>,
   ): Promise<void> {
     const commands = [...after].flatMap(([name, servers]) => serverCommands(name, before.get(name) ?? [], servers))
-    for (let at = 0; at < commands.length; at += COMMANDS_MAX)
-      await this.#control.run(commands.slice(at, at + COMMANDS_MAX))
+    for (let at = 0; at < commands.length; at += COMMANDS_PER_CONNECTION_MAX)
+      await this.#control.run(commands.slice(at, at + COMMANDS_PER_CONNECTION_MAX))
   }
 
   /**

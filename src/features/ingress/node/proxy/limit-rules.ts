@@ -2,12 +2,12 @@ import type { HttpStep, Rate, RequestSource, StepOf } from '../../../../api/swar
 import { respondWith } from './rule-helpers.ts'
 
 /** The longest duration that HAProxy accepts. */
-const TIME_MAX_MS = 2 ** 31 - 1
+const HAPROXY_DURATION_MAX_MS = 2 ** 31 - 1
 const CLIENTS_MAX = 100_000
 /** The HAProxy stick counters available for limits. Basic auth uses counter 1. */
 const STICK_COUNTERS = [0, 2]
 /** Maximum span of a token bucket in ticks: a small part of the stored 32 bits, so that wraparound can be detected. */
-const TICKS_MAX = 2 ** 28
+const TOKEN_BUCKET_TICKS_MAX = 2 ** 28
 const TICKS_MASK = 2 ** 32 - 1
 /** How far the clocks of threads may differ. */
 const SKEW_US = 1_000_000
@@ -22,7 +22,7 @@ export function isLimitStep(step: HttpStep): step is LimitStep {
 export function limiterTable(limiters: readonly LimitStep[]): readonly string[] {
   if (limiters.length === 0) return []
   const fillsMs = limiters.map(step => (step.kind === 'rate' ? (step.periodMs * step.burst) / step.requests : 0))
-  const expireMs = Math.min(Math.ceil(Math.max(...fillsMs)) + 1_000, TIME_MAX_MS)
+  const expireMs = Math.min(Math.ceil(Math.max(...fillsMs)) + 1_000, HAPROXY_DURATION_MAX_MS)
   return [`stick-table type binary len 20 size ${CLIENTS_MAX} expire ${expireMs}ms store gpt0,conn_cur`]
 }
 
@@ -54,14 +54,14 @@ function clientKeyExpression(per: RequestSource = { ipv6Prefix: 64 }): string {
  * HAProxy's own rates count refused ones too, and would shut out a client for as long as it is somewhat too fast.
  */
 function bucketRules({ requests, periodMs, burst }: Rate, counter: number): readonly string[] {
-  const intervalUs = Math.min(periodMs / requests, TIME_MAX_MS) * 1_000
-  const fillUs = Math.min(intervalUs * burst, TIME_MAX_MS * 1_000)
-  const tickUs = Math.ceil(fillUs / TICKS_MAX)
+  const intervalUs = Math.min(periodMs / requests, HAPROXY_DURATION_MAX_MS) * 1_000
+  const fillUs = Math.min(intervalUs * burst, HAPROXY_DURATION_MAX_MS * 1_000)
+  const tickUs = Math.ceil(fillUs / TOKEN_BUCKET_TICKS_MAX)
   const ticks = (us: number): number => Math.round(us / tickUs)
   const interval = Math.max(1, ticks(intervalUs))
   // Tolerance for slightly early requests. Traefik delays such a request; here it passes immediately.
   const slackUs = Math.min(intervalUs / 2, 500_000)
-  const aheadMax = Math.min(interval * (burst - 1), 2 * TICKS_MAX) + ticks(slackUs)
+  const aheadMax = Math.min(interval * (burst - 1), 2 * TOKEN_BUCKET_TICKS_MAX) + ticks(slackUs)
   const retryS = Math.min(Math.ceil(intervalUs / 1_000_000), 3_600)
   return [
     `http-request set-var(txn.now) date(0,us),div(${tickUs})`,

@@ -16,22 +16,22 @@ export function quoted(text: string): string {
 }
 
 /** Like `quoted`, for arguments in which HAProxy expands `%` log-format expressions. */
-export function quotedFormat(text: string): string {
-  return quoted(escapedFormat(text))
+export function quoteLogFormat(text: string): string {
+  return quoted(escapeLogFormat(text))
 }
 
 /** Escapes literal text for use in an HAProxy log-format string. */
-export function escapedFormat(text: string): string {
+export function escapeLogFormat(text: string): string {
   return text.replaceAll('%', '%%')
 }
 
 /** A regular expression that matches this text. */
-export function escapedPattern(text: string): string {
+export function escapeRegex(text: string): string {
   return text.replaceAll(/[\\^$.*+?()[\]{}|/]/g, '\\$&')
 }
 
 /** Rule that removes a request header in its dash and underscore spellings: many programs read `X_User` as `X-User`. */
 export function removeHeader(name: string): string {
-  const pattern = escapedPattern(name.toLowerCase()).replaceAll(/[-_]/g, '[-_]')
+  const pattern = escapeRegex(name.toLowerCase()).replaceAll(/[-_]/g, '[-_]')
   return `http-request del-header ${quoted(`^${pattern}$`)} -m reg`
 }

@@ -1,7 +1,7 @@
 import type { Clock } from '../../../../base/clock.ts'
 import { matchesStatus, TRAFFIC_MINUTES, type AccessLogEntry } from '../../model.ts'
 import type { AccessLogFiles, LogLine, LogPosition } from './access-log-files.ts'
-import type { LoggedRequest } from './access-log.ts'
+import type { RawAccessLogLine } from './access-log.ts'
 import type { TaskNames } from './task-names.ts'
 
 const BATCH_SIZE = 1_000
@@ -47,7 +47,7 @@ const STATE_BY_STATUS: Readonly<Record<number, string>> = { 502: 'SH', 504: 'sH'
 
 const MINUTE_MS = 60_000
 /** Number of log files kept (agent/monitor/access-log.c). With this many, older files have been rotated away. */
-const FILES_MAX = 8
+const ROTATED_LOG_FILES_MAX = 8
 
 export interface LogFilter {
   /** A host name, `*.example.com` for all names one level below, or the name of a service; empty: all. */
@@ -154,7 +154,7 @@ function matchesHost(wanted: string, host: string): boolean {
   return wanted === (wanted.startsWith('*') ? host.replace(/^[^.]+/, '*') : host)
 }
 
-function toLogEntry(line: LoggedRequest, names: LogSources['names']): Omit<AccessLogEntry, 'Node'> {
+function toLogEntry(line: RawAccessLogLine, names: LogSources['names']): Omit<AccessLogEntry, 'Node'> {
   const server = dashToEmpty(line.via) || line.task
   const address = taskAddressOf(line)
   const task = names.find(address, line.at - line.ms)
@@ -178,11 +178,11 @@ function toLogEntry(line: LoggedRequest, names: LogSources['names']): Omit<Acces
 }
 
 /** Address of the task that responded or was tried last; empty if there was none. */
-export function taskAddressOf({ via, task }: LoggedRequest): string {
+export function taskAddressOf({ via, task }: RawAccessLogLine): string {
   return /^(.*[.:].*):\d+$/.exec(dashToEmpty(via) || task)?.[1] ?? ''
 }
 
-function terminationReason({ cause, end, method, status }: LoggedRequest, hasTask: boolean): string {
+function terminationReason({ cause, end, method, status }: RawAccessLogLine, hasTask: boolean): string {
   if (cause === 'auth') return 'the authentication service does not answer'
   return end === 'PR' && method === '-' ? INVALID_REQUEST_TEXT : terminationText(end, status, hasTask)
 }
@@ -192,7 +192,7 @@ function dashToEmpty(text: string): string {
 }
 
 /** The status that the client received, or 0 for none. HAProxy itself logs 400 or 503 for a disconnected client. */
-export function statusOf({ status, end }: LoggedRequest): number {
+export function statusOf({ status, end }: RawAccessLogLine): number {
   return /^C[QCH]/.test(end) ? 0 : Math.max(0, status)
 }
 
@@ -243,7 +243,7 @@ export async function countRequests(files: Pick<AccessLogFiles, 'backwards'>, no
     count++
     if (beganMs <= sinceMs) break
   }
-  const gapMs = Math.max(droppedMs, count < FILES_MAX ? 0 : beganMs)
+  const gapMs = Math.max(droppedMs, count < ROTATED_LOG_FILES_MAX ? 0 : beganMs)
   return {
     backends: Object.fromEntries([...backends].map(([name, minutes]) => [name, [...minutes.values()]])),
     ...(gapMs > sinceMs && { completeForMs: Math.max(0, nowMs - gapMs) }),

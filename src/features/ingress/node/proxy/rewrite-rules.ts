@@ -1,8 +1,8 @@
 import type { PathRedirect, Rewrite, StepOf } from '../../../../api/swarm/http/http-step.ts'
 import { normalPath } from '../../../../api/swarm/http/normal-path.ts'
 import type { Pcre } from '../../../../base/go-regexp/go-regexp-pcre.ts'
-import { escapedFormat, quoted, quotedFormat } from './quote.ts'
-import { hasVar, QUERY, respondWith, type StepContext } from './rule-helpers.ts'
+import { escapeLogFormat, quoted, quoteLogFormat } from './quote.ts'
+import { hasVar, QUERY_STRING_FORMAT, respondWith, type StepContext } from './rule-helpers.ts'
 
 const IS_CHANGED = hasVar('txn.result')
 /** Rules that apply a rewritten path and reject dot segments: stripping `/api` from `/api../x` is a path traversal. */
@@ -66,11 +66,11 @@ export function stripRegexRules({ patterns }: StepOf<'stripRegex'>, { bufferByte
 }
 
 export function addPrefixRules({ prefix }: StepOf<'add'>): readonly string[] {
-  return [`http-request set-path ${quoted(`${escapedFormat(prefix.replace(/\/+$/, ''))}%[path]`)}`]
+  return [`http-request set-path ${quoted(`${escapeLogFormat(prefix.replace(/\/+$/, ''))}%[path]`)}`]
 }
 
 export function replacePathRules({ path }: StepOf<'replacePath'>): readonly string[] {
-  return [ADD_REPLACED_PATH_HEADER, `http-request set-path ${quotedFormat(path)}`]
+  return [ADD_REPLACED_PATH_HEADER, `http-request set-path ${quoteLogFormat(path)}`]
 }
 
 export function replaceRegexRules({ rewrite }: StepOf<'replacePathRegex'>, context: StepContext): readonly string[] {
@@ -107,7 +107,7 @@ export function regexRedirectRules(
 ): readonly string[] {
   const isChanged = `${hasVar('txn.result')} !{ var(txn.result),strcmp(txn.subject) eq 0 }`
   return [
-    `http-request set-var-fmt(txn.subject) ${quoted(`${URL_ORIGIN}%[${path}]${QUERY}`)}`,
+    `http-request set-var-fmt(txn.subject) ${quoted(`${URL_ORIGIN}%[${path}]${QUERY_STRING_FORMAT}`)}`,
     ...rewriteRules(rewrite, bufferBytes),
     ...redirectRules('%[var(txn.result)]', permanent, isChanged),
   ]
@@ -126,7 +126,7 @@ export function pathRedirectRules({ redirects }: StepOf<'redirectPaths'>, { path
 /** The Location of a path redirect. Includes the host, so that a crafted path cannot yield `//another.host`. */
 function redirectLocation({ from, to, keepsRest }: PathRedirect, path: string): string {
   const rest = keepsRest ? `%[${path},bytes(${from.length})]` : ''
-  return `${to.startsWith('/') ? URL_ORIGIN : ''}${escapedFormat(to)}${rest}${/[?#]/.test(to) ? '' : QUERY}`
+  return `${to.startsWith('/') ? URL_ORIGIN : ''}${escapeLogFormat(to)}${rest}${/[?#]/.test(to) ? '' : QUERY_STRING_FORMAT}`
 }
 
 function unanchoredPattern({ source, isAnchored }: Pcre, start = ''): string {
@@ -134,7 +134,7 @@ function unanchoredPattern({ source, isAnchored }: Pcre, start = ''): string {
 }
 
 /** A regular expression for HAProxy that finds the pattern, unless that takes too long. */
-export function boundedRegex(pattern: Pcre): string {
+export function stepLimitedRegex(pattern: Pcre): string {
   return MATCH_LIMIT + unanchoredPattern(pattern, '\\K')
 }
 
@@ -147,16 +147,16 @@ function rewriteRules(rewrite: Rewrite, bufferBytes: number): readonly string[] 
   const matches = (regex: string): string => `{ var(txn.subject) -m reg ${quoted(regex)} }`
   const mayMatch = hasVar('txn.result')
   const replacement = template.map(part => (typeof part === 'number' ? `\\${part}` : hexEscaped(part))).join('')
-  const converter = `regsub("${boundedRegex(pattern)}",${replacement}${pattern.isSingle ? '' : ',g'})`
+  const converter = `regsub("${stepLimitedRegex(pattern)}",${replacement}${pattern.isSingle ? '' : ',g'})`
   return [
     'http-request unset-var(txn.result)',
     `http-request set-var(txn.result) bool(true) unless ${matches(`${MATCH_LIMIT}(?!${unanchoredPattern(pattern)})`)}`,
     ...respondWith(
       414,
       'The address is too long.',
-      `${mayMatch} { var(txn.subject) -m len gt ${subjectMax(rewrite, bufferBytes)} }`,
+      `${mayMatch} { var(txn.subject) -m len gt ${maxRewriteInputLength(rewrite, bufferBytes)} }`,
     ),
-    ...respondWith(414, 'The address is too long.', `${mayMatch} !${matches(boundedRegex(pattern))}`),
+    ...respondWith(414, 'The address is too long.', `${mayMatch} !${matches(stepLimitedRegex(pattern))}`),
     `http-request set-var(txn.result) ${quoted(`var(txn.subject),${converter}`)} if ${mayMatch}`,
   ]
 }
@@ -164,7 +164,7 @@ function rewriteRules(rewrite: Rewrite, bufferBytes: number): readonly string[] 
 /**
  * The longest input that is safe to rewrite: `regsub` does not check its output size, and truncates at half a buffer.
  */
-function subjectMax({ pattern, template }: Rewrite, bufferBytes: number): number {
+function maxRewriteInputLength({ pattern, template }: Rewrite, bufferBytes: number): number {
   const copies = Math.max(1, template.filter(part => typeof part === 'number').length)
   const added = template.filter(part => typeof part === 'string').join('').length
   const room = bufferBytes / 2

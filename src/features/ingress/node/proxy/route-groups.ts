@@ -119,7 +119,7 @@ export function backendName(serviceName: string, key: string): string {
  * most changes need no reload. Slots are preallocated because servers added at run time get no sticky cookie.
  */
 export function assignServerSlots(group: ServerGroup, before: readonly ProxyServer[] = []): readonly ProxyServer[] {
-  const wanted = wantedServers(group)
+  const wanted = weightedBackendServers(group)
   const keyOf = ({ address, port }: Pick<ProxyServer, 'address' | 'port'>): string => `${address} ${port}`
   const left = new Map(wanted.map(server => [keyOf(server), server]))
   const kept = before.map(({ name, address, port }) => {
@@ -142,7 +142,7 @@ function slotCountFor(count: number): number {
 }
 
 /** One server for each task. A service's weight is divided among its tasks. */
-function wantedServers({ members }: ServerGroup): readonly Omit<ProxyServer, 'name'>[] {
+function weightedBackendServers({ members }: ServerGroup): readonly Omit<ProxyServer, 'name'>[] {
   const shares = members.map(({ weight, addresses }) =>
     weight === undefined ? undefined : weight / Math.max(1, addresses.length),
   )

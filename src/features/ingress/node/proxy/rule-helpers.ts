@@ -37,7 +37,7 @@ export interface StepRules {
 export type ResponseRule = readonly [action: string, condition?: string]
 
 /** The query with its question mark, in a log format. */
-export const QUERY = '%[pathq,regsub("^[^?]*",)]'
+export const QUERY_STRING_FORMAT = '%[pathq,regsub("^[^?]*",)]'
 
 export function hasVar(variable: string): string {
   return `{ var(${variable}) -m found }`

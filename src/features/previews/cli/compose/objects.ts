@@ -11,7 +11,7 @@ const DATA_SOURCE_KEYS = ['external', 'file', 'environment', 'content', 'driver'
 const NON_SECRET_SUFFIX = /\.(?:example|sample|preview|[cm]?[jt]s|php|py|rb|sh|html|sql)$/i
 
 /** Whether the override file declares or names this external object, so that the preview may share it. */
-export function isShared(context: PreviewContext, kind: ComposeSection, key: string): boolean {
+export function isSharedWithProduction(context: PreviewContext, kind: ComposeSection, key: string): boolean {
   const definition = context.model[kind][key]
   if (definition?.external !== true) return false
   if (context.isOverridden([kind, key, 'external'])) return true
@@ -20,7 +20,7 @@ export function isShared(context: PreviewContext, kind: ComposeSection, key: str
 
 export function previewNetworks(context: PreviewContext): Named<NetworkModel> {
   return mapValues(context.model.networks, (network, key) => {
-    if (isShared(context, 'networks', key)) return noteShared(context, 'network', key, network)
+    if (isSharedWithProduction(context, 'networks', key)) return noteShared(context, 'network', key, network)
     const { external, name = key, driver = 'overlay' } = network
     if (external === true && isPredefinedNetwork(name))
       context.addError(
@@ -37,7 +37,7 @@ export function previewNetworks(context: PreviewContext): Named<NetworkModel> {
 /** Replaces the stack's volumes with plain local volumes, which the nodes can delete with the preview. */
 export function previewVolumes(context: PreviewContext): Named<VolumeModel> {
   return mapValues(context.model.volumes, (volume, key): VolumeModel => {
-    if (isShared(context, 'volumes', key)) return noteShared(context, 'volume', key, volume)
+    if (isSharedWithProduction(context, 'volumes', key)) return noteShared(context, 'volume', key, volume)
     const { labels, driver = 'local', driver_opts: options } = volume
     const isInMemory = driver === 'local' && options?.['type'] === 'tmpfs'
     const externalKeys = (['name', 'external', 'driver', 'driver_opts', 'x-cluster-spec'] as const).filter(
@@ -117,7 +117,7 @@ function isolateData<T extends SecretModel | ConfigModel>(
   guarded: readonly string[],
 ): T {
   const what = kind.slice(0, -1)
-  if (isShared(context, kind, key)) return noteShared(context, what, key, object)
+  if (isSharedWithProduction(context, kind, key)) return noteShared(context, what, key, object)
   const present = Object.entries(object).flatMap(([each, value]) =>
     guarded.includes(each) && value !== false ? each : [],
   )

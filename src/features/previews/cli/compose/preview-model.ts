@@ -14,7 +14,7 @@ import { PreviewRoutes } from './routes.ts'
 import { previewService } from './service.ts'
 
 /** The managers' limit for the name of a service. */
-const NAME_MAX = 63
+const SERVICE_NAME_LENGTH_MAX = 63
 
 export interface PreviewModel {
   readonly stack: string
@@ -65,10 +65,10 @@ function checkNames(context: PreviewContext, model: StackModel): void {
   for (const kind of ['services', 'networks', 'secrets', 'configs'] as const)
     for (const key of Object.keys(model[kind])) {
       const name = `${context.stack}_${key}`
-      if (name.length > NAME_MAX)
+      if (name.length > SERVICE_NAME_LENGTH_MAX)
         context.addError(
           [kind, key],
-          `its name ${name} has more than ${NAME_MAX} characters; give the preview a shorter one`,
+          `its name ${name} has more than ${SERVICE_NAME_LENGTH_MAX} characters; give the preview a shorter one`,
         )
     }
 }

@@ -3,7 +3,7 @@ import type { TextMap } from '../../../../compose/model-parts.ts'
 import type { MountModel, ServiceModel } from '../../../../compose/model-service.ts'
 import { mapValues, omit, type PreviewContext } from './context.ts'
 import { withoutBackupLabels } from './labels.ts'
-import { looksLikeCredentials, isShared, sharingHint } from './objects.ts'
+import { looksLikeCredentials, isSharedWithProduction, sharingHint } from './objects.ts'
 
 /** Host paths that a preview may mount read-only: they are the same on every host and hold no user data. */
 const HARMLESS_PATHS = /^\/(?:etc\/(?:localtime|timezone|ssl\/certs)|usr\/share\/zoneinfo)(?:\/[\w+/-]*)?$/
@@ -98,7 +98,7 @@ function previewMount(context: PreviewContext, service: string, at: number, moun
     context.addError(path, `production has this path of the host too; ${sharingHint(context)}, or ${instead}`)
   if (type === 'cluster' && source.startsWith('group:') && !isOverridden)
     context.addError(path, `these volumes are production's; ${sharingHint(context)}, or ${instead}`)
-  if (type === 'cluster' && !source.startsWith('group:') && !isShared(context, 'volumes', source))
+  if (type === 'cluster' && !source.startsWith('group:') && !isSharedWithProduction(context, 'volumes', source))
     return { ...mount, type: 'volume' }
   if (volume?.labels === undefined) return mount
   return { ...mount, volume: { ...volume, labels: withoutBackupLabels(context, service, volume.labels) } }

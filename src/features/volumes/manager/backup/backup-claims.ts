@@ -7,7 +7,7 @@ import { orReason } from '../../../../api/swarm/labels/label-values.ts'
 import { parseBackupSettings } from '../../../../api/swarm/volume/backup-settings.ts'
 import { ShoalError } from '../../../../base/errors.ts'
 import { liveTasksOf, nextTasksOf } from '../volume-group.ts'
-import { readSecret } from './backup-jobs.ts'
+import { readRepositorySecret } from './backup-jobs.ts'
 
 /** The leader's in-memory state of a backup or restore job. */
 interface JobState {
@@ -58,7 +58,7 @@ export class BackupClaims {
     const restore = move?.id === jobId ? move.restore : undefined
     const secret = restore?.secret ?? backups?.job?.secret ?? ''
     const state = this.#jobs.get(jobId) ?? {}
-    const found = orReason(() => ({ settings: secret === '' ? state.settings : readSecret(view, secret) }))
+    const found = orReason(() => ({ settings: secret === '' ? state.settings : readRepositorySecret(view, secret) }))
     if (typeof found === 'string') return make('ClaimBackupResponse', { error: found })
     const { settings } = found
     if (settings === undefined)

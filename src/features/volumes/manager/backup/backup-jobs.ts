@@ -112,7 +112,7 @@ export function secretOfLabel(view: StoreView, volume: Volume): string {
 }
 
 /** Reads and validates the repository settings in a secret. @throws ShoalError `bad-backup-settings` */
-export function readSecret(view: StoreView, name: string): string {
+export function readRepositorySecret(view: StoreView, name: string): string {
   const spec = view.findByName('secret', name)?.spec
   if (spec === undefined) throw badSettings(`there is no secret ${name}; create it with \`shoal secret create\``)
   if (spec.driver !== undefined || spec.templating !== undefined)
@@ -137,5 +137,5 @@ export function resolveRepository(view: StoreView, ref: RepositoryRef | undefine
     throw badSettings(
       `no repository is named; use --settings, --secret or --repository, or the service's label ${BACKUP_LABEL}`,
     )
-  return { secret, settings: readSecret(view, secret) }
+  return { secret, settings: readRepositorySecret(view, secret) }
 }

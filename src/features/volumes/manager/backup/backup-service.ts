@@ -37,7 +37,7 @@ import {
   cancelBackup,
   completeBackup,
   failBackup,
-  readSecret,
+  readRepositorySecret,
   resolveRepository,
   secretOfLabel,
   startBackup,
@@ -151,7 +151,7 @@ export class BackupService implements AsyncDisposable {
     const view = this.#deps.store.view()
     const volumes = view.list('volume').map(volume => {
       const secret = secretOfLabel(view, volume)
-      const read = secret === '' ? {} : orReason(() => ({ settings: readSecret(view, secret) }))
+      const read = secret === '' ? {} : orReason(() => ({ settings: readRepositorySecret(view, secret) }))
       const progress = this.#claims.progressOf(volume.backups?.job?.id ?? '')
       return {
         volume: withoutKeys(volume),

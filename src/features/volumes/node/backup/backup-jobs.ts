@@ -21,7 +21,7 @@ import { resticFailed } from './restic-errors.ts'
 import type { BackupSource } from './save-backup.ts'
 
 /** Maximum number of backups in a listing, so that it fits into one RPC message. The newest are returned. */
-const BACKUPS_MAX = 2_000
+const LISTED_BACKUPS_MAX = 2_000
 const RECONNECT_MS = 1_000
 /** Reconnect delay when the leader runs an older version that lacks the RPC. */
 const RECONNECT_OLD_LEADER_MS = 10_000
@@ -67,7 +67,7 @@ async function runSearch(
   signal: AbortSignal,
 ): Promise<AnswerSearchRequest> {
   try {
-    return { id: search.id, backups: (await open(search.settings).find(search, signal)).slice(-BACKUPS_MAX) }
+    return { id: search.id, backups: (await open(search.settings).find(search, signal)).slice(-LISTED_BACKUPS_MAX) }
   } catch (error) {
     signal.throwIfAborted()
     const { kind, code, message } = error instanceof ShoalError ? error : resticFailed(messageOf(error))

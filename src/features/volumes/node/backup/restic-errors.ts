@@ -37,7 +37,7 @@ export function retriedOperation(line: string): string | undefined {
 
 /** Converts restic's stderr into a ShoalError. */
 export function resticError(lines: readonly string[], settings: BackupSettings): ShoalError {
-  const relevant = lines.flatMap(plainLines).filter(line => !IGNORED_STDERR_LINES.test(line))
+  const relevant = lines.flatMap(unwrapJsonErrors).filter(line => !IGNORED_STDERR_LINES.test(line))
   const find = (pattern: RegExp): string | undefined => {
     const line = relevant.find(each => pattern.test(each.replaceAll(settings.repository, '')))
     return line === undefined ? undefined : sanitizeErrorLine(line, settings)
@@ -105,7 +105,7 @@ function notInstalled(program: 'restic' | 'ssh'): ShoalError {
 }
 
 /** With `--json`, restic 0.18 prints its errors as JSON too. */
-function plainLines(line: string): readonly string[] {
+function unwrapJsonErrors(line: string): readonly string[] {
   if (!line.startsWith('{')) return [line]
   try {
     const { message, error } = JSON.parse(line) as { message?: unknown; error?: { message?: unknown } | null }

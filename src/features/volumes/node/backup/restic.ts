@@ -38,7 +38,7 @@ export interface ResticHost {
   readonly limits: ResticLimits
 }
 
-interface ResticOptions extends ResticWorkdir {
+interface ResticRunOptions extends ResticWorkdir {
   /** Receives the lines of the standard output, which is not returned then. */
   readonly onLine?: (line: string) => void
   readonly onErrorLine?: (line: string) => void
@@ -61,7 +61,7 @@ export class Restic {
   async run(
     args: readonly string[],
     signal: AbortSignal,
-    options: ResticOptions = {},
+    options: ResticRunOptions = {},
   ): Promise<{ readonly code: number; readonly stdout: Buffer }> {
     const { processes, clock, folders, program, limits } = this.host
     const refusal = await (this.#whyTooOld ??= whyTooOld(processes, 'restic', program))

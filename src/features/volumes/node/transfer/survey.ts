@@ -22,7 +22,7 @@ export const DIGEST_LENGTH = 32
 const NEVER_MS = Number.MAX_SAFE_INTEGER
 
 /** A query for records that do not depend on ctimes. */
-export function queryOf(kinds: string): SurveyQuery {
+export function queryWithoutCtimes(kinds: string): SurveyQuery {
   return { kinds, earlierMs: NEVER_MS, sinceMs: NEVER_MS }
 }
 
@@ -73,7 +73,8 @@ export async function measureTree(
   signal: AbortSignal,
 ): Promise<Omit<VolumeStats, 'labels'>> {
   let totals = ''
-  for await (const items of splitAtNul(survey(host, folder, queryOf(RECORD.totals), signal))) totals += items.join('')
+  for await (const items of splitAtNul(survey(host, folder, queryWithoutCtimes(RECORD.totals), signal)))
+    totals += items.join('')
   const [bytes = 0, files = 0, largeFiles = 0, holeBytes = 0] = totals.slice(1).split(' ').map(Number)
   return { bytes, files, largeFiles, holeBytes }
 }
@@ -81,7 +82,7 @@ export async function measureTree(
 /** The digests of all folders of a tree. Equal ones mean the same path, entries, sizes, times, owners and modes. */
 export async function folderDigests(host: SurveyHost, tree: string, signal: AbortSignal): Promise<ReadonlySet<bigint>> {
   const digests = new Set<bigint>()
-  for await (const records of splitAtNul(survey(host, tree, queryOf(RECORD.folder), signal)))
+  for await (const records of splitAtNul(survey(host, tree, queryWithoutCtimes(RECORD.folder), signal)))
     for (const record of records) digests.add(parseFolderDigest(record))
   return digests
 }

@@ -6,12 +6,20 @@ import { createId } from '../../../../base/ids.ts'
 import type { VolumeHost } from '../volume-host.ts'
 import { pullWithRsync } from './rsync.ts'
 import { LARGE_FILE_BYTES, transferFailed, type Source, type SurveyQuery, type VolumeStats } from './source.ts'
-import { changesSince, DIGEST_LENGTH, parseFolderDigest, folderDigests, splitAtNul, queryOf, RECORD } from './survey.ts'
+import {
+  changesSince,
+  DIGEST_LENGTH,
+  parseFolderDigest,
+  folderDigests,
+  splitAtNul,
+  queryWithoutCtimes,
+  RECORD,
+} from './survey.ts'
 
 /** Compression is enabled for volumes with more sparse-file holes than this, since rsync sends holes as zeros. */
 const COMPRESS_HOLE_BYTES = 256 * 2 ** 20
 const SMALL_FILES = `--max-size=${LARGE_FILE_BYTES - 1}`
-const LARGE_FILES = `--min-size=${LARGE_FILE_BYTES}`
+const LARGE_FILES_FLAG = `--min-size=${LARGE_FILE_BYTES}`
 
 /**
  * The previous copy, as the base of an incremental copy. Unchanged files are hard-linked to it; it is never modified.
@@ -74,7 +82,7 @@ export class TreePuller {
     const sparse = facts.holeBytes > 0 ? ['--sparse'] : []
     if (facts.largeFiles === 0) return this.#rsync(sparse, true)
     const large = async (): Promise<void> => {
-      await using lists = await this.#survey(queryOf(RECORD.large))
+      await using lists = await this.#survey(queryWithoutCtimes(RECORD.large))
       await this.#rsyncList(lists.large, sparse, true)
     }
     await awaitAll(this.#rsync([...sparse, SMALL_FILES], true), large())
@@ -92,7 +100,8 @@ export class TreePuller {
       await this.#rsyncList(lists.changed, [...this.#byContent, ...sizes], true)
     }
     if (facts.largeFiles === 0) await small([])
-    else await awaitAll(small([SMALL_FILES]), this.#rsyncList(lists.changed, [...this.#byContent, LARGE_FILES], true))
+    else
+      await awaitAll(small([SMALL_FILES]), this.#rsyncList(lists.changed, [...this.#byContent, LARGE_FILES_FLAG], true))
     await this.#syncFolders(lists, true)
   }
 
@@ -178,7 +187,7 @@ async function awaitAll(...copies: readonly Promise<void>[]): Promise<void> {
 // The path lists for rsync are kept in files, so that memory use does not grow with the size of the volume.
 
 /** Chunk size for reading a path list. Small, because processing a chunk blocks the event loop. */
-const READ_BYTES = 16_384
+const PATH_LIST_CHUNK_BYTES = 16_384
 
 /** A file of items, each ended by a NUL. Disposal deletes it. */
 class PathList implements AsyncDisposable {
@@ -201,7 +210,7 @@ class PathList implements AsyncDisposable {
   }
 
   async *read(): AsyncIterable<readonly string[]> {
-    if (!this.#isEmpty) yield* splitAtNul(createReadStream(this.file, { highWaterMark: READ_BYTES }))
+    if (!this.#isEmpty) yield* splitAtNul(createReadStream(this.file, { highWaterMark: PATH_LIST_CHUNK_BYTES }))
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
