@@ -7,8 +7,9 @@ import type {
   Mount,
   PortBinding,
 } from '../../src/api/engine/engine-json.ts'
+import { gpuIdIn } from '../../src/api/engine/gpu-names.ts'
 import { GATEWAY_PRIORITY, LINK_LOCAL_IPS, listOption } from '../../src/api/swarm/host/endpoint-options.ts'
-import { gpuIdIn, isGpu, withAssignedGpus } from '../../src/api/swarm/host/gpus.ts'
+import { isGpu, withAssignedGpus } from '../../src/api/swarm/host/gpus.ts'
 import { hostIpsOf } from '../../src/api/swarm/host/host-ips.ts'
 import { isPredefinedNetwork } from '../../src/api/swarm/predefined-networks.ts'
 import type { Task } from '../../src/api/generated/objects.ts'

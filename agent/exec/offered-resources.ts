@@ -1,5 +1,6 @@
+import { GPU_CDI_KIND, gpuCdiName } from '../../src/api/engine/gpu-names.ts'
 import type { GenericResource } from '../../src/api/generated/specs.ts'
-import { GPU_CDI_KIND, gpuCdiName, isGpuKind, isNameOfGpu } from '../../src/api/swarm/host/gpus.ts'
+import { isGpuKind, isNameOfGpu } from '../../src/api/swarm/host/gpus.ts'
 import { readSpecs } from '../engine/runtime/cdi-specs.ts'
 
 /**

@@ -1,5 +1,5 @@
+import { gpuIdIn } from '../../src/api/engine/gpu-names.ts'
 import { nodeMeetsConstraints } from '../../src/api/swarm/constraint.ts'
-import { gpuIdIn } from '../../src/api/swarm/host/gpus.ts'
 import { lastGoodOf } from '../../src/api/swarm/last-good.ts'
 import type { Node, Task } from '../../src/api/generated/objects.ts'
 import { isOneOff } from '../../src/api/swarm/one-off.ts'

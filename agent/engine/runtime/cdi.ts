@@ -1,6 +1,6 @@
 import { statSync } from 'node:fs'
 import type { DeviceRequest, HostConfig } from '../../../src/api/engine/engine-json.ts'
-import { GPU_CDI_KIND, gpuCdiName, isGpuRequest } from '../../../src/api/swarm/host/gpus.ts'
+import { GPU_CDI_KIND, gpuCdiName, isGpuRequest } from '../../../src/api/engine/gpu-names.ts'
 import { ShoalError } from '../../../src/base/errors.ts'
 import { checkDescription, findDevice, readSpecs, type CdiEdits, type CdiFile, type CdiNode } from './cdi-specs.ts'
 import { devicesAt } from './host-devices.ts'

@@ -10,7 +10,15 @@ import { Button, Heading, Mark, Panel, Table, Unread, When } from '../../dashboa
 import { usePoll } from '../../dashboard/page/polling.ts'
 import { ProblemDetails, ProblemLine, ProblemList } from '../../dashboard/page/problem-list.tsx'
 import { request } from '../../dashboard/page/session.ts'
-import { type AlertJson, type AlertsJson, type ChannelJson, type MuteJson, type SentAlertJson, type TestChannelResponse, muteMatches } from './model.ts'
+import {
+  type AlertJson,
+  type AlertsJson,
+  type ChannelJson,
+  type MuteJson,
+  type SentAlertJson,
+  type TestChannelResponse,
+  muteMatches,
+} from './model.ts'
 
 const PATH = '/shoal/alerts'
 const POLL_MS = 3_000

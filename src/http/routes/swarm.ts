@@ -117,7 +117,11 @@ async function update(backend: ClusterBackend, request: ApiRequest): Promise<Rep
 }
 
 /** A forced new cluster keeps its settings, and gets those of the request in addition. */
-async function applyForcedSettings(backend: ClusterBackend, body: SwarmInitRequest, signal: AbortSignal): Promise<void> {
+async function applyForcedSettings(
+  backend: ClusterBackend,
+  body: SwarmInitRequest,
+  signal: AbortSignal,
+): Promise<void> {
   const signingCa = signingCaFromJson(body.Spec ?? {})
   const empty = mergeClusterSpec(make('ClusterSpec', {}), {})
   if (signingCa === undefined && isDeepStrictEqual(withInitSettings(empty, body), empty)) return

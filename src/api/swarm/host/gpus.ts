@@ -2,12 +2,8 @@
  * GPUs as resources of a cluster. A node offers each card as a generic resource whose value is the card's CDI name, and
  * the scheduler records the cards of a task in the same form.
  */
+import { gpuIdIn, isGpuRequest } from '../../engine/gpu-names.ts'
 import type { DeviceRequest, GenericResource, TaskSpec } from '../../generated/specs.ts'
-
-/** The CDI kind of GPUs, as nvidia-ctk writes it. */
-export const GPU_CDI_KIND = 'nvidia.com/gpu'
-export const GPU_REMEDY = 'run "nvidia-ctk cdi generate --output=/etc/cdi/nvidia.yaml" on each host with a GPU'
-const CDI_PREFIX = `${GPU_CDI_KIND}=`
 
 /** The GPUs that a task asks for. */
 export interface GpuDemand {
@@ -25,15 +21,6 @@ export function isGpuKind(kind: string): boolean {
   return /^(nvidia-)?gpu$/i.test(kind)
 }
 
-export function gpuCdiName(id: string): string {
-  return CDI_PREFIX + id
-}
-
-/** The index or UUID in the CDI name of a GPU; undefined for any other text. */
-export function gpuIdIn(name: string | undefined): string | undefined {
-  return name?.startsWith(CDI_PREFIX) === true ? name.slice(CDI_PREFIX.length) : undefined
-}
-
 export function isGpu({ named }: GenericResource): boolean {
   return gpuIdIn(named) !== undefined
 }
@@ -43,11 +30,6 @@ export function isNameOfGpu({ named, aliases }: GenericResource, name: string): 
   const id = gpuIdIn(name) ?? name
   const ids = [gpuIdIn(named), ...(aliases?.split(',') ?? [])]
   return ids.some(own => own === id || (/^(GPU|MIG)-./.test(id) && own?.startsWith(id) === true))
-}
-
-/** Whether a device request is one of `--gpus`. */
-export function isGpuRequest(driver: string, capabilities: readonly string[]): boolean {
-  return ['', 'nvidia'].includes(driver) && capabilities.some(each => /(^|,)(gpu|nvidia)(,|$)/.test(each))
 }
 
 /** A generic reservation decides the number of cards, because files for Swarm add `gpus: all` to get access to them. */

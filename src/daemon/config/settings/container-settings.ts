@@ -1,5 +1,5 @@
 import { totalmem } from 'node:os'
-import { GPU_REMEDY } from '../../../api/swarm/host/gpus.ts'
+import { GPU_REMEDY } from '../../../api/engine/gpu-names.ts'
 import { accepted, refused, working } from './setting.ts'
 import {
   ANYTHING,

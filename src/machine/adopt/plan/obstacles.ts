@@ -1,7 +1,8 @@
 /** Why a group of services cannot move, each with its remedy. Pure. */
 import type { Network } from '../../../api/engine/engine-json.ts'
+import { GPU_REMEDY, gpuIdIn } from '../../../api/engine/gpu-names.ts'
 import { missingLogDriver } from '../../../api/engine/log-drivers.ts'
-import { GPU_REMEDY, gpuIdIn, isGpuKind } from '../../../api/swarm/host/gpus.ts'
+import { isGpuKind } from '../../../api/swarm/host/gpus.ts'
 import { hasOwnData, type HostState, type Survey } from '../survey.ts'
 import { containerName, SERVICE_ID_LABEL, volumePlaceholders, type PlannedService } from './service-needs.ts'
 import { constraintsOf, mountsOf } from './service-specs.ts'
