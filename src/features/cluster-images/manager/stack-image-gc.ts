@@ -9,7 +9,7 @@ const RECONCILE_KEY = 'catalog'
 
 /**
  * Garbage-collects stack-owned images that no service or revision needs: immediately when the stack is removed, else
- * after UNUSED_IMAGE_TTL_MS. While the stack exists, each tag's newest version is kept, since builds may use it in FROM.
+ * after UNUSED_IMAGE_TTL_MS. While the stack exists, each tag's newest version is kept, as builds may use it in FROM.
  */
 export const STACK_IMAGE_GC: Reconciler = {
   name: 'images of stacks',

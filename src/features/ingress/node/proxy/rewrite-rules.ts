@@ -126,7 +126,8 @@ export function pathRedirectRules({ redirects }: StepOf<'redirectPaths'>, { path
 /** The Location of a path redirect. Includes the host, so that a crafted path cannot yield `//another.host`. */
 function redirectLocation({ from, to, keepsRest }: PathRedirect, path: string): string {
   const rest = keepsRest ? `%[${path},bytes(${from.length})]` : ''
-  return `${to.startsWith('/') ? URL_ORIGIN : ''}${escapeLogFormat(to)}${rest}${/[?#]/.test(to) ? '' : QUERY_STRING_FORMAT}`
+  const query = /[?#]/.test(to) ? '' : QUERY_STRING_FORMAT
+  return `${to.startsWith('/') ? URL_ORIGIN : ''}${escapeLogFormat(to)}${rest}${query}`
 }
 
 function unanchoredPattern({ source, isAnchored }: Pcre, start = ''): string {
