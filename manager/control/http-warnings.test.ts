@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { proxyFiles } from '../../src/features/ingress/node/proxy/proxy-config.ts'
+import { renderProxyConfig } from '../../src/features/ingress/node/proxy/proxy-config.ts'
 import { make } from '../../src/api/codec/codec.ts'
 import { HTTP_INGRESS } from '../../src/api/swarm/http/ingress-settings.ts'
 import { EXPOSED_BY_DEFAULT, isExposedByDefault, keepExposure } from '../../src/api/swarm/http/traefik/exposure.ts'
@@ -72,7 +72,7 @@ test("Traefik's users may be a file of htpasswd, and who is commented out there 
     '\ufeff# left, bob:$5$s$b\r\n\r\nada:$$5$$s$$a\t\r\n#\tcarl:$5$s$c',
   ]) {
     await cluster.update('app', labels(users))
-    const { files } = proxyFiles(cluster.state(), { folder: '/', controlSocket: '' })
+    const { files } = renderProxyConfig(cluster.state(), { folder: '/', controlSocket: '' })
     assert.deepEqual(files['haproxy.cfg']?.match(/user '.*/g), ["user 'ada' password '$5$s$a'"])
   }
 })

@@ -1,4 +1,4 @@
-import { FEATURE_ENTRIES, FEATURE_GROUPS } from '../features/cli.ts'
+import { FEATURE_COMMAND_ENTRIES, FEATURE_GROUP_SUMMARIES } from '../features/cli.ts'
 import { BUILD_ENTRIES } from './commands/build/entries.ts'
 import { COMPOSE_ENTRIES } from './commands/compose/entries.ts'
 import { CONTAINER_ENTRIES } from './commands/container/entries.ts'
@@ -58,7 +58,7 @@ export const ENTRIES: readonly Entry[] = [
   ...TASK_ENTRIES,
   ...UP_ENTRIES,
   ...VOLUME_ENTRIES,
-  ...FEATURE_ENTRIES,
+  ...FEATURE_COMMAND_ENTRIES,
 ]
 
 /** Summaries of command groups. */
@@ -82,7 +82,7 @@ export const GROUPS: Readonly<Record<string, string>> = {
   swarm: 'Create, join and manage a swarm',
   system: 'Manage the daemon and its disk usage',
   task: 'Run one-off tasks, and inspect tasks of services',
-  ...FEATURE_GROUPS,
+  ...FEATURE_GROUP_SUMMARIES,
 }
 
 /** The commands that a new user needs first. */
@@ -104,7 +104,7 @@ const TOPICS: Table['topics'] = [
     'Others',
     [
       'network',
-      ...Object.keys(FEATURE_GROUPS),
+      ...Object.keys(FEATURE_GROUP_SUMMARIES),
       'volume',
       'plugin',
       'secret',

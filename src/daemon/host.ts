@@ -29,7 +29,7 @@ import { checkDataFormat } from './data-format.ts'
 import { DiskWatch } from './disk-watch.ts'
 import { SelfCheck } from './doctor/self-check.ts'
 import { refuseOldNftables, refuseUnfitSystem } from './host-fitness.ts'
-import { ingressPaths, LocalIngress } from '../features/ingress/node/local-ingress.ts'
+import { ingressPaths, LocalIngressDiagnostics } from '../features/ingress/node/local-ingress.ts'
 import { createLoadSampler } from './load/create-load.ts'
 import type { LoadSampler } from './load/load-sampler.ts'
 import { LocalLogs } from '../features/log-retention/node/node-logs.ts'
@@ -61,7 +61,7 @@ export interface Host {
   readonly sampler: LoadSampler
   readonly imageBlobs: ImageBlobs
   readonly builds: HostBuilds
-  readonly ingress: LocalIngress
+  readonly ingress: LocalIngressDiagnostics
   readonly ownLogs: LocalLogs
   /** Hands a part to the daemon, which disposes all in reverse order. */
   readonly own: <T extends AsyncDisposable>(part: T) => T
@@ -112,7 +112,7 @@ export async function openHost(
   const sampler = createLoadSampler(engine, config.dataRoot, { kernel, clock, logger, own })
   const imageBlobs = new ImageBlobs(new BlobFolder(join(config.dataRoot, 'swarm', BLOB_FOLDER)), clock)
   const { sockets } = networkKernel
-  const ingress = new LocalIngress({
+  const ingress = new LocalIngressDiagnostics({
     ...ingressPaths(config.execRoot),
     sockets,
     containers: engine.containers,

@@ -31,7 +31,7 @@ import type { AuditLog } from './api/audit-log.ts'
 import type { DiskPressureManager } from '../features/disk-cleanup/node/disk-pressure-manager.ts'
 import { deviceFolders } from './config/device-folders.ts'
 import type { SelfCheck } from './doctor/self-check.ts'
-import type { LocalIngress } from '../features/ingress/node/local-ingress.ts'
+import type { LocalIngressDiagnostics } from '../features/ingress/node/local-ingress.ts'
 import type { LoadSampler } from './load/load-sampler.ts'
 import type { NodeLogs } from '../features/log-retention/node/node-logs.ts'
 import { createNodeCsi } from './node-csi.ts'
@@ -68,7 +68,7 @@ export interface NodeAgentParts {
   readonly selfCheck: SelfCheck
   readonly imageBlobs: ImageBlobs
   readonly builds: HostBuilds
-  readonly ingress: LocalIngress
+  readonly ingress: LocalIngressDiagnostics
   readonly ownLogs: NodeLogs
   readonly sampler: Pick<LoadSampler, 'latest' | 'history'>
   /** This host's manager; undefined if it has none. */

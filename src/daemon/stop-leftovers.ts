@@ -8,7 +8,7 @@ import { SystemClock } from '../platform/clock/system-clock.ts'
 import { createEngine, MONITOR_PATH } from './create-engine.ts'
 import { claimDataRoot } from './host.ts'
 import type { LiveConfig } from './config/live-config.ts'
-import { createHttpIngress } from '../features/ingress/node/agent-ingress.ts'
+import { createProxyController } from '../features/ingress/node/agent-ingress.ts'
 import { endManager } from '../node/manager-process.ts'
 
 /**
@@ -30,7 +30,12 @@ export async function stopLeftovers(live: LiveConfig, logger: Logger): Promise<v
   })
   engine.goDown()
   await engine.restore()
-  await using ingress = createHttpIngress(live.current.execRoot, { kernel, monitorPath: MONITOR_PATH, clock, logger })
+  await using ingress = createProxyController(live.current.execRoot, {
+    kernel,
+    monitorPath: MONITOR_PATH,
+    clock,
+    logger,
+  })
   await engine.endContainers({ shutdownTimeoutSeconds: live.current.shutdownTimeoutSeconds })
   await ingress.end()
   if (!(await endManager(live.current.execRoot, clock)))

@@ -10,7 +10,7 @@ import { PORT_FORWARD_ENTRIES } from './port-forward/cli/entries.ts'
 import { VOLUME_DATA_ENTRIES } from './volumes/cli/entries.ts'
 
 /** The features' commands. Each entry loads its code when the command runs. */
-export const FEATURE_ENTRIES: readonly Entry[] = [
+export const FEATURE_COMMAND_ENTRIES: readonly Entry[] = [
   ...ACCESS_ENTRIES,
   ...ALERT_ENTRIES,
   ...GIT_SYNC_ENTRIES,
@@ -23,7 +23,7 @@ export const FEATURE_ENTRIES: readonly Entry[] = [
 ]
 
 /** Summaries of the command groups that features add, in the order of the top help page. */
-export const FEATURE_GROUPS: Readonly<Record<string, string>> = {
+export const FEATURE_GROUP_SUMMARIES: Readonly<Record<string, string>> = {
   ingress: 'Inspect the HTTP ingress: host names, certificates and problems',
   alert: 'Get a message when something needs a person',
   token: 'Manage tokens for CI jobs and other programs',

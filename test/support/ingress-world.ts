@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { Readable, Writable } from 'node:stream'
-import { HttpIngress } from '../../src/features/ingress/node/proxy/http-ingress.ts'
+import { ProxyController } from '../../src/features/ingress/node/proxy/http-ingress.ts'
 import { IngressFiles } from '../../src/features/ingress/node/proxy/ingress-files.ts'
 import { createLinuxKernel } from '../../agent/kernel/linux/linux-kernel.ts'
 import { make } from '../../src/api/codec/codec.ts'
@@ -19,7 +19,7 @@ export type Services = Readonly<Record<string, readonly string[]>>
 /** The HTTP ingress of a host without managers and containers, in a network namespace of its own. */
 export class IngressWorld implements AsyncDisposable {
   readonly name: string
-  readonly ingress: HttpIngress
+  readonly ingress: ProxyController
   readonly folder = mkdtempSync(join(tmpdir(), 'shoal-ingress-'))
   readonly #children: ChildProcess[] = []
 
@@ -27,7 +27,7 @@ export class IngressWorld implements AsyncDisposable {
     this.name = name
     const kernel = createLinuxKernel()
     mkdirSync(this.files)
-    this.ingress = new HttpIngress({
+    this.ingress = new ProxyController({
       kernel,
       files: new IngressFiles(this.files, kernel.mounts),
       monitorPath: MONITOR_PATH,

@@ -8,8 +8,8 @@ import { connect, type AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
-import type { IngressBackend, IngressState } from '../../src/features/ingress/node/proxy/ingress-state.ts'
-import { proxyFiles } from '../../src/features/ingress/node/proxy/proxy-config.ts'
+import type { IngressBackend, DesiredProxyState } from '../../src/features/ingress/node/proxy/ingress-state.ts'
+import { renderProxyConfig } from '../../src/features/ingress/node/proxy/proxy-config.ts'
 import { ProxyControl, serverCommands } from '../../agent/haproxy/proxy-control.ts'
 import type { HttpMiddlewares, HttpRoute } from '../../src/api/swarm/http/http-route.ts'
 import { ownMiddlewares, type OwnSettings } from '../../src/api/swarm/http/own-steps.ts'
@@ -44,7 +44,10 @@ export function route(options: Partial<HttpRoute> & Pick<HttpRoute, 'host'>): Ht
   return { path: '/', port: 1, protocol: 'http', tls: 'off', redirect: false, middlewares: {}, ...options }
 }
 
-export function stateOf(backends: readonly IngressBackend[], others: Partial<IngressState> = {}): IngressState {
+export function stateOf(
+  backends: readonly IngressBackend[],
+  others: Partial<DesiredProxyState> = {},
+): DesiredProxyState {
   return {
     backends,
     certificates: new Map(),
@@ -73,7 +76,7 @@ export class LoopbackProxy implements AsyncDisposable {
     this.#process = process
   }
 
-  static async start(state: IngressState): Promise<LoopbackProxy> {
+  static async start(state: DesiredProxyState): Promise<LoopbackProxy> {
     const port = await freePort()
     const folder = mkdtempSync(join(tmpdir(), 'shoal-proxy-'))
     writeConfig(folder, state, port)
@@ -121,10 +124,10 @@ export class LoopbackProxy implements AsyncDisposable {
   }
 
   /** Brings the tasks of the same routes from one state to another while it runs. */
-  async change(before: IngressState, after: IngressState): Promise<void> {
+  async change(before: DesiredProxyState, after: DesiredProxyState): Promise<void> {
     const paths = { folder: this.folder, controlSocket: join(this.folder, 'control.sock') }
-    const old = proxyFiles(before, paths).servers
-    for (const [name, servers] of proxyFiles(after, paths, old).servers)
+    const old = renderProxyConfig(before, paths).servers
+    for (const [name, servers] of renderProxyConfig(after, paths, old).servers)
       await this.control(serverCommands(name, old.get(name) ?? [], servers).join(';'))
   }
 
@@ -143,10 +146,10 @@ export class LoopbackProxy implements AsyncDisposable {
 }
 
 /** Writes the files of a configuration; returns the path of the main one. */
-export function writeConfig(folder: string, state: IngressState, port: number): string {
+export function writeConfig(folder: string, state: DesiredProxyState, port: number): string {
   mkdirSync(folder, { recursive: true })
   const listen = { http: `127.0.0.1:${port}`, https: `127.0.0.1:${port + 1}` }
-  const { files } = proxyFiles(state, { folder, controlSocket: join(folder, 'control.sock'), listen })
+  const { files } = renderProxyConfig(state, { folder, controlSocket: join(folder, 'control.sock'), listen })
   for (const [name, content] of Object.entries(files)) writeFileSync(join(folder, name), content)
   return join(folder, 'haproxy.cfg')
 }

@@ -1,4 +1,4 @@
-import { ingressState, type IngressState } from '../../src/features/ingress/node/proxy/ingress-state.ts'
+import { desiredProxyState, type DesiredProxyState } from '../../src/features/ingress/node/proxy/ingress-state.ts'
 import { createSecret, updateSecret } from '../../manager/control/blob-commands.ts'
 import { checkNewCertificate } from '../../manager/control/check-own-certificates.ts'
 import { updateCluster } from '../../manager/control/cluster-commands.ts'
@@ -108,7 +108,7 @@ export class RoutedCluster {
   }
 
   /** @param idle names of the services without a task; the others have one at 127.0.0.1 */
-  state(idle: readonly string[] = []): IngressState {
+  state(idle: readonly string[] = []): DesiredProxyState {
     const view = this.store.view()
     const endpoint = make('Endpoint', { virtualIps: [{ networkId: NETWORK.id }] })
     const services = view.list('service').map(service => ({ ...service, endpoint }))
@@ -122,7 +122,7 @@ export class RoutedCluster {
     const table = decode('NetworkTable', encode('NetworkTable', built))
     const running = table.services.map(each => ({ ...each, backends: idle.includes(each.name) ? [] : ['127.0.0.1'] }))
     const secrets = new Map(new HttpSecrets().of(view, 'n').map(secret => [secret.id, secret]))
-    return ingressState({ ...table, services: running }, secrets)
+    return desiredProxyState({ ...table, services: running }, secrets)
   }
 
   /** Names of the services that a node gives a host's requests to. */

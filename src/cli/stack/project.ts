@@ -12,7 +12,7 @@ import { adaptProject, type Project, type ProjectOptions } from '../../compose/p
 import { mapServices } from '../../compose/project/map-services.ts'
 import { withStoredFolders, type ShippedFolder, type StoredFolder } from '../../compose/project/ship-mounts.ts'
 import { imageKey } from '../../features/cluster-images/cli/build-order.ts'
-import { storeArchive } from '../../features/cluster-images/cli/store-archive.ts'
+import { storeArchiveAsImage } from '../../features/cluster-images/cli/store-archive.ts'
 import { createSha256 } from '../../system/sha256.ts'
 import { packTar } from '../../system/tar.ts'
 import type { CliContext } from '../cli-context.ts'
@@ -111,7 +111,7 @@ async function storeFolder(
     .flatMap(({ Spec }) => Spec?.TaskTemplate?.ContainerSpec?.Mounts ?? [])
     .find(({ Source = '', ImageOptions }) => Source.startsWith(`${name}:`) && ImageOptions?.Subpath === subpath)
   if (same?.Source !== undefined) return { reference: same.Source, subpath }
-  const reference = await storeArchive(context, { stack, name, open: () => packFolder(folder, subpath) })
+  const reference = await storeArchiveAsImage(context, { stack, name, open: () => packFolder(folder, subpath) })
   if ((await contentKey(folder, context.signal)) !== subpath) throw filesChanged(`the files of ${name}`)
   return { reference, subpath }
 }

@@ -1,5 +1,5 @@
 /** How deployed services are reached: `--host`, the HTTP ingress, certificates and the printed URLs. */
-import type { HttpIngress, IngressRoute } from '../../features/ingress/model.ts'
+import type { IngressStatus, IngressRoute } from '../../features/ingress/model.ts'
 import type { Service, ServiceSpec } from '../../api/engine/swarm-json.ts'
 import { hostIpsOf } from '../../api/swarm/host/host-ips.ts'
 import { poll } from '../../base/async/poll.ts'
@@ -101,8 +101,8 @@ function serviceFor({ services }: StackModel, named: string | undefined): string
   )
 }
 
-export async function readIngress(context: CliContext): Promise<HttpIngress> {
-  return context.api().get<HttpIngress>('/shoal/ingress')
+export async function readIngress(context: CliContext): Promise<IngressStatus> {
+  return context.api().get<IngressStatus>('/shoal/ingress')
 }
 
 /**
@@ -113,7 +113,7 @@ export async function readIngress(context: CliContext): Promise<HttpIngress> {
 export async function prepareIngress(
   context: CliContext,
   model: StackModel,
-  { IsOn: isOn }: HttpIngress,
+  { IsOn: isOn }: IngressStatus,
   options: { readonly authority: string | undefined; readonly mayAsk: boolean; readonly isDryRun: boolean },
 ): Promise<void> {
   const { authority, mayAsk, isDryRun } = options
@@ -153,9 +153,9 @@ async function useAuthority(context: CliContext, authority: string, wasOn: boole
 }
 
 /** Waits, with a timeout, for the first certificates of these services, and returns the ingress status. */
-export async function awaitCertificates(context: CliContext, services: readonly string[]): Promise<HttpIngress> {
+export async function awaitCertificates(context: CliContext, services: readonly string[]): Promise<IngressStatus> {
   let hasPrinted = false
-  const settled = async (): Promise<HttpIngress | undefined> => {
+  const settled = async (): Promise<IngressStatus | undefined> => {
     const ingress = await readIngress(context)
     const due = ingress.Routes.filter(
       ({ Service, State }) => services.includes(Service) && isCertificatePending(State, ingress),
@@ -172,7 +172,7 @@ export async function awaitCertificates(context: CliContext, services: readonly 
   )
 }
 
-function isCertificatePending(state: IngressRoute['State'], { Authority }: HttpIngress): boolean {
+function isCertificatePending(state: IngressRoute['State'], { Authority }: IngressStatus): boolean {
   return state === 'ordering' || (state === 'no certificate' && Authority !== '')
 }
 
@@ -180,7 +180,7 @@ function isCertificatePending(state: IngressRoute['State'], { Authority }: HttpI
 export function printAddresses(
   context: CliContext,
   services: readonly Service[],
-  ingress: HttpIngress,
+  ingress: IngressStatus,
   host: string,
 ): void {
   const rows = services.flatMap(service => {

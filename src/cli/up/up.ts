@@ -11,8 +11,8 @@ import type { LoadOptions } from '../../compose/load/load-stack.ts'
 import type { Project } from '../../compose/project/adapt-project.ts'
 import { clusterKey } from '../../compose/project/cluster-names.ts'
 import { warnIfFollowed } from '../../features/git-sync/cli/follow-api.ts'
-import type { HttpIngress } from '../../features/ingress/model.ts'
-import { loadMaybePreview } from '../../features/previews/cli/load-preview.ts'
+import type { IngressStatus } from '../../features/ingress/model.ts'
+import { loadStackOrReservePreview } from '../../features/previews/cli/load-preview.ts'
 import { PREVIEW_FLAGS, readPreviewFlags } from '../../features/previews/cli/preview-flags.ts'
 import { print, printError, type CliContext } from '../cli-context.ts'
 import { command } from '../command/command.ts'
@@ -98,7 +98,7 @@ const EXIT_CHANGES = 2
 
 /** The state of the stack and the cluster, read before the build. */
 interface ClusterState extends StackState {
-  readonly ingress: HttpIngress
+  readonly ingress: IngressStatus
   readonly info: SystemInfo
 }
 
@@ -239,7 +239,7 @@ async function loadModel(context: CliContext, source: Source, flags: UpOptions) 
     const { stack, model } = await loadNamed({ ...adjust(options), onVariable }, flags.services)
     return { stack, model: withHostNames(model, flags.host, { stack, running: (await stateOf(stack)).services }) }
   }
-  const { stack, model } = await loadMaybePreview(context, flags, loadWith, { isDryRun: flags['dry-run'] })
+  const { stack, model } = await loadStackOrReservePreview(context, flags, loadWith, { isDryRun: flags['dry-run'] })
   return { stack, model, variables, start: await stateOf(stack) }
 }
 

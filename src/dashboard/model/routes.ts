@@ -1,6 +1,6 @@
 import {
   trafficKey,
-  type HttpIngress,
+  type IngressStatus,
   type CertificateStatusJson,
   type IngressRoute,
   type IngressTraffic,
@@ -19,7 +19,7 @@ export interface RouteSummary {
 
 /** Those that do not answer first, then by their errors; else in the order of their names. */
 export function routeSummaries(
-  { Routes, Certificates }: HttpIngress,
+  { Routes, Certificates }: IngressStatus,
   all: IngressTraffic | undefined,
 ): readonly RouteSummary[] {
   const issued = new Map(Certificates.filter(({ NotAfter }) => NotAfter !== undefined).map(each => [each.Host, each]))

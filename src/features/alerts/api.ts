@@ -10,12 +10,12 @@ import { object } from '../../http/json/shape.ts'
 import { empty, json } from '../../http/server/reply.ts'
 import { badAddress, cleanAddress } from './channels/address.ts'
 import {
-  CHANNEL_NAME_RULE,
+  INVALID_CHANNEL_NAME_MESSAGE,
   isChannelName,
   type AddChannelRequest,
   type AddChannelResponse,
   type AlertJson,
-  type AlertsJson,
+  type AlertsOverviewJson,
   type ChannelJson,
   type ChannelKind,
   type MuteJson,
@@ -25,8 +25,14 @@ import {
 } from './model.ts'
 
 /** Maximum length of a mute's matcher; longer than any alert id. */
-const MATCH_LENGTH_MAX = 400
-const ADD_CHANNEL = object({ Name: 'string', Address: 'string', Kind: 'string', Logs: 'boolean', Replace: 'boolean' })
+const MUTE_MATCH_LENGTH_MAX = 400
+const ADD_CHANNEL_BODY = object({
+  Name: 'string',
+  Address: 'string',
+  Kind: 'string',
+  Logs: 'boolean',
+  Replace: 'boolean',
+})
 const MUTE_BODY = object({ Match: 'string', Seconds: 'integer' })
 
 /** API routes for channels, open alerts and mutes. The manager process sends the messages. */
@@ -42,7 +48,7 @@ export function alertsApi({ swarm }: FeatureParts): FeatureApi {
 
 /** Shoal extension: alerts, their channels and mutes. */
 interface AlertsBackend {
-  list(signal: AbortSignal): Promise<AlertsJson>
+  list(signal: AbortSignal): Promise<AlertsOverviewJson>
   add(request: AddChannelRequest, signal: AbortSignal): Promise<AddChannelResponse>
   remove(name: string, signal: AbortSignal): Promise<void>
   test(name: string, signal: AbortSignal): Promise<TestChannelResponse>
@@ -51,26 +57,34 @@ interface AlertsBackend {
 }
 
 /** Admin-only rule for channel routes. Keeps a secret address, passed as the name by mistake, out of the audit log. */
-const channelRule = (action: string): RouteRule => ({ ...admin(action), isName: isChannelName })
+const channelAdminRule = (action: string): RouteRule => ({ ...admin(action), isName: isChannelName })
 
 function alertRoutes(backend: AlertsBackend): readonly RuledRoute[] {
   return [
     ruledRoute('GET', '/shoal/alerts', VIEWER, async ({ signal }) => json(await backend.list(signal))),
-    ruledRoute('POST', '/shoal/alerts/channels', channelRule('alert add'), async request => {
-      const { Name = '', Address = '', ...rest } = await request.json<Partial<AddChannelRequest>>(ADD_CHANNEL)
-      if (!isChannelName(Name)) throw new ShoalError('invalid-argument', 'bad-channel', CHANNEL_NAME_RULE)
+    ruledRoute('POST', '/shoal/alerts/channels', channelAdminRule('alert add'), async request => {
+      const { Name = '', Address = '', ...rest } = await request.json<Partial<AddChannelRequest>>(ADD_CHANNEL_BODY)
+      if (!isChannelName(Name)) throw new ShoalError('invalid-argument', 'bad-channel', INVALID_CHANNEL_NAME_MESSAGE)
       return json(await backend.add({ ...rest, Name, Address }, request.signal), 201)
     }),
-    ruledRoute('DELETE', '/shoal/alerts/channels/{name}', channelRule('alert remove'), async ({ params, signal }) => {
-      await backend.remove(params.name ?? '', signal)
-      return empty(204)
-    }),
-    ruledRoute('POST', '/shoal/alerts/channels/{name}/test', channelRule('alert test'), async ({ params, signal }) =>
-      json(await backend.test(params.name ?? '', signal)),
+    ruledRoute(
+      'DELETE',
+      '/shoal/alerts/channels/{name}',
+      channelAdminRule('alert remove'),
+      async ({ params, signal }) => {
+        await backend.remove(params.name ?? '', signal)
+        return empty(204)
+      },
+    ),
+    ruledRoute(
+      'POST',
+      '/shoal/alerts/channels/{name}/test',
+      channelAdminRule('alert test'),
+      async ({ params, signal }) => json(await backend.test(params.name ?? '', signal)),
     ),
     ruledRoute('POST', '/shoal/alerts/mutes', admin('alert mute'), async request => {
       const { Match = '', Seconds = 0 } = await request.json<Partial<MuteRequest>>(MUTE_BODY)
-      if (Seconds < 1 || Match.length > MATCH_LENGTH_MAX)
+      if (Seconds < 1 || Match.length > MUTE_MATCH_LENGTH_MAX)
         throw new ShoalError('invalid-argument', 'bad-mute', 'a mute needs a duration, and at most the id of one alert')
       return json(await backend.mute(Match.trim(), Math.min(Seconds, 2 ** 32) * 1000, request.signal))
     }),

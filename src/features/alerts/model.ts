@@ -56,7 +56,7 @@ export interface SentAlertJson extends Omit<AlertJson, 'Remedy' | 'State'> {
 }
 
 /** GET /shoal/alerts */
-export interface AlertsJson {
+export interface AlertsOverviewJson {
   readonly Alerts: readonly AlertJson[]
   readonly Channels: readonly ChannelJson[]
   readonly Mutes: readonly MuteJson[]
@@ -95,7 +95,7 @@ export interface MuteRequest {
   readonly Seconds: number
 }
 
-export const CHANNEL_NAME_RULE =
+export const INVALID_CHANNEL_NAME_MESSAGE =
   'the name of a channel has at most 32 letters, digits, - and _; it comes before the address, as in "ops ntfy://…"'
 
 /** Validates a channel name. No address is a valid name, so a misplaced secret address is never displayed. */

@@ -12,7 +12,7 @@ import { ProblemDetails, ProblemLine, ProblemList } from '../../dashboard/page/p
 import { request } from '../../dashboard/page/session.ts'
 import {
   type AlertJson,
-  type AlertsJson,
+  type AlertsOverviewJson,
   type ChannelJson,
   type MuteJson,
   type SentAlertJson,
@@ -32,7 +32,7 @@ interface Changes {
 /** The dashboard's alerts page: open problems, sent alerts, the channels' delivery state, and mutes. */
 export function AlertsView(): VNode {
   const { session, state, troubles, problems, showDialog } = useDashboard()
-  const { value, error, refresh } = usePoll<AlertsJson>(
+  const { value, error, refresh } = usePoll<AlertsOverviewJson>(
     session,
     state.info?.role === 'manager' ? PATH : undefined,
     POLL_MS,

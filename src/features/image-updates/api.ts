@@ -10,7 +10,7 @@ import { ruledRoute, scoped, VIEWER } from '../../http/access/route-rules.ts'
 import { timeText } from '../../http/convert/json-value.ts'
 import { scopeOf } from '../../http/server/caller.ts'
 import { json } from '../../http/server/reply.ts'
-import type { ImageUpdateJson } from './model.ts'
+import type { ImageUpdateStatusJson } from './model.ts'
 
 /** The API route that lists the update status of services with the label `shoal.update`. */
 export function imageUpdatesApi({ swarm, control }: Pick<FeatureParts, 'swarm' | 'control'>): FeatureApi {
@@ -33,7 +33,7 @@ function toJson({
   checkedAtMs,
   dueAtMs,
   waitsFor,
-}: ImageUpdateStatus): ImageUpdateJson {
+}: ImageUpdateStatus): ImageUpdateStatusJson {
   const { image = '', offered = [], skipped = [], outdated = [], problem = '' } = watch ?? {}
   const nameOf = ({ tag, digest }: SeenImage): string => `${writtenName(image)}:${tag}@${digest}`
   return {

@@ -1,5 +1,5 @@
 /** Shoal extension: a row of GET /shoal/image-updates. */
-export interface ImageUpdateJson {
+export interface ImageUpdateStatusJson {
   readonly ServiceID: string
   readonly Service: string
   /** The value of the label `shoal.update`. */

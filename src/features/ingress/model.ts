@@ -1,7 +1,7 @@
-export const TRAFFIC_MINUTES = 60
+export const TRAFFIC_WINDOW_MINUTES = 60
 
 /** Shoal extension: response of GET /shoal/ingress. */
-export interface HttpIngress {
+export interface IngressStatus {
   readonly IsOn: boolean
   /** URL of the ACME directory from which certificates are ordered; empty: none are. */
   readonly Authority: string
@@ -28,10 +28,10 @@ export interface IngressRoute {
   readonly Middlewares: readonly string[]
   readonly RunningTasks: number
   readonly DesiredTasks: number
-  readonly State: IngressState
+  readonly State: IngressRouteState
 }
 
-export type IngressState =
+export type IngressRouteState =
   | 'ready'
   /** Ready, and shows its maintenance page. */
   | 'maintenance'
@@ -87,12 +87,12 @@ export interface IngressProblem {
 }
 
 /** Shoal extension: response of POST /shoal/ingress/check. `Problems` includes the problems that probes found. */
-export interface IngressCheck extends HttpIngress {
-  readonly Answers: readonly IngressAnswer[]
+export interface IngressCheckReport extends IngressStatus {
+  readonly Answers: readonly IngressProbeResult[]
 }
 
 /** The result of a probe: a GET for one route, sent by a node to its local proxy. */
-export interface IngressAnswer {
+export interface IngressProbeResult {
   readonly Node: string
   readonly URL: string
   readonly Service: string

@@ -7,7 +7,7 @@ import { useDashboard, useMay } from '../../dashboard/page/dashboard.ts'
 import { Heading, Mark, More, Panel, ServiceLink, Table, Unread, When } from '../../dashboard/page/parts.tsx'
 import { usePoll } from '../../dashboard/page/polling.ts'
 import { CauseAndRemedy, ProblemLine, ProblemList } from '../../dashboard/page/problem-list.tsx'
-import type { HttpIngress, CertificateStatusJson, IngressTraffic, RouteTraffic } from './model.ts'
+import type { IngressStatus, CertificateStatusJson, IngressTraffic, RouteTraffic } from './model.ts'
 
 const POLL_MS = 5_000
 /** Poll interval for traffic counts. Long, because each poll makes every node read its access log. */
@@ -19,7 +19,7 @@ const COLUMNS = ['Route', 'Service', 'Certificate', 'Last hour', 'Requests', '4x
 /** Returns the host names and published ports of a service. Only administrators may read the routes. */
 export function useAddresses(): (service: ServiceRow) => readonly string[] {
   const path = useMay('admin') ? '/shoal/ingress' : undefined
-  const routes = usePoll<HttpIngress>(useDashboard().session, path, ADDRESSES_POLL_MS).value?.Routes ?? []
+  const routes = usePoll<IngressStatus>(useDashboard().session, path, ADDRESSES_POLL_MS).value?.Routes ?? []
   return ({ name, ports }) => [
     ...routes.filter(({ Service }) => Service === name).map(({ Host, Path }) => (Path === '/' ? Host : Host + Path)),
     ...ports,
@@ -30,7 +30,7 @@ export function useAddresses(): (service: ServiceRow) => readonly string[] {
 export function RoutesView(): VNode {
   const { session } = useDashboard()
   const [filter, setFilter] = useState('')
-  const { value: ingress, error } = usePoll<HttpIngress>(session, '/shoal/ingress', POLL_MS)
+  const { value: ingress, error } = usePoll<IngressStatus>(session, '/shoal/ingress', POLL_MS)
   const traffic = usePoll<IngressTraffic>(
     session,
     ingress?.IsOn ? '/shoal/ingress/traffic' : undefined,

@@ -3,7 +3,7 @@ import test from 'node:test'
 import { createTestStore } from '../../../manager/store/test-store.ts'
 import { make, type Draft } from '../../api/codec/codec.ts'
 import type { FindBlobRequest } from '../../api/generated/shared-layers.ts'
-import { BlobIndex, INDEXED_OFFERS_MAX, findBlob } from './manager.ts'
+import { BlobIndex, INDEXED_OFFERS_MAX, registerOfferAndFindPeer } from './manager.ts'
 import { OFFER_KEY_BYTES, OFFER_TTL_MS } from './model.ts'
 
 const digestOf = (number: number): string => `sha256:${number.toString(16).padStart(64, '0')}`
@@ -30,7 +30,11 @@ async function leader(): Promise<(nodeId: string, more?: Draft<FindBlobRequest>,
   return (nodeId, more = {}, nowMs = 0) => {
     const offer = { id: `of-${nodeId}`, key: new Uint8Array(OFFER_KEY_BYTES), port: 7946 }
     const asked = { image: 'app:1', registryAuth: 'key', digest: digestOf(0), offer, ...more }
-    const { neighbour } = findBlob({ index, view: store.view(), nowMs }, nodeId, make('FindBlobRequest', asked))
+    const { neighbour } = registerOfferAndFindPeer(
+      { index, view: store.view(), nowMs },
+      nodeId,
+      make('FindBlobRequest', asked),
+    )
     return neighbour?.nodeId ?? 'registry'
   }
 }

@@ -25,7 +25,7 @@ export const LAYER_SHARING: ManagerFeature<FeatureWork & { readonly index: BlobI
   lead: () => ({ index: new BlobIndex() }),
   rpcs: ({ store, clock }, work) => [
     unaryRpc(SHARED_LAYERS_RPC.find, NODE_WRITE, (request, { identity }) =>
-      findBlob(
+      registerOfferAndFindPeer(
         { index: work().index, view: store.view(), nowMs: clock.monotonicMs() },
         identity?.nodeId ?? '',
         request,
@@ -39,7 +39,7 @@ export const LAYER_SHARING: ManagerFeature<FeatureWork & { readonly index: BlobI
  * credentials, so no node gets from a peer what the registry would refuse it.
  * @throws ShoalError `image-not-assigned` (permission-denied), `malformed-message` (invalid-argument)
  */
-export function findBlob(
+export function registerOfferAndFindPeer(
   { index, view, nowMs }: { readonly index: BlobIndex; readonly view: StoreView; readonly nowMs: number },
   nodeId: string,
   request: FindBlobRequest,
@@ -77,17 +77,17 @@ function isImageAssignedToNode(view: StoreView, nodeId: string, { image, registr
     )
 }
 
-export interface Holder {
+export interface BlobHolder {
   readonly nodeId: string
   readonly offer: BlobOffer
 }
 
-interface IndexedHolder extends Holder {
+interface IndexedHolder extends BlobHolder {
   readonly sinceMs: number
   receivers: number
 }
 
-export interface BlobQuery extends Holder {
+export interface BlobQuery extends BlobHolder {
   readonly failedOfferIds: readonly string[]
   readonly isUsable: (nodeId: string) => boolean
 }
@@ -101,7 +101,7 @@ export class BlobIndex {
   #offers = 0
 
   /** Records that the calling node offers the blob. @returns the peer that it should download from, if any */
-  find(blob: string, { nodeId, offer, failedOfferIds, isUsable }: BlobQuery, nowMs: number): Holder | undefined {
+  find(blob: string, { nodeId, offer, failedOfferIds, isUsable }: BlobQuery, nowMs: number): BlobHolder | undefined {
     const isOwn = (entry: IndexedHolder): boolean => entry.nodeId === nodeId && entry.offer.id === offer.id
     const entries = this.#remove(blob).filter(
       entry =>

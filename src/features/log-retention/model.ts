@@ -1,4 +1,4 @@
-/** GET /shoal/logs answers with lines of LogSearchMessage, DELETE /shoal/logs/{name} with a LogPurge. */
+/** GET /shoal/logs answers with lines of LogSearchMessage, DELETE /shoal/logs/{name} with a LogPurgeResult. */
 
 export const SEARCH_TAIL_MAX = 10_000
 
@@ -34,7 +34,7 @@ export interface LogSearchMessage {
   readonly Warnings?: readonly LogWarning[]
 }
 
-export interface LogPurge {
+export interface LogPurgeResult {
   readonly Service: string
   readonly SpaceReclaimed: number
   /** Number of running tasks. Their log files are not purged, and still contain earlier lines. */

@@ -1,7 +1,7 @@
 /** Shoal's extension of the Engine API for backups of volumes. Times are RFC 3339. */
 
 /** Selects a backup repository. Without `Secret` and `Settings`, the repository in the volume's label is used. */
-export interface RepositoryJson {
+export interface RepositorySelectorJson {
   readonly Secret?: string | undefined
   /** The text of a settings file. */
   readonly Settings?: string | undefined
@@ -9,17 +9,17 @@ export interface RepositoryJson {
   readonly From?: string | undefined
 }
 
-export interface StartBackupJson extends RepositoryJson {
+export interface StartBackupJson extends RepositorySelectorJson {
   readonly Keep?: string | undefined
   readonly Init?: boolean | undefined
 }
 
-export interface FindBackupsJson extends RepositoryJson {
+export interface FindBackupsJson extends RepositorySelectorJson {
   readonly Volume?: string | undefined
   readonly Node?: string | undefined
 }
 
-export interface RestoreJson extends RepositoryJson {
+export interface RestoreRequestJson extends RepositorySelectorJson {
   readonly Node?: string | undefined
   readonly Backup?: string | undefined
   readonly Source?: string | undefined

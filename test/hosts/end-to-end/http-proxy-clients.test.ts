@@ -6,7 +6,7 @@ import { connect } from 'node:net'
 import { text } from 'node:stream/consumers'
 import { after, before, test } from 'node:test'
 import { connect as connectTls } from 'node:tls'
-import type { IngressState } from '../../../src/features/ingress/node/proxy/ingress-state.ts'
+import type { DesiredProxyState } from '../../../src/features/ingress/node/proxy/ingress-state.ts'
 import { certificatePair } from '../../support/certificate-pair.ts'
 import { dispose } from '../../support/dispose.ts'
 import { EchoTask, LoopbackProxy, stateOf } from '../../support/loopback-proxy.ts'
@@ -21,7 +21,7 @@ after(async () => {
   await dispose(task)
 })
 
-async function proxyWith(settings: Partial<IngressState>): Promise<LoopbackProxy> {
+async function proxyWith(settings: Partial<DesiredProxyState>): Promise<LoopbackProxy> {
   const backends = [task.serve(HOST, {}, { tls: 'auto' }), task.serve('office.test', { allow: ['192.0.2.0/24'] })]
   return LoopbackProxy.start(stateOf(backends, { certificates: new Map([[HOST, certificatePair(HOST)]]), ...settings }))
 }

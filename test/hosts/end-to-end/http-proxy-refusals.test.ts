@@ -6,9 +6,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
 import { IngressFiles } from '../../../src/features/ingress/node/proxy/ingress-files.ts'
-import type { IngressBackend, IngressState } from '../../../src/features/ingress/node/proxy/ingress-state.ts'
+import type { IngressBackend, DesiredProxyState } from '../../../src/features/ingress/node/proxy/ingress-state.ts'
 import { runtimeCommands } from '../../../src/features/ingress/node/proxy/runtime-updates.ts'
-import type { ProxyFiles } from '../../../src/features/ingress/node/proxy/proxy-config.ts'
+import type { RenderedProxyConfig } from '../../../src/features/ingress/node/proxy/proxy-config.ts'
 import { ConfigValidator } from '../../../src/features/ingress/node/proxy/config-validator.ts'
 import { createLinuxKernel } from '../../../agent/kernel/linux/linux-kernel.ts'
 import { serverCertificateFault } from '../../../src/ca/server-certificate.ts'
@@ -48,14 +48,14 @@ class Judge {
     this.#trials = new ConfigValidator({ run }, this.#files)
   }
 
-  async accepted(state: IngressState): Promise<ProxyFiles> {
+  async accepted(state: DesiredProxyState): Promise<RenderedProxyConfig> {
     const listen = { http: '127.0.0.1:80', https: '127.0.0.1:443' }
     const paths = { folder: this.#folder, controlSocket: this.#files.path('control.sock'), listen }
     return this.#trials.accepted(state, paths, new Map())
   }
 
   /** The files must be such that HAProxy starts with them. */
-  async loaded(state: IngressState): Promise<ProxyFiles> {
+  async loaded(state: DesiredProxyState): Promise<RenderedProxyConfig> {
     const accepted = await this.accepted(state)
     assert.deepEqual(readdirSync(this.#folder), [])
     await this.#files.write(accepted.files)

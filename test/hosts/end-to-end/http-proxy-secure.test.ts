@@ -1,7 +1,7 @@
 /** HTTPS of the HTTP ingress, with certificates from secrets: by the real HAProxy on the loopback interface. */
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
-import { ingressState, type IngressState } from '../../../src/features/ingress/node/proxy/ingress-state.ts'
+import { desiredProxyState, type DesiredProxyState } from '../../../src/features/ingress/node/proxy/ingress-state.ts'
 import { make } from '../../../src/api/codec/codec.ts'
 import type { Secret } from '../../../src/api/generated/objects.ts'
 import { certificatePair } from '../../support/certificate-pair.ts'
@@ -20,7 +20,7 @@ const SECRETS = {
 }
 
 let task: EchoTask
-let state: IngressState
+let state: DesiredProxyState
 let proxy: LoopbackProxy
 
 before(async () => {
@@ -38,7 +38,7 @@ before(async () => {
       },
     })
   const names = [...Object.keys(SECRETS), 'absent']
-  state = ingressState(make('NetworkTable', { networkId: 'x', services: names.map(service) }), new Map(secrets()))
+  state = desiredProxyState(make('NetworkTable', { networkId: 'x', services: names.map(service) }), new Map(secrets()))
   proxy = await LoopbackProxy.start(state)
 })
 after(async () => {

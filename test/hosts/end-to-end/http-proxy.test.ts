@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { createServer } from 'node:http'
 import { after, before, test } from 'node:test'
-import type { IngressState } from '../../../src/features/ingress/node/proxy/ingress-state.ts'
+import type { DesiredProxyState } from '../../../src/features/ingress/node/proxy/ingress-state.ts'
 import { parseStats } from '../../../agent/haproxy/proxy-stats.ts'
 import { dispose } from '../../support/dispose.ts'
 import { EchoTask, LoopbackProxy, stateOf } from '../../support/loopback-proxy.ts'
@@ -13,7 +13,7 @@ const LONG_VALUE = `"';#$\\ %[src] %%{+Q}o ${'ä'.repeat(1_900)}`
 let one: EchoTask
 let two: EchoTask
 let proxy: LoopbackProxy
-let state: IngressState
+let state: DesiredProxyState
 
 /** Each as long as a label may make it. */
 function manyHeaders(): Readonly<Record<string, string>> {
@@ -87,7 +87,7 @@ test('a cookie keeps a client at its task, by each proxy of the cluster', async 
 })
 
 test('a new task takes over the clients of the one that goes, without a reload', async () => {
-  const withTasks = (...addresses: readonly string[]): IngressState =>
+  const withTasks = (...addresses: readonly string[]): DesiredProxyState =>
     stateOf([one.serve('moved.test', { sticky: { name: 'task', secure: false, httpOnly: false } }, { addresses })])
   const [before, after] = [withTasks('127.0.0.1'), withTasks('127.0.0.2')]
   await using moving = await LoopbackProxy.start(before)

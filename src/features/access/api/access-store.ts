@@ -9,13 +9,13 @@ import type { ApiRequest } from '../../../http/server/api-request.ts'
 import type { OidcIssuers } from '../node/issuers.ts'
 
 export interface OidcDeps extends Pick<FeatureParts, 'clock' | 'random'> {
-  readonly store: AccessStore
+  readonly store: AccessStoreClient
   /** Returns the OIDC client. Its libraries are loaded on the first call. */
   readonly issuers: () => Promise<OidcIssuers>
 }
 
 /** Client for the tokens, trusts and SSO settings that the managers store. */
-export interface AccessStore {
+export interface AccessStoreClient {
   get(signal: AbortSignal): Promise<AccessState>
   /** Reads the local manager's copy, so that people can sign in while there is no leader. */
   getLocal(signal: AbortSignal): Promise<AccessState>
@@ -24,7 +24,7 @@ export interface AccessStore {
   originOf(state: AccessState): string
 }
 
-export function createAccessStore(deps: Pick<FeatureParts, 'swarm' | 'dashboardOrigin'>): AccessStore {
+export function createAccessStoreClient(deps: Pick<FeatureParts, 'swarm' | 'dashboardOrigin'>): AccessStoreClient {
   const message = `tokens and single sign-on need ${versionNeeded('tokens')} on all managers: upgrade them`
   const call = managerCaller(deps.swarm, () => new ShoalError('failed-precondition', 'managers-outdated', message))
   return {
@@ -42,7 +42,7 @@ export function createAccessStore(deps: Pick<FeatureParts, 'swarm' | 'dashboardO
  * The origin at which a public route was called. Throws unless the request came through the dashboard's HTTPS server,
  * since only that server validates the Host header.
  */
-export function gateOrigin(request: ApiRequest): string {
+export function requireDashboardOrigin(request: ApiRequest): string {
   if (request.caller?.via === 'dashboard') return new URL(`https://${request.header('host')}`).origin
   throw new ShoalError('not-found', 'page-not-found', "this is served only at the dashboard's HTTPS address")
 }

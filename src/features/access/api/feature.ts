@@ -2,7 +2,7 @@ import { ROOT_BUNDLES, systemRoots } from '../../../../agent/engine/registry/sys
 import { proxiesOf } from '../../../daemon/config/proxies.ts'
 import type { FeatureApi, FeatureParts } from '../../../daemon/feature.ts'
 import type { OidcIssuers } from '../node/issuers.ts'
-import { createAccessStore } from './access-store.ts'
+import { createAccessStoreClient } from './access-store.ts'
 import { createInvitationsBackend, invitationRoutes } from './invitation-routes.ts'
 import { signOnRoutes } from './sign-on-routes.ts'
 import { tokenRoutes } from './token-routes.ts'
@@ -23,7 +23,7 @@ export function accessApi(
   let loaded: Promise<OidcIssuers> | undefined
   const issuers = () =>
     (loaded ??= import('../node/issuers.ts').then(({ OidcIssuers }) => new OidcIssuers(network, clock)))
-  const oidc = { store: createAccessStore(deps), issuers, clock, random }
+  const oidc = { store: createAccessStoreClient(deps), issuers, clock, random }
   const invitations = createInvitationsBackend({
     manager: () => swarm.manager(),
     untilManagerAnswers: () => swarm.untilManagerAnswers(),

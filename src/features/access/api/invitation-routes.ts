@@ -14,7 +14,7 @@ import { INVITATION } from '../../../http/json/swarm-shapes.ts'
 import { empty, json } from '../../../http/server/reply.ts'
 
 const GUEST_NAME_PATTERN = /^[\p{L}\p{N}][\p{L}\p{N}_.@+-]{0,63}$/u
-const SECONDS_MAX = 366 * 86_400
+const INVITATION_SECONDS_MAX = 366 * 86_400
 interface InvitationsDeps {
   /** Returns the client of the local manager. @throws ShoalError if this host is not a manager */
   readonly manager: () => RpcClient
@@ -39,7 +39,7 @@ export function invitationRoutes(backend: InvitationsBackend): readonly RuledRou
       if (!GUEST_NAME_PATTERN.test(Name))
         throw invalidInvitationError('the name must be 1 to 64 letters, digits or _.@+-, such as ada or ops')
       if (role === undefined) throw invalidInvitationError(`the role must be one of ${ROLES.join(', ')}`)
-      if (Seconds < 1 || Seconds > SECONDS_MAX)
+      if (Seconds < 1 || Seconds > INVITATION_SECONDS_MAX)
         throw invalidInvitationError('it must last between one second and 366 days')
       return json(await backend.invite({ name: Name, role }, Seconds * 1000, request.signal), 201)
     }),

@@ -9,8 +9,8 @@ import { object, STRING_MAP, STRINGS } from '../../../http/json/shape.ts'
 import type { ApiRequest } from '../../../http/server/api-request.ts'
 import { errorReply } from '../../../http/server/http-status.ts'
 import { empty, json, type Reply } from '../../../http/server/reply.ts'
-import { gateOrigin, type OidcDeps } from './access-store.ts'
-import { badSetting, validateIssuer, validateLifetime } from './validation.ts'
+import { requireDashboardOrigin, type OidcDeps } from './access-store.ts'
+import { badSetting, validateIssuer, toValidLifetimeMs } from './validation.ts'
 
 export const SESSION_DAYS_MAX = 30
 const SETTINGS_BODY = object({
@@ -22,7 +22,7 @@ const CALLBACK_PATH = `${SIGN_ON_PATH}/callback`
 const STATE_COOKIE = '__Host-shoal-sign-on'
 const COOKIE_SECONDS = 600
 /** Lifetime of the sign-in link. Short, because the page redeems it at once and it may stay in the browser history. */
-const LINK_LIFETIME_MS = 60_000
+const SIGN_IN_LINK_LIFETIME_MS = 60_000
 
 /** Routes for the single sign-on settings, and for the browser's sign-in flow. */
 export function signOnRoutes(deps: OidcDeps): RuledRoute[] {
@@ -51,14 +51,14 @@ export function signOnRoutes(deps: OidcDeps): RuledRoute[] {
 }
 
 async function startSignIn({ store, issuers }: OidcDeps, request: ApiRequest): Promise<Reply> {
-  const callback = `${gateOrigin(request)}${CALLBACK_PATH}`
+  const callback = `${requireDashboardOrigin(request)}${CALLBACK_PATH}`
   const settings = requireSettings(await store.getLocal(request.signal))
   const { url, secrets } = await (await import('../node/sign-on.ts')).beginSignOn(await issuers(), settings, callback)
   return redirectWithCookie(url, secrets)
 }
 
 async function handleCallback({ store, issuers, clock }: OidcDeps, request: ApiRequest): Promise<Reply> {
-  const returned = new URL(`${gateOrigin(request)}${CALLBACK_PATH}`)
+  const returned = new URL(`${requireDashboardOrigin(request)}${CALLBACK_PATH}`)
   for (const name of ['code', 'state', 'iss', 'error', 'error_description'])
     if (request.query.text(name) !== '') returned.searchParams.set(name, request.query.text(name))
   const [, secrets = ''] = new RegExp(`(?:^|; *)${STATE_COOKIE}=([^;]*)`).exec(request.header('cookie') ?? '') ?? []
@@ -71,7 +71,7 @@ async function handleCallback({ store, issuers, clock }: OidcDeps, request: ApiR
   const grant = {
     ...person,
     untilMs: nowMs + settings.lifetimeMs,
-    linkUntilMs: nowMs + LINK_LIFETIME_MS,
+    linkUntilMs: nowMs + SIGN_IN_LINK_LIFETIME_MS,
     ids: [settings.id],
   }
   return redirectWithCookie(`/#${signGrant(state.key, 'link', grant)}`, '')
@@ -111,7 +111,7 @@ function fromJson({ ClientID = '', Roles = {}, GroupsClaim = '', ...body }: Part
     },
     scopes: [...new Set(['openid', 'profile', 'email', ...(body.Scopes ?? [])])],
     ...{ groupsClaim: GroupsClaim.trim() || 'groups', roles: Roles },
-    lifetimeMs: validateLifetime(body.Seconds, SESSION_DAYS_MAX),
+    lifetimeMs: toValidLifetimeMs(body.Seconds, SESSION_DAYS_MAX),
   }
 }
 

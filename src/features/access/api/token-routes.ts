@@ -9,8 +9,8 @@ import { timeText } from '../../../http/convert/json-value.ts'
 import { object, STRINGS } from '../../../http/json/shape.ts'
 import { empty, json } from '../../../http/server/reply.ts'
 import { sha256 } from '../../../system/sha256.ts'
-import type { AccessStore } from './access-store.ts'
-import { badSetting, notFound, validateLifetime, validateName, validateStacks } from './validation.ts'
+import type { AccessStoreClient } from './access-store.ts'
+import { badSetting, notFound, toValidLifetimeMs, validateName, validateStacks } from './validation.ts'
 
 export const TOKEN_DAYS_MAX = 366
 const TOKEN_BYTES = 32
@@ -20,7 +20,7 @@ const isLoggableName = (text: string): boolean => !text.startsWith(TOKEN_PREFIX)
 
 /** Routes that create, list and revoke tokens. Invitations are listed and revoked here too. */
 export function tokenRoutes(
-  store: AccessStore,
+  store: AccessStoreClient,
   { clock, random }: Pick<FeatureParts, 'clock' | 'random'>,
 ): RuledRoute[] {
   return [
@@ -33,8 +33,13 @@ export function tokenRoutes(
       const Token = `${TOKEN_PREFIX}${Buffer.from(random.bytes(TOKEN_BYTES)).toString('hex')}`
       const createdAtMs = clock.nowMs()
       const token = make('AccessToken', {
-        ...{ id: createId(random), name: validateName(body.Name), digest: sha256(Token), ...roleAndStacks(body) },
-        ...{ createdAtMs, expiresAtMs: createdAtMs + validateLifetime(body.Seconds, TOKEN_DAYS_MAX) },
+        ...{
+          id: createId(random),
+          name: validateName(body.Name),
+          digest: sha256(Token),
+          ...validateRoleAndStacks(body),
+        },
+        ...{ createdAtMs, expiresAtMs: createdAtMs + toValidLifetimeMs(body.Seconds, TOKEN_DAYS_MAX) },
       })
       const state = await store.change({ token }, request.signal)
       return json({ ...toJson(token), Token, Origin: store.originOf(state) } satisfies CreatedToken, 201)
@@ -56,7 +61,7 @@ export function tokenRoutes(
   ]
 }
 
-function roleAndStacks({ Role, Stacks = [] }: Partial<TokenRequest>): Pick<AccessToken, 'role' | 'stacks'> {
+function validateRoleAndStacks({ Role, Stacks = [] }: Partial<TokenRequest>): Pick<AccessToken, 'role' | 'stacks'> {
   const role: string = Role ?? ''
   if (role === '' || role === 'deployer') return { role: 'deployer', stacks: validateStacks(Stacks) }
   if (!ROLES.some(each => each === role)) throw badSetting(`the role must be deployer, ${ROLES.join(', ')}`)

@@ -5,8 +5,8 @@ import { admin, ADMIN, ANYONE, ruledRoute, type RuledRoute } from '../../../http
 import { object, STRING_MAP, STRINGS } from '../../../http/json/shape.ts'
 import { empty, json } from '../../../http/server/reply.ts'
 import { validateClaimPatterns } from '../node/claims.ts'
-import { gateOrigin, type OidcDeps } from './access-store.ts'
-import { notFound, validateIssuer, validateLifetime, validateName, validateStacks } from './validation.ts'
+import { requireDashboardOrigin, type OidcDeps } from './access-store.ts'
+import { notFound, validateIssuer, toValidLifetimeMs, validateName, validateStacks } from './validation.ts'
 
 const TRUST_BODY = object({
   ...{ Name: 'string', Issuer: 'string', Audience: 'string' },
@@ -26,7 +26,7 @@ export function trustRoutes({ store, issuers, clock, random }: OidcDeps): RuledR
       const { Claims: claims = {}, Audience = '', ...body } = await request.json<Partial<TrustJson>>(TRUST_BODY)
       const settings = {
         ...{ id: createId(random), name: validateName(body.Name), audience: Audience.trim(), claims },
-        ...{ stacks: validateStacks(body.Stacks), lifetimeMs: validateLifetime(body.Seconds, 1) },
+        ...{ stacks: validateStacks(body.Stacks), lifetimeMs: toValidLifetimeMs(body.Seconds, 1) },
       }
       const given = validateIssuer(body.Issuer)
       validateClaimPatterns(given.replace(/\/$/, ''), claims)
@@ -41,7 +41,7 @@ export function trustRoutes({ store, issuers, clock, random }: OidcDeps): RuledR
       return empty(204)
     }),
     ruledRoute('POST', EXCHANGE_PATH, { ...ANYONE, action: 'token exchange', isName: () => false }, async request => {
-      const origin = gateOrigin(request)
+      const origin = requireDashboardOrigin(request)
       const { IDToken = '' } = await request.json<Partial<ExchangeRequest>>(EXCHANGE_BODY, EXCHANGE_BYTES_MAX)
       const { exchangeToken } = await import('../node/token-exchange.ts')
       const asked = { idToken: IDToken.trim(), origin, nowMs: clock.nowMs() }

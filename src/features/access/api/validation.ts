@@ -2,7 +2,7 @@
 import { STACK_PATTERN, type StackScope } from '../../../api/swarm/stack-scope.ts'
 import { ShoalError } from '../../../base/errors.ts'
 
-export const STACKS_MAX = 50
+export const STACKS_PER_SCOPE_MAX = 50
 const NAME_PATTERN = /^[a-zA-Z0-9][a-zA-Z0-9_.-]{0,63}$/
 
 export function validateName(name = ''): string {
@@ -14,12 +14,13 @@ export function validateStacks(stacks: readonly string[] = []): StackScope {
   const wrong = stacks.find(pattern => !STACK_PATTERN.test(pattern))
   if (wrong !== undefined)
     throw badSetting(`"${wrong}" is not the name of a stack; only its end may be *, as in 'shop-*'`)
-  if (stacks.length === 0 || stacks.length > STACKS_MAX) throw badSetting(`name 1 to ${STACKS_MAX} stacks`)
+  if (stacks.length === 0 || stacks.length > STACKS_PER_SCOPE_MAX)
+    throw badSetting(`name 1 to ${STACKS_PER_SCOPE_MAX} stacks`)
   return [...new Set(stacks)]
 }
 
 /** Checks a lifetime given in seconds, and returns it in milliseconds. */
-export function validateLifetime(seconds: number | undefined, daysMax: number): number {
+export function toValidLifetimeMs(seconds: number | undefined, daysMax: number): number {
   if (seconds !== undefined && seconds >= 1 && seconds <= daysMax * 86_400) return seconds * 1000
   throw badSetting(`it must last between one second and ${daysMax === 1 ? '24 hours' : `${daysMax} days`}`)
 }

@@ -47,7 +47,7 @@ export function originOrWarn(context: CliContext, { Origin }: GateJson): string 
 }
 
 /** Prints the stacks that wildcards match, since a pattern meant for previews also matches others with that prefix. */
-export async function printMatchedStacks(context: CliContext, patterns: readonly string[]): Promise<void> {
+export async function warnOfWildcardStacks(context: CliContext, patterns: readonly string[]): Promise<void> {
   const wildcards = patterns.filter(pattern => pattern.endsWith('*'))
   if (wildcards.length === 0) return
   const stacks = await context.api().get<readonly StackSummary[]>('/shoal/stacks')

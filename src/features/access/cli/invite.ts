@@ -5,7 +5,7 @@ import { duration, text, toggle } from '../../../cli/command/flag.ts'
 import { badUsage } from '../../../cli/command/parse.ts'
 
 const INVITATIONS_PATH = '/shoal/dashboard/invitations'
-const DEFAULT_SECONDS = 8 * 3600
+const DEFAULT_INVITATION_SECONDS = 8 * 3600
 
 export const INVITE = command({
   usage: '[OPTIONS] NAME | --revoke-all',
@@ -23,7 +23,7 @@ export const INVITE = command({
       return print(context, 'All invitations are revoked.')
     }
     if (name === undefined) throw badUsage('give the name of the invited person, or --revoke-all')
-    const Seconds = flags.for === undefined ? DEFAULT_SECONDS : Math.ceil(flags.for / 1e9)
+    const Seconds = flags.for === undefined ? DEFAULT_INVITATION_SECONDS : Math.ceil(flags.for / 1e9)
     const Role = flags.role ?? 'viewer'
     const { Link, Until } = await context.api().post<Invitation>(INVITATIONS_PATH, { Name: name, Role, Seconds })
     print(context, Link)

@@ -6,7 +6,7 @@ import { text, toggle } from '../../../cli/command/flag.ts'
 import { forEach } from '../../../cli/command/for-each.ts'
 import { badUsage } from '../../../cli/command/parse.ts'
 import { FORMAT_HELP, renderList } from '../../../cli/output/list.ts'
-import { lifetimeFlag, originOrWarn, printMatchedStacks, splitCommas, STACK_FLAG } from './access-flags.ts'
+import { lifetimeFlag, originOrWarn, warnOfWildcardStacks, splitCommas, STACK_FLAG } from './access-flags.ts'
 
 const TOKENS_PATH = '/shoal/tokens'
 
@@ -25,7 +25,7 @@ export const TOKEN_CREATE = command({
     print(context, token.Token)
     const rights = token.Role === 'deployer' ? `may deploy ${token.Stacks.join(', ')}` : `is ${token.Role}`
     printError(context, `Its holder ${rights} until ${token.ExpiresAt.slice(0, 16).replace('T', ' ')} UTC.`)
-    await printMatchedStacks(context, token.Stacks)
+    await warnOfWildcardStacks(context, token.Stacks)
     printError(context, `It is not shown again. Set it as SHOAL_TOKEN, with SHOAL_HOST=${originOrWarn(context, token)}`)
   },
 })

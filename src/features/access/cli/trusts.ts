@@ -5,7 +5,14 @@ import { text, texts, toggle } from '../../../cli/command/flag.ts'
 import { forEach } from '../../../cli/command/for-each.ts'
 import { badUsage } from '../../../cli/command/parse.ts'
 import { FORMAT_HELP, renderList } from '../../../cli/output/list.ts'
-import { lifetimeFlag, originOrWarn, parsePairs, printMatchedStacks, splitCommas, STACK_FLAG } from './access-flags.ts'
+import {
+  lifetimeFlag,
+  originOrWarn,
+  parsePairs,
+  warnOfWildcardStacks,
+  splitCommas,
+  STACK_FLAG,
+} from './access-flags.ts'
 
 const TRUSTS_PATH = '/shoal/trusts'
 const ISSUER_URLS_BY_ALIAS = new Map([
@@ -35,8 +42,8 @@ export const TRUST_ADD = command({
     }
     const trust = await context.api().post<TrustJson & GateJson>(TRUSTS_PATH, request)
     const origin = originOrWarn(context, trust)
-    print(context, `Jobs of ${trust.Issuer} with ${claimsText(trust)} may deploy ${trust.Stacks.join(', ')}.`)
-    await printMatchedStacks(context, trust.Stacks)
+    print(context, `Jobs of ${trust.Issuer} with ${formatClaims(trust)} may deploy ${trust.Stacks.join(', ')}.`)
+    await warnOfWildcardStacks(context, trust.Stacks)
     print(context, `They need SHOAL_HOST=${origin}, and an OIDC token for the audience ${trust.Audience || origin}`)
   },
 })
@@ -50,7 +57,7 @@ export const TRUST_LIST = command({
     const rows = trusts.map(trust => ({
       ...trust,
       Seconds: String(trust.Seconds),
-      Claims: claimsText(trust),
+      Claims: formatClaims(trust),
       Stacks: trust.Stacks.join(','),
     }))
     const columns = (['Name', 'Issuer', 'Claims', 'Stacks'] as const).map(
@@ -71,7 +78,7 @@ export const TRUST_REMOVE = command({
     }),
 })
 
-function claimsText({ Claims }: TrustJson): string {
+function formatClaims({ Claims }: TrustJson): string {
   return Object.entries(Claims)
     .map(pair => pair.join('='))
     .join(' ')

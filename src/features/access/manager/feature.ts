@@ -12,7 +12,7 @@ import type { Random } from '../../../base/random.ts'
 import { cancellationOf } from '../../../base/rpc.ts'
 import { ACCESS_KINDS, changeAccess, readAccessState, removeInvitations, TOKEN, TRUST } from './records.ts'
 
-const KEY_BYTES = 32
+const SIGNING_KEY_BYTES = 32
 /** Maximum number of updates buffered for a watcher. A slower watcher gets an error and reconnects. */
 const WATCH_QUEUE_MAX = 64
 
@@ -29,14 +29,14 @@ export const ACCESS: ManagerFeature = {
     unaryRpc(ACCESS_RPC.change, MANAGER_WRITE, (request, context) =>
       deps.store.update(tx => {
         changeAccess(tx, request, deps.clock.nowMs())
-        return ensureSigningKey(tx, deps.random, false)
+        return ensureOrRotateSigningKey(tx, deps.random, false)
       }, cancellationOf(context)),
     ),
     rpc(ACCESS_RPC.watch, OWN_HOST, (_requests, { signal }) => watchAccess(deps, signal)),
     unaryRpc(DASHBOARD_KEY_RPC.get, MANAGER_READ, ({ renew }, context) =>
       deps.store.update(tx => {
         if (renew) removeInvitations(tx)
-        const { key, host } = ensureSigningKey(tx, deps.random, renew)
+        const { key, host } = ensureOrRotateSigningKey(tx, deps.random, renew)
         return { key, ...(host !== '' && { host }) }
       }, cancellationOf(context)),
     ),
@@ -44,11 +44,11 @@ export const ACCESS: ManagerFeature = {
 }
 
 /** Creates the signing key in the cluster object if it is missing, or rotates it if `renew` is set. */
-function ensureSigningKey(tx: StoreTx, random: Random, renew: boolean): AccessState {
+function ensureOrRotateSigningKey(tx: StoreTx, random: Random, renew: boolean): AccessState {
   const cluster = tx.cluster()
   if (cluster === undefined) throw new ShoalError('unavailable', 'not-leader', 'the cluster is still being created')
   if (renew || cluster.dashboardKey === undefined)
-    tx.update('cluster', { ...cluster, dashboardKey: random.bytes(KEY_BYTES) })
+    tx.update('cluster', { ...cluster, dashboardKey: random.bytes(SIGNING_KEY_BYTES) })
   return readAccessState(tx)
 }
 

@@ -6,7 +6,7 @@ import type { TeamAccessDeps } from './team-access.ts'
 
 /** Serves the dashboard to visitors that arrive through the HTTP ingress. */
 export const ACCESS_NODE: NodeFeature = {
-  withDaemon: (deps, signal) => serveIngressVisits({ ...deps, record: deps.audit.record }, signal),
+  withDaemon: (deps, signal) => serveDashboardViaIngress({ ...deps, record: deps.audit.record }, signal),
 }
 
 /** Interval for checking whether this host has become a manager, and for reconnecting to its manager. */
@@ -16,7 +16,7 @@ const RECONNECT_MS = 2_000
  * Serves the dashboard on connections that ingress nodes relay to this host's manager, until the signal aborts. The
  * server code is loaded on the first connection.
  */
-export async function serveIngressVisits(deps: Omit<TeamAccessDeps, 'live'>, signal: AbortSignal): Promise<void> {
+export async function serveDashboardViaIngress(deps: Omit<TeamAccessDeps, 'live'>, signal: AbortSignal): Promise<void> {
   const { manager, clock, logger } = deps
   let gate: IngressGate | undefined
   try {

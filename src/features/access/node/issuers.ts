@@ -12,14 +12,14 @@ const TIMEOUT_MS = 10_000
  * How long OIDC discovery results are cached. Failures are cached too, so that unauthenticated callers cannot make the
  * daemon flood the issuer.
  */
-const CACHE_TTL_MS = { answer: 3_600_000, failure: 2_000 }
+const DISCOVERY_CACHE_TTL_MS = { answer: 3_600_000, failure: 2_000 }
 const CLOCK_TOLERANCE_S = 60
 
 interface DiscoveredIssuer {
   readonly metadata: ServerMetadata
   readonly keys: JWTVerifyGetKey
 }
-interface FetchOptions {
+interface OidcRequestInit {
   readonly headers: Headers | Readonly<Record<string, string>>
   readonly body?: unknown
 }
@@ -66,7 +66,7 @@ export class OidcIssuers {
   }
 
   /** The `fetch` for the OIDC libraries. Uses the host's CA certificates and proxies, and follows no redirects. */
-  readonly fetch = async (address: string, { headers, body }: FetchOptions): Promise<Response> => {
+  readonly fetch = async (address: string, { headers, body }: OidcRequestInit): Promise<Response> => {
     const url = new URL(address)
     if (url.protocol !== 'https:') throw issuerError(url.origin, 'is not served by HTTPS')
     const transport = { network: this.#network, signal: AbortSignal.timeout(TIMEOUT_MS) }
@@ -88,8 +88,8 @@ export class OidcIssuers {
     for (const [key, { untilMs }] of this.#cache) if (untilMs < nowMs) this.#cache.delete(key)
     const known = this.#cache.get(url)
     if (known !== undefined) return known.issuer
-    const entry = { untilMs: nowMs + CACHE_TTL_MS.answer, issuer: this.#discover(url) }
-    entry.issuer.catch(() => (entry.untilMs = this.#clock.monotonicMs() + CACHE_TTL_MS.failure))
+    const entry = { untilMs: nowMs + DISCOVERY_CACHE_TTL_MS.answer, issuer: this.#discover(url) }
+    entry.issuer.catch(() => (entry.untilMs = this.#clock.monotonicMs() + DISCOVERY_CACHE_TTL_MS.failure))
     this.#cache.set(url, entry)
     return entry.issuer
   }
@@ -104,7 +104,11 @@ export class OidcIssuers {
     if (metadata === undefined || !URL.canParse(keysUrl)) throw issuerError(address, 'is not a discovery document')
     if (issuer !== bare && issuer !== `${bare}/`)
       throw issuerError(address, `is that of the issuer ${issuer}; use that`)
-    const options = { [customFetch]: this.fetch, timeoutDuration: TIMEOUT_MS, cooldownDuration: CACHE_TTL_MS.failure }
+    const options = {
+      [customFetch]: this.fetch,
+      timeoutDuration: TIMEOUT_MS,
+      cooldownDuration: DISCOVERY_CACHE_TTL_MS.failure,
+    }
     return { metadata, keys: createRemoteJWKSet(new URL(keysUrl), options) }
   }
 }

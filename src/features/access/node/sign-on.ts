@@ -8,8 +8,8 @@ import { printableLine } from '../../../base/text/printable.ts'
 import { claimValues, type Claims } from './claims.ts'
 import type { OidcIssuers } from './issuers.ts'
 
-const NAME_MAX = 100
-const GROUPS_SHOWN = 20
+const USER_NAME_LENGTH_MAX = 100
+const GROUPS_IN_ERROR_MAX = 20
 
 /** Starts a sign-in. @returns the provider's login URL, and the secrets that the browser must send back */
 export async function beginSignOn(
@@ -62,7 +62,7 @@ export async function completeSignOn(
     throw signInError(describeOidcError(error))
   }
   const [name = ''] = ['preferred_username', 'email', 'sub'].flatMap(each => claimValues(claims, each))
-  return { name: printableLine(name).slice(0, NAME_MAX), role: highestRoleOf(settings, claims) }
+  return { name: printableLine(name).slice(0, USER_NAME_LENGTH_MAX), role: highestRoleOf(settings, claims) }
 }
 
 function isClientRefused(error: unknown): boolean {
@@ -95,7 +95,7 @@ function highestRoleOf({ groupsClaim, roles }: SignOn, claims: Claims): Role {
     throw signInError(
       `the provider has sent no claim "${groupsClaim}"; it may need another scope, or in Keycloak a mapper`,
     )
-  throw signInError(`none of your groups has a role: ${groups.slice(0, GROUPS_SHOWN).join(', ')}`)
+  throw signInError(`none of your groups has a role: ${groups.slice(0, GROUPS_IN_ERROR_MAX).join(', ')}`)
 }
 
 async function createOidcConfig(

@@ -6,7 +6,7 @@ import { timeText } from '../../../http/convert/json-value.ts'
 import { claimValues, matchesAll, type Claims } from './claims.ts'
 import { badToken, type OidcIssuers } from './issuers.ts'
 
-const NAME_MAX = 200
+const CLAIM_TEXT_LENGTH_MAX = 200
 
 export interface ExchangeInput {
   readonly idToken: string
@@ -28,12 +28,15 @@ export async function exchangeToken(
   const issuer = issuers.issuerOf(idToken)
   // Check that the issuer is trusted before contacting it, or a forged token could make the daemon call any URL.
   const ofIssuer = trusts.filter(trust => trust.issuer === issuer)
-  if (ofIssuer.length === 0) throw badToken(`its issuer ${sanitize(issuer)} is not trusted; see "shoal trust add"`)
+  if (ofIssuer.length === 0)
+    throw badToken(`its issuer ${toShortPrintableLine(issuer)} is not trusted; see "shoal trust add"`)
   const claims = await issuers.verify(idToken, issuer)
-  const audiences = claimValues(claims, 'aud').map(withoutSlash)
-  const addressed = ofIssuer.filter(({ audience }) => audiences.includes(withoutSlash(audience || origin)))
+  const audiences = claimValues(claims, 'aud').map(withoutTrailingSlash)
+  const addressed = ofIssuer.filter(({ audience }) => audiences.includes(withoutTrailingSlash(audience || origin)))
   if (addressed.length === 0)
-    throw badToken(`its audience is ${sanitize(audiences.join(', '))}, not ${origin} or the one that the trust names`)
+    throw badToken(
+      `its audience is ${toShortPrintableLine(audiences.join(', '))}, not ${origin} or the one that the trust names`,
+    )
   const matched = addressed.filter(trust => matchesAll(trust.claims, claims))
   if (matched.length === 0) throw badToken(`no trust matches ${describeComparedClaims(addressed, claims)}`)
   const untilMs = nowMs + Math.min(...matched.map(({ lifetimeMs }) => lifetimeMs))
@@ -51,7 +54,9 @@ export async function exchangeToken(
 /** Describes the token's claims for an error message, without revealing the values that the trusts expect. */
 function describeComparedClaims(trusts: readonly Trust[], claims: Claims): string {
   const names = new Set(trusts.flatMap(trust => Object.keys(trust.claims)))
-  const values = [...names].map(name => `${name}=${sanitize(claimValues(claims, name).join()) || '(none)'}`).join(' ')
+  const values = [...names]
+    .map(name => `${name}=${toShortPrintableLine(claimValues(claims, name).join()) || '(none)'}`)
+    .join(' ')
   const isComplete = [...names].every(name => claimValues(claims, name).length > 0)
   return isComplete ? values : `${values}; the job's claims are ${printableLine(Object.keys(claims).join(', '))}`
 }
@@ -60,13 +65,15 @@ function describeComparedClaims(trusts: readonly Trust[], claims: Claims): strin
 function auditNameOf(claims: Claims): string {
   const first = (...names: readonly string[]): string | undefined => names.flatMap(name => claimValues(claims, name))[0]
   const run = first('run_id', 'pipeline_id')
-  return sanitize(`${first('repository', 'project_path', 'sub') ?? 'unknown'}${run === undefined ? '' : `#${run}`}`)
+  return toShortPrintableLine(
+    `${first('repository', 'project_path', 'sub') ?? 'unknown'}${run === undefined ? '' : `#${run}`}`,
+  )
 }
 
-function withoutSlash(text: string): string {
+function withoutTrailingSlash(text: string): string {
   return text.replace(/\/$/, '')
 }
 
-function sanitize(text: string): string {
-  return printableLine(text).slice(0, NAME_MAX)
+function toShortPrintableLine(text: string): string {
+  return printableLine(text).slice(0, CLAIM_TEXT_LENGTH_MAX)
 }

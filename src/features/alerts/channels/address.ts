@@ -4,7 +4,7 @@ import { percentDecode } from '../../../daemon/outbound/network.ts'
 
 const ADDRESS_LENGTH_MAX = 2_000
 /** Shorter parts of an address are not redacted: they reveal nothing, and occur in many ordinary words. */
-const PIECE_LENGTH_MIN = 4
+const REDACTED_PART_LENGTH_MIN = 4
 const INVISIBLE_CHARACTERS = /[\u00ad\u200b-\u200f\u2060\ufeff]/g
 const QUOTED_TEXT = /^["'`<“‘](.*)["'`>”’]$/s
 
@@ -78,12 +78,12 @@ export function isHttp({ scheme }: ParsedChannelUrl): boolean {
 }
 
 /** Masks every part of the address in an error text, since servers and programs often quote the request. */
-export function redactAddress(serverMessage: string, { body, options }: ParsedChannelUrl): string {
+export function redactAddressInMessage(serverMessage: string, { body, options }: ParsedChannelUrl): string {
   const whole = [body, ...options.values()].flatMap(part => [part, percentDecode(part)])
   const pieces = whole
     .flatMap(part => [part, ...part.split(/[/@,#]/), ...part.split(/[/:@,#?]/)])
     .flatMap(piece => [piece, encodeURIComponent(piece.replace(/\p{Cs}/gu, ''))])
-    .filter(piece => piece.length >= PIECE_LENGTH_MIN)
+    .filter(piece => piece.length >= REDACTED_PART_LENGTH_MIN)
   const withoutLogin = serverMessage.replace(/\b(Basic|Bearer) [\w+/=-]{8,}/g, '$1 ***')
   return pieces.sort((a, b) => b.length - a.length).reduce((rest, piece) => rest.replaceAll(piece, '***'), withoutLogin)
 }

@@ -7,7 +7,7 @@ import { connectionFailure, type RequestFailure } from '../../../daemon/outbound
 import { Network, type NetworkSettings } from '../../../daemon/outbound/network.ts'
 import type { SendAlert, SendFailure } from '../manager/delivery.ts'
 import type { ChannelKind } from '../model.ts'
-import { badAddress, isHttp, redactAddress, splitAddress, type ParsedChannelUrl } from './address.ts'
+import { badAddress, isHttp, redactAddressInMessage, splitAddress, type ParsedChannelUrl } from './address.ts'
 import { withTitlesOnly } from './message-text.ts'
 import type { Destination, Provider } from './provider.ts'
 import { APPRISE } from './providers/apprise.ts'
@@ -19,7 +19,7 @@ import { SLACK } from './providers/slack.ts'
 import { TELEGRAM } from './providers/telegram.ts'
 import { WEBHOOK } from './providers/webhook.ts'
 
-const QUOTE_LENGTH_MAX = 200
+const SERVER_MESSAGE_LENGTH_MAX = 200
 /** Providers in detection order: the first that matches an address handles it. */
 const PROVIDERS: Readonly<Record<ChannelKind, Provider>> = {
   slack: SLACK,
@@ -69,7 +69,9 @@ function toSendFailure(
   { error, serverMessage = '', remedy, retryAfterMs, isRefusal }: RequestFailure,
   address: ParsedChannelUrl,
 ): SendFailure {
-  const quote = plainOutput(redactAddress(serverMessage, address)).slice(0, QUOTE_LENGTH_MAX).replace(/\.$/, '')
+  const quote = plainOutput(redactAddressInMessage(serverMessage, address))
+    .slice(0, SERVER_MESSAGE_LENGTH_MAX)
+    .replace(/\.$/, '')
   return {
     error: `${error}${quote === '' ? '' : `: ${quote}`}${remedy === undefined ? '' : `. ${remedy}`}`,
     ...(retryAfterMs !== undefined && { retryAfterMs: Math.min(retryAfterMs, 2 ** 32) }),

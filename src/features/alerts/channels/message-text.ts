@@ -7,7 +7,7 @@ import type { Notification } from '../model.ts'
 const TITLE_LENGTH_MAX = 220
 const DIGEST_LINES_MAX = 50
 /** Lengths to which cause and remedy are truncated, tried in turn until the message fits. */
-const DETAIL_LENGTHS = [1_000, 400, 150]
+const DETAIL_TRUNCATION_LENGTHS = [1_000, 400, 150]
 
 export interface MessageText {
   /** A single-line summary. */
@@ -63,23 +63,24 @@ function* bodiesLongestFirst({ news }: AlertMessage): Iterable<readonly string[]
   const [first] = news
   if (first === undefined)
     yield ['Shoal can reach you here. It writes when something needs a person, and when that is over.']
-  else if (news.length === 1) yield* singleBodies(first)
-  else yield* digestBodies(news)
+  else if (news.length === 1) yield* singleAlertBodyCandidates(first)
+  else yield* digestBodyCandidates(news)
 }
 
-function* singleBodies(news: Notification): Iterable<readonly string[]> {
+function* singleAlertBodyCandidates(news: Notification): Iterable<readonly string[]> {
   for (let skipped = 0; skipped < news.logLines.length; skipped++)
     yield [
       ...causeAndRemedyLines(news, Infinity),
-      timeLine(news),
+      describeAlertTiming(news),
       'Last log lines:',
       ...news.logLines.slice(skipped).map(line => `| ${printableLine(line)}`),
     ]
-  for (const length of DETAIL_LENGTHS) yield [...causeAndRemedyLines(news, length), timeLine(news)]
+  for (const length of DETAIL_TRUNCATION_LENGTHS)
+    yield [...causeAndRemedyLines(news, length), describeAlertTiming(news)]
 }
 
 /** Yields candidate bodies for a digest. Only a few, because escaping and measuring each blocks the leader. */
-function* digestBodies(news: readonly Notification[]): Iterable<readonly string[]> {
+function* digestBodyCandidates(news: readonly Notification[]): Iterable<readonly string[]> {
   const entries = news.slice(0, DIGEST_LINES_MAX).map(notification => ({
     title: `• ${truncate(notificationHeadline(notification), TITLE_LENGTH_MAX)}`,
     rest: causeAndRemedyLines(notification, 400).map(line => `   ${line}`),
@@ -98,7 +99,7 @@ function causeAndRemedyLines({ trouble }: Notification, length: number): readonl
   return [...(cause ? [truncate(cause, length)] : []), ...(remedy ? [`Remedy: ${truncate(remedy, length)}`] : [])]
 }
 
-function timeLine({ change, trouble, endedMs, isFlapping }: Notification): string {
+function describeAlertTiming({ change, trouble, endedMs, isFlapping }: Notification): string {
   const sinceMs = trouble?.sinceMs ?? 0
   if (change === 'resolved')
     return `It began at ${formatUtcTime(sinceMs)}, and lasted ${humanDuration(endedMs - sinceMs).toLowerCase()}.`

@@ -4,7 +4,7 @@ import type { Network } from '../../../daemon/outbound/network.ts'
 import type { ParsedChannelUrl } from './address.ts'
 
 /** The message and context passed to `Destination.send`. */
-export interface Delivery {
+export interface DeliveryRequest {
   readonly message: AlertMessage
   readonly signingKey: Uint8Array
   readonly nowMs: number
@@ -17,7 +17,7 @@ export interface Destination {
   /** Messages travel over a network without TLS. */
   readonly isInsecure?: boolean
   /** @returns undefined if the message was delivered @throws connection errors */
-  send(delivery: Delivery): Promise<RequestFailure | undefined>
+  send(delivery: DeliveryRequest): Promise<RequestFailure | undefined>
 }
 
 /** The implementation of one channel kind, such as Slack or mail. */

@@ -8,7 +8,7 @@ import type { AlertMessage } from '../../../api/generated/alerts.ts'
 import { Network } from '../../../daemon/outbound/network.ts'
 import { cleanAddress, splitAddress } from './address.ts'
 import { parseChannel } from './index.ts'
-import { readMailAddress } from './providers/mail.ts'
+import { parseSmtpUrl } from './providers/mail.ts'
 import { signedHeaders } from './providers/webhook.ts'
 
 const SLACK = 'https://hooks.slack.com/services/T000/B000/s3cret'
@@ -164,7 +164,7 @@ test('a wrong address is refused with its cause, and without its text', () => {
 
 test('a mail address gives server, login and encryption, whatever the password has in it', () => {
   const read = (text: string): string => {
-    const { host, port, encryption, login, from, to } = readMailAddress(splitAddress(cleanAddress(text)))
+    const { host, port, encryption, login, from, to } = parseSmtpUrl(splitAddress(cleanAddress(text)))
     return [host, port, encryption, login?.user, login?.pass, from.address, ...to].join(' ')
   }
   const to = '?to=ops+a@b.example'

@@ -10,12 +10,12 @@ import { forEach } from '../../../cli/command/for-each.ts'
 import { badUsage } from '../../../cli/command/parse.ts'
 import { FORMAT_HELP, renderList, type ListOptions } from '../../../cli/output/list.ts'
 import {
-  CHANNEL_NAME_RULE,
+  INVALID_CHANNEL_NAME_MESSAGE,
   isChannelName,
   type AddChannelRequest,
   type AddChannelResponse,
   type AlertJson,
-  type AlertsJson,
+  type AlertsOverviewJson,
   type ChannelJson,
   type MuteJson,
   type MuteRequest,
@@ -24,9 +24,9 @@ import {
 
 const CHANNELS_PATH = '/shoal/alerts/channels'
 /** Limit for an address on stdin. Higher than the daemon's limit, so that users see the daemon's more exact error. */
-const INPUT_BYTES_MAX = 16 * 1024
+const STDIN_ADDRESS_BYTES_MAX = 16 * 1024
 const MUTES_PATH = '/shoal/alerts/mutes'
-const DEFAULT_NS = 3600e9
+const DEFAULT_MUTE_DURATION_NS = 3600e9
 
 export const ALERT_ADD = command({
   usage: '[OPTIONS] NAME [ADDRESS|-]',
@@ -37,7 +37,7 @@ export const ALERT_ADD = command({
     replace: toggle('Replace a channel of this name, which keeps its waiting messages'),
   },
   run: async (context, { words: [Name = '', given = '-'], flags }) => {
-    checkNames([Name])
+    validateChannelNames([Name])
     const Address = given === '-' ? await readAddress(context) : given
     const request: AddChannelRequest = {
       Name,
@@ -58,8 +58,8 @@ export const ALERT_REMOVE = command({
   words: [1],
   flags: {},
   run: async (context, { words }) => {
-    checkNames(words)
-    const { Channels } = await listAlerts(context)
+    validateChannelNames(words)
+    const { Channels } = await fetchAlertsOverview(context)
     await forEach(context, words, async name => {
       await context.api().delete(`${CHANNELS_PATH}/${name}`)
       const waiting = Channels.find(({ Name }) => Name === name)?.Waiting ?? 0
@@ -74,9 +74,9 @@ export const ALERT_TEST = command({
   words: [0],
   flags: {},
   run: async (context, { words }) => {
-    checkNames(words)
-    const names = words.length > 0 ? words : (await listAlerts(context)).Channels.map(({ Name }) => Name)
-    if (names.length === 0) throw new ShoalError('not-found', 'no-such-channel', NO_CHANNEL)
+    validateChannelNames(words)
+    const names = words.length > 0 ? words : (await fetchAlertsOverview(context)).Channels.map(({ Name }) => Name)
+    if (names.length === 0) throw new ShoalError('not-found', 'no-such-channel', NO_CHANNEL_HINT)
     await forEach(context, names, async name => {
       const { Node, Error: error } = await context.api().post<TestChannelResponse>(`${CHANNELS_PATH}/${name}/test`, {})
       if (error === undefined) return `${name}: delivered from ${Node}`
@@ -85,14 +85,14 @@ export const ALERT_TEST = command({
   },
 })
 
-const NO_CHANNEL = 'No channel yet, so nobody is notified. To add one: shoal alert add NAME ADDRESS'
+const NO_CHANNEL_HINT = 'No channel yet, so nobody is notified. To add one: shoal alert add NAME ADDRESS'
 
-function listAlerts(context: CliContext): Promise<AlertsJson> {
-  return context.api().get<AlertsJson>('/shoal/alerts')
+function fetchAlertsOverview(context: CliContext): Promise<AlertsOverviewJson> {
+  return context.api().get<AlertsOverviewJson>('/shoal/alerts')
 }
 
-function checkNames(names: readonly string[]): void {
-  if (!names.every(isChannelName)) throw badUsage(CHANNEL_NAME_RULE)
+function validateChannelNames(names: readonly string[]): void {
+  if (!names.every(isChannelName)) throw badUsage(INVALID_CHANNEL_NAME_MESSAGE)
 }
 
 async function readAddress(context: CliContext): Promise<string> {
@@ -100,7 +100,7 @@ async function readAddress(context: CliContext): Promise<string> {
   let bytes = Buffer.alloc(0)
   for await (const chunk of context.stdin) {
     bytes = Buffer.concat([bytes, Buffer.from(chunk as Buffer)])
-    if (bytes.length > INPUT_BYTES_MAX) throw badUsage('standard input is too long for an address')
+    if (bytes.length > STDIN_ADDRESS_BYTES_MAX) throw badUsage('standard input is too long for an address')
   }
   const address = decodeText(bytes)
   if (typeof address !== 'string') throw badUsage('standard input is not text')
@@ -121,7 +121,7 @@ export const ALERT_LIST = command({
   run: async (context, { flags }) => {
     const chosen = (['channels', 'alerts', 'mutes'] as const).filter(name => flags[name])
     if (chosen.length > 1) throw badUsage('choose one of --alerts, --channels and --mutes')
-    const { Alerts, Channels, Mutes } = await listAlerts(context)
+    const { Alerts, Channels, Mutes } = await fetchAlertsOverview(context)
     const nowMs = context.clock.nowMs()
     const lists = {
       channels: () => renderChannels(Channels, nowMs, flags),
@@ -137,7 +137,7 @@ export const ALERT_LIST = command({
       Mutes.length > 0 ? lists.mutes() : '',
     ]
     print(context, parts.filter(part => part !== '').join('\n\n'))
-    if (Channels.length === 0) printError(context, NO_CHANNEL)
+    if (Channels.length === 0) printError(context, NO_CHANNEL_HINT)
   },
 })
 
@@ -187,7 +187,7 @@ export const ALERT_HISTORY = command({
   words: [0, 0],
   flags: { format: text(FORMAT_HELP) },
   run: async (context, { flags }) => {
-    const { History = [], Channels } = await listAlerts(context)
+    const { History = [], Channels } = await fetchAlertsOverview(context)
     const rows = History.map(alert => ({
       ...alert,
       Channels: alert.Channels.map(({ Name, State }) => `${Name}: ${State}`).join(', '),
@@ -200,7 +200,7 @@ export const ALERT_HISTORY = command({
       ['CHANNELS', 'Channels'],
     ] as const
     print(context, renderList({ columns, rows }, flags))
-    if (Channels.length === 0) printError(context, NO_CHANNEL)
+    if (Channels.length === 0) printError(context, NO_CHANNEL_HINT)
   },
 })
 
@@ -216,9 +216,9 @@ export const ALERT_MUTE = command({
   },
   run: async (context, { words: given, flags }) => {
     const words = given.map(word => word.trim())
-    const Seconds = Math.ceil((flags.for ?? DEFAULT_NS) / 1e9)
+    const Seconds = Math.ceil((flags.for ?? DEFAULT_MUTE_DURATION_NS) / 1e9)
     if (Seconds <= 0) throw badUsage('--for must be at least 1s; to end a mute: shoal alert unmute')
-    const { Alerts, Channels } = await listAlerts(context)
+    const { Alerts, Channels } = await fetchAlertsOverview(context)
     const names = Alerts.flatMap(({ ID, Kind, Subject }) => [ID, Kind, Subject].map(name => name.toLowerCase()))
     const unknown = words.filter(word => !names.includes(word.toLowerCase()))
     // An unset variable in a script must not mute all alerts.
@@ -241,7 +241,7 @@ export const ALERT_UNMUTE = command({
   words: [0],
   flags: {},
   run: async (context, { words }) => {
-    const matches = words.length > 0 ? words : (await listAlerts(context)).Mutes.map(({ Match }) => Match)
+    const matches = words.length > 0 ? words : (await fetchAlertsOverview(context)).Mutes.map(({ Match }) => Match)
     if (matches.length === 0) print(context, 'Nothing is muted.')
     await forEach(context, matches, async match => {
       await context.api().delete(`${MUTES_PATH}?match=${encodeURIComponent(match)}`)

@@ -4,9 +4,9 @@ import { MINUTE_MS, SECOND_MS, type Finding, type Scene } from '../../../../mana
 import type { AlertChannel, PutChannelRequest } from '../../../api/generated/alerts.ts'
 import { safeError } from '../../../api/swarm/trouble/new-trouble.ts'
 import { ShoalError } from '../../../base/errors.ts'
-import { lastSequence, messageChannels, trimOutbox } from './outbox.ts'
+import { lastSequence, nonHeartbeatChannels, trimOutbox } from './outbox.ts'
 import { CHANNEL, failingChannels } from './records.ts'
-import { ALERT, OUTAGE_ALERT } from './transitions.ts'
+import { ALERT, OUTAGE_ALERT_RECORD_NAME } from './transitions.ts'
 
 /** @throws ShoalError `no-such-channel` (not-found). Omits the name, which may be a misplaced secret address. */
 export function getChannel(view: StoreView, name: string): AlertChannel {
@@ -46,8 +46,8 @@ export function removeChannel(tx: StoreTx, name: string): void {
  */
 function pruneAfterChannelChange(tx: StoreTx): void {
   trimOutbox(tx)
-  if (messageChannels(tx).length > 0) return
-  for (const { name } of ALERT.list(tx)) if (name !== OUTAGE_ALERT) ALERT.remove(tx, name)
+  if (nonHeartbeatChannels(tx).length > 0) return
+  for (const { name } of ALERT.list(tx)) if (name !== OUTAGE_ALERT_RECORD_NAME) ALERT.remove(tx, name)
 }
 
 /** Reports each failing alert channel as a problem, so that the other channels are notified. */

@@ -7,22 +7,22 @@ import { TaskGroup } from '../../../base/async/task-group.ts'
 import { Wakeup } from '../../../base/async/wakeup.ts'
 import type { Clock } from '../../../base/clock.ts'
 import { POLL_INTERVAL_MS } from './evaluator.ts'
-import { createMessage, messageChannels, nextMessageFor, recordDelivered, trimOutbox } from './outbox.ts'
+import { createMessage, nonHeartbeatChannels, nextMessageFor, markDeliveredInHistory, trimOutbox } from './outbox.ts'
 import { CHANNEL, receivesMessages } from './records.ts'
 
 /** Delay before a new leader delivers, so that managers can first report what they sent during a quorum loss. */
-const START_AFTER_MS = POLL_INTERVAL_MS + 1_000
+const NEW_LEADER_SEND_DELAY_MS = POLL_INTERVAL_MS + 1_000
 /** Minimum time between messages to one channel. Slack and Telegram accept one message a second. */
 export const SEND_INTERVAL_MS = 1_000
 const HEARTBEAT_MS = 60_000
 const RETRY_BACKOFF = { baseMs: 2_000, maxMs: 60_000 }
-const REFUSED_RETRY = { baseMs: 15_000, maxMs: 600_000 }
+const REFUSAL_RETRY_BACKOFF = { baseMs: 15_000, maxMs: 600_000 }
 const RETRY_AFTER_MAX_MS = 3_600_000
 /**
  * The heartbeat stops once every channel has failed this long with messages queued. The external monitor is then the
  * only way left to alert a person.
  */
-const ALL_FAILING_MS = 600_000
+const PAUSE_HEARTBEAT_AFTER_MS = 600_000
 const STORE_RETRY_MS = 5_000
 /** Timeout of a delivery attempt: the longest that the Standard Webhooks specification recommends. */
 export const SEND_TIMEOUT_MS = 30_000
@@ -41,7 +41,7 @@ export class DeliveryWorkers implements LeaderService {
 
   start(): void {
     this.#group.run('deliveries', async signal => {
-      await this.#deps.clock.sleep(START_AFTER_MS, signal)
+      await this.#deps.clock.sleep(NEW_LEADER_SEND_DELAY_MS, signal)
       this.#isStarted = true
       // Polling also picks up writes that committed after their RPC was cancelled.
       for (; ; await this.#deps.clock.sleep(POLL_INTERVAL_MS, signal)) this.refresh()
@@ -92,7 +92,7 @@ export class DeliveryWorkers implements LeaderService {
 
 /** The delay before retrying a channel: exponential backoff, or the server's Retry-After if that is longer. */
 export function retryDelayMs(failures: number, { isRefusal, retryAfterMs = 0 }: SendFailure): number {
-  const backoffMs = delayAfter(failures, isRefusal === true ? REFUSED_RETRY : RETRY_BACKOFF)
+  const backoffMs = delayAfter(failures, isRefusal === true ? REFUSAL_RETRY_BACKOFF : RETRY_BACKOFF)
   return Math.max(backoffMs, Math.min(retryAfterMs, RETRY_AFTER_MAX_MS))
 }
 
@@ -164,7 +164,7 @@ class ChannelWorker {
         const dropped = Math.max(0, channel.dropped - (sent?.dropped ?? 0))
         const healthy = { sentAtMs: nowMs, failingSinceMs: 0, error: '', retryAtMs: 0 }
         CHANNEL.put(tx, this.#name, { ...channel, ...healthy, delivered, dropped })
-        if (sent !== undefined) recordDelivered(tx, sent, this.#name)
+        if (sent !== undefined) markDeliveredInHistory(tx, sent, this.#name)
         trimOutbox(tx)
       } else if (failure.error !== channel.error || failure.retryAfterMs !== undefined) {
         const retryAtMs = failure.retryAfterMs === undefined ? 0 : nowMs + failure.retryAfterMs
@@ -211,10 +211,10 @@ class ChannelWorker {
 
   #areAllChannelsStuck(): boolean {
     const { store, clock } = this.#deps
-    const channels = messageChannels(store.view())
+    const channels = nonHeartbeatChannels(store.view())
     const isStuck = (channel: Stored<AlertChannel>): boolean =>
       channel.value.failingSinceMs > 0 &&
-      clock.nowMs() - channel.value.failingSinceMs >= ALL_FAILING_MS &&
+      clock.nowMs() - channel.value.failingSinceMs >= PAUSE_HEARTBEAT_AFTER_MS &&
       nextMessageFor(store.view(), channel) !== undefined
     return channels.length > 0 && channels.every(isStuck)
   }

@@ -7,7 +7,7 @@ import { TaskGroup } from '../../../base/async/task-group.ts'
 import { createId } from '../../../base/ids.ts'
 import { plainOutput } from '../../../base/text/printable.ts'
 import type { Notification } from '../model.ts'
-import { createMessage, enqueue, groupNotifications, hostnameOf, messageChannels } from './outbox.ts'
+import { createMessage, enqueue, groupNotifications, hostnameOf, nonHeartbeatChannels } from './outbox.ts'
 import { ALERT, computeTransitions, type Transition } from './transitions.ts'
 
 export const POLL_INTERVAL_MS = 5_000
@@ -17,11 +17,11 @@ const GROUP_WAIT_MS = 4_000
  * Rate limit: after this many messages within the window, notifications are sent as one digest, which is delayed longer
  * unless it has a critical alert.
  */
-const MESSAGE_RATE_LIMIT = { messages: 12, windowMs: 10 * 60_000, groupWaitMs: 60_000 }
+const DIGEST_MODE_THRESHOLD = { messages: 12, windowMs: 10 * 60_000, groupWaitMs: 60_000 }
 const LOG_LINES_MAX = 10
 const LINE_LENGTH_MAX = 300
 /** Timeout for fetching a task's logs from its node. The alert is then sent without waiting for more. */
-const LOG_TIMEOUT_MS = 3_000
+const LOG_FETCH_TIMEOUT_MS = 3_000
 
 /**
  * Periodically turns the cluster's problems into alerts and queued messages, both in one transaction. Writes nothing
@@ -61,7 +61,7 @@ export class AlertEvaluator implements LeaderService {
 
   async #evaluate(signal: AbortSignal): Promise<void> {
     const { store, clock, random, troubles, nodeId } = this.#deps
-    if (troubles === undefined || messageChannels(store.view()).length === 0) return
+    if (troubles === undefined || nonHeartbeatChannels(store.view()).length === 0) return
     const [list, nowMs] = [troubles.list(), clock.nowMs()]
     const isOutdated = ({ news }: Transition): boolean =>
       news?.trouble !== undefined && news.change !== 'resolved' && troubles.isEnding(news.trouble.id)
@@ -80,14 +80,14 @@ export class AlertEvaluator implements LeaderService {
     await store.update(tx => {
       // Check again: the last channel may have been removed, or an earlier write with unknown outcome may have
       // committed.
-      if (messageChannels(tx).length === 0 || compute(tx).length !== all.length) return
+      if (nonHeartbeatChannels(tx).length === 0 || compute(tx).length !== all.length) return
       for (const transition of transitions) applyTransition(tx, transition)
       for (const message of messages) enqueue(tx, message)
     }, signal)
     if (messages.length === 0) return
     this.#pendingSinceMs = undefined
     this.#recentSendsMs = [...this.#recentSendsMs, ...messages.map(() => clock.monotonicMs())].slice(
-      -MESSAGE_RATE_LIMIT.messages,
+      -DIGEST_MODE_THRESHOLD.messages,
     )
     this.#onMessages()
   }
@@ -98,15 +98,15 @@ export class AlertEvaluator implements LeaderService {
     const isUrgent = news.some(({ change, trouble }) => change !== 'resolved' && trouble?.severity === 'critical')
     return (
       nowMs - (this.#pendingSinceMs ?? nowMs) >=
-      (this.#isStorm() && !isUrgent ? MESSAGE_RATE_LIMIT.groupWaitMs : GROUP_WAIT_MS)
+      (this.#isStorm() && !isUrgent ? DIGEST_MODE_THRESHOLD.groupWaitMs : GROUP_WAIT_MS)
     )
   }
 
   #isStorm(): boolean {
     const [oldestMs = 0] = this.#recentSendsMs
     return (
-      this.#recentSendsMs.length >= MESSAGE_RATE_LIMIT.messages &&
-      this.#deps.clock.monotonicMs() - oldestMs < MESSAGE_RATE_LIMIT.windowMs
+      this.#recentSendsMs.length >= DIGEST_MODE_THRESHOLD.messages &&
+      this.#deps.clock.monotonicMs() - oldestMs < DIGEST_MODE_THRESHOLD.windowMs
     )
   }
 
@@ -114,11 +114,13 @@ export class AlertEvaluator implements LeaderService {
     news: readonly Notification[],
     signal: AbortSignal,
   ): Promise<readonly (readonly Notification[])[]> {
-    const wantsLogs = messageChannels(this.#deps.store.view()).some(({ value }) => value.wantsLogs)
+    const wantsLogs = nonHeartbeatChannels(this.#deps.store.view()).some(({ value }) => value.wantsLogs)
     return Promise.all(
       groupNotifications(news, this.#isStorm()).map(async group =>
         Promise.all(
-          group.map(notification => withTaskOutput(this.#deps, notification, wantsLogs && group.length === 1, signal)),
+          group.map(notification =>
+            withMaskedCauseAndLogs(this.#deps, notification, wantsLogs && group.length === 1, signal),
+          ),
         ),
       ),
     )
@@ -133,7 +135,7 @@ function applyTransition(tx: StoreTx, { name, alert }: Transition & { readonly n
 type TaskOutputDeps = Pick<FeatureParts, 'store' | 'clock' | 'logger' | 'readLogs'>
 
 /** Masks the failed task's secrets in a notification's cause, and optionally adds the task's last log lines. */
-async function withTaskOutput(
+async function withMaskedCauseAndLogs(
   deps: TaskOutputDeps,
   news: Notification,
   wantsLogs: boolean,
@@ -145,7 +147,7 @@ async function withTaskOutput(
   const view = deps.store.view()
   const task = view.get('task', trouble.taskId)
   const secrets = task === undefined ? [] : secretValuesOfTask(view, task)
-  const lines = task !== undefined && wantsLogs ? await lastLines(deps, task.id, signal) : []
+  const lines = task !== undefined && wantsLogs ? await fetchLastLogLines(deps, task.id, signal) : []
   return {
     ...news,
     trouble: { ...trouble, cause: maskSecrets(trouble.cause, secrets) },
@@ -162,14 +164,14 @@ function secretValuesOfTask(view: StoreView, { spec }: Task): readonly string[] 
   )
 }
 
-async function lastLines(
+async function fetchLastLogLines(
   { readLogs, clock, logger }: TaskOutputDeps,
   taskId: string,
   signal: AbortSignal,
 ): Promise<string[]> {
   const lines: string[] = []
   const timeout = new AbortController()
-  const timer = clock.after(LOG_TIMEOUT_MS, () => timeout.abort())
+  const timer = clock.after(LOG_FETCH_TIMEOUT_MS, () => timeout.abort())
   const request = make('SubscribeLogsRequest', {
     selector: { taskIds: [taskId] },
     options: { streams: ['stdout', 'stderr'], tail: LOG_LINES_MAX },

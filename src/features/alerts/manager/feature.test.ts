@@ -13,7 +13,7 @@ import { SeededRandom } from '../../../platform/clock/seeded-random.ts'
 import { MemoryLogger } from '../../../platform/log/memory-logger.ts'
 import { putChannel, removeChannel } from './channels.ts'
 import type { SenderDeps, SendFailure } from './delivery.ts'
-import { alerts, listAlerts } from './feature.ts'
+import { alerts, buildAlertsOverview } from './feature.ts'
 import { putMute } from './mutes.ts'
 import { enqueue, HISTORY_MAX } from './outbox.ts'
 import { failingChannels, MESSAGE, QUEUED_MESSAGES_MAX } from './records.ts'
@@ -61,7 +61,7 @@ async function createWorld(...channels: readonly string[]) {
       services = alerts(deps.sendAlert).lead?.(deps).services ?? []
       for (const service of services) service.start()
     },
-    state: () => listAlerts(deps, () => 0),
+    state: () => buildAlertsOverview(deps, () => 0),
     [Symbol.asyncDispose]: async () => {
       for (const service of services) await service[Symbol.asyncDispose]()
     },

@@ -8,21 +8,21 @@ import { findChannelProblems, getChannel, putChannel, removeChannel } from './ch
 import { DeliveryWorkers, trySend, type SendAlert, type SenderDeps } from './delivery.ts'
 import { AlertEvaluator } from './evaluator.ts'
 import { activeMutes, isMuted, MUTE, putMute, removeMute } from './mutes.ts'
-import { endOutage, OutageWatcher, readOutageNote } from './outage.ts'
+import { resolveOutageAlert, QuorumLossAlerter, readOutageNote } from './outage.ts'
 import { createMessage, HISTORY, hostnameOf, listHistory } from './outbox.ts'
-import { CHANNEL, MESSAGE, receivesMessages, sequencesAfter } from './records.ts'
-import { ALERT, isDue } from './transitions.ts'
+import { CHANNEL, MESSAGE, receivesMessages, queuedSequencesAfter } from './records.ts'
+import { ALERT, isNotificationDue } from './transitions.ts'
 
 const SIGNING_KEY_BYTES = 32
 /** Timeout for sending a test message; shorter than the timeout of the RPC to the leader. */
-const TEST_TIMEOUT_MS = 15_000
+const TEST_MESSAGE_TIMEOUT_MS = 15_000
 
-interface AlertWork extends FeatureWork {
+interface AlertLeaderServices extends FeatureWork {
   readonly dispatcher: DeliveryWorkers
 }
 
 /** The manager side of alerts: evaluates the cluster's problems and notifies the configured channels. */
-export function alerts(sendAlert: SendAlert | undefined): ManagerFeature<AlertWork> {
+export function alerts(sendAlert: SendAlert | undefined): ManagerFeature<AlertLeaderServices> {
   return {
     name: 'alerts',
     findProblems: findChannelProblems,
@@ -31,10 +31,10 @@ export function alerts(sendAlert: SendAlert | undefined): ManagerFeature<AlertWo
       const dispatcher = new DeliveryWorkers({ ...deps, sendAlert })
       return { dispatcher, services: [dispatcher, new AlertEvaluator(deps, () => dispatcher.refresh())] }
     },
-    attend: deps => new OutageWatcher({ ...deps, sendAlert }),
+    attend: deps => new QuorumLossAlerter({ ...deps, sendAlert }),
     rpcs: (deps, work) => [
       unaryRpc(ALERTS_RPC.list, { ...MANAGER_READ, withoutLeader: 'stale' }, () =>
-        listAlerts(deps, name => (deps.hasLeader() ? work().dispatcher.workerOf(name).sentAtMs : 0)),
+        buildAlertsOverview(deps, name => (deps.hasLeader() ? work().dispatcher.workerOf(name).sentAtMs : 0)),
       ),
       unaryRpc(ALERTS_RPC.mute, MANAGER_WRITE, async ({ match, durationMs }, { signal }) => {
         const [name, nowMs] = [createId(deps.random), deps.clock.nowMs()]
@@ -46,7 +46,7 @@ export function alerts(sendAlert: SendAlert | undefined): ManagerFeature<AlertWo
         return { untilMs }
       }),
       ...channelRpcs({ ...deps, sendAlert }, () => work().dispatcher),
-      ...outageRpcs(deps, () => work().dispatcher),
+      ...quorumLossRpcs(deps, () => work().dispatcher),
     ],
   }
 }
@@ -73,7 +73,7 @@ function channelRpcs(deps: ManagerParts & SenderDeps, dispatcher: () => Delivery
       const [channel, origin] = [getChannel(store.view(), name), hostnameOf(store.view(), nodeId)]
       const worker = dispatcher().workerOf(name)
       const message = createMessage(createId(random), clock.nowMs(), origin, [])
-      const failure = await trySend(deps, { channel, message, timeoutMs: TEST_TIMEOUT_MS }, signal)
+      const failure = await trySend(deps, { channel, message, timeoutMs: TEST_MESSAGE_TIMEOUT_MS }, signal)
       await worker.recordAttempt(channel, failure, signal)
       if (failure === undefined) worker.resume()
       return { origin, error: failure?.error ?? '' }
@@ -81,7 +81,7 @@ function channelRpcs(deps: ManagerParts & SenderDeps, dispatcher: () => Delivery
   ]
 }
 
-function outageRpcs(deps: ManagerParts, dispatcher: () => DeliveryWorkers): readonly Rpc[] {
+function quorumLossRpcs(deps: ManagerParts, dispatcher: () => DeliveryWorkers): readonly Rpc[] {
   const { store, clock, random, nodeId, kv } = deps
   return [
     unaryRpc(ALERTS_RPC.askOutage, { callers: 'manager', answeredBy: 'here' }, async () => {
@@ -92,7 +92,10 @@ function outageRpcs(deps: ManagerParts, dispatcher: () => DeliveryWorkers): read
       const current = dispatcher()
       const ending = createMessage(createId(random), clock.nowMs(), hostnameOf(store.view(), nodeId), [])
       if (note !== undefined)
-        await store.update(tx => endOutage(tx, note, ending, deps.troubles?.quorumSinceMs() ?? Infinity), signal)
+        await store.update(
+          tx => resolveOutageAlert(tx, note, ending, deps.troubles?.quorumSinceMs() ?? Infinity),
+          signal,
+        )
       current.refresh()
       return {}
     }),
@@ -103,7 +106,7 @@ function outageRpcs(deps: ManagerParts, dispatcher: () => DeliveryWorkers): read
  * Lists the alerts with up-to-date descriptions, the channels without their addresses, the mutes and the history.
  * @param sentAtMs returns the time of a channel's last delivery that the leader keeps only in memory
  */
-export function listAlerts(
+export function buildAlertsOverview(
   { store, clock, troubles }: FeatureParts,
   sentAtMs: (channel: string) => number,
 ): ListAlertsResponse {
@@ -116,14 +119,14 @@ export function listAlerts(
   for (const { value } of ALERT.list(view))
     if (value.trouble !== undefined && value.closedMs === 0) add(value.trouble, value.goneSinceMs > 0)
   for (const trouble of [troubles?.lostQuorum() ?? [], troubles?.list().troubles ?? []].flat())
-    if (alerts.has(trouble.id) || isDue(trouble, nowMs)) add(trouble, false)
+    if (alerts.has(trouble.id) || isNotificationDue(trouble, nowMs)) add(trouble, false)
   return {
     alerts: [...alerts.values()].sort((a, b) => (a.trouble?.sinceMs ?? 0) - (b.trouble?.sinceMs ?? 0)),
     channels: CHANNEL.list(view).map(({ name, value }) => ({
       name,
       kind: value.kind,
       wantsLogs: value.wantsLogs,
-      waiting: receivesMessages(value) ? sequencesAfter(view, value.delivered).length : 0,
+      waiting: receivesMessages(value) ? queuedSequencesAfter(view, value.delivered).length : 0,
       sentAtMs: Math.max(value.sentAtMs, sentAtMs(name)),
       failingSinceMs: value.failingSinceMs,
       error: value.error,

@@ -14,9 +14,9 @@ import type { KvStore } from '../../../base/storage.ts'
 import { retryDelayMs, SEND_INTERVAL_MS, SEND_TIMEOUT_MS, trySend, type SenderDeps } from './delivery.ts'
 import { POLL_INTERVAL_MS } from './evaluator.ts'
 import { activeMutes, isMuted } from './mutes.ts'
-import { createMessage, enqueue, hostnameOf, messageChannels, nextMessageFor, trimOutbox } from './outbox.ts'
+import { createMessage, enqueue, hostnameOf, nonHeartbeatChannels, nextMessageFor, trimOutbox } from './outbox.ts'
 import { CHANNEL } from './records.ts'
-import { ALERT, isDue, OUTAGE_ALERT, resolutionOf } from './transitions.ts'
+import { ALERT, isNotificationDue, OUTAGE_ALERT_RECORD_NAME, resolutionOf } from './transitions.ts'
 
 const PEER_TIMEOUT_MS = 2_000
 /** Delay per rank (by node id) before a surviving manager creates the outage message, so that only the first does. */
@@ -25,15 +25,15 @@ const OUTAGE_MESSAGE_STAGGER_MS = 15_000
  * How long the outage message's author has to deliver it before other managers try. The author may be unable to reach
  * the channel.
  */
-const TAKEOVER_DELAY_MS = SEND_TIMEOUT_MS + POLL_INTERVAL_MS
-const NOTE_KEY = 'alerts/outage'
+const SEND_TAKEOVER_DELAY_MS = SEND_TIMEOUT_MS + POLL_INTERVAL_MS
+const OUTAGE_NOTE_KV_KEY = 'alerts/outage'
 
 /**
  * Runs on every manager and alerts on quorum loss, when there is no leader to do so. The surviving managers act in
  * order of node id and share their progress (the outage note), so that only one message is sent. The next leader
  * receives the note and sends the resolution.
  */
-export class OutageWatcher implements LeaderService {
+export class QuorumLossAlerter implements LeaderService {
   readonly #deps: ManagerParts & SenderDeps
   readonly #group: TaskGroup
   /** Channels with a send in flight, or waiting out the delay after a send. */
@@ -73,9 +73,9 @@ export class OutageWatcher implements LeaderService {
     if (this.#note !== undefined && isOutageResolved(store.view(), this.#note)) await this.#saveNote(undefined)
     const trouble = troubles?.lostQuorum()
     if (trouble === undefined) return this.#note && this.#reportToLeader(this.#note, signal)
-    const channels = messageChannels(store.view())
+    const channels = nonHeartbeatChannels(store.view())
     if (channels.length === 0 || isMuted(trouble, activeMutes(store.view(), clock.nowMs()))) return
-    if (this.#note === undefined && !isDue(trouble, clock.nowMs())) return
+    if (this.#note === undefined && !isNotificationDue(trouble, clock.nowMs())) return
     const peers = await this.#queryPeers(signal)
     // A peer has a leader, so only this manager is cut off. The leader alerts on that.
     if (peers.some(({ lacksLeader }) => !lacksLeader)) return
@@ -85,8 +85,9 @@ export class OutageWatcher implements LeaderService {
     if (known !== undefined) {
       await this.#saveNote(known)
       this.#sendFromMs ??=
-        clock.monotonicMs() + (peers.length === 0 ? 0 : TAKEOVER_DELAY_MS + rank * OUTAGE_MESSAGE_STAGGER_MS)
-    } else if (isDue(trouble, clock.nowMs() - rank * OUTAGE_MESSAGE_STAGGER_MS)) await this.#createNote(trouble)
+        clock.monotonicMs() + (peers.length === 0 ? 0 : SEND_TAKEOVER_DELAY_MS + rank * OUTAGE_MESSAGE_STAGGER_MS)
+    } else if (isNotificationDue(trouble, clock.nowMs() - rank * OUTAGE_MESSAGE_STAGGER_MS))
+      await this.#createNote(trouble)
     if (clock.monotonicMs() >= (this.#sendFromMs ?? Infinity)) for (const { name } of channels) this.#startSending(name)
   }
 
@@ -195,21 +196,21 @@ export class OutageWatcher implements LeaderService {
 }
 
 export async function readOutageNote(kv: KvStore): Promise<OutageNote | undefined> {
-  const bytes = await kv.get(NOTE_KEY)
+  const bytes = await kv.get(OUTAGE_NOTE_KV_KEY)
   return bytes === undefined ? undefined : decodeStored('OutageNote', bytes)
 }
 
 async function writeOutageNote(kv: KvStore, note: OutageNote | undefined): Promise<void> {
   await kv.batch([
     note === undefined
-      ? { kind: 'delete', key: NOTE_KEY }
-      : { kind: 'put', key: NOTE_KEY, value: encode('OutageNote', note) },
+      ? { kind: 'delete', key: OUTAGE_NOTE_KV_KEY }
+      : { kind: 'put', key: OUTAGE_NOTE_KV_KEY, value: encode('OutageNote', note) },
   ])
 }
 
 /** Whether the leader has already resolved this outage, after another manager's report. */
 function isOutageResolved(view: StoreView, { message }: OutageNote): boolean {
-  return (ALERT.get(view, OUTAGE_ALERT)?.value.closedMs ?? 0) >= (message?.atMs ?? 0)
+  return (ALERT.get(view, OUTAGE_ALERT_RECORD_NAME)?.value.closedMs ?? 0) >= (message?.atMs ?? 0)
 }
 
 /** Picks the newest outage message among the managers' notes, and combines their delivery progress for it. */
@@ -230,18 +231,23 @@ function mergeOutageNotes(notes: readonly OutageNote[]): OutageNote | undefined 
  * @param resolution an empty message, to which the "resolved" notification is added
  * @param quorumSinceMs since when the leader knows that the cluster has had a quorum
  */
-export function endOutage(tx: StoreTx, note: OutageNote, resolution: AlertMessage, quorumSinceMs: number): void {
+export function resolveOutageAlert(
+  tx: StoreTx,
+  note: OutageNote,
+  resolution: AlertMessage,
+  quorumSinceMs: number,
+): void {
   const { message } = note
   const trouble = message?.news[0]?.trouble
   if (message === undefined || trouble === undefined || isOutageResolved(tx, note)) return
   const cursors = new Map(Object.entries(note.delivered))
-  for (const { name, value } of messageChannels(tx)) {
+  for (const { name, value } of nonHeartbeatChannels(tx)) {
     const delivered = cursors.get(name) ?? 0
     if (delivered > value.delivered) CHANNEL.put(tx, name, { ...value, delivered, dropped: 0 })
   }
   trimOutbox(tx)
   const isFalseAlarm = quorumSinceMs < trouble.sinceMs
-  const unaware = messageChannels(tx).flatMap(({ name }) => (message.deliveredTo.includes(name) ? [] : name))
+  const unaware = nonHeartbeatChannels(tx).flatMap(({ name }) => (message.deliveredTo.includes(name) ? [] : name))
   const correction = `The cluster had a leader all the time. Only ${message.origin} was cut off from it.`
   // Queued only to record the alert in the history: the resolution below removes it from the queue again.
   if (message.deliveredTo.length > 0) enqueue(tx, message)
@@ -249,5 +255,5 @@ export function endOutage(tx: StoreTx, note: OutageNote, resolution: AlertMessag
   else if (message.deliveredTo.length > 0)
     enqueue(tx, { ...resolution, news: [resolutionOf(trouble, resolution.atMs, correction)] }, unaware)
   // The reporter's clock may be ahead of the leader's.
-  ALERT.put(tx, OUTAGE_ALERT, { trouble, isTold: true, closedMs: Math.max(resolution.atMs, message.atMs) })
+  ALERT.put(tx, OUTAGE_ALERT_RECORD_NAME, { trouble, isTold: true, closedMs: Math.max(resolution.atMs, message.atMs) })
 }

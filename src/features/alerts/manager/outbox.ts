@@ -13,20 +13,20 @@ import {
   MESSAGE_BYTES_MAX,
   QUEUED_MESSAGES_MAX,
   receivesMessages,
-  sequencesAfter,
+  queuedSequencesAfter,
 } from './records.ts'
 
 /** More simultaneous notifications than this are grouped into a digest. */
-const SEPARATE_MESSAGES_MAX = 3
+const UNGROUPED_NOTIFICATIONS_MAX = 3
 /** Number of notifications in a digest that keep their cause and remedy. The rest have only a title. */
-const DETAILED_NOTIFICATIONS_MAX = 10
+const DIGEST_DETAILED_ENTRIES_MAX = 10
 /** Size limit for the notifications of one message; leaves room for the message's other fields. */
 const NOTIFICATIONS_BYTES_MAX = MESSAGE_BYTES_MAX - 4096
 /** Messages are named by zero-padded sequence numbers, so that they sort in queue order. */
 const SEQUENCE_DIGITS = 12
 export const HISTORY_MAX = 200
 /** History records are named by zero-padded counters, so that they sort by age. */
-const NAME_DIGITS = 12
+const HISTORY_COUNTER_DIGITS = 12
 
 interface QueuedMessage {
   readonly sequence: number
@@ -34,7 +34,7 @@ interface QueuedMessage {
   readonly message: AlertMessage | undefined
 }
 
-export function messageChannels(view: StoreView): readonly Stored<AlertChannel>[] {
+export function nonHeartbeatChannels(view: StoreView): readonly Stored<AlertChannel>[] {
   return CHANNEL.list(view).filter(({ value }) => receivesMessages(value))
 }
 
@@ -43,12 +43,12 @@ export function groupNotifications(
   news: readonly Notification[],
   isStorm: boolean,
 ): readonly (readonly Notification[])[] {
-  if (news.length <= (isStorm ? 1 : SEPARATE_MESSAGES_MAX)) return news.map(notification => [notification])
+  if (news.length <= (isStorm ? 1 : UNGROUPED_NOTIFICATIONS_MAX)) return news.map(notification => [notification])
   const groups: Notification[][] = []
   let bytes = Infinity
   for (const [at, whole] of news.entries()) {
     const trouble =
-      whole.trouble && (at < DETAILED_NOTIFICATIONS_MAX ? whole.trouble : { ...whole.trouble, cause: '', remedy: '' })
+      whole.trouble && (at < DIGEST_DETAILED_ENTRIES_MAX ? whole.trouble : { ...whole.trouble, cause: '', remedy: '' })
     const notification = { ...whole, ...(trouble && { trouble }), logLines: [] }
     const size = encode('AlertNews', notification).length + 4
     if (bytes + size > NOTIFICATIONS_BYTES_MAX) {
@@ -67,7 +67,7 @@ export function createMessage(id: string, atMs: number, origin: string, news: re
 
 /** The sequence number of the newest message, even if the queue has been emptied since. */
 export function lastSequence(view: StoreView): number {
-  return Math.max(0, ...sequencesAfter(view, 0), ...CHANNEL.list(view).map(({ value }) => value.delivered))
+  return Math.max(0, ...queuedSequencesAfter(view, 0), ...CHANNEL.list(view).map(({ value }) => value.delivered))
 }
 
 /**
@@ -75,14 +75,14 @@ export function lastSequence(view: StoreView): number {
  * @param skipped channels that must not receive the message
  */
 export function enqueue(tx: StoreTx, message: AlertMessage, skipped: readonly string[] = []): void {
-  const channels = messageChannels(tx)
+  const channels = nonHeartbeatChannels(tx)
   if (channels.length === 0) return
-  recordQueued(
+  addToHistory(
     tx,
     message,
     channels.filter(({ name }) => !skipped.includes(name)),
   )
-  const sequences = sequencesAfter(tx, 0)
+  const sequences = queuedSequencesAfter(tx, 0)
   const [oldest = 0] = sequences
   if (sequences.length >= QUEUED_MESSAGES_MAX) {
     MESSAGE.remove(tx, messageName(oldest))
@@ -90,11 +90,11 @@ export function enqueue(tx: StoreTx, message: AlertMessage, skipped: readonly st
       if (value.delivered < oldest) CHANNEL.put(tx, name, { ...value, delivered: oldest, dropped: value.dropped + 1 })
   }
   MESSAGE.put(tx, messageName(lastSequence(tx) + 1), { ...message, deliveredTo: [...message.deliveredTo, ...skipped] })
-  withdrawResolved(tx, message)
+  dropResolvedAlertsFromQueue(tx, message)
 }
 
 /** Removes queued notifications of alerts that are now resolved, so that a lagging channel gets no stale alarm. */
-function withdrawResolved(tx: StoreTx, { news }: AlertMessage): void {
+function dropResolvedAlertsFromQueue(tx: StoreTx, { news }: AlertMessage): void {
   const resolvedIds = new Set(news.flatMap(({ change, trouble }) => (change === 'resolved' ? trouble?.id : [])))
   for (const { name, value } of resolvedIds.size === 0 ? [] : MESSAGE.list(tx)) {
     const rest = value.news.filter(({ change, trouble }) => change === 'resolved' || !resolvedIds.has(trouble?.id))
@@ -105,13 +105,13 @@ function withdrawResolved(tx: StoreTx, { news }: AlertMessage): void {
 
 /** Removes the messages that every channel has received. */
 export function trimOutbox(tx: StoreTx): void {
-  const slowest = Math.min(...messageChannels(tx).map(({ value }) => value.delivered))
-  for (const sequence of sequencesAfter(tx, 0)) if (sequence <= slowest) MESSAGE.remove(tx, messageName(sequence))
+  const slowest = Math.min(...nonHeartbeatChannels(tx).map(({ value }) => value.delivered))
+  for (const sequence of queuedSequencesAfter(tx, 0)) if (sequence <= slowest) MESSAGE.remove(tx, messageName(sequence))
 }
 
 /** The next queued message for a channel. @param after the sender's cursor, if it is ahead of the stored one */
 export function nextMessageFor(view: StoreView, channel: Stored<AlertChannel>, after = 0): QueuedMessage | undefined {
-  const [sequence] = sequencesAfter(view, Math.max(channel.value.delivered, after))
+  const [sequence] = queuedSequencesAfter(view, Math.max(channel.value.delivered, after))
   const stored = sequence === undefined ? undefined : MESSAGE.get(view, messageName(sequence))?.value
   return sequence === undefined || stored === undefined
     ? undefined
@@ -148,14 +148,14 @@ function isForChannel({ trouble }: Notification, channel: string): boolean {
 }
 
 /** Adds a message's alerts to the history, and removes the oldest entries beyond the limit. */
-function recordQueued(tx: StoreTx, message: AlertMessage, channels: readonly Stored<AlertChannel>[]): void {
+function addToHistory(tx: StoreTx, message: AlertMessage, channels: readonly Stored<AlertChannel>[]): void {
   const added = message.news.slice(0, HISTORY_MAX)
   const names = tx.resourcesOfType(HISTORY.type).map(({ name }) => name)
   for (const name of names.slice(0, Math.max(0, names.length + added.length - HISTORY_MAX))) HISTORY.remove(tx, name)
   let counter = Number(names.at(-1) ?? 0)
   // Insert in reverse, so that the newest-first listing shows the alerts in the order of the message.
   for (const news of added.toReversed())
-    HISTORY.put(tx, String(++counter).padStart(NAME_DIGITS, '0'), {
+    HISTORY.put(tx, String(++counter).padStart(HISTORY_COUNTER_DIGITS, '0'), {
       messageId: message.id,
       atMs: message.atMs,
       news: { ...news, trouble: { ...news.trouble, remedy: '' }, logLines: [] },
@@ -165,7 +165,7 @@ function recordQueued(tx: StoreTx, message: AlertMessage, channels: readonly Sto
     })
 }
 
-export function recordDelivered(tx: StoreTx, message: AlertMessage, channel: string): void {
+export function markDeliveredInHistory(tx: StoreTx, message: AlertMessage, channel: string): void {
   for (const { name, value } of HISTORY.list(tx)) {
     if (!messageContainsAlert(message, value)) continue
     const deliveries = value.deliveries.map((each): AlertDelivery =>

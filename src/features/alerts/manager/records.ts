@@ -30,7 +30,7 @@ export interface FailingChannel {
 }
 
 /** The sequence numbers of the queued messages after `sequence`, in order. */
-export function sequencesAfter(view: StoreView, sequence: number): readonly number[] {
+export function queuedSequencesAfter(view: StoreView, sequence: number): readonly number[] {
   return view
     .resourcesOfType(MESSAGE.type)
     .map(({ name }) => Number(name))
@@ -51,6 +51,6 @@ export function failingChannels(view: StoreView): readonly FailingChannel[] {
       kind: value.kind,
       sinceMs: value.failingSinceMs,
       error: value.error,
-      waiting: receivesMessages(value) ? sequencesAfter(view, value.delivered).length : 0,
+      waiting: receivesMessages(value) ? queuedSequencesAfter(view, value.delivered).length : 0,
     }))
 }

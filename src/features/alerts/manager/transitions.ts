@@ -20,7 +20,7 @@ const FLAP_WINDOW_MS = 3_600_000
 
 export const ALERT = resourceKind({ type: 'alert', message: 'Alert', countMax: ALERTS_MAX, bytesMax: 16 * 1024 })
 /** Name of the alert record that stores when the last quorum loss ended. It is never deleted. */
-export const OUTAGE_ALERT = 'quorum'
+export const OUTAGE_ALERT_RECORD_NAME = 'quorum'
 
 /** A change to one stored alert. Its notification (`news`), if any, must be queued in the same transaction. */
 export interface Transition {
@@ -36,7 +36,7 @@ interface EvaluationContext {
   readonly mutes: readonly AlertMute[]
 }
 
-export function isDue({ sinceMs, tellAfterMs }: Trouble, nowMs: number): boolean {
+export function isNotificationDue({ sinceMs, tellAfterMs }: Trouble, nowMs: number): boolean {
   return nowMs >= sinceMs + tellAfterMs
 }
 
@@ -52,7 +52,7 @@ export function computeTransitions(
   nowMs: number,
   isFound: (id: string) => boolean,
 ): readonly Transition[] {
-  const stored = ALERT.list(view).filter(({ name }) => name !== OUTAGE_ALERT)
+  const stored = ALERT.list(view).filter(({ name }) => name !== OUTAGE_ALERT_RECORD_NAME)
   const context = { nowMs, mutes: activeMutes(view, nowMs) }
   const byId = new Map(stored.map(each => [each.value.trouble?.id, each]))
   // One slot is reserved for the quorum-loss alert.
@@ -71,7 +71,7 @@ export function computeTransitions(
   for (const [id = '', { name, value }] of byId) {
     if (value.closedMs > 0) {
       if (room < 0 || nowMs >= value.closedMs + FLAP_WINDOW_MS) transitions.push({ name })
-    } else if (explained.has(id) || isFound(id) || isSyncStillFailing(value, list)) {
+    } else if (explained.has(id) || isFound(id) || isGitSyncStillFailing(value, list)) {
       if (value.goneSinceMs > 0) transitions.push({ name, alert: { ...value, goneSinceMs: 0 } })
     } else if (isComplete) {
       const transition = transitionWhenAbsent(view, value, nowMs)
@@ -85,7 +85,7 @@ export function computeTransitions(
  * Whether a stack's git sync still fails. Each failed commit has its own alert, which another failed commit must not
  * resolve.
  */
-function isSyncStillFailing({ trouble }: Alert, { troubles }: TroubleList): boolean {
+function isGitSyncStillFailing({ trouble }: Alert, { troubles }: TroubleList): boolean {
   return (
     trouble?.kind === 'sync-failed' &&
     troubles.some(({ kind, subject }) => kind === trouble.kind && subject?.id === trouble.subject?.id)
@@ -100,10 +100,10 @@ function transitionWhenPresent(
   const isNewEvent = trouble.isEvent && trouble.sinceMs > (known?.trouble?.sinceMs ?? 0)
   const isOpen = known !== undefined && known.closedMs === 0 && !isNewEvent
   const notify = (change: AlertChange, returns: number, cause = trouble.cause): Transition => ({
-    alert: { trouble: withoutExplainedIds(trouble), isTold: true, returns },
+    alert: { trouble: withoutCausedTroubleIds(trouble), isTold: true, returns },
     news: {
       change,
-      trouble: { ...withoutExplainedIds(trouble), cause },
+      trouble: { ...withoutCausedTroubleIds(trouble), cause },
       endedMs: 0,
       isFlapping: returns > 0,
       logLines: [],
@@ -111,7 +111,7 @@ function transitionWhenPresent(
   })
   if (isOpen) {
     const isWorse = trouble.severity === 'critical' && known.trouble?.severity !== 'critical'
-    if (isWorse && !trouble.isEvent && isDue(trouble, nowMs) && !isMuted(trouble, mutes))
+    if (isWorse && !trouble.isEvent && isNotificationDue(trouble, nowMs) && !isMuted(trouble, mutes))
       return notify(
         'worse',
         known.returns,
@@ -119,10 +119,11 @@ function transitionWhenPresent(
       )
     return known.goneSinceMs > 0 ? { alert: { ...known, goneSinceMs: 0 } } : undefined
   }
-  if (!isDue(trouble, nowMs)) return undefined
+  if (!isNotificationDue(trouble, nowMs)) return undefined
   // A mute discards minor events. Lasting problems and data loss are sent when the mute ends.
   const isMinorEvent = trouble.isEvent && trouble.severity !== 'critical'
-  if (isMuted(trouble, mutes)) return isMinorEvent ? { alert: { trouble: withoutExplainedIds(trouble) } } : undefined
+  if (isMuted(trouble, mutes))
+    return isMinorEvent ? { alert: { trouble: withoutCausedTroubleIds(trouble) } } : undefined
   return notify('firing', known === undefined || trouble.isEvent ? 0 : known.returns + 1)
 }
 
@@ -134,12 +135,12 @@ function transitionWhenAbsent(view: StoreView, alert: Alert, nowMs: number): Tra
   if (trouble === undefined || trouble.isEvent || !alert.isTold) return {}
   return {
     alert: { ...alert, closedMs: nowMs },
-    news: resolutionOf(trouble, goneSinceMs, removalReason(view, trouble)),
+    news: resolutionOf(trouble, goneSinceMs, describeSubjectRemoval(view, trouble)),
   }
 }
 
 /** Explains an alert that ended because its subject was removed or scaled to 0. Empty otherwise. */
-function removalReason(view: StoreView, { subject }: Trouble): string {
+function describeSubjectRemoval(view: StoreView, { subject }: Trouble): string {
   const { type, id = '' } = subject ?? {}
   if (id === '' || (type !== 'service' && type !== 'node' && type !== 'volume')) return ''
   if (view.get(type, id) === undefined) return `The ${type} was removed.`
@@ -155,6 +156,6 @@ export function resolutionOf(trouble: Trouble, endedMs: number, cause = ''): Not
 }
 
 /** Drops the ids of the problems that this problem causes. For a lost node there may be thousands. */
-function withoutExplainedIds(trouble: Trouble): Trouble {
+function withoutCausedTroubleIds(trouble: Trouble): Trouble {
   return { ...trouble, explains: [] }
 }

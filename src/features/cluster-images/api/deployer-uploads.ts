@@ -10,12 +10,12 @@ import { UNFINISHED_PUSH_TTL_MS, type ImageBlobs } from '../node/image-blobs.ts'
 const STACK_NAME = /^[\w.-]{1,255}$/
 
 /** Fraction of a manager's disk that the images of one deployer's stacks may use. */
-const DISK_QUOTA_FRACTION = 0.25
+const DISK_FRACTION_PER_DEPLOYER = 0.25
 /**
  * Maximum number of a deployer's uploaded blobs that belong to no image yet. An image has up to 125 layers, and four
  * images are stored concurrently.
  */
-const PENDING_BLOBS_MAX = 1_000
+const PENDING_BLOBS_PER_DEPLOYER_MAX = 1_000
 
 /** A caller with the deployer role, which is limited to certain stacks, and the stack that it stores an image for. */
 export interface Deployer {
@@ -66,11 +66,11 @@ export class DeployerUploads {
     const pending = (): readonly PendingUpload[] => this.#unexpired().filter(each => isInScope(scope, each.stack))
     return async (digest, chunks) => {
       const [storedBytes, diskBytes] = await (measured ??= Promise.all([blobs.bytesOf(own), blobs.folder.diskBytes()]))
-      const quotaBytes = diskBytes * DISK_QUOTA_FRACTION
+      const quotaBytes = diskBytes * DISK_FRACTION_PER_DEPLOYER
       // Called only to validate the digest before it is stored.
       await blobs.folder.sizeOf(digest)
-      if (pending().length >= PENDING_BLOBS_MAX)
-        throw quotaExceeded(scope, `${PENDING_BLOBS_MAX} uploads that are in no image`)
+      if (pending().length >= PENDING_BLOBS_PER_DEPLOYER_MAX)
+        throw quotaExceeded(scope, `${PENDING_BLOBS_PER_DEPLOYER_MAX} uploads that are in no image`)
       const entry = {
         stack,
         digest,
@@ -124,7 +124,7 @@ export function parseStackName(text = ''): string {
  * Returns the caller as a deployer of the stack, or undefined for an admin.
  * @throws ShoalError `out-of-scope` (permission-denied) if the caller has no access to the stack
  */
-export function deployerOf(request: Pick<ApiRequest, 'caller'>, stack = ''): Deployer | undefined {
+export function authorizeIfDeployer(request: Pick<ApiRequest, 'caller'>, stack = ''): Deployer | undefined {
   const scope = scopeOf(request)
   if (scope === undefined) return undefined
   if (stack === '') throw outOfScope('a deployer builds and stores images only for a stack, with "shoal up"')

@@ -28,14 +28,14 @@ import { scopeOf } from '../../../http/server/caller.ts'
 import { empty, json } from '../../../http/server/reply.ts'
 import type { SwarmNode } from '../../../node/swarm-node.ts'
 import { imageName } from '../node/holders.ts'
-import { platformsOf, type ImageBlobs, type ImageContent } from '../node/image-blobs.ts'
-import { type Deployer, deployerOf, type DeployerUploads } from './deployer-uploads.ts'
+import { platformsOf, type ImageBlobs, type ImageContentSummary } from '../node/image-blobs.ts'
+import { type Deployer, authorizeIfDeployer, type DeployerUploads } from './deployer-uploads.ts'
 
 /** Maximum number of digests in one request. An image has at most 125 layers. */
 const DIGESTS_PER_REQUEST_MAX = 256
 const INFLATE_CHUNK_BYTES = 256 * 1024
-const BLOB_LIST = object({ Digests: STRINGS })
-const PUSH_IMAGE = object({ Name: 'string', Config: 'string' })
+const BLOB_LIST_BODY = object({ Digests: STRINGS })
+const PUSH_IMAGE_BODY = object({ Name: 'string', Config: 'string' })
 
 /** Shoal extension: images that are pushed to the swarm instead of a registry. */
 export interface PushedImagesBackend {
@@ -64,7 +64,7 @@ export function pushedImageRoutes(backend: PushedImagesBackend): readonly RuledR
       return json(all.filter(({ Stack }) => scope === undefined || Stack === undefined || isInScope(scope, Stack)))
     }),
     ruledRoute('POST', '/swarm/images', admin('machine push'), async request => {
-      const { Name = '', Config = '' } = await request.json<Partial<PushImageRequest>>(PUSH_IMAGE)
+      const { Name = '', Config = '' } = await request.json<Partial<PushImageRequest>>(PUSH_IMAGE_BODY)
       return json(await backend.record({ Name, Config }, request.signal), 201)
     }),
     ruledRoute('DELETE', '/swarm/images/{name...}', admin('machine rmi'), async ({ params, query, signal }) =>
@@ -72,7 +72,7 @@ export function pushedImageRoutes(backend: PushedImagesBackend): readonly RuledR
     ),
     // These two routes only prepare a push. It takes effect, and is audited, with POST /swarm/images.
     ruledRoute('POST', '/swarm/blobs/missing', ADMIN, async request => {
-      const { Digests = [] } = await request.json<Partial<BlobList>>(BLOB_LIST)
+      const { Digests = [] } = await request.json<Partial<BlobList>>(BLOB_LIST_BODY)
       if (Digests.length > DIGESTS_PER_REQUEST_MAX)
         throw new ShoalError(
           'invalid-argument',
@@ -83,7 +83,7 @@ export function pushedImageRoutes(backend: PushedImagesBackend): readonly RuledR
     }),
     ruledRoute('PUT', '/swarm/blobs/{digest}', scoped(ADMIN), async request => {
       const { params, query, body, signal } = request
-      const [digest, deployer] = [params.digest ?? '', deployerOf(request, query.text('stack'))]
+      const [digest, deployer] = [params.digest ?? '', authorizeIfDeployer(request, query.text('stack'))]
       const content = request.header('content-encoding') === 'gzip' ? gunzipStream(body) : body
       if (deployer === undefined) await backend.putBlob(digest, content)
       else await backend.putDeployerBlob(deployer, digest, content, signal)
@@ -147,7 +147,7 @@ export function createPushedImagesBackend(deps: PushedImagesDeps): PushedImagesB
         // Called only to validate the digest before it is leased.
         await blobs.folder.sizeOf(digest)
         blobs.lease(digest)
-        if (!(await blobs.folder.verify(digest)) && !(await copyFromEngine(deps, digest))) missing.push(digest)
+        if (!(await blobs.folder.verify(digest)) && !(await tryCopyBlobFromEngine(deps, digest))) missing.push(digest)
       }
       return missing
     },
@@ -174,7 +174,7 @@ export function createPushedImagesBackend(deps: PushedImagesDeps): PushedImagesB
       const content = await blobs.commit([Config], async stored => {
         await call(PUSHED_IMAGES_RPC.record, { image: make('PushedImage', { ...stored, repository, tag }) }, signal)
       })
-      return { Digest: content.digest, Warnings: architectureWarnings(content, cluster) }
+      return { Digest: content.digest, Warnings: nodeCompatibilityWarnings(content, cluster) }
     },
     remove: async (reference, force, signal) => {
       const { removed } = await call(PUSHED_IMAGES_RPC.remove, { reference, force }, signal)
@@ -184,7 +184,10 @@ export function createPushedImagesBackend(deps: PushedImagesDeps): PushedImagesB
 }
 
 /** Copies a layer or config from this host's engine if it is there, so that the client need not upload it. */
-async function copyFromEngine({ blobs, engineImages, logger }: PushedImagesDeps, digest: string): Promise<boolean> {
+async function tryCopyBlobFromEngine(
+  { blobs, engineImages, logger }: PushedImagesDeps,
+  digest: string,
+): Promise<boolean> {
   try {
     if (engineImages.find(digest) !== undefined)
       await blobs.folder.write(digest, [await engineImages.configBytes(digest)])
@@ -206,8 +209,8 @@ function managersOutdatedError(managers: readonly string[]): ShoalError {
   )
 }
 
-function architectureWarnings(
-  { platform }: ImageContent,
+function nodeCompatibilityWarnings(
+  { platform }: ImageContentSummary,
   { outdatedNodes, architectures }: ListImagesResponse,
 ): string[] {
   const wanted = platform?.architecture ?? ''

@@ -18,14 +18,14 @@ import { outOfScope } from '../../../api/swarm/stack-scope.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import { managerCaller } from '../../../daemon/api/call-manager.ts'
 import { sha256Digest } from '../../../system/sha256.ts'
-import { type HostBuilds, engineBlob } from '../node/host-builds.ts'
-import { readJsonBlob, type ImageBlobs, type ImageContent, platformsOf } from '../node/image-blobs.ts'
+import { type HostBuilds, readEngineBlob } from '../node/host-builds.ts'
+import { readJsonBlob, type ImageBlobs, type ImageContentSummary, platformsOf } from '../node/image-blobs.ts'
 import type { Deployer, DeployerUploads, WriteBlob } from './deployer-uploads.ts'
 import type { PushedImagesDeps } from './push-routes.ts'
 import type { RemoteBuilders } from './remote-builders.ts'
 
 /** The architecture of an image that only holds a folder, and can be mounted on any node. */
-const NO_ARCHITECTURE = 'unknown'
+const FOLDER_IMAGE_ARCHITECTURE = 'unknown'
 
 export interface StackImagesDeps {
   readonly swarm: PushedImagesDeps['swarm']
@@ -86,12 +86,12 @@ export class StackImages {
     signal: AbortSignal,
   ): Promise<StoredImageJson> {
     const { blobs, uploads } = this.#deps
-    const name = readName(Name)
+    const name = parseRepositoryAndTag(Name)
     const cluster = await this.#list(signal)
     if (deployer !== undefined) for (const result of Results) await this.#checkBuiltForStack(Stack, result, signal)
     const all = Results.map(({ Inputs }) => Inputs)
     const owner = { stack: Stack, inputs: all.includes('') ? '' : sha256Digest(all.join()) }
-    const record = (content: ImageContent) => this.#record({ ...content, ...name, owner }, deployer, signal)
+    const record = (content: ImageContentSummary) => this.#record({ ...content, ...name, owner }, deployer, signal)
     const earlier = Fresh || owner.inputs === '' ? undefined : await this.#findByInputs(owner.inputs, name, cluster)
     const options = { verifies: Fresh, write: deployer && uploads.writer(deployer, cluster.images), signal }
     const configs = Results.map(({ Image }) => Image)
@@ -117,12 +117,14 @@ export class StackImages {
     signal: AbortSignal,
   ): Promise<StoredImageJson | undefined> {
     const { blobs, uploads } = this.#deps
-    const name = readName(Name)
+    const name = parseRepositoryAndTag(Name)
     const cluster = await this.#list(signal)
     if ((deployer !== undefined && !uploads.hasUploaded(Stack, Layer)) || !(await this.#leaseAndCheckStored(Layer)))
       return undefined
     const rootfs = { type: 'layers', diff_ids: [Layer] }
-    const config = Buffer.from(JSON.stringify({ architecture: NO_ARCHITECTURE, os: 'linux', config: {}, rootfs }))
+    const config = Buffer.from(
+      JSON.stringify({ architecture: FOLDER_IMAGE_ARCHITECTURE, os: 'linux', config: {}, rootfs }),
+    )
     const digest = sha256Digest(config)
     if (!(await this.#leaseAndCheckStored(digest))) await blobs.folder.write(digest, [config])
     const owner = { stack: Stack, inputs: '' }
@@ -178,7 +180,7 @@ export class StackImages {
     signal.throwIfAborted()
     if ((await this.#leaseAndCheckStored(digest)) && (!verifies || (await blobs.folder.verify(digest)))) return
     const isLocal = this.#isSelf(nodeId)
-    const chunks = isLocal ? await engineBlob(engineImages, digest) : nodes.read(nodeId, digest, signal)
+    const chunks = isLocal ? await readEngineBlob(engineImages, digest) : nodes.read(nodeId, digest, signal)
     if (write !== undefined) return write(digest, chunks)
     return blobs.folder.write(digest, chunks, { isVerified: isLocal && engineImages.find(digest) === undefined })
   }
@@ -193,7 +195,7 @@ export class StackImages {
   }
 
   async #record(
-    image: ImageContent & ImageName & { readonly owner: { readonly stack: string; readonly inputs: string } },
+    image: ImageContentSummary & ImageName & { readonly owner: { readonly stack: string; readonly inputs: string } },
     deployer: Deployer | undefined,
     signal: AbortSignal,
   ): Promise<void> {
@@ -206,7 +208,7 @@ export class StackImages {
   }
 }
 
-function readName(text: string): ImageName {
+function parseRepositoryAndTag(text: string): ImageName {
   const { repository, tag = 'latest', digest } = parseReference(text)
   if (digest === undefined) return { repository, tag }
   throw new ShoalError('invalid-argument', 'bad-parameter', `cannot store an image as ${text}; give it a tag`)
@@ -222,8 +224,11 @@ function managersOutdatedError(managers: readonly string[]): ShoalError {
 }
 
 /** Builds the API response for a stored image, with warnings about nodes that cannot run it. */
-function toStoredImageJson(content: ImageContent, { nodes, outdatedNodes }: ListImagesResponse): StoredImageJson {
-  const platforms = platformsOf(content).filter(({ architecture }) => architecture !== NO_ARCHITECTURE)
+function toStoredImageJson(
+  content: ImageContentSummary,
+  { nodes, outdatedNodes }: ListImagesResponse,
+): StoredImageJson {
+  const platforms = platformsOf(content).filter(({ architecture }) => architecture !== FOLDER_IMAGE_ARCHITECTURE)
   const Warnings: string[] = []
   const old = nodes.filter(({ capable }) => !capable).map(({ hostname }) => hostname)
   const what = platforms.length === 0 ? 'mounted folders' : 'multi-platform images'

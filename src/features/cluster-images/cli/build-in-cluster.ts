@@ -5,10 +5,10 @@ import { ShoalError } from '../../../base/errors.ts'
 import { printError, type CliContext } from '../../../cli/cli-context.ts'
 import type { StackBuild } from '../../../cli/stack/convert-builds.ts'
 import { imageKey, orderBuilds } from './build-order.ts'
-import { builderWarning } from './choose-builder.ts'
+import { describeUnavailableBuilders } from './choose-builder.ts'
 import { BuildFailed, ClusterBuilds, type ClusterBuildsDeps, ImageNameMapping } from './cluster-builds.ts'
-import { StackProgress } from './stack-progress.ts'
-import { callImageApi, hasRegistryHost, toStoredImage, type StoredImage } from './stored-image.ts'
+import { StackBuildProgress } from './stack-progress.ts'
+import { callImageApi, hasRegistryHost, toStoredImageAndWarn, type StoredImage } from './stored-image.ts'
 
 const CONCURRENT_BUILDS_MAX = 4
 
@@ -39,11 +39,11 @@ export async function buildInCluster(
   const builds = given.map(build => applyBuildOptions(build, isDeployer ? { ...options, isTagged: false } : options))
   const images = [...new Set(builds.map(({ image }) => image))]
   const names = new ImageNameMapping(images, isDeployer ? stack : undefined)
-  const warning = builderWarning(nodes)
+  const warning = describeUnavailableBuilders(nodes)
   if (warning !== undefined) printError(context, `WARNING: ${warning}`)
   const answers = await buildAll({ context, stack, nodes, names }, builds, options)
   const answerOf = (image: string): StoredImageJson => answers.get(imageKey(image) ?? '') as StoredImageJson
-  return new Map(images.map(image => [image, toStoredImage(context, names.of(image), answerOf(image))]))
+  return new Map(images.map(image => [image, toStoredImageAndWarn(context, names.of(image), answerOf(image))]))
 }
 
 /** Runs the builds concurrently, in dependency order. The first failure cancels the others. */
@@ -54,7 +54,7 @@ async function buildAll(
 ): Promise<ReadonlyMap<string, StoredImageJson>> {
   const failed = new AbortController()
   const signal = AbortSignal.any([context.signal, failed.signal])
-  using progress = new StackProgress(context, quiet)
+  using progress = new StackBuildProgress(context, quiet)
   await using cluster = new ClusterBuilds({ ...deps, context: { ...context, signal }, progress })
   const limiter = new Limiter(CONCURRENT_BUILDS_MAX)
   const answers = new Map<string, StoredImageJson>()

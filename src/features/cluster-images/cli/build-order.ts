@@ -4,7 +4,7 @@ import { isAddress } from '../../../cli/build/context-kinds.ts'
 import { defaultDockerfile } from '../../../cli/build/request/inputs.ts'
 import type { StackBuild } from '../../../cli/stack/convert-builds.ts'
 
-const NAMED_IMAGE = /^[ \t]*FROM[ \t]+(?:--\S+[ \t]+)*(\S+)|(?:--|[=,])from=([^\s,]+)/gim
+const FROM_IMAGE_PATTERN = /^[ \t]*FROM[ \t]+(?:--\S+[ \t]+)*(\S+)|(?:--|[=,])from=([^\s,]+)/gim
 const ARG_INSTRUCTION = /^[ \t]*ARG[ \t]+(\w+)=["']?([^\s"']*)/gim
 const IMAGE_CONTEXT = /=docker-image:\/\/(.*)$/
 
@@ -58,7 +58,7 @@ function referencedImages(build: StackBuild): readonly string[] {
       return values.get(bare ?? name ?? '') || (other ?? '')
     })
   return [
-    ...[...text.matchAll(NAMED_IMAGE)].map(([, base, source]) => expand(base ?? source ?? '')),
+    ...[...text.matchAll(FROM_IMAGE_PATTERN)].map(([, base, source]) => expand(base ?? source ?? '')),
     ...(build.flags['build-context'] ?? []).flatMap(each => IMAGE_CONTEXT.exec(each)?.[1] ?? []),
   ]
 }

@@ -29,7 +29,7 @@ export function architectureOf(platform: string): string {
 }
 
 /** Returns a warning if there are nodes with the builder label, but none of them is available. */
-export function builderWarning(nodes: readonly BuilderJson[]): string | undefined {
+export function describeUnavailableBuilders(nodes: readonly BuilderJson[]): string | undefined {
   const labelled = nodes.filter(({ Labelled }) => Labelled)
   if (labelled.length === 0 || labelled.some(({ Available }) => Available)) return undefined
   const names = labelled.map(({ Hostname }) => Hostname).join(', ')

@@ -24,11 +24,11 @@ import type { CliContext } from '../../../cli/cli-context.ts'
 import type { StackBuild } from '../../../cli/stack/convert-builds.ts'
 import { hasText } from '../../../client/error-text.ts'
 import { architectureOf, chooseBuilder, platformsOfNodes } from './choose-builder.ts'
-import type { StackProgress } from './stack-progress.ts'
+import type { StackBuildProgress } from './stack-progress.ts'
 import { callImageApi } from './stored-image.ts'
 
 /** Network modes that BuildKit's API supports. */
-const SOLVER_NETWORKS: readonly string[] = ['', 'default', 'host', 'none']
+const BUILDKIT_NETWORK_MODES: readonly string[] = ['', 'default', 'host', 'none']
 
 /** The error for a failed build. Its cause is the builder's error, unless that was already printed. */
 export class BuildFailed extends ShoalError {
@@ -46,7 +46,7 @@ export interface ClusterBuildsDeps {
   readonly stack: string
   readonly nodes: readonly BuilderJson[]
   readonly names: ImageNameMapping
-  readonly progress: StackProgress
+  readonly progress: StackBuildProgress
 }
 
 /** The builds of one deployment. They share a connection to each builder. */
@@ -94,7 +94,10 @@ export class ClusterBuilds implements AsyncDisposable {
   }
 
   #isClassic({ flags }: StackBuild): boolean {
-    return !SOLVER_NETWORKS.includes(flags.network ?? '') || isFalse(this.#deps.context.environment['DOCKER_BUILDKIT'])
+    return (
+      !BUILDKIT_NETWORK_MODES.includes(flags.network ?? '') ||
+      isFalse(this.#deps.context.environment['DOCKER_BUILDKIT'])
+    )
   }
 
   #platformsOf({ flags: { platform = [] } }: StackBuild): readonly string[] {

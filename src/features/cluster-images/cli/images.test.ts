@@ -4,7 +4,7 @@ import { parseReference } from '../../../api/engine/image-reference.ts'
 import type { BuilderJson } from '../../../api/engine/pushed-image-json.ts'
 import { isNamedForStack, stackImageName } from '../../../api/swarm/stack-image-names.ts'
 import { orderBuilds } from './build-order.ts'
-import { builderWarning, chooseBuilder, platformsOfNodes } from './choose-builder.ts'
+import { describeUnavailableBuilders, chooseBuilder, platformsOfNodes } from './choose-builder.ts'
 import { ImageNameMapping } from './cluster-builds.ts'
 import { hasRegistryHost } from './stored-image.ts'
 
@@ -27,9 +27,9 @@ test('only labelled nodes build while one of them is up', () => {
   const [big, small] = [node('big', 'amd64', { Labelled: true }), node('small', 'arm64')]
   assert.deepEqual(buildersOf(big, small), ['big', 'big'])
   assert.deepEqual(buildersOf(big, { ...small, Labelled: true }), ['big', 'small'])
-  assert.equal(builderWarning([big]), undefined)
+  assert.equal(describeUnavailableBuilders([big]), undefined)
   assert.deepEqual(buildersOf({ ...big, Available: false }), ['self', 'self'])
-  assert.match(builderWarning([{ ...big, Available: false }]) ?? '', /\(big\); building without them/)
+  assert.match(describeUnavailableBuilders([{ ...big, Available: false }]) ?? '', /\(big\); building without them/)
 })
 
 test('a build comes after those whose images it reads, however its Dockerfile names them', () => {

@@ -11,7 +11,7 @@ const DISPLAY_DELAY_MS = 1500
 const DOCKERFILE_STEP = /^\[[^\]]*\d+\/\d+\] (?!FROM )/i
 
 /** One display for all builds of a stack. It stays empty as long as everything is cached. */
-export class StackProgress implements Disposable {
+export class StackBuildProgress implements Disposable {
   readonly #context: CliContext
   readonly #progress: Progress
   readonly #timer: Timer

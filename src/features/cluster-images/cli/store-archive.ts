@@ -4,7 +4,7 @@ import { ShoalError } from '../../../base/errors.ts'
 import type { CliContext } from '../../../cli/cli-context.ts'
 import { hasRemoteCode } from '../../../client/api-client.ts'
 import { createSha256 } from '../../../system/sha256.ts'
-import { callImageApi, toStoredImage } from './stored-image.ts'
+import { callImageApi, toStoredImageAndWarn } from './stored-image.ts'
 
 export interface Archive {
   /** The stack that owns the image. The image is removed with it. */
@@ -20,7 +20,7 @@ export interface Archive {
  * @returns the image's name, pinned by digest
  * @throws ShoalError `files-changed`, `managers-outdated`
  */
-export async function storeArchive(context: CliContext, { stack, name, open }: Archive): Promise<string> {
+export async function storeArchiveAsImage(context: CliContext, { stack, name, open }: Archive): Promise<string> {
   const hash = createSha256()
   for await (const chunk of open() as AsyncIterable<Uint8Array>) {
     context.signal.throwIfAborted()
@@ -31,7 +31,7 @@ export async function storeArchive(context: CliContext, { stack, name, open }: A
   const stored = (await store()) ?? (await uploadArchive(context, request, open()).then(store))
   if (stored === undefined)
     throw new ShoalError('unavailable', 'push-incomplete', `the manager has lost the files of ${name}; try again`)
-  return toStoredImage(context, name, stored).reference
+  return toStoredImageAndWarn(context, name, stored).reference
 }
 
 async function uploadArchive(

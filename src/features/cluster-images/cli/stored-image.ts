@@ -21,7 +21,7 @@ export function hasRegistryHost(image: string): boolean {
 }
 
 /** Converts the manager's response to a StoredImage, and prints its warnings. */
-export function toStoredImage(context: CliContext, name: string, answer: StoredImageJson): StoredImage {
+export function toStoredImageAndWarn(context: CliContext, name: string, answer: StoredImageJson): StoredImage {
   for (const warning of answer.Warnings) printError(context, `WARNING: ${name}: ${warning}`)
   return { reference: `${withTag(name)}@${answer.Digest}`, platforms: answer.Platforms, ports: answer.Ports }
 }

@@ -2,13 +2,13 @@ import assert from 'node:assert/strict'
 import test from 'node:test'
 import { streamOf } from '../../../base/rpc.ts'
 import { FakeClock } from '../../../platform/clock/fake-clock.ts'
-import { BlobServer, BYTES_PER_SECOND_MAX } from './blob-server.ts'
+import { BlobServer, TOTAL_BYTES_PER_SECOND_MAX } from './blob-server.ts'
 
 const REQUEST = { digest: '', offset: 0 }
 
 test('all transfers of a manager share one rate limit', async () => {
   const clock = new FakeClock()
-  const chunk = new Uint8Array(BYTES_PER_SECOND_MAX / 10)
+  const chunk = new Uint8Array(TOTAL_BYTES_PER_SECOND_MAX / 10)
   const server = new BlobServer({ clock, read: () => streamOf(...Array.from({ length: 10 }, () => chunk)) })
   let chunks = 0
   const receive = async (): Promise<void> => {

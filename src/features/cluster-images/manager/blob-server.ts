@@ -10,7 +10,7 @@ export type ReadBlob = (digest: string, offset: number) => AsyncIterable<Uint8Ar
 /** Limit on concurrent transfers, each of which buffers about 2 MiB. Further ones wait. */
 const CONCURRENT_TRANSFERS_MAX = 16
 /** Rate limit for all transfers together, which leaves processor time and bandwidth to Raft. */
-export const BYTES_PER_SECOND_MAX = 80 * 1024 * 1024
+export const TOTAL_BYTES_PER_SECOND_MAX = 80 * 1024 * 1024
 /** How far transfers may run ahead of the rate: timers are too coarse for a pause after each chunk. */
 const RATE_LIMIT_BURST_MS = 10
 
@@ -51,7 +51,7 @@ export class BlobServer {
 
   async #throttle(bytes: number, signal: AbortSignal): Promise<void> {
     const nowMs = this.#clock.monotonicMs()
-    this.#nextSendMs = Math.max(this.#nextSendMs, nowMs) + (bytes * 1000) / BYTES_PER_SECOND_MAX
+    this.#nextSendMs = Math.max(this.#nextSendMs, nowMs) + (bytes * 1000) / TOTAL_BYTES_PER_SECOND_MAX
     if (this.#nextSendMs - nowMs > RATE_LIMIT_BURST_MS) await this.#clock.sleep(this.#nextSendMs - nowMs, signal)
   }
 }

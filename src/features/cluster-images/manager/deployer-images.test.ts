@@ -8,7 +8,7 @@ import { parseReference } from '../../../api/engine/image-reference.ts'
 import type { PushedImage } from '../../../api/generated/objects.ts'
 import { STACK_LABEL } from '../../../api/swarm/stack.ts'
 import { managerFeatures } from '../../manager.ts'
-import { PREVIEW } from '../../previews/manager/records.ts'
+import { PREVIEW_RECORD } from '../../previews/manager/records.ts'
 import { IMAGES_RESERVED_FOR_ADMINS, DEPLOYER_IMAGES_MAX, recordDeployerImage } from './deployer-images.ts'
 
 const REFUSED = { code: 'out-of-scope' }
@@ -65,7 +65,7 @@ test('a deployer records only names of its stack that nobody else has or runs', 
   await assert.rejects(record('shop_web', undefined), REFUSED)
   assert.equal(imagesOf(store.view()).length, 2)
   await record('shop_web', 'shop')
-  await store.update(tx => PREVIEW.put(tx, '0123456789', make('Preview', { stack: 'my_shop-pr-1' })))
+  await store.update(tx => PREVIEW_RECORD.put(tx, '0123456789', make('Preview', { stack: 'my_shop-pr-1' })))
   await record('my-shop-pr-1_web-shoal-preview-0123456789', 'my_shop-pr-1')
   assert.equal(imagesOf(store.view()).length, 4)
   await store.update(tx => recordImage(tx, imageOf('shop_tool:2', 'shop')))

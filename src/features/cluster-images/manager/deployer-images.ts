@@ -23,19 +23,21 @@ export const IMAGES_RESERVED_FOR_ADMINS = 100
 export function recordDeployerImage(tx: StoreTx, scope: StackScope, image: PushedImage): void {
   const stack = image.owner?.stack
   checkInScope(scope, stack)
-  checkName(tx, stack, image.repository)
+  checkStackMayUseName(tx, stack, image.repository)
   const before = imagesOf(tx).length
   recordImage(tx, image)
   // Check the quota after recording, because the new version may have evicted an old one.
   const after = imagesOf(tx)
   if (after.length <= before) return
   if (after.filter(({ owner }) => isInScope(scope, owner?.stack)).length > DEPLOYER_IMAGES_MAX)
-    throw tooMany(`the stacks ${scope.join(', ')} have ${DEPLOYER_IMAGES_MAX} pushed images, a deployer's share`)
+    throw tooManyImagesError(
+      `the stacks ${scope.join(', ')} have ${DEPLOYER_IMAGES_MAX} pushed images, a deployer's share`,
+    )
   if (after.length > IMAGES_MAX - IMAGES_RESERVED_FOR_ADMINS)
-    throw tooMany(`the swarm has ${before} pushed images, and the remaining places are kept for admins`)
+    throw tooManyImagesError(`the swarm has ${before} pushed images, and the remaining places are kept for admins`)
 }
 
-function checkName(view: StoreTx, stack: string, repository: string): void {
+function checkStackMayUseName(view: StoreTx, stack: string, repository: string): void {
   const name = familiarRepository(repository)
   if (!isNamedForStack(repository, stack))
     throw outOfScope(`a deployer cannot store ${name}: the images of ${stack} are named ${stackImagePrefix(stack)}…`)
@@ -52,7 +54,7 @@ function checkName(view: StoreTx, stack: string, repository: string): void {
   if (isTaken) throw outOfScope(`the name ${name} is taken outside of the stack ${stack}; give the image another`)
 }
 
-function tooMany(what: string): ShoalError {
+function tooManyImagesError(what: string): ShoalError {
   const remedy = 'remove stacks or previews, or ask an admin for "shoal machine rmi"'
   return new ShoalError('resource-exhausted', 'too-many-pushed-images', `${what}; ${remedy}`)
 }

@@ -69,7 +69,7 @@ export function clusterImages(read: ReadBlob | undefined): ManagerFeature {
           return {}
         }),
         unaryRpc(PUSHED_IMAGES_RPC.findNodeAddresses, { ...NODE_READ, withoutLeader: 'stale' }, ({ addresses }) => ({
-          addresses: findNodeAddresses(store.view(), addresses),
+          addresses: filterNodeAddresses(store.view(), addresses),
         })),
         rpc(watch, OWN_HOST, (_requests, { signal }) => watchCatalog(deps, signal)),
         rpc(
@@ -113,7 +113,7 @@ function managersAsHolders(view: StoreView, managers: readonly WeightedPeer[]): 
 }
 
 /** Returns the given addresses that nodes connect from, or that managers listen on. */
-export function findNodeAddresses(view: StoreView, addresses: readonly string[]): readonly string[] {
+export function filterNodeAddresses(view: StoreView, addresses: readonly string[]): readonly string[] {
   const known = view
     .list('node')
     .flatMap(({ status, managerStatus }) => [status?.addr, managerStatus?.addr.replace(/^\[|\]?:\d+$/g, '')])

@@ -4,7 +4,7 @@ import type { CheckTarget } from '../../../api/engine/build-request.ts'
 import { formatIp, parseIp } from '../../../base/ip-address.ts'
 
 /** Networks that are blocked for deployers: loopback, link-local, multicast, and cloud metadata services. */
-const HOST_NETWORKS: readonly string[] = [
+const BLOCKED_NETWORKS: readonly string[] = [
   ...['0.0.0.0/8', '127.0.0.0/8', '169.254.0.0/16', '224.0.0.0/3', '::/127', 'fe80::/10', 'ff00::/8'],
   ...['100.100.100.200/32', '168.63.129.16/32', 'fd00:ec2::254/128', 'fd20:ce::254/128'],
 ]
@@ -28,7 +28,7 @@ export function deployerEgressPolicy({ allowed, localNetworks, findNodes }: Egre
     const name = host.includes(':') ? `[${host}]` : host
     if (allowed.includes(name) || allowed.includes(`${name}:${port}`)) return
     const addresses = given.map(normalizeAddress)
-    const closed = blockListOf([...HOST_NETWORKS, ...(await localNetworks())])
+    const closed = blockListOf([...BLOCKED_NETWORKS, ...(await localNetworks())])
     const isBlocked = (address: string): boolean => isIP(address) === 0 || closed.check(address, familyOf(address))
     const found = addresses.find(isBlocked) ?? (await findNodes(addresses))[0]
     if (found === undefined) return

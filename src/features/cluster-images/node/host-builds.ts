@@ -109,7 +109,7 @@ export function nodeBuildRoutes(builds: HostBuilds, images: ImageStore, guard: (
   const blobs = route('GET', `${NODE_BLOBS_PATH}/{digest}`, async ({ params }) => ({
     kind: 'stream',
     contentType: 'application/octet-stream',
-    stream: Readable.from(await engineBlob(images, params.digest ?? ''), { objectMode: false }),
+    stream: Readable.from(await readEngineBlob(images, params.digest ?? ''), { objectMode: false }),
   }))
   const connections = buildRoutes(builds.backend).filter(({ path }) => BUILDKIT_PATHS.includes(path))
   const confined = BUILDKIT_PATHS.map(path =>
@@ -133,7 +133,7 @@ export function nodeBuildRoutes(builds: HostBuilds, images: ImageStore, guard: (
  * Streams an image config or a layer tar from this engine. The stream of a corrupt layer fails at its end.
  * @throws ShoalError `no-such-blob` (not-found)
  */
-export async function engineBlob(images: ImageStore, digest: string): Promise<AsyncIterable<Uint8Array>> {
+export async function readEngineBlob(images: ImageStore, digest: string): Promise<AsyncIterable<Uint8Array>> {
   if (/^sha256:[0-9a-f]{64}$/.test(digest)) {
     if (images.find(digest)?.id === digest) return Readable.from([await images.configBytes(digest)])
     if ((await images.layers.get(digest)) !== undefined) return images.layers.tar(digest)

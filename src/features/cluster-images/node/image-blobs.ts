@@ -14,7 +14,7 @@ const JSON_BYTES_MAX = 8 * 1024 * 1024
 export const UNFINISHED_PUSH_TTL_MS = 6 * 60 * 60_000
 
 /** What the catalog records of an image's content. */
-export type ImageContent = Pick<PushedImage, 'digest' | 'manifestBytes' | 'sizeBytes' | 'platform' | 'platforms'>
+export type ImageContentSummary = Pick<PushedImage, 'digest' | 'manifestBytes' | 'sizeBytes' | 'platform' | 'platforms'>
 
 /** The manifest and layers of a single-platform image. */
 interface PlatformImage {
@@ -53,7 +53,10 @@ export class ImageBlobs {
    * catalog. Manifests depend only on the configs, so an image has the same digest whichever engine it came from.
    * @throws ShoalError `push-incomplete` (failed-precondition), `malformed-image` (invalid-argument)
    */
-  async commit(configs: readonly string[], record: (content: ImageContent) => Promise<void>): Promise<ImageContent> {
+  async commit(
+    configs: readonly string[],
+    record: (content: ImageContentSummary) => Promise<void>,
+  ): Promise<ImageContentSummary> {
     return this.#catalogLock.run(async () => {
       const images: PlatformImage[] = []
       for (const config of configs) images.push(await this.#writeManifest(config))
@@ -111,7 +114,7 @@ export class ImageBlobs {
   /** Lists the blobs that a manifest or index references. `unread` has the missing or corrupt manifests. */
   async #referencedBlobs(digest: string): Promise<{ readonly parts: Descriptor[]; readonly unread: string[] }> {
     if (!(await this.folder.verify(digest))) return { parts: [], unread: [digest] }
-    const manifest = readManifest(await readJsonBlob(this.folder.read(digest)))
+    const manifest = parsePushedManifest(await readJsonBlob(this.folder.read(digest)))
     if (manifest.kind === 'image') return { parts: [manifest.config, ...manifest.layers], unread: [] }
     const each = await Promise.all(manifest.manifests.map(inner => this.#referencedBlobs(inner.digest)))
     return {
@@ -146,7 +149,7 @@ export class ImageBlobs {
   }
 }
 
-export function platformsOf({ platform, platforms }: ImageContent): ImageContent['platforms'] {
+export function platformsOf({ platform, platforms }: ImageContentSummary): ImageContentSummary['platforms'] {
   return platforms.length > 0 ? platforms : [platform ?? { os: '', architecture: '' }]
 }
 
@@ -168,7 +171,7 @@ export async function readJsonBlob(chunks: AsyncIterable<Uint8Array>): Promise<B
 }
 
 /** Parses a manifest or index. @throws ShoalError `malformed-image` (invalid-argument) */
-export function readManifest(bytes: Uint8Array): Manifest {
+export function parsePushedManifest(bytes: Uint8Array): Manifest {
   try {
     return parseManifest(bytes, MEDIA.ociManifest)
   } catch (cause) {

@@ -13,7 +13,7 @@ import type { PushedImage } from '../../../api/generated/objects.ts'
 import { abortable } from '../../../base/async/abort.ts'
 import { hasCode, ShoalError } from '../../../base/errors.ts'
 import { fetchFromHolders, type HolderDeps, type ReadFromHolder } from './holders.ts'
-import { readJsonBlob, readManifest } from './image-blobs.ts'
+import { readJsonBlob, parsePushedManifest } from './image-blobs.ts'
 
 /** Timeouts for resolving a name at the managers: short if this node has a version of the image, else long. */
 const RESOLVE_TIMEOUT_MS = { here: 2_000, missing: 30_000 }
@@ -59,7 +59,7 @@ export class PushedImagePuller implements Disposable {
     let digest: string | undefined
     const pull = async (read: ReadFromHolder): Promise<void> => {
       const source = managerAsImageSource(image, read)
-      const top = readManifest((await source.manifest(image.digest, signal)).bytes)
+      const top = parsePushedManifest((await source.manifest(image.digest, signal)).bytes)
       digest = top.kind === 'image' ? image.digest : choosePlatform(top.manifests, platform)?.digest
       if (digest === undefined) return
       await this.#deps.pullFrom(source, { repository: image.repository, tag: undefined, digest }, signal)

@@ -15,7 +15,7 @@ import { type CleanupRequest, type DiskPressureManager, bytesAbove } from './dis
  * below the high watermark.
  */
 const URGENT_MARGIN_PERCENT = 2
-const NAMES_MAX = 20
+const IMAGE_NAMES_IN_EVENT_MAX = 20
 
 const CALL_TIMEOUT_MS = 5_000
 
@@ -229,7 +229,8 @@ export class CleanupRun {
 /** The attributes of a cleanup's event and log line; empty if nothing was deleted. */
 export function eventAttributes(cleaned: CleanupResult): Readonly<Record<string, string>> {
   const list = (names: readonly string[]): string =>
-    names.slice(0, NAMES_MAX).join(', ') + (names.length > NAMES_MAX ? ` and ${names.length - NAMES_MAX} more` : '')
+    names.slice(0, IMAGE_NAMES_IN_EVENT_MAX).join(', ') +
+    (names.length > IMAGE_NAMES_IN_EVENT_MAX ? ` and ${names.length - IMAGE_NAMES_IN_EVENT_MAX} more` : '')
   const all = {
     'download-bytes': cleaned.downloadBytes,
     'replaced-images': list(cleaned.replacedImages),

@@ -8,17 +8,17 @@ import type { DiskMarks } from '../../../daemon/config/disk-marks.ts'
 import type { DiskFigures } from '../../../daemon/disk-watch.ts'
 
 /** How much disk usage must grow before the next cleanup, if the last one did not reach the low watermark. */
-const GROWTH_PERCENT = { min: 1, max: 5 }
+const GROWTH_BEFORE_CLEANUP_PERCENT = { min: 1, max: 5 }
 /** Minimum time between two thorough passes, if the first did not reach the low watermark. */
 const THOROUGH_COOLDOWN_MS = 10_000
 /** Interval of review passes, which delete what has since become unused, such as the images of a removed service. */
-const REVIEW_INTERVAL_MS = 60_000
+const REVIEW_PASS_INTERVAL_MS = 60_000
 
 const POLL_INTERVAL_MS = 2_000
 /** How far usage must fall below a watermark to clear disk pressure. Avoids flapping: each change is a Raft write. */
 const HYSTERESIS_PERCENT = 2
 /** Minimum time between two purges of the build cache by makeRoom(), in case an image can never fit. */
-const MAKE_ROOM_COOLDOWN_MS = 60 * 60_000
+const BUILD_CACHE_PURGE_COOLDOWN_MS = 60 * 60_000
 /** Window in which deletions of irreplaceable data are summed into one alert. */
 const DELETION_ALERT_WINDOW_MS = 12 * 3_600_000
 
@@ -111,7 +111,7 @@ export class DiskPressureManager {
     if (signal === undefined || !marks.isCleaning) return false
     const before = await this.#measure()
     return this.#cleanupLock.run(async () => {
-      if (clock.monotonicMs() - this.#madeRoomMs >= MAKE_ROOM_COOLDOWN_MS) {
+      if (clock.monotonicMs() - this.#madeRoomMs >= BUILD_CACHE_PURGE_COOLDOWN_MS) {
         this.#madeRoomMs = clock.monotonicMs()
         this.#thoroughAtMs = clock.nowMs()
       }
@@ -202,7 +202,7 @@ class CleanupSchedule {
     if (this.#floorPercent === undefined) return 'thorough'
     if (percent >= nextCleanupPercent(this.#floorPercent, marks))
       return nowMs - this.#lastThoroughMs >= THOROUGH_COOLDOWN_MS ? 'thorough' : undefined
-    return nowMs - this.#lastPassMs >= REVIEW_INTERVAL_MS ? 'review' : undefined
+    return nowMs - this.#lastPassMs >= REVIEW_PASS_INTERVAL_MS ? 'review' : undefined
   }
 
   /** Records a finished pass. @param percent the disk usage after the pass */
@@ -237,7 +237,10 @@ class CleanupSchedule {
  */
 function nextCleanupPercent(floor: number, { full }: DiskMarks): number {
   const limit = floor < full ? Math.min(full, 100) : 100
-  const growth = Math.min(GROWTH_PERCENT.max, Math.max(GROWTH_PERCENT.min, (limit - floor) / 2))
+  const growth = Math.min(
+    GROWTH_BEFORE_CLEANUP_PERCENT.max,
+    Math.max(GROWTH_BEFORE_CLEANUP_PERCENT.min, (limit - floor) / 2),
+  )
   return floor < full ? Math.min(floor + growth, full) : floor + growth
 }
 

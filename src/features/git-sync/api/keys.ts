@@ -10,7 +10,7 @@ import { SECRET_PREFIX } from './webhook.ts'
 
 const SECRET_BYTES = 32
 const OUTPUT_BYTES_MAX = 32 * 1024
-const SCAN_SECONDS = 10
+const KEYSCAN_TIMEOUT_SECONDS = 10
 const KEYGEN_SCRIPT = 'ssh-keygen -q -t "$1" -N "" -C "$0" -f /tmp/key && cat /tmp/key.pub /tmp/key'
 /** The SSH servers of Azure DevOps, which accepts only RSA keys. */
 const RSA_HOSTS = ['ssh.dev.azure.com', 'vs-ssh.visualstudio.com']
@@ -45,7 +45,17 @@ export async function generateKeys(
 
 /** Fetches an SSH server's current host keys, as known_hosts lines. @throws ShoalError `git-failed`, `git-missing` */
 export async function scanHostKeys({ host, port }: GitServer, signal: AbortSignal): Promise<string> {
-  const command = ['ssh-keyscan', '-T', String(SCAN_SECONDS), '-p', String(port), '-t', 'ed25519,ecdsa,rsa', '--', host]
+  const command = [
+    'ssh-keyscan',
+    '-T',
+    String(KEYSCAN_TIMEOUT_SECONDS),
+    '-p',
+    String(port),
+    '-t',
+    'ed25519,ecdsa,rsa',
+    '--',
+    host,
+  ]
   const { stdout } = await runProgram(command, { signal, stdoutBytesMax: OUTPUT_BYTES_MAX }).catch((error: unknown) => {
     throw isStartError(error) ? programMissing('ssh') : error
   })

@@ -13,7 +13,7 @@ export const SECRET_PREFIX = 'whsec_'
  * Headers with a hex HMAC, in order: GitHub's (prefixed with `sha256=`), Gitea's, Forgejo's and Bitbucket's.
  * Bitbucket's comes last, because GitHub sends a SHA-1 signature under the same name.
  */
-const HEX_HEADERS = ['x-hub-signature-256', 'x-gitea-signature', 'x-forgejo-signature', 'x-hub-signature']
+const HEX_SIGNATURE_HEADERS = ['x-hub-signature-256', 'x-gitea-signature', 'x-forgejo-signature', 'x-hub-signature']
 
 type WebhookRequest = Pick<ApiRequest, 'header'> & { readonly body: AsyncIterable<Uint8Array> }
 
@@ -31,7 +31,7 @@ export async function hasValidSignature(delivery: WebhookRequest, secret: string
     const digest = await hmacOfBody(delivery, hmac.update(`${header('webhook-id')}.${header('webhook-timestamp')}.`))
     return standard.split(' ').some(each => timingSafeEquals(each, `v1,${digest.toString('base64')}`))
   }
-  const hex = HEX_HEADERS.map(header).find(value => value !== '')
+  const hex = HEX_SIGNATURE_HEADERS.map(header).find(value => value !== '')
   if (hex === undefined) return timingSafeEquals(header('x-gitlab-token'), secret)
   const digest = await hmacOfBody(delivery, createHmacSha256(Buffer.from(secret)))
   return timingSafeEquals(hex.replace(/^sha256=/, '').toLowerCase(), digest.toString('hex'))

@@ -23,7 +23,7 @@ import { hashCommitInputs, type CommitInputs } from './commit-inputs.ts'
 import {
   checkSameSourceFiles,
   explainFailure,
-  missingImage,
+  missingImageFailure,
   successfulSyncResult,
   UNSET_IN_ENV_FILE_WARNING,
   UNSET_VARIABLE_WARNING,
@@ -31,7 +31,7 @@ import {
 import { changedContext, connectionLost, isOutage, openCluster } from '../../../cli/up/connection.ts'
 import { findSource, type Source } from '../../../cli/up/source.ts'
 
-const AUTH_VARIABLE = 'DOCKER_AUTH_CONFIG'
+const REGISTRY_AUTH_VARIABLE = 'DOCKER_AUTH_CONFIG'
 /** Extra hints by error code, for errors of `shoal up` that suggest a flag which a followed stack cannot pass. */
 const HINTS_BY_ERROR_CODE: Readonly<Record<string, string>> = {
   'ingress-off': 'For a followed stack: shoal swarm update --acme-directory letsencrypt',
@@ -59,7 +59,7 @@ export const DEPLOY_CHECKOUT = command({
         done()
       },
     })
-    const environment = { ...composeVariablesOf(deployment), [AUTH_VARIABLE]: deployment.registryAuth }
+    const environment = { ...composeVariablesOf(deployment), [REGISTRY_AUTH_VARIABLE]: deployment.registryAuth }
     const sops = { ageKey: deployment.ageIdentity, values: new Set<string>() }
     const context = changedContext(given, {
       stdout: tail,
@@ -96,11 +96,11 @@ async function deployCommit(
   // Check for the missing image first, so that each retry does not cause another rollout and rollback.
   if (image !== '' && (await describeImage(context, image, await registryAuth(context, image))) === undefined) {
     printError(context, `The registry of ${image} does not answer with it yet`)
-    return missingImage(image)
+    return missingImageFailure(image)
   }
   using cluster = await openCluster(context)
   const [flags, sops] = [upOptionsOf(deployment), sopsFilesOf(context)]
-  const source = await sops.run(() => findComposeSource(deployment, sops))
+  const source = await sops.run(() => chdirAndFindComposeSource(deployment, sops))
   resolved.files.push(...relativePaths(source))
   const compare = (digest: string): void => {
     resolved.digests.push(digest)
@@ -148,7 +148,7 @@ function upOptionsOf({ stack, source, registryAuth: auth }: DeployRequest): UpOp
  * Changes into the followed folder and finds its Compose files or Dockerfile. Parent folders are not searched, since
  * their files belong to other stacks.
  */
-function findComposeSource(deployment: DeployRequest, sops: SopsFiles): Source {
+function chdirAndFindComposeSource(deployment: DeployRequest, sops: SopsFiles): Source {
   const { tree, source } = deployment
   const folder = join(tree, source.folder)
   const nothing = (what: string): Error => new ShoalError('not-found', 'nothing-to-deploy', `the commit has ${what}`)
@@ -194,10 +194,10 @@ function rejectRegistryAuthInBuilds(stack: string, model: StackModel): void {
     flags['build-arg'],
     flags.secret,
   ])
-  if (asked.join().includes(AUTH_VARIABLE))
+  if (asked.join().includes(REGISTRY_AUTH_VARIABLE))
     throw new ShoalError(
       'invalid-argument',
       'bad-stack-file',
-      `a build of a followed stack cannot have ${AUTH_VARIABLE}`,
+      `a build of a followed stack cannot have ${REGISTRY_AUTH_VARIABLE}`,
     )
 }

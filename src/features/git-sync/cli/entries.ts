@@ -1,9 +1,9 @@
 import type { Entry } from '../../../cli/command/command.ts'
-import { CHECKOUT_COMMAND } from '../model/deploy-request.ts'
+import { DEPLOY_CHECKOUT_COMMAND } from '../model/deploy-request.ts'
 
 export const GIT_SYNC_ENTRIES: readonly Entry[] = [
   {
-    names: [CHECKOUT_COMMAND],
+    names: [DEPLOY_CHECKOUT_COMMAND],
     summary: 'Deploy a commit of a followed stack, for the daemon',
     isHidden: true,
     load: async () => (await import('./deploy-checkout.ts')).DEPLOY_CHECKOUT,

@@ -15,7 +15,7 @@ import { parseGitSource } from '../model/git-source.ts'
 import type { FollowJson, FollowRequest, FollowResponse } from '../model/json.ts'
 import { callFollowApi } from './follow-api.ts'
 
-const FIRST_CHECK = { intervalMs: 200, timeoutMs: 10_000 }
+const FIRST_POLL_WAIT = { intervalMs: 200, timeoutMs: 10_000 }
 
 const FLAGS = {
   'allow-incomplete': toggle('Also deploy commits with submodules or Git LFS files, which are not fetched'),
@@ -47,7 +47,7 @@ export const STACK_FOLLOW = command({
     parseGitSource(repository)
     const request = { Repository: repository, ...optionsFromFlags(flags), ...(await readCredentials(context, flags)) }
     const answer = await callFollowApi<FollowResponse>(context, 'PUT', pathOf(stack, 'follow'), request)
-    print(context, flags.format === 'json' ? JSON.stringify(answer) : setupInstructions(answer))
+    print(context, flags.format === 'json' ? JSON.stringify(answer) : formatSetupInstructions(answer))
     if (flags.format !== 'json') await warnIfUnreachable(context, answer)
   },
 })
@@ -58,7 +58,7 @@ async function warnIfUnreachable(context: CliContext, { Stack, Checks }: FollowR
     const follow = await callFollowApi<FollowJson>(context, 'GET', pathOf(Stack, 'follow'))
     return follow.State !== 'pending' || follow.Checks > Checks ? follow : undefined
   }
-  const follow = await poll(checked, { ...FIRST_CHECK, clock: context.clock, signal: context.signal })
+  const follow = await poll(checked, { ...FIRST_POLL_WAIT, clock: context.clock, signal: context.signal })
   if (follow?.State === 'unreachable') printError(context, `Warning: ${follow.Reason} ${follow.Remedy}`)
 }
 
@@ -133,7 +133,7 @@ async function registryAuthOf(context: CliContext, registries: readonly string[]
   return JSON.stringify({ auths })
 }
 
-function setupInstructions(answer: FollowResponse): string {
+function formatSetupInstructions(answer: FollowResponse): string {
   const { Stack, Repository, DeployKey, HostKeys, WebhookURL, WebhookSecret, AgeRecipient, PlanOnly, Trusted } = answer
   const address = WebhookURL.startsWith('/') ? `https://DASHBOARD${WebhookURL}` : WebhookURL
   return [

@@ -8,7 +8,7 @@ import { ANY_COMPOSE_FILE, type DeployRequest } from '../model/deploy-request.ts
 /** Matches transient errors from the network, a registry or a proxy. */
 const TRANSIENT_ERROR_PATTERN =
   /dial tcp|ECONN|connection reset|time(d )?out|too ?many ?requests|\b(429|50[0234]) [A-Z]/i
-const RUN_FAILED = /did not complete successfully|returned a non-zero code/
+const RUN_STEP_FAILED_PATTERN = /did not complete successfully|returned a non-zero code/
 const NO_IMAGE = /No such image: ([^\s"]+?)[.,;:)]?(?:[\s"]|$)/
 
 /** Text that identifies the warning of `shoal up` about an unset variable. */
@@ -21,7 +21,7 @@ const RISK_EXPLANATIONS: Readonly<Record<Risk['kind'], string>> = {
   data: 'It would part a service from its data.',
   downgrade: 'It would take a service back to an older version than it runs.',
 }
-const AGE_KEY = '(from SHOAL_AGE_KEY)'
+const AGE_KEY_ERROR_MARKER = '(from SHOAL_AGE_KEY)'
 const NOT_ALLOWED = { reason: 'It needs more than the rights of a deployer of this stack.' }
 
 export type Failure = Pick<SyncResult, 'reason'> & Partial<SyncResult>
@@ -43,8 +43,8 @@ export function explainFailure(error: unknown): Failure {
     case 'stack-failed':
       return rolloutFailure(text, (cause || text).split('\n')[0] ?? '')
     case 'build-failed':
-      if (/a deployer/.test(cause) && !RUN_FAILED.test(cause)) return NOT_ALLOWED
-      return TRANSIENT_ERROR_PATTERN.test(cause) && !RUN_FAILED.test(cause)
+      if (/a deployer/.test(cause) && !RUN_STEP_FAILED_PATTERN.test(cause)) return NOT_ALLOWED
+      return TRANSIENT_ERROR_PATTERN.test(cause) && !RUN_STEP_FAILED_PATTERN.test(cause)
         ? { reason: 'A build cannot reach a registry or a server.', retry: 'always' }
         : // Build steps may download files, so this failure can be transient too.
           { reason: 'A build has failed.', retry: 'twice' }
@@ -53,7 +53,8 @@ export function explainFailure(error: unknown): Failure {
         return { reason: 'A value in an environment file has a "$" that is read as a variable. Single quotes keep it.' }
       if (text.includes(UNSET_VARIABLE_WARNING))
         return { reason: 'Its files use a variable that is not set. Is the .env in git?' }
-      if (text.includes(AGE_KEY)) return { reason: "A file is not encrypted for the stack's age recipient." }
+      if (text.includes(AGE_KEY_ERROR_MARKER))
+        return { reason: "A file is not encrypted for the stack's age recipient." }
       const place = /^[\w./-]{1,100}:\d+:\d+(?=:)/m.exec(text)?.[0]
       return { reason: `Its files are refused${place === undefined ? '' : `, first at ${place}`}.` }
     }
@@ -83,7 +84,7 @@ export function explainFailure(error: unknown): Failure {
   }
 }
 
-export function missingImage(image: string): Failure {
+export function missingImageFailure(image: string): Failure {
   return { reason: `The image ${image} cannot be pulled.`, retry: 'always', missingImage: image }
 }
 
@@ -92,7 +93,9 @@ function rolloutFailure(text: string, cause: string): Failure {
   const image = NO_IMAGE.exec(cause)?.[1]
   const target = /was rolled back to revision (\d+)/.exec(text)?.[1]
   const what =
-    image === undefined ? { reason: `${service ? `The ${service}` : 'A service'} did not start.` } : missingImage(image)
+    image === undefined
+      ? { reason: `${service ? `The ${service}` : 'A service'} did not start.` }
+      : missingImageFailure(image)
   if (target === undefined) return { ...what, hasTouched: true }
   const reason = `${what.reason} The stack was rolled back to revision ${target}.`
   return { ...what, outcome: 'rolled-back', reason, hasTouched: true }

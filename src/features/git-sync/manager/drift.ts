@@ -4,24 +4,24 @@ import type { StoreChange, StoreView } from '../../../../manager/store/object-st
 import type { Decision, Reconciler } from '../../../../manager/store/reconciler.ts'
 import type { FollowedStack } from '../../../api/generated/follow.ts'
 import { AFTER_FAILURE, stackOf } from '../../../api/swarm/stack.ts'
-import { FOLLOWED } from './records.ts'
+import { FOLLOWED_STACK } from './records.ts'
 
 /** Records changes made to followed stacks outside git, without reverting them. Keyed by stack name. */
 export class DriftDetector implements Reconciler {
   readonly name = 'drift-noter'
 
   decide(view: StoreView, key: string, nowMs: number): Decision {
-    const followed = FOLLOWED.get(view, key)?.value
+    const followed = FOLLOWED_STACK.get(view, key)?.value
     const next = followed && withDrift(view, key, followed, nowMs)
-    return { writes: next === undefined || next === followed ? [] : [FOLLOWED.putWrite(view, key, next)] }
+    return { writes: next === undefined || next === followed ? [] : [FOLLOWED_STACK.putWrite(view, key, next)] }
   }
 
   keys(view: StoreView): Iterable<string> {
-    return FOLLOWED.list(view).map(({ name }) => name)
+    return FOLLOWED_STACK.list(view).map(({ name }) => name)
   }
 
   keysOf(change: StoreChange, view: StoreView): Iterable<string> {
-    return view.resourcesOfType(FOLLOWED.type).length === 0 ? [] : stacksAffectedBy(change)
+    return view.resourcesOfType(FOLLOWED_STACK.type).length === 0 ? [] : stacksAffectedBy(change)
   }
 }
 
@@ -66,6 +66,6 @@ function stacksAffectedBy(change: StoreChange): readonly string[] {
     case 'config':
       return [change.object, change.old].flatMap(object => stackOf(object?.spec?.annotations) ?? [])
     default:
-      return FOLLOWED.namesIn(change)
+      return FOLLOWED_STACK.namesIn(change)
   }
 }

@@ -5,14 +5,14 @@ import { FOLLOWS_RPC } from '../../../api/generated/methods.ts'
 import { servedDashboard } from '../../../api/swarm/http/ingress-settings.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import { cancellationOf } from '../../../base/rpc.ts'
-import { driftStatus, failureStatus, outageStatus, type StatusSummary } from '../model/status.ts'
+import { driftStatus, failureStatus, unreachableRepoStatus, type StatusSummary } from '../model/status.ts'
 import { DriftDetector } from './drift.ts'
-import { FOLLOWED, getFollowedStack, putFollow, requestSync } from './records.ts'
-import { reportHead, reportSync } from './sync-runs.ts'
-import { SyncState, watchJobs } from './sync-state.ts'
+import { FOLLOWED_STACK, getFollowedStack, putFollow, requestSync } from './records.ts'
+import { recordHeadAndPlanRun, recordSyncResult } from './sync-runs.ts'
+import { LeaderSyncTracker, watchJobs } from './sync-state.ts'
 
 interface GitSyncWork extends FeatureWork {
-  readonly state: SyncState
+  readonly state: LeaderSyncTracker
 }
 
 /** Stacks that follow a git repository. The leader's daemon fetches and deploys them: src/features/git-sync/node. */
@@ -20,13 +20,13 @@ export const GIT_SYNC: ManagerFeature<GitSyncWork> = {
   name: 'git-sync',
   findProblems: findSyncProblems,
   deployers: view =>
-    FOLLOWED.list(view).map(({ name, value }) => ({
+    FOLLOWED_STACK.list(view).map(({ name, value }) => ({
       who: 'a followed repository',
       stacks: value.source?.isTrusted ? [] : [name],
     })),
-  kinds: [FOLLOWED],
+  kinds: [FOLLOWED_STACK],
   lead: deps => {
-    const state = new SyncState(deps)
+    const state = new LeaderSyncTracker(deps)
     return { state, services: [state], reconcilers: [new DriftDetector()] }
   },
   rpcs: (deps, work) => [...userRpcs(deps, work), ...localDaemonRpcs(deps, work)],
@@ -46,13 +46,14 @@ function userRpcs({ store }: ManagerParts, work: () => GitSyncWork): readonly Rp
     unaryRpc(FOLLOWS_RPC.remove, MANAGER_WRITE, async ({ name }, context) => {
       await store.update(tx => {
         getFollowedStack(tx, name)
-        FOLLOWED.remove(tx, name)
+        FOLLOWED_STACK.remove(tx, name)
       }, cancellationOf(context))
       work().state.forget(name)
       return {}
     }),
     unaryRpc(FOLLOWS_RPC.list, MANAGER_READ, ({ name }) => {
-      const all = name === '' ? FOLLOWED.list(store.view()) : [{ name, value: getFollowedStack(store.view(), name) }]
+      const all =
+        name === '' ? FOLLOWED_STACK.list(store.view()) : [{ name, value: getFollowedStack(store.view(), name) }]
       return { stacks: all.map(each => work().state.statusOf(each.name, each.value)) }
     }),
     unaryRpc(FOLLOWS_RPC.order, MANAGER_WRITE, (request, context) =>
@@ -71,7 +72,7 @@ function userRpcs({ store }: ManagerParts, work: () => GitSyncWork): readonly Rp
  */
 function localDaemonRpcs(deps: ManagerParts, work: () => GitSyncWork): readonly Rpc[] {
   const { store, clock } = deps
-  const currentState = (): SyncState | undefined => {
+  const currentState = (): LeaderSyncTracker | undefined => {
     try {
       return work().state
     } catch (error) {
@@ -82,18 +83,18 @@ function localDaemonRpcs(deps: ManagerParts, work: () => GitSyncWork): readonly 
   return [
     // Served from the local store, so that unauthenticated webhook requests do not reach the leader.
     unaryRpc(FOLLOWS_RPC.readWebhookSecret, OWN_HOST, ({ name }) => ({
-      secret: FOLLOWED.get(store.view(), name)?.value.keys?.webhookSecret ?? '',
+      secret: FOLLOWED_STACK.get(store.view(), name)?.value.keys?.webhookSecret ?? '',
     })),
     rpc(FOLLOWS_RPC.watch, OWN_HOST, (_requests, { signal }) => watchJobs(deps, currentState, signal)),
     unaryRpc(FOLLOWS_RPC.reportHead, OWN_HOST, async (request, context) => {
       const [{ state }, nowMs] = [work(), clock.nowMs()]
-      const answer = await store.update(tx => reportHead(tx, request, nowMs), cancellationOf(context))
+      const answer = await store.update(tx => recordHeadAndPlanRun(tx, request, nowMs), cancellationOf(context))
       if (!request.begins) state.recordPoll(request.name)
       return answer
     }),
     unaryRpc(FOLLOWS_RPC.reportSync, OWN_HOST, async (request, context) => {
       const nowMs = clock.nowMs()
-      await store.update(tx => reportSync(tx, request, nowMs), cancellationOf(context))
+      await store.update(tx => recordSyncResult(tx, request, nowMs), cancellationOf(context))
       return {}
     }),
   ]
@@ -101,14 +102,14 @@ function localDaemonRpcs(deps: ManagerParts, work: () => GitSyncWork): readonly 
 
 /** Reports followed stacks that are unreachable, failed or drifted. A manual rollback is not a problem. */
 function findSyncProblems({ view }: Scene): readonly Finding[] {
-  return FOLLOWED.list(view).flatMap(({ name, value: followed }) => {
+  return FOLLOWED_STACK.list(view).flatMap(({ name, value: followed }) => {
     const { run, result, resultCommit, resultSinceMs, sourceErrorSinceMs, driftSinceMs } = followed
     const found = (summary: StatusSummary | undefined, rest: Pick<Finding, 'kind' | 'title'> & Partial<Finding>) => {
       const common = { key: name, subject: { type: 'stack', id: name, name }, holdMs: 0 }
       return summary === undefined ? [] : [{ ...common, cause: summary.reason, remedy: summary.remedy, ...rest }]
     }
     return [
-      ...found(outageStatus(name, followed), {
+      ...found(unreachableRepoStatus(name, followed), {
         kind: 'repository-unreachable',
         title: followed.isRefError
           ? `The stack ${name} cannot follow its branch or tag`

@@ -7,7 +7,7 @@ import { outOfScope } from '../../../api/swarm/stack-scope.ts'
 import { ShoalError } from '../../../base/errors.ts'
 
 /** The stored record of a followed stack, keyed by stack name. */
-export const FOLLOWED = resourceKind({
+export const FOLLOWED_STACK = resourceKind({
   type: 'followed-stack',
   message: 'FollowedStack',
   countMax: 200,
@@ -16,7 +16,7 @@ export const FOLLOWED = resourceKind({
 
 /** @throws ShoalError `not-followed` */
 export function getFollowedStack(view: StoreView, name: string): FollowedStack {
-  const followed = FOLLOWED.get(view, name)?.value
+  const followed = FOLLOWED_STACK.get(view, name)?.value
   if (followed !== undefined) return followed
   throw new ShoalError('not-found', 'not-followed', `the stack ${name} follows no repository`)
 }
@@ -26,7 +26,7 @@ export function getFollowedStack(view: StoreView, name: string): FollowedStack {
  * that they are never sent to another server.
  */
 export function putFollow(tx: StoreTx, request: PutFollowRequest): void {
-  const old = FOLLOWED.get(tx, request.name)?.value
+  const old = FOLLOWED_STACK.get(tx, request.name)?.value
   const isSameServer = old?.login?.server === request.login?.server
   // An RSA key is offered only for a server that accepts no other type, so it replaces a deploy key of another type.
   const [needsRsa, hasRsa] = [request.keys, old?.keys].map(keys => keys?.publicKey.startsWith('ssh-rsa '))
@@ -43,7 +43,7 @@ export function putFollow(tx: StoreTx, request: PutFollowRequest): void {
   const newGeneration = isSame ? {} : { generation: Math.max(tx.version, (old?.generation ?? 0) + 1), sourceError: '' }
   const [before, now] = [old?.source, settings.source]
   const files = before?.folder === now.folder && before.files.join() === now.files.join() ? (old?.files ?? []) : []
-  FOLLOWED.put(tx, request.name, { ...old, ...settings, ...newGeneration, files, intervalMs: request.intervalMs })
+  FOLLOWED_STACK.put(tx, request.name, { ...old, ...settings, ...newGeneration, files, intervalMs: request.intervalMs })
 }
 
 /** @throws ShoalError `not-followed`, `out-of-scope` */
@@ -52,7 +52,7 @@ export function requestSync(tx: StoreTx, { name, order: requested, isScoped }: O
   if (isScoped && followed.source?.isTrusted === true)
     throw outOfScope(`the stack ${name} is deployed with an admin's rights, so only admins can sync it`)
   const order = make('SyncOrder', { ...requested, number: (followed.order?.number ?? 0) + 1 })
-  FOLLOWED.put(tx, name, { ...followed, order })
+  FOLLOWED_STACK.put(tx, name, { ...followed, order })
   return order
 }
 

@@ -4,8 +4,8 @@ import { createTestStore } from '../../../../manager/store/test-store.ts'
 import { make, type Draft } from '../../../api/codec/codec.ts'
 import type { PutFollowRequest, ReportHeadRequest, SyncResult } from '../../../api/generated/follow.ts'
 import { summarizeStatus } from '../model/status.ts'
-import { FOLLOWED, getFollowedStack, putFollow, requestSync } from './records.ts'
-import { reportHead, reportSync } from './sync-runs.ts'
+import { FOLLOWED_STACK, getFollowedStack, putFollow, requestSync } from './records.ts'
+import { recordHeadAndPlanRun, recordSyncResult } from './sync-runs.ts'
 
 const name = 'shop'
 
@@ -18,7 +18,7 @@ async function following() {
   await put()
   const report = (news: Draft<ReportHeadRequest>) => {
     const known = { name, generation: record().generation, order: record().order?.number }
-    return store.update(tx => reportHead(tx, make('ReportHeadRequest', { ...known, ...news }), time.nowMs))
+    return store.update(tx => recordHeadAndPlanRun(tx, make('ReportHeadRequest', { ...known, ...news }), time.nowMs))
   }
   return {
     ...{ store, time, record, put, report },
@@ -26,13 +26,15 @@ async function following() {
     begins: async (id: string, order?: number) =>
       (await report({ head: { id }, begins: true, ...(order !== undefined && { order }) })).run !== undefined,
     end: (result: Draft<SyncResult>, generation = record().generation) =>
-      store.update(tx => reportSync(tx, { name, generation, result: make('SyncResult', result) }, time.nowMs)),
+      store.update(tx => recordSyncResult(tx, { name, generation, result: make('SyncResult', result) }, time.nowMs)),
     /** Handles a commit as the daemon does. @returns whether it was deployed */
     push: async (id: string, digest: string, result: Draft<SyncResult> = { outcome: 'synced' }) => {
       time.nowMs += 1_000
       const isUnchanged = (await report({ head: { id }, begins: true })).digests.includes(digest)
       const ended = make('SyncResult', { ...(isUnchanged ? { isUnchanged } : result), digests: [digest] })
-      await store.update(tx => reportSync(tx, { name, generation: record().generation, result: ended }, time.nowMs))
+      await store.update(tx =>
+        recordSyncResult(tx, { name, generation: record().generation, result: ended }, time.nowMs),
+      )
       return !isUnchanged
     },
     order: (isScoped = false) => store.update(tx => requestSync(tx, { name, isScoped })),
@@ -140,7 +142,7 @@ test('a record of 0.2.0 gets its ref and its files at the first poll, and a new 
     const { store, record, report, put } = await following()
     const [commit, { generation }] = [{ id: 'a' }, record()]
     const old = make('FollowedStack', { ...record(), run: { commit, generation }, synced: commit, result: { output } })
-    await store.update(tx => FOLLOWED.put(tx, name, old))
+    await store.update(tx => FOLLOWED_STACK.put(tx, name, old))
     await report({ head: commit, ref: 'refs/tags/v1' })
     await put({ source: { remote: 'a:b', prunes: true } })
     assert.deepEqual([record().resolvedRef, record().files], ['refs/tags/v1', files])

@@ -20,18 +20,18 @@ import { delayAfter } from '../../../base/async/backoff.ts'
 import { ANY_COMPOSE_FILE } from '../model/deploy-request.ts'
 import { hasFailed } from '../model/status.ts'
 import { withDrift } from './drift.ts'
-import { FOLLOWED } from './records.ts'
+import { FOLLOWED_STACK } from './records.ts'
 
 const RETRY_BACKOFF = { baseMs: 10_000, maxMs: 15 * 60_000 }
 const RETRIES_MAX: Readonly<Record<SyncResult['retry'], number>> = { never: 0, twice: 2, always: Infinity }
 
-export function reportHead(tx: StoreTx, request: ReportHeadRequest, nowMs: number): ReportHeadResponse {
+export function recordHeadAndPlanRun(tx: StoreTx, request: ReportHeadRequest, nowMs: number): ReportHeadResponse {
   const { name, head, sourceError } = request
-  const stored = FOLLOWED.get(tx, name)?.value
+  const stored = FOLLOWED_STACK.get(tx, name)?.value
   if (stored?.generation !== request.generation) return make('ReportHeadResponse', {})
   // A manual sync request is handled only by a poll that started after the request.
   const order = stored.order?.number === request.order && request.order > stored.answered ? stored.order : undefined
-  const refusal = head === undefined ? sourceError : commitMismatch(order, head)
+  const refusal = head === undefined ? sourceError : describeCommitMismatch(order, head)
   const answer = order !== undefined && refusal !== '' ? { answered: order.number, refusal } : undefined
   const resolved = withResolvedRef(stored, request.ref)
   const followed = withDrift(tx, name, resolved, nowMs)
@@ -40,20 +40,22 @@ export function reportHead(tx: StoreTx, request: ReportHeadRequest, nowMs: numbe
   // A successful ls-remote does not clear the error while a fetch is pending: the server may still fail every fetch.
   const outage = run !== undefined && !request.begins ? undefined : sourceErrorUpdate(followed, request, nowMs)
   if (resolved !== stored || (answer ?? begun ?? outage) !== undefined)
-    FOLLOWED.put(tx, name, { ...followed, ...answer, ...begun, ...outage })
+    FOLLOWED_STACK.put(tx, name, { ...followed, ...answer, ...begun, ...outage })
   if (run === undefined) return make('ReportHeadResponse', {})
   const missingImage = run.failures > 0 ? (followed.result?.missingImage ?? '') : ''
-  return { run, missingImage, files: followed.files, digests: deployedDigests(tx, name, followed, run) }
+  return { run, missingImage, files: followed.files, digests: skippableInputDigests(tx, name, followed, run) }
 }
 
-export function reportSync(tx: StoreTx, { name, generation, result }: ReportSyncRequest, nowMs: number): void {
-  const followed = FOLLOWED.get(tx, name)?.value
+export function recordSyncResult(tx: StoreTx, { name, generation, result }: ReportSyncRequest, nowMs: number): void {
+  const followed = FOLLOWED_STACK.get(tx, name)?.value
   const run = followed?.run
   if (followed?.generation !== generation || run?.isRunning !== true || result === undefined) return
   const last = result.isUnchanged ? followed.lastDeployment : undefined
   const ended =
-    last === undefined ? afterAttempt(tx, name, followed, run, result, nowMs) : afterUnchanged(followed, last, result)
-  FOLLOWED.put(tx, name, withDrift(tx, name, { ...followed, ...ended }, nowMs))
+    last === undefined
+      ? withAttemptResult(tx, name, followed, run, result, nowMs)
+      : withUnchangedCommit(followed, last, result)
+  FOLLOWED_STACK.put(tx, name, withDrift(tx, name, { ...followed, ...ended }, nowMs))
 }
 
 /** Starts a run. A manually rolled-back stack must not show as drifted while the next commit is checked. */
@@ -62,7 +64,12 @@ function beginRun(followed: FollowedStack, run: SyncRun): Partial<FollowedStack>
 }
 
 /** The last deployment's digests, for skipping an unchanged commit. Empty if this run must deploy regardless. */
-function deployedDigests(view: StoreView, name: string, followed: FollowedStack, run: SyncRun): readonly string[] {
+function skippableInputDigests(
+  view: StoreView,
+  name: string,
+  followed: FollowedStack,
+  run: SyncRun,
+): readonly string[] {
   const { run: last, result, endedAtMs = 0 } = followed.lastDeployment ?? {}
   const isRetry = run.beganAtMs === last?.beganAtMs
   if (run.order !== undefined || run.generation !== last?.generation || isRetry) return []
@@ -74,7 +81,7 @@ function deployedDigests(view: StoreView, name: string, followed: FollowedStack,
 }
 
 /** Records an unchanged commit. It inherits the last deployment's state, including failure, retries and rollback. */
-function afterUnchanged(followed: FollowedStack, last: SyncDeployment, { digests }: SyncResult): FollowedStack {
+function withUnchangedCommit(followed: FollowedStack, last: SyncDeployment, { digests }: SyncResult): FollowedStack {
   const commit = followed.run?.commit
   // After a build, these digests save the next commit from building again.
   const result = { ...last.result, ...(digests.length > 1 && { digests }) }
@@ -89,7 +96,7 @@ function afterUnchanged(followed: FollowedStack, last: SyncDeployment, { digests
   })
 }
 
-function afterAttempt(
+function withAttemptResult(
   view: StoreView,
   name: string,
   followed: FollowedStack,
@@ -147,7 +154,7 @@ function dueRun(
   return isOpen && (run.heldBy === 0 || order !== undefined) ? { ...run, isRunning: true } : undefined
 }
 
-function commitMismatch(order: SyncOrder | undefined, { id }: StackCommit): string {
+function describeCommitMismatch(order: SyncOrder | undefined, { id }: StackCommit): string {
   return order === undefined || id.startsWith(order.commit) ? '' : `the branch is at ${id}, not at ${order.commit}`
 }
 
@@ -178,11 +185,11 @@ function driftBaselineOf(view: StoreView, name: string, { revision }: SyncResult
 function withResolvedRef(followed: FollowedStack, ref: string): FollowedStack {
   if (ref === '' || ref === followed.resolvedRef) return followed
   const isOfOldVersion = followed.resolvedRef === '' && followed.run?.generation === followed.generation
-  return { ...followed, resolvedRef: ref, ...(isOfOldVersion && { files: filesInOutput(followed) }) }
+  return { ...followed, resolvedRef: ref, ...(isOfOldVersion && { files: sourceFilesFromLegacyOutput(followed) }) }
 }
 
 /** Shoal 0.2.0 stored the names of a stack's files only in the output of its last attempt. */
-function filesInOutput({ synced, result }: FollowedStack): readonly string[] {
+function sourceFilesFromLegacyOutput({ synced, result }: FollowedStack): readonly string[] {
   if (synced === undefined || result === undefined) return []
   const named = /^Deploying (.+) as the stack \S+ to this cluster$/m.exec(result.output)?.[1]
   // An attempt that waits for --yes may be the one that fell back to the Dockerfile.

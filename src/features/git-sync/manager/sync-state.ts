@@ -6,7 +6,7 @@ import { make } from '../../../api/codec/codec.ts'
 import type { FollowedStack, FollowJobs, FollowStatus } from '../../../api/generated/follow.ts'
 import { TaskGroup } from '../../../base/async/task-group.ts'
 import { Wakeup } from '../../../base/async/wakeup.ts'
-import { FOLLOWED } from './records.ts'
+import { FOLLOWED_STACK } from './records.ts'
 
 /** How often a non-leader checks whether it has become the leader, while any stack is followed. */
 const LEADERSHIP_POLL_MS = 500
@@ -17,7 +17,7 @@ type Deps = Pick<FeatureParts, 'store' | 'clock' | 'logger'>
  * The leader's poll and webhook counters for each stack. Kept in memory, so that polls and webhooks cause no Raft
  * writes.
  */
-export class SyncState implements LeaderService {
+export class LeaderSyncTracker implements LeaderService {
   readonly #deps: Deps
   readonly #counts = new Map<string, { nudges: number; checks: number; checkedAtMs: number }>()
   readonly #listeners = new Set<() => void>()
@@ -75,7 +75,7 @@ export class SyncState implements LeaderService {
 
   /** The stacks for the local daemon to sync; empty once this manager has lost leadership. */
   jobs(): FollowJobs['jobs'] {
-    return (this.#hasEnded ? [] : FOLLOWED.list(this.#deps.store.view())).map(({ name, value }) => {
+    return (this.#hasEnded ? [] : FOLLOWED_STACK.list(this.#deps.store.view())).map(({ name, value }) => {
       const { result: _, lastDeployment: __, ...needed } = value
       return { name, followed: { ...needed, fingerprints: {} }, nudges: this.#countersOf(name).nudges }
     })
@@ -104,7 +104,7 @@ export class SyncState implements LeaderService {
  */
 export async function* watchJobs(
   deps: Deps,
-  currentState: () => SyncState | undefined,
+  currentState: () => LeaderSyncTracker | undefined,
   signal: AbortSignal,
 ): AsyncIterable<FollowJobs> {
   await using following = new TaskGroup(deps.logger)
@@ -115,7 +115,7 @@ export async function* watchJobs(
     wakeup.wake()
   }
   const onCommit = ({ changes }: StoreCommit): void => {
-    if (changes === 'all' || changes.some(change => FOLLOWED.namesIn(change).length > 0)) wake()
+    if (changes === 'all' || changes.some(change => FOLLOWED_STACK.namesIn(change).length > 0)) wake()
   }
   following.run('watch the followed stacks', stop => followStore(deps, onCommit, stop))
   for (let hadJobs = false; ;) {
@@ -124,7 +124,7 @@ export async function* watchJobs(
     const jobs = state?.jobs() ?? []
     if (hadJobs || jobs.length > 0) yield { jobs }
     hadJobs = jobs.length > 0
-    const mayLead = !hadJobs && deps.store.view().resourcesOfType(FOLLOWED.type).length > 0
+    const mayLead = !hadJobs && deps.store.view().resourcesOfType(FOLLOWED_STACK.type).length > 0
     if (wakeups.count === seen) await wakeup.wait(signal, mayLead ? LEADERSHIP_POLL_MS : undefined)
   }
 }

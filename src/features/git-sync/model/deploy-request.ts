@@ -2,7 +2,7 @@ import type { FollowSource } from '../../../api/generated/follow.ts'
 import type { StackCommit } from '../../../api/generated/objects.ts'
 
 /** The hidden command that deploys a checkout. It reads a DeployRequest as JSON, and prints a SyncResult. */
-export const CHECKOUT_COMMAND = '__deploy-checkout'
+export const DEPLOY_CHECKOUT_COMMAND = '__deploy-checkout'
 export const OUTPUT_LENGTH_MAX = 16_000
 /** Placeholder in `files` for a stack created by Shoal 0.2.0, which did not record the names of Compose files. */
 export const ANY_COMPOSE_FILE = '*'

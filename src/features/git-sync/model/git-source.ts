@@ -1,7 +1,7 @@
 import type { FollowSource } from '../../../api/generated/follow.ts'
 import { ShoalError } from '../../../base/errors.ts'
 
-const LENGTH_MAX = 1_000
+const SOURCE_URL_LENGTH_MAX = 1_000
 const SCP_STYLE = /^(?:(\w[\w.-]*)@)?(\w[\w.-]+|\[[0-9a-f:]+\]):(?!\/\/)([^-:].*)$/i
 const HOST_PATTERN = /^(\w[\w.-]*|\[[0-9a-f:]+\])$/
 /** Matches branch names that git does not allow. */
@@ -29,7 +29,7 @@ export interface GitSource extends Pick<FollowSource, 'remote' | 'ref' | 'folder
  */
 export function parseGitSource(given: string): GitSource {
   const text = given.trim()
-  if (text.length > LENGTH_MAX) throw badRepository(`it is longer than ${LENGTH_MAX} characters`)
+  if (text.length > SOURCE_URL_LENGTH_MAX) throw badRepository(`it is longer than ${SOURCE_URL_LENGTH_MAX} characters`)
   const [address = '', fragment = ''] = text.split(/#(.*)/s)
   const [ref = '', path = ''] = fragment.split(/:(.*)/s)
   if (/[\0-\x1f\x7f]/.test(text) || /\s/.test(address))

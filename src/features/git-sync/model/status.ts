@@ -13,7 +13,7 @@ export interface StatusSummary {
 export function summarizeStatus(name: string, followed: FollowedStack, isPaused: boolean): StatusSummary {
   const { run, generation, order, answered } = followed
   const plain = (state: FollowState): StatusSummary => ({ state, reason: '', remedy: '' })
-  const outage = outageStatus(name, followed)
+  const outage = unreachableRepoStatus(name, followed)
   if (outage !== undefined) return outage
   if (run === undefined || run.generation !== generation) return plain('pending')
   if ((run.isRunning && run.heldBy === 0) || (order?.number ?? 0) > answered) return plain('syncing')
@@ -31,7 +31,10 @@ export function summarizeStatus(name: string, followed: FollowedStack, isPaused:
   )
 }
 
-export function outageStatus(name: string, { sourceError, isRefError }: FollowedStack): StatusSummary | undefined {
+export function unreachableRepoStatus(
+  name: string,
+  { sourceError, isRefError }: FollowedStack,
+): StatusSummary | undefined {
   if (sourceError === '') return undefined
   if (isRefError)
     return {

@@ -3,19 +3,19 @@ import { join } from 'node:path'
 import type { FollowedStack } from '../../../api/generated/follow.ts'
 import type { StackCommit } from '../../../api/generated/objects.ts'
 import { plainOutput } from '../../../base/text/printable.ts'
-import { CHECKOUT_BYTES_MAX, git, tooLarge, type GitDeps, type GitOptions } from './git.ts'
+import { CHECKOUT_BYTES_MAX, git, commitTooLargeError, type GitDeps, type GitRunOptions } from './git.ts'
 import { candidateRefs, isCommitId, resolveRef, type Head } from './resolve-ref.ts'
-import { SANDBOX_USER } from './sandbox.ts'
+import { SANDBOX_UID } from './sandbox.ts'
 
 const LS_REMOTE_TIMEOUT_MS = 30_000
-const FETCH_TIMEOUT_MS = 600_000
+const GIT_COMMAND_TIMEOUT_MS = 600_000
 const FILES_MAX = 100_000
 /** Maximum number of pack files. Each fetch adds one; above the limit, the clone is recreated. */
 const PACK_FILES_BEFORE_RECLONE = 50
 const SUBJECT_LENGTH_MAX = 200
 const SUBMODULE_MODE = '160000'
 /** Local ref for the fetched commit. It keeps the next fetch small, because git advertises it to the server. */
-const HEAD_REF = 'refs/heads/followed'
+const FETCHED_COMMIT_REF = 'refs/heads/followed'
 /** Where the work tree is mounted inside sandboxes. */
 export const WORK_TREE_PATH = '/repository'
 
@@ -68,7 +68,7 @@ export class Checkout implements AsyncDisposable {
     if (!this.#isUsable || (await this.#exceedsPackLimits())) await this.#reinitialize(head, signal)
     const { remote = '' } = this.#followed.source ?? {}
     const only = ['-q', '--depth=1', '--no-tags', '--no-recurse-submodules', '--no-write-fetch-head']
-    const stored = head.ref.startsWith('refs/tags/') ? 'refs/tags/followed' : HEAD_REF
+    const stored = head.ref.startsWith('refs/tags/') ? 'refs/tags/followed' : FETCHED_COMMIT_REF
     await this.#git(['fetch', ...only, '--', remote, `+${head.ref}:${stored}`], signal, { remote: this.#followed })
     const [id = '', subject = ''] = (
       await this.#git(['log', '-1', '--format=%H%n%<(400,trunc)%s', stored], signal)
@@ -85,9 +85,9 @@ export class Checkout implements AsyncDisposable {
   async write({ id }: StackCommit, signal: AbortSignal): Promise<readonly string[]> {
     // Check the size before writing anything: a small pack can reference the same tree a billion times.
     const entries = splitAtNul(await this.#git(['ls-tree', '-r', '-t', '-l', '-z', id], signal))
-    if (entries.length > FILES_MAX) throw tooLarge(`it has more than ${FILES_MAX} files and folders`)
+    if (entries.length > FILES_MAX) throw commitTooLargeError(`it has more than ${FILES_MAX} files and folders`)
     const bytes = entries.reduce((sum, entry) => sum + (Number(/^\S+ blob \S+ +(\d+)/.exec(entry)?.[1]) || 0), 0)
-    if (bytes > CHECKOUT_BYTES_MAX) throw tooLarge('its files have more than 1 GiB')
+    if (bytes > CHECKOUT_BYTES_MAX) throw commitTooLargeError('its files have more than 1 GiB')
     await this.#git(['checkout', '-q', '--force', '--detach', id], signal)
     if (this.#followed.source?.mayBeIncomplete === true) return []
     const pathOf = (entry: string): string => entry.slice(entry.indexOf('\t') + 1)
@@ -103,7 +103,7 @@ export class Checkout implements AsyncDisposable {
     await mkdir(this.#folder, { recursive: true, mode: 0o700 })
     for (const path of [join(this.#folder, 'git'), this.tree, join(this.tree, '.git')]) {
       await mkdir(path)
-      await chown(path, SANDBOX_USER, SANDBOX_USER)
+      await chown(path, SANDBOX_UID, SANDBOX_UID)
     }
     const format = `--object-format=${id.length === 64 ? 'sha256' : 'sha1'}`
     await this.#git(['init', '-q', '--template=', '--initial-branch=none', format], signal)
@@ -117,13 +117,13 @@ export class Checkout implements AsyncDisposable {
     return sizes.reduce((sum, size) => sum + size, 0) > CHECKOUT_BYTES_MAX
   }
 
-  async #git(args: readonly string[], signal: AbortSignal, more: Pick<GitOptions, 'remote'> = {}): Promise<string> {
+  async #git(args: readonly string[], signal: AbortSignal, more: Pick<GitRunOptions, 'remote'> = {}): Promise<string> {
     const mounts = [
       { from: join(this.#folder, 'git'), at: '/git', isWritable: true },
       { from: this.tree, at: WORK_TREE_PATH, isWritable: true },
     ]
     this.#isUsable = false
-    const call = { signal, timeoutMs: FETCH_TIMEOUT_MS, mounts, ...more }
+    const call = { signal, timeoutMs: GIT_COMMAND_TIMEOUT_MS, mounts, ...more }
     const output = await git(
       this.#deps,
       ['-C', WORK_TREE_PATH, '--git-dir=/git', `--work-tree=${WORK_TREE_PATH}`, ...args],

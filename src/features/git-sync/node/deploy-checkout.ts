@@ -9,9 +9,9 @@ import type { SyncResult } from '../../../api/generated/follow.ts'
 import type { Clock } from '../../../base/clock.ts'
 import type { Caller } from '../../../http/server/caller.ts'
 import type { HttpServer } from '../../../http/server/http-server.ts'
-import { CHECKOUT_COMMAND, type DeployRequest } from '../model/deploy-request.ts'
+import { DEPLOY_CHECKOUT_COMMAND, type DeployRequest } from '../model/deploy-request.ts'
 import { WORK_TREE_PATH } from './checkout.ts'
-import { runInSandbox, SANDBOX_USER, type Mount } from './sandbox.ts'
+import { runInSandbox, SANDBOX_UID, type Mount } from './sandbox.ts'
 
 const DEPLOY_TIMEOUT_MS = 2 * 3_600_000
 const HEAP_MIB_MAX = 1_024
@@ -57,7 +57,7 @@ export async function deployCheckout(
   const timer = deps.clock.after(DEPLOY_TIMEOUT_MS, () => timeout.abort())
   try {
     const { status, stdout, stderr } = await runInSandbox(
-      [...node, '-H', `unix://${SANDBOX_API_SOCKET}`, CHECKOUT_COMMAND],
+      [...node, '-H', `unix://${SANDBOX_API_SOCKET}`, DEPLOY_CHECKOUT_COMMAND],
       sandbox,
       {
         signal: AbortSignal.any([signal, timeout.signal]),
@@ -97,7 +97,7 @@ async function serveApiAs(
   }
   try {
     await new Promise<void>((resolve, reject) => listener.on('error', reject).listen(path, resolve))
-    await chown(path, SANDBOX_USER, SANDBOX_USER)
+    await chown(path, SANDBOX_UID, SANDBOX_UID)
   } catch (error) {
     await close()
     throw error

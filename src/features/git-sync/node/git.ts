@@ -4,7 +4,7 @@ import type { Clock } from '../../../base/clock.ts'
 import { goDuration } from '../../../base/duration.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import type { ProgramResult } from '../../../system/run-program.ts'
-import { runInSandbox, type Mount, type SandboxPermissions } from './sandbox.ts'
+import { runInSandbox, type Mount, type SandboxSpec } from './sandbox.ts'
 
 /** Size limit for one fetch, and for the checked-out files of a commit. */
 export const CHECKOUT_BYTES_MAX = 2 ** 30
@@ -39,7 +39,7 @@ export interface GitDeps {
   }
 }
 
-export interface GitOptions {
+export interface GitRunOptions {
   readonly signal: AbortSignal
   readonly timeoutMs: number
   readonly mounts?: readonly Mount[]
@@ -52,9 +52,9 @@ export interface GitOptions {
  * @returns git's standard output
  * @throws ShoalError `git-failed` (unavailable) with git's message, `git-missing`, `checkout-too-large`
  */
-export async function git(deps: GitDeps, args: readonly string[], options: GitOptions): Promise<string> {
+export async function git(deps: GitDeps, args: readonly string[], options: GitRunOptions): Promise<string> {
   const { remote, mounts = [], timeoutMs } = options
-  const sandbox: SandboxPermissions = {
+  const sandbox: SandboxSpec = {
     root: deps.root,
     mounts: [...SYSTEM_MOUNTS, ...mounts],
     files: {
@@ -86,7 +86,7 @@ export async function git(deps: GitDeps, args: readonly string[], options: GitOp
   }
 }
 
-export function tooLarge(what: string): ShoalError {
+export function commitTooLargeError(what: string): ShoalError {
   return new ShoalError('resource-exhausted', 'checkout-too-large', `the commit is too large: ${what}`)
 }
 
@@ -96,11 +96,11 @@ export function programMissing(program: 'git' | 'ssh'): ShoalError {
 }
 
 function stdoutOrThrow({ status, stdout, stderr }: ProgramResult): string {
-  if (Buffer.byteLength(stdout) > OUTPUT_BYTES_MAX) throw tooLarge('git lists too many names')
+  if (Buffer.byteLength(stdout) > OUTPUT_BYTES_MAX) throw commitTooLargeError('git lists too many names')
   if (status === 0) return stdout
   if (/failed to execute git/.test(stderr)) throw programMissing('git')
   if (/ssh: (command )?not found/.test(stderr)) throw programMissing('ssh')
-  if (/died of signal 25|File too large/.test(stderr)) throw tooLarge('it has more than 1 GiB')
+  if (/died of signal 25|File too large/.test(stderr)) throw commitTooLargeError('it has more than 1 GiB')
   if (/Host key verification failed/.test(stderr)) throw gitError("the server's host key is not the pinned one")
   const lines = stderr.split(/[\r\n]+/).filter(line => !STDERR_BOILERPLATE.test(line))
   const text = lines.map(line => line.replace(/^(fatal|error): /i, '')).join(' ')
@@ -114,7 +114,7 @@ function stdoutOrThrow({ status, stdout, stderr }: ProgramResult): string {
 function credentialFiles(
   { keys, login }: Pick<FollowedStack, 'keys' | 'login'>,
   { proxies }: GitDeps,
-): SandboxPermissions['files'] {
+): SandboxSpec['files'] {
   const { server = '', knownHosts = '', caCertificates = '', username = '', password = '' } = login ?? {}
   if (server.startsWith('ssh:')) return { '/keys/deploy': keys?.deployKey ?? '', '/keys/hosts': knownHosts }
   const { http, https = http } = proxies()

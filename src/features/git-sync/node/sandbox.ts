@@ -3,7 +3,7 @@ import { runProgram, type ProgramResult } from '../../../system/run-program.ts'
 import { TEXT as SANDBOX } from './sandbox.sh.js'
 
 /** UID of sandboxed programs. Distributions assign it to no account, so no host user can inspect a sandbox. */
-export const SANDBOX_USER = 65_533
+export const SANDBOX_UID = 65_533
 const SANDBOX_PATH_ENV = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin'
 const DEVICES = ['/dev/null', '/dev/urandom']
 /**
@@ -21,7 +21,7 @@ export interface Mount {
 }
 
 /** Everything that a sandboxed program can access. */
-export interface SandboxPermissions {
+export interface SandboxSpec {
   /** Host folder used as the mount point of the sandbox's root. It stays empty on the host. */
   readonly root: string
   /** Bind mounts. Sources that do not exist on the host are skipped. */
@@ -38,7 +38,7 @@ export interface SandboxPermissions {
 /** Runs a program without privileges, and without the host's files, processes and variables. */
 export async function runInSandbox(
   command: readonly string[],
-  sandbox: SandboxPermissions,
+  sandbox: SandboxSpec,
   options: { readonly signal: AbortSignal; readonly stdoutBytesMax: number; readonly input?: string },
 ): Promise<ProgramResult> {
   const { root, hasNetwork, environment, folder = '/', limits = [] } = sandbox
@@ -55,15 +55,15 @@ export async function runInSandbox(
     ...limits,
   ]
   const inner = [...UNSHARE_COMMAND, ...(hasNetwork ? [] : ['--net']), 'sh', '-c', SANDBOX, 'sandbox']
-  return runProgram([...outer, ...inner, root, String(SANDBOX_USER), folder, ...command], {
+  return runProgram([...outer, ...inner, root, String(SANDBOX_UID), folder, ...command], {
     ...options,
     environment: { PATH: SANDBOX_PATH_ENV, HOME: '/nonexistent', ...environment },
     folder: '/',
-    input: `${encodeFiles(sandbox).join('\n')}\n\n${options.input ?? ''}`,
+    input: `${encodeFilesAndMounts(sandbox).join('\n')}\n\n${options.input ?? ''}`,
   })
 }
 
-function encodeFiles({ root, mounts, files }: SandboxPermissions): readonly string[] {
+function encodeFilesAndMounts({ root, mounts, files }: SandboxSpec): readonly string[] {
   const wanted: readonly Mount[] = [...mounts, ...DEVICES.map(from => ({ from }))]
   const present = wanted.filter(({ from }) => existsSync(from))
   const field = (path: string): string =>
@@ -77,7 +77,7 @@ function encodeFiles({ root, mounts, files }: SandboxPermissions): readonly stri
   const all = {
     ...Object.fromEntries(points),
     '/tmp/fstab': table.join(''),
-    '/etc/passwd': `shoal:x:${SANDBOX_USER}:${SANDBOX_USER}::/nonexistent:/bin/sh\n`,
+    '/etc/passwd': `shoal:x:${SANDBOX_UID}:${SANDBOX_UID}::/nonexistent:/bin/sh\n`,
     ...files,
   }
   return Object.entries(all).flatMap(([path, text]) => [path, text.replaceAll('\\', '\\\\').replaceAll('\n', '\\n')])

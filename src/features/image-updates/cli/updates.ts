@@ -3,14 +3,14 @@ import { print, printError } from '../../../cli/cli-context.ts'
 import { command } from '../../../cli/command/command.ts'
 import { text } from '../../../cli/command/flag.ts'
 import { FORMAT_HELP, renderList } from '../../../cli/output/list.ts'
-import type { ImageUpdateJson } from '../model.ts'
+import type { ImageUpdateStatusJson } from '../model.ts'
 
 export const SERVICE_UPDATES = command({
   usage: '[OPTIONS]',
   words: [0, 0],
   flags: { format: text(FORMAT_HELP) },
   run: async (context, { flags }) => {
-    const services = await context.api().get<readonly ImageUpdateJson[]>('/shoal/image-updates')
+    const services = await context.api().get<readonly ImageUpdateStatusJson[]>('/shoal/image-updates')
     const nowMs = context.clock.nowMs()
     const rows = services
       .toSorted((a, b) => a.Service.localeCompare(b.Service))
@@ -37,7 +37,10 @@ export const SERVICE_UPDATES = command({
   },
 })
 
-function formatUpdateState({ Offered, Skipped, CheckedAt, DueAt, Problem }: ImageUpdateJson, nowMs: number): string {
+function formatUpdateState(
+  { Offered, Skipped, CheckedAt, DueAt, Problem }: ImageUpdateStatusJson,
+  nowMs: number,
+): string {
   if (DueAt !== undefined) return `due in ${humanDuration(Math.max(0, Date.parse(DueAt) - nowMs)).toLowerCase()}`
   if (Problem !== undefined) return 'stuck'
   if (Offered.length > 0) return 'available'
@@ -45,7 +48,7 @@ function formatUpdateState({ Offered, Skipped, CheckedAt, DueAt, Problem }: Imag
   return Skipped.length > 0 ? `up to date, ${Skipped.length} skipped` : 'up to date'
 }
 
-function notesOf({ Problem, WaitsFor, Outdated }: ImageUpdateJson): readonly string[] {
+function notesOf({ Problem, WaitsFor, Outdated }: ImageUpdateStatusJson): readonly string[] {
   return [
     Problem,
     WaitsFor && `The update waits for ${WaitsFor}.`,

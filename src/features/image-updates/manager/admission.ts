@@ -45,7 +45,7 @@ export function checkImagePolicy(view: StoreView, spec: ServiceSpec, current: Se
 }
 
 /** Warns that managers can no longer be downgraded, if the record for this image will be the first resource. */
-export function downgradeWarnings(view: StoreView, spec: ServiceSpec): readonly string[] {
+export function managerDowngradeWarnings(view: StoreView, spec: ServiceSpec): readonly string[] {
   const needed = capabilityFor('resources')
   const isFirst = imagePolicyOf(spec) !== undefined && (view.cluster()?.managerCapability ?? 0) < needed
   return isFirst ? [downgradeWarning(needed)] : []

@@ -24,11 +24,11 @@ const CLUSTER_IMAGE_PROBLEM = 'The image was built in the cluster or pushed to i
 /** How long an unconfirmed stack revision blocks image updates. After this, `shoal up` no longer rolls it back. */
 const UNCONFIRMED_REVISION_WAIT_MS = 3_600_000
 const MINUTE_MS = 60_000
-const FIVE_FIELDS = /^(?:(?:CRON_TZ|TZ)=\S*\s+)?(?:@[a-z]+|\S+(?:\s+\S+){4})$/
+const CRON_SCHEDULE_PATTERN = /^(?:(?:CRON_TZ|TZ)=\S*\s+)?(?:@[a-z]+|\S+(?:\s+\S+){4})$/
 
 export type CheckDeps = Pick<FeatureParts, 'store' | 'clock' | 'logger'> & { readonly cache: RegistryCache }
 
-interface CheckResult {
+interface UpdateCheckTiming {
   /** Wall-clock time of the oldest registry lookup that the check used. */
   readonly queriedAtMs: number
   readonly waitMs: number
@@ -41,7 +41,11 @@ interface CheckTarget {
 }
 
 /** Checks the registry for newer images of a service, and updates the service if an update is due. */
-export async function checkService(deps: CheckDeps, target: CheckTarget, signal: AbortSignal): Promise<CheckResult> {
+export async function checkAndUpdateService(
+  deps: CheckDeps,
+  target: CheckTarget,
+  signal: AbortSignal,
+): Promise<UpdateCheckTiming> {
   const { store, clock } = deps
   const { service, policy } = target
   const dueInMs = (watch: ImageWatch): number => {
@@ -51,7 +55,7 @@ export async function checkService(deps: CheckDeps, target: CheckTarget, signal:
   let found = await refreshWatch(deps, target, policy.everyMs, signal)
   if (dueInMs(found.watch) <= 0 && found.ageMs > LOOKUP_AGE_MAX_MS)
     found = await refreshWatch(deps, target, LOOKUP_AGE_MAX_MS, signal)
-  const untilDueMs = await saveAndUpdate(deps, target, found.watch, signal)
+  const untilDueMs = await saveWatchAndUpdateIfDue(deps, target, found.watch, signal)
   return { queriedAtMs: clock.nowMs() - found.ageMs, waitMs: Math.min(policy.everyMs - found.ageMs, untilDueMs) }
 }
 
@@ -83,7 +87,7 @@ async function refreshWatch(
 }
 
 /** Stores the result of a check, and applies the update if it is due. @returns the time until an update is due */
-async function saveAndUpdate(
+async function saveWatchAndUpdateIfDue(
   deps: CheckDeps,
   target: CheckTarget,
   watch: ImageWatch,
@@ -195,7 +199,7 @@ function applyUpdate(tx: StoreTx, service: Service, watch: ImageWatch, candidate
  */
 export function windowOpensMs(window: string | undefined, fromMs: number): number {
   if (window === undefined) return fromMs
-  if (!FIVE_FIELDS.test(window))
+  if (!CRON_SCHEDULE_PATTERN.test(window))
     throw invalidSpec(
       `label ${WINDOW_LABEL}: "${window}" is not the five fields of cron; "* 2-4 * * sat" is Saturday 2:00-4:59 UTC`,
     )

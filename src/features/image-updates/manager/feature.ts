@@ -5,10 +5,10 @@ import type { ImageUpdateStatus } from '../../../api/generated/image-updates.ts'
 import { IMAGE_UPDATES_RPC } from '../../../api/generated/methods.ts'
 import { IMAGE_POLICY_LABEL, imagePolicyOf } from '../../../api/swarm/labels/image-policy.ts'
 import { untilAborted } from '../../../base/async/abort.ts'
-import { checkImagePolicy, downgradeWarnings, keepUpdatedImage } from './admission.ts'
+import { checkImagePolicy, managerDowngradeWarnings, keepUpdatedImage } from './admission.ts'
 import { nextUpdateOf } from './check-service.ts'
 import { ImageWatcher } from './image-watcher.ts'
-import { findImageProblems, withSkippedImages } from './problems.ts'
+import { findImageUpdateProblems, withSkippedImageNotes } from './problems.ts'
 import { IMAGE_WATCH, imageWatchOf } from './records.ts'
 import { RegistryRelay } from './registry-lookups.ts'
 
@@ -21,10 +21,10 @@ interface LeaderWork extends FeatureWork {
 export const IMAGE_UPDATES: ManagerFeature<LeaderWork> = {
   name: 'image-updates',
   checkSpec: checkImagePolicy,
-  specWarnings: downgradeWarnings,
+  specWarnings: managerDowngradeWarnings,
   adjustSpec: keepUpdatedImage,
-  findProblems: findImageProblems,
-  adjustProblems: withSkippedImages,
+  findProblems: findImageUpdateProblems,
+  adjustProblems: withSkippedImageNotes,
   kinds: [IMAGE_WATCH],
   lead: deps => {
     const relay = new RegistryRelay(deps.clock)

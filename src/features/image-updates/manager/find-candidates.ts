@@ -11,11 +11,11 @@ import type { LookupResult } from './registry-lookups.ts'
 /** Maximum number of versions that can be waiting to reach the minimum age. */
 const CANDIDATES_MAX = 6
 /** A higher major version that was built this long before the running image belongs to an abandoned numbering. */
-const OUTDATED_BUILD_AGE_MS = 365 * 86_400_000
+const OUTDATED_BUILD_GAP_MS = 365 * 86_400_000
 /** Reproducible builds give their images a fixed date before this one. */
 const EARLIEST_REAL_DATE_MS = Date.UTC(2013, 0)
 
-interface CheckContext {
+interface UpdateCheckContext {
   readonly policy: ImagePolicy
   /** The CPU architectures of the cluster's nodes, as registries name them. */
   readonly architectures: readonly string[]
@@ -27,10 +27,10 @@ interface CheckContext {
 class CheckError extends Error {}
 
 /** Queries the registry and returns the record with the current update candidates; equal if nothing changed. */
-export async function findCandidates(watch: ImageWatch, check: CheckContext): Promise<ImageWatch> {
+export async function findCandidates(watch: ImageWatch, check: UpdateCheckContext): Promise<ImageWatch> {
   try {
     const { range, image } = check.policy
-    if (range !== undefined) return await followRange(watch, range, check)
+    if (range !== undefined) return await findCandidatesInRange(watch, range, check)
     return await withCandidates({ ...watch, outdated: [] }, [await resolveTag(image.tag, check)], check)
   } catch (error) {
     if (error instanceof CheckError) return withProblem(watch, error.message, check.clock.nowMs())
@@ -50,7 +50,7 @@ export function withProblem(watch: ImageWatch, problem: string, nowMs: number, i
   return wordsOf(watch.problem) === wordsOf(problem) ? watch : { ...watch, problem }
 }
 
-async function followRange(known: ImageWatch, range: string, check: CheckContext): Promise<ImageWatch> {
+async function findCandidatesInRange(known: ImageWatch, range: string, check: UpdateCheckContext): Promise<ImageWatch> {
   const { image } = check.policy
   const all = await lookUp('tags', image.repository, check)
   const inRange = (release: string): boolean => isInRange(release, range)
@@ -59,7 +59,7 @@ async function followRange(known: ImageWatch, range: string, check: CheckContext
   const isCurrent = (tag: string): boolean => !outdated.some(old => majorVersionOf(old) === majorVersionOf(tag))
   const isOutdated = async (tag: string): Promise<boolean> => {
     if (majorVersionOf(tag) === majorVersionOf(image.tag) || !isCurrent(tag)) return !isCurrent(tag)
-    if (known.outdated.includes(tag) || (await isMuchOlder(tag, known, all, check))) outdated.push(tag)
+    if (known.outdated.includes(tag) || (await isMuchOlderThanRunning(tag, known, all, check))) outdated.push(tag)
     return !isCurrent(tag)
   }
   let highest: string | undefined
@@ -97,11 +97,11 @@ function majorVersionOf(tag: string): number | undefined {
  * Whether a tag's image was built long before the running image. The date in the image is trusted, because a forged
  * date can only prevent an update.
  */
-async function isMuchOlder(
+async function isMuchOlderThanRunning(
   tag: string,
   { running }: ImageWatch,
   all: readonly string[],
-  check: CheckContext,
+  check: UpdateCheckContext,
 ): Promise<boolean> {
   const { repository, tag: current } = check.policy.image
   const createdMs = async (name: string, known = ''): Promise<number> => {
@@ -113,15 +113,15 @@ async function isMuchOlder(
     all.includes(current) ? createdMs(current) : NaN,
   )
   const otherMs = await createdMs(tag)
-  return otherMs > EARLIEST_REAL_DATE_MS && otherMs < currentMs - OUTDATED_BUILD_AGE_MS
+  return otherMs > EARLIEST_REAL_DATE_MS && otherMs < currentMs - OUTDATED_BUILD_GAP_MS
 }
 
-async function resolveTag(tag: string, check: CheckContext): Promise<SeenImage> {
+async function resolveTag(tag: string, check: UpdateCheckContext): Promise<SeenImage> {
   const [digest = ''] = await lookUp('digest', `${check.policy.image.repository}:${tag}`, check)
   return make('SeenImage', { tag, digest, sinceMs: check.clock.nowMs() })
 }
 
-async function lookUp(topic: RegistryTopic, reference: string, check: CheckContext): Promise<readonly string[]> {
+async function lookUp(topic: RegistryTopic, reference: string, check: UpdateCheckContext): Promise<readonly string[]> {
   const { values, error } = await check.query(topic, reference)
   if (error !== '') throw new CheckError(safeError(error))
   return values
@@ -130,7 +130,7 @@ async function lookUp(topic: RegistryTopic, reference: string, check: CheckConte
 async function withCandidates(
   known: ImageWatch,
   resolved: readonly SeenImage[],
-  check: CheckContext,
+  check: UpdateCheckContext,
 ): Promise<ImageWatch> {
   const [{ policy }, nowMs] = [check, check.clock.nowMs()]
   const current = known.running?.digest ? known.running : resolved.find(({ tag }) => tag === policy.image.tag)
@@ -165,7 +165,7 @@ async function withCandidates(
 async function withPlatformDigests(
   image: SeenImage,
   { offered, skipped }: ImageWatch,
-  check: CheckContext,
+  check: UpdateCheckContext,
 ): Promise<SeenImage> {
   const known = [image, ...offered, ...skipped].find(each => each.digest === image.digest && each.manifests.length > 0)
   if (image.digest === '') return image

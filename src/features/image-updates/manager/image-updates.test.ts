@@ -11,7 +11,7 @@ import { SeededRandom } from '../../../platform/clock/seeded-random.ts'
 import { MemoryLogger } from '../../../platform/log/memory-logger.ts'
 import { managerFeatures } from '../../manager.ts'
 import { ImageWatcher } from './image-watcher.ts'
-import { findImageProblems } from './problems.ts'
+import { findImageUpdateProblems } from './problems.ts'
 import { IMAGE_WATCH } from './records.ts'
 import type { QueryRegistry } from './registry-lookups.ts'
 
@@ -79,7 +79,7 @@ async function createWorld() {
       for (let left = hours * HOUR_MS; left > 0; left -= HOUR_MS / 4) await clock.advance(HOUR_MS / 4)
       return imageOf(store.view().findByName('service', 's_0')?.spec).replace(/app:(.*)@.*(.)$/, '$1 $2')
     },
-    troubles: () => findImageProblems({ view: store.view(), nowMs: clock.nowMs(), open: new Map() }),
+    troubles: () => findImageUpdateProblems({ view: store.view(), nowMs: clock.nowMs(), open: new Map() }),
     changeLeader: async () => {
       await watcher[Symbol.asyncDispose]()
       watcher = lead()

@@ -7,7 +7,7 @@ import { stackOf } from '../../../api/swarm/stack.ts'
 import { TaskGroup } from '../../../base/async/task-group.ts'
 import { Wakeup } from '../../../base/async/wakeup.ts'
 import { ShoalError } from '../../../base/errors.ts'
-import { checkService, type CheckDeps } from './check-service.ts'
+import { checkAndUpdateService, type CheckDeps } from './check-service.ts'
 import { IMAGE_WATCH } from './records.ts'
 import { RegistryCache, type QueryRegistry } from './registry-lookups.ts'
 
@@ -16,10 +16,10 @@ const RETRY_MS = 5_000
  * Longest sleep of a service's loop, because timers ignore changes of the wall clock and cannot wait for a month. An
  * early wake-up is served from the cache and queries no registry.
  */
-const POLL_INTERVAL_MS = 10 * 60_000
+const WATCH_SLEEP_MAX_MS = 10 * 60_000
 
 /** Loop state of a service that has the label `shoal.update`, or whose record is yet to be removed. */
-interface WatchedService {
+interface WatchLoopState {
   readonly wakeup: Wakeup
   image: string
   imageSinceMs: number
@@ -30,7 +30,7 @@ interface WatchedService {
 
 /** Runs a loop for each service with the label `shoal.update`, so that a slow registry holds up no other. */
 export class ImageWatcher implements LeaderService {
-  readonly #watched = new Map<string, WatchedService>()
+  readonly #watched = new Map<string, WatchLoopState>()
   readonly #deps: CheckDeps
   readonly #group: TaskGroup
   #evictedAtMs = 0
@@ -88,7 +88,7 @@ export class ImageWatcher implements LeaderService {
     if (known === undefined) this.#group.run('check for image updates', signal => this.#watch(id, watched, signal))
   }
 
-  async #watch(id: string, watched: WatchedService, signal: AbortSignal): Promise<void> {
+  async #watch(id: string, watched: WatchLoopState, signal: AbortSignal): Promise<void> {
     // Yield, so that all services of one commit are registered before the first lookup and can share its result.
     await Promise.resolve()
     for (;;) {
@@ -97,18 +97,18 @@ export class ImageWatcher implements LeaderService {
         signal.throwIfAborted()
         if (err instanceof ShoalError && err.kind === 'unavailable') return RETRY_MS
         this.#deps.logger.warn('cannot check for image updates', { serviceId: id, err })
-        return POLL_INTERVAL_MS
+        return WATCH_SLEEP_MAX_MS
       })
       if (watched.changes !== changes) continue
       if (waitMs === undefined) return void this.#watched.delete(id)
-      await watched.wakeup.wait(signal, Math.max(1, Math.min(waitMs, POLL_INTERVAL_MS)))
+      await watched.wakeup.wait(signal, Math.max(1, Math.min(waitMs, WATCH_SLEEP_MAX_MS)))
     }
   }
 
   /** Checks one service. @returns the delay until the next check; undefined if the service is no longer watched */
-  async #check(id: string, watched: WatchedService, signal: AbortSignal): Promise<number | undefined> {
+  async #check(id: string, watched: WatchLoopState, signal: AbortSignal): Promise<number | undefined> {
     const { store, clock, cache } = this.#deps
-    if (clock.monotonicMs() > this.#evictedAtMs + POLL_INTERVAL_MS) {
+    if (clock.monotonicMs() > this.#evictedAtMs + WATCH_SLEEP_MAX_MS) {
       this.#evictedAtMs = clock.monotonicMs()
       cache.evictExpired()
     }
@@ -118,7 +118,7 @@ export class ImageWatcher implements LeaderService {
       await store.update(tx => IMAGE_WATCH.get(tx, id) && IMAGE_WATCH.remove(tx, id), signal)
       return undefined
     }
-    const { queriedAtMs, waitMs } = await checkService(this.#deps, { ...watched, service, policy }, signal)
+    const { queriedAtMs, waitMs } = await checkAndUpdateService(this.#deps, { ...watched, service, policy }, signal)
     watched.checkedAtMs = queriedAtMs
     return waitMs
   }

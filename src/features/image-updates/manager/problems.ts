@@ -10,9 +10,9 @@ import { eligibleCandidate, IMAGE_WATCH, pinnedReferenceOf, shortReference, imag
 /**
  * How long a usually transient problem goes unreported. Docker's official images get their architectures one by one.
  */
-const TRANSIENT_PROBLEM_MS = 48 * HOUR_MS
+const TRANSIENT_PROBLEM_GRACE_MS = 48 * HOUR_MS
 /** Updates are reported as stuck if no candidate has become old enough after this multiple of the minimum age. */
-const STARVED_MIN_AGE_FACTOR = 3
+const STUCK_AFTER_MIN_AGE_FACTOR = 3
 const SKIPPED_IMAGE_TEXT = 'is skipped from now on.'
 
 interface WatchedService {
@@ -22,13 +22,13 @@ interface WatchedService {
 }
 
 /** Reports newer images of notify-only services, and stuck updates. Services with the same problem share a report. */
-export function findImageProblems({ view, nowMs }: Scene): readonly Finding[] {
+export function findImageUpdateProblems({ view, nowMs }: Scene): readonly Finding[] {
   const all = IMAGE_WATCH.list(view).flatMap(({ name }) => {
     const service = view.get('service', name)
     const policy = imagePolicyOf(service?.spec)
     return service && policy ? { service, policy, watch: imageWatchOf(view, service, policy, nowMs) } : []
   })
-  const found = all.flatMap(each => [...findAvailableImage(each, nowMs), ...findStuckUpdate(each, nowMs)])
+  const found = all.flatMap(each => [...newerImageFindings(each, nowMs), ...findStuckUpdate(each, nowMs)])
   return [...groupBy(found, ({ kind, title, cause }) => `${kind} ${title} ${cause}`).values()].flatMap(same => {
     const [first] = same.toSorted((a, b) => (a.sinceMs ?? 0) - (b.sinceMs ?? 0))
     const names = someNames(same.map(({ subject }) => subject.name))
@@ -37,7 +37,7 @@ export function findImageProblems({ view, nowMs }: Scene): readonly Finding[] {
 }
 
 /** Adds to the report of a rollback that the failed image is skipped from now on. */
-export function withSkippedImages(scene: Scene, findings: readonly Finding[]): readonly Finding[] {
+export function withSkippedImageNotes(scene: Scene, findings: readonly Finding[]): readonly Finding[] {
   return findings.map(finding => {
     const { kind, subject, cause, sinceMs = 0 } = finding
     const service =
@@ -55,7 +55,7 @@ function skippedImageNote({ view, nowMs }: Scene, service: Service, startedMs: n
   return ` The image ${shortReference(watch, left)} ${SKIPPED_IMAGE_TEXT}`
 }
 
-function findAvailableImage({ service, policy, watch }: WatchedService, nowMs: number): readonly Finding[] {
+function newerImageFindings({ service, policy, watch }: WatchedService, nowMs: number): readonly Finding[] {
   const candidate = policy.updates ? undefined : eligibleCandidate(watch, policy, nowMs)
   if (candidate === undefined) return []
   const subject = serviceSubject(service)
@@ -76,7 +76,7 @@ function findAvailableImage({ service, policy, watch }: WatchedService, nowMs: n
 
 function findStuckUpdate({ service, policy, watch }: WatchedService, nowMs: number): readonly Finding[] {
   const common = { kind: 'image-update-stuck', key: service.id, subject: serviceSubject(service), holdMs: 0 } as const
-  if (watch.problem !== '' && (!watch.isExpected || nowMs > watch.problemSinceMs + TRANSIENT_PROBLEM_MS))
+  if (watch.problem !== '' && (!watch.isExpected || nowMs > watch.problemSinceMs + TRANSIENT_PROBLEM_GRACE_MS))
     return [
       {
         ...common,
@@ -88,7 +88,7 @@ function findStuckUpdate({ service, policy, watch }: WatchedService, nowMs: numb
         remedy: 'Check the image and the label shoal.update. To renew a login, deploy with --with-registry-auth.',
       },
     ]
-  const starvedMs = watch.behindSinceMs + STARVED_MIN_AGE_FACTOR * policy.minAgeMs
+  const starvedMs = watch.behindSinceMs + STUCK_AFTER_MIN_AGE_FACTOR * policy.minAgeMs
   if (watch.behindSinceMs === 0 || nowMs < starvedMs || eligibleCandidate(watch, policy, nowMs) !== undefined) return []
   return [
     {

@@ -7,7 +7,7 @@ import { IMAGE_POLICY_LABEL, imageOf, writtenName, type ImagePolicy } from '../.
 import { invalidSpec } from '../../../api/swarm/validate-annotations.ts'
 
 const WATCHES_MAX = 2_000
-const SKIPPED_MAX = 10
+const SKIPPED_IMAGES_PER_SERVICE_MAX = 10
 
 /** The stored image update state of a service, keyed by service id. */
 export const IMAGE_WATCH = resourceKind({
@@ -44,7 +44,7 @@ export function imageWatchOf(view: StoreView, service: Service, policy: ImagePol
     ...known,
     ...fresh,
     offered: known.offered.filter(isOther),
-    skipped: [...left, ...known.skipped].filter(isOther).slice(0, SKIPPED_MAX),
+    skipped: [...left, ...known.skipped].filter(isOther).slice(0, SKIPPED_IMAGES_PER_SERVICE_MAX),
   }
 }
 

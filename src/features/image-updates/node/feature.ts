@@ -21,9 +21,9 @@ export const IMAGE_UPDATES_NODE: NodeFeature = {
 
 /** Interval for checking whether this host has become a manager, and for reconnecting to the leader. */
 const RECONNECT_MS = 2_000
-const OUTDATED_RETRY_MS = 60_000
+const OUTDATED_LEADER_RETRY_MS = 60_000
 /** Maximum number of lookups in flight per registry. */
-const CONCURRENT_LOOKUPS = 2
+const CONCURRENCY_PER_REGISTRY = 2
 /** Timeout of one lookup. Generous, because the tags of a large repository come in many pages. */
 const LOOKUP_TIMEOUT_MS = 120_000
 
@@ -49,7 +49,7 @@ export async function serveRegistryLookups(deps: LookupDeps, signal: AbortSignal
       await serveLookupStream(deps, manager, signal)
     } catch (err) {
       logger.debug('the stream of registry lookups has ended', { err })
-      if (hasCode(err, 'no-such-method')) await clock.sleep(OUTDATED_RETRY_MS, signal)
+      if (hasCode(err, 'no-such-method')) await clock.sleep(OUTDATED_LEADER_RETRY_MS, signal)
     }
   }
 }
@@ -66,7 +66,7 @@ async function serveLookupStream(
   const options = { signal: AbortSignal.any([stop, lost.signal]) }
   for await (const lookup of client.stream(IMAGE_UPDATES_RPC.watchQuestions, streamOf({ nodeId }), options)) {
     const { domain } = splitRepository(lookup.reference)
-    const limiter = limiters.get(domain) ?? new Limiter(CONCURRENT_LOOKUPS)
+    const limiter = limiters.get(domain) ?? new Limiter(CONCURRENCY_PER_REGISTRY)
     limiters.set(domain, limiter)
     group.run('ask a registry', async signal => {
       const answer = await limiter.run(async () => runLookup(deps, lookup, signal))

@@ -11,8 +11,8 @@ import { ShoalError } from '../../../base/errors.ts'
 
 /** Maximum number of version tags in a repository, so that the list fits in one RPC message. */
 const VERSION_TAGS_MAX = 25_000
-const MANIFESTS_MAX = 24
-const DIGEST_DIGITS = 32
+const PLATFORMS_PER_IMAGE_MAX = 24
+const DIGEST_SUFFIX_LENGTH = 32
 
 /** Runs one lookup against a registry. @throws the same errors as an image pull */
 export async function queryRegistry(
@@ -68,10 +68,12 @@ async function fetchPlatformDigests(
         ]
   return entries
     .flatMap(({ digest: entryDigest, platform: { os = 'linux', architecture = '' } = {} }) =>
-      os === 'linux' && /^\w{1,16}$/.test(architecture) ? `${architecture}=${entryDigest.slice(-DIGEST_DIGITS)}` : [],
+      os === 'linux' && /^\w{1,16}$/.test(architecture)
+        ? `${architecture}=${entryDigest.slice(-DIGEST_SUFFIX_LENGTH)}`
+        : [],
     )
     .sort()
-    .slice(0, MANIFESTS_MAX)
+    .slice(0, PLATFORMS_PER_IMAGE_MAX)
 }
 
 /** Reads an image's build time. The images of an index are built together, so the first for Linux stands for all. */

@@ -4,7 +4,7 @@ import { make } from '../../../api/codec/codec.ts'
 import { HTTP_INGRESS } from '../../../api/swarm/http/ingress-settings.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import { SystemClock } from '../../../platform/clock/system-clock.ts'
-import { AUTH_UNAVAILABLE_TEXT, type IngressCheck } from '../model.ts'
+import { AUTH_UNAVAILABLE_TEXT, type IngressCheckReport } from '../model.ts'
 import type { IngressDiagnostics, ProbeResult } from '../node/node-ingress.ts'
 import { checkRoutes } from './check-routes.ts'
 import { ingressToJson } from './status.ts'
@@ -15,7 +15,7 @@ async function check(
   labels: readonly Readonly<Record<string, string>>[],
   states: readonly ('ready' | 'down')[],
   answer: (nodeId: string) => Partial<ProbeResult>,
-): Promise<IngressCheck> {
+): Promise<IngressCheckReport> {
   const annotations = { name: 'default', labels: { [HTTP_INGRESS]: 'true' } }
   const objects = {
     cluster: make('Cluster', { spec: make('ClusterSpec', { annotations }) }),

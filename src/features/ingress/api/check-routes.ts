@@ -6,30 +6,30 @@ import { hasCode, messageOf } from '../../../base/errors.ts'
 import { Deadline } from '../../../daemon/task-access/deadline.ts'
 import {
   routesOfHost,
-  type HttpIngress,
-  type IngressCheck,
+  type IngressStatus,
+  type IngressCheckReport,
   type IngressProblem,
   type IngressRoute,
-  type IngressState,
+  type IngressRouteState,
 } from '../model.ts'
 import type { NodeIngressLookup, ListeningSocket } from '../node/node-ingress.ts'
-import { allTasksRefuse, probeProblems, nameList, type RouteProbe } from './probe-problems.ts'
+import { allTasksRefuse, probeProblems, formatNameList, type RouteProbe } from './probe-problems.ts'
 import type { IngressObjects } from './status.ts'
 
 /** Maximum requests per check. If routes times nodes exceeds this, each route is probed from only some nodes. */
-const CHECK_REQUESTS_MAX = 5_000
+const PROBES_PER_CHECK_MAX = 5_000
 const CHECK_TIMEOUT_MS = 60_000
 const NODE_CONCURRENCY = 64
 /** Maximum wait for a node's next probe result, which takes one request plus connections to the route's tasks. */
 const NODE_TIMEOUT_MS = 30_000
 /** How long `ingress ls` and `ingress inspect` wait for the detection of closed ports. */
-const LIST_TIMEOUT_MS = 2_000
+const CLOSED_PORT_CHECK_TIMEOUT_MS = 2_000
 /** Maximum number of services for which a task's listening ports are looked up. */
 const PORT_LOOKUPS_MAX = 64
-const LOOKUP_TIMEOUT_MS = 5_000
+const PORT_LOOKUP_TIMEOUT_MS = 5_000
 /** Replaces the `*` of a wildcard host in the probed URL. */
 const WILDCARD_SUBSTITUTE = 'shoal-check'
-const NOT_SERVED: readonly IngressState[] = ['off', 'conflict', 'standby', 'no task']
+const NOT_SERVED: readonly IngressRouteState[] = ['off', 'conflict', 'standby', 'no task']
 
 export interface CheckDeps {
   readonly ingressOf: NodeIngressLookup
@@ -40,12 +40,12 @@ export interface CheckDeps {
 
 /** Probes the routes of `host` (all routes if empty) from the ingress nodes, and adds the results to the status. */
 export async function checkRoutes(
-  ingress: HttpIngress,
+  ingress: IngressStatus,
   objects: IngressObjects,
   host: string,
   deps: CheckDeps,
   signal: AbortSignal,
-): Promise<IngressCheck> {
+): Promise<IngressCheckReport> {
   if (!ingress.IsOn) return { ...ingress, Answers: [] }
   const routes = (host === '' ? ingress.Routes : routesOfHost(ingress.Routes, host)).filter(canBeProbed)
   const nodes = servingNodes(objects)
@@ -92,17 +92,17 @@ export async function checkRoutes(
  * `ingress check`.
  */
 export async function findClosedPorts(
-  ingress: HttpIngress,
+  ingress: IngressStatus,
   objects: IngressObjects,
   deps: CheckDeps,
   signal: AbortSignal,
-): Promise<HttpIngress> {
+): Promise<IngressStatus> {
   const nodes = servingNodes(objects)
   const node = nodes.find(({ id }) => id === deps.selfId) ?? nodes[0]
-  const routes = ingress.Routes.filter(canBeProbed).slice(0, CHECK_REQUESTS_MAX)
+  const routes = ingress.Routes.filter(canBeProbed).slice(0, PROBES_PER_CHECK_MAX)
   if (node === undefined || routes.length === 0) return ingress
   const probes: RouteProbe[] = []
-  using deadline = new Deadline(deps.clock, LIST_TIMEOUT_MS, signal)
+  using deadline = new Deadline(deps.clock, CLOSED_PORT_CHECK_TIMEOUT_MS, signal)
   try {
     for await (const probe of probeFromNode(
       node,
@@ -123,7 +123,7 @@ export async function findClosedPorts(
  * rotating subset, so that every node and route is covered.
  */
 function distributeRoutes<T>(routes: readonly T[], nodes: number): readonly (readonly T[])[] {
-  const each = Math.min(routes.length, Math.max(1, Math.floor(CHECK_REQUESTS_MAX / nodes)))
+  const each = Math.min(routes.length, Math.max(1, Math.floor(PROBES_PER_CHECK_MAX / nodes)))
   return Array.from({ length: nodes }, (_, node) => {
     const start = (node * each) % Math.max(1, routes.length)
     const first = routes.slice(start, start + each)
@@ -175,7 +175,7 @@ function servingNodes({ nodes, cluster }: IngressObjects): readonly Node[] {
   )
 }
 
-function withClosedPorts(ingress: HttpIngress, probes: readonly RouteProbe[]): HttpIngress {
+function withClosedPorts(ingress: IngressStatus, probes: readonly RouteProbe[]): IngressStatus {
   const closed = new Set(probes.filter(allTasksRefuse).map(({ route }) => route))
   const marked = (route: IngressRoute): IngressRoute =>
     closed.has(route) && route.State === 'ready' ? { ...route, State: 'port closed' } : route
@@ -193,7 +193,7 @@ async function lookUpListeners(
   )
   const found = await Promise.allSettled(
     [...new Map(refusing)].slice(0, PORT_LOOKUPS_MAX).map(async ([service, { NodeID, Name }]) => {
-      using deadline = new Deadline(clock, LOOKUP_TIMEOUT_MS, signal)
+      using deadline = new Deadline(clock, PORT_LOOKUP_TIMEOUT_MS, signal)
       return [service, await ingressOf(NodeID).listeners(Name, deadline.signal)] as const
     }),
   )
@@ -205,7 +205,9 @@ function nodeProblems({ nodes, cluster }: IngressObjects, failures: ReadonlyMap<
   const older = [...failures].filter(([, error]) => hasCode(error, 'node-too-old')).map(([node]) => nodeNameOf(node))
   const unreachable = [...failures].filter(([, error]) => !hasCode(error, 'node-too-old'))
   const problem = (names: readonly string[], Level: IngressProblem['Level'], text: string, Remedy: string) =>
-    names.length === 0 ? [] : [{ Level, Message: `no request was made through ${nameList(names)}: ${text}`, Remedy }]
+    names.length === 0
+      ? []
+      : [{ Level, Message: `no request was made through ${formatNameList(names)}: ${text}`, Remedy }]
   return [
     ...problem(down, 'error', 'the node is down', 'start it, or take it out of DNS and remove it: shoal node rm NODE'),
     ...problem(
@@ -230,7 +232,7 @@ function incompleteCheckProblems({
   timedOut: boolean
 }) {
   if (!timedOut && planned === all) return []
-  const why = timedOut ? `in ${CHECK_TIMEOUT_MS / 1000} s` : `(a check makes at most ${CHECK_REQUESTS_MAX})`
+  const why = timedOut ? `in ${CHECK_TIMEOUT_MS / 1000} s` : `(a check makes at most ${PROBES_PER_CHECK_MAX})`
   const problem: IngressProblem = {
     Level: timedOut ? 'error' : 'hint',
     Message: `only ${made} of ${all} requests, one for each route and node, were made ${why}`,

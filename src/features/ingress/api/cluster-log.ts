@@ -25,7 +25,7 @@ const FOLLOWED_NODES_MAX = 200
 const MERGE_DELAY_MS = 400
 const BUFFERED_ENTRIES_MAX = 50_000
 const RETRY_MS = 2_000
-const LIST_NODES_MS = 5_000
+const NODE_LIST_INTERVAL_MS = 5_000
 
 interface LogRouteDeps extends ClusterLogDeps {
   readonly control: Pick<ControlBackend, 'get' | 'list'>
@@ -99,7 +99,7 @@ interface ClusterLogDeps {
   readonly clock: Clock
 }
 
-interface LastRequests {
+interface AccessLogTail {
   /** Warnings first, then log entries in time order. */
   readonly messages: readonly AccessLogMessage[]
   /** The log position reached on each node that could be read, by node id. */
@@ -114,7 +114,7 @@ export async function tailClusterLog(
   { tail, ...filter }: LogFilter & { readonly tail: number },
   deps: ClusterLogDeps,
   signal: AbortSignal,
-): Promise<LastRequests> {
+): Promise<AccessLogTail> {
   const positions = new Map<string, LogPosition>()
   const messages: AccessLogMessage[] = []
   // Newest first.
@@ -251,7 +251,7 @@ class LogFollower {
 
   async #watchNodes(signal: AbortSignal): Promise<void> {
     for (;;) {
-      await this.#deps.clock.sleep(LIST_NODES_MS, signal)
+      await this.#deps.clock.sleep(NODE_LIST_INTERVAL_MS, signal)
       // Keep the previous node list while there is no leader.
       const nodes = await this.#deps.listNodes(signal).catch(() => [...this.#nodes.values()])
       this.#nodes = new Map(nodes.map(node => [node.id, node]))

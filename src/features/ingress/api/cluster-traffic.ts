@@ -2,7 +2,13 @@ import type { Node } from '../../../api/generated/objects.ts'
 import { Limiter } from '../../../base/async/limiter.ts'
 import type { Clock } from '../../../base/clock.ts'
 import { Deadline } from '../../../daemon/task-access/deadline.ts'
-import { TRAFFIC_MINUTES, trafficKey, type IngressRoute, type IngressTraffic, type RouteTraffic } from '../model.ts'
+import {
+  TRAFFIC_WINDOW_MINUTES,
+  trafficKey,
+  type IngressRoute,
+  type IngressTraffic,
+  type RouteTraffic,
+} from '../model.ts'
 import type { IngressDiagnostics } from '../node/node-ingress.ts'
 import type { NodeTraffic } from '../node/proxy/read-access-log.ts'
 import { backendNamesOf } from '../node/proxy/route-groups.ts'
@@ -73,7 +79,7 @@ class TrafficTable {
       const { Requests, ClientErrors, ServerErrors } = this.#sumsOf(route)
       for (const [age, ...counts] of minutes)
         for (const [column, sums] of [Requests, ClientErrors, ServerErrors].entries()) {
-          const at = TRAFFIC_MINUTES - 1 - age
+          const at = TRAFFIC_WINDOW_MINUTES - 1 - age
           if (at in sums) sums[at] = (sums[at] ?? 0) + (counts[column] ?? 0)
         }
     }
@@ -85,7 +91,7 @@ class TrafficTable {
 
   #sumsOf({ Host, Path, IsExact }: IngressRoute): RouteTrafficSums {
     const key = trafficKey({ Host, Path, IsExact })
-    const zeros = (): number[] => new Array<number>(TRAFFIC_MINUTES).fill(0)
+    const zeros = (): number[] => new Array<number>(TRAFFIC_WINDOW_MINUTES).fill(0)
     const sums = this.#sums.get(key) ?? {
       Host,
       Path,

@@ -6,8 +6,8 @@ import { ADMIN, ruledRoute, scoped } from '../../../http/access/route-rules.ts'
 import { control } from '../../../http/convert/rpc-error.ts'
 import { scopeOf } from '../../../http/server/caller.ts'
 import { json } from '../../../http/server/reply.ts'
-import type { HttpIngress } from '../model.ts'
-import { ingressOfNodes } from '../node/node-ingress.ts'
+import type { IngressStatus } from '../model.ts'
+import { createNodeIngressLookup } from '../node/node-ingress.ts'
 import type { CheckDeps } from './check-routes.ts'
 import { ingressToJson, type IngressObjects } from './status.ts'
 
@@ -18,7 +18,7 @@ import { ingressToJson, type IngressObjects } from './status.ts'
  */
 export function ingressApi(deps: Pick<FeatureParts, 'control' | 'clock' | 'taskAccess' | 'ingress'>): FeatureApi {
   const { control: backend, clock, taskAccess } = deps
-  const ingressOf = ingressOfNodes(taskAccess, deps.ingress)
+  const ingressOf = createNodeIngressLookup(taskAccess, deps.ingress)
   const checkDeps = (): CheckDeps => ({ ingressOf, clock, selfId: taskAccess.self()?.nodeId })
   const readObjects = async (signal: AbortSignal): Promise<IngressObjects> => {
     const [{ services, statuses }, nodes, secrets, [cluster]] = await control(
@@ -67,7 +67,7 @@ export function ingressApi(deps: Pick<FeatureParts, 'control' | 'clock' | 'taskA
 }
 
 /** Limits the status to a deployer's own routes and routes shared with them, such as the wildcard for previews. */
-function visibleToDeployer(ingress: HttpIngress, { services }: IngressObjects, scope: StackScope): HttpIngress {
+function visibleToDeployer(ingress: IngressStatus, { services }: IngressObjects, scope: StackScope): IngressStatus {
   const names = services
     .map(({ spec }) => spec?.annotations)
     .filter(each => isInScope(scope, stackOf(each)) || overlaps(scope, scopeIn(each, SHARED_WITH)))
@@ -78,7 +78,7 @@ function visibleToDeployer(ingress: HttpIngress, { services }: IngressObjects, s
 }
 
 /** Limits a check to a deployer's own routes and their problems. Keeps the nodes' addresses, for the DNS check. */
-function checkableByDeployer(ingress: HttpIngress, objects: IngressObjects, scope: StackScope): HttpIngress {
+function checkableByDeployer(ingress: IngressStatus, objects: IngressObjects, scope: StackScope): IngressStatus {
   const own = objects.services.flatMap(({ spec }) =>
     isInScope(scope, stackOf(spec?.annotations)) ? (spec?.annotations?.name ?? []) : [],
   )

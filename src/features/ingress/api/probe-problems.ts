@@ -4,7 +4,7 @@ import { orReason } from '../../../api/swarm/labels/label-values.ts'
 import {
   AUTH_UNAVAILABLE_TEXT,
   type FaultyTask,
-  type IngressAnswer,
+  type IngressProbeResult,
   type IngressProblem,
   type IngressRoute,
 } from '../model.ts'
@@ -16,10 +16,10 @@ const MIDDLEWARES_WITH_404 = ['forwardAuth', 'allow']
 
 export interface RouteProbe {
   readonly route: IngressRoute
-  readonly answer: IngressAnswer
+  readonly answer: IngressProbeResult
 }
 
-interface ProbeContext {
+interface ProbedServices {
   readonly services: readonly Service[]
   /** By service name: the listening sockets of one task that refuses connections. */
   readonly listeners: ReadonlyMap<string, readonly ListeningSocket[]>
@@ -32,7 +32,7 @@ interface ProbeFault {
 }
 
 /** Turns probe results into problems. Each problem is reported once, and lists the nodes that saw it. */
-export function probeProblems(probes: readonly RouteProbe[], context: ProbeContext): readonly IngressProblem[] {
+export function probeProblems(probes: readonly RouteProbe[], context: ProbedServices): readonly IngressProblem[] {
   const labels = new Map(context.services.map(({ spec }) => [spec?.annotations?.name, spec?.annotations?.labels ?? {}]))
   const found = new Map<string, ProbeFault & { nodes: Set<string>; hosts: Set<string>; tasks: Set<string> }>()
   for (const { route, answer } of probes) {
@@ -42,7 +42,7 @@ export function probeProblems(probes: readonly RouteProbe[], context: ProbeConte
     const faults =
       tasks.length > 0
         ? tasks.map(({ Name, Fault }) => [taskFault(Fault, route, known), Name] as const)
-        : [[authFault(route, answer, known) ?? responseFault(route, answer), undefined] as const]
+        : [[authUnavailableFault(route, answer, known) ?? responseFault(route, answer), undefined] as const]
     for (const [fault, task] of faults) {
       if (fault === undefined) continue
       const same = found.get(fault.message) ?? { ...fault, nodes: new Set(), hosts: new Set(), tasks: new Set() }
@@ -54,7 +54,9 @@ export function probeProblems(probes: readonly RouteProbe[], context: ProbeConte
   }
   return [...found.values()].map(({ message, remedy, isHint, nodes, hosts, tasks }) => ({
     Level: isHint === true ? 'hint' : 'error',
-    Message: `${message} (${tasks.size === 0 ? '' : `${nameList([...tasks])}; `}through ${nameList([...nodes])})`,
+    Message:
+      `${message} (${tasks.size === 0 ? '' : `${formatNameList([...tasks])}; `}` +
+      `through ${formatNameList([...nodes])})`,
     Remedy: remedy,
     Hosts: [...hosts],
   }))
@@ -72,17 +74,17 @@ function faultyTasks({ route: { Middlewares }, answer: { Status, FaultyTasks } }
 }
 
 /** Lists the first few names, followed by "and N more". */
-export function nameList(names: readonly string[]): string {
+export function formatNameList(names: readonly string[]): string {
   const shown = [...names].sort().slice(0, NAMES_SHOWN).join(', ')
   return names.length > NAMES_SHOWN ? `${shown} and ${names.length - NAMES_SHOWN} more` : shown
 }
 
-interface ServiceInfo {
+interface ServiceLabelsAndListeners {
   readonly labels: Readonly<Record<string, string>>
   readonly listeners: readonly ListeningSocket[] | undefined
 }
 
-function taskFault(fault: FaultyTask['Fault'], route: IngressRoute, known: ServiceInfo): ProbeFault {
+function taskFault(fault: FaultyTask['Fault'], route: IngressRoute, known: ServiceLabelsAndListeners): ProbeFault {
   const { Service, Port, Protocol } = route
   const tasks = `tasks of service ${Service}`
   if (fault === 'refuses') return connectionRefusedFault(route, known)
@@ -94,22 +96,23 @@ function taskFault(fault: FaultyTask['Fault'], route: IngressRoute, known: Servi
   if (fault === 'mute')
     return {
       message: `${tasks} accept connections on port ${Port}, but do not answer in http, https or h2c`,
-      remedy: `see "shoal service logs ${Service}"; if the port is wrong: ${labelFix(route, known, 'port', 'PORT')}`,
+      remedy:
+        `see "shoal service logs ${Service}"; if the port is wrong: ` + labelFixCommand(route, known, 'port', 'PORT'),
     }
   return {
     message: `${tasks} speak ${fault} on port ${Port}, but the route says ${Protocol}`,
-    remedy: labelFix(route, known, 'protocol', fault),
+    remedy: labelFixCommand(route, known, 'protocol', fault),
   }
 }
 
-function connectionRefusedFault(route: IngressRoute, known: ServiceInfo): ProbeFault {
+function connectionRefusedFault(route: IngressRoute, known: ServiceLabelsAndListeners): ProbeFault {
   const { Service, Port } = route
   const { listeners } = known
   const refuse = `tasks of service ${Service} refuse connections on port ${Port}`
   if (listeners === undefined)
     return {
       message: refuse,
-      remedy: `name the port on which they listen: ${labelFix(route, known, 'port', 'PORT')}`,
+      remedy: `name the port on which they listen: ${labelFixCommand(route, known, 'port', 'PORT')}`,
     }
   const same = listeners.filter(({ port }) => port === Port).map(({ address }) => address)
   const ports = [...new Set(listeners.filter(({ address }) => !isLoopback(address)).map(({ port }) => port))]
@@ -131,7 +134,7 @@ function connectionRefusedFault(route: IngressRoute, known: ServiceInfo): ProbeF
     }
   return {
     message: `${refuse}: they listen on ${ports.join(', ')}`,
-    remedy: labelFix(route, known, 'port', ports.length === 1 ? String(ports[0]) : 'PORT'),
+    remedy: labelFixCommand(route, known, 'port', ports.length === 1 ? String(ports[0]) : 'PORT'),
   }
 }
 
@@ -143,9 +146,9 @@ function isLoopback(address: string): boolean {
  * The command that corrects a route's port or protocol. Uses the label style that the service already has, because
  * `shoal.http.port` does not apply to Traefik routers.
  */
-function labelFix(
+function labelFixCommand(
   { Service, Port }: IngressRoute,
-  { labels }: ServiceInfo,
+  { labels }: ServiceLabelsAndListeners,
   what: 'port' | 'protocol',
   value: string,
 ): string {
@@ -159,7 +162,11 @@ function labelFix(
   return `shoal service update --label-add ${name}=${value} ${Service}`
 }
 
-function authFault(route: IngressRoute, answer: IngressAnswer, { labels }: ServiceInfo): ProbeFault | undefined {
+function authUnavailableFault(
+  route: IngressRoute,
+  answer: IngressProbeResult,
+  { labels }: ServiceLabelsAndListeners,
+): ProbeFault | undefined {
   if (answer.Task !== '' || !answer.Message.startsWith(AUTH_UNAVAILABLE_TEXT)) return undefined
   const read = orReason(() => readHttpRoutes(labels, { ports: [route.Port] }))
   const origins = (typeof read === 'string' ? [] : read.routes)
@@ -179,7 +186,7 @@ function authFault(route: IngressRoute, answer: IngressAnswer, { labels }: Servi
 /** Diagnoses the response to a probe. Denied access, a redirect and the application's own 404 are not faults. */
 function responseFault(
   { Host, Service, State, Middlewares }: IngressRoute,
-  answer: IngressAnswer,
+  answer: IngressProbeResult,
 ): ProbeFault | undefined {
   const { URL, Status, Task, Redirects, Certificate } = answer
   const seeLog = `see "shoal ingress logs ${Host}"`

@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { make, type Draft } from '../../../api/codec/codec.ts'
 import type { HttpCertificate } from '../../../api/generated/objects.ts'
 import { acmeSettings, type AcmeSettings } from '../../../api/swarm/http/acme-settings.ts'
-import { certificateFault, certificateToJson, type RouteFault } from './route-faults.ts'
+import { acmeCertificateFault, certificateToJson, type RouteFault } from './route-faults.ts'
 
 const NOW_MS = Date.parse('2030-01-01T00:00:00Z')
 const HOUR_MS = 3_600_000
@@ -12,7 +12,7 @@ const ACME = { ...acmeSettings(undefined), directory: 'https://ca.test' }
 
 function faultOf(host: string, ...statuses: readonly Draft<HttpCertificate>[]): RouteFault | undefined {
   const certificates = new Map(statuses.map(status => [status.host ?? '', make('HttpCertificate', status)]))
-  return certificateFault(host, { acme: ACME, own: new Map(), nowMs: NOW_MS, certificates })
+  return acmeCertificateFault(host, { acme: ACME, own: new Map(), nowMs: NOW_MS, certificates })
 }
 
 test('a rate limit is shown with its end, also for new names that wait behind it', () => {
@@ -40,7 +40,7 @@ test('a name under an issued wildcard lacks nothing', () => {
 function secretText(cause: string, settings: Partial<AcmeSettings>, secrets: readonly string[] = []): string {
   const certificates = new Map([[FAILED.host, make('HttpCertificate', { ...FAILED, cause })]])
   const own = new Map(secrets.map(name => [name, undefined]))
-  const fault = certificateFault(FAILED.host, { acme: { ...ACME, ...settings }, own, nowMs: NOW_MS, certificates })
+  const fault = acmeCertificateFault(FAILED.host, { acme: { ...ACME, ...settings }, own, nowMs: NOW_MS, certificates })
   return `${fault?.message}; ${fault?.remedy}`
 }
 

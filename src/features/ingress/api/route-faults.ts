@@ -7,10 +7,10 @@ import { isEndingSoon, isNotYetValid } from '../../../api/swarm/http/certificate
 import type { HttpRoute } from '../../../api/swarm/http/http-route.ts'
 import type { RefusalCause } from '../../../base/certificate-authority.ts'
 import { timeText } from '../../../http/convert/json-value.ts'
-import type { CertificateStatusJson, IngressState } from '../model.ts'
+import type { CertificateStatusJson, IngressRouteState } from '../model.ts'
 
 /** The cluster and service state that determines whether a route can serve requests. */
-export interface RouteContext {
+export interface RouteFaultInputs {
   readonly isOn: boolean
   readonly acme: AcmeSettings
   readonly nowMs: number
@@ -27,7 +27,7 @@ export interface RouteContext {
 }
 
 export interface RouteFault {
-  readonly state: Exclude<IngressState, 'ready'>
+  readonly state: Exclude<IngressRouteState, 'ready'>
   readonly message: string
   readonly remedy: string
   /** Only a warning: the route still serves requests. */
@@ -35,7 +35,7 @@ export interface RouteFault {
 }
 
 /** The first reason why a route cannot serve requests, if any. */
-export function routeFault(route: HttpRoute, state: RouteContext): RouteFault | undefined {
+export function routeFault(route: HttpRoute, state: RouteFaultInputs): RouteFault | undefined {
   const { isOn, conflict, standby, runningTasks, service } = state
   const { tls } = route
   if (!isOn) return { state: 'off', message: 'the HTTP ingress is off', remedy: '' }
@@ -58,11 +58,11 @@ export function routeFault(route: HttpRoute, state: RouteContext): RouteFault | 
       message: `service ${service} has no running task`,
       remedy: `see "shoal service ps ${service}", and "shoal task why ${service}" for a task that waits`,
     }
-  if (tls === 'auto') return certificateFault(route.host, state)
+  if (tls === 'auto') return acmeCertificateFault(route.host, state)
   return tls === 'off' ? undefined : userCertificateFault(route.host, tls.secret, state)
 }
 
-function userCertificateFault(host: string, secret: string, { own, nowMs }: RouteContext): RouteFault | undefined {
+function userCertificateFault(host: string, secret: string, { own, nowMs }: RouteFaultInputs): RouteFault | undefined {
   if (!own.has(secret))
     return {
       state: 'no secret',
@@ -86,14 +86,14 @@ function userCertificateFault(host: string, secret: string, { own, nowMs }: Rout
   }
 }
 
-type CertificateContext = Pick<RouteContext, 'acme' | 'certificates' | 'own' | 'nowMs'>
+type CertificateFaultInputs = Pick<RouteFaultInputs, 'acme' | 'certificates' | 'own' | 'nowMs'>
 
 const RATE_LIMITED_TEXT = 'waits for a rate limit of the authority'
 /** Causes of a failed order that are technical failures, not refusals by the CA. */
 const NON_REFUSAL_CAUSES: readonly RefusalCause[] = ['unreachable', 'directory', 'dns-port', 'provider', 'propagation']
 
 /** Why a host with `tls=auto` has no certificate, or will not get its next one. */
-export function certificateFault(host: string, state: CertificateContext): RouteFault | undefined {
+export function acmeCertificateFault(host: string, state: CertificateFaultInputs): RouteFault | undefined {
   const { acme, certificates, nowMs } = state
   const authority = acme.directory
   const wildcard = certificates.get(wildcardOver(host))
@@ -158,7 +158,7 @@ function retryInProgressFault(host: string, endMs: number, nowMs: number): Route
  * The fault shown during the backoff after a failed order.
  * @param endMs expiry of the certificate that the host is served with
  */
-function failedOrderFault(status: HttpCertificate, endMs: number, state: CertificateContext): RouteFault {
+function failedOrderFault(status: HttpCertificate, endMs: number, state: CertificateFaultInputs): RouteFault {
   const { host, nextTryMs, notAfterMs } = status
   const cause = refusalCauseOf(status)
   const isValid = endMs > state.nowMs
@@ -183,7 +183,7 @@ function failedOrderFault(status: HttpCertificate, endMs: number, state: Certifi
 function explainFailure(
   { host, error }: HttpCertificate,
   cause: RefusalCause | undefined,
-  { acme, own }: CertificateContext,
+  { acme, own }: CertificateFaultInputs,
 ): { readonly error: string; readonly remedy: string } {
   const { eabSecret } = acme
   const isNamed = (name: string): boolean => name.toLowerCase() === eabSecret.toLowerCase()

@@ -4,7 +4,7 @@ import { make, type Draft } from '../../../api/codec/codec.ts'
 import type { HttpCertificate, Node, Service } from '../../../api/generated/objects.ts'
 import { ACME_DIRECTORY, HTTP_INGRESS } from '../../../api/swarm/http/ingress-settings.ts'
 import { EXPOSED_BY_DEFAULT } from '../../../api/swarm/http/traefik/exposure.ts'
-import type { HttpIngress } from '../model.ts'
+import type { IngressStatus } from '../model.ts'
 import { ingressToJson } from './status.ts'
 
 const NOW_MS = Date.parse('2026-12-24T12:00:00Z')
@@ -27,7 +27,7 @@ interface World {
   readonly running?: number
 }
 
-function ingressOf({ labels = ON, services, certificates = [], nodes = [], running = 1 }: World): HttpIngress {
+function ingressOf({ labels = ON, services, certificates = [], nodes = [], running = 1 }: World): IngressStatus {
   const objects = {
     cluster: make('Cluster', { spec: { annotations: { name: 'default', labels } } }),
     services,

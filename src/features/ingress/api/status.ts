@@ -13,8 +13,8 @@ import { ServiceRoutes } from '../../../api/swarm/http/service-routes.ts'
 import { settleRoutes } from '../../../api/swarm/http/settle-routes.ts'
 import { exposureNote, isHidden } from '../../../api/swarm/http/traefik/exposure.ts'
 import type { Labels } from '../../../api/swarm/labels/label-values.ts'
-import type { HttpIngress, IngressNode, IngressProblem, IngressRoute } from '../model.ts'
-import { certificateToJson, routeFault, type RouteContext, type RouteFault } from './route-faults.ts'
+import type { IngressStatus, IngressNode, IngressProblem, IngressRoute } from '../model.ts'
+import { certificateToJson, routeFault, type RouteFaultInputs, type RouteFault } from './route-faults.ts'
 
 /** A snapshot of the cluster objects from which the ingress status is computed. */
 export interface IngressObjects {
@@ -26,7 +26,7 @@ export interface IngressObjects {
 }
 
 /** Builds the ingress status: routes, certificates, nodes and problems. Contains no secret data. */
-export function ingressToJson(objects: IngressObjects, nowMs: number): HttpIngress {
+export function ingressToJson(objects: IngressObjects, nowMs: number): IngressStatus {
   const { cluster, secrets } = objects
   const nodes = objects.nodes.filter(node => isIngressNode(cluster, node))
   const isOn = hasHttpIngress(cluster)
@@ -37,7 +37,7 @@ export function ingressToJson(objects: IngressObjects, nowMs: number): HttpIngre
   const state = { isOn, acme, nowMs, certificates: byHost, own }
   const { routes, problems } = routesAndProblems(objects, state)
   const ingressNodes = nodes.map(nodeToJson)
-  const faults = faultsOfNodes(nodes, problems)
+  const faults = nodeNamesByFault(nodes, problems)
   return {
     IsOn: isOn,
     Authority: acme.directory,
@@ -48,7 +48,7 @@ export function ingressToJson(objects: IngressObjects, nowMs: number): HttpIngre
       ...(isOn ? ingressNodes.flatMap(nodeProblem) : [INGRESS_OFF_PROBLEM]),
       ...(nodes.length === 0 ? noNodeProblem(cluster) : []),
       ...problems,
-      ...[...faults].map(([fault, names]) => faultProblem(fault, names, routes)),
+      ...[...faults].map(([fault, names]) => nodeFaultToProblem(fault, names, routes)),
     ],
   }
 }
@@ -66,11 +66,11 @@ function noNodeProblem(cluster: Cluster | undefined): readonly IngressProblem[] 
   return [{ Level: 'error', Message: `no node has the label ${label}, so none serves the HTTP ingress`, Remedy }]
 }
 
-type SharedRouteContext = Omit<RouteContext, 'service' | 'conflict' | 'standby' | 'runningTasks'>
+type ClusterFaultInputs = Omit<RouteFaultInputs, 'service' | 'conflict' | 'standby' | 'runningTasks'>
 
 function routesAndProblems(
   objects: IngressObjects,
-  state: SharedRouteContext,
+  state: ClusterFaultInputs,
 ): { readonly routes: readonly IngressRoute[]; readonly problems: readonly IngressProblem[] } {
   const { cluster, services, statuses } = objects
   const counts = new Map(statuses.map(status => [status.serviceId, status]))
@@ -82,7 +82,7 @@ function routesAndProblems(
   const routes = services.flatMap(({ id, spec }): readonly IngressRoute[] => {
     const { name = '', labels = {} } = spec?.annotations ?? {}
     if (spec === undefined) return []
-    problems.push(...mistakeProblems(spec, known.of({ spec })))
+    problems.push(...labelMistakeHints(spec, known.of({ spec })))
     if (!isRouted(labels)) return []
     problems.push(...labelProblems({ name, labels }, known.read(spec), cluster))
     const { runningTasks = 0, desiredTasks = 0 } = counts.get(id) ?? {}
@@ -90,7 +90,7 @@ function routesAndProblems(
       const conflicts = { conflict: lost.get(route) ?? overruled.get(route), standby: standby.get(route) }
       return { route, fault: routeFault(route, { ...state, ...conflicts, service: name, runningTasks }) }
     })
-    problems.push(...faultsToJson(found))
+    problems.push(...mergeFaultsIntoProblems(found))
     return found.map(({ route, fault }) => ({
       ...routeToJson(route, name),
       RunningTasks: runningTasks,
@@ -98,14 +98,14 @@ function routesAndProblems(
       State: routeStateOf(route, fault),
     }))
   })
-  const dashboard = dashboardOfCluster(objects, state, problems)
+  const dashboard = collectDashboardRoutes(objects, state, problems)
   return { routes: [...dashboard, ...routes].sort((a, b) => routeKey(a).localeCompare(routeKey(b))), problems }
 }
 
 /** The dashboard's route, whose tasks are the managers. Adds its fault to `problems`. */
-function dashboardOfCluster(
+function collectDashboardRoutes(
   { cluster, nodes }: IngressObjects,
-  state: SharedRouteContext,
+  state: ClusterFaultInputs,
   problems: IngressProblem[],
 ): readonly IngressRoute[] {
   const managers = nodes.filter(({ role }) => role === 'manager')
@@ -119,7 +119,7 @@ function dashboardOfCluster(
       service: DASHBOARD_NAME,
       runningTasks,
     })
-    problems.push(...faultsToJson([{ route, fault }]))
+    problems.push(...mergeFaultsIntoProblems([{ route, fault }]))
     const tasks = { RunningTasks: runningTasks, DesiredTasks: managers.length }
     return { ...routeToJson(route, DASHBOARD_NAME), ...tasks, State: routeStateOf(route, fault) }
   })
@@ -131,7 +131,7 @@ function routeStateOf(route: HttpRoute, fault: RouteFault | undefined): IngressR
 }
 
 /** Converts route faults to problems. Merges duplicates, since the paths of one host often share a fault. */
-function faultsToJson(
+function mergeFaultsIntoProblems(
   found: readonly { readonly route: HttpRoute; readonly fault: RouteFault | undefined }[],
 ): readonly IngressProblem[] {
   const hostsOf = new Map<string, { readonly fault: RouteFault; readonly hosts: Set<string> }>()
@@ -184,7 +184,7 @@ function nodeProblem({ Hostname, State, Problem }: IngressNode): readonly Ingres
 }
 
 /** Maps each route fault reported by nodes to those nodes' names. Skips faults already found in the labels. */
-function faultsOfNodes(
+function nodeNamesByFault(
   nodes: readonly Node[],
   known: readonly IngressProblem[],
 ): ReadonlyMap<string, readonly string[]> {
@@ -196,7 +196,7 @@ function faultsOfNodes(
   return found
 }
 
-function faultProblem(fault: string, names: readonly string[], routes: readonly IngressRoute[]): IngressProblem {
+function nodeFaultToProblem(fault: string, names: readonly string[], routes: readonly IngressRoute[]): IngressProblem {
   const hosts = routes.map(({ Host }) => Host).filter(host => fault.includes(host))
   return {
     Level: 'error',
@@ -218,7 +218,7 @@ function routeKey({ Host, Path }: IngressRoute): string {
 }
 
 /** Hints about likely label mistakes. Covers services without routes too, since a mistake may be the reason. */
-function mistakeProblems(spec: ServiceSpec, routes: readonly HttpRoute[]): readonly IngressProblem[] {
+function labelMistakeHints(spec: ServiceSpec, routes: readonly HttpRoute[]): readonly IngressProblem[] {
   const mistakes = labelMistakes(spec)
   if (mistakes.length === 0) return []
   const Service = spec.annotations?.name ?? ''

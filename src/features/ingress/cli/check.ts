@@ -6,17 +6,17 @@ import { INSPECT_FORMAT, renderObject } from '../../../cli/output/format.ts'
 import { renderTable } from '../../../cli/output/table.ts'
 import { isUnknownRoute } from '../../../client/api-client.ts'
 import type {
-  HttpIngress,
-  IngressAnswer,
-  IngressCheck,
+  IngressStatus,
+  IngressProbeResult,
+  IngressCheckReport,
   IngressNode,
   IngressProblem,
   CertificateCheckResult,
 } from '../model.ts'
-import { filterByHost, fetchIngressStatus, unknownHost } from './read-ingress.ts'
+import { filterByHost, fetchIngressStatus, unknownHostError } from './read-ingress.ts'
 
 const DNS_TIMEOUT_MS = 2_000
-const EXIT_PROBLEMS = 1
+const EXIT_ERRORS_FOUND = 1
 
 export const INGRESS_CHECK = command({
   usage: '[OPTIONS] [HOST]',
@@ -31,7 +31,7 @@ export const INGRESS_CHECK = command({
         : [
             {
               Level: 'error',
-              Message: unknownHost(ingress, host).message,
+              Message: unknownHostError(ingress, host).message,
               // Labels can name the host without creating a route, as with Traefik routers that are not exposed.
               Remedy: part.Problems.some(({ Hosts }) => Hosts !== undefined)
                 ? 'a service has labels for it: see below'
@@ -42,20 +42,20 @@ export const INGRESS_CHECK = command({
     const problems = [...missing, ...part.Problems, ...(await dnsHints(hosts, part.Nodes, systemDnsLookup()))]
     if (format !== undefined) print(context, renderObject({ ...part, Problems: problems }, format))
     else {
-      if (ingress.Answers.length > 0) print(context, `${probeTable(ingress.Answers)}\n`)
+      if (ingress.Answers.length > 0) print(context, `${formatProbeTable(ingress.Answers)}\n`)
       print(context, describeProblems(part, problems))
     }
-    if (problems.some(({ Level }) => Level === 'error')) context.setExitCode(EXIT_PROBLEMS)
+    if (problems.some(({ Level }) => Level === 'error')) context.setExitCode(EXIT_ERRORS_FOUND)
   },
 })
 
 const NODES_SHOWN = 3
 
-async function runCheck(context: CliContext, host: string | undefined): Promise<IngressCheck> {
+async function runCheck(context: CliContext, host: string | undefined): Promise<IngressCheckReport> {
   try {
     return await context
       .api()
-      .json<IngressCheck>('POST', '/shoal/ingress/check', { query: { host }, signal: context.signal })
+      .json<IngressCheckReport>('POST', '/shoal/ingress/check', { query: { host }, signal: context.signal })
   } catch (error) {
     if (!isUnknownRoute(error)) throw error
     const ingress = await fetchIngressStatus(context)
@@ -68,7 +68,7 @@ async function runCheck(context: CliContext, host: string | undefined): Promise<
   }
 }
 
-function describeProblems({ Routes, Nodes }: HttpIngress, problems: readonly IngressProblem[]): string {
+function describeProblems({ Routes, Nodes }: IngressStatus, problems: readonly IngressProblem[]): string {
   const texts = problems.map(({ Level, Message, Remedy }) => `${Level}: ${Message}\n   Remedy: ${Remedy}`)
   if (problems.some(({ Level }) => Level === 'error')) return texts.join('\n')
   const names = new Set(Routes.map(({ Host }) => Host))
@@ -92,8 +92,8 @@ function systemDnsLookup(): DnsLookup {
 }
 
 /** Renders the probe results. Nodes with the same result share a row, which shows the slowest time. */
-function probeTable(answers: readonly IngressAnswer[]): string {
-  const rows = new Map<string, { readonly cells: readonly string[]; readonly of: IngressAnswer[] }>()
+function formatProbeTable(answers: readonly IngressProbeResult[]): string {
+  const rows = new Map<string, { readonly cells: readonly string[]; readonly of: IngressProbeResult[] }>()
   for (const answer of answers) {
     const { URL, Status, Task, Service, Certificate } = answer
     const source = Status === 0 ? '-' : Task === '' ? 'the proxy' : `a task of ${Service}`
@@ -113,7 +113,7 @@ function probeTable(answers: readonly IngressAnswer[]): string {
   )
 }
 
-function statusText({ Status, IsTimeout, Redirects }: IngressAnswer): string {
+function statusText({ Status, IsTimeout, Redirects }: IngressProbeResult): string {
   if (Status === 0) return IsTimeout ? 'timeout' : 'no response'
   if (Redirects === undefined) return String(Status)
   if (Redirects.IsLoop) return `${Status} loop`

@@ -7,10 +7,10 @@ import { make } from '../../../api/codec/codec.ts'
 import { HTTP_INGRESS } from '../../../api/swarm/http/ingress-settings.ts'
 import { SystemClock } from '../../../platform/clock/system-clock.ts'
 import { ingressApi } from '../api/feature.ts'
-import type { HttpIngress } from '../model.ts'
+import type { IngressStatus } from '../model.ts'
 import type { IngressDiagnostics } from '../node/node-ingress.ts'
 import { dnsHints } from './check.ts'
-import { logLine } from './logs.ts'
+import { formatLogLine } from './logs.ts'
 import { filterByHost } from './read-ingress.ts'
 
 const NO_NODES = {
@@ -33,7 +33,7 @@ test('ingress ls and inspect show the routes of services', async () => {
   assert.match(list.stdout, /^- +- +bad +- +- +invalid labels$/m)
   assert.match(list.stderr, /shoal ingress check/)
   const inspected = await runLine(['ingress', 'inspect', 'App.example.test'], api)
-  const [part] = JSON.parse(inspected.stdout) as readonly HttpIngress[]
+  const [part] = JSON.parse(inspected.stdout) as readonly IngressStatus[]
   assert.deepEqual([part?.Routes.length, part?.Problems], [1, []])
   const unknown = await runLine(['ingress', 'inspect', 'apps.example.test'], api)
   assert.deepEqual([unknown.status, /did you mean app\.example\.test/.test(unknown.stderr)], [1, true])
@@ -62,7 +62,7 @@ test('a name without routes of its own is served by those of a wildcard', () => 
   const route = { Path: '/', IsExact: false, Service: 's', Port: 80, Protocol: 'http', TLS: 'off', Redirect: false }
   const rest = { ...route, Middlewares: [], RunningTasks: 1, DesiredTasks: 1, State: 'ready' } as const
   const Routes = ['*.example.test', 'app.example.test'].map(Host => ({ Host, ...rest }))
-  const ingress: HttpIngress = { IsOn: true, Authority: '', Routes, Certificates: [], Nodes: NODES, Problems: [] }
+  const ingress: IngressStatus = { IsOn: true, Authority: '', Routes, Certificates: [], Nodes: NODES, Problems: [] }
   const servedBy = (host: string): readonly string[] => filterByHost(ingress, host).Routes.map(({ Host }) => Host)
   assert.deepEqual(servedBy('app.example.test'), ['app.example.test'])
   assert.deepEqual(servedBy('other.example.test'), ['*.example.test'])
@@ -73,7 +73,7 @@ test('what a client has sent stays one field of one line of the log', () => {
   const entry = { Time: 'T', Node: 'h1', Client: '::1', Method: '', Status: 502, Bytes: 1, DurationMs: 2, Retries: 1 }
   const rest = { Service: 'web', Task: '', TaskAddr: '', TerminationState: 'SH', Reason: 'closed' }
   assert.equal(
-    logLine({ ...entry, ...rest, Host: 'a 200', Path: '/\n\x1b[2J\x9b\u202e' }),
+    formatLogLine({ ...entry, ...rest, Host: 'a 200', Path: '/\n\x1b[2J\x9b\u202e' }),
     String.raw`T h1 ::1 - a%20200/%0A\u001b[2J\u009b\u202e 502 1B 2ms web (closed, 1 retry)`,
   )
 })

@@ -2,7 +2,7 @@ import { print } from '../../../cli/cli-context.ts'
 import { command } from '../../../cli/command/command.ts'
 import { text } from '../../../cli/command/flag.ts'
 import { INSPECT_FORMAT, renderObjects } from '../../../cli/output/format.ts'
-import { filterByHost, fetchIngressStatus, unknownHost } from './read-ingress.ts'
+import { filterByHost, fetchIngressStatus, unknownHostError } from './read-ingress.ts'
 
 export const INGRESS_INSPECT = command({
   usage: '[OPTIONS] HOST [HOST...]',
@@ -12,7 +12,7 @@ export const INGRESS_INSPECT = command({
     const ingress = await fetchIngressStatus(context, true)
     const parts = words.map(host => {
       const part = filterByHost(ingress, host)
-      if (part.Routes.length === 0) throw unknownHost(ingress, host)
+      if (part.Routes.length === 0) throw unknownHostError(ingress, host)
       return part
     })
     print(context, renderObjects(parts, flags.format))

@@ -47,7 +47,7 @@ export const INGRESS_LOGS = command({
     )
     const tail = flags.tail ?? (since === undefined ? TAIL_DEFAULT : 'all')
     const lineOf = entryFormatter(format)
-    await warnOfUnknown(context, target)
+    await warnOfUnknownTarget(context, target)
     const query = { target, follow, node, status, since, until, tail }
     const stream = await context
       .api()
@@ -65,7 +65,7 @@ export const INGRESS_LOGS = command({
 })
 
 /** Warns if no route matches the target. Not an error: the log also covers removed services and unknown hosts. */
-async function warnOfUnknown(context: CliContext, target: string | undefined): Promise<void> {
+async function warnOfUnknownTarget(context: CliContext, target: string | undefined): Promise<void> {
   const { Routes } = await fetchIngressStatus(context)
   if (target === undefined || Routes.some(({ Service }) => Service === target)) return
   if (routesOfHost(Routes, target).length === 0)
@@ -73,14 +73,14 @@ async function warnOfUnknown(context: CliContext, target: string | undefined): P
 }
 
 function entryFormatter(format: string | undefined): (entry: AccessLogEntry) => string {
-  if (format === undefined) return logLine
+  if (format === undefined) return formatLogLine
   if (format === 'json') return entry => JSON.stringify(entry)
   const template = new Format(format)
   return entry => template.render(valueOfJson(entry))
 }
 
 /** Formats a log entry. The first nine fields are never empty and have no spaces, so a client cannot forge fields. */
-export function logLine(entry: AccessLogEntry): string {
+export function formatLogLine(entry: AccessLogEntry): string {
   const { Time, Node, Client, Method, Host, Path, Status, Bytes, DurationMs, Service, Task, Reason, Retries } = entry
   const fields = [Time, Node, Client, Method, Host + Path, Status, `${Bytes}B`, `${DurationMs}ms`, Task || Service]
   const notes = [Reason, Retries === 0 ? '' : `${Retries} ${Retries === 1 ? 'retry' : 'retries'}`].filter(Boolean)

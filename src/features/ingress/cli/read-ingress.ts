@@ -2,7 +2,7 @@ import { wildcardOver } from '../../../api/swarm/http/certificate-names.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import { closest } from '../../../base/text/closest.ts'
 import type { CliContext } from '../../../cli/cli-context.ts'
-import { routesOfHost, type HttpIngress } from '../model.ts'
+import { routesOfHost, type IngressStatus } from '../model.ts'
 import { keepsStacks } from '../../../cli/stack/stack-services.ts'
 
 /**
@@ -10,14 +10,14 @@ import { keepsStacks } from '../../../cli/stack/stack-services.ts'
  * @param connect also have a node connect to the tasks, to find closed ports
  * @throws ShoalError `not-supported` for Docker's managers
  */
-export async function fetchIngressStatus(context: CliContext, connect = false): Promise<HttpIngress> {
+export async function fetchIngressStatus(context: CliContext, connect = false): Promise<IngressStatus> {
   if (!(await keepsStacks(context)))
     throw new ShoalError('not-implemented', 'not-supported', 'only Shoal managers have an HTTP ingress')
-  return context.api().get<HttpIngress>('/shoal/ingress', { connect })
+  return context.api().get<IngressStatus>('/shoal/ingress', { connect })
 }
 
 /** Narrows the ingress status to one host name: its exact routes, or else those of a matching wildcard. */
-export function filterByHost(ingress: HttpIngress, host: string): HttpIngress {
+export function filterByHost(ingress: IngressStatus, host: string): IngressStatus {
   const found = routesOfHost(ingress.Routes, host)
   const served = found[0]?.Host
   const own = ingress.Certificates.filter(({ Host }) => Host === served)
@@ -35,7 +35,7 @@ export function filterByHost(ingress: HttpIngress, host: string): HttpIngress {
   }
 }
 
-export function unknownHost({ Routes }: HttpIngress, host: string): ShoalError {
+export function unknownHostError({ Routes }: IngressStatus, host: string): ShoalError {
   const near = closest(
     host,
     Routes.map(({ Host }) => Host),

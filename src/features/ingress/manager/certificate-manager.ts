@@ -18,18 +18,18 @@ import {
   hostsNeedingCertificates,
   type DueOrder,
 } from './certificate-plan.ts'
-import { orderCertificate, PROPAGATION_DELAY_MS, secretText, settingsVersion } from './order-certificate.ts'
+import { orderCertificate, PROPAGATION_DELAY_MS, secretText, acmeSettingsFingerprint } from './order-certificate.ts'
 
 const POLL_INTERVAL_MS = 1_000
 const IDLE_POLL_INTERVAL_MS = 5_000
 const STORE_RETRY = { baseMs: 1_000, maxMs: 30_000 }
 /** Maximum concurrent ACME orders. New names and renewals are counted separately, so neither starves the other. */
-const CONCURRENT_ORDERS_MAX = 4
+const CONCURRENT_ORDERS_PER_KIND_MAX = 4
 /** Number of renewal windows stored in one transaction. Batched because each change of a secret wakes all nodes. */
 const RENEWAL_INFO_BATCH_SIZE = 20
 /** Retry delay after a failed request for a certificate's renewal window. */
 const RENEWAL_INFO_RETRY_MS = 3_600_000
-const ACCOUNT_NAME = 'shoal.acme-account'
+const ACME_ACCOUNT_SECRET_NAME = 'shoal.acme-account'
 
 interface CertificateManagerOptions {
   readonly store: ObjectStore
@@ -93,16 +93,16 @@ export class CertificateManager implements AsyncDisposable {
     const view = store.view()
     const directory = acmeDirectoryOf(view)
     if (directory === undefined) return
-    const due = dueOrders(view, this.#routes, directory, clock.nowMs(), settingsVersion(view))
+    const due = dueOrders(view, this.#routes, directory, clock.nowMs(), acmeSettingsFingerprint(view))
     if (due.length === 0) return
-    const keyPem = secretText(view.findByName('secret', ACCOUNT_NAME))
+    const keyPem = secretText(view.findByName('secret', ACME_ACCOUNT_SECRET_NAME))
     if (keyPem === '') return this.#createAccount(signal)
     const saveStatus = (status: HttpCertificate, signal: AbortSignal): Promise<void> =>
       this.#save(status, undefined, signal)
     for (const order of due) {
       const record = challengeRecordOf(order.host)
       const alike = [...this.#inFlight.values()].filter(({ isRenewal }) => isRenewal === order.isRenewal)
-      if (this.#inFlight.has(record) || alike.length >= CONCURRENT_ORDERS_MAX) continue
+      if (this.#inFlight.has(record) || alike.length >= CONCURRENT_ORDERS_PER_KIND_MAX) continue
       this.#inFlight.set(record, order)
       this.#group.run('order a certificate', async signal => {
         const { status, pem } = await orderCertificate({ ...this.#options, view, keyPem, saveStatus }, order, signal)
@@ -199,7 +199,7 @@ export class CertificateManager implements AsyncDisposable {
     await store.update(tx => {
       const cluster = tx.cluster()
       if (cluster === undefined) return
-      tx.create('secret', makeSecret(id, ACCOUNT_NAME, Buffer.from(keyPem)))
+      tx.create('secret', makeSecret(id, ACME_ACCOUNT_SECRET_NAME, Buffer.from(keyPem)))
       tx.update('cluster', { ...cluster, acmeThumbprint: thumbprint })
     }, signal)
     // Wait for the key's thumbprint to reach the nodes. The next poll interval makes up the rest of the delay.

@@ -22,7 +22,7 @@ const FIRST_BACKOFFS_MS = [10 * SECOND_MS, 30 * SECOND_MS, MINUTE_MS, 2 * MINUTE
 const BACKOFF_BASE_MS = 12 * MINUTE_MS
 const BACKOFF_MAX_MS = 12 * HOUR_MS
 /** Number of failures after a week of retries. From then on, Let's Encrypt wants at most one attempt a day. */
-const FAILURES_OF_A_WEEK = 23
+const FAILURES_BEFORE_DAILY_BACKOFF = 23
 const DAILY_BACKOFF_MS = 24 * HOUR_MS
 /** Cap on the CA's Retry-After: the longest rate limit window of Let's Encrypt. */
 const RETRY_AFTER_MAX_MS = 7 * 24 * HOUR_MS
@@ -47,13 +47,13 @@ export interface OrderFailure {
   readonly nowMs: number
   readonly cause?: RefusalCause | undefined
   readonly retryAfterMs?: number | undefined
-  /** Fingerprint of the ACME settings that the order used; see `settingsVersion`. */
+  /** Fingerprint of the ACME settings that the order used; see `acmeSettingsFingerprint`. */
   readonly settings?: string
 }
 
 /** Hosts that need their own ACME certificate, because no wildcard certificate covers them. */
 export function hostsNeedingCertificates(view: StoreReader, routes: ServiceRoutes, nowMs: number): ReadonlySet<string> {
-  const routed = routedHosts(view, routes)
+  const routed = autoTlsHosts(view, routes)
   const known = secretsByHost(view)
   const isUnderWildcard = (host: string): boolean => {
     const status = known.get(wildcardOver(host))?.certificate
@@ -66,7 +66,7 @@ export function hostsNeedingCertificates(view: StoreReader, routes: ServiceRoute
 /**
  * The certificates to order now, sorted by earliest expiry and then by fewest failures.
  * @param directory the CA's directory URL; certificates from another CA are replaced
- * @param settings see `settingsVersion`
+ * @param settings see `acmeSettingsFingerprint`
  */
 export function dueOrders(
   view: StoreReader,
@@ -175,7 +175,7 @@ export function statusAfterRenewalInfo(
   return { ...status, nextInfoMs, renewAtMs: Math.round(startMs + (endMs - startMs) * fraction) }
 }
 
-function routedHosts(view: StoreReader, routes: ServiceRoutes): ReadonlySet<string> {
+function autoTlsHosts(view: StoreReader, routes: ServiceRoutes): ReadonlySet<string> {
   const served = routes.allServed(view.list('service'), view.cluster())
   return new Set(served.flatMap(({ host, tls }) => (tls === 'auto' ? [host] : [])))
 }
@@ -205,6 +205,6 @@ function hasNewSettings(status: HttpCertificate, settings: string | undefined): 
 function backoffAfter(failures: number): number {
   const first = FIRST_BACKOFFS_MS[failures - 1]
   if (first !== undefined) return first
-  if (failures > FAILURES_OF_A_WEEK) return DAILY_BACKOFF_MS
+  if (failures > FAILURES_BEFORE_DAILY_BACKOFF) return DAILY_BACKOFF_MS
   return delayAfter(failures - FIRST_BACKOFFS_MS.length, { baseMs: BACKOFF_BASE_MS, maxMs: BACKOFF_MAX_MS })
 }

@@ -18,7 +18,7 @@ const ANY_NODE: RpcPolicy = { callers: 'node', answeredBy: 'here' }
 /** Maximum dashboard connections queued for the local daemon; exceeds the relay's connection limit. */
 const QUEUED_DASHBOARD_CONNECTIONS_MAX = 2_000
 /** Stand-in identity for the local daemon, which presents no certificate on the Unix socket. */
-const LOCAL_DAEMON = { nodeId: 'own daemon', role: 'manager', clusterId: '' } as const
+const LOCAL_DAEMON_IDENTITY = { nodeId: 'own daemon', role: 'manager', clusterId: '' } as const
 
 /**
  * The ingress on managers: ACME certificates and the dashboard relay. It has no stored types of its own, since
@@ -44,7 +44,7 @@ function dashboardRelayRpcs({ store, clock, random }: ManagerParts): readonly Rp
     const host = authorizedDashboardHost(store.view(), context)
     if (daemon?.push({ relayId, host }) !== true)
       throw new ShoalError('unavailable', 'dashboard-needs-manager', 'the daemon of this manager is not running')
-    return { nodeId: LOCAL_DAEMON.nodeId, hostname: 'of this manager', containerId: '', here: false }
+    return { nodeId: LOCAL_DAEMON_IDENTITY.nodeId, hostname: 'of this manager', containerId: '', here: false }
   }
   const relay = new TaskAccessRelay({ clock, random, summon: unaryHandler(summon) })
   return [
@@ -54,7 +54,7 @@ function dashboardRelayRpcs({ store, clock, random }: ManagerParts): readonly Rp
       return (daemon = channelUntil<DashboardVisit>(signal, QUEUED_DASHBOARD_CONNECTIONS_MAX, () => {}))
     }),
     rpc(DASHBOARD_RELAY_RPC.answer, OWN_HOST, (parts, context) =>
-      relay.answer(parts, { ...context, identity: LOCAL_DAEMON }),
+      relay.answer(parts, { ...context, identity: LOCAL_DAEMON_IDENTITY }),
     ),
   ]
 }

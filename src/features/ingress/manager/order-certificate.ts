@@ -23,7 +23,7 @@ import { statusAfterFailure, type DueOrder } from './certificate-plan.ts'
 export const PROPAGATION_DELAY_MS = 2_000
 const ORDER_MINUTES_MAX = 5
 /** Order timeout with a DNS provider. Some providers take a quarter of an hour to publish a record. */
-const PROVIDER_MINUTES_MAX = 30
+const DNS_PROVIDER_ORDER_MINUTES_MAX = 30
 
 const DNS_PORT = 53
 
@@ -47,7 +47,7 @@ export async function orderCertificate(
   const { host, secret } = due
   const settings = acmeSettings(view.cluster())
   const { directory, email } = settings
-  const minutes = challengeMethodOf(host, settings) === 'provider' ? PROVIDER_MINUTES_MAX : ORDER_MINUTES_MAX
+  const minutes = challengeMethodOf(host, settings) === 'provider' ? DNS_PROVIDER_ORDER_MINUTES_MAX : ORDER_MINUTES_MAX
   const limit = new AbortController()
   const timer = clock.after(minutes * 60_000, () =>
     limit.abort(new CertificateRefusal(`the order did not finish within ${minutes} minutes`, 'unreachable')),
@@ -70,7 +70,10 @@ export async function orderCertificate(
     stop.throwIfAborted()
     const { reason: cause, retryAfterMs } = err instanceof CertificateRefusal ? err : new CertificateRefusal('')
     const failure = { directory, error: messageOf(err), nowMs: clock.nowMs(), cause, retryAfterMs }
-    const status = statusAfterFailure(host, secret?.certificate, { ...failure, settings: settingsVersion(view) })
+    const status = statusAfterFailure(host, secret?.certificate, {
+      ...failure,
+      settings: acmeSettingsFingerprint(view),
+    })
     logger.warn('a certificate was refused, will try again', { host, nextTryMs: status.nextTryMs, err })
     // The nodes go on serving the record, so that the user can test the delegation.
     return { status: cause === 'delegation' ? { ...status, ...answer } : status }
@@ -122,7 +125,7 @@ function challengeMethodOf(host: string, { challenge, dnsProvider }: AcmeSetting
 }
 
 /** A fingerprint that changes with any setting that orders depend on. Contains nothing confidential. */
-export function settingsVersion(view: StoreView): string {
+export function acmeSettingsFingerprint(view: StoreView): string {
   const settings = acmeSettings(view.cluster())
   const secrets = [settings.eabSecret, settings.dnsSecret].map(name => view.findByName('secret', name))
   return [JSON.stringify(settings), ...secrets.map(secret => secret?.meta?.version), dnsPortOwner(view)].join(' ')

@@ -12,11 +12,11 @@ import { Deadline } from '../../../daemon/task-access/deadline.ts'
 import { DashboardListener, DashboardTunnel } from './dashboard-tunnel.ts'
 import { ingressPaths, listeningSockets } from './local-ingress.ts'
 import { waitForConnect } from './probe-socket.ts'
-import { HttpIngress } from './proxy/http-ingress.ts'
+import { ProxyController } from './proxy/http-ingress.ts'
 import { IngressFiles } from './proxy/ingress-files.ts'
 
 /** Timeout for connecting to a task's port; allows for one lost packet. */
-const CONNECT_TIMEOUT_MS = 1_500
+const PORT_PROBE_TIMEOUT_MS = 1_500
 
 /** What the executor needs of the HTTP ingress. */
 export interface AgentIngress extends AsyncDisposable {
@@ -32,7 +32,7 @@ export interface AgentIngress extends AsyncDisposable {
 export function createAgentIngress(deps: AgentDeps, managers: () => readonly string[]): AgentIngress {
   const { dialer, clock, logger } = deps
   const { execRoot } = deps.config()
-  const proxy = createHttpIngress(execRoot, deps)
+  const proxy = createProxyController(execRoot, deps)
   const challenges = new ChallengeServer({ clock })
   const tunnel = new DashboardTunnel({ dialer, managers, clock, logger })
   const listener = new DashboardListener({ ...deps, ...ingressPaths(execRoot), connect: () => tunnel.connect() })
@@ -51,12 +51,12 @@ export function createAgentIngress(deps: AgentDeps, managers: () => readonly str
 }
 
 /** Creates the controller of this host's HAProxy, which takes over a proxy left running by the previous daemon. */
-export function createHttpIngress(
+export function createProxyController(
   execRoot: string,
   { kernel, monitorPath, clock, logger }: Pick<AgentDeps, 'kernel' | 'monitorPath' | 'clock' | 'logger'>,
-): HttpIngress {
+): ProxyController {
   const { folder, netnsOf } = ingressPaths(execRoot)
-  return new HttpIngress({
+  return new ProxyController({
     kernel,
     files: new IngressFiles(folder, kernel.mounts),
     monitorPath,
@@ -99,7 +99,7 @@ function portProbe(deps: {
 }): PortProbe {
   return {
     accepts: async (networkId, address, port, signal) => {
-      using deadline = new Deadline(deps.clock, CONNECT_TIMEOUT_MS, signal)
+      using deadline = new Deadline(deps.clock, PORT_PROBE_TIMEOUT_MS, signal)
       try {
         const fd = deps.sockets.connect(deps.netnsOf(networkId), address, port)
         await waitForConnect(new Socket({ fd }), deadline.signal)

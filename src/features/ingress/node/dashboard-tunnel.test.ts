@@ -16,7 +16,7 @@ import { ACCESS } from '../../access/manager/feature.ts'
 import { ingress } from '../manager/feature.ts'
 import { DashboardTunnel } from './dashboard-tunnel.ts'
 import test, { type TestContext } from 'node:test'
-import { serveIngressVisits } from '../../access/node/feature.ts'
+import { serveDashboardViaIngress } from '../../access/node/feature.ts'
 
 const HOST = 'shoal.example.test'
 
@@ -42,7 +42,9 @@ async function startCluster(t: TestContext) {
   const manager = network.createDialer().dial('unix:/good')
   const server = { serve: async (_: IncomingMessage, __: ServerResponse) => assert.fail('nobody is signed in') }
   const record = (entry: { readonly Object: string }): void => void addresses.push(entry.Object)
-  work.run('daemon', signal => serveIngressVisits({ server, manager: () => manager, record, clock, logger }, signal))
+  work.run('daemon', signal =>
+    serveDashboardViaIngress({ server, manager: () => manager, record, clock, logger }, signal),
+  )
   const ask = async (nodeId: string, headers: string): Promise<string> => {
     const dialer = network.createDialer({ identity: { nodeId, role: 'worker', clusterId: 'c' } })
     await using tunnel = new DashboardTunnel({

@@ -22,10 +22,10 @@ const LINGER_MS = 5_000
 const ACCEPT_TIMEOUT_MS = 3_000
 /** How long a manager is tried last after it has failed. */
 const FAILURE_PENALTY_MS = 60_000
-const NO_MANAGER = 'No manager of the cluster answers. Try again in a few seconds.\n'
+const NO_MANAGER_TEXT = 'No manager of the cluster answers. Try again in a few seconds.\n'
 const NO_MANAGER_RESPONSE =
   'HTTP/1.1 503 Service Unavailable\r\nContent-Type: text/plain\r\nCache-Control: no-store\r\nRetry-After: 5\r\n' +
-  `Connection: close\r\nContent-Length: ${NO_MANAGER.length}\r\n\r\n${NO_MANAGER}`
+  `Connection: close\r\nContent-Length: ${NO_MANAGER_TEXT.length}\r\n\r\n${NO_MANAGER_TEXT}`
 
 interface DashboardListenerDeps {
   readonly sockets: Pick<NetnsSockets, 'bind'>

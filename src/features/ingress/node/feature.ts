@@ -1,11 +1,11 @@
 import { UPDATES_RPC } from '../../../api/generated/methods.ts'
 import { TaskGroup } from '../../../base/async/task-group.ts'
 import type { NodeFeature } from '../../../daemon/node-feature.ts'
-import { nodeIngressRoutes } from './node-ingress.ts'
+import { ingressDiagnosticsRoutes } from './node-ingress.ts'
 import { reportResponses } from './report-responses.ts'
 
 /** Timeout for sending response counts to the leader. Short, because the counts are soon outdated. */
-const REPORT_TIMEOUT_MS = 2_000
+const RESPONSE_REPORT_TIMEOUT_MS = 2_000
 
 /** Reports the response codes of tasks to the leader, and serves this node's access log, traffic and probes. */
 export const INGRESS_NODE: NodeFeature = {
@@ -16,7 +16,7 @@ export const INGRESS_NODE: NodeFeature = {
         {
           ...deps,
           send: (tasks, signal) =>
-            deps.call(UPDATES_RPC.reportResponses, { tasks }, { signal, timeoutMs: REPORT_TIMEOUT_MS }),
+            deps.call(UPDATES_RPC.reportResponses, { tasks }, { signal, timeoutMs: RESPONSE_REPORT_TIMEOUT_MS }),
         },
         stop,
       )
@@ -25,5 +25,5 @@ export const INGRESS_NODE: NodeFeature = {
       [Symbol.asyncDispose]: () => group[Symbol.asyncDispose](),
     }
   },
-  routes: ({ ingress }, guard) => nodeIngressRoutes(ingress, guard),
+  routes: ({ ingress }, guard) => ingressDiagnosticsRoutes(ingress, guard),
 }

@@ -21,16 +21,16 @@ import {
   type NodeLogBatch,
   type NodeTraffic,
 } from './proxy/read-access-log.ts'
-import { TaskNames } from './proxy/task-names.ts'
+import { TaskAddressHistory } from './proxy/task-names.ts'
 import { ResponseCounter } from './report-responses.ts'
 
 const TASK_LABEL = 'com.docker.swarm.task.id'
 
-const LISTENERS_MAX = 20
+const REPORTED_SOCKETS_MAX = 20
 /** Matches the local address and port of a row of /proc/net/tcp in state LISTEN. */
 const LISTENING_SOCKET_ROW = /^ *\d+: ([0-9A-F]+):([0-9A-F]{4}) \S+ 0A /gm
 /** Address of the embedded DNS server inside containers. */
-const NAME_SERVER = '127.0.0.11'
+const EMBEDDED_DNS_ADDRESS = '127.0.0.11'
 
 interface LocalIngressDeps {
   /** HAProxy's runtime folder. */
@@ -43,15 +43,15 @@ interface LocalIngressDeps {
 }
 
 /** Probes this node's HTTP ingress and reads its access log, on demand. Does no background work. */
-export class LocalIngress implements IngressDiagnostics {
+export class LocalIngressDiagnostics implements IngressDiagnostics {
   readonly #deps: LocalIngressDeps
-  readonly #names: TaskNames
+  readonly #names: TaskAddressHistory
   readonly #newTables = new WorkQueue<'table'>()
   #table: NetworkTable | undefined
 
   constructor(deps: LocalIngressDeps) {
     this.#deps = deps
-    this.#names = new TaskNames(deps.folder)
+    this.#names = new TaskAddressHistory(deps.folder)
   }
 
   /** Whether this host has routes to serve. */
@@ -145,7 +145,7 @@ export async function listeningSockets(pid: number): Promise<readonly ListeningS
       const words = Buffer.from(address, 'hex')
       return { address: ipOfBytes(endianness() === 'LE' ? words.swap32() : words), port: parseInt(port, 16) }
     })
-    .filter(({ address }) => address !== NAME_SERVER)
+    .filter(({ address }) => address !== EMBEDDED_DNS_ADDRESS)
     .sort((a, b) => a.port - b.port)
-    .slice(0, LISTENERS_MAX)
+    .slice(0, REPORTED_SOCKETS_MAX)
 }

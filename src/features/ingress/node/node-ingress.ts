@@ -4,7 +4,7 @@ import { list, object, STRINGS } from '../../../http/json/shape.ts'
 import { json, type Reply } from '../../../http/server/reply.ts'
 import { route, type Route } from '../../../http/server/route.ts'
 import type { TaskAccessBackend } from '../../../http/task-access/task-access-backend.ts'
-import type { IngressAnswer } from '../model.ts'
+import type { IngressProbeResult } from '../model.ts'
 import type { LogPosition } from './proxy/access-log-files.ts'
 import type { LogFilter, NodeLogBatch, NodeTraffic } from './proxy/read-access-log.ts'
 
@@ -51,7 +51,7 @@ export interface RouteToProbe {
   readonly protocol: string
 }
 
-export interface ProbeResult extends Omit<IngressAnswer, 'Node' | 'URL' | 'Service'> {
+export interface ProbeResult extends Omit<IngressProbeResult, 'Node' | 'URL' | 'Service'> {
   /** Index of the route in `ProbeRequest.routes`. */
   readonly index: number
 }
@@ -68,10 +68,10 @@ export interface LogRequest extends LogFilter {
 }
 
 /**
- * The HTTP routes that expose a node's IngressDiagnostics to managers. `ingressOfNodes` is the client.
+ * The HTTP routes that expose a node's IngressDiagnostics to managers. `createNodeIngressLookup` is the client.
  * @param guard throws if managers may not inspect this node's containers
  */
-export function nodeIngressRoutes(local: IngressDiagnostics, guard: () => void): readonly Route[] {
+export function ingressDiagnosticsRoutes(local: IngressDiagnostics, guard: () => void): readonly Route[] {
   // With `progress`, an error is sent as the last line of the stream.
   const lines = (values: AsyncIterable<unknown>): Reply => ({ kind: 'lines', values, progress: true })
   return [
@@ -93,7 +93,7 @@ export function nodeIngressRoutes(local: IngressDiagnostics, guard: () => void):
 /** Returns a client for a node's ingress. Failed calls throw `node-too-old` (Shoal 0.1.0) or `node-unreachable`. */
 export type NodeIngressLookup = (nodeId: string) => IngressDiagnostics
 
-export function ingressOfNodes(
+export function createNodeIngressLookup(
   taskAccess: Pick<TaskAccessBackend, 'find' | 'self'>,
   local: IngressDiagnostics,
 ): NodeIngressLookup {

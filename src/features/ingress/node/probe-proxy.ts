@@ -17,7 +17,7 @@ const HEADER_BYTES_MAX = 1024 * 1024
 /** Bodies up to this size are read completely, so that neither the task nor the log sees an aborted request. */
 const BODY_BYTES_MAX = 1024 * 1024
 const BODY_TIMEOUT_MS = 500
-const TEXT_LENGTH = 200
+const REPORTED_TEXT_LENGTH_MAX = 200
 
 export interface ProxyProbeDeps {
   readonly open: OpenSocket
@@ -69,7 +69,7 @@ export async function probeProxy(url: URL, deps: ProxyProbeDeps): Promise<ProxyR
     for (const [pair = ''] of (hop.cookies ?? []).map(cookie => cookie.split(';')))
       jarOf(at).set(pair.split('=')[0] ?? '', pair)
     at = hop.location
-    URLs.push(`${at.protocol}//${at.host}${at.pathname}`.slice(0, TEXT_LENGTH))
+    URLs.push(`${at.protocol}//${at.host}${at.pathname}`.slice(0, REPORTED_TEXT_LENGTH_MAX))
     const cookie = [...jarOf(at).values()].join('; ')
     const isLoop = seen.has(`${at.href} ${cookie}`) || URLs.length >= REDIRECTS_MAX
     const isServedHere = /^https?:$/.test(at.protocol) && at.port === '' && deps.hosts.has(at.hostname)
@@ -92,7 +92,7 @@ async function getThroughProxy(
   let socket: Socket | undefined
   let certificate: CertificateCheckResult | undefined
   try {
-    socket = await connectTo(url, deps, deadline.signal)
+    socket = await connectToLocalProxy(url, deps, deadline.signal)
     certificate = socket instanceof TLSSocket ? readServedCertificate(socket, url.hostname) : undefined
     const response = await abortable(sendProbeRequest(socket, url, cookie), deadline.signal)
     const { statusCode: status = 0, headers } = response
@@ -108,7 +108,7 @@ async function getThroughProxy(
     const reason = (error as { readonly reason?: string }).reason ?? messageOf(error)
     return {
       status: 0,
-      error: reason.slice(0, TEXT_LENGTH),
+      error: reason.slice(0, REPORTED_TEXT_LENGTH_MAX),
       isTimeout: deadline.isOver,
       durationMs: took(),
       text: '',
@@ -119,7 +119,7 @@ async function getThroughProxy(
   }
 }
 
-async function connectTo(
+async function connectToLocalProxy(
   url: URL,
   { open, proxy, expectsHeader }: ProxyProbeDeps,
   signal: AbortSignal,
@@ -151,7 +151,7 @@ async function readBodyPrefix(response: IncomingMessage, clock: Clock): Promise<
   let [text, bytes] = ['', 0]
   try {
     for await (const chunk of response as AsyncIterable<Buffer>) {
-      text ||= chunk.toString('utf8', 0, TEXT_LENGTH)
+      text ||= chunk.toString('utf8', 0, REPORTED_TEXT_LENGTH_MAX)
       if ((bytes += chunk.length) > BODY_BYTES_MAX) break
     }
   } catch {
@@ -166,7 +166,7 @@ function readServedCertificate(socket: TLSSocket, host: string): CertificateChec
   const { issuer, valid_to: validTo } = certificate as Partial<typeof certificate>
   const endMs = Date.parse(validTo ?? '')
   return {
-    Issuer: [issuer?.O, issuer?.CN].filter(Boolean).join(' ').slice(0, TEXT_LENGTH),
+    Issuer: [issuer?.O, issuer?.CN].filter(Boolean).join(' ').slice(0, REPORTED_TEXT_LENGTH_MAX),
     NotAfter: Number.isNaN(endMs) ? '' : new Date(endMs).toISOString(),
     CoversHost: checkServerIdentity(host.replace(/^\[|\]$/g, ''), certificate) === undefined,
     IsTrusted: socket.authorized,

@@ -15,7 +15,7 @@ import { CHECK_USER_AGENT } from './proxy/access-log.ts'
 const ROUTE_CONCURRENCY = 16
 /** Maximum tasks per route that one node connects to. */
 const PROBED_TASKS_PER_ROUTE_MAX = 10
-const NOT_REQUESTED: ProxyResponse = { status: 0, error: '', isTimeout: false, durationMs: 0, text: '' }
+const SKIPPED_PROBE_RESPONSE: ProxyResponse = { status: 0, error: '', isTimeout: false, durationMs: 0, text: '' }
 
 const TASK_TIMEOUT_MS = 4_000
 /** The preface of HTTP/2 and an empty SETTINGS frame (RFC 9113, section 3.4). */
@@ -70,7 +70,7 @@ class RouteProber {
     this.#table = table
     const names = request.routes.map(({ url }) => new URL(url).hostname.replace(/^www\./, ''))
     const hosts = new Set(names.flatMap(name => [name, `www.${name}`]))
-    const expectsHeader = (table().httpIngress?.proxyProtocol ?? []).some(includesLoopback)
+    const expectsHeader = (table().httpIngress?.proxyProtocol ?? []).some(coversLoopback)
     this.#deps = { ...deps, signal, hosts, expectsHeader }
   }
 
@@ -79,7 +79,7 @@ class RouteProber {
     const all = this.#tasksOf(route.service)
     const start = all.length > PROBED_TASKS_PER_ROUTE_MAX ? (turn * PROBED_TASKS_PER_ROUTE_MAX) % all.length : 0
     const tried = [...all.slice(start), ...all.slice(0, start)].slice(0, PROBED_TASKS_PER_ROUTE_MAX)
-    const answer = connectsOnly ? NOT_REQUESTED : await probeProxy(new URL(route.url), this.#deps)
+    const answer = connectsOnly ? SKIPPED_PROBE_RESPONSE : await probeProxy(new URL(route.url), this.#deps)
     const checksProtocol = !connectsOnly && (answer.address === undefined || answer.status === 400)
     const faults = await Promise.all(tried.map(task => this.#faultOf(task, route, checksProtocol)))
     // Ignore tasks that a rolling update stopped during the probe.
@@ -141,7 +141,7 @@ function addressOf({ address, address6 = '' }: NetworkEndpoint): string {
   return address || address6
 }
 
-function includesLoopback(addresses: string): boolean {
+function coversLoopback(addresses: string): boolean {
   const loopback = parseIp(LOOPBACK_ADDRESS)
   if (!addresses.includes('/') || loopback === undefined) return addresses === LOOPBACK_ADDRESS
   return subnetHas(parseIpSubnet(addresses), loopback)
@@ -192,7 +192,7 @@ async function protocolFault(
     }
   }
   const reply = (text: string): Promise<string> =>
-    attempt((socket, inner) => abortable(firstReply(socket, text), inner))
+    attempt((socket, inner) => abortable(sendAndReadReplyPrefix(socket, text), inner))
   const speaksTls = async (): Promise<boolean> =>
     (await attempt((socket, inner) => startTls(socket, host, ['h2', 'http/1.1'], inner).then(() => 'yes'))) !== ''
   const speaksH2 = async (): Promise<boolean> => H2_SETTINGS.test(await reply(H2_PREFACE))
@@ -206,7 +206,7 @@ async function protocolFault(
   return protocol !== 'h2c' && (await speaksH2()) ? 'h2c' : 'mute'
 }
 
-async function firstReply(socket: Socket, text: string): Promise<string> {
+async function sendAndReadReplyPrefix(socket: Socket, text: string): Promise<string> {
   return new Promise(resolve => {
     socket.once('data', (bytes: Buffer) => resolve(bytes.toString('latin1', 0, 20))).once('close', () => resolve(''))
     socket.write(text, 'latin1')

@@ -12,7 +12,7 @@ export async function waitForConnect(socket: Socket, signal: AbortSignal): Promi
     // A socket created from a file descriptor emits no 'connect' event, but a write waits for the connection.
     socket.on('error', reject).write('', error => (error ? reject(error) : resolve(socket)))
   })
-  return whileOpen(socket, opened, signal)
+  return awaitOpenAndCloseOnAbort(socket, opened, signal)
 }
 
 /** Performs the TLS handshake. Accepts any certificate, so that the caller can inspect it. */
@@ -27,14 +27,14 @@ export async function startTls(
   const opened = new Promise<TLSSocket>((resolve, reject) => {
     secure.on('error', reject).once('secureConnect', () => resolve(secure))
   })
-  return whileOpen(secure, opened, signal)
+  return awaitOpenAndCloseOnAbort(secure, opened, signal)
 }
 
 /**
  * Waits for `opened`, and closes the socket when the signal aborts. Both are deferred to a later turn of the event
  * loop: Node crashes if a TLS socket is destroyed inside OpenSSL's handshake callback, where promises would resume.
  */
-async function whileOpen<T>(socket: Socket, opened: Promise<T>, signal: AbortSignal): Promise<T> {
+async function awaitOpenAndCloseOnAbort<T>(socket: Socket, opened: Promise<T>, signal: AbortSignal): Promise<T> {
   const close = (): void => void setImmediate(() => socket.destroy())
   if (signal.aborted) close()
   signal.addEventListener('abort', close, { once: true })

@@ -6,15 +6,15 @@ import type { Logger } from '../../../base/logger.ts'
 import type { AccessLogFiles, LogLine, LogPosition } from './proxy/access-log-files.ts'
 import { RETRY_AFTER_CAUSE, type RawAccessLogLine } from './proxy/access-log.ts'
 import { statusOf, taskAddressOf } from './proxy/read-access-log.ts'
-import type { TaskNames } from './proxy/task-names.ts'
+import type { TaskAddressHistory } from './proxy/task-names.ts'
 
 const INTERVAL_MIN_MS = 500
 /** The report interval grows by this much per node, so that the leader gets at most a hundred reports a second. */
 const INTERVAL_PER_NODE_MS = 10
 
 /** HAProxy's termination states for a failed connection to a task, and for a response by the proxy itself. */
-const NO_CONNECTION = /^[sS]C/
-const PROXY_RESPONSE = /^[PL]/
+const CONNECT_FAILED_STATE = /^[sS]C/
+const PROXY_RESPONDED_STATE = /^[PL]/
 
 interface ReportDeps {
   readonly ingress: {
@@ -53,7 +53,7 @@ export async function reportResponses(
   }
 }
 
-interface TaskCounts {
+interface TaskResponseCounts {
   readonly service: string
   /** Response counts by Unix time in seconds. */
   readonly seconds: Map<number, { total: number; errors: number; refused: number }>
@@ -65,11 +65,14 @@ interface TaskCounts {
  */
 export class ResponseCounter {
   readonly #files: Pick<AccessLogFiles, 'after' | 'backwards'>
-  readonly #names: Pick<TaskNames, 'find' | 'servingAt'>
-  readonly #tasks = new Map<string, TaskCounts>()
+  readonly #names: Pick<TaskAddressHistory, 'find' | 'servingAt'>
+  readonly #tasks = new Map<string, TaskResponseCounts>()
   #position: LogPosition | undefined
 
-  constructor(files: Pick<AccessLogFiles, 'after' | 'backwards'>, names: Pick<TaskNames, 'find' | 'servingAt'>) {
+  constructor(
+    files: Pick<AccessLogFiles, 'after' | 'backwards'>,
+    names: Pick<TaskAddressHistory, 'find' | 'servingAt'>,
+  ) {
     this.#files = files
     this.#names = names
   }
@@ -116,10 +119,10 @@ export class ResponseCounter {
       const address = taskAddressOf(line)
       // Skip a task's planned maintenance. The address is checked because the proxy's own 503 also has Retry-After.
       if (address !== '' && line.cause === RETRY_AFTER_CAUSE) continue
-      const isRefused = line.status >= 500 && (address === '' || NO_CONNECTION.test(line.end))
+      const isRefused = line.status >= 500 && (address === '' || CONNECT_FAILED_STATE.test(line.end))
       const task = address === '' ? this.#presumedTask(line) : this.#names.find(address, line.at - line.ms)
       if (task === undefined) continue
-      const counted: TaskCounts = this.#tasks.get(task.name) ?? { service: task.service, seconds: new Map() }
+      const counted: TaskResponseCounts = this.#tasks.get(task.name) ?? { service: task.service, seconds: new Map() }
       const atS = Math.floor(line.at / 1000)
       const counts = counted.seconds.get(atS) ?? { total: 0, errors: 0, refused: 0 }
       this.#tasks.set(task.name, counted)
@@ -131,9 +134,9 @@ export class ResponseCounter {
   }
 
   /** The task to which a 503 is attributed when all tasks refused the connection and the log names none. */
-  #presumedTask({ status, cause, end, route, at, ms }: RawAccessLogLine): ReturnType<TaskNames['find']> {
+  #presumedTask({ status, cause, end, route, at, ms }: RawAccessLogLine): ReturnType<TaskAddressHistory['find']> {
     const service = /^(.+):/.exec(route)?.[1]
-    const isUnserved = status === 503 && cause !== 'auth' && !PROXY_RESPONSE.test(end)
+    const isUnserved = status === 503 && cause !== 'auth' && !PROXY_RESPONDED_STATE.test(end)
     return isUnserved && service !== undefined ? this.#names.servingAt(service, at - ms) : undefined
   }
 }

@@ -15,10 +15,10 @@ export const FRAME_BYTES = 128 * 1024
 const REQUEST_BYTES_MAX = 20
 const CONNECT_TIMEOUT_MS = 2_000
 /** Minimum that a peer must send in each THROUGHPUT_WINDOW_MS. Only time spent waiting for the peer counts. */
-const WINDOW_BYTES_MIN = 1024 * 1024
+const THROUGHPUT_WINDOW_BYTES_MIN = 1024 * 1024
 const THROUGHPUT_WINDOW_MS = 4_000
 /** Longer window for a peer that is waiting for its own source, since the registry is probably no faster for us. */
-const WAITING_WINDOW_MS = 15_000
+const WAITING_PEER_WINDOW_MS = 15_000
 /** Timeout after which the sender disconnects a receiver that reads nothing. */
 const RECEIVER_TIMEOUT_MS = 60_000
 
@@ -36,7 +36,7 @@ export async function sendBlob(connection: Duplex, read: OfferedBlobReader, cloc
     return work.finally(() => timer.cancel())
   }
   try {
-    const fromByte = await withTimeout(readRequest(connection))
+    const fromByte = await withTimeout(readStartOffset(connection))
     for await (const chunk of read(fromByte, closed.signal))
       for (let at = 0; at === 0 || at < chunk.length; at += FRAME_BYTES)
         await withTimeout(write(connection, frameOf(chunk.subarray(at, at + FRAME_BYTES))))
@@ -47,7 +47,7 @@ export async function sendBlob(connection: Duplex, read: OfferedBlobReader, cloc
   }
 }
 
-function readRequest(connection: Duplex): Promise<number> {
+function readStartOffset(connection: Duplex): Promise<number> {
   return new Promise((resolve, reject) => {
     const reader = new FrameReader(REQUEST_BYTES_MAX, frame => {
       const text = Buffer.from(frame).toString()
@@ -121,7 +121,7 @@ class ThroughputMonitor implements Disposable {
   count(bytes: number): void {
     if (bytes === 0) this.#quietMs = 0
     this.#window.bytes += bytes
-    if (this.#window.bytes >= WINDOW_BYTES_MIN) this.#window = { bytes: 0, ms: 0 }
+    if (this.#window.bytes >= THROUGHPUT_WINDOW_BYTES_MIN) this.#window = { bytes: 0, ms: 0 }
   }
 
   [Symbol.dispose](): void {
@@ -131,6 +131,6 @@ class ThroughputMonitor implements Disposable {
   #isSlow(): boolean {
     this.#window.ms += ThroughputMonitor.#STEP_MS
     this.#quietMs += ThroughputMonitor.#STEP_MS
-    return this.#window.ms >= (this.#quietMs < THROUGHPUT_WINDOW_MS ? WAITING_WINDOW_MS : THROUGHPUT_WINDOW_MS)
+    return this.#window.ms >= (this.#quietMs < THROUGHPUT_WINDOW_MS ? WAITING_PEER_WINDOW_MS : THROUGHPUT_WINDOW_MS)
   }
 }

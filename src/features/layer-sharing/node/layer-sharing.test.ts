@@ -21,7 +21,7 @@ import { SystemClock } from '../../../platform/clock/system-clock.ts'
 import { MemoryLogger } from '../../../platform/log/memory-logger.ts'
 import { BlobIndex } from '../manager.ts'
 import { LayerSharing } from './layer-sharing.ts'
-import { readLayer } from './local-offers.ts'
+import { layerReader } from './local-offers.ts'
 
 const LAYER_BYTES = 2 ** 20
 const ADDRESS = '127.0.0.1'
@@ -190,7 +190,7 @@ test('a holder waits for a file that is not there yet, and gives up one that it 
   const { engine, root } = await open()
   const [path, digest] = [`${root}/download`, digestOf(Buffer.from('layer'))]
   const layer = { digest, diffId: digest, size: 1, hasBegun: true, isPulling: true }
-  const read = readLayer(layer, { layers: engine.imageStore.layers, downloadPaths: () => [path] }, new SystemClock())
+  const read = layerReader(layer, { layers: engine.imageStore.layers, downloadPaths: () => [path] }, new SystemClock())
   const chunks = read(0, new AbortController().signal)[Symbol.asyncIterator]()
   assert.deepEqual((await chunks.next()).value, new Uint8Array())
   symlinkSync(path, path)

@@ -14,10 +14,10 @@ import {
   type LayerFiles,
   LocalOffers,
   type LocalOffersDeps,
-  readDocument,
-  readLayer,
+  manifestOrConfigReader,
+  layerReader,
   skipBytes,
-  type IncomingDocument,
+  type IncomingManifestOrConfig,
   type IncomingLayer,
   type LocalOffer,
 } from './local-offers.ts'
@@ -130,7 +130,7 @@ class PeerPullSource implements PullSource {
     const layer = this.#layerOf(digest)
     if (layer === undefined) return registry.blob(digest, fromByte, signal)
     this.#offered.get(digest)?.offer.withdraw()
-    const offer = offers.add(readLayer(layer, files, clock))
+    const offer = offers.add(layerReader(layer, files, clock))
     this.#offered.set(digest, { layer, offer })
     const first = await peers.next(digest, await offer.wire, signal)
     if (first !== undefined) {
@@ -200,8 +200,8 @@ class PeerPullSource implements PullSource {
   ): Promise<Buffer> {
     const { offers, onAdmitted, clock } = this.#deps
     onAdmitted()
-    const document: IncomingDocument = {}
-    const offer = offers.add(readDocument(document, clock))
+    const document: IncomingManifestOrConfig = {}
+    const offer = offers.add(manifestOrConfigReader(document, clock))
     try {
       const bytes = (await this.#documentFromPeers(digest, bytesMax, offer, signal)) ?? (await fromRegistry())
       document.bytes = Uint8Array.from(bytes)

@@ -16,7 +16,7 @@ const POLLS_PER_KEEPALIVE = 25
 
 /** Limits on the number of blobs that a node offers, and on their memory use. The oldest offers are evicted. */
 const LOCAL_OFFERS_MAX = 1_000
-const DOCUMENTS_BYTES_MAX = 2 * 1024 * 1024
+const OFFERS_MEMORY_BYTES_MAX = 2 * 1024 * 1024
 
 export interface LocalOffersDeps {
   readonly port: Pick<NodePort, 'offer'>
@@ -84,7 +84,7 @@ export class LocalOffers implements Disposable {
 
   #evict(): void {
     for (const [offer, bytes] of this.#offers) {
-      const isTooMuch = this.#bytes > DOCUMENTS_BYTES_MAX
+      const isTooMuch = this.#bytes > OFFERS_MEMORY_BYTES_MAX
       if (this.#offers.size > LOCAL_OFFERS_MAX || (isTooMuch && bytes > 0)) offer.withdraw()
       else if (!isTooMuch) return
     }
@@ -92,7 +92,7 @@ export class LocalOffers implements Disposable {
 }
 
 /** A manifest or image config that is being downloaded. `bytes` is set once it is verified. */
-export interface IncomingDocument {
+export interface IncomingManifestOrConfig {
   bytes?: Uint8Array
 }
 
@@ -114,7 +114,7 @@ export interface LayerFiles {
   readonly downloadPaths: (digest: string) => readonly string[]
 }
 
-export function readDocument(document: IncomingDocument, clock: Clock): OfferedBlobReader {
+export function manifestOrConfigReader(document: IncomingManifestOrConfig, clock: Clock): OfferedBlobReader {
   return async function* (fromByte, signal) {
     const pause = pollDelayWithKeepalives(clock, signal)
     while (document.bytes === undefined) yield* pause()
@@ -123,7 +123,7 @@ export function readDocument(document: IncomingDocument, clock: Clock): OfferedB
 }
 
 /** Reads a layer for a peer, from the growing download or the layer store. Ends early if the layer was removed. */
-export function readLayer(layer: IncomingLayer, files: LayerFiles, clock: Clock): OfferedBlobReader {
+export function layerReader(layer: IncomingLayer, files: LayerFiles, clock: Clock): OfferedBlobReader {
   return async function* (fromByte, signal) {
     const pause = pollDelayWithKeepalives(clock, signal)
     for (; ; yield* pause()) {

@@ -15,7 +15,7 @@ const SLOW_PEER_BACKOFF_MS = 5 * 60_000
  * Number of avoided peers at which this node goes straight to the registry: the fault is then probably local, or a
  * firewall's.
  */
-const FAILED_PEERS_BEFORE_REGISTRY = 2
+const SLOW_PEERS_BEFORE_REGISTRY = 2
 
 export type Peer = Required<BlobNeighbour>
 
@@ -61,7 +61,7 @@ export class PeerFinder {
     const usesRegistry =
       this.usesRegistry ||
       failedOfferIds.length >= PEER_ATTEMPTS_MAX ||
-      avoidedNodeIds.length >= FAILED_PEERS_BEFORE_REGISTRY
+      avoidedNodeIds.length >= SLOW_PEERS_BEFORE_REGISTRY
     const request = { ...this.#wanted, digest, offer, failedOfferIds, avoidedNodeIds, usesRegistry }
     try {
       const { neighbour } = await call(SHARED_LAYERS_RPC.find, request, { signal, timeoutMs: LEADER_TIMEOUT_MS })

@@ -5,12 +5,12 @@ import { Limiter } from '../../../base/async/limiter.ts'
 import type { Clock } from '../../../base/clock.ts'
 import { hasCode, messageOf } from '../../../base/errors.ts'
 import { Deadline } from '../../../daemon/task-access/deadline.ts'
-import type { FoundLine, LogPurge, LogSearchMessage, LogWarning } from '../model.ts'
+import type { FoundLine, LogPurgeResult, LogSearchMessage, LogWarning } from '../model.ts'
 import type { NodeLogs } from '../node/node-logs.ts'
 import type { LogSearch } from '../node/search/search-logs.ts'
 
 const CONCURRENT_NODES_MAX = 32
-const NODE_TIMEOUT_MS = 15_000
+const SEARCH_IDLE_TIMEOUT_MS = 15_000
 /** Timeout for a purge on one node. Longer than for a search, because a purge sends nothing until it is done. */
 const PURGE_TIMEOUT_MS = 60_000
 const TAIL_BYTES_MAX = 32 * 1024 ** 2
@@ -46,8 +46,13 @@ export async function startSearch(
   signal: AbortSignal,
 ): Promise<RunningSearch> {
   const sources: AsyncIterable<LogSearchMessage>[] = []
-  const warnings = await forEachNode(nodes, async node => {
-    const chunks = withIdleTimeout(inner => logsOf(node.id).search(search, inner), clock, NODE_TIMEOUT_MS, signal)
+  const warnings = await runOnNodesWithWarnings(nodes, async node => {
+    const chunks = withIdleTimeout(
+      inner => logsOf(node.id).search(search, inner),
+      clock,
+      SEARCH_IDLE_TIMEOUT_MS,
+      signal,
+    )
     if ((await chunks.next()).value?.hasLogs !== true) return void (await chunks.return())
     const nodeFields = { Node: nodeNameOf(node), NodeID: node.id }
     async function* messages(): AsyncIterable<LogSearchMessage> {
@@ -72,9 +77,9 @@ export async function purgeOnNodes(
   service: string,
   { logsOf, clock }: ClusterLogDeps,
   signal: AbortSignal,
-): Promise<{ readonly hadLogs: boolean; readonly purge: LogPurge }> {
+): Promise<{ readonly hadLogs: boolean; readonly purge: LogPurgeResult }> {
   const sum = { hadLogs: false, bytes: 0, running: 0 }
-  const warnings = await forEachNode(nodes, async ({ id }) => {
+  const warnings = await runOnNodesWithWarnings(nodes, async ({ id }) => {
     for await (const done of withIdleTimeout(
       inner => logsOf(id).purge(service, inner),
       clock,
@@ -91,7 +96,7 @@ export async function purgeOnNodes(
 }
 
 /** Runs `work` for each node. Returns a warning for each node that is down, too old, or failed. */
-async function forEachNode(
+async function runOnNodesWithWarnings(
   nodes: readonly Node[],
   work: (node: Node) => Promise<void>,
 ): Promise<readonly LogWarning[]> {

@@ -51,7 +51,7 @@ export async function printLogs(context: CliContext, target: LogTarget, options:
   if (isGone && streamFlag !== undefined) throw await withKeptLogHint(context, query, stream, streamFlag)
   if (!mustSearch && (streamFlag !== undefined || !wantsRemoved)) return copy()
   const messages = await openSearch(context, query, options).catch((error: unknown) => {
-    if (!isUnknownRoute(error)) throw isGone ? notFound(stream, error) : error
+    if (!isUnknownRoute(error)) throw isGone ? withUnsearchedNodes(stream, error) : error
     if (!mustSearch) return undefined
     const message = `--grep and --until need a manager with ${versionNeeded('log-search')}`
     throw new ShoalError('not-implemented', 'not-supported', message)
@@ -75,7 +75,7 @@ export async function printLogs(context: CliContext, target: LogTarget, options:
 }
 
 /** Builds Docker's not-found error, which scripts match, and appends the nodes that could not be searched. */
-function notFound({ kind, code, message }: ShoalError, error: unknown): unknown {
+function withUnsearchedNodes({ kind, code, message }: ShoalError, error: unknown): unknown {
   if (!(error instanceof ShoalError) || error.kind !== 'not-found') return error
   return new ShoalError(kind, code, message + (captureText(error, 'unsearchedNodes')[0] ?? ''))
 }

@@ -4,11 +4,11 @@ import type { FoundLine } from '../model.ts'
 import type { Hit } from './search/block-scanner.ts'
 import type { LogSearch, SearchDeps } from './search/search-logs.ts'
 
-const SEARCHES_MAX = 8
+const CONCURRENT_SEARCHES_MAX = 8
 const CHUNK_BYTES = 128 * 1024
 /** Estimated size of a line's JSON, excluding its text. */
 const LINE_OVERHEAD_BYTES = 200
-const PROBLEMS_MAX = 10
+const PROBLEMS_PER_SEARCH_MAX = 10
 
 export type NodeLine = Omit<FoundLine, 'Node' | 'NodeID'>
 
@@ -48,8 +48,12 @@ export class LocalLogs implements NodeLogs {
     const isKnown = hasLogs(this.#deps.kept, search)
     yield { hasLogs: isKnown }
     if (!isKnown) return
-    if (this.#searches >= SEARCHES_MAX)
-      throw new ShoalError('resource-exhausted', 'too-many-log-searches', `it runs ${SEARCHES_MAX} searches already`)
+    if (this.#searches >= CONCURRENT_SEARCHES_MAX)
+      throw new ShoalError(
+        'resource-exhausted',
+        'too-many-log-searches',
+        `it runs ${CONCURRENT_SEARCHES_MAX} searches already`,
+      )
     this.#searches++
     try {
       yield* withKeepAlive(inner => this.#matches(search, inner), {}, this.#deps.clock, signal)
@@ -69,7 +73,7 @@ export class LocalLogs implements NodeLogs {
     const { searchLogs } = await import('./search/search-logs.ts')
     const problems = new Set<string>()
     const onProblem = (problem: string): void => {
-      if (problems.size < PROBLEMS_MAX) problems.add(problem)
+      if (problems.size < PROBLEMS_PER_SEARCH_MAX) problems.add(problem)
     }
     for await (const hits of searchLogs(search, { ...this.#deps, onProblem }, signal)) yield* toChunks(hits)
     for (const problem of problems) yield { problem }

@@ -7,7 +7,7 @@ import { forEach } from '../../../cli/command/for-each.ts'
 import { FORMAT_HELP, renderList } from '../../../cli/output/list.ts'
 import type { OneOffJson } from '../model.ts'
 
-const COMMAND_SHOWN_MAX = 40
+const COMMAND_COLUMN_WIDTH_MAX = 40
 
 export const TASK_LIST = command({
   usage: '[OPTIONS]',
@@ -38,7 +38,9 @@ export const TASK_LIST = command({
 
 function truncateCommand(line: string): string {
   const characters = Array.from(line.replace(/\s+/g, ' '))
-  return characters.slice(0, COMMAND_SHOWN_MAX).join('') + (characters.length > COMMAND_SHOWN_MAX ? '…' : '')
+  return (
+    characters.slice(0, COMMAND_COLUMN_WIDTH_MAX).join('') + (characters.length > COMMAND_COLUMN_WIDTH_MAX ? '…' : '')
+  )
 }
 
 export const TASK_REMOVE = command({

@@ -12,7 +12,7 @@ import { hasText } from '../../../client/error-text.ts'
 import type { OneOffJson, OneOffRequestJson } from '../model.ts'
 import { OneOffClient, OneOffSession, type Outcome } from './session.ts'
 
-const EXIT_NOT_RUN = 125
+const EXIT_CLI_FAILURE = 125
 
 const FLAGS = {
   entrypoint: text("Program to run instead of the service's entrypoint; '' for none"),
@@ -41,12 +41,12 @@ export const TASK_RUN = command({
       const path = `/shoal/services/${encodeURIComponent(input.words[0] ?? '')}/run`
       const task = new OneOffClient(context, await context.api().post<OneOffJson>(path, body))
       await using session = new OneOffSession(context, task, streams)
-      context.setExitCode(exitCodeOf(context, await session.run()))
+      context.setExitCode(reportOutcome(context, await session.run()))
     } catch (error) {
       if (error === context.signal.reason) throw error
       const message = messageOf(error)
       printError(context, isUnknownRoute(error) ? 'this daemon has no one-off tasks: upgrade it' : message)
-      context.setExitCode(hasText(message, 'startFailed') ? runExitCode(error) : EXIT_NOT_RUN)
+      context.setExitCode(hasText(message, 'startFailed') ? runExitCode(error) : EXIT_CLI_FAILURE)
     }
   },
 })
@@ -89,8 +89,8 @@ function parseEntrypoint(given: string): readonly string[] {
  * The CLI's exit status. Fails after a disconnect if output is redirected, so that a partial dump does not look
  * complete.
  */
-function exitCodeOf(context: CliContext, { exitCode, wasInterrupted }: Outcome): number {
+function reportOutcome(context: CliContext, { exitCode, wasInterrupted }: Outcome): number {
   if (!wasInterrupted) return exitCode
   printError(context, `The command ended with status ${exitCode}, but some of its input or output may be lost.`)
-  return exitCode === 0 && context.stdout.isTTY !== true ? EXIT_NOT_RUN : exitCode
+  return exitCode === 0 && context.stdout.isTTY !== true ? EXIT_CLI_FAILURE : exitCode
 }

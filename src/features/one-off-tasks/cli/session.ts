@@ -13,13 +13,13 @@ import type { OneOffJson } from '../model.ts'
 const ESCAPE_KEYS = 'ctrl-],ctrl-],ctrl-]'
 const EXIT_HUNG_UP = 129
 /** Intervals for renewing the lease: short while waiting for a state change, long otherwise. */
-const LEASE_RENEWAL_MS = 100
-const RENEW_MS = 5_000
+const STATE_POLL_INTERVAL_MS = 100
+const LEASE_RENEWAL_INTERVAL_MS = 5_000
 const RETRY_MS = 500
 /** How long failed API calls are retried; well above the seconds that a leader election takes. */
-const OUTAGE_TIMEOUT_MS = 60_000
+const API_OUTAGE_TIMEOUT_MS = 60_000
 /** How long a task may stay blocked by an error. Exceeds the default stop grace period of a task being replaced. */
-const BLOCKED_TIMEOUT_MS = 15_000
+const TASK_BLOCKED_TIMEOUT_MS = 15_000
 const PROGRESS_DELAY_MS = 2_000
 const REMOVAL_TIMEOUT_MS = 5_000
 const LIVE_STATES = ['new', 'pending', 'assigned', 'accepted', 'preparing', 'ready', 'starting', 'running']
@@ -173,7 +173,7 @@ export class OneOffSession implements AsyncDisposable {
       }
     }
     await clock.sleep(RETRY_MS)
-    const found = await poll(attempt, { clock, intervalMs: RETRY_MS, timeoutMs: OUTAGE_TIMEOUT_MS, signal })
+    const found = await poll(attempt, { clock, intervalMs: RETRY_MS, timeoutMs: API_OUTAGE_TIMEOUT_MS, signal })
     if (found !== undefined) return found
     throw oneOffError(`${messageOf(last)}\n${this.#task.name} may still run: \`shoal task ls\` shows it`)
   }
@@ -242,12 +242,12 @@ export class OneOffClient {
     const { clock } = this.#context
     const beganMs = clock.monotonicMs()
     let [clearMs, printed] = [beganMs, '']
-    for (; ; await clock.sleep(LEASE_RENEWAL_MS, signal)) {
+    for (; ; await clock.sleep(STATE_POLL_INTERVAL_MS, signal)) {
       const task = await this.renewLease(signal)
       if (hasEnded(task) || LIVE_STATES.indexOf(task.State) >= LIVE_STATES.indexOf(state)) return task
       const nowMs = clock.monotonicMs()
       if (task.Error === '') clearMs = nowMs
-      if (nowMs - clearMs > BLOCKED_TIMEOUT_MS) throw oneOffError(task.Error)
+      if (nowMs - clearMs > TASK_BLOCKED_TIMEOUT_MS) throw oneOffError(task.Error)
       const reason = task.Error || (task.State === 'preparing' ? 'its node is pulling the image' : printed)
       if (reason !== printed && nowMs - beganMs > PROGRESS_DELAY_MS)
         printError(this.#context, `Waiting: ${(printed = reason)}`)
@@ -257,7 +257,7 @@ export class OneOffClient {
   /** Renews the lease periodically until the signal aborts, ignoring errors. */
   async keepAlive(signal: AbortSignal): Promise<void> {
     const renew = async (): Promise<false> => this.renewLease(signal).then(returnFalse, returnFalse)
-    await poll(renew, { clock: this.#context.clock, intervalMs: RENEW_MS, signal }).catch(returnFalse)
+    await poll(renew, { clock: this.#context.clock, intervalMs: LEASE_RENEWAL_INTERVAL_MS, signal }).catch(returnFalse)
   }
 
   /** Removes the task, best effort. On failure, the leader removes it when its lease expires. */
@@ -282,7 +282,7 @@ export class OneOffClient {
     const task = await poll(attempt, {
       clock: this.#context.clock,
       intervalMs: RETRY_MS,
-      timeoutMs: OUTAGE_TIMEOUT_MS,
+      timeoutMs: API_OUTAGE_TIMEOUT_MS,
       signal,
     })
     if (task !== undefined) return task

@@ -16,7 +16,7 @@ import { isNamedBy, isSticky, mountSettings, plainVolumeMounts } from '../../../
 import { SINGLE_WRITER_LABEL, storedVolumeSettings, volumeName } from '../../../api/swarm/volume/volume-labels.ts'
 import { ShoalError } from '../../../base/errors.ts'
 
-const ONE_OFFS_MAX = 100
+const LIVE_ONE_OFFS_PER_CLUSTER_MAX = 100
 /** Maximum total length of the command and environment, which are written to the Raft store. */
 const REQUEST_CHARACTERS_MAX = 256 * 1024
 /** Database servers that need exclusive access to their files. Their locks are missing or fail across containers. */
@@ -87,9 +87,9 @@ function limitViolation(
   if ([...entrypoint, ...args, ...env, user, dir].join(' ').length > REQUEST_CHARACTERS_MAX)
     return `command and variables are longer than ${REQUEST_CHARACTERS_MAX} characters; send data to standard input`
   const live = view.list('task').filter(task => isOneOff(task) && isTaskLive(task))
-  return live.length < ONE_OFFS_MAX
+  return live.length < LIVE_ONE_OFFS_PER_CLUSTER_MAX
     ? undefined
-    : `the cluster has ${ONE_OFFS_MAX} one-off tasks, which is the limit; \`shoal task ls\` lists them`
+    : `the cluster has ${LIVE_ONE_OFFS_PER_CLUSTER_MAX} one-off tasks, which is the limit; \`shoal task ls\` lists them`
 }
 
 function dataSafetyViolation(view: StoreView, service: Service, request: CreateOneOffRequest): string | undefined {
@@ -130,7 +130,8 @@ function chooseReplica(view: StoreView, service: Service, request: CreateOneOffR
       `service ${service.spec?.annotations?.name} has neither a task nor data in slot ${request.slot}`,
     )
   const { slot } = fitting.find(each => each.nodeId === nodeId) ?? fitting[0] ?? { slot: firstSlotOf(service) }
-  if (nodeId !== '' || !hasFilesOnNode(service) || stored.some(each => each.slot === slot)) return { slot, nodeId }
+  if (nodeId !== '' || !hasUntrackedLocalData(service) || stored.some(each => each.slot === slot))
+    return { slot, nodeId }
   return { slot, nodeId: tasks.find(task => task.slot === slot && task.nodeId !== '')?.nodeId ?? '' }
 }
 
@@ -157,7 +158,7 @@ function replicasWithData(view: StoreView, service: Service): readonly DataSourc
 }
 
 /** Whether the service mounts node-local data that the scheduler does not track: bind mounts or non-sticky volumes. */
-function hasFilesOnNode(service: Service): boolean {
+function hasUntrackedLocalData(service: Service): boolean {
   const sticky = plainVolumeMounts(service, service.spec?.task).filter(mount => isSticky(service, mount))
   return (service.spec?.task?.container?.mounts ?? []).some(
     mount => mount.type === 'bind' || (mount.type === 'volume' && mount.source !== '' && !sticky.includes(mount)),
@@ -183,7 +184,7 @@ function oneOffSpec(view: StoreView, service: Service, request: CreateOneOffRequ
   return {
     ...spec,
     container: oneOffContainerSpec(spec.container ?? make('ContainerSpec', {}), request),
-    networks: networkAttachmentsOf(view, service),
+    networks: oneOffNetworkAttachments(view, service),
     restart: make('RestartPolicy', { condition: 'none' }),
     placement: {
       ...placement,
@@ -222,7 +223,7 @@ function oneOffContainerSpec(spec: ContainerSpec, request: CreateOneOffRequest):
   }
 }
 
-function networkAttachmentsOf(view: StoreView, { spec }: Service): readonly NetworkAttachmentConfig[] {
+function oneOffNetworkAttachments(view: StoreView, { spec }: Service): readonly NetworkAttachmentConfig[] {
   return networksOf(spec)
     .filter(({ target }) => view.get('network', target)?.spec?.ingress !== true)
     .map(network => ({ ...network, aliases: [], addresses: [] }))

@@ -28,7 +28,7 @@ export const ONE_OFF_TASKS: ManagerFeature<OneOffWork> = {
       return { task: await store.update(tx => createOneOff(tx, request, made), cancellationOf(context)) }
     }),
     unaryRpc(ONE_OFFS_RPC.start, MANAGER_WRITE, async ({ id }, context) => ({
-      task: await store.update(tx => setDesiredState(tx, id, 'running'), cancellationOf(context)),
+      task: await store.update(tx => advanceDesiredState(tx, id, 'running'), cancellationOf(context)),
     })),
     unaryRpc(ONE_OFFS_RPC.renew, MANAGER_READ, ({ id }) => {
       const task = findOneOff(store.view(), id)
@@ -36,12 +36,12 @@ export const ONE_OFF_TASKS: ManagerFeature<OneOffWork> = {
       return { task }
     }),
     unaryRpc(ONE_OFFS_RPC.remove, MANAGER_WRITE, async ({ id }, context) => ({
-      task: await store.update(tx => setDesiredState(tx, id, 'remove'), cancellationOf(context)),
+      task: await store.update(tx => advanceDesiredState(tx, id, 'remove'), cancellationOf(context)),
     })),
   ],
 }
 
-function setDesiredState(tx: StoreTx, ref: string, desiredState: 'running' | 'remove'): Task {
+function advanceDesiredState(tx: StoreTx, ref: string, desiredState: 'running' | 'remove'): Task {
   const task = findOneOff(tx, ref)
   if (compareTaskStates(task.desiredState, desiredState) >= 0) return task
   tx.update('task', { ...task, desiredState })

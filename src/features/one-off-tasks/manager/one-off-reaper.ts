@@ -34,11 +34,11 @@ export class OneOffReaper implements Reconciler {
     const task = view.get('task', id)
     if (task === undefined) this.#renewedMs.delete(id)
     if (task === undefined || task.desiredState === 'remove') return { writes: [] }
-    if (isTaskDesired(task) && hasLostData(view, task)) return setDesiredState(task, 'shutdown')
+    if (isTaskDesired(task) && hasVolumeMovedAway(view, task)) return desiredStateDecision(task, 'shutdown')
     if (!this.#renewedMs.has(id)) this.renew(id, nowMs)
-    if (!needsClient(task)) return { writes: [] }
+    if (!isRemovedOnLeaseExpiry(task)) return { writes: [] }
     const endMs = (this.#renewedMs.get(id) ?? nowMs) + ONE_OFF_LEASE_MS
-    return nowMs < endMs ? { writes: [], wakeAtMs: endMs } : setDesiredState(task, 'remove')
+    return nowMs < endMs ? { writes: [], wakeAtMs: endMs } : desiredStateDecision(task, 'remove')
   }
 }
 
@@ -46,17 +46,17 @@ export class OneOffReaper implements Reconciler {
  * Whether the task is removed when its lease expires. A pending task must not start hours later with nobody watching,
  * and a finished task is kept only so that its client can read the exit status.
  */
-function needsClient(task: Task): boolean {
+function isRemovedOnLeaseExpiry(task: Task): boolean {
   const state = stateOf(task)
   if (task.spec?.container?.tty === true || isAtMost(state, 'ready')) return true
   return state === 'starting' ? task.status?.err !== '' : state !== 'running'
 }
 
 /** Whether a volume of the task has moved to another node, as after a failover or a restore. */
-function hasLostData(view: StoreView, task: Task): boolean {
+function hasVolumeMovedAway(view: StoreView, task: Task): boolean {
   return volumesOfTask(view, task).some(volume => volume.nodeId !== task.nodeId || volume.move?.phase === 'finishing')
 }
 
-function setDesiredState(task: Task, desiredState: 'shutdown' | 'remove'): Decision {
+function desiredStateDecision(task: Task, desiredState: 'shutdown' | 'remove'): Decision {
   return { writes: [{ action: 'update', kind: 'task', object: { ...task, desiredState } }] }
 }

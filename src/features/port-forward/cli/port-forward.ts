@@ -12,7 +12,7 @@ import { ServiceTunnel } from './service-tunnel.ts'
 
 const LOOPBACK_PATTERN = /^(localhost|127\..*|::1)$/
 /** Minimum time before the same error is printed again, so that a failing connection pool prints one line. */
-const REPEAT_AFTER_MS = 5_000
+const ERROR_REPEAT_INTERVAL_MS = 5_000
 const NO_IPV6 = ['EADDRNOTAVAIL', 'EAFNOSUPPORT']
 const LISTEN_ERRORS: Readonly<Record<string, string>> = {
   EADDRINUSE: 'the port is in use',
@@ -119,7 +119,7 @@ class Forwarder implements Disposable {
 
   #printThrottled(message: string): void {
     const atMs = this.#context.clock.monotonicMs()
-    if (message === this.#lastPrinted.message && atMs < this.#lastPrinted.atMs + REPEAT_AFTER_MS) return
+    if (message === this.#lastPrinted.message && atMs < this.#lastPrinted.atMs + ERROR_REPEAT_INTERVAL_MS) return
     this.#lastPrinted = { message, atMs }
     printError(this.#context, message)
   }

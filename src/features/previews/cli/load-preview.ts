@@ -10,7 +10,10 @@ import { previewModel, type PreviewModel } from './compose/preview-model.ts'
 import { fetchWildcardHosts, reservePreview } from './preview-api.ts'
 import { readPreviewFlags, type PREVIEW_FLAGS, type PreviewOptions } from './preview-flags.ts'
 
-const FILE_NAMES = ['compose', 'docker-compose'].flatMap(name => [`${name}.preview.yaml`, `${name}.preview.yml`])
+const OVERRIDE_FILE_NAMES = ['compose', 'docker-compose'].flatMap(name => [
+  `${name}.preview.yaml`,
+  `${name}.preview.yml`,
+])
 
 interface LoadedStack {
   readonly stack: string
@@ -25,7 +28,7 @@ type LoadProject<T extends LoadedStack> = (adjust: (options: LoadOptions) => Loa
  * a dry run. The model's warnings then say what differs from production.
  * @throws ShoalError `bad-flag`, `bad-stack-file`, `managers-outdated`, and errors from the managers
  */
-export async function loadMaybePreview<T extends LoadedStack>(
+export async function loadStackOrReservePreview<T extends LoadedStack>(
   context: CliContext,
   flags: FlagValues<typeof PREVIEW_FLAGS>,
   load: LoadProject<T>,
@@ -36,10 +39,10 @@ export async function loadMaybePreview<T extends LoadedStack>(
   const domains = { given: requested.domain, wildcards: await fetchWildcardHosts(context) }
   // The first pass finds the host names for the variables, and rejects unsafe files before any secret is read or
   // command is run.
-  const draft = await loadWith(load, previewVariables(requested.slug), { omitsData: true })
+  const draft = await loadWithPreviewFiles(load, previewVariables(requested.slug), { omitsData: true })
   const plan = { of: draft.loaded.stack, slug: requested.slug, file: draft.file, domains }
   const drafted = previewModel(draft.loaded.model, plan)
-  const { loaded, notes } = await loadWith(load, previewVariables(requested.slug, drafted), {})
+  const { loaded, notes } = await loadWithPreviewFiles(load, previewVariables(requested.slug, drafted), {})
   const request = { Of: plan.of, Name: requested.name, Lifetime: requested.lifetimeSeconds }
   const preview = await reservePreview(context, request, isDryRun)
   const previewHosts = [...drafted.hosts.values()].flat().map(({ host }) => host)
@@ -48,14 +51,14 @@ export async function loadMaybePreview<T extends LoadedStack>(
   return { ...loaded, stack: made.stack, model: { ...made.model, warnings } }
 }
 
-async function loadWith<T extends LoadedStack>(
+async function loadWithPreviewFiles<T extends LoadedStack>(
   load: LoadProject<T>,
   variables: Readonly<Record<string, string>>,
   more: Pick<LoadOptions, 'omitsData'>,
 ): Promise<{ readonly loaded: T; readonly file: string; readonly notes: readonly string[] }> {
   let found = { file: '', notes: [] as readonly string[] }
   const loaded = await load(given => {
-    const { options, notes } = previewFiles(given)
+    const { options, notes } = previewLoadSetup(given)
     found = { file: options.previewFile, notes }
     return { ...options, ...more, environment: { ...options.environment, ...variables } }
   })
@@ -75,18 +78,18 @@ function expiryNote({ Stack, ExpiresAt }: PreviewJson): string {
   return `Preview: the stack ${Stack} is removed with its data at ${time} UTC`
 }
 
-interface PreviewFiles {
+interface PreviewLoadSetup {
   readonly options: LoadOptions & { readonly previewFile: string }
   readonly notes: readonly string[]
 }
 
 /** Appends the override file (compose.preview.yaml), if there is one, and reads `.env.preview` instead of `.env`. */
-function previewFiles(options: LoadOptions): PreviewFiles {
+function previewLoadSetup(options: LoadOptions): PreviewLoadSetup {
   const folder = projectFolder(options)
   const files = new TextFiles(options.folder, new Uint8Array())
-  const given = options.files.find(file => FILE_NAMES.includes(basename(file)))
-  const found = given ?? FILE_NAMES.map(name => join(folder, name)).find(path => files.exists(path))
-  const previewFile = files.shown(found ?? join(folder, FILE_NAMES[0] ?? ''))
+  const given = options.files.find(file => OVERRIDE_FILE_NAMES.includes(basename(file)))
+  const found = given ?? OVERRIDE_FILE_NAMES.map(name => join(folder, name)).find(path => files.exists(path))
+  const previewFile = files.shown(found ?? join(folder, OVERRIDE_FILE_NAMES[0] ?? ''))
   const dotEnv = resolve(folder, '.env')
   const own = [previewEnvFile(dotEnv)].filter(path => files.exists(path))
   const isLeftOut = options.envFiles === undefined && own.length === 0 && files.exists(dotEnv)

@@ -1,4 +1,4 @@
-import type { HttpIngress } from '../../ingress/model.ts'
+import type { IngressStatus } from '../../ingress/model.ts'
 import { versionNeeded } from '../../../api/swarm/capability.ts'
 import { isWildcard } from '../../../api/swarm/http/certificate-names.ts'
 import { ShoalError } from '../../../base/errors.ts'
@@ -24,7 +24,7 @@ export async function listPreviews(context: CliContext): Promise<readonly Previe
 
 /** Lists the wildcard host names that have a route. Certificates of wildcards without a route are not renewed. */
 export async function fetchWildcardHosts(context: CliContext): Promise<readonly Wildcard[]> {
-  const { Routes } = await requirePreviewSupport(context.api().get<HttpIngress>('/shoal/ingress'))
+  const { Routes } = await requirePreviewSupport(context.api().get<IngressStatus>('/shoal/ingress'))
   return Routes.flatMap(({ Host, TLS }) => (isWildcard(Host) ? { domain: Host.slice(2), tls: TLS } : []))
 }
 

@@ -10,7 +10,7 @@ import { PREVIEW_LABEL, previewIdOf, previewMarkOf } from '../../../api/swarm/la
 import { isOneOff } from '../../../api/swarm/one-off.ts'
 import { stackOf } from '../../../api/swarm/stack.ts'
 import { ShoalError } from '../../../base/errors.ts'
-import { hostsOfPreview, PREVIEW, previewOfStack } from './records.ts'
+import { hostsOfPreview, PREVIEW_RECORD, previewOfStack } from './records.ts'
 
 const STACK_OBJECT_KINDS = [
   ['network', 'networks'],
@@ -22,7 +22,7 @@ const STACK_OBJECT_KINDS = [
  * Keeps previews and ordinary stacks apart, whichever client deploys them.
  * @throws ShoalError `preview-conflict` (conflict)
  */
-export function checkPreview(
+export function checkPreviewIsolation(
   view: StoreView,
   spec: ServiceSpec,
   before: Service | undefined,
@@ -75,11 +75,11 @@ export function previewConflict(message: string): ShoalError {
 }
 
 /** Marks the preview of a removed stack, so that its volumes, images and certificates are deleted. */
-export function markRemoved(tx: StoreTx, stack: string): void {
+export function markPreviewAndOneOffsRemoved(tx: StoreTx, stack: string): void {
   const preview = previewOfStack(tx, stack)
   if (preview?.value.stack !== stack) return
   const hosts = hostsOfPreview(tx, preview)
-  PREVIEW.put(tx, preview.name, { ...preview.value, hosts, isRemoved: true, expiresAtMs: 0 })
+  PREVIEW_RECORD.put(tx, preview.name, { ...preview.value, hosts, isRemoved: true, expiresAtMs: 0 })
   // A one-off task, such as a forgotten console, must not block the removal.
   for (const task of tx.list('task'))
     if (isOneOff(task) && stackOf(task.serviceAnnotations) === stack)

@@ -20,19 +20,25 @@ import { stackOf } from '../../../api/swarm/stack.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import { createId } from '../../../base/ids.ts'
 import { cancellationOf } from '../../../base/rpc.ts'
-import { checkPreview, confinePreview, markRemoved, ownsImage, previewConflict } from './admission.ts'
+import {
+  checkPreviewIsolation,
+  confinePreview,
+  markPreviewAndOneOffsRemoved,
+  ownsImage,
+  previewConflict,
+} from './admission.ts'
 import { leftoverFilter, PreviewReaper } from './reaper.ts'
-import { livePreviews, PREVIEW, previewOfStack } from './records.ts'
+import { livePreviews, PREVIEW_RECORD, previewOfStack } from './records.ts'
 
 /** The manager side of previews: stacks that expire. manager/stack deploys and removes them like other stacks. */
 export const PREVIEWS: ManagerFeature = {
   name: 'previews',
-  checkSpec: checkPreview,
+  checkSpec: checkPreviewIsolation,
   adjustStack: confinePreview,
-  onStackRemove: markRemoved,
+  onStackRemove: markPreviewAndOneOffsRemoved,
   ownsImage,
   adjustProblems: ({ view }, findings, routes) => withoutPreviewProblems(view, routes, findings),
-  kinds: [PREVIEW],
+  kinds: [PREVIEW_RECORD],
   lead: deps => ({ services: [new PreviewReaper(deps)] }),
   rpcs: ({ store, clock, random }) => [
     unaryRpc(PREVIEWS_RPC.reserve, MANAGER_WRITE, async (request, context) => {
@@ -81,7 +87,7 @@ export function reservePreview(
     ...(known?.value ?? make('Preview', { stack, of, name, createdAtMs: nowMs })),
     expiresAtMs: nowMs + lifetimeMs,
   }
-  PREVIEW.put(tx, id, preview)
+  PREVIEW_RECORD.put(tx, id, preview)
   return { id, preview }
 }
 

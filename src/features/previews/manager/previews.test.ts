@@ -15,7 +15,7 @@ import { MemoryLogger } from '../../../platform/log/memory-logger.ts'
 import { managerFeatures } from '../../manager.ts'
 import { reservePreview } from './feature.ts'
 import { leftoverFilter, PreviewReaper } from './reaper.ts'
-import { PREVIEW } from './records.ts'
+import { PREVIEW_RECORD } from './records.ts'
 
 const [ID, STACK, HOST, HOUR_MS] = ['abcdefghij', 'shop-7', '7.shop.test', 3_600_000]
 const { signal } = new AbortController()
@@ -74,7 +74,7 @@ test('of an expired preview only what another service uses stays, and only that 
   await world.until(() => world.count('service') === 1)
   assert.equal(world.count('network'), 1)
   await world.remove('probe')
-  await world.until(() => world.count('network') === 0 && PREVIEW.list(world.store.view()).length === 0)
+  await world.until(() => world.count('network') === 0 && PREVIEW_RECORD.list(world.store.view()).length === 0)
 })
 
 test("a certificate and an image that arrive after the removal go too, but no other's", async () => {

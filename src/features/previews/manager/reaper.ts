@@ -10,7 +10,7 @@ import { volumeName } from '../../../api/swarm/volume/volume-labels.ts'
 import { TaskGroup } from '../../../base/async/task-group.ts'
 import { Wakeup } from '../../../base/async/wakeup.ts'
 import { messageOf, ShoalError } from '../../../base/errors.ts'
-import { hostsOfPreview, livePreviews, PREVIEW } from './records.ts'
+import { hostsOfPreview, livePreviews, PREVIEW_RECORD } from './records.ts'
 
 /** Longest sleep between expiry checks, because timers ignore changes of the wall clock and host suspends. */
 const POLL_INTERVAL_MS = 60_000
@@ -86,7 +86,7 @@ export class PreviewReaper implements LeaderService {
     }
     await store.update(tx => {
       removePreviewArtifacts(tx, this.#routes)
-      updateRecords(tx, this.#routes, nowMs)
+      updateAndPruneRecords(tx, this.#routes, nowMs)
     }, signal)
   }
 
@@ -99,7 +99,7 @@ export class PreviewReaper implements LeaderService {
     const { store } = this.#deps
     const ifDue = (work: (tx: StoreTx, stack: string) => void): Promise<boolean> =>
       store.update(tx => {
-        const preview = PREVIEW.get(tx, id)?.value
+        const preview = PREVIEW_RECORD.get(tx, id)?.value
         const isDue = preview !== undefined && !preview.isRemoved && preview.expiresAtMs <= nowMs
         if (isDue) work(tx, preview.stack)
         return isDue
@@ -115,7 +115,7 @@ export class PreviewReaper implements LeaderService {
 
   #nextPollDelayMs(): number | undefined {
     const { store, clock } = this.#deps
-    if (PREVIEW.list(store.view()).length === 0) return undefined
+    if (PREVIEW_RECORD.list(store.view()).length === 0) return undefined
     const waits = livePreviews(store.view()).map(({ name: id, value }) =>
       this.#blocked.has(id) ? Math.max(RETRY_MS, value.expiresAtMs - clock.nowMs()) : value.expiresAtMs - clock.nowMs(),
     )
@@ -124,17 +124,17 @@ export class PreviewReaper implements LeaderService {
 }
 
 /** Records the new host names of live previews, and deletes the records of removed previews after the grace period. */
-function updateRecords(tx: StoreTx, routes: ServiceRoutes, nowMs: number): void {
-  for (const record of PREVIEW.list(tx)) {
+function updateAndPruneRecords(tx: StoreTx, routes: ServiceRoutes, nowMs: number): void {
+  for (const record of PREVIEW_RECORD.list(tx)) {
     const { name: id, value } = record
     if (value.isRemoved) {
       if (value.expiresAtMs === 0 && value.hosts.length > 0)
-        PREVIEW.put(tx, id, { ...value, expiresAtMs: nowMs + ACME_ORDER_GRACE_MS })
-      else if (nowMs >= value.expiresAtMs) PREVIEW.remove(tx, id)
+        PREVIEW_RECORD.put(tx, id, { ...value, expiresAtMs: nowMs + ACME_ORDER_GRACE_MS })
+      else if (nowMs >= value.expiresAtMs) PREVIEW_RECORD.remove(tx, id)
       continue
     }
     const hosts = hostsOfPreview(tx, record, routes)
-    if (hosts.length > value.hosts.length) PREVIEW.put(tx, id, { ...value, hosts })
+    if (hosts.length > value.hosts.length) PREVIEW_RECORD.put(tx, id, { ...value, hosts })
   }
 }
 
@@ -155,7 +155,7 @@ function affectsPreviews(change: StoreChange): boolean {
     case 'cluster':
       return true
     default:
-      return PREVIEW.namesIn(change).length > 0
+      return PREVIEW_RECORD.namesIn(change).length > 0
   }
 }
 
@@ -166,12 +166,12 @@ export function leftoverFilter(view: StoreView): (name: string) => boolean {
   return name => {
     const id = previewMarkOf(name)
     if (id === undefined || live.has(id)) return false
-    used ??= markedNamesInUse(view)
+    used ??= previewArtifactsInUse(view)
     return !used.includes(imageBaseName(name))
   }
 }
 
-function markedNamesInUse(view: StoreView): readonly string[] {
+function previewArtifactsInUse(view: StoreView): readonly string[] {
   return view
     .list('service')
     .flatMap(({ spec }) => spec?.task?.container ?? [])
@@ -200,7 +200,7 @@ function removePreviewArtifacts(tx: StoreTx, routes: ServiceRoutes): void {
  * route, belongs to another stack and stays.
  */
 function removeCertificates(tx: StoreTx, routes: ServiceRoutes): void {
-  const removed = PREVIEW.list(tx).filter(({ value }) => value.isRemoved)
+  const removed = PREVIEW_RECORD.list(tx).filter(({ value }) => value.isRemoved)
   if (removed.length === 0) return
   const served = new Set(routes.allServed(tx.list('service'), tx.cluster()).map(({ host }) => host))
   for (const { id, meta, certificate } of tx.list('secret')) {

@@ -8,10 +8,15 @@ import { previewIdOf } from '../../../api/swarm/labels/preview.ts'
 const HOST_NAMES_PER_PREVIEW_MAX = 100
 
 /** The stored record of a preview, keyed by the preview's id. */
-export const PREVIEW = resourceKind({ type: 'preview', message: 'Preview', countMax: 2_000, bytesMax: 32 * 1024 })
+export const PREVIEW_RECORD = resourceKind({
+  type: 'preview',
+  message: 'Preview',
+  countMax: 2_000,
+  bytesMax: 32 * 1024,
+})
 
 export function livePreviews(view: StoreView): readonly Stored<Preview>[] {
-  return PREVIEW.list(view).filter(({ value }) => !value.isRemoved)
+  return PREVIEW_RECORD.list(view).filter(({ value }) => !value.isRemoved)
 }
 
 /** Finds the live preview with this stack name. Case is ignored, as in the names of the stack's objects. */

@@ -28,8 +28,8 @@ import type {
   BackupStatusJson,
   FindBackupsJson,
   JobFailureJson,
-  RepositoryJson,
-  RestoreJson,
+  RepositorySelectorJson,
+  RestoreRequestJson,
   RestorePlanJson,
   StartBackupJson,
 } from '../model.ts'
@@ -83,7 +83,7 @@ export function volumeBackupRoutes(backend: VolumeBackupsBackend): readonly Rule
       },
     ),
     ruledRoute('POST', '/shoal/volumes/{name}/restore', admin('volume restore'), async request => {
-      const body = await request.json<RestoreJson>(RESTORE_BODY)
+      const body = await request.json<RestoreRequestJson>(RESTORE_BODY)
       const { Node: node = '', Backup = '', Source: source = '' } = body
       const { Only: only = false, Force: force = false, DryRun: dryRun = false } = body
       const fields = { name: request.params.name ?? '', node, source, only, force, dryRun, ...repositoryFields(body) }
@@ -101,7 +101,7 @@ export function volumeBackupRoutes(backend: VolumeBackupsBackend): readonly Rule
   ]
 }
 
-function repositoryFields({ From = '', Secret = '', Settings = '' }: RepositoryJson): {
+function repositoryFields({ From = '', Secret = '', Settings = '' }: RepositorySelectorJson): {
   from: string
   repository: RepositoryRef
 } {

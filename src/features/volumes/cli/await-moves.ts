@@ -13,7 +13,7 @@ const OUTAGE_TIMEOUT_MS = 60_000
 const INSTALL_TIMEOUT_MS = 60_000
 
 /** Polls the selected volumes and prints their progress until `isOver`. @returns the final state of the volumes */
-async function showProgress(
+async function showProgressUntil(
   context: CliContext,
   isSelected: (volume: StickyVolumeJson) => boolean,
   isOver: (volumes: readonly StickyVolumeJson[]) => boolean,
@@ -48,7 +48,7 @@ async function showProgress(
 }
 
 /** Waits until the nodes have put moved or restored data in place, so that the user's next command finds it. */
-export async function awaitInstalled(
+export async function awaitDataInPlace(
   context: CliContext,
   isSelected: (volume: StickyVolumeJson) => boolean,
 ): Promise<void> {
@@ -56,7 +56,7 @@ export async function awaitInstalled(
   const isInstalling = (volume: StickyVolumeJson): boolean => volume.Installing === true
   const isOver = (volumes: readonly StickyVolumeJson[]): boolean =>
     !volumes.some(isInstalling) || context.clock.monotonicMs() > endMs
-  for (const { Name, Node } of (await showProgress(context, isSelected, isOver)).filter(isInstalling))
+  for (const { Name, Node } of (await showProgressUntil(context, isSelected, isOver)).filter(isInstalling))
     context.stderr.write(`Warning: node ${Node} has not yet put the data of ${Name} in place; tasks wait for it\n`)
 }
 
@@ -64,12 +64,12 @@ export async function awaitInstalled(
 export async function awaitMove(context: CliContext, begun: readonly StickyVolumeJson[]): Promise<void> {
   const moveId = begun[0]?.Move?.ID
   const ids = begun.map(({ ID }) => ID)
-  const ended = await showProgress(context, matchesAnyId(ids), volumes =>
+  const ended = await showProgressUntil(context, matchesAnyId(ids), volumes =>
     volumes.every(({ Move }) => Move?.ID !== moveId),
   )
   const stayed = ended.find(({ ID, Epoch }) => Epoch === begun.find(each => each.ID === ID)?.Epoch)
   if (stayed === undefined) {
-    await awaitInstalled(context, matchesAnyId(ids))
+    await awaitDataInPlace(context, matchesAnyId(ids))
     return print(context, ended.map(moveResultText).join('\n'))
   }
   const why = stayed.MoveFailure?.Message ?? 'the move was ended'
@@ -80,9 +80,11 @@ export async function awaitMove(context: CliContext, begun: readonly StickyVolum
  * Waits until the node has switched to the data selected with `volume use`.
  * @throws ShoalError `volume-transfer-failed`
  */
-export async function awaitUse(context: CliContext, chosen: readonly StickyVolumeJson[]): Promise<void> {
+export async function awaitDataSwitch(context: CliContext, chosen: readonly StickyVolumeJson[]): Promise<void> {
   const isOver = ({ Source, State }: StickyVolumeJson): boolean => Source === undefined || State !== 'here'
-  const ended = await showProgress(context, matchesAnyId(chosen.map(({ ID }) => ID)), volumes => volumes.every(isOver))
+  const ended = await showProgressUntil(context, matchesAnyId(chosen.map(({ ID }) => ID)), volumes =>
+    volumes.every(isOver),
+  )
   const failed = ended.find(({ Source }) => Source !== undefined)
   if (failed !== undefined) throw transferError(failed.Problem ?? `volume ${failed.Name} is ${failed.State}`)
   print(context, ended.map(moveResultText).join('\n'))
@@ -97,8 +99,8 @@ export async function awaitDrain(context: CliContext, nodeId: string): Promise<v
   const ids = Volumes.filter(({ NodeID, Services }) => NodeID === nodeId && Services.length > 0).map(({ ID }) => ID)
   const isSettled = ({ NodeID, Stuck, State, Services }: StickyVolumeJson): boolean =>
     NodeID !== nodeId || Stuck !== undefined || State === 'away' || State === 'lost' || Services.length === 0
-  const ended = await showProgress(context, matchesAnyId(ids), volumes => volumes.every(isSettled))
-  await awaitInstalled(context, matchesAnyId(ids))
+  const ended = await showProgressUntil(context, matchesAnyId(ids), volumes => volumes.every(isSettled))
+  await awaitDataInPlace(context, matchesAnyId(ids))
   print(
     context,
     ended

@@ -11,9 +11,9 @@ import type { CliContext } from '../../../cli/cli-context.ts'
 import { text, type FlagValues } from '../../../cli/command/flag.ts'
 import { badUsage } from '../../../cli/command/parse.ts'
 import { openFile } from '../../../cli/files.ts'
-import type { RepositoryJson } from '../model.ts'
+import type { RepositorySelectorJson } from '../model.ts'
 
-const FILE_BYTES_MAX = 128 * 1024
+const SETTINGS_FILE_BYTES_MAX = 128 * 1024
 
 export const REPOSITORY_FLAGS = {
   from: text('Node of the volume, if several nodes have one of that name'),
@@ -31,7 +31,7 @@ export async function resolveRepositorySettings(
   context: CliContext,
   flags: FlagValues<typeof REPOSITORY_FLAGS>,
   asksTwice = false,
-): Promise<RepositoryJson> {
+): Promise<RepositorySelectorJson> {
   const { from: From, secret, settings, repository, 'passphrase-file': passphraseFile } = flags
   if (settings === undefined && repository === undefined) {
     if (passphraseFile !== undefined) throw badUsage('--passphrase-file needs --repository or --settings')
@@ -68,7 +68,7 @@ async function readText(context: CliContext, path: string): Promise<string> {
   let bytes = Buffer.alloc(0)
   for await (const chunk of stream) {
     bytes = Buffer.concat([bytes, Buffer.from(chunk as Buffer)])
-    if (bytes.length > FILE_BYTES_MAX) throw badUsage(`${path} is too large for settings or a passphrase`)
+    if (bytes.length > SETTINGS_FILE_BYTES_MAX) throw badUsage(`${path} is too large for settings or a passphrase`)
   }
   return decodeSettings(bytes)
 }

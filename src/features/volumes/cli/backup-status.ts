@@ -49,7 +49,7 @@ export const VOLUME_BACKUP_STATUS = command({
 })
 
 /** Polls the volumes' statuses until `find` returns a result. */
-export async function pollJob<T>(
+export async function pollBackupStatusUntil<T>(
   context: CliContext,
   find: (statuses: readonly BackupStatusJson[]) => T | undefined,
 ): Promise<T> {
@@ -60,7 +60,7 @@ export async function pollJob<T>(
       .get<BackupStatusJson[]>('/shoal/backups')
       .catch((error: unknown) => {
         if (clock.monotonicMs() - answeredMs < OUTAGE_TIMEOUT_MS) return undefined
-        throw jobFailed(`${messageOf(error)}; the job may go on, see \`shoal volume backup-status\``)
+        throw jobFailedError(`${messageOf(error)}; the job may go on, see \`shoal volume backup-status\``)
       })
     if (statuses === undefined) continue
     answeredMs = clock.monotonicMs()
@@ -69,7 +69,7 @@ export async function pollJob<T>(
   }
 }
 
-export function jobFailed(message: string): ShoalError {
+export function jobFailedError(message: string): ShoalError {
   return new ShoalError('failed-precondition', 'backup-job-failed', message)
 }
 

@@ -6,7 +6,7 @@ import { badUsage } from '../../../cli/command/parse.ts'
 import { LiveLines } from '../../../cli/output/live-lines.ts'
 import type { BackupStatusJson, StartBackupJson } from '../model.ts'
 import { resolveRepositorySettings, REPOSITORY_FLAGS } from './backup-repository.ts'
-import { jobFailed, pollJob, shortBackupId } from './backup-status.ts'
+import { jobFailedError, pollBackupStatusUntil, shortBackupId } from './backup-status.ts'
 
 export const VOLUME_BACKUP = command({
   usage: '[OPTIONS] VOLUME',
@@ -54,14 +54,14 @@ async function waitForBackup(
   isQuiet: boolean,
 ): Promise<readonly BackupStatusJson[]> {
   const lines = new LiveLines(context, isQuiet || context.stdout.isTTY !== true)
-  return pollJob(context, statuses => {
+  return pollBackupStatusUntil(context, statuses => {
     const running = statuses.find(({ Running }) => Running?.JobID === id)?.Running
     lines.show(running === undefined ? [] : [progressText(running)])
     if (running !== undefined) return undefined
     const done = statuses.filter(({ Last }) => Last?.JobID === id)
     if (done.length > 0) return done
     const failure = statuses.find(({ Failure }) => Failure?.JobID === id)?.Failure
-    throw jobFailed(
+    throw jobFailedError(
       failure === undefined
         ? `the result of the backup is gone; \`shoal volume backups ${name}\` shows whether it was saved`
         : `the backup of volume ${name} failed: ${failure.Message}`,

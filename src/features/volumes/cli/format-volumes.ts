@@ -8,7 +8,7 @@ type StickyRow = Readonly<
   Record<'Name' | 'Node' | 'State' | 'Epoch' | 'Services' | 'Copies' | 'Origin' | 'Problem', string>
 >
 
-export function listStickyVolumes(volumes: readonly StickyVolumeJson[], nowMs: number): Listing<StickyRow> {
+export function stickyVolumeTable(volumes: readonly StickyVolumeJson[], nowMs: number): Listing<StickyRow> {
   const age = (time: string): string => `${humanDuration(nowMs - Date.parse(time)).toLowerCase()} old`
   return {
     columns: [
@@ -32,7 +32,7 @@ export function listStickyVolumes(volumes: readonly StickyVolumeJson[], nowMs: n
 }
 
 /** Formats the problems of volumes, one per line. */
-export function volumeProblems({ Volumes, Loose, Undecided = [] }: StickyVolumeList): readonly string[] {
+export function describeVolumeProblems({ Volumes, Loose, Undecided = [] }: StickyVolumeList): readonly string[] {
   return [
     ...[...Volumes, ...Undecided].flatMap(({ Name, Problem }) => (Problem === undefined ? [] : `${Name}: ${Problem}`)),
     ...Loose.map(
@@ -60,7 +60,7 @@ export function describeUnusedVolumes({ Volumes, Unused = [] }: StickyVolumeList
 }
 
 /** How the volumes came to their nodes, and moves that are under way or have failed. */
-export function volumeHistory(volumes: readonly StickyVolumeJson[]): readonly string[] {
+export function describeVolumeHistory(volumes: readonly StickyVolumeJson[]): readonly string[] {
   const at = (time: string): string => timeText(Date.parse(time))
   return volumes.flatMap(({ Name, Origin, Move, MoveFailure }) => [
     ...(Origin === undefined ? [] : [`${Name}: ${at(Origin.Time)}: ${Origin.Message}`]),

@@ -4,10 +4,10 @@ import { command } from '../../../cli/command/command.ts'
 import { text, toggle } from '../../../cli/command/flag.ts'
 import { LiveLines } from '../../../cli/output/live-lines.ts'
 import { timeText } from '../../../cli/output/time-text.ts'
-import type { RestoreJson, RestorePlanJson } from '../model.ts'
-import { awaitInstalled } from './await-moves.ts'
+import type { RestoreRequestJson, RestorePlanJson } from '../model.ts'
+import { awaitDataInPlace } from './await-moves.ts'
 import { resolveRepositorySettings, REPOSITORY_FLAGS } from './backup-repository.ts'
-import { jobFailed, pollJob, shortBackupId } from './backup-status.ts'
+import { jobFailedError, pollBackupStatusUntil, shortBackupId } from './backup-status.ts'
 
 export const VOLUME_RESTORE = command({
   usage: '[OPTIONS] VOLUME',
@@ -24,8 +24,15 @@ export const VOLUME_RESTORE = command({
   },
   run: async (context, { words: [name = ''], flags }) => {
     const { backup: Backup, node: Node, source: Source, only: Only, force: Force } = flags
-    let body: RestoreJson = { ...(await resolveRepositorySettings(context, flags)), Backup, Node, Source, Only, Force }
-    const post = async (sent: RestoreJson): Promise<RestorePlanJson> => {
+    let body: RestoreRequestJson = {
+      ...(await resolveRepositorySettings(context, flags)),
+      Backup,
+      Node,
+      Source,
+      Only,
+      Force,
+    }
+    const post = async (sent: RestoreRequestJson): Promise<RestorePlanJson> => {
       const plan = await context.api().post<RestorePlanJson>(`/shoal/volumes/${encodeURIComponent(name)}/restore`, sent)
       for (const warning of plan.Warnings ?? []) context.stderr.write(`Warning: ${warning}\n`)
       return plan
@@ -34,13 +41,13 @@ export const VOLUME_RESTORE = command({
       const plan = await post({ ...body, DryRun: true })
       const question = `Replace the data of ${plan.Replaced.join(', ')} with ${describeBackup(plan)}?`
       if (plan.Replaced.length > 0 && !(await confirm(context, question)))
-        throw jobFailed('nothing was restored; --yes replaces data without asking')
+        throw jobFailedError('nothing was restored; --yes replaces data without asking')
       body = { ...body, Backup: plan.Backup.ID }
     }
     const plan = await post(body)
     if (!flags.detach) {
       await waitForRestore(context, name, plan.JobID)
-      await awaitInstalled(context, ({ Name, Node }) => Node === plan.Node && plan.Volumes.includes(Name))
+      await awaitDataInPlace(context, ({ Name, Node }) => Node === plan.Node && plan.Volumes.includes(Name))
     }
     const verb = flags.detach ? 'Restoring' : 'Restored'
     print(context, `${verb} ${plan.Volumes.join(', ')} on node ${plan.Node} from ${describeBackup(plan)}`)
@@ -53,13 +60,13 @@ function describeBackup({ Backup: { ID, Time } }: RestorePlanJson): string {
 
 async function waitForRestore(context: CliContext, name: string, id: string): Promise<void> {
   const lines = new LiveLines(context, context.stdout.isTTY !== true)
-  await pollJob(context, statuses => {
+  await pollBackupStatusUntil(context, statuses => {
     const phase = statuses.find(({ Restoring }) => Restoring?.JobID === id)?.Restoring?.Phase
     lines.show(phase === undefined ? [] : [phase === 'copying' ? 'Reading the backup' : 'Stopping the tasks'])
     if (phase !== undefined) return undefined
     if (statuses.some(({ DataJobID }) => DataJobID === id)) return true
     const failure = statuses.find(({ RestoreFailure }) => RestoreFailure?.JobID === id)?.RestoreFailure
     const reason = failure?.Message ?? 'the volume was removed or changed meanwhile'
-    throw jobFailed(`the restore of volume ${name} failed, and has replaced nothing: ${reason}`)
+    throw jobFailedError(`the restore of volume ${name} failed, and has replaced nothing: ${reason}`)
   })
 }

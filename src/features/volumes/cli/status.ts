@@ -4,10 +4,15 @@ import { print } from '../../../cli/cli-context.ts'
 import { command } from '../../../cli/command/command.ts'
 import { text, toggle } from '../../../cli/command/flag.ts'
 import { FORMAT_HELP, renderListOf } from '../../../cli/output/list.ts'
-import { listStickyVolumes, describeUnusedVolumes, volumeHistory, volumeProblems } from './format-volumes.ts'
+import {
+  stickyVolumeTable,
+  describeUnusedVolumes,
+  describeVolumeHistory,
+  describeVolumeProblems,
+} from './format-volumes.ts'
 
 /** Exit status when a volume has a problem; the same as for `network doctor`. */
-const EXIT_PROBLEMS = 2
+const EXIT_PROBLEMS_FOUND = 2
 
 export const VOLUME_STATUS = command({
   usage: '[OPTIONS] [VOLUME...]',
@@ -31,10 +36,10 @@ export const VOLUME_STATUS = command({
     const unknown = words.find(word => !known.includes(word))
     if (unknown !== undefined)
       throw new ShoalError('not-found', 'no-such-volume', `${unknown} is not a sticky volume of a service`)
-    print(context, renderListOf(listStickyVolumes(list.Volumes, context.clock.nowMs()), { ...flags, idField: 'Name' }))
-    const problems = volumeProblems(list)
-    const notes = [...volumeHistory(list.Volumes), ...describeUnusedVolumes(list), ...problems]
+    print(context, renderListOf(stickyVolumeTable(list.Volumes, context.clock.nowMs()), { ...flags, idField: 'Name' }))
+    const problems = describeVolumeProblems(list)
+    const notes = [...describeVolumeHistory(list.Volumes), ...describeUnusedVolumes(list), ...problems]
     if (notes.length > 0 && flags.format === undefined && !flags.quiet) print(context, `\n${notes.join('\n')}`)
-    if (problems.length > 0) context.setExitCode(EXIT_PROBLEMS)
+    if (problems.length > 0) context.setExitCode(EXIT_PROBLEMS_FOUND)
   },
 })

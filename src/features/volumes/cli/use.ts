@@ -2,7 +2,7 @@ import type { StickyVolumeList, UseVolumeJson } from '../../../api/engine/sticky
 import { command } from '../../../cli/command/command.ts'
 import { text, toggle } from '../../../cli/command/flag.ts'
 import { badUsage } from '../../../cli/command/parse.ts'
-import { awaitUse } from './await-moves.ts'
+import { awaitDataSwitch } from './await-moves.ts'
 
 export const VOLUME_USE = command({
   usage: '[OPTIONS] --node NODE VOLUME',
@@ -20,6 +20,6 @@ export const VOLUME_USE = command({
     const { Volumes } = await context
       .api()
       .post<StickyVolumeList>(`/shoal/volumes/${encodeURIComponent(name)}/use`, body)
-    await awaitUse(context, Volumes)
+    await awaitDataSwitch(context, Volumes)
   },
 })

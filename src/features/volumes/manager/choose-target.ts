@@ -11,7 +11,7 @@ import type { Node, Task } from '../../../api/generated/objects.ts'
 import { supports, versionNeeded } from '../../../api/swarm/capability.ts'
 import { zoneOf } from '../../../api/swarm/labels/node-zone.ts'
 import { volumeName } from '../../../api/swarm/volume/volume-labels.ts'
-import { isOrphanedSecondary, nextTasksOf, sameNameVolumeOn, type VolumeGroup } from './volume-group.ts'
+import { isOrphanedSecondary, prospectiveTasksOf, sameNameVolumeOn, type VolumeGroup } from './volume-group.ts'
 
 /**
  * Scheduler filters for capacity. Ignored when placing a standby copy: capacity may be free by the time of a failover.
@@ -39,7 +39,7 @@ export class TargetSelector {
   choose(group: VolumeGroup, purpose: TransferPurpose, among = this.#view.list('node')): Node | string {
     const [first] = group
     const others = among.filter(({ id }) => id !== first.nodeId)
-    const tasks = nextTasksOf(this.#view, group)
+    const tasks = prospectiveTasksOf(this.#view, group)
     const candidates = others.map(node => ({ node, why: this.whyNot(group, node, purpose, tasks) }))
     const failedAt = (purpose === 'move' ? first.moveFailure : first.copyFailure)?.nodeId
     const home = zoneNameOf(this.#view.get('node', first.nodeId))
@@ -69,7 +69,7 @@ export class TargetSelector {
     group: VolumeGroup,
     node: Node,
     purpose: TransferPurpose,
-    tasks = nextTasksOf(this.#view, group),
+    tasks = prospectiveTasksOf(this.#view, group),
   ): string | undefined {
     if (node.status?.state !== 'ready') return `state ${node.status?.state ?? 'unknown'}`
     if (!supports(node, 'sticky-volumes')) return `it needs ${versionNeeded('sticky-volumes')} to receive volumes`

@@ -4,7 +4,7 @@ import test from 'node:test'
 import { stickyService, VolumeWorld } from '../../../../test/support/volume-world.ts'
 import { make } from '../../../api/codec/codec.ts'
 import { CAPABILITY } from '../../../api/swarm/capability.ts'
-import { findNeeded, judgeCopy } from './needed-data.ts'
+import { volumesToKeepOnPrune, decideUnreferencedCopyFate } from './needed-data.ts'
 import { applyDiskReport } from './node-requests.ts'
 
 const NODES = ['n1', 'n2', 'n3']
@@ -168,15 +168,20 @@ test('a copy is dropped only while newer data is safe', async () => {
   const { id, nodeId, copies } = recordOf(world)
   const { inventories } = world.volumes
   const fate = (volumeId = id, removed: readonly string[] = []) =>
-    judgeCopy(world.store.view(), 'elsewhere', { volumeId, epoch: 1 }, { inventories, removedIds: new Set(removed) })
+    decideUnreferencedCopyFate(
+      world.store.view(),
+      'elsewhere',
+      { volumeId, epoch: 1 },
+      { inventories, removedIds: new Set(removed) },
+    )
   assert.deepEqual([copies.length, fate(), fate('gone'), fate('gone', ['gone'])], [1, 'undecided', 'last', 'given-up'])
   inventories.record(nodeId, make('WatchVolumesRequest', { held: { [id]: 1 } }))
-  assert.deepEqual([fate(), findNeeded(world.store.view(), ['data.epoch-1'])], ['superseded', []])
+  assert.deepEqual([fate(), volumesToKeepOnPrune(world.store.view(), ['data.epoch-1'])], ['superseded', []])
   await loseNode(world, nodeId)
   await world.change('service', 'db', ({ spec }) => ({ spec: { ...spec, annotations: { name: 'db', labels: {} } } }))
   await world.run(3_000)
   assert.deepEqual([recordOf(world).copies.length, fate()], [1, 'last'])
-  assert.deepEqual(findNeeded(world.store.view(), ['data.epoch-1']), ['data.epoch-1'])
+  assert.deepEqual(volumesToKeepOnPrune(world.store.view(), ['data.epoch-1']), ['data.epoch-1'])
 })
 
 test('a prune is told of the volumes of all services, also global ones and templates', async () => {
@@ -184,7 +189,7 @@ test('a prune is told of the volumes of all services, also global ones and templ
   const sources = ['logs', 'db-{{.Node.Hostname}}-x', 'tmp-{{.Task.ID}}']
   await using world = await VolumeWorld.create(NODES, [stickyService('all', sources, global)])
   const names = ['logs', 'logs2', 'db-n1-x', 'db-n1', 'db-x', 'tmp-1']
-  assert.deepEqual(findNeeded(world.store.view(), names), ['logs', 'db-n1-x'])
+  assert.deepEqual(volumesToKeepOnPrune(world.store.view(), names), ['logs', 'db-n1-x'])
 })
 
 test('hooks and backups of a shared volume stay with the service that has their labels', async () => {

@@ -31,7 +31,7 @@ export function fencedAtMs(group: VolumeGroup, node: Node | undefined, leadsSinc
  * Why the volumes' node may still write to them; undefined if it cannot.
  * @param force the node, if it is down, is known to be off
  */
-export function whyStillWritten(
+export function whyMayStillBeWritten(
   view: StoreView,
   volumes: VolumeGroup,
   { force, nowMs, leadsSinceMs }: Readonly<{ force: boolean; nowMs: number; leadsSinceMs: number }>,
@@ -49,7 +49,7 @@ export function whyStillWritten(
 }
 
 /** Returns the copies that contain a consistent snapshot of every volume in the group, newest first. */
-export function completeCopies([first, ...others]: VolumeGroup): readonly VolumeCopy[] {
+export function copiesOfWholeGroup([first, ...others]: VolumeGroup): readonly VolumeCopy[] {
   return first.copies
     .filter(({ treeId }) => others.every(({ copies }) => copies.some(copy => copy.treeId === treeId)))
     .sort((a, b) => b.atMs - a.atMs)
@@ -63,7 +63,7 @@ export function chooseCopy(
   onNodeId?: string,
 ): { readonly copy: VolumeCopy; readonly node: Node } | string {
   const reasons: string[] = []
-  for (const copy of completeCopies(group)) {
+  for (const copy of copiesOfWholeGroup(group)) {
     const node = view.get('node', copy.nodeId)
     if (node === undefined || (onNodeId !== undefined && node.id !== onNodeId)) continue
     const why = targets.whyNot(group, node, 'copy')
@@ -78,7 +78,7 @@ export function chooseCopy(
  * Returns the writes that fail the volumes over to a node, abandoning their current data.
  * @param copy the standby copy to continue from; undefined to start empty
  */
-export function takeOver(
+export function failoverWrites(
   view: StoreView,
   volumes: readonly Volume[],
   { node, copy }: { readonly node: Node; readonly copy?: VolumeCopy },

@@ -13,13 +13,13 @@ import { splitFirst } from '../../../base/rpc.ts'
 import { BackupService, nodeIdOf } from './backup/backup-service.ts'
 import { VolumeService } from './volume-service.ts'
 
-interface VolumeWork extends FeatureWork {
+interface VolumeLeaderServices extends FeatureWork {
   readonly volumes: VolumeService
   readonly backups: BackupService
 }
 
 /** Sticky volumes with their moves, copies and backups. Their records are the kind `volume`. */
-export const VOLUMES: ManagerFeature<VolumeWork> = {
+export const VOLUMES: ManagerFeature<VolumeLeaderServices> = {
   name: 'volumes',
   rpcs: (_deps, work) => [...volumeRpcs(() => work().volumes), ...backupRpcs(() => work().backups)],
   lead: deps => {

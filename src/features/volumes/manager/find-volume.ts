@@ -14,7 +14,7 @@ import { isOrphanedSecondary } from './volume-group.ts'
  * removed replicas
  * @throws ShoalError `no-such-volume` (not-found), `ambiguous-reference` (invalid-argument), `volume-not-movable`
  */
-export function findVolume(tx: StoreTx, name: string, from: string, lookup: VolumeLookup): Volume {
+export function findOrRegisterVolume(tx: StoreTx, name: string, from: string, lookup: VolumeLookupDeps): Volume {
   const volume = lookUpVolume(tx, name, from, lookup)
   if (volume === undefined) {
     const isForeign = lookup.inventories.isForeign(name)
@@ -37,17 +37,20 @@ export function findVolume(tx: StoreTx, name: string, from: string, lookup: Volu
   return tx.get('volume', volume.id) as Volume
 }
 
-interface VolumeLookup {
+interface VolumeLookupDeps {
   readonly inventories: VolumeInventories
   readonly createId: () => string
 }
 
-/** Read-only variant of findVolume(): does not store a new record, and returns undefined for an unknown volume. */
+/**
+ * Read-only variant of findOrRegisterVolume(): does not store a new record, and returns undefined for an unknown
+ * volume.
+ */
 export function lookUpVolume(
   tx: StoreView,
   name: string,
   from: string,
-  { inventories, createId }: VolumeLookup,
+  { inventories, createId }: VolumeLookupDeps,
 ): Volume | undefined {
   const hostnameOf = ({ nodeId, hostname }: Volume): string => tx.get('node', nodeId)?.description?.hostname ?? hostname
   // Host names take precedence over id prefixes: `--from a` must not find a node whose id begins with "a".

@@ -18,7 +18,7 @@ import { withoutKeys } from '../../../api/swarm/volume/transfer-keys.ts'
 import { FOLLOW_LABEL, settingsOf, volumeName } from '../../../api/swarm/volume/volume-labels.ts'
 import { isClosed, newestCopy, timeText, volumeState } from '../../../api/swarm/volume/volume-state.ts'
 import type { NodeInventories } from './node-inventories.ts'
-import { nextTasksOf, unboundTaskOn } from './volume-group.ts'
+import { prospectiveTasksOf, unboundTaskOn } from './volume-group.ts'
 
 interface ListContext {
   readonly nowMs: number
@@ -35,7 +35,7 @@ export function listVolumes(view: StoreView, { nowMs, inventories, progressOf }:
       state,
       ...(state === 'here' && awaitsDataOnNode(volume, inventories) && { installing: true }),
       services: [...new Set(volume.users.map(user => user.service))].filter(name => view.findByName('service', name)),
-      problem: problemOf(view, volume, nowMs, inventories),
+      problem: describeVolumeProblem(view, volume, nowMs, inventories),
       ...(progress !== undefined && { progress }),
     }
   })
@@ -45,7 +45,7 @@ export function listVolumes(view: StoreView, { nowMs, inventories, progressOf }:
     hostnames,
     loose: nonStickyVolumes(view).filter(({ name }) => !inventories.isForeign(name)),
     unused: unusedVolumes(view, inventories),
-    undecided: undecidedVolumes(view, inventories),
+    undecided: volumesAwaitingDataChoice(view, inventories),
   }
 }
 
@@ -57,7 +57,7 @@ function awaitsDataOnNode(volume: Volume, inventories: NodeInventories): boolean
   return !inventories.dataOf(volume.id).some(held => held.nodeId === volume.nodeId && held.epoch === dataEpoch(volume))
 }
 
-function problemOf(view: StoreView, volume: Volume, nowMs: number, inventories: NodeInventories): string {
+function describeVolumeProblem(view: StoreView, volume: Volume, nowMs: number, inventories: NodeInventories): string {
   if (volume.move !== undefined || isClosed(volume)) return ''
   const unavailable = whyClosed(view, inventories, volume) ?? conflictingDataWarning(view, volume, inventories)
   if (unavailable !== undefined) return unavailable
@@ -68,7 +68,7 @@ function problemOf(view: StoreView, volume: Volume, nowMs: number, inventories: 
   const { copies, everyMs } = settingsOf(volume)
   const newest = newestCopy(volume)
   const isLate = copies > 0 && newest !== undefined && nowMs - newest.atMs > everyMs
-  return isLate && nextTasksOf(view, [volume]).length > 0
+  return isLate && prospectiveTasksOf(view, [volume]).length > 0
     ? `the newest copy is of ${timeText(newest.atMs)}: copying takes longer than shoal.volume.every allows`
     : ''
 }
@@ -115,7 +115,7 @@ function stickyNames(view: StoreView): ReadonlySet<string> {
   return new Set(mounts.map(({ source }) => source))
 }
 
-function undecidedVolumes(view: StoreView, inventories: NodeInventories): readonly UndecidedVolume[] {
+function volumesAwaitingDataChoice(view: StoreView, inventories: NodeInventories): readonly UndecidedVolume[] {
   const homes = new VolumeHomes(view, inventories)
   const needs = [...view.waitingTasks('pending')].filter(isTaskDesired).flatMap(task => homes.needsOf(task))
   const doubts = new Map(needs.flatMap(({ name, doubt }) => (doubt === undefined ? [] : [[name, doubt] as const])))

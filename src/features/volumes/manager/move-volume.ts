@@ -9,18 +9,18 @@ import { volumeName } from '../../../api/swarm/volume/volume-labels.ts'
 import { whyUnavailable } from '../../../api/swarm/volume/volume-state.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import { TargetSelector } from './choose-target.ts'
-import { chooseCopy, takeOver, whyStillWritten } from './failover.ts'
-import { findNode, findVolume } from './find-volume.ts'
+import { chooseCopy, failoverWrites, whyMayStillBeWritten } from './failover.ts'
+import { findNode, findOrRegisterVolume } from './find-volume.ts'
 import { whyCannotSend } from './reconcile-transfers.ts'
-import { beginMove, failMove, newTransfer, type TransferStart } from './transfers.ts'
+import { beginMove, failMove, newTransfer, type NewTransferDeps } from './transfers.ts'
 import { groupOf, isOrphanedSecondary, unboundTaskOn, type VolumeGroup } from './volume-group.ts'
 
-export interface RequestContext extends TransferStart {
+export interface VolumeRequestContext extends NewTransferDeps {
   readonly inventories: VolumeInventories
   readonly leadsSinceMs: number
 }
 
-interface MoveOperation extends RequestContext {
+interface MoveOperation extends VolumeRequestContext {
   readonly tx: StoreTx
   readonly request: MoveVolumeRequest
   readonly volume: Volume
@@ -32,19 +32,19 @@ interface MoveOperation extends RequestContext {
 /**
  * Applies a `volume move` request to a volume and the rest of its group.
  * @returns the ids of the group's volumes
- * @throws ShoalError `volume-not-movable` (failed-precondition), and as findVolume()
+ * @throws ShoalError `volume-not-movable` (failed-precondition), and as findOrRegisterVolume()
  */
-export function moveVolume(tx: StoreTx, request: MoveVolumeRequest, context: RequestContext): readonly string[] {
-  const volume = findVolume(tx, request.name, request.from, context)
+export function moveVolume(tx: StoreTx, request: MoveVolumeRequest, context: VolumeRequestContext): readonly string[] {
+  const volume = findOrRegisterVolume(tx, request.name, request.from, context)
   const group = groupOf(tx, volume)
   const to = request.to === '' ? undefined : findNode(tx, request.to)
   const operation = { ...context, tx, request, volume, group, to, node: tx.get('node', volume.nodeId) }
   if (request.action === 'cancel') cancelMove(operation)
   else if (group.some(({ move }) => move !== undefined))
     throw notMovableError(operation, 'it is being moved; --cancel ends that')
-  else if (request.action === 'live') moveLive(operation)
+  else if (request.action === 'live') startLiveMove(operation)
   else if (request.action === 'forget') forgetVolume(operation)
-  else replaceData(operation)
+  else replaceDataWithCopyOrEmpty(operation)
   return group.map(({ id }) => id)
 }
 
@@ -56,7 +56,7 @@ function cancelMove(operation: MoveOperation): void {
   for (const volume of group) tx.update('volume', failMove(volume, 'cancelled on request', nowMs))
 }
 
-function moveLive(operation: MoveOperation): void {
+function startLiveMove(operation: MoveOperation): void {
   const { tx, volume, group, node, to } = operation
   if (to?.id === volume.nodeId) return
   if (node?.status?.state !== 'ready' || volume.missing !== undefined)
@@ -79,30 +79,30 @@ function forgetVolume(operation: MoveOperation): void {
   operation.tx.remove('volume', operation.volume.id)
 }
 
-function replaceData(operation: MoveOperation): void {
+function replaceDataWithCopyOrEmpty(operation: MoveOperation): void {
   const { tx, request, volume, group, node, to, nowMs } = operation
   if (request.action === 'from-copy') {
     const chosen = chooseCopy(tx, new TargetSelector(tx), group, to?.id)
     if (typeof chosen === 'string') throw notMovableError(operation, chosen)
     checkNoWriter(operation, group)
-    return applyWrites(tx, takeOver(tx, group, chosen, nowMs))
+    return applyWrites(tx, failoverWrites(tx, group, chosen, nowMs))
   }
   const isInPlace =
     node?.status?.state === 'ready' && node.spec?.availability !== 'drain' && (to ?? node).id === node.id
   checkNoWriter(operation, isInPlace ? [volume] : group)
-  if (isInPlace) return applyWrites(tx, takeOver(tx, [volume], { node }, nowMs))
+  if (isInPlace) return applyWrites(tx, failoverWrites(tx, [volume], { node }, nowMs))
   // If other replicas have volumes of these names, just drop the records. The task slot can then share another
   // replica's volume when no node is free.
   const isOneOfSeveral = group.every(each =>
     tx.volumesNamed(volumeName(each)).some(other => other.id !== each.id && !isOrphanedSecondary(tx, other)),
   )
   if (to === undefined && isOneOfSeveral) for (const { id } of group) tx.remove('volume', id)
-  else applyWrites(tx, takeOver(tx, group, { node: chooseTargetNode(operation) }, nowMs))
+  else applyWrites(tx, failoverWrites(tx, group, { node: chooseTargetNode(operation) }, nowMs))
 }
 
 /** Throws if the volumes' current node may still be writing to them. */
 function checkNoWriter(operation: MoveOperation, volumes: VolumeGroup): void {
-  const why = whyStillWritten(operation.tx, volumes, { ...operation, force: operation.request.force })
+  const why = whyMayStillBeWritten(operation.tx, volumes, { ...operation, force: operation.request.force })
   if (why !== undefined) throw notMovableError(operation, why)
 }
 

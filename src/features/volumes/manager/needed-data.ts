@@ -11,7 +11,7 @@ import { isNamedBy } from '../../../api/swarm/volume/sticky-mounts.ts'
 import type { NodeInventories } from './node-inventories.ts'
 
 /** Returns the volumes that a prune must keep: any that a service mounts, and set-aside data of unavailable volumes. */
-export function findNeeded(view: StoreView, names: readonly string[]): readonly string[] {
+export function volumesToKeepOnPrune(view: StoreView, names: readonly string[]): readonly string[] {
   const isMounted = mountedByServices(view)
   const isFallback = (name: string): boolean =>
     originOf(name) !== name && view.volumesNamed(originOf(name)).some(volume => isUnavailable(view, volume))
@@ -34,7 +34,7 @@ export function isUnavailable(view: StoreView, { nodeId, missing }: Volume): boo
  * Decides whether a node may delete a complete copy that no volume record refers to.
  * @param removedIds the records that were removed under this leader, all on request
  */
-export function judgeCopy(
+export function decideUnreferencedCopyFate(
   view: StoreView,
   nodeId: string,
   { volumeId, epoch }: JudgeCopyRequest,

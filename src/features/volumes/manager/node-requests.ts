@@ -25,8 +25,9 @@ export function acquireVolumes(
   inventories: VolumeInventories,
 ): readonly Volume[] {
   const known = tx.get('task', taskId)
-  if (known?.nodeId !== nodeId || !isTaskDesired(known) || !isTaskLive(known)) throw notReady('the task is not wanted')
-  if (tx.get('node', nodeId)?.status?.state === 'down') throw notReady('the node is marked as down')
+  if (known?.nodeId !== nodeId || !isTaskDesired(known) || !isTaskLive(known))
+    throw volumeNotReadyError('the task is not wanted')
+  if (tx.get('node', nodeId)?.status?.state === 'down') throw volumeNotReadyError('the node is marked as down')
   const isBound = volumesOfTask(tx, known).length === known.volumes?.ids.length
   const binding = isBound ? { task: known, writes: [] } : bindVolumes(tx, known, inventories)
   if (binding === undefined)
@@ -34,7 +35,8 @@ export function acquireVolumes(
   applyWrites(tx, binding.writes)
   if (binding.task !== known) tx.update('task', binding.task)
   for (const volume of volumesOfTask(tx, binding.task)) {
-    if (volume.nodeId !== nodeId || isClosed(volume)) throw notReady(`volume ${volumeName(volume)} is being moved`)
+    if (volume.nodeId !== nodeId || isClosed(volume))
+      throw volumeNotReadyError(`volume ${volumeName(volume)} is being moved`)
     if (starts && (!volume.hasData || volume.epoch === 0))
       tx.update('volume', { ...volume, hasData: true, epoch: dataEpoch(volume) })
   }
@@ -75,7 +77,7 @@ export function applyDiskReport(tx: StoreTx, nodeId: string, report: WatchVolume
   }
 }
 
-function notReady(message: string): ShoalError {
+function volumeNotReadyError(message: string): ShoalError {
   return new ShoalError('unavailable', 'volume-not-ready', message)
 }
 

@@ -19,7 +19,7 @@ import {
   storedVolumeSettings,
   volumeName,
 } from '../../../api/swarm/volume/volume-labels.ts'
-import { liveTasksOf, taskOfSlot, type VolumeGroup } from './volume-group.ts'
+import { liveTasksOf, prospectiveTaskOfSlot, type VolumeGroup } from './volume-group.ts'
 
 /**
  * Applies label changes to tasks already on the node: binds a task whose volumes became sticky, and releases a task
@@ -50,7 +50,7 @@ export function reconcileTaskBindings(
 /**
  * Updates the records' users (task slots) and settings from the current service specs. Removed services stay listed.
  */
-export function withSettings(view: StoreView, group: VolumeGroup): VolumeGroup {
+export function withCurrentUsersAndSettings(view: StoreView, group: VolumeGroup): VolumeGroup {
   const [first, ...others] = group.map(volume => withServiceSettings(view, volume)) as [Volume, ...Volume[]]
   const shared = Object.fromEntries(
     [first, ...others].flatMap(volume => Object.entries(labelsOf(volume))).filter(([key]) => COPY_LABELS.includes(key)),
@@ -80,7 +80,7 @@ function withServiceSettings(view: StoreView, volume: Volume): Volume {
     if (service === undefined) return true
     // Until an update has finished, the slot may restart with the last good spec, or roll back to it.
     const good = hasUnfinishedUpdate(service) ? withLastGoodSpec(service) : undefined
-    const templates = [service, good ?? []].flat().map(each => taskOfSlot(each, user.slot))
+    const templates = [service, good ?? []].flat().map(each => prospectiveTaskOfSlot(each, user.slot))
     const tasks = [...templates, live.get(`${service.id}/${user.slot}`) ?? []].flat()
     const mount = tasks.flatMap(task => stickyMounts(service, task)).find(each => each.name === name)
     labelsByService.set(service, { ...mount?.labels, ...labelsByService.get(service) })

@@ -4,11 +4,11 @@ import type { Node, Volume, VolumeCopy, VolumeTransfer } from '../../../api/gene
 import { supports, versionNeeded } from '../../../api/swarm/capability.ts'
 import { isOneOff } from '../../../api/swarm/one-off.ts'
 import { settingsOf } from '../../../api/swarm/volume/volume-labels.ts'
-import { completeCopies } from './failover.ts'
+import { copiesOfWholeGroup } from './failover.ts'
 import { isUnavailable } from './needed-data.ts'
 import { beginMove, failCopy, failMove, newTransfer, retryAtMs } from './transfers.ts'
 import { liveTasksOf, type VolumeGroup } from './volume-group.ts'
-import type { VolumePlan } from './volume-plan.ts'
+import type { VolumeReconcilePlan } from './volume-plan.ts'
 
 /** Maximum time that a move may keep tasks stopped. The service is down during the final sync, which might hang. */
 const DOWNTIME_MAX_MS = 15 * 60_000
@@ -17,7 +17,7 @@ const MOVE_BACKOFF_MAX_MS = 5 * 60_000
 const NO_MOVE_TARGET_RETRY_MS = 10_000
 
 /** Aborts a move that cannot finish, or starts its final sync once all tasks have stopped. */
-export function reconcileMove(plan: VolumePlan, group: VolumeGroup, move: VolumeTransfer): void {
+export function reconcileMove(plan: VolumeReconcilePlan, group: VolumeGroup, move: VolumeTransfer): void {
   const moving = group.filter(volume => volume.move?.id === move.id)
   const why = whyAbortMove(plan, group, move)
   if (why !== undefined) return plan.update(moving, volume => failMove(volume, why, plan.nowMs))
@@ -28,7 +28,7 @@ export function reconcileMove(plan: VolumePlan, group: VolumeGroup, move: Volume
     plan.update(moving, volume => ({ ...volume, move: { ...move, phase: 'finishing' } }))
 }
 
-function whyAbortMove(plan: VolumePlan, group: VolumeGroup, move: VolumeTransfer): string | undefined {
+function whyAbortMove(plan: VolumeReconcilePlan, group: VolumeGroup, move: VolumeTransfer): string | undefined {
   const broken = plan.whyBroken(group[0], move)
   if (broken !== undefined) return broken
   // A one-off task aborts the move: unlike a service's task, it would not be restarted on the target.
@@ -46,7 +46,7 @@ function whyAbortMove(plan: VolumePlan, group: VolumeGroup, move: VolumeTransfer
 }
 
 /** Moves the volumes off a drained node, or records why they must stay. @returns whether it planned a write */
-export function reconcileDrain(plan: VolumePlan, group: VolumeGroup): boolean {
+export function reconcileDrain(plan: VolumeReconcilePlan, group: VolumeGroup): boolean {
   const { node } = plan
   const [first] = group
   if (node?.spec?.availability !== 'drain') {
@@ -68,7 +68,7 @@ export function reconcileDrain(plan: VolumePlan, group: VolumeGroup): boolean {
 }
 
 /** Why the node cannot send the volumes; undefined if it can. */
-export function whyCannotSend({ node }: Pick<VolumePlan, 'node'>, group: VolumeGroup): string | undefined {
+export function whyCannotSend({ node }: Pick<VolumeReconcilePlan, 'node'>, group: VolumeGroup): string | undefined {
   if (node === undefined || !supports(node, 'sticky-volumes'))
     return `its node needs ${versionNeeded('sticky-volumes')} to send volumes`
   if (group.some(({ missing }) => missing !== undefined)) return 'its data is missing'
@@ -80,7 +80,7 @@ const COPY_BACKOFF_MAX_MS = 5 * 60_000
 const COPY_TARGET_RETRY_MS = 30_000
 
 /** Starts the group's next standby copy when due, aborts a copy that cannot finish, and drops surplus copies. */
-export function reconcileCopies(plan: VolumePlan, group: VolumeGroup, inventories: VolumeInventories): void {
+export function reconcileCopies(plan: VolumeReconcilePlan, group: VolumeGroup, inventories: VolumeInventories): void {
   const { view, nowMs } = plan
   const [first] = group
   const { copies: wanted, everyMs } = settingsOf(first)
@@ -93,7 +93,7 @@ export function reconcileCopies(plan: VolumePlan, group: VolumeGroup, inventorie
   // Leave the copies alone while the volume is unavailable: any copy may be the last, and a node that has not reported
   // yet may have newer data.
   if (group.some(volume => isUnavailable(view, volume) || unheardCopyHolder(view, inventories, volume))) return
-  const usable = completeCopies(group).filter(({ nodeId }) => canHoldCopy(view.get('node', nodeId)))
+  const usable = copiesOfWholeGroup(group).filter(({ nodeId }) => canHoldCopy(view.get('node', nodeId)))
   const kept = new Set(usable.slice(0, wanted).map(({ treeId }) => treeId))
   // A copy on a node that is down stays until another one replaces it.
   const isKept = ({ treeId, nodeId }: VolumeCopy): boolean =>
@@ -102,7 +102,7 @@ export function reconcileCopies(plan: VolumePlan, group: VolumeGroup, inventorie
     return plan.update(group, volume => ({ ...volume, copies: volume.copies.filter(isKept) }))
   // A failure with count 0 only says that there are too few copies. Clear it once enough copies are usable again.
   const isComplete = first.copyFailure?.count === 0 && usable.length >= wanted
-  if (isComplete || (wanted === 0 && first.copyFailure !== undefined)) return plan.update(group, withoutFailure)
+  if (isComplete || (wanted === 0 && first.copyFailure !== undefined)) return plan.update(group, withoutCopyFailure)
   if (wanted === 0 || !canSend(plan.node, group)) return
   if (plan.waitsUntil(retryAtMs(first.copyFailure, Math.min(everyMs / 2, COPY_BACKOFF_MAX_MS)))) return
   const oldest = usable.at(-1)
@@ -116,7 +116,11 @@ export function reconcileCopies(plan: VolumePlan, group: VolumeGroup, inventorie
   plan.update(group, volume => ({ ...volume, copying: transfer }))
 }
 
-function chooseCopyNode(plan: VolumePlan, group: VolumeGroup, usable: readonly VolumeCopy[]): Node | undefined {
+function chooseCopyNode(
+  plan: VolumeReconcilePlan,
+  group: VolumeGroup,
+  usable: readonly VolumeCopy[],
+): Node | undefined {
   const free = plan.view.list('node').filter(({ id }) => !usable.some(({ nodeId }) => nodeId === id))
   const target = plan.targets.choose(group, 'copy', free)
   if (typeof target !== 'string') return target
@@ -146,6 +150,6 @@ function canSend(node: Node | undefined, group: VolumeGroup): boolean {
   )
 }
 
-function withoutFailure({ copyFailure: _failure, ...volume }: Volume): Volume {
+function withoutCopyFailure({ copyFailure: _failure, ...volume }: Volume): Volume {
   return volume
 }

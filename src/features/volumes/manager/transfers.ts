@@ -12,13 +12,13 @@ import { isOrphanedSecondary, sameNameVolumeOn } from './volume-group.ts'
 // State transitions of moves and copies, each on one volume record. All volumes of a transfer change in one
 // transaction.
 
-export interface TransferStart {
+export interface NewTransferDeps {
   /** Returns a new random id at each call. */
   readonly createId: () => string
   readonly nowMs: number
 }
 
-export function newTransfer({ createId, nowMs }: TransferStart, toNodeId: string): VolumeTransfer {
+export function newTransfer({ createId, nowMs }: NewTransferDeps, toNodeId: string): VolumeTransfer {
   return make('VolumeTransfer', { id: createId(), key: createId() + createId(), toNodeId, startedAtMs: nowMs })
 }
 
@@ -94,7 +94,7 @@ function transferFailureRecord(
   return { message, atMs, count: (last?.count ?? 0) + 1, transferId: id, nodeId: toNodeId }
 }
 
-const MESSAGE_LENGTH_MAX = 1_000
+const FAILURE_MESSAGE_LENGTH_MAX = 1_000
 
 interface FoundTransfer {
   readonly transfer: VolumeTransfer
@@ -120,7 +120,7 @@ export function findTransfer(view: StoreView, id: string, nodeId: string): Found
 }
 
 /** Applies what a node reports of a transfer. A repeated report changes nothing. */
-export function reportTransfer(tx: StoreTx, nodeId: string, report: ReportTransferRequest, nowMs: number): void {
+export function applyTransferReport(tx: StoreTx, nodeId: string, report: ReportTransferRequest, nowMs: number): void {
   const found = findTransfer(tx, report.transferId, nodeId)
   const sameNamed = found.isMove
     ? found.volumes.flatMap(each => sameNameVolumeOn(tx, each, found.transfer.toNodeId) ?? [])
@@ -150,7 +150,7 @@ interface ReportContext extends FoundTransfer {
 
 function afterMoveReport(volume: Volume, { transfer, report, nowMs, view, isSource, isTarget }: ReportContext) {
   const { step, endpoint, error } = report
-  if (step === 'failed') return failMove(volume, error.slice(0, MESSAGE_LENGTH_MAX), nowMs)
+  if (step === 'failed') return failMove(volume, error.slice(0, FAILURE_MESSAGE_LENGTH_MAX), nowMs)
   if (step === 'ready' && isSource && transfer.endpoint === undefined)
     return { ...volume, move: { ...transfer, endpoint } }
   if (step === 'synced' && isTarget && transfer.phase === 'copying')
@@ -164,7 +164,7 @@ function afterMoveReport(volume: Volume, { transfer, report, nowMs, view, isSour
 
 function afterCopyReport(volume: Volume, { transfer, report, nowMs, isSource, isTarget }: ReportContext) {
   const { step, endpoint, error } = report
-  if (step === 'failed') return failCopy(volume, error.slice(0, MESSAGE_LENGTH_MAX), nowMs)
+  if (step === 'failed') return failCopy(volume, error.slice(0, FAILURE_MESSAGE_LENGTH_MAX), nowMs)
   if (step === 'ready' && isSource && transfer.endpoint === undefined)
     return { ...volume, copying: { ...transfer, endpoint } }
   if (step !== 'complete' || !isTarget) return undefined

@@ -6,9 +6,9 @@ import type { UseVolumeRequest } from '../../../api/generated/volumes.ts'
 import { isNamedBy } from '../../../api/swarm/volume/sticky-mounts.ts'
 import { isVolumeName } from '../../../api/swarm/volume/volume-labels.ts'
 import { ShoalError } from '../../../base/errors.ts'
-import { whyStillWritten } from './failover.ts'
+import { whyMayStillBeWritten } from './failover.ts'
 import { findNode } from './find-volume.ts'
-import type { RequestContext } from './move-volume.ts'
+import type { VolumeRequestContext } from './move-volume.ts'
 import { beginEpoch } from './transfers.ts'
 import { liveTasksOf } from './volume-group.ts'
 
@@ -17,7 +17,7 @@ import { liveTasksOf } from './volume-group.ts'
  * @returns the id of its record
  * @throws ShoalError `volume-not-usable` (failed-precondition)
  */
-export function useVolume(tx: StoreTx, request: UseVolumeRequest, context: RequestContext): string {
+export function switchVolumeData(tx: StoreTx, request: UseVolumeRequest, context: VolumeRequestContext): string {
   const { name } = request
   const node = findNode(tx, request.node)
   const all = tx.volumesNamed(name).toSorted(compareClaims)
@@ -29,7 +29,7 @@ export function useVolume(tx: StoreTx, request: UseVolumeRequest, context: Reque
   const isConfirmed = primary !== undefined && primary === local && source === name && primary.missing === undefined
   const replaced = isConfirmed ? [] : [...new Set([primary ?? [], local ?? []].flat())]
   for (const volume of replaced) {
-    const writer = whyStillWritten(tx, [volume], { ...context, force: request.force })
+    const writer = whyMayStillBeWritten(tx, [volume], { ...context, force: request.force })
     if (writer !== undefined) throw notUsableError(name, writer)
   }
   for (const other of all.filter(volume => volume !== primary)) {
@@ -43,7 +43,7 @@ export function useVolume(tx: StoreTx, request: UseVolumeRequest, context: Reque
       })
   }
   const { isSecondary: _promoted, ...record } = primary ?? newVolume(context.createId(), name, node, false)
-  const next = isConfirmed ? withoutUnknownCopies(tx, record) : withChosenData(record, node, source, context.nowMs)
+  const next = isConfirmed ? withoutUnreportedCopies(tx, record) : withDataReplaced(record, node, source, context.nowMs)
   if (primary === undefined) tx.create('volume', next)
   else tx.update('volume', next)
   return next.id
@@ -53,7 +53,7 @@ function whyRefused(
   tx: StoreTx,
   { name, source, isEmpty }: UseVolumeRequest,
   node: Node,
-  { inventories }: RequestContext,
+  { inventories }: VolumeRequestContext,
 ): string | undefined {
   const host = hostOf(node)
   const from = source || name
@@ -74,7 +74,7 @@ function whyRefused(
     : `service ${user} still mounts volume ${from}; first change that mount, with 0 replicas in the same update`
 }
 
-function withChosenData(volume: Volume, node: Node, source: string | undefined, nowMs: number): Volume {
+function withDataReplaced(volume: Volume, node: Node, source: string | undefined, nowMs: number): Volume {
   const origin =
     source === undefined ? 'started empty on request' : `took the data of volume ${source} on its node on request`
   const next = beginEpoch(volume, { node, treeId: '', origin, keepsCopies: false, nowMs })
@@ -85,7 +85,7 @@ function withChosenData(volume: Volume, node: Node, source: string | undefined, 
  * Drops the copies on nodes that have not reported since a cluster restore. Tasks would otherwise keep waiting for
  * those nodes, in case the volume had failed over to one of them.
  */
-function withoutUnknownCopies(tx: StoreTx, volume: Volume): Volume {
+function withoutUnreportedCopies(tx: StoreTx, volume: Volume): Volume {
   return { ...volume, copies: volume.copies.filter(({ nodeId }) => tx.get('node', nodeId)?.hasUnknownVolumes !== true) }
 }
 

@@ -14,7 +14,7 @@ export function volumesOfNode(view: StoreView, nodeId: string): readonly Volume[
 }
 
 /** The nodes that own the volume, have a copy of it, or receive it. */
-export function nodesOf({ nodeId, copies, move, copying }: Volume): readonly string[] {
+export function involvedNodeIds({ nodeId, copies, move, copying }: Volume): readonly string[] {
   return [nodeId, ...copies.map(copy => copy.nodeId), ...[move, copying].flatMap(each => each?.toNodeId ?? [])]
 }
 
@@ -54,17 +54,17 @@ export function liveTasksOf(view: StoreView, volumes: readonly Volume[]): readon
 }
 
 /** Returns, for each task slot that uses the volumes, the task that its service would create now. */
-export function nextTasksOf(view: StoreView, volumes: readonly Volume[]): readonly Task[] {
+export function prospectiveTasksOf(view: StoreView, volumes: readonly Volume[]): readonly Task[] {
   const tasks = new Map<string, Task>()
   for (const { service: name, slot } of volumes.flatMap(({ users }) => users)) {
     const service = view.findByName('service', name)
-    if (service !== undefined) tasks.set(`${name}/${slot}`, taskOfSlot(service, slot))
+    if (service !== undefined) tasks.set(`${name}/${slot}`, prospectiveTaskOfSlot(service, slot))
   }
   return [...tasks.values()]
 }
 
 /** Builds a hypothetical task for a slot, with the networks and log driver that the scheduler's filters check. */
-export function taskOfSlot({ id, spec, specVersion, endpoint }: Service, slot: number): Task {
+export function prospectiveTaskOfSlot({ id, spec, specVersion, endpoint }: Service, slot: number): Task {
   const networks = networksOf(spec).map(({ target }) => ({ networkId: target }))
   return {
     ...make('Task', { id: `${id}-${slot}`, serviceId: id, slot, specVersion, desiredState: 'running', networks }),

@@ -5,7 +5,7 @@ import type { Node, Volume, VolumeTransfer } from '../../../api/generated/object
 import { TargetSelector } from './choose-target.ts'
 
 /** Collects the store writes of one reconcile pass over a node's volumes. Each group advances by at most one step. */
-export class VolumePlan {
+export class VolumeReconcilePlan {
   readonly view: StoreView
   readonly nowMs: number
   readonly createId: () => string

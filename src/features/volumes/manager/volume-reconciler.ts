@@ -9,21 +9,21 @@ import { hasUnfinishedUpdate } from '../../../api/swarm/checked-update.ts'
 import { isTaskDesired, isTaskLive, stateOf } from '../../../api/swarm/task-state.ts'
 import { plainVolumeMounts } from '../../../api/swarm/volume/sticky-mounts.ts'
 import { volumeName } from '../../../api/swarm/volume/volume-labels.ts'
-import { chooseCopy, fencedAtMs, takeOver } from './failover.ts'
+import { chooseCopy, fencedAtMs, failoverWrites } from './failover.ts'
 import type { NodeInventories } from './node-inventories.ts'
 import { reassignToDataNode } from './node-requests.ts'
-import { reconcileTaskBindings, withSettings } from './reconcile-settings.ts'
+import { reconcileTaskBindings, withCurrentUsersAndSettings } from './reconcile-settings.ts'
 import { reconcileCopies, reconcileDrain, reconcileMove } from './reconcile-transfers.ts'
 import {
   groupsOf,
   liveTasksOf,
-  nextTasksOf,
-  nodesOf,
+  prospectiveTasksOf,
+  involvedNodeIds,
   volumesOfNode,
   type VolumeGroup,
   groupOf,
 } from './volume-group.ts'
-import { VolumePlan } from './volume-plan.ts'
+import { VolumeReconcilePlan } from './volume-plan.ts'
 
 interface VolumeReconcilerOptions {
   readonly createId: () => string
@@ -52,8 +52,8 @@ export class VolumeReconciler implements Reconciler {
           ({ nodeId }) => nodeId,
         )
       case 'task':
-        return change.action === 'remove' || hasStateChanged(change.object, change.old)
-          ? nodeOfStickyTask(change.object)
+        return change.action === 'remove' || hasTaskStartedOrStopped(change.object, change.old)
+          ? nodeIdIfMountsVolumes(change.object)
           : []
       case 'node':
         // Once the last manager is upgraded, volume records must be created for tasks that are already running.
@@ -90,14 +90,14 @@ export class VolumeReconciler implements Reconciler {
       ? []
       : reconcileTaskBindings(view, nodeId, this.#options.inventories)
     if (writes.length > 0) return { writes, wakeAtMs: nowMs }
-    const plan = new VolumePlan(view, nodeId, nowMs, this.#options.createId)
+    const plan = new VolumeReconcilePlan(view, nodeId, nowMs, this.#options.createId)
     for (const group of groupsOf(view, volumesOfNode(view, nodeId))) this.#reconcileGroup(plan, group)
     return plan.decision()
   }
 
-  #reconcileGroup(plan: VolumePlan, group: VolumeGroup): void {
+  #reconcileGroup(plan: VolumeReconcilePlan, group: VolumeGroup): void {
     const { view } = plan
-    const current = withSettings(view, group).filter(volume => !group.includes(volume))
+    const current = withCurrentUsersAndSettings(view, group).filter(volume => !group.includes(volume))
     if (current.length > 0) return plan.update(current, volume => volume)
     const corrected = group.flatMap(volume => this.#correctRecords(plan, volume))
     if (corrected.length > 0) return plan.update(corrected, volume => volume)
@@ -112,26 +112,26 @@ export class VolumeReconciler implements Reconciler {
     )
     for (const { id } of unused) plan.writes.push({ action: 'remove', kind: 'volume', id })
     if (unused.length > 0) return
-    const isUsed = nextTasksOf(view, group).length > 0
+    const isUsed = prospectiveTasksOf(view, group).length > 0
     if (isUsed && (this.#failOver(plan, group) || reconcileDrain(plan, group))) return
     if (isUsed || group.some(({ copying }) => copying !== undefined))
       reconcileCopies(plan, group, this.#options.inventories)
   }
 
   /** Returns corrected records if the data is on a different node than recorded, or the wrong volume is primary. */
-  #correctRecords({ view, nowMs }: VolumePlan, volume: Volume): readonly Volume[] {
+  #correctRecords({ view, nowMs }: VolumeReconcilePlan, volume: Volume): readonly Volume[] {
     const held = this.#options.inventories.dataOf(volume.id)
     const [reclaimed] = held.flatMap(data => reassignToDataNode(view, volume, data, nowMs) ?? [])
     return reclaimed === undefined ? reconcilePrimary(view, volume) : [reclaimed]
   }
 
   /** Fails over to a standby copy once the lease of the down node has certainly expired. */
-  #failOver(plan: VolumePlan, group: VolumeGroup): boolean {
+  #failOver(plan: VolumeReconcilePlan, group: VolumeGroup): boolean {
     const atMs = fencedAtMs(group, plan.node, this.#options.leadsSinceMs)
     if (atMs === undefined || plan.waitsUntil(atMs)) return false
     const chosen = chooseCopy(plan.view, plan.targets, group)
     if (typeof chosen === 'string') return false
-    plan.writes.push(...takeOver(plan.view, group, chosen, plan.nowMs))
+    plan.writes.push(...failoverWrites(plan.view, group, chosen, plan.nowMs))
     return true
   }
 }
@@ -142,7 +142,7 @@ export class VolumeReconciler implements Reconciler {
  */
 function affectedOwnerNodes(view: StoreView, nodeId: string): ReadonlySet<string> {
   const isWaiting = ({ stuck, copyFailure }: Volume): boolean => stuck !== undefined || copyFailure !== undefined
-  const concerned = view.list('volume').filter(volume => isWaiting(volume) || nodesOf(volume).includes(nodeId))
+  const concerned = view.list('volume').filter(volume => isWaiting(volume) || involvedNodeIds(volume).includes(nodeId))
   return new Set(concerned.map(volume => volume.nodeId))
 }
 
@@ -150,7 +150,7 @@ function isDownOrRemoved(node: Node | undefined): boolean {
   return node === undefined || node.status?.state === 'down'
 }
 
-function hasStateChanged(task: Task, old: Task | undefined): boolean {
+function hasTaskStartedOrStopped(task: Task, old: Task | undefined): boolean {
   return old !== undefined && (isTaskLive(old) !== isTaskLive(task) || isRunning(old) !== isRunning(task))
 }
 
@@ -158,7 +158,7 @@ function isRunning(task: Task): boolean {
   return stateOf(task) === 'running'
 }
 
-function nodeOfStickyTask({ nodeId, volumes, spec }: Task): readonly string[] {
+function nodeIdIfMountsVolumes({ nodeId, volumes, spec }: Task): readonly string[] {
   const mayBeSticky = volumes !== undefined || spec?.container?.mounts.some(({ type }) => type === 'volume') === true
   return nodeId !== '' && mayBeSticky ? [nodeId] : []
 }
@@ -175,7 +175,7 @@ function reconcilePrimary(view: StoreView, volume: Volume): readonly Volume[] {
   if (isPrimary(volume) === (otherPrimaries.length === 0)) return []
   if (!liveTasksOf(view, [volume]).some(task => isTaskDesired(task) && stateOf(task) === 'running')) return []
   const { isSecondary: _promoted, ...promoted } = volume
-  if (otherPrimaries.length === 0) return hasBetterSuccessor(view, volume) ? [] : [promoted]
+  if (otherPrimaries.length === 0) return hasBetterPrimaryCandidate(view, volume) ? [] : [promoted]
   const services = new Set(volume.users.map(({ service }) => service))
   return otherPrimaries
     .filter(({ users }) =>
@@ -188,7 +188,7 @@ function reconcilePrimary(view: StoreView, volume: Volume): readonly Volume[] {
  * Whether another replica has a volume of this name beside primary volumes, and this one's replica has none. The
  * primaries of a service must stay with one replica, or scaling down would leave some of them behind.
  */
-function hasBetterSuccessor(view: StoreView, volume: Volume): boolean {
+function hasBetterPrimaryCandidate(view: StoreView, volume: Volume): boolean {
   const isBesidePrimary = (each: Volume): boolean => groupOf(view, each).some(isPrimary)
   return !isBesidePrimary(volume) && view.volumesNamed(volumeName(volume)).some(isBesidePrimary)
 }

@@ -29,13 +29,13 @@ import type { Logger } from '../../../base/logger.ts'
 import type { Random } from '../../../base/random.ts'
 import { splitFirst, type RpcContext } from '../../../base/rpc.ts'
 import { listVolumes } from './list-volumes.ts'
-import { moveVolume, type RequestContext } from './move-volume.ts'
-import { findNeeded, judgeCopy } from './needed-data.ts'
+import { moveVolume, type VolumeRequestContext } from './move-volume.ts'
+import { volumesToKeepOnPrune, decideUnreferencedCopyFate } from './needed-data.ts'
 import { NodeInventories } from './node-inventories.ts'
 import { acquireVolumes, applyDiskReport, renewLeases } from './node-requests.ts'
-import { findTransfer, reportTransfer } from './transfers.ts'
-import { useVolume } from './use-volume.ts'
-import { nextTasksOf, nodesOf } from './volume-group.ts'
+import { findTransfer, applyTransferReport } from './transfers.ts'
+import { switchVolumeData } from './use-volume.ts'
+import { prospectiveTasksOf, involvedNodeIds } from './volume-group.ts'
 import { VolumeReconciler } from './volume-reconciler.ts'
 
 export interface VolumeServiceDeps {
@@ -83,7 +83,7 @@ export class VolumeService implements AsyncDisposable {
   }
 
   /** Returns what request handlers need besides the store: an id generator, the time and the node inventories. */
-  context(): RequestContext & { readonly inventories: NodeInventories } {
+  context(): VolumeRequestContext & { readonly inventories: NodeInventories } {
     const { clock, random } = this.#deps
     const { inventories } = this
     return { createId: () => createId(random), nowMs: clock.nowMs(), inventories, leadsSinceMs: this.#leadsSinceMs }
@@ -100,16 +100,16 @@ export class VolumeService implements AsyncDisposable {
 
   async use(request: UseVolumeRequest, signal: AbortSignal): Promise<ListVolumesResponse> {
     const context = this.context()
-    return this.#listOf([await this.#deps.store.update(tx => useVolume(tx, request, context), signal)])
+    return this.#listOf([await this.#deps.store.update(tx => switchVolumeData(tx, request, context), signal)])
   }
 
   findNeeded(names: readonly string[]): readonly string[] {
-    return findNeeded(this.#deps.store.view(), names)
+    return volumesToKeepOnPrune(this.#deps.store.view(), names)
   }
 
   judgeCopy(request: JudgeCopyRequest, caller: Caller): JudgeCopyResponse {
     const memory = { inventories: this.inventories, removedIds: this.#removedIds }
-    return { fate: judgeCopy(this.#deps.store.view(), nodeIdOf(caller), request, memory) }
+    return { fate: decideUnreferencedCopyFate(this.#deps.store.view(), nodeIdOf(caller), request, memory) }
   }
 
   async *watch(requests: AsyncIterable<WatchVolumesRequest>, caller: Caller): AsyncIterable<WatchVolumesResponse> {
@@ -148,7 +148,7 @@ export class VolumeService implements AsyncDisposable {
     const { store, clock } = this.#deps
     if (request.step !== 'progress') {
       const nowMs = clock.nowMs()
-      return store.update(tx => reportTransfer(tx, nodeIdOf(caller), request, nowMs), caller.signal)
+      return store.update(tx => applyTransferReport(tx, nodeIdOf(caller), request, nowMs), caller.signal)
     }
     findTransfer(store.view(), request.transferId, nodeIdOf(caller))
     if (request.progress !== undefined) this.#progress.set(request.transferId, request.progress)
@@ -220,7 +220,7 @@ class VolumeAssignmentStreams {
   observe({ changes }: Pick<StoreCommit, 'changes'>): void {
     if (changes === 'all') return this.#wake(this.#watchers.keys())
     for (const change of changes)
-      if (change.kind === 'volume') this.#wake([change.object, change.old ?? change.object].flatMap(nodesOf))
+      if (change.kind === 'volume') this.#wake([change.object, change.old ?? change.object].flatMap(involvedNodeIds))
   }
 
   #wake(nodeIds: Iterable<string>): void {
@@ -229,10 +229,10 @@ class VolumeAssignmentStreams {
 }
 
 function volumeRecordsForNode(view: StoreView, nodeId: string, { held }: WatchVolumesRequest): WatchVolumesResponse {
-  const volumes = view.list('volume').filter(volume => volume.id in held || nodesOf(volume).includes(nodeId))
+  const volumes = view.list('volume').filter(volume => volume.id in held || involvedNodeIds(volume).includes(nodeId))
   const arriving = volumes.filter(({ move }) => move?.toNodeId === nodeId)
   const arrivals = [...new Set(arriving.map(({ move }) => move?.id ?? ''))].map(id => {
-    const tasks = nextTasksOf(
+    const tasks = prospectiveTasksOf(
       view,
       arriving.filter(({ move }) => move?.id === id),
     )

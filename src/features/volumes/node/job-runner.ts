@@ -11,7 +11,7 @@ interface StartedJob {
 }
 
 /** Runs each transfer, backup and restore job in the volume records once, and aborts jobs that leave the records. */
-export class JobRunner implements LatestVolumes, AsyncDisposable {
+export class JobRunner implements VolumeRecordWaiter, AsyncDisposable {
   readonly #finders: readonly FindJobs[]
   readonly #logger: Logger
   readonly #onEnd: () => void
@@ -82,11 +82,11 @@ export interface VolumeJob {
   readonly id: string
   /** Ids of the directory trees that the job writes, which cleanup skips while the job runs. */
   readonly trees?: readonly string[]
-  run(signal: AbortSignal, latest: LatestVolumes): Promise<void>
+  run(signal: AbortSignal, latest: VolumeRecordWaiter): Promise<void>
 }
 
 /** The volumes of this node, as the leader last sent them. */
-export interface LatestVolumes {
+export interface VolumeRecordWaiter {
   /** Resolves with the first result of `find` that is not undefined, now or after a change. */
   until<T>(find: (volumes: readonly Volume[]) => T | undefined, signal: AbortSignal): Promise<T>
 }
@@ -105,7 +105,7 @@ interface VolumeSnapshot extends AsyncDisposable {
 export type TakeSnapshot = (volumes: readonly Volume[], signal: AbortSignal) => Promise<VolumeSnapshot>
 
 /** Staging folders (trees) next to the node's volumes, into which transfers and restores write. */
-export interface TreeFolders {
+export interface StagingFolders {
   /** Creates the tree's folder if it is missing, and returns its path. */
   open(volumeId: string, treeId: string): Promise<string>
   /** Flushes the tree to disk and marks it as complete: only then can it become a volume's data. */

@@ -8,7 +8,7 @@ import { test } from 'node:test'
 import { createLinuxKernel } from '../../../../agent/kernel/linux/linux-kernel.ts'
 import { MemoryLogger } from '../../../platform/log/memory-logger.ts'
 import { TEXT as WATCHDOG } from './lease-watchdog.sh.js'
-import { forwardWatchdogLog, watchdogLog } from './watchdog-log.ts'
+import { forwardWatchdogLog, prepareWatchdogLogPath } from './watchdog-log.ts'
 
 test('the watchdog kills only where a lease has ended, and the daemon logs that and its errors', async t => {
   const folder = mkdtempSync(join(tmpdir(), 'shoal-leases-'))
@@ -26,7 +26,7 @@ test('the watchdog kills only where a lease has ended, and the daemon logs that 
   writeFileSync(join(folder, 'owner'), 'token\n')
   const host = { runFolder: folder, logger: new MemoryLogger() }
   const argv = ['/bin/sh', '-c', WATCHDOG, 'watchdog', folder, 'token']
-  const { control } = createLinuxKernel().processes.spawnMonitor(argv, { stderrPath: watchdogLog(host) })
+  const { control } = createLinuxKernel().processes.spawnMonitor(argv, { stderrPath: prepareWatchdogLogPath(host) })
   const hasEnded = once(control.resume(), 'close')
 
   assert.deepEqual(await once(ended, 'exit'), [null, 'SIGKILL'])
@@ -38,5 +38,5 @@ test('the watchdog kills only where a lease has ended, and the daemon logs that 
     host.logger.lines.map(({ fields }) => fields['line']),
     [`cannot read ${folder}/damaged.lease`, 'the lease of container ended has ended: its processes were killed'],
   )
-  assert.equal(readFileSync(watchdogLog(host), 'utf8'), '')
+  assert.equal(readFileSync(prepareWatchdogLogPath(host), 'utf8'), '')
 })

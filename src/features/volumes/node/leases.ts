@@ -8,7 +8,7 @@ import { settingsOf, volumeName } from '../../../api/swarm/volume/volume-labels.
 import { createId } from '../../../base/ids.ts'
 import { TEXT as WATCHDOG } from './lease-watchdog.sh.js'
 import { containersMounting, type VolumeHost } from './volume-host.ts'
-import { forwardWatchdogLog, watchdogLog } from './watchdog-log.ts'
+import { forwardWatchdogLog, prepareWatchdogLogPath } from './watchdog-log.ts'
 
 export const RENEW_INTERVAL_MS = 3_000
 
@@ -142,7 +142,9 @@ export class LeaseWatchdog implements Fence {
     const token = createId(this.#host.random)
     writeDurablySync(join(this.#folder, 'owner'), `${token}\n`, { sync: false })
     const argv = ['/bin/sh', '-c', WATCHDOG, 'shoal-volume-lease', this.#folder, token]
-    const { control } = this.#host.kernel.processes.spawnMonitor(argv, { stderrPath: watchdogLog(this.#host) })
+    const { control } = this.#host.kernel.processes.spawnMonitor(argv, {
+      stderrPath: prepareWatchdogLogPath(this.#host),
+    })
     this.#watchdog = control.on('error', () => undefined).resume()
   }
 

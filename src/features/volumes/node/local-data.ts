@@ -8,7 +8,13 @@ import { dataEpoch } from '../../../api/swarm/volume/data-epoch.ts'
 import { volumeName } from '../../../api/swarm/volume/volume-labels.ts'
 import { messageOf } from '../../../base/errors.ts'
 import type { OwnerMark, OwnerMarks } from './owner-marks.ts'
-import { dataFolderOf, dedicatedMountOf, refuseDedicatedMount, removeUnused, setAside } from './set-aside.ts'
+import {
+  dataFolderOf,
+  dedicatedMountOf,
+  refuseDedicatedMount,
+  removeVolumeIfUnused,
+  setAsideVolumeData,
+} from './set-aside.ts'
 import type { TreeStore } from './tree-store.ts'
 import { containersMounting, type VolumeHost } from './volume-host.ts'
 
@@ -24,7 +30,7 @@ export type DataState =
   | { readonly kind: 'waits' | 'missing'; readonly why: string }
 
 /** Reconciles this node's local volumes with the cluster's volume records. Calls must not overlap. */
-export class LocalData {
+export class LocalVolumeReconciler {
   readonly #host: VolumeHost
   readonly #marks: OwnerMarks
   readonly #trees: TreeStore
@@ -67,7 +73,7 @@ export class LocalData {
     if (volume.hasData && metadata === undefined) return missingDataState(this.#whyMissing(name, record, mark))
     const [writer] = await containersMounting(this.#host, [name])
     if (writer !== undefined) return { kind: 'waits', why: `container ${writer.name} uses other data of that name` }
-    if (record !== undefined) await setAside(this.#host, volume, mark)
+    if (record !== undefined) await setAsideVolumeData(this.#host, volume, mark)
     await this.#host.engine.volumes.create({ Name: name, Labels: { ...(metadata?.labels ?? labels) } })
     const next = {
       id: volume.id,
@@ -95,7 +101,8 @@ export class LocalData {
       if (writer !== undefined)
         return missingDataState(`the chosen data is taken when container ${writer.name} has stopped`)
       for (const each of [name, source]) refuseDedicatedMount(this.#host, each)
-      if (engine.volumeIndex.find(name) !== undefined) await setAside(this.#host, volume, this.#marks.get(name))
+      if (engine.volumeIndex.find(name) !== undefined)
+        await setAsideVolumeData(this.#host, volume, this.#marks.get(name))
       const { [EXPIRES_LABEL]: _expires, ...labels } = chosen.labels ?? {}
       await engine.volumes.create({ Name: name, Labels: labels })
     }
@@ -127,12 +134,12 @@ export class LocalData {
     for (const { id, service } of writers) if (service !== '') await engine.containers.kill(id).catch(() => undefined)
     if (writers.length > 0) return false
     if (mark.isRetired !== true) {
-      await setAside(this.#host, volume, mark)
+      await setAsideVolumeData(this.#host, volume, mark)
       await this.#marks.set(name, { id: mark.id, epoch: mark.epoch, isBlank: true, isRetired: true })
     }
     if (volume.nodeId === this.#host.nodeId || !(await this.#host.files.isEmpty(dataFolderOf(this.#host, name))))
       return true
-    await removeUnused(this.#host, name)
+    await removeVolumeIfUnused(this.#host, name)
     if (engine.volumeIndex.find(name) === undefined) this.#marks.drop(name)
     return true
   }
@@ -168,7 +175,7 @@ export class LocalData {
     if (this.#host.engine.volumeIndex.find(name) === undefined) return
     this.#host.files.remove(join(this.#host.volumesFolder, name, MARK_FILE))
     this.#host.files.makeFolderSync(dataFolderOf(this.#host, name), 0o755)
-    await removeUnused(this.#host, name)
+    await removeVolumeIfUnused(this.#host, name)
   }
 
   #whyMissing(name: string, record: VolumeRecord | undefined, mark: OwnerMark | undefined): string {
@@ -219,7 +226,7 @@ export async function takeInventory(host: VolumeHost, marks: OwnerMarks): Promis
 }
 
 /** Whether a volume that was reported as empty has files now. Must be polled, since there is no event for it. */
-export async function hasEmptyVolumeChanged(host: VolumeHost, { empty }: VolumeInventory): Promise<boolean> {
+export async function hasEmptyVolumeGainedFiles(host: VolumeHost, { empty }: VolumeInventory): Promise<boolean> {
   for (const name of empty) if (!(await isVolumeEmpty(host, name))) return true
   return false
 }

@@ -20,7 +20,7 @@ export function dataFolderOf({ volumesFolder }: Pick<VolumeHost, 'volumesFolder'
  * containers may refer to it.
  * @param mark the data's owner mark; data that does not belong to this volume record is kept indefinitely
  */
-export async function setAside(host: VolumeHost, volume: Volume, mark: OwnerMark | undefined): Promise<void> {
+export async function setAsideVolumeData(host: VolumeHost, volume: Volume, mark: OwnerMark | undefined): Promise<void> {
   const name = volumeName(volume)
   const data = dataFolderOf(host, name)
   if (!(await host.files.isEmpty(data))) {
@@ -38,7 +38,7 @@ export async function setAside(host: VolumeHost, volume: Volume, mark: OwnerMark
  * unless newer data is safe.
  * @returns false if the tree must stay for now
  */
-export async function releaseCopy(
+export async function releaseOrSetAsideCopy(
   host: VolumeHost,
   { volumeId, metadata, data }: Readonly<{ volumeId: string; metadata: TreeMetadata; data: string }>,
   signal: AbortSignal,
@@ -56,7 +56,10 @@ export async function releaseCopy(
 }
 
 /** Asks the leader which of the volumes a prune must keep. Returns all of them if the leader does not respond. */
-export async function findNeeded({ leader, logger }: VolumeHost, names: readonly string[]): Promise<readonly string[]> {
+export async function fetchVolumesToKeepOnPrune(
+  { leader, logger }: VolumeHost,
+  names: readonly string[],
+): Promise<readonly string[]> {
   try {
     return (await leader.call(VOLUME_NODE_RPC.findNeeded, { names }, { timeoutMs: LEADER_TIMEOUT_MS })).names
   } catch (err) {
@@ -87,11 +90,11 @@ export function refuseDedicatedMount(host: VolumeHost, name: string): void {
 export async function removeExpired({ engine, clock }: VolumeHost): Promise<void> {
   const expired = engine.volumeIndex.all().filter(record => (expiryOf(record) ?? Infinity) <= clock.nowMs())
   const kept = await engine.keptVolumes.among(expired)
-  for (const { name } of expired) if (!kept.has(name)) await removeUnused({ engine }, name)
+  for (const { name } of expired) if (!kept.has(name)) await removeVolumeIfUnused({ engine }, name)
 }
 
 /** Removes a volume unless it is in use. Containers of exited tasks do not count: they are kept only for their logs. */
-export async function removeUnused({ engine }: Pick<VolumeHost, 'engine'>, name: string): Promise<void> {
+export async function removeVolumeIfUnused({ engine }: Pick<VolumeHost, 'engine'>, name: string): Promise<void> {
   const filters = { volume: [name], status: ['exited'], label: ['com.docker.swarm.task.id'] }
   const ended = (await engine.containers.list({ all: true, filters })).map(({ Id = '' }) => Id)
   await engine.keptVolumes.removeDespite(name, ended).catch((error: unknown) => {

@@ -4,7 +4,7 @@ import { TREES_FOLDER } from '../../../../agent/engine/volume/volume-records.ts'
 import type { Labels } from '../../../api/swarm/labels/label-values.ts'
 import { Mutex } from '../../../base/async/mutex.ts'
 import { ShoalError } from '../../../base/errors.ts'
-import type { TreeFolders } from './job-runner.ts'
+import type { StagingFolders } from './job-runner.ts'
 import type { VolumeHost } from './volume-host.ts'
 
 const ID_PATTERN = /^[\w-]+$/
@@ -40,7 +40,7 @@ export interface TreeRetention {
 /**
  * Stores trees: unmounted copies of volumes, in `.trees/VOLUME/TREE/data`. A tree is complete once it has `tree.json`.
  */
-export class TreeStore implements TreeFolders {
+export class TreeStore implements StagingFolders {
   readonly #host: Pick<VolumeHost, 'kernel'>
   readonly #files: VolumeFiles
   readonly #root: string

@@ -12,8 +12,8 @@ import type { Logger } from '../../../base/logger.ts'
 import type { Random } from '../../../base/random.ts'
 import type { RpcCallOptions, RpcMethod } from '../../../base/rpc.ts'
 
-const TASK_LABEL = 'com.docker.swarm.task.id'
-const SERVICE_LABEL = 'com.docker.swarm.service.name'
+const TASK_ID_LABEL = 'com.docker.swarm.task.id'
+const SERVICE_NAME_LABEL = 'com.docker.swarm.service.name'
 
 /** An RPC client for the leader, which uses the agent's session. */
 interface LeaderClient {
@@ -73,9 +73,9 @@ export async function containersMounting(
     name: Names?.[0]?.replace(/^\//, '') ?? Id,
     imageId: ImageID,
     writes: writableVolumeNames(names, Mounts),
-    taskId: Labels?.[TASK_LABEL] ?? '',
+    taskId: Labels?.[TASK_ID_LABEL] ?? '',
     stack: Labels?.[STACK_LABEL],
-    service: Labels?.[TASK_LABEL] === undefined ? '' : (Labels[SERVICE_LABEL] ?? ''),
+    service: Labels?.[TASK_ID_LABEL] === undefined ? '' : (Labels[SERVICE_NAME_LABEL] ?? ''),
   }))
 }
 

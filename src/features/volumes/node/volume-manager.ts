@@ -17,15 +17,15 @@ import { Backoff } from '../../../base/async/backoff.ts'
 import { Mutex } from '../../../base/async/mutex.ts'
 import { TaskGroup } from '../../../base/async/task-group.ts'
 import { hasCode, messageOf, ShoalError } from '../../../base/errors.ts'
-import { backupJobs, serveBackupSearches } from './backup/backup-jobs.ts'
-import { resticRepositories, type OpenRepository } from './backup/repository.ts'
+import { createBackupJobFinder, serveBackupSearches } from './backup/backup-jobs.ts'
+import { createResticRepositoryOpener, type OpenRepository } from './backup/repository.ts'
 import { JobRunner } from './job-runner.ts'
 import { Leases, LeaseWatchdog, RENEW_INTERVAL_MS, type Fence } from './leases.ts'
-import { hasEmptyVolumeChanged, LocalData, takeInventory, type DataState } from './local-data.ts'
+import { hasEmptyVolumeGainedFiles, LocalVolumeReconciler, takeInventory, type DataState } from './local-data.ts'
 import { OwnerMarks } from './owner-marks.ts'
-import { findNeeded, releaseCopy, removeExpired } from './set-aside.ts'
+import { fetchVolumesToKeepOnPrune, releaseOrSetAsideCopy, removeExpired } from './set-aside.ts'
 import { snapshotTaker } from './take-snapshot.ts'
-import { transferJobs } from './transfer/transfer-jobs.ts'
+import { createTransferJobFinder } from './transfer/transfer-jobs.ts'
 import { RSYNC_TRANSPORT, type Transport } from './transfer/transport.ts'
 import { TreeStore, type TreeRetention } from './tree-store.ts'
 import { writableVolumeNames, containersMounting, type VolumeHost } from './volume-host.ts'
@@ -38,7 +38,7 @@ const RESYNC_INTERVAL_MS = 60_000
 /** Retry interval while data is missing, or the leader has not decided whether a copy may be deleted. */
 const RETRY_INTERVAL_MS = 5_000
 /** Interval between checks of empty volumes, which may be filled by hand for a service that is about to be created. */
-const EMPTY_CHECK_MS = 500
+const EMPTY_VOLUME_POLL_MS = 500
 /** Delay that batches the creation of many volumes into one report to the leader. */
 const REPORT_DEBOUNCE_MS = 50
 
@@ -50,7 +50,7 @@ export class VolumeManager implements AsyncDisposable {
   readonly #openRepository: OpenRepository
   readonly #marks: OwnerMarks
   readonly #trees: TreeStore
-  readonly #data: LocalData
+  readonly #data: LocalVolumeReconciler
   readonly #leases: Leases
   readonly #jobs: JobRunner
   readonly #group: TaskGroup
@@ -68,25 +68,25 @@ export class VolumeManager implements AsyncDisposable {
     host: VolumeHost,
     fence: Fence = new LeaseWatchdog(host),
     transport: Transport = RSYNC_TRANSPORT,
-    openRepository: OpenRepository = resticRepositories(host),
+    openRepository: OpenRepository = createResticRepositoryOpener(host),
   ) {
     this.#host = host
     this.#openRepository = openRepository
     this.#marks = new OwnerMarks(host)
     this.#trees = new TreeStore(host)
-    this.#data = new LocalData(host, this.#marks, this.#trees)
+    this.#data = new LocalVolumeReconciler(host, this.#marks, this.#trees)
     this.#leases = new Leases(host, fence)
     this.#group = new TaskGroup(host.logger)
     this.#reconcileTrigger = new Alarm(host.clock)
     this.#cleanupTrigger = new Alarm(host.clock)
     this.#foundEmpty = new Alarm(host.clock)
     const deps = { host, trees: this.#trees, check: (volume: Volume) => this.#requireData(volume) }
-    const transfers = transferJobs({
+    const transfers = createTransferJobFinder({
       ...deps,
       transport,
       incomingTasksOf: id => this.#latest?.arrivals[id]?.tasks ?? [],
     })
-    const backups = backupJobs(host, openRepository, this.#trees, snapshotTaker(deps))
+    const backups = createBackupJobFinder(host, openRepository, this.#trees, snapshotTaker(deps))
     this.#jobs = new JobRunner([transfers, backups], host.logger, () => this.#reconcileTrigger.ring())
   }
 
@@ -117,7 +117,7 @@ export class VolumeManager implements AsyncDisposable {
     const acquired = await this.#acquire(task, true, signal)
     const { volumes } = acquired
     const { waitReason, warning } = await checkOtherWriters(this.#host, { task, containerId }, acquired)
-    if (waitReason !== undefined) throw notReady(waitReason)
+    if (waitReason !== undefined) throw volumeNotReadyError(waitReason)
     for (const volume of volumes) {
       await this.#requireData(volume, {})
       await this.#lock.run(() => this.#data.markUsed(volume))
@@ -127,7 +127,7 @@ export class VolumeManager implements AsyncDisposable {
       this.#host.logger.warn('a task waits, since its volumes get no lease', { task: task.id, err })
       return false
     })
-    if (!isLeased) throw notReady('the leader has not granted the lease')
+    if (!isLeased) throw volumeNotReadyError('the leader has not granted the lease')
     this.#reconcileTrigger.ring()
     return warning
   }
@@ -141,7 +141,7 @@ export class VolumeManager implements AsyncDisposable {
   async #acquire(task: Task, starts: boolean, signal: AbortSignal): Promise<AcquireVolumesResponse> {
     try {
       const answer = await this.#host.leader.call(VOLUME_NODE_RPC.acquire, { taskId: task.id, starts }, { signal })
-      if (this.#latest === undefined) throw notReady('the leader has not sent the volumes of this node yet')
+      if (this.#latest === undefined) throw volumeNotReadyError('the leader has not sent the volumes of this node yet')
       return answer
     } catch (error) {
       signal.throwIfAborted()
@@ -152,7 +152,7 @@ export class VolumeManager implements AsyncDisposable {
           task: task.id,
           err: error,
         })
-      throw notReady(messageOf(error))
+      throw volumeNotReadyError(messageOf(error))
     }
   }
 
@@ -165,9 +165,9 @@ export class VolumeManager implements AsyncDisposable {
       // have to be set aside first.
       const local = sameNamed.filter(({ nodeId }) => nodeId === volume.nodeId)
       if (local.length > 0 && local.every(({ id }) => id !== volume.id))
-        throw notReady('the leader has not sent the current volumes of this node yet')
+        throw volumeNotReadyError('the leader has not sent the current volumes of this node yet')
       for (const other of [...sameNamed, volume])
-        if (!(await this.#data.retire(other))) throw notReady('its old data is in use')
+        if (!(await this.#data.retire(other))) throw volumeNotReadyError('its old data is in use')
       return this.#provide(volume, labels)
     })
     this.#reconcileTrigger.ring()
@@ -178,7 +178,7 @@ export class VolumeManager implements AsyncDisposable {
         `data of volume ${name} is missing on node ${this.#host.hostname}: ${state.why}`,
       )
     if (state.kind !== 'ready')
-      throw notReady(`volume ${name}: ${state.kind === 'waits' ? state.why : 'it is not there'}`)
+      throw volumeNotReadyError(`volume ${name}: ${state.kind === 'waits' ? state.why : 'it is not there'}`)
   }
 
   async #provide(volume: Volume, labels?: Labels): Promise<DataState> {
@@ -219,7 +219,7 @@ export class VolumeManager implements AsyncDisposable {
 
   async #reconcileLoop(signal: AbortSignal): Promise<void> {
     using _watch = this.#host.engine.volumeIndex.watch(() => this.#reconcileTrigger.ring())
-    using _kept = this.#host.engine.keptVolumes.ask(names => findNeeded(this.#host, names))
+    using _kept = this.#host.engine.keptVolumes.ask(names => fetchVolumesToKeepOnPrune(this.#host, names))
     for (;;) {
       const isSettled = await this.#lock.run(() => this.#reconcile())
       this.#inventory = await takeInventory(this.#host, this.#marks)
@@ -239,8 +239,8 @@ export class VolumeManager implements AsyncDisposable {
     for (;;) {
       if (this.#inventory.empty.length === 0) await this.#foundEmpty.wait(RESYNC_INTERVAL_MS, signal)
       // A host with thousands of empty volumes checks less often.
-      await this.#host.clock.sleep(Math.max(EMPTY_CHECK_MS, 10 * this.#inventory.empty.length), signal)
-      if (await hasEmptyVolumeChanged(this.#host, this.#inventory)) this.#reconcileTrigger.ring()
+      await this.#host.clock.sleep(Math.max(EMPTY_VOLUME_POLL_MS, 10 * this.#inventory.empty.length), signal)
+      if (await hasEmptyVolumeGainedFiles(this.#host, this.#inventory)) this.#reconcileTrigger.ring()
     }
   }
 
@@ -287,7 +287,7 @@ export class VolumeManager implements AsyncDisposable {
     }
     const descendsFrom = (volumeId: string, epoch: number): boolean =>
       epoch >= (this.#latest?.volumes.find(({ id }) => id === volumeId)?.firstEpoch ?? 0)
-    const release: TreeRetention['release'] = tree => releaseCopy(this.#host, tree, signal)
+    const release: TreeRetention['release'] = tree => releaseOrSetAsideCopy(this.#host, tree, signal)
     for (let isDone = true; ;) {
       await this.#cleanupTrigger.wait(isDone ? RESYNC_INTERVAL_MS : RETRY_INTERVAL_MS, signal)
       try {
@@ -319,11 +319,11 @@ export class VolumeManager implements AsyncDisposable {
   }
 }
 
-function notReady(why: string): ShoalError {
+function volumeNotReadyError(why: string): ShoalError {
   return new ShoalError('unavailable', 'volume-not-ready', `the volumes of the task are not ready: ${why}`)
 }
 
-interface WriterCheck {
+interface WriterCheckResult {
   /** Why the container must not start yet. */
   readonly waitReason?: string
   readonly warning?: string
@@ -337,7 +337,7 @@ async function checkOtherWriters(
   host: VolumeHost,
   { task, containerId }: { readonly task: Task; readonly containerId: string },
   { volumes, wantedTaskIds }: { readonly volumes: readonly Volume[]; readonly wantedTaskIds: readonly string[] },
-): Promise<WriterCheck> {
+): Promise<WriterCheckResult> {
   const others = (await containersMounting(host, volumes.map(volumeName))).filter(({ id }) => id !== containerId)
   if (others.length === 0) return {}
   // Wait for containers that are still stopping. The managers do not wait for tasks of a node that was down, or of a

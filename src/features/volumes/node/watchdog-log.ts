@@ -6,7 +6,7 @@ import type { VolumeHost } from './volume-host.ts'
 const LOG_FILE_NAME = 'watchdogs.log'
 
 /** The file for a new watchdog's standard error. */
-export function watchdogLog({ runFolder }: Pick<VolumeHost, 'runFolder'>): string {
+export function prepareWatchdogLogPath({ runFolder }: Pick<VolumeHost, 'runFolder'>): string {
   mkdirSync(runFolder, { recursive: true, mode: 0o700 })
   return join(runFolder, LOG_FILE_NAME)
 }

@@ -6,7 +6,7 @@ import { mkdirSync, readdirSync, utimesSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { after, before, test } from 'node:test'
 import type { BuilderJson, PushedImageJson } from '../../../../src/api/engine/pushed-image-json.ts'
-import { storeArchive } from '../../../../src/features/cluster-images/cli/store-archive.ts'
+import { storeArchiveAsImage } from '../../../../src/features/cluster-images/cli/store-archive.ts'
 import { ApiClient } from '../../../../src/client/api-client.ts'
 import { SystemClock } from '../../../../src/platform/clock/system-clock.ts'
 import { packTar } from '../../../../src/system/tar.ts'
@@ -293,7 +293,7 @@ test('files become an image by their content, which every node mounts, also afte
   const context = { api, clock: new SystemClock(), stdin, stdout, stderr, environment: {}, signal, setExitCode() {} }
   const store = (text: string): Promise<string> => {
     const open = () => packTar(tar => tar.add({ name: 'page', mtime: new Date(0) }, text))
-    return storeArchive(context, { stack: 'site', name: 'site_pages', open })
+    return storeArchiveAsImage(context, { stack: 'site', name: 'site_pages', open })
   }
   const mount = async (text: string): Promise<void> => {
     const volumes = [{ type: 'image', source: await store(text), target: '/pages' }]

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
-import type { ImageUpdateJson } from '../../../../src/features/image-updates/model.ts'
+import type { ImageUpdateStatusJson } from '../../../../src/features/image-updates/model.ts'
 import type { Service } from '../../../../src/api/engine/swarm-json.ts'
 import { DebianRegistry, hasRegistry } from '../../../support/debian-registry.ts'
 import { dispose } from '../../../support/dispose.ts'
@@ -41,8 +41,8 @@ async function push(name: string, program = 'sleep'): Promise<string> {
   return `${image}@${/sha256:\w{64}/.exec(await lab.ok(1, 'push', image))?.[0]}`
 }
 const get = async <T>(path: string): Promise<T> => new EngineClient(lab.socket(2)).get<T>(path)
-const statusOf = async (name: string): Promise<ImageUpdateJson | undefined> =>
-  (await get<readonly ImageUpdateJson[]>('/shoal/image-updates')).find(({ Service }) => Service === name)
+const statusOf = async (name: string): Promise<ImageUpdateStatusJson | undefined> =>
+  (await get<readonly ImageUpdateStatusJson[]>('/shoal/image-updates')).find(({ Service }) => Service === name)
 async function runs(name: string, image: string, state = 'completed'): Promise<void> {
   await eventually(`${name} runs ${image}, ${state}`, SOON_MS, async () => {
     const { Spec, UpdateStatus } = await get<Service>(`/services/${name}`)

@@ -10,8 +10,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { connect } from 'node:tls'
-import type { IngressState } from '../../../../src/features/ingress/node/proxy/ingress-state.ts'
-import { proxyFiles } from '../../../../src/features/ingress/node/proxy/proxy-config.ts'
+import type { DesiredProxyState } from '../../../../src/features/ingress/node/proxy/ingress-state.ts'
+import { renderProxyConfig } from '../../../../src/features/ingress/node/proxy/proxy-config.ts'
 import type { Labels } from '../../../../src/api/swarm/labels/label-values.ts'
 import { ShoalError } from '../../../../src/base/errors.ts'
 import { AnyLabels } from '../../../support/any-labels.ts'
@@ -114,10 +114,10 @@ async function addAny(cluster: RoutedCluster, any: AnyLabels): Promise<readonly 
   return accepted
 }
 
-function assertLoads(state: IngressState): void {
+function assertLoads(state: DesiredProxyState): void {
   const folder = mkdtempSync(join(tmpdir(), 'shoal-any-labels-'))
   try {
-    const { faults } = proxyFiles(state, { folder, controlSocket: '' })
+    const { faults } = renderProxyConfig(state, { folder, controlSocket: '' })
     assert.deepEqual(
       faults.filter(fault => !OWN_FAULTS.test(fault)),
       [],
@@ -130,7 +130,7 @@ function assertLoads(state: IngressState): void {
 }
 
 /** Their answers are their own matter, but a request must not harm the proxy. */
-async function visit(proxy: LoopbackProxy, { backends }: IngressState): Promise<void> {
+async function visit(proxy: LoopbackProxy, { backends }: DesiredProxyState): Promise<void> {
   const routes = new Map(backends.map(({ serviceName, route }) => [serviceName, route]))
   const headers = { origin: 'https://a.test', 'accept-encoding': 'gzip', 'x-token': 'ann', ...LOGIN }
   await Promise.allSettled(

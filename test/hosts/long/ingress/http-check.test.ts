@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
-import type { AccessLogEntry, IngressCheck } from '../../../../src/features/ingress/model.ts'
+import type { AccessLogEntry, IngressCheckReport } from '../../../../src/features/ingress/model.ts'
 import { dispose } from '../../../support/dispose.ts'
 import { Lab, type Output } from '../../../support/lab.ts'
 import { eventually } from '../../../support/until.ts'
@@ -68,7 +68,7 @@ test('a check shows what each node got, and takes a guard for no fault', async t
     await untilCheck('web.test', 0, /^http:\/\/web\.test\/ +h1,h2 +200 +\d+ms +a task of web +-\n\nNothing is wrong/m),
   )
   await untilCheck('guarded.test', 0, /^http:\/\/guarded\.test\/ +h1,h2 +403 +\d+ms +the proxy/m)
-  const { Answers } = JSON.parse((await ingress('check', '--format', 'json', 'web.test')).stdout) as IngressCheck
+  const { Answers } = JSON.parse((await ingress('check', '--format', 'json', 'web.test')).stdout) as IngressCheckReport
   assert.deepEqual(
     Answers.map(({ Node, Status, Task }) => `${Node} ${Status} ${Task.slice(0, 6)}`),
     ['h1 200 web.1.', 'h2 200 web.1.'],

@@ -8,7 +8,7 @@ import { connect, createServer as createTcpServer, type AddressInfo, type Server
 import { after, before, test } from 'node:test'
 import type { IngressBackend } from '../../../../src/features/ingress/node/proxy/ingress-state.ts'
 import { make } from '../../../../src/api/codec/codec.ts'
-import type { IngressAnswer, IngressRoute } from '../../../../src/features/ingress/model.ts'
+import type { IngressProbeResult, IngressRoute } from '../../../../src/features/ingress/model.ts'
 import { middlewareNames } from '../../../../src/api/swarm/http/route-parts.ts'
 import { probeProblems } from '../../../../src/features/ingress/api/probe-problems.ts'
 import { probeRoutes } from '../../../../src/features/ingress/node/probe-routes.ts'
@@ -83,7 +83,7 @@ after(async () => {
 async function check(
   name: string,
   { through = proxy, proxyProtocol = [] as readonly string[], timeoutMs = 60_000, host = `${name}.test` } = {},
-): Promise<IngressAnswer & { readonly said: string }> {
+): Promise<IngressProbeResult & { readonly said: string }> {
   const { route, addresses, serviceName: service } = backends.find(each => each.route.host === `${name}.test`)!
   const table = make('NetworkTable', {
     services: [make('NetworkService', { name: service, backends: addresses })],

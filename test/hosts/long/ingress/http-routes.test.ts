@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
-import { proxyFiles } from '../../../../src/features/ingress/node/proxy/proxy-config.ts'
+import { renderProxyConfig } from '../../../../src/features/ingress/node/proxy/proxy-config.ts'
 import { ConfigValidator } from '../../../../src/features/ingress/node/proxy/config-validator.ts'
 import { certificatePair } from '../../../support/certificate-pair.ts'
 import { dispose } from '../../../support/dispose.ts'
@@ -89,8 +89,10 @@ test('beside a certificate that HAProxy refuses, routes go on changing and a kil
   }
   await add('first.test')
   // As if it had passed its trial.
-  const untried = t.mock.method(ConfigValidator.prototype, 'accepted', async (...args: Parameters<typeof proxyFiles>) =>
-    proxyFiles(...args),
+  const untried = t.mock.method(
+    ConfigValidator.prototype,
+    'accepted',
+    async (...args: Parameters<typeof renderProxyConfig>) => renderProxyConfig(...args),
   )
   await assert.rejects(add('weak.test', weakChain), { code: 'http-proxy-failed', message: /weak.test.pem/ })
   untried.mock.restore()

@@ -4,7 +4,7 @@ import { spawn, type ChildProcess } from 'node:child_process'
 import { mkdirSync, readdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
-import type { HttpIngress } from '../../../../src/features/ingress/model.ts'
+import type { IngressStatus } from '../../../../src/features/ingress/model.ts'
 import { AcmeServer } from '../../../support/acme-server.ts'
 import { dispose } from '../../../support/dispose.ts'
 import { Lab, run, type Output } from '../../../support/lab.ts'
@@ -87,9 +87,9 @@ async function serve(name: string, hosts: string): Promise<void> {
   await lab.ok(1, 'service', 'create', '-d', '--name', name, ...labels, 'busybox', 'httpd', '-f', '-p', '8080')
 }
 
-async function ingress(): Promise<HttpIngress> {
+async function ingress(): Promise<IngressStatus> {
   const { stdout } = await run('curl', ['-s', '--unix-socket', lab.socket(1), 'http://shoal/shoal/ingress'])
-  return JSON.parse(stdout) as HttpIngress
+  return JSON.parse(stdout) as IngressStatus
 }
 
 /** Waits for a problem whose message, followed by its remedy, matches. */

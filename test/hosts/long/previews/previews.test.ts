@@ -4,7 +4,7 @@ import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node
 import { tmpdir } from 'node:os'
 import { dirname, join, resolve } from 'node:path'
 import { after, before, test } from 'node:test'
-import type { HttpIngress } from '../../../../src/features/ingress/model.ts'
+import type { IngressStatus } from '../../../../src/features/ingress/model.ts'
 import type { PreviewJson } from '../../../../src/features/previews/model.ts'
 import { AcmeServer } from '../../../support/acme-server.ts'
 import { dispose } from '../../../support/dispose.ts'
@@ -166,7 +166,7 @@ async function everything(): Promise<readonly string[]> {
         .join('\n'),
     ]),
   ])
-  const { Certificates } = await api<HttpIngress>('/shoal/ingress')
+  const { Certificates } = await api<IngressStatus>('/shoal/ingress')
   const lines = [...lists.join('\n').split('\n'), ...Certificates.map(({ Host }) => `certificate ${Host}`)]
   // An image without any name is in the builder's cache.
   return lines.filter(line => line !== '' && !line.endsWith('<none> <none> <none>')).sort()

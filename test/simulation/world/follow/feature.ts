@@ -1,5 +1,5 @@
 /** Stacks that follow a git repository, and `shoal up`. The commands of the other features are the manual changes. */
-import { FOLLOWED } from '../../../../src/features/git-sync/manager/records.ts'
+import { FOLLOWED_STACK } from '../../../../src/features/git-sync/manager/records.ts'
 import { make } from '../../../../src/api/codec/codec.ts'
 import { FOLLOWS_RPC } from '../../../../src/api/generated/methods.ts'
 import { action, type ActionType, type WorldFeature } from '../feature.ts'
@@ -142,6 +142,6 @@ function pushOf(kind: string, weight: number, draw: (draft: Draft) => StackFile 
 async function push(world: World, name: string, folder: Folder | undefined, hasWebhook: boolean): Promise<void> {
   world.observerOf(FOLLOW).repository.commit(name, folder)
   // A forge does not repeat a webhook that fails.
-  for (const { name: stack } of hasWebhook ? FOLLOWED.list(world.view) : [])
+  for (const { name: stack } of hasWebhook ? FOLLOWED_STACK.list(world.view) : [])
     await world.call(FOLLOWS_RPC.nudge, { name: stack }).catch(() => undefined)
 }

@@ -1,11 +1,11 @@
-import { FOLLOWED } from '../../../../src/features/git-sync/manager/records.ts'
+import { FOLLOWED_STACK } from '../../../../src/features/git-sync/manager/records.ts'
 import type { StoreView } from '../../../../manager/store/object-store.ts'
 import { FOLLOWS_RPC, TROUBLES_RPC } from '../../../../src/api/generated/methods.ts'
 import type { FollowState } from '../../../../src/features/git-sync/model/json.ts'
 import {
   driftStatus,
   failureStatus,
-  outageStatus,
+  unreachableRepoStatus,
   summarizeStatus,
 } from '../../../../src/features/git-sync/model/status.ts'
 import type { FollowedStack } from '../../../../src/api/generated/follow.ts'
@@ -56,11 +56,13 @@ export class FollowObserver implements Observer {
 
   onCommit({ before, view, changes }: Commit): void {
     if (!this.#isUsed || !changes.some(({ kind }) => kind === 'stack' || kind === 'resource')) return
-    for (const { name } of FOLLOWED.list(before))
-      if (FOLLOWED.get(view, name) === undefined) for (const map of [this.#deployed, this.#sources]) map.delete(name)
-    for (const { name, value: followed } of FOLLOWED.list(view)) {
-      const old = FOLLOWED.get(before, name)?.value
-      const problem = outageStatus(name, followed) ?? failureStatus(name, followed) ?? driftStatus(name, followed)
+    for (const { name } of FOLLOWED_STACK.list(before))
+      if (FOLLOWED_STACK.get(view, name) === undefined)
+        for (const map of [this.#deployed, this.#sources]) map.delete(name)
+    for (const { name, value: followed } of FOLLOWED_STACK.list(view)) {
+      const old = FOLLOWED_STACK.get(before, name)?.value
+      const problem =
+        unreachableRepoStatus(name, followed) ?? failureStatus(name, followed) ?? driftStatus(name, followed)
       if (problem !== undefined) this.#world.observerOf(ALERTS).noteCause()
       const known = before.get('stack', name)?.revisions.at(-1)?.number ?? 0
       for (const revision of view.get('stack', name)?.revisions ?? [])
@@ -73,7 +75,7 @@ export class FollowObserver implements Observer {
   }
 
   pending(): string | undefined {
-    for (const { name, value: followed } of FOLLOWED.list(this.#world.view)) {
+    for (const { name, value: followed } of FOLLOWED_STACK.list(this.#world.view)) {
       const { state } = summarizeStatus(name, followed, false)
       const isBehind = followed.run?.commit?.id !== this.repository.head.id
       if (isBehind || ['pending', 'syncing', 'unreachable'].includes(state))
@@ -97,7 +99,7 @@ export class FollowObserver implements Observer {
   }
 
   async cleanUp(): Promise<void> {
-    const all = FOLLOWED.list(this.#world.view)
+    const all = FOLLOWED_STACK.list(this.#world.view)
     for (const { name } of all) await this.#world.call(FOLLOWS_RPC.remove, { name })
     if (all.length > 0) await this.#world.clock.sleep(STOP_MS)
   }

@@ -7,7 +7,7 @@ import type { RpcClient } from '../../../../src/base/rpc.ts'
 import {
   checkSameSourceFiles,
   explainFailure,
-  missingImage,
+  missingImageFailure,
   successfulSyncResult,
 } from '../../../../src/features/git-sync/cli/sync-result.ts'
 import { describeImage } from '../../../../src/cli/registry/describe-image.ts'
@@ -77,7 +77,7 @@ async function deploy(parts: Parts, order: Omit<DeployRequest, 'tree'>, signal: 
   const resolved = { files: [] as string[], digests: [] as string[] }
   const attempt = async (): Promise<Partial<SyncResult>> => {
     if (order.missingImage !== '' && (await describeImage(context, order.missingImage, {})) === undefined)
-      return missingImage(order.missingImage)
+      return missingImageFailure(order.missingImage)
     const folder = repository.folderOf(stack, commit)
     if (folder === undefined) throw new ShoalError('not-found', 'nothing-to-deploy', 'the commit has no such folder')
     checkSameSourceFiles(order, [folder.source], folder.source === 'Dockerfile')

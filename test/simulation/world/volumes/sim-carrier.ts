@@ -1,6 +1,6 @@
 import type { Transport, Receiver } from '../../../../src/features/volumes/node/transfer/transport.ts'
 import type { TreeReceiverOptions } from '../../../../src/features/volumes/node/transfer/tree-receiver.ts'
-import { transferFailed } from '../../../../src/features/volumes/node/transfer/source.ts'
+import { transferFailedError } from '../../../../src/features/volumes/node/transfer/source.ts'
 import { dataEpoch } from '../../../../src/api/swarm/volume/data-epoch.ts'
 import { volumeName } from '../../../../src/api/swarm/volume/volume-labels.ts'
 import { abortable } from '../../../../src/base/async/abort.ts'
@@ -73,7 +73,7 @@ class SimReceiver implements Receiver {
   async finish(): Promise<number> {
     const { host, trees, volumes, treeId, signal } = this.#options
     for (let waitedMs = 0; this.#source().isMove && this.#users().length > 0; waitedMs += STOP_POLL_MS) {
-      if (waitedMs >= STOP_WAIT_MS) throw transferFailed('a container still uses it')
+      if (waitedMs >= STOP_WAIT_MS) throw transferFailedError('a container still uses it')
       await host.clock.sleep(STOP_POLL_MS, signal)
     }
     const [source, held, heldAtMs] = [this.#source(), this.#users(), host.clock.monotonicMs()]
@@ -84,7 +84,7 @@ class SimReceiver implements Receiver {
     source.write()
     await this.#pass(LAST_PASS_MS_MAX)
     if (this.#users().some(user => !held.includes(user)))
-      throw transferFailed('a container started during the last pass')
+      throw transferFailedError('a container started during the last pass')
     for (const [id, content] of copies) if (content) this.#side.disk.put(trees.dataOf(id, treeId), content)
     return host.clock.monotonicMs() - heldAtMs
   }
@@ -113,11 +113,11 @@ class SimReceiver implements Receiver {
   /** @throws if it does not answer */
   #source(): NonNullable<ReturnType<Offers['get']>> {
     const offer = this.#offers.get(this.#options.treeId)
-    if (offer === undefined) throw transferFailed('the source does not listen')
+    if (offer === undefined) throw transferFailedError('the source does not listen')
     const { host, world } = offer.daemon
     const isCut = world.sim.faults.isCut(host.name, this.#side.daemon.host.name)
     if (host.daemon !== offer.daemon || host.manager.time.isStopped || isCut)
-      throw transferFailed('the source does not answer')
+      throw transferFailedError('the source does not answer')
     return offer
   }
 }

@@ -2,7 +2,7 @@
 import { proxyEnvironment } from '../../../../daemon/config/proxy-file.ts'
 import type { RequestFailure } from '../../../../daemon/outbound/connection-error.ts'
 import { isStartError, runProgram } from '../../../../system/run-program.ts'
-import { badAddress, isHttp, redactAddress, type ParsedChannelUrl } from '../address.ts'
+import { badAddress, isHttp, redactAddressInMessage, type ParsedChannelUrl } from '../address.ts'
 import { composeText, levelOf } from '../message-text.ts'
 import type { Provider } from '../provider.ts'
 
@@ -35,7 +35,7 @@ export async function checkWithApprise(address: ParsedChannelUrl, signal: AbortS
   if (failure.remedy === INSTALL_HINT)
     throw badAddress(`Shoal does not know this scheme, and apprise, which knows many more, is missing. ${INSTALL_HINT}`)
   throw badAddress(
-    `neither Shoal nor apprise accepts this address: ${redactAddress(failure.serverMessage ?? '', address)}`,
+    `neither Shoal nor apprise accepts this address: ${redactAddressInMessage(failure.serverMessage ?? '', address)}`,
   )
 }
 

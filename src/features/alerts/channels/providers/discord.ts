@@ -7,8 +7,8 @@ const CONTENT_LENGTH_MAX = 2_000
 const SUPPRESS_EMBEDS = 1 << 2
 /** Markdown to escape: inline markup, links, emoji and mentions, and headings and lists at the start of a line. */
 const MARKDOWN_TO_ESCAPE = /[\\*_~`|<>[\]:@]|(?<=^\s*)[#+-]|(?<=^\s*\d+)\./gm
-const WEBHOOK_GONE = 'The webhook was deleted, or its URL is not complete: copy it again'
-const REMEDIES_BY_STATUS = { 401: WEBHOOK_GONE, 404: WEBHOOK_GONE }
+const WEBHOOK_GONE_REMEDY = 'The webhook was deleted, or its URL is not complete: copy it again'
+const REMEDIES_BY_STATUS = { 401: WEBHOOK_GONE_REMEDY, 404: WEBHOOK_GONE_REMEDY }
 const ADDRESS_HINT = "use the webhook's URL, discord://ID/TOKEN or discord://TOKEN@ID"
 
 export const DISCORD: Provider = {

@@ -5,7 +5,7 @@ import type { RequestFailure } from '../../../../daemon/outbound/connection-erro
 import { isLoopback, percentDecode } from '../../../../daemon/outbound/network.ts'
 import { badAddress, rejectUnknownOptions, type ParsedChannelUrl } from '../address.ts'
 import { composeText } from '../message-text.ts'
-import type { Delivery, Provider } from '../provider.ts'
+import type { DeliveryRequest, Provider } from '../provider.ts'
 
 /** Timeout for the SMTP greeting. Shorter than that of `alert test`, so that the test can report this cause. */
 const GREETING_TIMEOUT_MS = 12_000
@@ -49,7 +49,7 @@ interface SmtpError extends Error {
 export const MAIL: Provider = {
   matches: ({ scheme }) => /^(smtp|mailto)s?$/.test(scheme),
   open: address => {
-    const settings = readMailAddress(address)
+    const settings = parseSmtpUrl(address)
     return {
       isInsecure: settings.encryption === 'none' && !isLoopback(settings.host),
       send: delivery => sendMail(settings, delivery),
@@ -59,7 +59,7 @@ export const MAIL: Provider = {
 
 async function sendMail(
   settings: MailSettings,
-  { message, network, signal }: Delivery,
+  { message, network, signal }: DeliveryRequest,
 ): Promise<RequestFailure | undefined> {
   const { host, port, encryption, login, from, to } = settings
   const { createTransport } = await import('nodemailer')
@@ -128,13 +128,13 @@ interface MailSettings {
 }
 
 /** @throws ShoalError `bad-channel` */
-export function readMailAddress(address: ParsedChannelUrl): MailSettings {
+export function parseSmtpUrl(address: ParsedChannelUrl): MailSettings {
   const options = new Map(
     [...address.options].map(([name, value]) => [getOwnProperty(OPTION_ALIASES, name) ?? name, value]),
   )
   rejectUnknownOptions({ ...address, options }, URL_OPTIONS)
   const isAccount = address.scheme.startsWith('mailto')
-  const { userinfo, domain, port, inPath } = splitBody(address.body, isAccount)
+  const { userinfo, domain, port, inPath } = splitSmtpUrlBody(address.body, isAccount)
   const [name = '', ...rest] = userinfo.split(':')
   const known =
     isAccount && !options.has('smtp') ? getOwnProperty(SMTP_SERVER_BY_DOMAIN, domain.toLowerCase()) : undefined
@@ -154,7 +154,7 @@ export function readMailAddress(address: ParsedChannelUrl): MailSettings {
  * Splits an address into credentials, server and recipients. User names and passwords may contain @ too, so the server
  * starts at the first @ after which the rest parses.
  */
-function splitBody(body: string, hasRecipients: boolean) {
+function splitSmtpUrlBody(body: string, hasRecipients: boolean) {
   for (const at of [-1, ...[...body.matchAll(/@/g)].map(({ index }) => index)]) {
     const [, host, digits, path = ''] = HOST_PORT_PATH.exec(body.slice(at + 1)) ?? []
     if (host === undefined || (path !== '' && !hasRecipients)) continue

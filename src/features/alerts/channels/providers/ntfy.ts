@@ -22,7 +22,7 @@ export const NTFY: Provider = {
   matches: ({ scheme, text }) => /^ntfys?$/.test(scheme) || /^https?:\/\/([^/]*@)?ntfy[.:/]/i.test(text),
   open: address => {
     rejectUnknownOptions(address, ['token', 'auth', 'scheme'])
-    const { url, topic } = topicOf(isHttp(address) ? parseHttpUrl(address.text) : fromShortForm(address))
+    const { url, topic } = splitServerAndTopic(isHttp(address) ? parseHttpUrl(address.text) : fromShortForm(address))
     const headers = authHeaders(address, url)
     return {
       isInsecure: isInsecureUrl(url),
@@ -57,7 +57,7 @@ function fromShortForm({ scheme, body, options }: ParsedChannelUrl): URL {
   )
 }
 
-function topicOf(url: URL): { readonly url: URL; readonly topic: string } {
+function splitServerAndTopic(url: URL): { readonly url: URL; readonly topic: string } {
   const [topic = '', ...others] = url.pathname.split('/').filter(part => part !== '')
   if (others.length > 0) throw badAddress('a channel has one topic: add a channel for each')
   if (!TOPIC_PATTERN.test(topic))

@@ -7,17 +7,17 @@ import type { Destination, Provider } from '../provider.ts'
 /** Slack splits longer texts. */
 const TEXT_LENGTH_MAX = 4_000
 /** Options that stop Slack from parsing markup and from creating and fetching links. @names are off by default. */
-const AS_TEXT = { mrkdwn: false, parse: 'none', unfurl_links: false, unfurl_media: false }
-const WEBHOOK_GONE = 'The webhook is disabled or removed, or its channel is: make a new one'
-const REMEDIES_BY_STATUS = { 403: WEBHOOK_GONE, 404: WEBHOOK_GONE, 410: WEBHOOK_GONE }
+const PLAIN_TEXT_OPTIONS = { mrkdwn: false, parse: 'none', unfurl_links: false, unfurl_media: false }
+const WEBHOOK_GONE_REMEDY = 'The webhook is disabled or removed, or its channel is: make a new one'
+const REMEDIES_BY_STATUS = { 403: WEBHOOK_GONE_REMEDY, 404: WEBHOOK_GONE_REMEDY, 410: WEBHOOK_GONE_REMEDY }
 const ADDRESS_HINT = 'use the URL of an incoming webhook, slack://T…/B…/TOKEN, or slack://xoxb-TOKEN/CHANNEL'
 
 export const SLACK: Provider = {
   matches: address => address.scheme === 'slack' || /^https:\/\/hooks\.slack(-gov)?\.com\//i.test(address.text),
-  open: address => (isHttp(address) ? webhookAt(address.text) : fromShortForm(address)),
+  open: address => (isHttp(address) ? webhookDestination(address.text) : fromShortForm(address)),
 }
 
-function webhookAt(text: string): Destination {
+function webhookDestination(text: string): Destination {
   const url = parseHttpUrl(text)
   if (url.hostname.startsWith('hooks.slack') && !/^\/services(\/\w+){3}\/?$/.test(url.pathname))
     throw badAddress(
@@ -30,7 +30,7 @@ function fromShortForm(address: ParsedChannelUrl): Destination {
   rejectUnknownOptions(address, [])
   const body = percentDecode(address.body).replace(/\/$/, '')
   const [, ...parts] = /^(?:hook:)?(T\w+)[/-](B\w+)[/-](\w+)(?:@webhook)?$/.exec(body) ?? []
-  if (parts.length > 0) return webhookAt(`https://hooks.slack.com/services/${parts.join('/')}`)
+  if (parts.length > 0) return webhookDestination(`https://hooks.slack.com/services/${parts.join('/')}`)
   const [, type, token, channel] = /^(xox[bp])[:-]([\w-]+)[/@](#?[\w.-]+)$/.exec(body) ?? []
   if (channel === undefined) throw badAddress(`this is not the address of one Slack channel: ${ADDRESS_HINT}`)
   return slackDestination(new URL('https://slack.com/api/chat.postMessage'), { token: `${type}-${token}`, channel })
@@ -42,7 +42,7 @@ function slackDestination(url: URL, bot?: { readonly token: string; readonly cha
     send: async delivery => {
       const text = escapedText(composeText(delivery.message, each => escapedText(each).length <= TEXT_LENGTH_MAX))
       const response = await sendRequest(delivery, url, {
-        body: JSON.stringify({ text, ...AS_TEXT, channel: bot?.channel }),
+        body: JSON.stringify({ text, ...PLAIN_TEXT_OPTIONS, channel: bot?.channel }),
         ...(bot && { headers: { authorization: `Bearer ${bot.token}` } }),
       })
       const failure = httpFailure(response, delivery.nowMs, {

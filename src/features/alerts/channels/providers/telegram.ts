@@ -17,12 +17,12 @@ const FORMAT_ENTITIES_MAX = 100
 const AUTO_LINKED_WORD = /[@/#]|\w\.[a-z]{2}/i
 const URL_OPTIONS = ['chat_id', 'chats', 'channels', 'to', 'message_thread_id', 'topic', 'text']
 const ADDRESS_HINT = 'use tgram://TOKEN/CHAT_ID, or https://api.telegram.org/botTOKEN/sendMessage?chat_id=CHAT_ID'
-const WRONG_TOKEN = "The bot's token is wrong or revoked"
+const WRONG_TOKEN_REMEDY = "The bot's token is wrong or revoked"
 const REMEDIES_BY_STATUS = {
   400: "Check the chat's id: that of a group begins with a minus, and the bot must be a member",
-  401: WRONG_TOKEN,
+  401: WRONG_TOKEN_REMEDY,
   403: 'Send /start to the bot, or add it to the group again',
-  404: WRONG_TOKEN,
+  404: WRONG_TOKEN_REMEDY,
 }
 
 interface Chat {

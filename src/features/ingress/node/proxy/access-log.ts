@@ -1,5 +1,5 @@
 /** HAProxy expression for the client's address. The mask unwraps IPv4-mapped addresses from a dual-stack socket. */
-export const CLIENT_IP = 'src,ipmask(32,128)'
+export const CLIENT_IP_EXPRESSION = 'src,ipmask(32,128)'
 
 /** The User-Agent of the probes of `shoal ingress check`. */
 export const CHECK_USER_AGENT = 'shoal-ingress-check'
@@ -26,7 +26,7 @@ export interface AddressOverrides {
 }
 
 /** The last lines of the `global` section: the log target, and a ring buffer for `show events access`. */
-export function accessLog(overrides: AddressOverrides | undefined): readonly string[] {
+export function accessLogConfigLines(overrides: AddressOverrides | undefined): readonly string[] {
   const address = overrides === undefined ? LOG_COLLECTOR_ADDRESS : overrides.log
   return [
     ...(address === undefined ? [] : [`  log ${address} len ${LINE_BYTES} format raw local0`]),
@@ -66,7 +66,7 @@ export interface RawAccessLogLine {
 
 const LOG_FIELD_FORMATS: Readonly<Record<keyof RawAccessLogLine, string>> = {
   time: '"%[date,utime(%Y-%m-%dT%H:%M:%SZ)]"',
-  client: `"%[${CLIENT_IP}]"`,
+  client: `"%[${CLIENT_IP_EXPRESSION}]"`,
   method: '"%[var(txn.method),bytes(0,20),json(utf8s)]"',
   host: '"%[var(txn.host),bytes(0,253),json(utf8s)]"',
   path: `"%[var(txn.path),bytes(0,${LOGGED_PATH_BYTES}),json(utf8s)]"`,
@@ -83,7 +83,7 @@ const LOG_FIELD_FORMATS: Readonly<Record<keyof RawAccessLogLine, string>> = {
 }
 
 /** Rules of a frontend: one line of JSON for each request, without the query, which may hold secrets. */
-export const LOG_REQUESTS: readonly string[] = [
+export const ACCESS_LOG_RULES: readonly string[] = [
   'log global',
   `log ring@access len ${LINE_BYTES} local0`,
   // Load balancers test the ports with connections that carry no request.

@@ -1,29 +1,29 @@
 import { htpasswdLines, readHtpasswd } from '../../../../api/swarm/http/htpasswd.ts'
 import type { Users } from '../../../../api/swarm/http/http-step.ts'
 import { ShoalError } from '../../../../base/errors.ts'
-import type { IngressState } from './ingress-state.ts'
+import type { DesiredProxyState } from './ingress-state.ts'
 import { quoted, quoteLogFormat } from './quote.ts'
-import { NO_REUSE, respondWith, RETRY_LATER, shortDigest, type SharedConfig } from './rule-helpers.ts'
+import { NO_REUSE, directResponseRules, RETRY_LATER, shortDigest, type SharedConfigCollector } from './rule-helpers.ts'
 
 /** Password hash formats that crypt(3) can verify. It does not support those of `htpasswd -m` and `htpasswd -s`. */
 const CRYPT_HASH = /^\$(?:2[abxy]|[156])\$/
 const NON_CRYPT_HASH = /^(?:\$apr1\$|\{SHA\})/
-const SOCKET = 'passwords'
+const PASSWORD_CHECK_SOCKET = 'passwords'
 const CACHED_LOGINS_MAX = 20_000
 /** Maximum failed logins per client address and period, so that one client cannot monopolize password checking. */
-const FAILED_LOGINS_MAX = 20
+const FAILED_LOGINS_PER_CLIENT_MAX = 20
 const FAIL_WINDOW_S = 10
-const CLIENTS_MAX = 100_000
+const TRACKED_CLIENTS_MAX = 100_000
 
 /**
  * Rules for HTTP basic auth. Verifying a password can take 100 ms or more, so a separate thread does it
- * (`passwordChecks`), and a digest of valid credentials is cached until it has been unused for an hour.
+ * (`passwordCheckSections`), and a digest of valid credentials is cached until it has been unused for an hour.
  * @throws ShoalError `http-users-missing`
  */
 export function loginRules(
   auth: Users,
-  { secrets }: IngressState,
-  shared: SharedConfig,
+  { secrets }: DesiredProxyState,
+  shared: SharedConfigCollector,
   realm = 'shoal',
 ): readonly string[] {
   const lines = 'users' in auth ? auth.users : htpasswdLines(secrets.get(auth.secret.toLowerCase()) ?? '')
@@ -41,20 +41,21 @@ export function loginRules(
     `http-request set-var(txn.login) str(${list}),concat(:,txn.credentials),sha2(256)`,
     'http-request set-var(txn.right) str(no)',
     `http-request set-var(txn.right) str(yes) if ${isKnown}`,
-    `http-request lua.check_login ${shared.socket(SOCKET)} ${list} if !${isKnown} { var(txn.credentials) -m found }`,
-    ...respondWith(
+    `http-request lua.check_login ${shared.socket(PASSWORD_CHECK_SOCKET)} ${list} ` +
+      `if !${isKnown} { var(txn.credentials) -m found }`,
+    ...directResponseRules(
       503,
       'Logins cannot be checked now. Try again in a few seconds.',
       '{ var(txn.right) -m str busy }',
       RETRY_LATER,
     ),
-    ...respondWith(
+    ...directResponseRules(
       429,
       'Too many wrong logins. Try again in some seconds.',
       '{ var(txn.right) -m str many }',
       ` hdr Retry-After ${FAIL_WINDOW_S}`,
     ),
-    ...respondWith(
+    ...directResponseRules(
       401,
       'Log in with a name and password.',
       `!${isRight}`,
@@ -66,7 +67,7 @@ export function loginRules(
 }
 
 /** The sections that check passwords, on a thread of their own. */
-export function passwordChecks(shared: SharedConfig, thread: string): readonly string[] {
+export function passwordCheckSections(shared: SharedConfigCollector, thread: string): readonly string[] {
   if (shared.logins.size === 0) return []
   const lists = [...shared.logins]
   const others = lists.flatMap(([list, users]) =>
@@ -80,7 +81,7 @@ export function passwordChecks(shared: SharedConfig, thread: string): readonly s
     'backend logins',
     `  stick-table type binary len 32 size ${CACHED_LOGINS_MAX} expire 1h`,
     'backend wrong-logins',
-    `  stick-table type ipv6 size ${CLIENTS_MAX} expire ${FAIL_WINDOW_S}s store gpc0_rate(${FAIL_WINDOW_S}s)`,
+    `  stick-table type ipv6 size ${TRACKED_CLIENTS_MAX} expire ${FAIL_WINDOW_S}s store gpc0_rate(${FAIL_WINDOW_S}s)`,
     ...lists.flatMap(([list, users]) => [
       `userlist ${list}`,
       ...users
@@ -88,7 +89,7 @@ export function passwordChecks(shared: SharedConfig, thread: string): readonly s
         .map(({ name, hash }) => `  user ${quoted(name)} password ${quoted(hash)}`),
     ]),
     'frontend passwords',
-    `  bind ${shared.socket(SOCKET)} ${thread}`,
+    `  bind ${shared.socket(PASSWORD_CHECK_SOCKET)} ${thread}`,
     '  no log',
     `  ${NO_REUSE}`,
     // An old HAProxy process, still draining after a reload, may ask for a user list that no longer exists.
@@ -98,7 +99,7 @@ export function passwordChecks(shared: SharedConfig, thread: string): readonly s
     '  http-request set-var(txn.login) var(txn.list),concat(:,txn.credentials),sha2(256)',
     `  ${isRight} if { var(txn.login),in_table(logins) }`,
     '  http-request track-sc2 req.hdr_ip(x-client),ipmask(32,64) table wrong-logins',
-    `  http-request return status 429 if { sc_gpc0_rate(2) ge ${FAILED_LOGINS_MAX} }`,
+    `  http-request return status 429 if { sc_gpc0_rate(2) ge ${FAILED_LOGINS_PER_CLIENT_MAX} }`,
     ...lists.map(([list]) => `  http-request set-var(txn.right) str(yes) if { path /${list} } { http_auth(${list}) }`),
     '  http-request set-var(txn.user) http_auth_user,hex',
     `  http-request set-var(txn.hash) var(txn.list),concat(:,txn.user),map_str(${shared.list('passwords', others)})`,

@@ -3,13 +3,13 @@ import { howToInstall, whyTooOld } from '../../../../../agent/kernel/host-progra
 import type { KernelProcesses } from '../../../../../agent/kernel/kernel.ts'
 import { ShoalError } from '../../../../base/errors.ts'
 import type { IngressFiles } from './ingress-files.ts'
-import type { IngressState } from './ingress-state.ts'
-import { proxyFiles, type ProxyFiles, type ProxyPaths } from './proxy-config.ts'
+import type { DesiredProxyState } from './ingress-state.ts'
+import { renderProxyConfig, type RenderedProxyConfig, type ProxyPaths } from './proxy-config.ts'
 
 /** Placeholder addresses for `haproxy -c`, which does not inherit the listening sockets and never binds these. */
 const PLACEHOLDER_ADDRESSES = { http: '127.0.0.1:80', https: '127.0.0.1:443' }
 const CONFIG_FILE = 'haproxy.cfg'
-const REASON_MAX = 1_000
+const REASON_LENGTH_MAX = 1_000
 const ALERT_LINE_PREFIX = /^\[ALERT\][^:]*: (?:config : )?/
 const ERROR_SUMMARY_LINE = /Error\(s\) found in configuration|Fatal errors found in configuration/
 
@@ -44,11 +44,11 @@ export class ConfigValidator {
    * @throws `http-proxy-missing`; `http-proxy-failed` if HAProxy rejects even a configuration without any items
    */
   async accepted(
-    state: IngressState,
+    state: DesiredProxyState,
     paths: ProxyPaths,
     before: ReadonlyMap<string, readonly ProxyServer[]>,
-  ): Promise<ProxyFiles> {
-    const render = (): ProxyFiles => proxyFiles(state, paths, before, id => this.#rejected.get(id))
+  ): Promise<RenderedProxyConfig> {
+    const render = (): RenderedProxyConfig => renderProxyConfig(state, paths, before, id => this.#rejected.get(id))
     let next = render()
     const ids = new Set(next.items.map(({ id }) => id))
     for (const known of [this.#passed, this.#rejected])
@@ -77,7 +77,7 @@ export class ConfigValidator {
    * Validates all previously accepted items again, with the HAProxy binary that is installed now.
    * @throws `http-proxy-missing`, `http-proxy-failed`
    */
-  async recheck(state: IngressState): Promise<void> {
+  async recheck(state: DesiredProxyState): Promise<void> {
     await this.#requireSupportedVersion()
     const rejection = await this.#checkItems(state, [...this.#passed])
     if (rejection !== undefined) throw proxyFailed(rejection.reason)
@@ -91,7 +91,7 @@ export class ConfigValidator {
   }
 
   /** Marks each item as passed or rejected. If items conflict with each other, the earlier items pass. */
-  async #validate(state: IngressState, ids: readonly string[]): Promise<void> {
+  async #validate(state: DesiredProxyState, ids: readonly string[]): Promise<void> {
     const rejection = await this.#checkItems(state, ids)
     const general = rejection === undefined || ids.length === 0 ? rejection : await this.#checkItems(state, [])
     if (general !== undefined) throw proxyFailed(general.reason)
@@ -102,7 +102,7 @@ export class ConfigValidator {
    * Finds and rejects the suspects that HAProxy does not accept together with the good items. Returns all good items.
    */
   async #bisect(
-    state: IngressState,
+    state: DesiredProxyState,
     good: readonly string[],
     suspects: readonly string[],
     known?: ConfigErrors,
@@ -122,11 +122,13 @@ export class ConfigValidator {
   }
 
   /** Validates a configuration in which only these routes and certificates are enabled. */
-  async #checkItems(state: IngressState, ids: readonly string[]): Promise<ConfigErrors | undefined> {
+  async #checkItems(state: DesiredProxyState, ids: readonly string[]): Promise<ConfigErrors | undefined> {
     const folder = this.#files.stagingFolder
     const open = new Set(ids)
     const paths = { folder, controlSocket: `${folder}/c.sock`, listen: PLACEHOLDER_ADDRESSES }
-    const rendered = proxyFiles(state, paths, new Map(), id => (open.has(id) ? undefined : 'not being validated'))
+    const rendered = renderProxyConfig(state, paths, new Map(), id =>
+      open.has(id) ? undefined : 'not being validated',
+    )
     const output = await this.#files.withStagedFiles(rendered.files, async () => {
       const first = await this.#checkFile(`${folder}/${CONFIG_FILE}`)
       // Retry once if HAProxy failed without an alert, since the process may have been killed.
@@ -173,13 +175,13 @@ export function summarizeAlerts(output: readonly string[], folder: string): stri
     .replaceAll(/error detected in \w+ '[^']*' /g, '')
     // Shorten long words: HAProxy quotes a whole rule before it says what is wrong.
     .replaceAll(/(\S{40})\S{20,}/g, '$1…')
-  return text.slice(0, REASON_MAX) || 'it ends without a message'
+  return text.slice(0, REASON_LENGTH_MAX) || 'it ends without a message'
 }
 
 /** Attributes HAProxy's alerts to routes and certificates, by line number or file name. */
 function attributeErrors(
   output: readonly string[],
-  { files, items }: ProxyFiles,
+  { files, items }: RenderedProxyConfig,
   folder: string,
 ): ReadonlyMap<string, string> {
   const config = (files[CONFIG_FILE] ?? '').split('\n')

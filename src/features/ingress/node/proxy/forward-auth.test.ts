@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { forwardAuthRules } from './forward-auth.ts'
-import type { IngressState } from './ingress-state.ts'
-import { SharedConfig } from './rule-helpers.ts'
+import type { DesiredProxyState } from './ingress-state.ts'
+import { SharedConfigCollector } from './rule-helpers.ts'
 
-const STATE: IngressState = {
+const STATE: DesiredProxyState = {
   backends: [
     {
       serviceId: 'login',
@@ -41,7 +41,7 @@ const STATE: IngressState = {
 
 /** Protocol, address and port of the auth service. */
 function asked(address: string, serviceName: string): string {
-  const shared = new SharedConfig('/x')
+  const shared = new SharedConfigCollector('/x')
   forwardAuthRules(
     { address, responseHeaders: [] },
     { serviceName, state: STATE, shared, number: 1, path: 'path', bufferBytes: 1 },

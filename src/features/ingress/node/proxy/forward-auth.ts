@@ -3,20 +3,20 @@ import type { ForwardAuth } from '../../../../api/swarm/http/http-step.ts'
 import { ShoalError } from '../../../../base/errors.ts'
 import { parseIp } from '../../../../base/ip-address.ts'
 import { AUTH_UNAVAILABLE_TEXT } from '../../model.ts'
-import type { IngressBackend, IngressState } from './ingress-state.ts'
+import type { IngressBackend, DesiredProxyState } from './ingress-state.ts'
 import { HEADER_LINES_MAX } from './proxy-settings.ts'
 import { escapeRegex, quoted } from './quote.ts'
 import { stepLimitedRegex } from './rewrite-rules.ts'
-import type { ServerMember } from './route-groups.ts'
+import type { WeightedService } from './route-groups.ts'
 import {
-  hasVar,
+  varFoundCondition,
   NO_REUSE,
-  respondWith,
+  directResponseRules,
   RETRY_LATER,
   shortDigest,
   type AuthBackend,
   type ResponseRule,
-  type SharedConfig,
+  type SharedConfigCollector,
   type StepContext,
   type StepRules,
 } from './rule-helpers.ts'
@@ -44,9 +44,9 @@ export function forwardAuthRules(auth: ForwardAuth, context: StepContext): StepR
       'http-request set-var(txn.passed) str(no)',
       `http-request lua.ask_decider ${shared.socket(authBackend.name)} ${quoted(target)} ${quoted(options)}`,
       `http-request set-var(txn.cause) str(auth) if ${NOT_AUTHORIZED}`,
-      ...respondWith(503, `${AUTH_UNAVAILABLE_TEXT} Try again in a few seconds.`, NOT_AUTHORIZED, RETRY_LATER),
+      ...directResponseRules(503, `${AUTH_UNAVAILABLE_TEXT} Try again in a few seconds.`, NOT_AUTHORIZED, RETRY_LATER),
     ],
-    response: (auth.cookies ?? []).flatMap((name, at) => cookieRules(name, `txn.cookie${number}_${at + 1}`)),
+    response: (auth.cookies ?? []).flatMap((name, at) => copyAuthCookieRules(name, `txn.cookie${number}_${at + 1}`)),
   }
 }
 
@@ -72,16 +72,23 @@ function encodeLuaOptions(auth: ForwardAuth, { number, bufferBytes }: StepContex
 }
 
 /** Rules that copy a cookie from the auth service to the response, replacing the task's cookie of that name. */
-function cookieRules(name: string, variable: string): readonly ResponseRule[] {
+function copyAuthCookieRules(name: string, variable: string): readonly ResponseRule[] {
   const pattern = quoted(`^${escapeRegex(name)}=.*`)
   return [
-    [`replace-header Set-Cookie ${pattern} %[var(${variable})]`, hasVar(variable)],
-    [`add-header Set-Cookie %[var(${variable})]`, `${hasVar(variable)} !{ res.fhdr(set-cookie) -m reg ${pattern} }`],
+    [`replace-header Set-Cookie ${pattern} %[var(${variable})]`, varFoundCondition(variable)],
+    [
+      `add-header Set-Cookie %[var(${variable})]`,
+      `${varFoundCondition(variable)} !{ res.fhdr(set-cookie) -m reg ${pattern} }`,
+    ],
   ]
 }
 
 /** The internal `listen` section that sends auth requests to the auth service's tasks, and fails over between them. */
-export function authBackendSection({ name }: AuthBackend, shared: SharedConfig, threads: string): readonly string[] {
+export function authBackendSection(
+  { name }: AuthBackend,
+  shared: SharedConfigCollector,
+  threads: string,
+): readonly string[] {
   return [
     `listen ${name}`,
     `bind ${shared.socket(name)} ${threads}`,
@@ -97,14 +104,14 @@ export function authBackendSection({ name }: AuthBackend, shared: SharedConfig, 
   ]
 }
 
-function findAuthBackend(url: URL, serviceName: string, state: IngressState): AuthBackend {
+function findAuthBackend(url: URL, serviceName: string, state: DesiredProxyState): AuthBackend {
   const protocol = url.protocol === 'https:' ? 'https' : 'http'
   const port = Number(url.port || (protocol === 'https' ? 443 : 80))
   const host = url.hostname.replace(/^\[|\]$/g, '')
   const name = `decider-${shortDigest(`${protocol} ${host} ${port} ${serviceName}`)}`
   if (port === 0) throw unknownAuthService(`nothing listens on port 0 of ${host}`)
   if (parseIp(host) !== undefined) return { name, protocol, members: [{ port, addresses: [host] }] }
-  const addresses = findService(host, serviceName, state)
+  const addresses = findAuthServiceAddresses(host, serviceName, state)
   if (addresses !== undefined) return { name, protocol, members: [{ port, addresses }] }
   const backend = findRoute(host, url.pathname, state)
   if (backend !== undefined) return { name, ...serversOfAuthRoute(backend.route, backend.addresses) }
@@ -119,7 +126,7 @@ function unknownAuthService(text: string): Error {
  * Finds the route for an auth URL. Prefers the longest matching path, so that a service on another path of the host
  * does not authenticate requests. Falls back to the host's oldest route.
  */
-function findRoute(host: string, path: string, { backends }: IngressState): IngressBackend | undefined {
+function findRoute(host: string, path: string, { backends }: DesiredProxyState): IngressBackend | undefined {
   const all = backends.filter(({ route }) => route.host === host)
   const [longest] = all
     .filter(({ route }) => (route.exact === true ? path === route.path : path.startsWith(route.path)))
@@ -131,7 +138,7 @@ function findRoute(host: string, path: string, { backends }: IngressState): Ingr
 function serversOfAuthRoute(
   { port, protocol }: HttpRoute,
   addresses: readonly string[],
-): { readonly protocol: HttpRoute['protocol']; readonly members: readonly ServerMember[] } {
+): { readonly protocol: HttpRoute['protocol']; readonly members: readonly WeightedService[] } {
   return { protocol, members: [{ port, addresses }] }
 }
 
@@ -139,7 +146,11 @@ function serversOfAuthRoute(
  * Resolves the auth service to task addresses. Tries a short name in the protected service's stack, then a full name or
  * alias, then a unique short name in another stack.
  */
-function findService(host: string, serviceName: string, { services }: IngressState): readonly string[] | undefined {
+function findAuthServiceAddresses(
+  host: string,
+  serviceName: string,
+  { services }: DesiredProxyState,
+): readonly string[] | undefined {
   const isHost = (name: string | undefined): boolean => name?.toLowerCase() === host.toLowerCase()
   const group = services.find(({ names }) => names.includes(serviceName))?.group
   const short = services.filter(({ nameInGroup }) => isHost(nameInGroup))

@@ -1,17 +1,17 @@
 import { isWildcard } from '../../../../api/swarm/http/certificate-names.ts'
 import { TIMEOUT_MAX_MS } from '../../../../api/swarm/http/own-transport.ts'
 import { limitsOrDefaults } from '../../../../api/swarm/http/proxy-limits.ts'
-import { CLIENT_IP, LOG_REQUESTS } from './access-log.ts'
-import type { IngressState } from './ingress-state.ts'
+import { CLIENT_IP_EXPRESSION, ACCESS_LOG_RULES } from './access-log.ts'
+import type { DesiredProxyState } from './ingress-state.ts'
 import { REFUSE_MALFORMED, routeByPath } from './normalize-request.ts'
-import { lookUp, PLAIN_HTTP_RESPONSES } from './route-maps.ts'
+import { backendLookupRules, PLAIN_HTTP_RESPONSE_RULES } from './route-maps.ts'
 import {
   DETECT_BROWSER,
   joinLines,
   NO_REUSE,
-  respondWith,
+  directResponseRules,
   SET_ERROR_CONTENT_TYPE,
-  type SharedConfig,
+  type SharedConfigCollector,
 } from './rule-helpers.ts'
 import { PASS_ROUTE_TO_RELAY } from './transport-rules.ts'
 
@@ -41,10 +41,10 @@ export interface FrontendPaths {
  * The sections that accept requests and find their backends.
  * @param defaults the section with defaults for HTTP, which must follow those for TCP
  */
-export function frontends(
-  state: IngressState,
+export function frontendSections(
+  state: DesiredProxyState,
   { folder, listen }: FrontendPaths,
-  shared: SharedConfig,
+  shared: SharedConfigCollector,
   { threads, defaults }: { readonly threads: string; readonly defaults: readonly string[] },
 ): readonly string[] {
   const { tlsAlpn } = state
@@ -60,24 +60,24 @@ export function frontends(
   const sections = [
     'frontend http',
     ...listener(listen?.http ?? `fd@${HTTP_FD}`),
-    ...handOver('http', shared, threads),
+    ...reloadHandoverRules('http', shared, threads),
     ...REFUSE_MALFORMED,
     ...trustForwardedHeaders(state, shared),
-    ...challengeRules(state, shared),
-    ...forwardingHeaders('http', 80),
-    ...findBackend(folder, 'http', state),
-    ...PLAIN_HTTP_RESPONSES,
-    ...useBackend('http'),
+    ...http01ChallengeRules(state, shared),
+    ...forwardingHeaderRules('http', 80),
+    ...chooseBackendRules(folder, 'http', state),
+    ...PLAIN_HTTP_RESPONSE_RULES,
+    ...useBackendRules('http'),
     'frontend https',
     ...(tlsAlpn
       ? [`bind ${shared.socket(HTTPS_SOCKET)} ${threads} accept-proxy ${certificates}`]
       : listener(https, certificates)),
-    ...handOver('https', shared, threads),
+    ...reloadHandoverRules('https', shared, threads),
     ...REFUSE_MALFORMED,
     ...trustForwardedHeaders(state, shared),
-    ...forwardingHeaders('https', 443),
-    ...findBackend(folder, 'https', state),
-    ...useBackend('https'),
+    ...forwardingHeaderRules('https', 443),
+    ...chooseBackendRules(folder, 'https', state),
+    ...useBackendRules('https'),
   ].map(line => (/^(?:frontend| )/.test(line) ? line : `  ${line}`))
   return [
     ...(tlsAlpn ? tlsAlpnStage(listener(https), shared, threads) : []),
@@ -88,10 +88,14 @@ export function frontends(
 }
 
 /** Sets `txn.to` to the backend. Most requests pass no rules after these. */
-function findBackend(folder: string, protocol: 'http' | 'https', { trustedProxies }: IngressState): readonly string[] {
+function chooseBackendRules(
+  folder: string,
+  protocol: 'http' | 'https',
+  { trustedProxies }: DesiredProxyState,
+): readonly string[] {
   const mayBeSecure = protocol === 'http' && trustedProxies.length > 0
   return [
-    ...LOG_REQUESTS,
+    ...ACCESS_LOG_RULES,
     DETECT_BROWSER,
     'http-request set-var(txn.host) req.hdr(host),host_only,lower,rtrim(.)',
     // Reject a slash in the Host header, which the route lookup would take for the start of the path.
@@ -102,16 +106,16 @@ function findBackend(folder: string, protocol: 'http' | 'https', { trustedProxie
       mayBeSecure
         ? [
             // A load balancer has terminated TLS, so a redirect to HTTPS would loop.
-            ...lookUp(to, path, `${folder}/offloaded`, `${condition} { var(txn.tls) -m found }`),
-            ...lookUp(to, path, `${folder}/http`, `${condition} !{ var(${to}) -m found }`),
+            ...backendLookupRules(to, path, `${folder}/offloaded`, `${condition} { var(txn.tls) -m found }`),
+            ...backendLookupRules(to, path, `${folder}/http`, `${condition} !{ var(${to}) -m found }`),
           ]
-        : lookUp(to, path, `${folder}/${protocol}`, condition),
+        : backendLookupRules(to, path, `${folder}/${protocol}`, condition),
     ),
   ]
 }
 
 /** Rules that set X-Forwarded-* and related headers. Tasks trust these, so only a trusted proxy may supply them. */
-function forwardingHeaders(protocol: 'http' | 'https', port: number): readonly string[] {
+function forwardingHeaderRules(protocol: 'http' | 'https', port: number): readonly string[] {
   const isTrusted = '{ var(txn.trusted) -m found }'
   const lacks = (header: string): string => `!{ req.fhdr(${header}) -m found }`
   return [
@@ -124,8 +128,8 @@ function forwardingHeaders(protocol: 'http' | 'https', port: number): readonly s
     // A client could list our forwarding headers in Connection, and the next proxy would strip them.
     'http-request del-header connection if !{ req.hdr(upgrade) -m found }',
     'http-request set-header Connection Upgrade if { req.hdr(upgrade) -m found }',
-    `http-request set-header X-Forwarded-For %[${CLIENT_IP}]`,
-    `http-request set-header X-Real-Ip %[${CLIENT_IP}]`,
+    `http-request set-header X-Forwarded-For %[${CLIENT_IP_EXPRESSION}]`,
+    `http-request set-header X-Real-Ip %[${CLIENT_IP_EXPRESSION}]`,
     `http-request set-var(txn.scheme) str(${protocol})`,
     'http-request set-var(txn.scheme) str(https) if { var(txn.tls) -m found }',
     'http-request set-header X-Forwarded-Proto %[var(txn.scheme)]',
@@ -135,34 +139,40 @@ function forwardingHeaders(protocol: 'http' | 'https', port: number): readonly s
   ]
 }
 
-function useBackend(protocol: 'http' | 'https'): readonly string[] {
+function useBackendRules(protocol: 'http' | 'https'): readonly string[] {
   const isUnknown = '!{ var(txn.to) -m found }'
   return [
     `http-request set-log-level silent if ${isUnknown} { path ${HEALTH_PATH} }`,
     `http-request return status 200 content-type text/plain string "ok\\n" if ${isUnknown} { path ${HEALTH_PATH} }`,
-    ...respondWith(404, 'No service has this address.', isUnknown),
+    ...directResponseRules(404, 'No service has this address.', isUnknown),
     ...SET_ERROR_CONTENT_TYPE,
     // Keep-Alive describes the connection to the task, not the connection to the client.
     'http-after-response del-header keep-alive',
     PASS_ROUTE_TO_RELAY,
-    useSuccessor(protocol),
+    useSuccessorBackendRule(protocol),
     'use_backend %[var(txn.to)]',
   ]
 }
 
 /** Rule that requires a PROXY protocol header on connections from the configured load balancers. */
-function expectProxyProtocol({ proxyProtocol }: IngressState, shared: SharedConfig): readonly string[] {
+function expectProxyProtocol({ proxyProtocol }: DesiredProxyState, shared: SharedConfigCollector): readonly string[] {
   if (proxyProtocol.length === 0) return []
-  return [`tcp-request connection expect-proxy layer4 if { ${CLIENT_IP} -f ${shared.list('proxy', proxyProtocol)} }`]
+  return [
+    'tcp-request connection expect-proxy layer4 ' +
+      `if { ${CLIENT_IP_EXPRESSION} -f ${shared.list('proxy', proxyProtocol)} }`,
+  ]
 }
 
 /**
  * Rules that take the client's address from X-Forwarded-For of trusted proxies, and set `txn.trusted`, and
  * `txn.tls` if the client used HTTPS there. The header is read from the right, since clients can forge its beginning.
  */
-function trustForwardedHeaders({ trustedProxies }: IngressState, shared: SharedConfig): readonly string[] {
+function trustForwardedHeaders(
+  { trustedProxies }: DesiredProxyState,
+  shared: SharedConfigCollector,
+): readonly string[] {
   if (trustedProxies.length === 0) return []
-  const isTrusted = `{ ${CLIENT_IP} -f ${shared.list('trusted', trustedProxies)} }`
+  const isTrusted = `{ ${CLIENT_IP_EXPRESSION} -f ${shared.list('trusted', trustedProxies)} }`
   return [
     `http-request set-var(txn.trusted) bool(true) if ${isTrusted}`,
     `http-request set-var(txn.tls) bool(true) if ${isTrusted} { req.hdr(x-forwarded-proto,-1) -m str -i https }`,
@@ -178,9 +188,9 @@ function trustForwardedHeaders({ trustedProxies }: IngressState, shared: SharedC
  * account key. Challenges for hosts without `tls=auto` go to the tasks, which may order their own certificates, as mail
  * servers do. The ingress answers for unknown hosts, since a challenge may arrive before the route does.
  */
-function challengeRules(
-  { acmeThumbprint: thumbprint, backends }: IngressState,
-  shared: SharedConfig,
+function http01ChallengeRules(
+  { acmeThumbprint: thumbprint, backends }: DesiredProxyState,
+  shared: SharedConfigCollector,
 ): readonly string[] {
   if (thumbprint === '') return []
   const owners = new Map<string, string>()
@@ -205,7 +215,7 @@ function challengeRules(
  * connections to the frontend for HTTPS. HAProxy 2.6 cannot choose a certificate by ALPN.
  * @param listener lines that bind port 443
  */
-function tlsAlpnStage(listener: readonly string[], shared: SharedConfig, threads: string): readonly string[] {
+function tlsAlpnStage(listener: readonly string[], shared: SharedConfigCollector, threads: string): readonly string[] {
   const challenges = `ssl strict-sni crt-list ${shared.folder}/challenges.list alpn ${ACME_ALPN_PROTOCOL}`
   return [
     'defaults',
@@ -239,7 +249,11 @@ const IS_HANDED_OVER = '{ var(txn.successor) -m found }'
  * Frontend rules that forward requests from an old HAProxy process to the newest, unchanged. After a reload the old
  * process keeps its idle connections, but its tasks and access rules are outdated. These rules must come first.
  */
-function handOver(frontend: FrontendName, shared: SharedConfig, threads: string): readonly string[] {
+function reloadHandoverRules(
+  frontend: FrontendName,
+  shared: SharedConfigCollector,
+  threads: string,
+): readonly string[] {
   return [
     `bind ${shared.socket(`successor-${frontend}`)} ${threads} accept-proxy`,
     'http-request set-var(txn.successor) bool(true) if { stopping }',
@@ -249,14 +263,14 @@ function handOver(frontend: FrontendName, shared: SharedConfig, threads: string)
 }
 
 /** Rule that routes a handed-over request to the newest HAProxy process. Must precede other `use_backend` rules. */
-function useSuccessor(frontend: FrontendName): string {
+function useSuccessorBackendRule(frontend: FrontendName): string {
   return `use_backend successor-${frontend}-%[fc_http_major] if ${IS_HANDED_OVER}`
 }
 
 /**
  * Backends that lead to the newest HAProxy process, per frontend and HTTP version. That process applies the timeouts.
  */
-function successorBackends(shared: SharedConfig): readonly string[] {
+function successorBackends(shared: SharedConfigCollector): readonly string[] {
   return FRONTENDS.flatMap(frontend =>
     [1, 2].flatMap(version => [
       `backend successor-${frontend}-${version}`,

@@ -1,11 +1,17 @@
 import type { Cors, StepOf } from '../../../../api/swarm/http/http-step.ts'
-import { quoted, quoteLogFormat, removeHeader } from './quote.ts'
+import { quoted, quoteLogFormat, removeRequestHeaderRule } from './quote.ts'
 import { stepLimitedRegex } from './rewrite-rules.ts'
-import { hasVar, respondWith, type ResponseRule, type StepContext, type StepRules } from './rule-helpers.ts'
+import {
+  varFoundCondition,
+  directResponseRules,
+  type ResponseRule,
+  type StepContext,
+  type StepRules,
+} from './rule-helpers.ts'
 
 export function requestHeaderRules({ headers }: StepOf<'requestHeaders'>): readonly string[] {
   return Object.entries(headers).flatMap(([name, value]) => [
-    removeHeader(name),
+    removeRequestHeaderRule(name),
     ...(value === '' ? [] : [`http-request set-header ${quoted(name)} ${quoteLogFormat(value)}`]),
   ])
 }
@@ -23,7 +29,7 @@ export function responseHeaderRules({ headers, secureIf }: StepOf<'responseHeade
     request: ['{ var(txn.scheme) -m str https }', ...signs].map(
       sign => `http-request set-var(${secure}) bool(true) if ${sign}`,
     ),
-    response: actions.map(action => [action, hasVar(secure)]),
+    response: actions.map(action => [action, varFoundCondition(secure)]),
   }
 }
 
@@ -37,7 +43,7 @@ export function allowedHostRules(
     ...headers
       .toReversed()
       .map(name => `http-request set-var(txn.subject) req.fhdr(${name},1) if { req.fhdr(${name},1) -m len gt 0 }`),
-    ...respondWith(
+    ...directResponseRules(
       500,
       'This host is not allowed.',
       `!{ var(txn.subject) -m str -i -f ${shared.list('hosts', hosts)} }`,
@@ -53,7 +59,7 @@ export function taskHostRules({ shared }: StepContext): readonly string[] {
   const [address, port] = [1, 2].map(field => `%[var(txn.task),field(${field},/)]`)
   return [
     `http-request set-var(txn.task) be_name,map_str(${shared.folder}/relay.map)`,
-    `http-request set-header Host ${address}:${port} if ${hasVar('txn.task')}`,
+    `http-request set-header Host ${address}:${port} if ${varFoundCondition('txn.task')}`,
     `http-request set-header Host [${address}]:${port} if { var(txn.task) -m sub : }`,
   ]
 }
@@ -75,21 +81,28 @@ export function corsRules(cors: Cors, context: StepContext): StepRules {
       `http-request set-var(${preflight}) bool(true) if ${isPreflight}`,
       ...asked.flatMap(([, allowed, name]) => {
         const fetch = `req.fhdr(access-control-request-${name},1)`
-        return allowed === 'asked' ? `http-request set-var(${preflight}_${name}) ${fetch} if ${hasVar(preflight)}` : []
+        return allowed === 'asked'
+          ? `http-request set-var(${preflight}_${name}) ${fetch} if ${varFoundCondition(preflight)}`
+          : []
       }),
-      `http-request return status 200 if ${hasVar(preflight)}`,
+      `http-request return status 200 if ${varFoundCondition(preflight)}`,
     ],
     response: [
-      [`set-header Access-Control-Allow-Origin %[var(${origin})]`, hasVar(origin)],
+      [`set-header Access-Control-Allow-Origin %[var(${origin})]`, varFoundCondition(origin)],
       ...set('Allow-Credentials', cors.credentials ? ['true'] : []),
       ...set('Expose-Headers', cors.exposed),
       ...asked.flatMap(([kind, allowed, name]): readonly ResponseRule[] =>
         allowed === 'asked'
-          ? [[`set-header Access-Control-Allow-${kind} %[var(${preflight}_${name})]`, hasVar(`${preflight}_${name}`)]]
-          : set(`Allow-${kind}`, allowed, hasVar(preflight)),
+          ? [
+              [
+                `set-header Access-Control-Allow-${kind} %[var(${preflight}_${name})]`,
+                varFoundCondition(`${preflight}_${name}`),
+              ],
+            ]
+          : set(`Allow-${kind}`, allowed, varFoundCondition(preflight)),
       ),
-      ...set('Max-Age', cors.maxAgeS === undefined ? [] : [String(cors.maxAgeS)], hasVar(preflight)),
-      ...(cors.vary ? varyRules(`!${hasVar(preflight)} !{ res.hdr(vary) -m str -i origin }`) : []),
+      ...set('Max-Age', cors.maxAgeS === undefined ? [] : [String(cors.maxAgeS)], varFoundCondition(preflight)),
+      ...(cors.vary ? varyRules(`!${varFoundCondition(preflight)} !{ res.hdr(vary) -m str -i origin }`) : []),
     ],
   }
 }

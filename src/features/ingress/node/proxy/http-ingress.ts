@@ -10,7 +10,7 @@ import { messageOf } from '../../../../base/errors.ts'
 import type { Logger } from '../../../../base/logger.ts'
 import { ConfigValidator, proxyFailed, summarizeAlerts } from './config-validator.ts'
 import type { IngressFiles } from './ingress-files.ts'
-import { IngressCache, ingressState, type IngressState } from './ingress-state.ts'
+import { IngressCache, desiredProxyState, type DesiredProxyState } from './ingress-state.ts'
 import { ProxySupervisor } from './proxy-supervisor.ts'
 import { runtimeCommands } from './runtime-updates.ts'
 import { UpgradeWatcher } from './upgrade-watcher.ts'
@@ -24,7 +24,7 @@ const RELOAD_INTERVAL_MIN_MS = 1_000
 /** Maximum commands per control socket connection: HAProxy reads a line of at most 16 KiB. */
 const COMMANDS_PER_CONNECTION_MAX = 50
 const PROBLEM_LENGTH_MAX = 500
-const LOG_LINES = 8
+const FAILURE_LOG_TAIL_LINES = 8
 /** File with the server slots of each backend, so that a restarted daemon keeps tasks in their slots. */
 const SERVERS_FILE = 'servers.json'
 /** Marker file that exists while HAProxy may be out of sync with its files. It makes the next change a reload. */
@@ -32,7 +32,7 @@ const DIRTY_MARKER_FILE = 'unfinished'
 
 type ServersByBackend = readonly (readonly [backend: string, servers: readonly ProxyServer[]])[]
 
-export interface HttpIngressOptions {
+export interface ProxyControllerOptions {
   readonly kernel: Pick<Kernel, 'processes'>
   readonly files: IngressFiles
   readonly monitorPath: string
@@ -46,8 +46,8 @@ export interface HttpIngressOptions {
  * The HTTP ingress of this host: HAProxy in the network namespace of the ingress network, where it reaches all tasks.
  * It outlives the daemon, like containers.
  */
-export class HttpIngress implements AsyncDisposable {
-  readonly #options: HttpIngressOptions
+export class ProxyController implements AsyncDisposable {
+  readonly #options: ProxyControllerOptions
   readonly #control: ProxyControl
   readonly #supervisor: ProxySupervisor
   readonly #validator: ConfigValidator
@@ -59,12 +59,12 @@ export class HttpIngress implements AsyncDisposable {
   #isShuttingDown = false
   #servers: ServersByBackend
   /** The last applied state. Undefined after a failure, and until a restarted daemon receives its network table. */
-  #served: { readonly state: IngressState; readonly digest: string } | undefined
+  #served: { readonly state: DesiredProxyState; readonly digest: string } | undefined
   #reloadedMs = -Infinity
   #problem: string | undefined
   #faults: readonly string[] = []
 
-  constructor(options: HttpIngressOptions) {
+  constructor(options: ProxyControllerOptions) {
     const { kernel, files, monitorPath, clock, logger } = options
     this.#options = options
     this.#control = new ProxyControl(kernel.processes, files.path('control.sock'))
@@ -126,7 +126,7 @@ export class HttpIngress implements AsyncDisposable {
     const { files, netnsOf } = this.#options
     const netns = netnsOf(table.networkId)
     this.#served = undefined
-    const state = ingressState(table, secrets, this.#cache)
+    const state = desiredProxyState(table, secrets, this.#cache)
     if (this.#supervisor.netns !== undefined && this.#supervisor.netns !== netns) await this.#stop()
     await this.#supervisor.killOutdated()
     const before = new Map(this.#servers)
@@ -251,7 +251,7 @@ export class HttpIngress implements AsyncDisposable {
       timeoutMs: START_TIMEOUT_MS,
     })
     if (outcome !== 'serves')
-      throw proxyFailed(summarizeAlerts(files.lastLines('haproxy.log', LOG_LINES), files.folder))
+      throw proxyFailed(summarizeAlerts(files.lastLines('haproxy.log', FAILURE_LOG_TAIL_LINES), files.folder))
     await this.#upgrades.recordLoaded(program)
   }
 }

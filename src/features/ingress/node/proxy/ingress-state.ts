@@ -21,7 +21,7 @@ const RSA_BITS_MIN = 2048
 const PEM_CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g
 
 /** The desired state of this node's HAProxy. */
-export interface IngressState extends HttpIngress {
+export interface DesiredProxyState extends HttpIngress {
   /** The routes to serve, oldest first. */
   readonly backends: readonly IngressBackend[]
   /** Certificates with their chains and keys in PEM, by host name. */
@@ -66,17 +66,17 @@ export class IngressCache {
   /** The secret's certificate and key in PEM; undefined if the secret has no usable pair. */
   certificateIn(secret: Secret | undefined): string | undefined {
     if (secret === undefined) return undefined
-    if (!this.#pems.has(secret)) this.#pems.set(secret, usableCertificate(savedText(secret.spec?.data)))
+    if (!this.#pems.has(secret)) this.#pems.set(secret, extractChainAndKeyPem(savedText(secret.spec?.data)))
     return this.#pems.get(secret)
   }
 }
 
 /** Computes the desired proxy state from the ingress network's table and this node's secrets. */
-export function ingressState(
+export function desiredProxyState(
   table: NetworkTable,
   secrets: ReadonlyMap<string, Secret>,
   cache = new IngressCache(),
-): IngressState {
+): DesiredProxyState {
   const byName = new Map(
     [...secrets.values()].map(secret => [secret.spec?.annotations?.name.toLowerCase() ?? '', secret]),
   )
@@ -147,7 +147,7 @@ function certificatesByHost(
     if (secret.certificate === undefined || (secret.spec?.data.length ?? 0) === 0) continue
     const pem = cache.certificateIn(secret)
     if (pem !== undefined) certificates.set(secret.certificate.host, pem)
-    else faults.push(lacksCertificate(secret.certificate.host, secret.spec?.annotations?.name ?? ''))
+    else faults.push(describeMissingCertificate(secret.certificate.host, secret.spec?.annotations?.name ?? ''))
   }
   for (const route of claimants.flatMap(({ routes }) => routes)) {
     const { host, tls } = route
@@ -157,13 +157,13 @@ function certificatesByHost(
     else if (owner === route && typeof tls === 'object') {
       const pem = cache.certificateIn(secrets.get(tls.secret.toLowerCase()))
       if (pem !== undefined) certificates.set(host, pem)
-      else faults.push(lacksCertificate(host, tls.secret))
+      else faults.push(describeMissingCertificate(host, tls.secret))
     }
   }
   return certificates
 }
 
-function lacksCertificate(host: string, secret: string): string {
+function describeMissingCertificate(host: string, secret: string): string {
   return `${host} has no HTTPS: secret ${secret} needs a certificate and its key in PEM`
 }
 
@@ -175,7 +175,7 @@ function taskAddressesOf({ backends, backends6 }: NetworkService): readonly stri
  * Extracts the certificate, chain and key as plain PEM; undefined if they do not match. Drops all other content, since
  * the result is also sent over HAProxy's control socket.
  */
-function usableCertificate(text: string): string | undefined {
+function extractChainAndKeyPem(text: string): string | undefined {
   try {
     const key = createPrivateKey(text)
     const chain = (text.match(PEM_CERTIFICATE) ?? []).map(pem => new X509Certificate(pem))

@@ -1,16 +1,16 @@
 import type { HttpStep, Rate, RequestSource, StepOf } from '../../../../api/swarm/http/http-step.ts'
-import { respondWith } from './rule-helpers.ts'
+import { directResponseRules } from './rule-helpers.ts'
 
 /** The longest duration that HAProxy accepts. */
 const HAPROXY_DURATION_MAX_MS = 2 ** 31 - 1
-const CLIENTS_MAX = 100_000
+const TRACKED_CLIENTS_PER_ROUTE_MAX = 100_000
 /** The HAProxy stick counters available for limits. Basic auth uses counter 1. */
 const STICK_COUNTERS = [0, 2]
 /** Maximum span of a token bucket in ticks: a small part of the stored 32 bits, so that wraparound can be detected. */
 const TOKEN_BUCKET_TICKS_MAX = 2 ** 28
 const TICKS_MASK = 2 ** 32 - 1
 /** How far the clocks of threads may differ. */
-const SKEW_US = 1_000_000
+const THREAD_CLOCK_SKEW_US = 1_000_000
 
 type LimitStep = StepOf<'rate' | 'inFlight'>
 
@@ -23,7 +23,9 @@ export function limiterTable(limiters: readonly LimitStep[]): readonly string[] 
   if (limiters.length === 0) return []
   const fillsMs = limiters.map(step => (step.kind === 'rate' ? (step.periodMs * step.burst) / step.requests : 0))
   const expireMs = Math.min(Math.ceil(Math.max(...fillsMs)) + 1_000, HAPROXY_DURATION_MAX_MS)
-  return [`stick-table type binary len 20 size ${CLIENTS_MAX} expire ${expireMs}ms store gpt0,conn_cur`]
+  return [
+    `stick-table type binary len 20 size ${TRACKED_CLIENTS_PER_ROUTE_MAX} expire ${expireMs}ms store gpt0,conn_cur`,
+  ]
 }
 
 /**
@@ -38,7 +40,11 @@ export function limiterRules(step: LimitStep, at: number): readonly string[] {
     `http-request track-sc${counter} var(txn.subject),sha1`,
     ...(step.kind === 'rate'
       ? bucketRules(step, counter)
-      : respondWith(429, 'Too many requests at once. Try again later.', `{ sc_conn_cur(${counter}) gt ${step.max} }`)),
+      : directResponseRules(
+          429,
+          'Too many requests at once. Try again later.',
+          `{ sc_conn_cur(${counter}) gt ${step.max} }`,
+        )),
   ]
 }
 
@@ -67,8 +73,8 @@ function bucketRules({ requests, periodMs, burst }: Rate, counter: number): read
     `http-request set-var(txn.now) date(0,us),div(${tickUs})`,
     `http-request set-var(txn.ahead) sc_get_gpt0(${counter}),sub(txn.now),and(${TICKS_MASK})`,
     `http-request set-var(txn.ahead) int(0) if { sc_get_gpt0(${counter}) eq 0 } || ` +
-      `{ var(txn.ahead) -m int gt ${aheadMax + interval + ticks(SKEW_US)} }`,
-    ...respondWith(
+      `{ var(txn.ahead) -m int gt ${aheadMax + interval + ticks(THREAD_CLOCK_SKEW_US)} }`,
+    ...directResponseRules(
       429,
       'Too many requests. Try again later.',
       `{ var(txn.ahead) -m int gt ${aheadMax} }`,
@@ -85,10 +91,10 @@ export function bodyFilter(limits: readonly StepOf<'bodyMax'>[]): readonly strin
   return ['filter lua.body_limit', `http-request set-var(txn.body_max) int(${max})`]
 }
 
-export function bodyRules({ bytes }: StepOf<'bodyMax'>, number: number): readonly string[] {
+export function bodySizeLimitRules({ bytes }: StepOf<'bodyMax'>, number: number): readonly string[] {
   return [
     // Record the step, so that the filter's error response passes through only the earlier middlewares.
     `http-request set-var(txn.body_step) int(${number}) if { var(txn.body_max) -m int eq ${bytes} }`,
-    ...respondWith(413, 'The request is too large.', `{ req.hdr_val(content-length) gt ${bytes} }`),
+    ...directResponseRules(413, 'The request is too large.', `{ req.hdr_val(content-length) gt ${bytes} }`),
   ]
 }

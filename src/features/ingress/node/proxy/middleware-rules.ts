@@ -1,13 +1,13 @@
 import type { StickyCookie } from '../../../../api/swarm/http/http-route.ts'
 import type { HttpStep, Maintenance, StepOf } from '../../../../api/swarm/http/http-step.ts'
 import { limitsOrDefaults } from '../../../../api/swarm/http/proxy-limits.ts'
-import { CLIENT_IP } from './access-log.ts'
+import { CLIENT_IP_EXPRESSION } from './access-log.ts'
 import { loginRules } from './basic-auth.ts'
 import { forwardAuthRules } from './forward-auth.ts'
 import { allowedHostRules, corsRules, requestHeaderRules, responseHeaderRules, taskHostRules } from './header-rules.ts'
-import type { IngressState } from './ingress-state.ts'
-import { bodyFilter, bodyRules, isLimitStep, limiterRules, limiterTable } from './limit-rules.ts'
-import { quoted, removeHeader } from './quote.ts'
+import type { DesiredProxyState } from './ingress-state.ts'
+import { bodyFilter, bodySizeLimitRules, isLimitStep, limiterRules, limiterTable } from './limit-rules.ts'
+import { quoted, removeRequestHeaderRule } from './quote.ts'
 import {
   addPrefixRules,
   pathRedirectRules,
@@ -20,7 +20,13 @@ import {
   wwwRules,
 } from './rewrite-rules.ts'
 import type { RouteGroup } from './route-groups.ts'
-import { respondWith, RETRY_LATER, type SharedConfig, type StepContext, type StepRules } from './rule-helpers.ts'
+import {
+  directResponseRules,
+  RETRY_LATER,
+  type SharedConfigCollector,
+  type StepContext,
+  type StepRules,
+} from './rule-helpers.ts'
 
 const PATH_CHANGING_STEPS: readonly HttpStep['kind'][] = [
   'strip',
@@ -35,7 +41,11 @@ const PATH_CHANGING_STEPS: readonly HttpStep['kind'][] = [
  * middlewares apply to its response.
  * @throws ShoalError if a rule cannot be rendered
  */
-export function middlewareRules(group: RouteGroup, state: IngressState, shared: SharedConfig): readonly string[] {
+export function middlewareRules(
+  group: RouteGroup,
+  state: DesiredProxyState,
+  shared: SharedConfigCollector,
+): readonly string[] {
   const { steps, serviceName } = group
   const { sticky } = group.route.middlewares
   const bufferBytes = limitsOrDefaults(state.limits).headerBytes
@@ -65,7 +75,7 @@ export function middlewareRules(group: RouteGroup, state: IngressState, shared: 
     ...(needsNormalPath(steps) ? ['http-request set-path %[var(txn.path)]'] : []),
     ...rules.flatMap(({ request }) => request),
     ...rules.toReversed().flatMap(({ response }) => response),
-    ...(sticky === undefined ? [] : cookieRules(sticky, state)),
+    ...(sticky === undefined ? [] : stickyCookieRules(sticky, state)),
   ]
 }
 
@@ -88,7 +98,7 @@ function rulesOfMiddleware(
 ): StepRules | readonly string[] {
   switch (step.kind) {
     case 'allow':
-      return respondWith(
+      return directResponseRules(
         step.status ?? 403,
         'This address may not enter.',
         `!${clientIpCondition(step.addresses, context.shared)}`,
@@ -96,7 +106,7 @@ function rulesOfMiddleware(
     case 'allowedHosts':
       return allowedHostRules(step, context)
     case 'bodyMax':
-      return bodyRules(step, context.number)
+      return bodySizeLimitRules(step, context.number)
     case 'auth':
       return authRules(step, context)
     case 'forwardAuth':
@@ -134,8 +144,8 @@ function rulesOfMiddleware(
   }
 }
 
-function clientIpCondition(addresses: readonly string[], shared: SharedConfig): string {
-  return `{ ${CLIENT_IP} -f ${shared.list('allow', addresses)} }`
+function clientIpCondition(addresses: readonly string[], shared: SharedConfigCollector): string {
+  return `{ ${CLIENT_IP_EXPRESSION} -f ${shared.list('allow', addresses)} }`
 }
 
 function authRules({ users, realm, userHeader }: StepOf<'auth'>, { state, shared }: StepContext): readonly string[] {
@@ -143,11 +153,11 @@ function authRules({ users, realm, userHeader }: StepOf<'auth'>, { state, shared
     ...loginRules(users, state, shared, realm),
     ...(userHeader === undefined
       ? []
-      : [removeHeader(userHeader), `http-request set-header ${quoted(userHeader)} %[http_auth_user]`]),
+      : [removeRequestHeaderRule(userHeader), `http-request set-header ${quoted(userHeader)} %[http_auth_user]`]),
   ]
 }
 
-function maintenanceRules({ text, except }: Maintenance, shared: SharedConfig): readonly string[] {
+function maintenanceRules({ text, except }: Maintenance, shared: SharedConfigCollector): readonly string[] {
   const type = quoted(`text/${text.startsWith('<') ? 'html' : 'plain'}; charset=utf-8`)
   return [
     `http-request return status 503 content-type ${type} file ${shared.list('page', [text])} ` +
@@ -164,7 +174,7 @@ function compressionRules(steps: readonly StepOf<'compress'>[]): readonly string
 }
 
 /** Rules for sticky sessions. The cookie is a digest of the task's address, so no stick table is needed. */
-function cookieRules(cookie: StickyCookie, { cookieKey }: IngressState): readonly string[] {
+function stickyCookieRules(cookie: StickyCookie, { cookieKey }: DesiredProxyState): readonly string[] {
   const { name, secure, httpOnly, attributes = [] } = cookie
   const flags = [...(secure ? ['secure'] : []), ...(httpOnly ? ['httponly'] : [])]
   const options = [...flags, ...attributes.map(attribute => `attr ${quoted(attribute)}`)]
@@ -177,7 +187,7 @@ function cookieRules(cookie: StickyCookie, { cookieKey }: IngressState): readonl
 /**
  * Rules that return 503 for a route whose real rules are invalid. Fails closed, since those may protect the service.
  */
-export const FAIL_CLOSED_RULES: readonly string[] = respondWith(
+export const FAIL_CLOSED_RULES: readonly string[] = directResponseRules(
   503,
   'This address cannot be served as its settings say.',
   'TRUE',

@@ -9,7 +9,7 @@ const PERCENT_ENCODE_CONVERTER = "url_enc,regsub('%(?=[89A-F]|22|3[CE]|5[BDE]|60
 const PERCENT_DECODE_CONVERTER = "regsub('%(?!2[146-9A-CF]|3[ABD]|40|5C)',%25,g),url_dec"
 
 /** Relaxes HAProxy's request parsing to allow unescaped UTF-8 in URLs, which curl and small devices send. */
-export const ACCEPT_UTF8: readonly string[] = [
+export const RELAXED_PARSING_OPTIONS: readonly string[] = [
   '.if version_atleast(3.1)',
   'option accept-unsafe-violations-in-http-request',
   '.else',
@@ -22,7 +22,10 @@ const BAD_HEADER = String.raw`\x00|(?m)^[\w!#$%&\x27*+.^\x60|~-]*+[^:\r]`
 const IS_HTTP1 = '{ fc_http_major eq 1 }'
 const IS_ABSOLUTE = '{ var(txn.authority) -m found }'
 
-/** Restores the other checks that ACCEPT_UTF8 disables, so that proxy and task cannot parse a request differently. */
+/**
+ * Restores the other checks that RELAXED_PARSING_OPTIONS disable, so that proxy and task cannot parse a request
+ * differently.
+ */
 export const REFUSE_MALFORMED: readonly string[] = [
   `http-request deny status 400 if ${IS_HTTP1} { req.hdrs -m reg '${BAD_HEADER}' }`,
   `http-request deny status 400 if { url -m sub '#' } || ${IS_HTTP1} !{ req.ver 1.1 1.0 }`,
@@ -32,13 +35,13 @@ export const REFUSE_MALFORMED: readonly string[] = [
 ]
 
 /** Returns rules that look up the path in variable `path`, and store its backend in variable `to`. */
-type BackendLookup = (to: string, path: string, condition?: string) => readonly string[]
+type RenderBackendLookup = (to: string, path: string, condition?: string) => readonly string[]
 
 /**
  * Rules that set `txn.to` to the backend for the normalized path, `txn.path`. Without normalization, `/%61dmin` would
  * bypass the route `/admin` and its access control. `normalPath` normalizes the paths in labels the same way.
  */
-export function routeByPath(lookUp: BackendLookup): readonly string[] {
+export function routeByPath(lookUp: RenderBackendLookup): readonly string[] {
   return [
     'http-request set-var(txn.path) path',
     ...lookUp('txn.to', 'txn.path'),
@@ -70,7 +73,7 @@ const NORMALIZE_PATH_RULES: readonly string[] = [
  * Rules that reject a path which an application could read as belonging to another route. Some programs decode before
  * splitting, treat backslashes as slashes, or drop parameters: `/x%2Fy` can be one segment or two.
  */
-function rejectAmbiguousPath(lookUp: BackendLookup): readonly string[] {
+function rejectAmbiguousPath(lookUp: RenderBackendLookup): readonly string[] {
   const isOdd = '{ var(txn.other) -m found }'
   return [
     String.raw`http-request set-var(txn.other) "var(txn.path),${PERCENT_DECODE_CONVERTER},"` +
@@ -86,7 +89,7 @@ function rejectAmbiguousPath(lookUp: BackendLookup): readonly string[] {
  * Rules that restore the original path and query, which request signatures cover. The path stays normalized only if a
  * task that reads the original literally would serve content of another route.
  */
-function restoreOriginalPath(lookUp: BackendLookup): readonly string[] {
+function restoreOriginalPath(lookUp: RenderBackendLookup): readonly string[] {
   return [
     ...lookUp('txn.literal', 'txn.sent'),
     `http-request set-var(txn.sent) var(txn.path) if ${HAS_DOT_SEGMENT}`,

@@ -3,25 +3,25 @@ import type { HttpRoute } from '../../../../api/swarm/http/http-route.ts'
 import { limitsOrDefaults } from '../../../../api/swarm/http/proxy-limits.ts'
 import { messageOf } from '../../../../base/errors.ts'
 import { TEXT as LUA_ACTIONS } from './actions.lua.js'
-import { passwordChecks } from './basic-auth.ts'
+import { passwordCheckSections } from './basic-auth.ts'
 import { authBackendSection } from './forward-auth.ts'
-import { frontends, type FrontendPaths } from './frontends.ts'
-import type { IngressState } from './ingress-state.ts'
+import { frontendSections, type FrontendPaths } from './frontends.ts'
+import type { DesiredProxyState } from './ingress-state.ts'
 import { FAIL_CLOSED_RULES, middlewareRules } from './middleware-rules.ts'
 import { TEXT as LUA_NO_ANSWER } from './no-answer.lua.js'
 import { globalSection, httpDefaults, serverLine, threadDirectives } from './proxy-settings.ts'
 import { assignServerSlots, routeGroups, type RouteGroup, type ServerGroup } from './route-groups.ts'
 import { routeMaps } from './route-maps.ts'
-import { joinLines, SharedConfig, shortDigest } from './rule-helpers.ts'
+import { joinLines, SharedConfigCollector, shortDigest } from './rule-helpers.ts'
 import { isRuntimeUpdatable } from './runtime-updates.ts'
 import { relayMap, relaySections, transportRules } from './transport-rules.ts'
 
 /** Longest host name used verbatim in a file name. Both may have 255 bytes, which would leave no room for a suffix. */
-const HOST_IN_FILE_MAX = 200
+const FILE_NAME_HOST_LENGTH_MAX = 200
 const PEM_FILE_SUFFIXES = { certificates: '.pem', challenges: '+challenge.pem' }
 
 /** A rendered HAProxy configuration. */
-export interface ProxyFiles {
+export interface RenderedProxyConfig {
   /** The files without server addresses and weights, which are updated through the control socket. */
   readonly structure: Readonly<Record<string, string>>
   /** Digest of everything that needs a reload to change. */
@@ -50,16 +50,16 @@ interface BackendSection extends ServerGroup {
  * @param before the server slots of the running configuration; tasks keep their slots
  * @param rejectionOf returns the reason, if a route or certificate must be left out
  */
-export function proxyFiles(
-  wanted: IngressState,
+export function renderProxyConfig(
+  wanted: DesiredProxyState,
   paths: ProxyPaths,
   before: ReadonlyMap<string, readonly ProxyServer[]> = new Map(),
   rejectionOf: RejectionLookup = () => undefined,
-): ProxyFiles {
+): RenderedProxyConfig {
   const { state, routes, faults, items } = selectValidItems(wanted, backendRules, rejectionOf)
   const groups = routes.map(({ group }) => group)
   const open = routes.flatMap(({ group, isOpen }) => (isOpen ? group : []))
-  const shared = new SharedConfig(paths.folder)
+  const shared = new SharedConfigCollector(paths.folder)
   const backends = routes.map(({ group, isOpen }): BackendSection => {
     if (!isOpen)
       return { name: group.name, members: [], protocol: 'http', lines: [`backend ${group.name}`, ...FAIL_CLOSED_RULES] }
@@ -71,13 +71,13 @@ export function proxyFiles(
     ...authBackend,
     lines: authBackendSection(authBackend, shared, threads.requests),
   }))
-  const checks = passwordChecks(shared, threads.passwords)
+  const checks = passwordCheckSections(shared, threads.passwords)
   const sections = [...backends, ...authBackends]
   const servers = new Map(sections.map(section => [section.name, assignServerSlots(section, before.get(section.name))]))
   const limits = limitsOrDefaults(state.limits)
   const head = [
     ...globalSection(paths, open, threads.settings, limits),
-    ...frontends(state, paths, shared, { threads: threads.requests, defaults: httpDefaults(limits) }),
+    ...frontendSections(state, paths, shared, { threads: threads.requests, defaults: httpDefaults(limits) }),
     ...relaySections(shared, limits, threads.requests),
     ...checks,
   ]
@@ -110,7 +110,7 @@ export function proxyFiles(
   }
 }
 
-function backendRules(group: RouteGroup, state: IngressState, shared: SharedConfig): readonly string[] {
+function backendRules(group: RouteGroup, state: DesiredProxyState, shared: SharedConfigCollector): readonly string[] {
   return [...middlewareRules(group, state, shared), ...transportRules(group.route, shared)]
 }
 
@@ -118,12 +118,14 @@ function backendRules(group: RouteGroup, state: IngressState, shared: SharedConf
 function certificateFiles(
   list: string,
   kind: CertificateKind,
-  certificates: IngressState['certificates'],
+  certificates: DesiredProxyState['certificates'],
   { folder }: ProxyPaths,
 ): Readonly<Record<string, string>> {
   return {
-    [list]: joinLines([...certificates.keys()].map(host => `${folder}/${certificateFile(host, kind)} ${host}`).sort()),
-    ...Object.fromEntries([...certificates].map(([host, pem]) => [certificateFile(host, kind), pem])),
+    [list]: joinLines(
+      [...certificates.keys()].map(host => `${folder}/${certificateFileName(host, kind)} ${host}`).sort(),
+    ),
+    ...Object.fromEntries([...certificates].map(([host, pem]) => [certificateFileName(host, kind), pem])),
   }
 }
 
@@ -139,11 +141,11 @@ interface ConfigItem {
 }
 
 type RejectionLookup = (itemId: string) => string | undefined
-type RenderRoute = (group: RouteGroup, state: IngressState, shared: SharedConfig) => readonly string[]
+type RenderRoute = (group: RouteGroup, state: DesiredProxyState, shared: SharedConfigCollector) => readonly string[]
 
 interface AcceptedItems {
   /** The desired state without the rejected certificates. */
-  readonly state: IngressState
+  readonly state: DesiredProxyState
   readonly routes: readonly { readonly group: RouteGroup; readonly isOpen: boolean }[]
   readonly items: readonly ConfigItem[]
   readonly faults: readonly string[]
@@ -153,7 +155,7 @@ interface AcceptedItems {
  * Decides which routes and certificates enter the configuration. A route with any invalid or rejected rule is closed
  * entirely (503), since omitting one rule could remove the service's protection.
  */
-function selectValidItems(state: IngressState, render: RenderRoute, rejectionOf: RejectionLookup): AcceptedItems {
+function selectValidItems(state: DesiredProxyState, render: RenderRoute, rejectionOf: RejectionLookup): AcceptedItems {
   const items: ConfigItem[] = []
   const faults = [...state.faults]
   const reasonFor = (makeItem: () => ConfigItem): string | undefined => {
@@ -173,7 +175,7 @@ function selectValidItems(state: IngressState, render: RenderRoute, rejectionOf:
   const admitted = (kind: CertificateKind, lack: string): ReadonlyMap<string, string> =>
     new Map(
       [...state[kind]].filter(([host, pem]) => {
-        const file = certificateFile(host, kind)
+        const file = certificateFileName(host, kind)
         const reason = reasonFor(() => ({ id: shortDigest(`${file} ${pem}`), sections: [], file }))
         if (reason !== undefined) faults.push(`${host} ${lack}: ${reason}`)
         return reason === undefined
@@ -184,14 +186,14 @@ function selectValidItems(state: IngressState, render: RenderRoute, rejectionOf:
   return { state: { ...state, certificates, challenges }, routes, items, faults }
 }
 
-function certificateFile(host: string, kind: CertificateKind): string {
-  const isPlain = host.length <= HOST_IN_FILE_MAX && !host.startsWith('_.')
+function certificateFileName(host: string, kind: CertificateKind): string {
+  const isPlain = host.length <= FILE_NAME_HOST_LENGTH_MAX && !host.startsWith('_.')
   return `${isPlain ? host.replace('*', '_') : `+${shortDigest(host)}`}${PEM_FILE_SUFFIXES[kind]}`
 }
 
 /** Renders a route in isolation, so that a rejected route leaves nothing behind in the shared sections. */
-function routeItem(group: RouteGroup, state: IngressState, render: RenderRoute): ConfigItem {
-  const isolated = new SharedConfig('')
+function routeItem(group: RouteGroup, state: DesiredProxyState, render: RenderRoute): ConfigItem {
+  const isolated = new SharedConfigCollector('')
   const rules = render(group, state, isolated)
   return {
     // The rules refer to lists and auth backends by digest, so the id covers those too.

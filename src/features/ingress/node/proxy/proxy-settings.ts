@@ -3,8 +3,8 @@ import type { ProxyServer } from '../../../../../agent/haproxy/proxy-control.ts'
 import type { HttpLimits } from '../../../../api/generated/dispatcher.ts'
 import type { HttpRoute } from '../../../../api/swarm/http/http-route.ts'
 import { addedHeaderBytes } from '../../../../api/swarm/http/route-parts.ts'
-import { accessLog, type AddressOverrides } from './access-log.ts'
-import { ACCEPT_UTF8 } from './normalize-request.ts'
+import { accessLogConfigLines, type AddressOverrides } from './access-log.ts'
+import { RELAXED_PARSING_OPTIONS } from './normalize-request.ts'
 import type { RouteGroup } from './route-groups.ts'
 import { NO_TASK_RESPONSE } from './rule-helpers.ts'
 
@@ -21,7 +21,7 @@ const HEALTH_CHECK =
 const CONNECT_RETRIES = 15
 export const HEADER_LINES_MAX = 1_000
 /** Buffer space for HAProxy's own bookkeeping, for a typical number of header lines. */
-const LINE_OVERHEAD_BYTES = 1_024
+const HEADER_BUFFER_OVERHEAD_BYTES = 1_024
 /** The most threads that HAProxy supports. */
 const THREADS_MAX = 64
 /** Room for the headers that rules add to a request. */
@@ -56,7 +56,7 @@ export function globalSection(
   threads: readonly string[],
   limits: HttpLimits,
 ): readonly string[] {
-  const rewriteBytes = REWRITE_BYTES + Math.max(0, ...groups.map(headerBytes))
+  const rewriteBytes = REWRITE_BYTES + Math.max(0, ...groups.map(roundedAddedHeaderBytes))
   return [
     'global',
     `  uid ${NOBODY_ID}`,
@@ -66,7 +66,7 @@ export function globalSection(
     '  tune.ssl.default-dh-param 2048',
     `  tune.maxrewrite ${rewriteBytes}`,
     // HAProxy takes at most half of a buffer for rewriting.
-    `  tune.bufsize ${rewriteBytes + Math.max(limits.headerBytes + LINE_OVERHEAD_BYTES, rewriteBytes)}`,
+    `  tune.bufsize ${rewriteBytes + Math.max(limits.headerBytes + HEADER_BUFFER_OVERHEAD_BYTES, rewriteBytes)}`,
     `  tune.http.maxhdr ${HEADER_LINES_MAX}`,
     // The window caps the bytes per round trip: the default of 64 KiB makes uploads slow on high-latency links.
     '  tune.h2.initial-window-size 1048576',
@@ -76,7 +76,7 @@ export function globalSection(
     ...['.if version_atleast(3.1)', '  tune.lua.bool-sample-conversion normal', '.endif'],
     `  lua-load-per-thread ${folder}/actions.lua`,
     `  lua-load-per-thread ${folder}/no-answer.lua`,
-    ...accessLog(listen),
+    ...accessLogConfigLines(listen),
   ]
 }
 
@@ -103,13 +103,13 @@ export const httpDefaults = (limits: HttpLimits): readonly string[] => [
   `  timeout http-request ${limits.headerTimeoutMs}ms`,
   // Browsers preconnect, and would display the 408 sent on an unused connection.
   '  option http-ignore-probes',
-  ...ACCEPT_UTF8.map(line => `  ${line}`),
+  ...RELAXED_PARSING_OPTIONS.map(line => `  ${line}`),
   `  timeout http-keep-alive ${limits.keepAliveMs}ms`,
   `  ${NO_TASK_RESPONSE}`,
 ]
 
 /** Size of the headers that a route adds, rounded to whole KiB so that small changes do not resize the buffers. */
-function headerBytes({ steps }: RouteGroup): number {
+function roundedAddedHeaderBytes({ steps }: RouteGroup): number {
   return Math.floor(addedHeaderBytes(steps) / 1_024) * 1_024
 }
 

@@ -11,7 +11,7 @@ const POLL_MS = 10
 /** How long to wait for the supervisor to exit; longer than it waits for HAProxy (agent/monitor/listen.c). */
 const STOP_TIMEOUT_MS = 6_000
 const RECORD_FILE = 'keeper.json'
-const PROXY_PID = 'haproxy.pid'
+const PROXY_PID_FILE = 'haproxy.pid'
 
 /** Identifies the running supervisor. Saved to a file, so that a restarted daemon finds the process. */
 interface SupervisorRecord {
@@ -57,8 +57,8 @@ export class ProxySupervisor {
    */
   async start(netns: string, hasProxy: boolean): Promise<void> {
     const { processes, files, monitorPath } = this.#options
-    const [config, pidFile] = [files.path('haproxy.cfg'), files.path(PROXY_PID)]
-    const adopted = hasProxy ? ['--adopt', String(files.read(PROXY_PID))] : []
+    const [config, pidFile] = [files.path('haproxy.cfg'), files.path(PROXY_PID_FILE)]
+    const adopted = hasProxy ? ['--adopt', String(files.read(PROXY_PID_FILE))] : []
     // Without -dMglobal, large buffers go back to the kernel and are faulted in again, costing a tenth of the CPU time.
     const program = ['haproxy', '-W', '-db', '-dMglobal', '-p', pidFile, '-f', config]
     const { pid, control } = processes.spawnMonitor(

@@ -31,7 +31,7 @@ export function escapeRegex(text: string): string {
 }
 
 /** Rule that removes a request header in its dash and underscore spellings: many programs read `X_User` as `X-User`. */
-export function removeHeader(name: string): string {
+export function removeRequestHeaderRule(name: string): string {
   const pattern = escapeRegex(name.toLowerCase()).replaceAll(/[-_]/g, '[-_]')
   return `http-request del-header ${quoted(`^${pattern}$`)} -m reg`
 }

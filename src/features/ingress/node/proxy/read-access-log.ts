@@ -1,8 +1,8 @@
 import type { Clock } from '../../../../base/clock.ts'
-import { matchesStatus, TRAFFIC_MINUTES, type AccessLogEntry } from '../../model.ts'
+import { matchesStatus, TRAFFIC_WINDOW_MINUTES, type AccessLogEntry } from '../../model.ts'
 import type { AccessLogFiles, LogLine, LogPosition } from './access-log-files.ts'
 import type { RawAccessLogLine } from './access-log.ts'
-import type { TaskNames } from './task-names.ts'
+import type { TaskAddressHistory } from './task-names.ts'
 
 const BATCH_SIZE = 1_000
 const POLL_INTERVAL_MS = 200
@@ -43,7 +43,7 @@ const STATE_TEXTS: Readonly<Record<string, string>> = {
   sC: 'the connection to the task timed out',
 }
 
-const STATE_BY_STATUS: Readonly<Record<number, string>> = { 502: 'SH', 504: 'sH' }
+const TERMINATION_BY_HTTP_STATUS: Readonly<Record<number, string>> = { 502: 'SH', 504: 'sH' }
 
 const MINUTE_MS = 60_000
 /** Number of log files kept (agent/monitor/access-log.c). With this many, older files have been rotated away. */
@@ -71,7 +71,7 @@ export interface NodeLogBatch {
 
 interface LogSources {
   readonly files: AccessLogFiles
-  readonly names: Pick<TaskNames, 'find'>
+  readonly names: Pick<TaskAddressHistory, 'find'>
   readonly clock: Clock
 }
 
@@ -200,7 +200,7 @@ export function statusOf({ status, end }: RawAccessLogLine): number {
 function terminationText(state: string, status: number, hasTask: boolean): string {
   // The relay (the backup server) and no-answer.lua mask the real state, so infer it from the status.
   const isHidden = hasTask ? state.startsWith('L') : state === '--' || state === 'SC'
-  const [cause = '', phase = ''] = (isHidden ? STATE_BY_STATUS[status] : undefined) ?? state
+  const [cause = '', phase = ''] = (isHidden ? TERMINATION_BY_HTTP_STATUS[status] : undefined) ?? state
   if (isHidden && status === 503) return 'no task is running or accepts connections'
   return (
     STATE_TEXTS[cause + phase] ??
@@ -220,7 +220,7 @@ export interface NodeTraffic {
 
 /** Counts the last hour of the access log, which unlike HAProxy's counters outlasts reloads. */
 export async function countRequests(files: Pick<AccessLogFiles, 'backwards'>, nowMs: number): Promise<NodeTraffic> {
-  const sinceMs = nowMs - TRAFFIC_MINUTES * MINUTE_MS
+  const sinceMs = nowMs - TRAFFIC_WINDOW_MINUTES * MINUTE_MS
   const backends = new Map<string, Map<number, [number, number, number, number]>>()
   let [droppedMs, beganMs, count] = [0, 0, 0]
   for await (const { lines, end } of files.backwards()) {

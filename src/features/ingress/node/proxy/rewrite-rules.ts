@@ -2,20 +2,20 @@ import type { PathRedirect, Rewrite, StepOf } from '../../../../api/swarm/http/h
 import { normalPath } from '../../../../api/swarm/http/normal-path.ts'
 import type { Pcre } from '../../../../base/go-regexp/go-regexp-pcre.ts'
 import { escapeLogFormat, quoted, quoteLogFormat } from './quote.ts'
-import { hasVar, QUERY_STRING_FORMAT, respondWith, type StepContext } from './rule-helpers.ts'
+import { varFoundCondition, QUERY_STRING_FORMAT, directResponseRules, type StepContext } from './rule-helpers.ts'
 
-const IS_CHANGED = hasVar('txn.result')
+const HAS_REWRITE_RESULT = varFoundCondition('txn.result')
 /** Rules that apply a rewritten path and reject dot segments: stripping `/api` from `/api../x` is a path traversal. */
 const SET_PATH: readonly string[] = [
-  `http-request set-path '/%[var(txn.result),regsub(^/,)]' if ${IS_CHANGED}`,
-  String.raw`http-request deny status 400 if ${IS_CHANGED} { path -m reg -i '/(\.|%2e){1,2}(/|$)' }`,
+  `http-request set-path '/%[var(txn.result),regsub(^/,)]' if ${HAS_REWRITE_RESULT}`,
+  String.raw`http-request deny status 400 if ${HAS_REWRITE_RESULT} { path -m reg -i '/(\.|%2e){1,2}(/|$)' }`,
 ]
-const ADD_PREFIX_HEADER = `http-request add-header X-Forwarded-Prefix %[var(txn.prefix)] if ${IS_CHANGED}`
+const ADD_PREFIX_HEADER = `http-request add-header X-Forwarded-Prefix %[var(txn.prefix)] if ${HAS_REWRITE_RESULT}`
 const ADD_REPLACED_PATH_HEADER = 'http-request add-header X-Replaced-Path %[path]'
 /** Sets `txn.result` to the path without the prefix in `txn.prefix`. A path has no space. */
 const CUT_PREFIX: readonly string[] = [
-  `http-request set-var-fmt(txn.result) '%[var(txn.prefix)] %[path]' if ${IS_CHANGED}`,
-  String.raw`http-request set-var(txn.result) 'var(txn.result),regsub("^(\S*)\x20\1",)' if ${IS_CHANGED}`,
+  `http-request set-var-fmt(txn.result) '%[var(txn.prefix)] %[path]' if ${HAS_REWRITE_RESULT}`,
+  String.raw`http-request set-var(txn.result) 'var(txn.result),regsub("^(\S*)\x20\1",)' if ${HAS_REWRITE_RESULT}`,
   ADD_PREFIX_HEADER,
   ...SET_PATH,
 ]
@@ -26,7 +26,7 @@ const URL_ORIGIN = '%[var(txn.scheme)]://%[req.hdr(host)]'
  * Regex prefix that makes PCRE give up after a few milliseconds. Unlike Go, PCRE backtracks, so a long URL could block
  * a thread. The limit applies per start position, hence the anchor, and counts only backtracked characters.
  */
-const MATCH_LIMIT = String.raw`(*LIMIT_MATCH=1000000)(*NO_AUTO_POSSESS)\A`
+const MATCH_LIMIT_REGEX_PREFIX = String.raw`(*LIMIT_MATCH=1000000)(*NO_AUTO_POSSESS)\A`
 
 /** Rules that strip a path prefix. The rest of the path keeps its original encoding. */
 export function stripPrefixRules({ prefixes }: StepOf<'strip'>, { path, shared }: StepContext): readonly string[] {
@@ -43,7 +43,7 @@ export function stripPrefixRules({ prefixes }: StepOf<'strip'>, { path, shared }
     ...(path === 'path' ? [] : [`http-request set-path %[${path}] if ${has(path)} !${has('path')}`]),
     'http-request unset-var(txn.result)',
     `http-request set-var(txn.result) path,${find}`,
-    `http-request set-var(txn.prefix) var(txn.result) if ${IS_CHANGED}`,
+    `http-request set-var(txn.prefix) var(txn.result) if ${HAS_REWRITE_RESULT}`,
     ...CUT_PREFIX,
   ]
 }
@@ -56,7 +56,8 @@ export function stripRegexRules({ patterns }: StepOf<'stripRegex'>, { bufferByte
       const pattern = { source: `(${source}).*`, isAnchored: true, isSingle: true, lengthMin: 0, groups: [] }
       return [
         ...rewriteRules({ pattern, template: [1] }, bufferBytes),
-        `http-request set-var(txn.prefix) var(txn.result) if !${hasVar('txn.prefix')} { var(txn.result) -m len gt 0 }`,
+        'http-request set-var(txn.prefix) var(txn.result) ' +
+          `if !${varFoundCondition('txn.prefix')} { var(txn.result) -m len gt 0 }`,
       ]
     }),
     'http-request unset-var(txn.result)',
@@ -77,7 +78,7 @@ export function replaceRegexRules({ rewrite }: StepOf<'replacePathRegex'>, conte
   return [
     'http-request set-var(txn.subject) path',
     ...rewriteRules(rewrite, context.bufferBytes),
-    `${ADD_REPLACED_PATH_HEADER} if ${IS_CHANGED}`,
+    `${ADD_REPLACED_PATH_HEADER} if ${HAS_REWRITE_RESULT}`,
     ...SET_PATH,
   ]
 }
@@ -105,7 +106,7 @@ export function regexRedirectRules(
   { rewrite, permanent }: StepOf<'redirectRegex'>,
   { path, bufferBytes }: StepContext,
 ): readonly string[] {
-  const isChanged = `${hasVar('txn.result')} !{ var(txn.result),strcmp(txn.subject) eq 0 }`
+  const isChanged = `${varFoundCondition('txn.result')} !{ var(txn.result),strcmp(txn.subject) eq 0 }`
   return [
     `http-request set-var-fmt(txn.subject) ${quoted(`${URL_ORIGIN}%[${path}]${QUERY_STRING_FORMAT}`)}`,
     ...rewriteRules(rewrite, bufferBytes),
@@ -136,7 +137,7 @@ function unanchoredPattern({ source, isAnchored }: Pcre, start = ''): string {
 
 /** A regular expression for HAProxy that finds the pattern, unless that takes too long. */
 export function stepLimitedRegex(pattern: Pcre): string {
-  return MATCH_LIMIT + unanchoredPattern(pattern, '\\K')
+  return MATCH_LIMIT_REGEX_PREFIX + unanchoredPattern(pattern, '\\K')
 }
 
 /**
@@ -146,18 +147,19 @@ export function stepLimitedRegex(pattern: Pcre): string {
 function rewriteRules(rewrite: Rewrite, bufferBytes: number): readonly string[] {
   const { pattern, template } = rewrite
   const matches = (regex: string): string => `{ var(txn.subject) -m reg ${quoted(regex)} }`
-  const mayMatch = hasVar('txn.result')
+  const mayMatch = varFoundCondition('txn.result')
   const replacement = template.map(part => (typeof part === 'number' ? `\\${part}` : hexEscaped(part))).join('')
   const converter = `regsub("${stepLimitedRegex(pattern)}",${replacement}${pattern.isSingle ? '' : ',g'})`
   return [
     'http-request unset-var(txn.result)',
-    `http-request set-var(txn.result) bool(true) unless ${matches(`${MATCH_LIMIT}(?!${unanchoredPattern(pattern)})`)}`,
-    ...respondWith(
+    'http-request set-var(txn.result) bool(true) ' +
+      `unless ${matches(`${MATCH_LIMIT_REGEX_PREFIX}(?!${unanchoredPattern(pattern)})`)}`,
+    ...directResponseRules(
       414,
       'The address is too long.',
       `${mayMatch} { var(txn.subject) -m len gt ${maxRewriteInputLength(rewrite, bufferBytes)} }`,
     ),
-    ...respondWith(414, 'The address is too long.', `${mayMatch} !${matches(stepLimitedRegex(pattern))}`),
+    ...directResponseRules(414, 'The address is too long.', `${mayMatch} !${matches(stepLimitedRegex(pattern))}`),
     `http-request set-var(txn.result) ${quoted(`var(txn.subject),${converter}`)} if ${mayMatch}`,
   ]
 }

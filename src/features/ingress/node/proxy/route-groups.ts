@@ -46,28 +46,28 @@ export function routeGroups(backends: readonly IngressBackend[]): readonly Route
     const { plain } = first.route
     return plain === undefined || soleHttpsRedirect(plain) !== undefined
       ? [group]
-      : [group, plainGroup(group, plain, first)]
+      : [group, plainHttpGroup(group, plain, first)]
   })
 }
 
 /** The names that the backends of a service's route have in the access log. */
 export function backendNamesOf(serviceName: string, route: RouteMatch): readonly string[] {
   const name = backendName(serviceName, routeKey(route))
-  return [name, plainName(serviceName, name)]
+  return [name, plainHttpBackendName(serviceName, name)]
 }
 
 function routeKey({ host, path, exact = false }: RouteMatch): string {
   return `${exact ? '=' : ''}${host}${normalPath(path)}`
 }
 
-function plainName(serviceName: string, name: string): string {
+function plainHttpBackendName(serviceName: string, name: string): string {
   return backendName(serviceName, `plain ${name}`)
 }
 
-function plainGroup(group: RouteGroup, plain: HttpTarget, { addresses }: IngressBackend): RouteGroup {
+function plainHttpGroup(group: RouteGroup, plain: HttpTarget, { addresses }: IngressBackend): RouteGroup {
   return {
     ...group,
-    name: plainName(group.serviceName, group.name),
+    name: plainHttpBackendName(group.serviceName, group.name),
     route: { ...group.route, ...plain },
     steps: plain.middlewares.steps ?? [],
     members: [{ port: plain.port, addresses }],
@@ -94,17 +94,17 @@ function byName(a: IngressBackend, b: IngressBackend): number {
 /** The name of a backend, and the tasks that become its servers. */
 export interface ServerGroup {
   readonly name: string
-  readonly members: readonly ServerMember[]
+  readonly members: readonly WeightedService[]
 }
 
 /** Tasks of a service, and its share of the requests. */
-export interface ServerMember {
+export interface WeightedService {
   readonly port: number
   readonly weight?: number | undefined
   readonly addresses: readonly string[]
 }
 
-const SLOTS_MIN = 4
+const SERVER_SLOTS_MIN = 4
 const WEIGHT_MAX = 256
 const WEIGHT_DEFAULT = 100
 
@@ -127,7 +127,7 @@ export function assignServerSlots(group: ServerGroup, before: readonly ProxyServ
     left.delete(keyOf({ address, port }))
     return same === undefined ? undefined : { ...same, name }
   })
-  const slots = Math.max(SLOTS_MIN, before.length, slotCountFor(wanted.length))
+  const slots = Math.max(SERVER_SLOTS_MIN, before.length, slotCountFor(wanted.length))
   const rest = [...left.values()]
   return Array.from({ length: slots }, (_, at) => {
     const name = `s${at + 1}`
@@ -138,7 +138,7 @@ export function assignServerSlots(group: ServerGroup, before: readonly ProxyServ
 
 /** Number of server slots: twice the tasks, rounded up to a power of two, since an update runs old and new tasks. */
 function slotCountFor(count: number): number {
-  return count === 0 ? SLOTS_MIN : 2 ** Math.ceil(Math.log2(count * 2))
+  return count === 0 ? SERVER_SLOTS_MIN : 2 ** Math.ceil(Math.log2(count * 2))
 }
 
 /** One server for each task. A service's weight is divided among its tasks. */

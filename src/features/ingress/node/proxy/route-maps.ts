@@ -1,13 +1,13 @@
 import type { HttpRoute } from '../../../../api/swarm/http/http-route.ts'
-import type { IngressState } from './ingress-state.ts'
+import type { DesiredProxyState } from './ingress-state.ts'
 import { redirectToHttps } from './rewrite-rules.ts'
 import { soleHttpsRedirect, type RouteGroup } from './route-groups.ts'
-import { joinLines, respondWith, RETRY_LATER } from './rule-helpers.ts'
+import { joinLines, directResponseRules, RETRY_LATER } from './rule-helpers.ts'
 
 /** Map files from host and path to backend: for plain HTTP, for HTTPS, and for TLS terminated by a load balancer. */
 export function routeMaps(
   groups: readonly RouteGroup[],
-  { certificates, trustedProxies }: IngressState,
+  { certificates, trustedProxies }: DesiredProxyState,
 ): Readonly<Record<string, string>> {
   const secured = new Set(certificates.keys())
   const isSecured = ({ host, tls }: HttpRoute): boolean => tls !== 'off' && hasCertificate(secured, host)
@@ -50,7 +50,7 @@ function hasCertificate(hosts: ReadonlySet<string>, host: string): boolean {
 }
 
 /** Rules that look up a backend: the exact host before its wildcard, and the exact path before the longest prefix. */
-export function lookUp(to: string, path: string, map: string, condition = ''): readonly string[] {
+export function backendLookupRules(to: string, path: string, map: string, condition = ''): readonly string[] {
   return ['txn.host', 'txn.any'].flatMap(host =>
     [`map_str(${map}-exact.map)`, `map_beg(${map}.map)`].map(
       (find, at) =>
@@ -65,17 +65,17 @@ export function lookUp(to: string, path: string, map: string, condition = ''): r
 }
 
 /** Rules for the plain HTTP map entries that stand for a redirect or an error instead of a backend. */
-export const PLAIN_HTTP_RESPONSES: readonly string[] = [
+export const PLAIN_HTTP_RESPONSE_RULES: readonly string[] = [
   'http-request redirect code 308 location https://%[var(txn.host)]%[pathq] if { var(txn.to) -m str redirect }',
   ...redirectToHttps(true, '{ var(txn.to) -m str redirect-permanent }'),
   ...redirectToHttps(false, '{ var(txn.to) -m str redirect-temporary }'),
-  ...respondWith(
+  ...directResponseRules(
     503,
     'This address asks for passwords, and waits for its certificate.',
     '{ var(txn.to) -m str unsecured }',
     RETRY_LATER,
   ),
-  ...respondWith(
+  ...directResponseRules(
     503,
     'This address is served by HTTPS only. It waits for its certificate, or a load balancer has ended TLS.',
     '{ var(txn.to) -m str https-only }',

@@ -1,6 +1,6 @@
 import type { HttpRoute } from '../../../../api/swarm/http/http-route.ts'
 import { sha256Hex } from '../../../../system/sha256.ts'
-import type { IngressState } from './ingress-state.ts'
+import type { DesiredProxyState } from './ingress-state.ts'
 import { quoted } from './quote.ts'
 import type { ServerGroup } from './route-groups.ts'
 
@@ -22,8 +22,8 @@ export interface StepContext {
   /** HAProxy expression for the form of the path that this step must match against. */
   readonly path: string
   readonly serviceName: string
-  readonly state: IngressState
-  readonly shared: SharedConfig
+  readonly state: DesiredProxyState
+  readonly shared: SharedConfigCollector
   /** How many bytes surely fit into a buffer of the proxy. */
   readonly bufferBytes: number
 }
@@ -39,7 +39,7 @@ export type ResponseRule = readonly [action: string, condition?: string]
 /** The query with its question mark, in a log format. */
 export const QUERY_STRING_FORMAT = '%[pathq,regsub("^[^?]*",)]'
 
-export function hasVar(variable: string): string {
+export function varFoundCondition(variable: string): string {
   return `{ var(${variable}) -m found }`
 }
 
@@ -55,7 +55,7 @@ export interface AuthBackend extends ServerGroup {
 }
 
 /** Collects and deduplicates the files and configuration sections that backend rules refer to. */
-export class SharedConfig {
+export class SharedConfigCollector {
   readonly folder: string
   readonly files = new Map<string, string>()
   /** Lists of users, by their digest. */
@@ -91,7 +91,7 @@ export function joinLines(texts: readonly string[]): string {
 }
 
 /** Rules that make HAProxy respond itself: with HTML for browsers, and plain text for other clients. */
-export function respondWith(status: number, text: string, condition: string, headers = ''): readonly string[] {
+export function directResponseRules(status: number, text: string, condition: string, headers = ''): readonly string[] {
   const rule = (type: string, body: string, also: string): string =>
     `http-request return status ${status} content-type ${type} string ${body}${headers} if ${also}${condition}`
   return [

@@ -8,7 +8,7 @@ const TASK_NAMES_FILE = 'task-names.json'
 /** Maximum number of tasks remembered after they have left the network table. */
 const FORMER_TASKS_MAX = 5_000
 
-export interface NamedTask {
+export interface TaskAddressRecord {
   readonly address: string
   readonly name: string
   readonly service: string
@@ -17,31 +17,31 @@ export interface NamedTask {
 }
 
 /** History of which task had which IP address. The access log records only addresses, and addresses are reused. */
-export class TaskNames {
+export class TaskAddressHistory {
   readonly #path: string
   /** Current and former tasks, oldest first. */
-  #tasks: readonly NamedTask[] = []
-  #byAddress = new Map<string, NamedTask[]>()
+  #tasks: readonly TaskAddressRecord[] = []
+  #byAddress = new Map<string, TaskAddressRecord[]>()
   /** The tasks of the last table, by their service. */
-  #serving: ReadonlyMap<string, readonly NamedTask[]> = new Map()
+  #serving: ReadonlyMap<string, readonly TaskAddressRecord[]> = new Map()
   #isSaved = true
 
   constructor(folder: string) {
     this.#path = join(folder, TASK_NAMES_FILE)
     try {
-      this.#setTasks(JSON.parse(readFileSync(this.#path, 'utf8')) as readonly NamedTask[])
+      this.#setTasks(JSON.parse(readFileSync(this.#path, 'utf8')) as readonly TaskAddressRecord[])
     } catch {
       // No proxy has run since the host was started.
     }
   }
 
-  find(address: string, atMs: number): NamedTask | undefined {
+  find(address: string, atMs: number): TaskAddressRecord | undefined {
     const tasks = this.#byAddress.get(address) ?? []
     return tasks.findLast(({ sinceMs }) => sinceMs <= atMs) ?? tasks[0]
   }
 
   /** The newest of the service's present tasks that the proxy had at that time. */
-  servingAt(service: string, atMs: number): NamedTask | undefined {
+  servingAt(service: string, atMs: number): TaskAddressRecord | undefined {
     return this.#serving.get(service)?.find(({ sinceMs }) => sinceMs <= atMs)
   }
 
@@ -50,8 +50,8 @@ export class TaskNames {
     const routed = new Map(
       services.filter(({ httpLabels }) => Object.keys(httpLabels).length > 0).map(each => [each.serviceId, each.name]),
     )
-    const present = new Set<NamedTask>()
-    const added: NamedTask[] = []
+    const present = new Set<TaskAddressRecord>()
+    const added: TaskAddressRecord[] = []
     for (const { serviceId, taskId, names, address: address4, address6 = '', ready } of endpoints) {
       const [service, address, name] = [routed.get(serviceId), address4 || address6, names[0] ?? taskId]
       if (service === undefined || !ready) continue
@@ -79,7 +79,7 @@ export class TaskNames {
     this.#setTasks([])
   }
 
-  #setTasks(tasks: readonly NamedTask[]): void {
+  #setTasks(tasks: readonly TaskAddressRecord[]): void {
     this.#tasks = tasks
     this.#byAddress = new Map()
     for (const task of tasks) this.#byAddress.set(task.address, [...(this.#byAddress.get(task.address) ?? []), task])

@@ -5,12 +5,12 @@ import { TIMEOUT_MAX_MS } from '../../../../api/swarm/http/own-transport.ts'
 import { SET_TASK_HEADER } from './access-log.ts'
 import { protocolOptions } from './proxy-settings.ts'
 import { quoted } from './quote.ts'
-import { DETECT_BROWSER, joinLines, NO_REUSE, type SharedConfig } from './rule-helpers.ts'
+import { DETECT_BROWSER, joinLines, NO_REUSE, type SharedConfigCollector } from './rule-helpers.ts'
 
-const TIMEOUT_MS = 3_600_000
-const TUNNEL_TIMEOUT_MS = 86_400_000
+const SERVER_TIMEOUT_DEFAULT_MS = 3_600_000
+const TUNNEL_TIMEOUT_DEFAULT_MS = 86_400_000
 /** Requests per second above which a route stops retrying by default: HAProxy copies a buffer per retryable request. */
-const RETRY_RATE_MAX = 2_000
+const RETRYABLE_REQUEST_RATE_MAX = 2_000
 
 /** Server name of the relay: a route's backup server, which waits for a task when all tasks are marked down. */
 const RELAY_SERVER = 'relay'
@@ -22,10 +22,18 @@ const PROTOCOLS: readonly HttpRoute['protocol'][] = ['http', 'h2c', 'https']
 export const PASS_ROUTE_TO_RELAY = "unique-id-format '%[var(txn.to)] %[var(txn.sni)]'"
 
 /** The last rules of a route's backend: timeouts, retries and the backup server. */
-export function transportRules({ protocol, transport = {} }: HttpRoute, shared: SharedConfig): readonly string[] {
-  const { timeoutMs = TIMEOUT_MS, tunnelTimeoutMs = TUNNEL_TIMEOUT_MS, retry, serverName } = transport
+export function transportRules(
+  { protocol, transport = {} }: HttpRoute,
+  shared: SharedConfigCollector,
+): readonly string[] {
+  const {
+    timeoutMs = SERVER_TIMEOUT_DEFAULT_MS,
+    tunnelTimeoutMs = TUNNEL_TIMEOUT_DEFAULT_MS,
+    retry,
+    serverName,
+  } = transport
   const name = serverName === undefined ? 'req.hdr(host),host_only' : `str(${quoted(serverName)})`
-  const isAffordable = retry === true ? '' : `{ be_sess_rate le ${RETRY_RATE_MAX} } `
+  const isAffordable = retry === true ? '' : `{ be_sess_rate le ${RETRYABLE_REQUEST_RATE_MAX} } `
   const isRepeatable = `${isAffordable}METH_GET !{ req.body_size gt 0 }`
   return [
     `timeout server ${timeoutMs}ms`,
@@ -49,7 +57,7 @@ export function transportRules({ protocol, transport = {} }: HttpRoute, shared: 
  * Adds the relay as a route's backup server. A dead task and a task with a full listen queue both ignore connections,
  * so HAProxy gives up on either after a second. When no task is left, the relay takes the request and waits longer.
  */
-function relayServerLine(protocol: HttpRoute['protocol'], shared: SharedConfig): readonly string[] {
+function relayServerLine(protocol: HttpRoute['protocol'], shared: SharedConfigCollector): readonly string[] {
   const options = 'backup send-proxy-v2 proxy-v2-options unique-id pool-max-conn 0'
   return [
     `server ${RELAY_SERVER} ${shared.socket(`relay-${protocol}`)} ${options}${protocol === 'h2c' ? ' proto h2' : ''}`,
@@ -57,7 +65,7 @@ function relayServerLine(protocol: HttpRoute['protocol'], shared: SharedConfig):
 }
 
 /** The relay's `listen` sections. They limit only the connect time; the route's backend applies the other timeouts. */
-export function relaySections(shared: SharedConfig, limits: HttpLimits, threads: string): readonly string[] {
+export function relaySections(shared: SharedConfigCollector, limits: HttpLimits, threads: string): readonly string[] {
   return PROTOCOLS.flatMap(protocol => [
     `listen relay-${protocol}`,
     ...[

@@ -11,7 +11,7 @@ import type { IngressFiles } from './ingress-files.ts'
 const POLL_INTERVAL_MS = 5_000
 const BACKOFF = { baseMs: 15_000, maxMs: 600_000 }
 /** File that records which binary the running HAProxy was loaded from. */
-const RECORD_FILE = 'program.json'
+const LOADED_BINARY_RECORD_FILE = 'program.json'
 
 interface UpgradeWatcherOptions {
   readonly processes: Pick<KernelProcesses, 'findProgram'>
@@ -54,7 +54,7 @@ export class UpgradeWatcher {
    * @param program the result of `installed` from before the start or reload
    */
   async recordLoaded(program: string): Promise<void> {
-    await this.#options.files.write({ [RECORD_FILE]: JSON.stringify(program) })
+    await this.#options.files.write({ [LOADED_BINARY_RECORD_FILE]: JSON.stringify(program) })
   }
 
   /**
@@ -88,9 +88,10 @@ export class UpgradeWatcher {
     const pid = (await control.serving())?.pid
     if (pid === undefined) return ''
     const program = this.installed()
-    return [...(files.read(RECORD_FILE) === program ? [] : [program]), ...replacedLibraries(readProcessMaps(pid))].join(
-      ', ',
-    )
+    return [
+      ...(files.read(LOADED_BINARY_RECORD_FILE) === program ? [] : [program]),
+      ...replacedLibraries(readProcessMaps(pid)),
+    ].join(', ')
   }
 }
 

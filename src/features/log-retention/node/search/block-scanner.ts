@@ -10,7 +10,7 @@ import type { SourceQueue } from './source-queue.ts'
  * Limits of one round, which is one run of grep. Rounds are needed because only grep's exit proves that it has reported
  * all matches in the blocks so far.
  */
-const ROUND_HIT_BYTES = 2 * 1024 ** 2
+const ROUND_HIT_BYTES_MAX = 2 * 1024 ** 2
 const ROUND_METADATA_BYTES_MAX = 6 * 1024 ** 2
 const ROUND_MS = 1000
 /** Estimated memory for a hit or a pending block, excluding its text and marks (per-line time and stream). */
@@ -74,13 +74,13 @@ export class BlockScanner {
     const hits: Hit[] = []
     let hitBytes = 0
     const isFull = (): boolean =>
-      hitBytes >= ROUND_HIT_BYTES || hits.length >= hitsWanted || round.markBytes >= ROUND_METADATA_BYTES_MAX
+      hitBytes >= ROUND_HIT_BYTES_MAX || hits.length >= hitsWanted || round.markBytes >= ROUND_METADATA_BYTES_MAX
     const round: GrepRound = {
       sent: [],
       markBytes: 0,
       isOver: () => !hasMore() || isFull() || (round.sent.length > 0 && this.#clock.monotonicMs() > endMs),
     }
-    const markOf = markFinder(round.sent)
+    const markOf = lineMetadataLookup(round.sent)
     const batches = this.#batches(queue, round, range, signal)
     try {
       await this.#matcher.run(
@@ -141,7 +141,7 @@ export class BlockScanner {
 }
 
 /** Returns a lookup from line number to time, stream and task. It must be called with increasing line numbers. */
-function markFinder(sent: readonly SubmittedBlock[]): (line: number) => Omit<Hit, 'text'> | undefined {
+function lineMetadataLookup(sent: readonly SubmittedBlock[]): (line: number) => Omit<Hit, 'text'> | undefined {
   let at = 0
   let marks: MarkReader | undefined
   return line => {

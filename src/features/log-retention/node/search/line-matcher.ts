@@ -8,7 +8,7 @@ const NEWLINE = 0x0a
 const COLON = 0x3a
 const ZERO = 0x30
 /** Memory limit for grep, which builds its automaton as it reads. Some patterns would exhaust any amount of memory. */
-const GREP_BYTES_MAX = 256 * 1024 ** 2
+const GREP_MEMORY_BYTES_MAX = 256 * 1024 ** 2
 
 /** Callback for a matching line, `bytes[from, to)`, with its zero-based line number in the input. */
 export type OnMatch = (line: number, bytes: Buffer, from: number, to: number) => void
@@ -44,7 +44,14 @@ export class GrepMatcher implements LineMatcher {
     this.#pattern = openSync(path, 'r')
     unlinkSync(path)
     this.#processes = processes
-    this.#argv = ['prlimit', `--as=${GREP_BYTES_MAX}`, 'grep', ignoresCase ? '-aEni' : '-aEn', '-f', '/proc/self/fd/3']
+    this.#argv = [
+      'prlimit',
+      `--as=${GREP_MEMORY_BYTES_MAX}`,
+      'grep',
+      ignoresCase ? '-aEni' : '-aEn',
+      '-f',
+      '/proc/self/fd/3',
+    ]
   }
 
   /** @throws ShoalError `log-search-failed` (resource-exhausted) */

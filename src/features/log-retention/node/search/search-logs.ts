@@ -14,7 +14,7 @@ import { ALL_LINES, GrepMatcher, type LineMatcher } from './line-matcher.ts'
 import { SourceQueue, type LogSelection } from './source-queue.ts'
 
 /** Memory limit for hits that are buffered, either to sort them across tasks or for `tail`. */
-const HELD_BYTES_MAX = 16 * 1024 ** 2
+const BUFFERED_HIT_BYTES_MAX = 16 * 1024 ** 2
 
 export interface LogSearch extends LogSelection {
   /** A regular expression in Go's syntax; empty matches all lines. */
@@ -78,7 +78,7 @@ class SearchPasses {
     this.#deps = deps
     this.#scanner = scanner
     this.#signal = signal
-    this.#heldBytesMax = deps.heldBytesMax ?? HELD_BYTES_MAX
+    this.#heldBytesMax = deps.heldBytesMax ?? BUFFERED_HIT_BYTES_MAX
   }
 
   /**
@@ -93,7 +93,7 @@ class SearchPasses {
     let complete = asked.since
     const hasMore = (): boolean => (queue.bound ?? LATEST) < range.until
     while (hasMore()) {
-      const hits = byTime([...held, ...(await this.#scanner.round(queue, { range, hasMore }, this.#signal))])
+      const hits = sortByTime([...held, ...(await this.#scanner.round(queue, { range, hasMore }, this.#signal))])
       if ((queue.bound ?? LATEST) > complete) complete = queue.bound ?? LATEST
       const ready = hits.findLastIndex(({ time }) => time <= complete) + 1
       if (ready > 0) yield hits.slice(0, ready)
@@ -117,7 +117,7 @@ class SearchPasses {
     const hasMore = (): boolean => count > 0 && (queue.bound ?? '') >= range.since
     while (hasMore()) {
       const hits = await this.#scanner.round(queue, { range, hasMore, hitsWanted: count }, this.#signal)
-      const last = byTime([...held, ...hits]).slice(-count)
+      const last = sortByTime([...held, ...hits]).slice(-count)
       held = last.slice(last.length - countWithin(last.toReversed(), this.#heldBytesMax))
       isCut = held.length < count && (isCut || held.length < last.length)
       if (isCut || held.length === count) range = { ...range, since: held[0]?.time ?? range.since }
@@ -132,7 +132,7 @@ class SearchPasses {
   }
 }
 
-function byTime(hits: Hit[]): readonly Hit[] {
+function sortByTime(hits: Hit[]): readonly Hit[] {
   return hits.sort((a, b) => byLineTime(a.time, b.time))
 }
 

@@ -6,7 +6,7 @@ import type { PreviewDomains } from './hosts.ts'
 const ERRORS_SHOWN_MAX = 20
 
 /** The parameters for rewriting a stack into a preview. */
-export interface PreviewPlan {
+export interface PreviewRewriteOptions {
   /** The name of the production stack that the preview copies. */
   readonly of: string
   readonly slug: string
@@ -20,13 +20,13 @@ export interface PreviewPlan {
 }
 
 /** State shared by all steps that rewrite a stack into a preview. Collects errors and notes for the user. */
-export class PreviewContext {
+export class PreviewRewriteContext {
   readonly model: StackModel
-  readonly plan: PreviewPlan
+  readonly plan: PreviewRewriteOptions
   readonly #errors = new Set<string>()
   readonly #changes = new Map<string, Set<string>>()
 
-  constructor(model: StackModel, plan: PreviewPlan) {
+  constructor(model: StackModel, plan: PreviewRewriteOptions) {
     this.model = model
     this.plan = plan
   }

@@ -1,6 +1,6 @@
 import { shortened } from '../../../../api/swarm/labels/preview.ts'
 
-const LABEL_MAX = 63
+const DNS_LABEL_LENGTH_MAX = 63
 
 /** A wildcard host name, such as `*.example.com`, among the cluster's HTTP routes. */
 export interface Wildcard {
@@ -31,13 +31,13 @@ export function previewHost(original: string, slug: string, { given, wildcards }
   const domain = given ?? wildcard?.domain
   if (domain === undefined) return { host: `${slug}.${host}` }
   const labels = host.split('.')
-  const own = labels.slice(0, labels.length - commonSuffixLabels(host, domain))
+  const own = labels.slice(0, labels.length - commonSuffixLabelCount(host, domain))
   const name = (own.length > 0 ? own : labels)
     .join('-')
     .replace(/[^a-z0-9]+/g, '-')
     .replace(/^-|-$/g, '')
   // Certificate authorities reject hyphens as third and fourth character, which are reserved (RFC 5890).
-  const first = name.length === 2 ? `${name}-preview` : shortened(name, LABEL_MAX - slug.length - 2)
+  const first = name.length === 2 ? `${name}-preview` : shortened(name, DNS_LABEL_LENGTH_MAX - slug.length - 2)
   return { host: `${first}--${slug}.${domain}`, wildcard }
 }
 
@@ -50,25 +50,25 @@ function nearestWildcard(host: string, wildcards: readonly Wildcard[]): Wildcard
   return wildcards
     .filter(
       ({ domain }) =>
-        commonSuffixLabels(host, domain) >= Math.max(registrableLabels(domain), domain.split('.').length - 1),
+        commonSuffixLabelCount(host, domain) >= Math.max(registrableLabelCount(domain), domain.split('.').length - 1),
     )
     .toSorted(
       (a, b) =>
         Number(a.tls === 'off') - Number(b.tls === 'off') ||
         isForPreviews(b) - isForPreviews(a) ||
-        commonSuffixLabels(host, b.domain) - commonSuffixLabels(host, a.domain) ||
+        commonSuffixLabelCount(host, b.domain) - commonSuffixLabelCount(host, a.domain) ||
         a.domain.length - b.domain.length ||
         (a.domain < b.domain ? -1 : 1),
     )[0]
 }
 
 /** Number of DNS labels in the registrable domain: 3 under a public suffix such as `co.uk`, otherwise 2. */
-function registrableLabels(domain: string): number {
+function registrableLabelCount(domain: string): number {
   return /(?:^|\.)[a-z]{2,3}\.[a-z]{2}$/.test(domain) ? 3 : 2
 }
 
 /** The number of trailing DNS labels that two host names have in common. */
-function commonSuffixLabels(one: string, other: string): number {
+function commonSuffixLabelCount(one: string, other: string): number {
   const [ones, others] = [one.split('.').reverse(), other.split('.').reverse()]
   const differs = ones.findIndex((label, at) => label !== others[at])
   return differs < 0 ? ones.length : differs

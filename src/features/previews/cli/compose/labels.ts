@@ -7,8 +7,8 @@ import type { HttpModel } from '../../../../compose/model-http.ts'
 import type { TextMap } from '../../../../compose/model-parts.ts'
 import type { ServiceModel } from '../../../../compose/model-service.ts'
 import type { KeyPath, StackModel } from '../../../../compose/model.ts'
-import { omit, type PreviewContext } from './context.ts'
-import type { PreviewRoutes } from './routes.ts'
+import { omit, type PreviewRewriteContext } from './context.ts'
+import type { PreviewRouteRewriter } from './routes.ts'
 
 const TRAEFIK_DEFINITION = /^(traefik\.(?:http|tcp|udp)\.(routers|services|middlewares)\.)([^.]+)(\..+)$/i
 const TRAEFIK_REFERENCE = /\.(service|middlewares)$/i
@@ -20,19 +20,19 @@ const AUTOMATION_LABELS: readonly (readonly [labels: RegExp, change: string])[] 
 const BACKUP_AND_COPY_LABEL = /^shoal\.volume\.(?:backup|copies|every|failover|freeze|before|after)(?:\.|$)/
 
 /** Removes the labels that configure volume backups and copies, since those would outlive the preview. */
-export function withoutBackupLabels(context: PreviewContext, subject: string, labels: TextMap): TextMap {
+export function withoutBackupLabels(context: PreviewRewriteContext, subject: string, labels: TextMap): TextMap {
   if (Object.keys(labels).some(name => BACKUP_AND_COPY_LABEL.test(name)))
     context.noteChange('no backups and no copies', subject)
   return omit(labels, name => BACKUP_AND_COPY_LABEL.test(name))
 }
 
 /** Rewrites each service's labels and `x-shoal-http` section for the preview. */
-export class PreviewLabels {
-  readonly #context: PreviewContext
-  readonly #routes: PreviewRoutes
+export class PreviewLabelRewriter {
+  readonly #context: PreviewRewriteContext
+  readonly #routes: PreviewRouteRewriter
   readonly #rename: (labels: TextMap) => TextMap
 
-  constructor(context: PreviewContext, routes: PreviewRoutes) {
+  constructor(context: PreviewRewriteContext, routes: PreviewRouteRewriter) {
     this.#context = context
     this.#routes = routes
     this.#rename = traefikRenamer(context.model, context.stack)

@@ -2,7 +2,7 @@ import { withPreviewMark } from '../../../../api/swarm/labels/preview.ts'
 import { isPredefinedNetwork } from '../../../../api/swarm/predefined-networks.ts'
 import type { Named } from '../../../../compose/model-parts.ts'
 import type { ConfigModel, NetworkModel, SecretModel, VolumeModel } from '../../../../compose/model.ts'
-import { mapValues, omit, type PreviewContext } from './context.ts'
+import { mapValues, omit, type PreviewRewriteContext } from './context.ts'
 import { withoutBackupLabels } from './labels.ts'
 
 type ComposeSection = 'networks' | 'volumes' | 'secrets' | 'configs'
@@ -11,14 +11,14 @@ const DATA_SOURCE_KEYS = ['external', 'file', 'environment', 'content', 'driver'
 const NON_SECRET_SUFFIX = /\.(?:example|sample|preview|[cm]?[jt]s|php|py|rb|sh|html|sql)$/i
 
 /** Whether the override file declares or names this external object, so that the preview may share it. */
-export function isSharedWithProduction(context: PreviewContext, kind: ComposeSection, key: string): boolean {
+export function isSharedWithProduction(context: PreviewRewriteContext, kind: ComposeSection, key: string): boolean {
   const definition = context.model[kind][key]
   if (definition?.external !== true) return false
   if (context.isOverridden([kind, key, 'external'])) return true
   return definition.name !== undefined && context.isOverridden([kind, key, 'name'])
 }
 
-export function previewNetworks(context: PreviewContext): Named<NetworkModel> {
+export function previewNetworks(context: PreviewRewriteContext): Named<NetworkModel> {
   return mapValues(context.model.networks, (network, key) => {
     if (isSharedWithProduction(context, 'networks', key)) return noteShared(context, 'network', key, network)
     const { external, name = key, driver = 'overlay' } = network
@@ -35,7 +35,7 @@ export function previewNetworks(context: PreviewContext): Named<NetworkModel> {
 }
 
 /** Replaces the stack's volumes with plain local volumes, which the nodes can delete with the preview. */
-export function previewVolumes(context: PreviewContext): Named<VolumeModel> {
+export function previewVolumes(context: PreviewRewriteContext): Named<VolumeModel> {
   return mapValues(context.model.volumes, (volume, key): VolumeModel => {
     if (isSharedWithProduction(context, 'volumes', key)) return noteShared(context, 'volume', key, volume)
     const { labels, driver = 'local', driver_opts: options } = volume
@@ -60,7 +60,7 @@ export function previewVolumes(context: PreviewContext): Named<VolumeModel> {
 }
 
 /** Keeps only the secrets in use, and requires the override file to set the source of each. */
-export function previewSecrets(context: PreviewContext): Named<SecretModel> {
+export function previewSecrets(context: PreviewRewriteContext): Named<SecretModel> {
   const { services, secrets } = context.model
   const used = Object.values(services).flatMap(service => [
     ...(service.secrets ?? []),
@@ -72,11 +72,11 @@ export function previewSecrets(context: PreviewContext): Named<SecretModel> {
   const isUsed = (key: string, { name = `${context.plan.of}_${key}` }: SecretModel): boolean =>
     used.some(({ source }) => source === key) || context.isOverridden(['secrets', key]) || isAuthSecret(labels, name)
   const kept = omit(secrets, key => !isUsed(key, secrets[key] ?? {}))
-  return mapValues(kept, (secret, key) => isolateData(context, 'secrets', key, secret, DATA_SOURCE_KEYS))
+  return mapValues(kept, (secret, key) => isolateSecretOrConfig(context, 'secrets', key, secret, DATA_SOURCE_KEYS))
 }
 
 /** Keeps the configs in use. Those from project files count as code, so the preview gets its own copies. */
-export function previewConfigs(context: PreviewContext): Named<ConfigModel> {
+export function previewConfigs(context: PreviewRewriteContext): Named<ConfigModel> {
   const { services, configs } = context.model
   const used = Object.values(services).flatMap(service => [
     ...(service.configs ?? []).map(({ source }) => source),
@@ -84,7 +84,7 @@ export function previewConfigs(context: PreviewContext): Named<ConfigModel> {
   ])
   const kept = omit(configs, key => !used.includes(key))
   return mapValues(kept, (config, key) =>
-    isolateData(context, 'configs', key, config, [
+    isolateSecretOrConfig(context, 'configs', key, config, [
       'external',
       'environment',
       ...(looksLikeCredentials(config.file) || config['x-sops'] === true ? DATA_SOURCE_KEYS : []),
@@ -109,8 +109,8 @@ function isAuthSecret(labels: string, name: string): boolean {
  * Gives the preview its own secret or config, and reports an error if the data would come from production.
  * @param guarded the source keys that are assumed to hold production's values unless overridden
  */
-function isolateData<T extends SecretModel | ConfigModel>(
-  context: PreviewContext,
+function isolateSecretOrConfig<T extends SecretModel | ConfigModel>(
+  context: PreviewRewriteContext,
   kind: 'secrets' | 'configs',
   key: string,
   object: T,
@@ -133,11 +133,11 @@ function isolateData<T extends SecretModel | ConfigModel>(
   return omit(object, each => each === 'name')
 }
 
-function noteShared<T>(context: PreviewContext, what: string, key: string, object: T): T {
+function noteShared<T>(context: PreviewRewriteContext, what: string, key: string, object: T): T {
   context.noteChange(`shared, as ${context.plan.file} says`, `${what} ${key}`)
   return object
 }
 
-export function sharingHint({ plan }: PreviewContext): string {
+export function sharingHint({ plan }: PreviewRewriteContext): string {
   return `to allow it, repeat it in ${plan.file}`
 }

@@ -6,11 +6,11 @@ import { HTTP_KEY, httpLabels } from '../../../../compose/http-labels.ts'
 import type { Named } from '../../../../compose/model-parts.ts'
 import type { ServiceModel } from '../../../../compose/model-service.ts'
 import type { StackModel } from '../../../../compose/model.ts'
-import { mapValues, omit, PreviewContext, type PreviewPlan } from './context.ts'
+import { mapValues, omit, PreviewRewriteContext, type PreviewRewriteOptions } from './context.ts'
 import type { PreviewHost } from './hosts.ts'
-import { PreviewLabels } from './labels.ts'
+import { PreviewLabelRewriter } from './labels.ts'
 import { previewConfigs, previewNetworks, previewSecrets, previewVolumes } from './objects.ts'
-import { PreviewRoutes } from './routes.ts'
+import { PreviewRouteRewriter } from './routes.ts'
 import { previewService } from './service.ts'
 
 /** The managers' limit for the name of a service. */
@@ -30,10 +30,10 @@ export interface PreviewModel {
  * Rewrites a stack into a preview, which shares with production only what the override file explicitly sets.
  * @throws ShoalError `bad-stack-file`, listing every setting that would give access to production
  */
-export function previewModel(model: StackModel, plan: PreviewPlan): PreviewModel {
-  const context = new PreviewContext(model, plan)
-  const routes = new PreviewRoutes(context)
-  const labels = new PreviewLabels(context, routes)
+export function previewModel(model: StackModel, plan: PreviewRewriteOptions): PreviewModel {
+  const context = new PreviewRewriteContext(model, plan)
+  const routes = new PreviewRouteRewriter(context)
+  const labels = new PreviewLabelRewriter(context, routes)
   const services = mapValues(model.services, (service, name) => previewService(context, name, labels.of(name, service)))
   const next = {
     ...model,
@@ -44,7 +44,7 @@ export function previewModel(model: StackModel, plan: PreviewPlan): PreviewModel
     secrets: previewSecrets(context),
     configs: previewConfigs(context),
   }
-  checkNames(context, next)
+  checkNameLengths(context, next)
   context.throwIfErrors()
   noteProductionHosts(context, routes)
   return {
@@ -61,7 +61,7 @@ function isHttpOnly(service: ServiceModel): boolean {
   return typeof read !== 'string' && read.routes[0]?.tls === 'off'
 }
 
-function checkNames(context: PreviewContext, model: StackModel): void {
+function checkNameLengths(context: PreviewRewriteContext, model: StackModel): void {
   for (const kind of ['services', 'networks', 'secrets', 'configs'] as const)
     for (const key of Object.keys(model[kind])) {
       const name = `${context.stack}_${key}`
@@ -74,7 +74,7 @@ function checkNames(context: PreviewContext, model: StackModel): void {
 }
 
 /** Warns of variables that contain a production host name. That may be intended, so they are not rewritten. */
-function noteProductionHosts(context: PreviewContext, routes: PreviewRoutes): void {
+function noteProductionHosts(context: PreviewRewriteContext, routes: PreviewRouteRewriter): void {
   for (const [name, { environment, build }] of Object.entries(context.model.services))
     for (const [variable, value] of Object.entries({ ...build?.args, ...environment }))
       if (routes.mentionedIn((value ?? '').replace(/[\w.+-]+@[\w.-]+$/, '')).length > 0)
@@ -82,7 +82,7 @@ function noteProductionHosts(context: PreviewContext, routes: PreviewRoutes): vo
 }
 
 /** Renames built images to preview-specific names, also where other services run or mount them. */
-function withPreviewImages(context: PreviewContext, services: Named<ServiceModel>): Named<ServiceModel> {
+function withPreviewImages(context: PreviewRewriteContext, services: Named<ServiceModel>): Named<ServiceModel> {
   const nameOf = (service: string): string =>
     withPreviewMark(`${sanitizeName(context.stack)}_${sanitizeName(service)}`, context.plan.id)
   const renamed = new Map(

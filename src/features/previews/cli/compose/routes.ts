@@ -5,7 +5,7 @@ import { readTraefikRule } from '../../../../api/swarm/http/traefik/rule.ts'
 import { orReason } from '../../../../api/swarm/labels/label-values.ts'
 import { HTTP_KEY, httpLabels } from '../../../../compose/http-labels.ts'
 import type { KeyPath } from '../../../../compose/model.ts'
-import type { PreviewContext } from './context.ts'
+import type { PreviewRewriteContext } from './context.ts'
 import { previewHost, type PreviewHost } from './hosts.ts'
 
 const HOST_LABEL = /^shoal\.http(?:(?:\.routes\.[^.]+)?\.host)?$/
@@ -24,14 +24,14 @@ interface LabelWithPath {
 }
 
 /** Gives the routes of all services the preview's host names. */
-export class PreviewRoutes {
-  readonly #context: PreviewContext
+export class PreviewRouteRewriter {
+  readonly #context: PreviewRewriteContext
   /** Maps production host names to preview host names. */
   readonly #hosts = new Map<string, PreviewHost>()
   /** The preview's host names, keyed by service. */
   readonly #served = new Map<string, PreviewHost[]>()
 
-  constructor(context: PreviewContext) {
+  constructor(context: PreviewRewriteContext) {
     this.#context = context
     for (const service of Object.keys(context.model.services))
       for (const label of this.#labelsOf(service))

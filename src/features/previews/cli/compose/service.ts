@@ -1,7 +1,7 @@
 import { labelsForPorts, portSourceLabels } from '../../../../api/engine/port-sources.ts'
 import type { TextMap } from '../../../../compose/model-parts.ts'
 import type { MountModel, ServiceModel } from '../../../../compose/model-service.ts'
-import { mapValues, omit, type PreviewContext } from './context.ts'
+import { mapValues, omit, type PreviewRewriteContext } from './context.ts'
 import { withoutBackupLabels } from './labels.ts'
 import { looksLikeCredentials, isSharedWithProduction, sharingHint } from './objects.ts'
 
@@ -10,7 +10,7 @@ const HARMLESS_PATHS = /^\/(?:etc\/(?:localtime|timezone|ssl\/certs)|usr\/share\
 const sharesNamespace = (mode: unknown): boolean => typeof mode === 'string' && /^(?:host$|container:)/.test(mode)
 const isTrueOrNonEmpty = (value: unknown): boolean => value === true || (Array.isArray(value) && value.length > 0)
 /** Service keys that give access to the host, and so to production's containers and data. */
-const HOST_ACCESS: { readonly [Key in keyof ServiceModel]?: (value: ServiceModel[Key]) => boolean } = {
+const HOST_ACCESS_CHECKS: { readonly [Key in keyof ServiceModel]?: (value: ServiceModel[Key]) => boolean } = {
   privileged: isTrueOrNonEmpty,
   use_api_socket: isTrueOrNonEmpty,
   devices: isTrueOrNonEmpty,
@@ -24,8 +24,8 @@ const HOST_ACCESS: { readonly [Key in keyof ServiceModel]?: (value: ServiceModel
 }
 
 /** Restricts a service to one replica, no published ports and no host access. Its labels are already rewritten. */
-export function previewService(context: PreviewContext, name: string, service: ServiceModel): ServiceModel {
-  for (const [key, opensHost] of Object.entries(HOST_ACCESS)) {
+export function previewService(context: PreviewRewriteContext, name: string, service: ServiceModel): ServiceModel {
+  for (const [key, opensHost] of Object.entries(HOST_ACCESS_CHECKS)) {
     const path = ['services', name, key]
     if ((opensHost as (value: unknown) => boolean)(service[key as keyof ServiceModel]) && !context.isOverridden(path))
       context.addError(
@@ -34,7 +34,7 @@ export function previewService(context: PreviewContext, name: string, service: S
       )
   }
   return {
-    ...withOneTask(context, name, withoutPorts(context, name, service)),
+    ...withAtMostOneReplica(context, name, withoutPorts(context, name, service)),
     ...(service.volumes && { volumes: service.volumes.map((mount, at) => previewMount(context, name, at, mount)) }),
     ...(service.networks && {
       networks: mapValues(service.networks, attachment => omit(attachment, key => /^ipv[46]_address$/.test(key))),
@@ -42,15 +42,15 @@ export function previewService(context: PreviewContext, name: string, service: S
   }
 }
 
-function withoutPorts(context: PreviewContext, name: string, service: ServiceModel): ServiceModel {
+function withoutPorts(context: PreviewRewriteContext, name: string, service: ServiceModel): ServiceModel {
   const { ports = [], ...rest } = service
   const kept = ports.filter((_, at) => context.isOverridden(['services', name, 'ports', at]))
   if (kept.length < ports.length) context.noteChange('no published ports', name)
-  return withPortLabels(kept.length === 0 ? rest : { ...rest, ports: kept })
+  return withoutStalePortLabels(kept.length === 0 ? rest : { ...rest, ports: kept })
 }
 
 /** Leaves out the labels that restrict ports which the service no longer publishes. */
-function withPortLabels(service: ServiceModel): ServiceModel {
+function withoutStalePortLabels(service: ServiceModel): ServiceModel {
   const { labels, deploy, ports = [] } = service
   const published = ports.map(port => port.published ?? 0)
   const cut = (all: TextMap): TextMap => ({
@@ -64,7 +64,7 @@ function withPortLabels(service: ServiceModel): ServiceModel {
   }
 }
 
-function withOneTask(context: PreviewContext, name: string, service: ServiceModel): ServiceModel {
+function withAtMostOneReplica(context: PreviewRewriteContext, name: string, service: ServiceModel): ServiceModel {
   const { scale, deploy = {}, ...rest } = service
   const isOverridden = (key: 'replicas' | 'mode'): boolean =>
     deploy[key] !== undefined && context.isOverridden(['services', name, 'deploy', key])
@@ -82,7 +82,7 @@ function withOneTask(context: PreviewContext, name: string, service: ServiceMode
   return { ...rest, deploy: { ...deploy, mode: mode.replace('global', 'replicated'), replicas: wanted } }
 }
 
-function previewMount(context: PreviewContext, service: string, at: number, mount: MountModel): MountModel {
+function previewMount(context: PreviewRewriteContext, service: string, at: number, mount: MountModel): MountModel {
   const { type, source = '', volume } = mount
   const path = ['services', service, 'volumes', at]
   const instead = `mount a volume or another file at ${mount.target ?? ''} there`

@@ -6,7 +6,7 @@ import type { TransferProgress } from '../../../../api/generated/volumes.ts'
 import { orReason } from '../../../../api/swarm/labels/label-values.ts'
 import { parseBackupSettings } from '../../../../api/swarm/volume/backup-settings.ts'
 import { ShoalError } from '../../../../base/errors.ts'
-import { liveTasksOf, nextTasksOf } from '../volume-group.ts'
+import { liveTasksOf, prospectiveTasksOf } from '../volume-group.ts'
 import { readRepositorySecret } from './backup-jobs.ts'
 
 /** The leader's in-memory state of a backup or restore job. */
@@ -35,7 +35,7 @@ export function volumesOfJob(view: StoreView, jobId: string, nodeId: string): re
 }
 
 /** Gives nodes the settings for their jobs, and lets one backup at a time write to a repository. */
-export class BackupClaims {
+export class BackupRepositoryClaims {
   readonly #jobs = new Map<string, JobState>()
   /** Jobs whose transaction is under way, so that the store may not have them yet. */
   readonly #starting = new Set<string>()
@@ -74,7 +74,7 @@ export class BackupClaims {
       return make('ClaimBackupResponse', { isBusy: true })
     this.#jobs.set(jobId, { ...state, place })
     const live = liveTasksOf(view, volumes)
-    const tasks = live.length > 0 ? live : nextTasksOf(view, volumes)
+    const tasks = live.length > 0 ? live : prospectiveTasksOf(view, volumes)
     const last = backups?.job?.mayInit === true ? undefined : backups?.last
     return make('ClaimBackupResponse', {
       settings,

@@ -11,19 +11,19 @@ import { decodeSettings, parseBackupSettings } from '../../../../api/swarm/volum
 import { settingsOf } from '../../../../api/swarm/volume/volume-labels.ts'
 import { delayAfter } from '../../../../base/async/backoff.ts'
 import { ShoalError } from '../../../../base/errors.ts'
-import { findVolume } from '../find-volume.ts'
-import type { RequestContext } from '../move-volume.ts'
+import { findOrRegisterVolume } from '../find-volume.ts'
+import type { VolumeRequestContext } from '../move-volume.ts'
 import { groupOf } from '../volume-group.ts'
 
 /**
  * Starts an on-demand backup by adding a job to the volume records.
- * @throws ShoalError `backup-refused` (failed-precondition), `bad-backup-settings`, and as findVolume()
+ * @throws ShoalError `backup-refused` (failed-precondition), `bad-backup-settings`, and as findOrRegisterVolume()
  */
-export function startBackup(tx: StoreTx, id: string, request: StartBackupRequest, context: RequestContext): void {
+export function startBackup(tx: StoreTx, id: string, request: StartBackupRequest, context: VolumeRequestContext): void {
   const { name, mayInit } = request
   if (keepOptions(request.keep) === undefined)
     throw new ShoalError('invalid-argument', 'bad-parameter', `--keep takes ${KEEP_SYNTAX}`)
-  const volume = findVolume(tx, name, request.from, context)
+  const volume = findOrRegisterVolume(tx, name, request.from, context)
   const { secret } = resolveRepository(tx, request.repository, volume)
   const peers = volumesBackedUpWith(groupOf(tx, volume), volume)
   const why = whyCannotBackUp([volume, ...peers], tx.get('node', volume.nodeId))
@@ -32,16 +32,16 @@ export function startBackup(tx: StoreTx, id: string, request: StartBackupRequest
   if (peers.some(({ backups }) => backups?.job !== undefined))
     throw backupRefusedError(`volume ${name} is being backed up; wait, or end that with --cancel`)
   // The retention policy in the volume's labels applies only to the repository named in those labels.
-  const keep = request.keep || (secret === secretOfLabel(tx, volume) ? settingsOf(volume).backup.keep : '')
-  for (const peer of peers) tx.update('volume', beginBackup(peer, { id, secret, keep, mayInit, isScheduled: false }))
+  const keep = request.keep || (secret === repositorySecretNameOf(tx, volume) ? settingsOf(volume).backup.keep : '')
+  for (const peer of peers) tx.update('volume', withBackupJob(peer, { id, secret, keep, mayInit, isScheduled: false }))
 }
 
-export function cancelBackup(tx: StoreTx, { name, from }: CancelBackupRequest, context: RequestContext): void {
-  const job = findVolume(tx, name, from, context).backups?.job
+export function cancelBackup(tx: StoreTx, { name, from }: CancelBackupRequest, context: VolumeRequestContext): void {
+  const job = findOrRegisterVolume(tx, name, from, context).backups?.job
   if (job === undefined) throw backupRefusedError(`volume ${name} is not being backed up`)
   for (const volume of tx.list('volume').filter(({ backups }) => backups?.job?.id === job.id)) {
     // Clear isScheduled, so that the cancelled backup is not retried before its next scheduled run.
-    const cancelled = beginBackup(volume, { ...job, isScheduled: false })
+    const cancelled = withBackupJob(volume, { ...job, isScheduled: false })
     tx.update('volume', failBackup(cancelled, 'cancelled on request', context.nowMs))
   }
 }
@@ -52,9 +52,9 @@ function backupRefusedError(message: string): ShoalError {
 
 // State transitions of a backup, each on one volume record. All volumes of a job change in one transaction.
 
-const MESSAGE_LENGTH_MAX = 1_000
+const FAILURE_MESSAGE_LENGTH_MAX = 1_000
 const RETRY_FIRST_MS = 60_000
-const RETRY_LIMIT_MS = 3_600_000
+const RETRY_BACKOFF_MAX_MS = 3_600_000
 
 export function backupStateOf(volume: Volume): VolumeBackups {
   return volume.backups ?? make('VolumeBackups', {})
@@ -77,7 +77,7 @@ export function whyCannotBackUp(volumes: readonly Volume[], node: Node | undefin
   return undefined
 }
 
-export function beginBackup(volume: Volume, job: BackupJob): Volume {
+export function withBackupJob(volume: Volume, job: BackupJob): Volume {
   return { ...volume, backups: { ...backupStateOf(volume), job } }
 }
 
@@ -94,9 +94,9 @@ export function failBackup(volume: Volume, message: string, nowMs: number): Volu
   const { job, ...backups } = backupStateOf(volume)
   if (job === undefined) return volume
   const count = (backups.failure?.count ?? 0) + 1
-  const retryAtMs = nowMs + delayAfter(count, { baseMs: RETRY_FIRST_MS, maxMs: RETRY_LIMIT_MS })
+  const retryAtMs = nowMs + delayAfter(count, { baseMs: RETRY_FIRST_MS, maxMs: RETRY_BACKOFF_MAX_MS })
   const failure = {
-    message: message.slice(0, MESSAGE_LENGTH_MAX),
+    message: message.slice(0, FAILURE_MESSAGE_LENGTH_MAX),
     atMs: nowMs,
     count,
     transferId: job.id,
@@ -107,7 +107,7 @@ export function failBackup(volume: Volume, message: string, nowMs: number): Volu
 }
 
 /** The secret that the volume's label names; '' without the label. */
-export function secretOfLabel(view: StoreView, volume: Volume): string {
+export function repositorySecretNameOf(view: StoreView, volume: Volume): string {
   return backupSecretName(view, settingsOf(volume).backup.secret, volume.spec?.backupStack)
 }
 
@@ -132,7 +132,7 @@ export function resolveRepository(view: StoreView, ref: RepositoryRef | undefine
     parseBackupSettings(ref.settings)
     return ref
   }
-  const secret = ref?.secret || (volume === undefined ? '' : secretOfLabel(view, volume))
+  const secret = ref?.secret || (volume === undefined ? '' : repositorySecretNameOf(view, volume))
   if (secret === '')
     throw badSettings(
       `no repository is named; use --settings, --secret or --repository, or the service's label ${BACKUP_LABEL}`,

@@ -4,13 +4,13 @@ import type { Decision, Reconciler } from '../../../../../manager/store/reconcil
 import type { Volume } from '../../../../api/generated/objects.ts'
 import { orReason } from '../../../../api/swarm/labels/label-values.ts'
 import { settingsOf } from '../../../../api/swarm/volume/volume-labels.ts'
-import { groupsOf, nextTasksOf, volumesOfNode, type VolumeGroup } from '../volume-group.ts'
-import { VolumePlan } from '../volume-plan.ts'
+import { groupsOf, prospectiveTasksOf, volumesOfNode, type VolumeGroup } from '../volume-group.ts'
+import { VolumeReconcilePlan } from '../volume-plan.ts'
 import {
   backupStateOf,
-  beginBackup,
+  withBackupJob,
   failBackup,
-  secretOfLabel,
+  repositorySecretNameOf,
   volumesBackedUpWith,
   whyCannotBackUp,
 } from './backup-jobs.ts'
@@ -36,13 +36,13 @@ export class BackupReconciler implements Reconciler {
   }
 
   decide(view: StoreView, nodeId: string, nowMs: number): Decision {
-    const plan = new VolumePlan(view, nodeId, nowMs, this.#createId)
+    const plan = new VolumeReconcilePlan(view, nodeId, nowMs, this.#createId)
     for (const group of groupsOf(view, volumesOfNode(view, nodeId))) reconcileGroup(plan, group)
     return plan.decision()
   }
 }
 
-function reconcileGroup(plan: VolumePlan, group: VolumeGroup): void {
+function reconcileGroup(plan: VolumeReconcilePlan, group: VolumeGroup): void {
   const { nowMs } = plan
   const changed = group.filter(volume => backupStateOf(volume).schedule !== settingsOf(volume).backup.schedule)
   if (changed.length > 0) return plan.update(changed, volume => withNextRun(volume, nowMs))
@@ -58,10 +58,16 @@ function reconcileGroup(plan: VolumePlan, group: VolumeGroup): void {
   const peers = volumesBackedUpWith(group, due)
   // Skip volumes whose service was removed. Their data no longer changes, so retention would replace the older backups
   // with identical ones.
-  if (nextTasksOf(plan.view, peers).length === 0) return plan.update(peers, volume => withNextRun(volume, nowMs))
+  if (prospectiveTasksOf(plan.view, peers).length === 0) return plan.update(peers, volume => withNextRun(volume, nowMs))
   const { keep } = settingsOf(due).backup
-  const job = { id: plan.createId(), secret: secretOfLabel(plan.view, due), keep, mayInit: false, isScheduled: true }
-  plan.update(peers, volume => beginBackup(withNextRun(volume, nowMs), job))
+  const job = {
+    id: plan.createId(),
+    secret: repositorySecretNameOf(plan.view, due),
+    keep,
+    mayInit: false,
+    isScheduled: true,
+  }
+  plan.update(peers, volume => withBackupJob(withNextRun(volume, nowMs), job))
 }
 
 /** Returns the volume record with the time of its next scheduled backup. */

@@ -29,21 +29,21 @@ import type { Clock } from '../../../../base/clock.ts'
 import { ERROR_KINDS, ShoalError } from '../../../../base/errors.ts'
 import type { RpcContext } from '../../../../base/rpc.ts'
 import { lookUpVolume } from '../find-volume.ts'
-import type { RequestContext } from '../move-volume.ts'
+import type { VolumeRequestContext } from '../move-volume.ts'
 import { beginMove, newTransfer } from '../transfers.ts'
 import type { VolumeServiceDeps } from '../volume-service.ts'
-import { BackupClaims, volumesOfJob } from './backup-claims.ts'
+import { BackupRepositoryClaims, volumesOfJob } from './backup-claims.ts'
 import {
   cancelBackup,
   completeBackup,
   failBackup,
   readRepositorySecret,
   resolveRepository,
-  secretOfLabel,
+  repositorySecretNameOf,
   startBackup,
 } from './backup-jobs.ts'
 import { BackupReconciler } from './backup-reconciler.ts'
-import { chooseBackup, findTarget, restoreWarnings, volumesToRestore } from './plan-restore.ts'
+import { chooseBackup, chooseRestoreTarget, restoreWarnings, volumesToRestore } from './plan-restore.ts'
 
 type Caller = Pick<RpcContext, 'identity' | 'signal'>
 
@@ -52,11 +52,11 @@ export class BackupService implements AsyncDisposable {
   readonly reconciler: BackupReconciler
   readonly searches: BackupSearches
   readonly #deps: VolumeServiceDeps
-  readonly #context: () => RequestContext
+  readonly #context: () => VolumeRequestContext
   readonly #group: TaskGroup
-  readonly #claims = new BackupClaims()
+  readonly #claims = new BackupRepositoryClaims()
 
-  constructor(deps: VolumeServiceDeps, context: () => RequestContext) {
+  constructor(deps: VolumeServiceDeps, context: () => VolumeRequestContext) {
     this.#deps = deps
     this.#context = context
     this.#group = new TaskGroup(deps.logger)
@@ -115,7 +115,7 @@ export class BackupService implements AsyncDisposable {
   /** Starts a restore. Reads the repository first, so that a wrong passphrase or name changes nothing. */
   async restore(request: RestoreRequest, caller: Caller): Promise<RestoreResponse> {
     const { store } = this.#deps
-    const first = findTarget(store.view(), request, nodeIdOf(caller), this.#context())
+    const first = chooseRestoreTarget(store.view(), request, nodeIdOf(caller), this.#context())
     const { secret, settings } = resolveRepository(store.view(), request.repository, first.volume)
     const source = request.source || request.name
     const search = { id: this.#context().createId(), settings, volume: source, backupId: request.backupId }
@@ -124,7 +124,7 @@ export class BackupService implements AsyncDisposable {
     const warnings = restoreWarnings(store.view(), found, backup)
     const context = this.#context()
     const plan = (view: StoreView) => {
-      const target = findTarget(view, { ...request, node: first.node.id }, '', context)
+      const target = chooseRestoreTarget(view, { ...request, node: first.node.id }, '', context)
       const volumes = volumesToRestore(view, request, target, backup, context)
       const replaced = volumes.filter(({ hasData }) => hasData).map(volumeName)
       return {
@@ -150,7 +150,7 @@ export class BackupService implements AsyncDisposable {
   status(): BackupStatusResponse {
     const view = this.#deps.store.view()
     const volumes = view.list('volume').map(volume => {
-      const secret = secretOfLabel(view, volume)
+      const secret = repositorySecretNameOf(view, volume)
       const read = secret === '' ? {} : orReason(() => ({ settings: readRepositorySecret(view, secret) }))
       const progress = this.#claims.progressOf(volume.backups?.job?.id ?? '')
       return {
@@ -187,7 +187,7 @@ export function nodeIdOf({ identity }: Caller): string {
   return identity?.nodeId ?? ''
 }
 
-const SEARCHES_MAX = 16
+const PENDING_SEARCHES_MAX = 16
 /** How long the leader waits for a node's listing. Longer than the node's timeout for an unresponsive repository. */
 const SEARCH_TIMEOUT_MS = 150_000
 
@@ -219,7 +219,7 @@ class BackupSearches {
       new ShoalError('failed-precondition', 'backup-refused', `node ${hostOf(node)} cannot read the repository: ${why}`)
     if (node.status?.state === 'down') throw refused('it is down; name another one with --node')
     if (!supports(node, 'sticky-volumes')) throw refused(`it needs ${versionNeeded('sticky-volumes')} for backups`)
-    if (this.#pending.size >= SEARCHES_MAX) throw refused('too many listings are under way; try again')
+    if (this.#pending.size >= PENDING_SEARCHES_MAX) throw refused('too many listings are under way; try again')
     let settle = (_: AnswerSearchRequest | undefined): void => {}
     const settled = new Promise<AnswerSearchRequest | undefined>(resolve => {
       settle = resolve

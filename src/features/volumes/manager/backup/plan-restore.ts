@@ -10,7 +10,7 @@ import { ShoalError } from '../../../../base/errors.ts'
 import { TargetSelector } from '../choose-target.ts'
 import { fencedAtMs } from '../failover.ts'
 import { findNode, lookUpVolume } from '../find-volume.ts'
-import type { RequestContext } from '../move-volume.ts'
+import type { VolumeRequestContext } from '../move-volume.ts'
 import { groupOf, liveTasksOf } from '../volume-group.ts'
 
 interface RestoreTarget {
@@ -25,11 +25,11 @@ interface RestoreTarget {
  * Chooses the node to restore on: the volume's current node, unless that node is down or removed.
  * @throws ShoalError `restore-refused`
  */
-export function findTarget(
+export function chooseRestoreTarget(
   view: StoreView,
   request: RestoreRequest,
   callerId: string,
-  context: RequestContext,
+  context: VolumeRequestContext,
 ): RestoreTarget {
   const { name } = request
   if (!isVolumeName(name)) throw restoreRefusedError(name, 'that is not a valid name for a volume')
@@ -121,7 +121,7 @@ export function volumesToRestore(
   request: RestoreRequest,
   { volume, node }: RestoreTarget,
   backup: Backup,
-  context: RequestContext,
+  context: VolumeRequestContext,
 ): readonly Volume[] {
   const isAlone = request.only || (request.source !== '' && request.source !== request.name)
   const others = isAlone ? [] : backup.volumes.filter(name => name !== request.name)

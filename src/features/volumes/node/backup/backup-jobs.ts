@@ -14,22 +14,22 @@ import type { Clock } from '../../../../base/clock.ts'
 import { hasCode, messageOf, ShoalError } from '../../../../base/errors.ts'
 import type { RpcCallOptions, RpcMethod } from '../../../../base/rpc.ts'
 import { sha256Hex } from '../../../../system/sha256.ts'
-import type { FindJobs, LatestVolumes, TakeSnapshot, TreeFolders, VolumeJob } from '../job-runner.ts'
+import type { FindJobs, VolumeRecordWaiter, TakeSnapshot, StagingFolders, VolumeJob } from '../job-runner.ts'
 import { containersMounting, type VolumeHost, type MountingContainer } from '../volume-host.ts'
 import type { OpenRepository } from './repository.ts'
-import { resticFailed } from './restic-errors.ts'
+import { resticFailedError } from './restic-errors.ts'
 import type { BackupSource } from './save-backup.ts'
 
 /** Maximum number of backups in a listing, so that it fits into one RPC message. The newest are returned. */
 const LISTED_BACKUPS_MAX = 2_000
 const RECONNECT_MS = 1_000
 /** Reconnect delay when the leader runs an older version that lacks the RPC. */
-const RECONNECT_OLD_LEADER_MS = 10_000
+const OUTDATED_LEADER_RECONNECT_MS = 10_000
 
-export function backupJobs(
+export function createBackupJobFinder(
   host: VolumeHost,
   open: OpenRepository,
-  trees: TreeFolders,
+  trees: StagingFolders,
   takeSnapshot: TakeSnapshot,
 ): FindJobs {
   const deps: BackupJobDeps = {
@@ -55,7 +55,7 @@ export async function serveBackupSearches(host: VolumeHost, open: OpenRepository
           await host.leader.call(BACKUP_NODE_RPC.answerSearch, await runSearch(open, search, life), { signal: life })
         })
     } catch (error) {
-      if (hasCode(error, 'no-such-method')) pauseMs = RECONNECT_OLD_LEADER_MS
+      if (hasCode(error, 'no-such-method')) pauseMs = OUTDATED_LEADER_RECONNECT_MS
     }
     await host.clock.sleep(pauseMs, signal)
   }
@@ -70,7 +70,7 @@ async function runSearch(
     return { id: search.id, backups: (await open(search.settings).find(search, signal)).slice(-LISTED_BACKUPS_MAX) }
   } catch (error) {
     signal.throwIfAborted()
-    const { kind, code, message } = error instanceof ShoalError ? error : resticFailed(messageOf(error))
+    const { kind, code, message } = error instanceof ShoalError ? error : resticFailedError(messageOf(error))
     return { id: search.id, backups: [], error: { kind, code, message } }
   }
 }
@@ -81,7 +81,7 @@ interface BackupJobDeps {
   readonly nodeId: string
   readonly clock: Clock
   readonly open: OpenRepository
-  readonly trees: TreeFolders
+  readonly trees: StagingFolders
   readonly takeSnapshot: TakeSnapshot
   readonly writersOf: (names: readonly string[]) => Promise<readonly MountingContainer[]>
   readonly call: <Req, Res>(method: RpcMethod<Req, Res>, request: Req, options: RpcCallOptions) => Promise<Res>
@@ -155,7 +155,7 @@ async function runRestoreJob(
   deps: BackupJobDeps,
   move: VolumeTransfer,
   names: readonly string[],
-  latest: LatestVolumes,
+  latest: VolumeRecordWaiter,
   signal: AbortSignal,
 ): Promise<void> {
   const report = (step: TransferStep, error = ''): Promise<unknown> =>
@@ -168,12 +168,12 @@ async function runRestoreJob(
   try {
     // If the job starts in a later phase, the daemon has restarted and the backup is already fully downloaded.
     if (move.phase === 'copying') {
-      refuseWriters((await deps.writersOf(names)).filter(({ service }) => service === ''))
-      await restoreIntoTrees(deps, move, signal)
+      checkNoMountingContainer((await deps.writersOf(names)).filter(({ service }) => service === ''))
+      await restoreIntoStagingFolders(deps, move, signal)
       await report('synced')
     }
     await latest.until(all => all.find(each => each.move?.id === move.id && each.move.phase === 'finishing'), signal)
-    refuseWriters(await deps.writersOf(names))
+    checkNoMountingContainer(await deps.writersOf(names))
   } catch (error) {
     signal.throwIfAborted()
     await report('failed', messageOf(error))
@@ -186,7 +186,7 @@ async function runRestoreJob(
  * Throws if a container uses the volume. The leader stops only tasks for which the volume is sticky, and any other
  * container would keep running on the old data.
  */
-function refuseWriters([writer]: readonly MountingContainer[]): void {
+function checkNoMountingContainer([writer]: readonly MountingContainer[]): void {
   if (writer === undefined) return
   const remedy =
     writer.service === ''
@@ -195,7 +195,11 @@ function refuseWriters([writer]: readonly MountingContainer[]): void {
   throw new ShoalError('failed-precondition', 'restore-refused', `${remedy} first`)
 }
 
-async function restoreIntoTrees(deps: BackupJobDeps, move: VolumeTransfer, signal: AbortSignal): Promise<void> {
+async function restoreIntoStagingFolders(
+  deps: BackupJobDeps,
+  move: VolumeTransfer,
+  signal: AbortSignal,
+): Promise<void> {
   const { backupId = '', names = {} } = move.restore ?? {}
   const { settings } = await acquireRepository(deps, move.id, signal)
   const repository = deps.open(settings)

@@ -8,9 +8,9 @@ import type { Restic } from './restic.ts'
 export const COMPLETE_TAG = 'complete'
 export const INCOMPLETE_TAG = 'incomplete'
 /** Tag of a receipt: an empty snapshot that marks another snapshot as complete until it can be retagged (D-1352). */
-export const CONFIRMS_TAG = 'confirms='
+export const RECEIPT_TAG_PREFIX = 'confirms='
 /** Validates volume names read from snapshot tags, since they are used in paths and patterns. */
-const VOLUME_NAME = /^[a-zA-Z0-9][\w.-]*$/
+const VOLUME_NAME_PATTERN = /^[a-zA-Z0-9][\w.-]*$/
 
 /** A snapshot as `restic snapshots --json` prints it. */
 interface ResticSnapshot {
@@ -45,7 +45,7 @@ function snapshotToBackup({ id, time, hostname = '', tags = [] }: ResticSnapshot
     hostname,
     clusterId: values('cluster')[0] ?? '',
     series: values('series')[0] ?? '',
-    volumes: values('volume').filter(name => VOLUME_NAME.test(name)),
+    volumes: values('volume').filter(name => VOLUME_NAME_PATTERN.test(name)),
     volumeIds: values('volume-id'),
     services: values('service'),
     images: values('image'),
@@ -67,25 +67,26 @@ export async function findSnapshots(
 }
 
 /**
- * Returns the snapshots that are still tagged `incomplete`, but that a receipt (see CONFIRMS_TAG) marks as complete.
+ * Returns the snapshots that are still tagged `incomplete`, but that a receipt (see RECEIPT_TAG_PREFIX) marks as
+ * complete.
  */
-export function confirmedSnapshots(snapshots: readonly ResticSnapshot[]): readonly ResticSnapshot[] {
-  const ids = snapshots.flatMap(each => confirmedBy(each) ?? [])
+export function snapshotsCompleteByReceipt(snapshots: readonly ResticSnapshot[]): readonly ResticSnapshot[] {
+  const ids = snapshots.flatMap(each => receiptTargetId(each) ?? [])
   return snapshots.filter(({ id, tags }) => tags?.includes(INCOMPLETE_TAG) && ids.some(short => id.startsWith(short)))
 }
 
 /** Snapshots of failed backups, and receipts that are no longer needed. */
 export function leftoverSnapshots(snapshots: readonly ResticSnapshot[]): readonly ResticSnapshot[] {
-  const confirmed = confirmedSnapshots(snapshots)
+  const confirmed = snapshotsCompleteByReceipt(snapshots)
   return snapshots.filter(each => {
-    const target = confirmedBy(each)
+    const target = receiptTargetId(each)
     if (target !== undefined) return !confirmed.some(({ id }) => id.startsWith(target))
     return each.tags?.includes(INCOMPLETE_TAG) && !confirmed.includes(each)
   })
 }
 
-function confirmedBy({ tags = [] }: ResticSnapshot): string | undefined {
-  return tags.find(tag => tag.startsWith(CONFIRMS_TAG))?.slice(CONFIRMS_TAG.length) || undefined
+function receiptTargetId({ tags = [] }: ResticSnapshot): string | undefined {
+  return tags.find(tag => tag.startsWith(RECEIPT_TAG_PREFIX))?.slice(RECEIPT_TAG_PREFIX.length) || undefined
 }
 
 /** Complete backups, oldest first. An empty `volume` or `backupId` matches all. */
@@ -95,7 +96,7 @@ export async function findBackups(
   signal: AbortSignal,
 ): Promise<readonly Backup[]> {
   const snapshots = await findSnapshots(restic, [], signal)
-  const confirmed = confirmedSnapshots(snapshots)
+  const confirmed = snapshotsCompleteByReceipt(snapshots)
   // Also match the original id: retagging changes a snapshot's id, and a user may have saved the old id.
   return snapshots
     .filter(each => each.tags?.includes(COMPLETE_TAG) || confirmed.includes(each))

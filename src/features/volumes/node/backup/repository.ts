@@ -6,7 +6,7 @@ import { parseBackupSettings } from '../../../../api/swarm/volume/backup-setting
 import { ShoalError } from '../../../../base/errors.ts'
 import type { VolumeHost } from '../volume-host.ts'
 import { findBackups } from './backup-tags.ts'
-import { Restic, RESTIC_LIMITS, SPARSE_LIST } from './restic.ts'
+import { Restic, RESTIC_TIMEOUTS, SPARSE_LIST_FILE_NAME } from './restic.ts'
 import { saveBackup, type SaveBackupRequest, type SavedBackup } from './save-backup.ts'
 import { punchHoles, type SparseFileKernel } from './sparse-files.ts'
 
@@ -23,9 +23,9 @@ interface Repository {
 /** Opens a repository from the text of its settings file. @throws ShoalError `bad-backup-settings` */
 export type OpenRepository = (settings: string) => Repository
 
-export function resticRepositories({ kernel, clock, runFolder, volumesFolder }: VolumeHost): OpenRepository {
+export function createResticRepositoryOpener({ kernel, clock, runFolder, volumesFolder }: VolumeHost): OpenRepository {
   const folders = { stage: join(runFolder, 'backup'), cache: join(volumesFolder, '../backup-cache') }
-  const host = { processes: kernel.processes, clock, folders, program: 'restic', limits: RESTIC_LIMITS }
+  const host = { processes: kernel.processes, clock, folders, program: 'restic', limits: RESTIC_TIMEOUTS }
   return settings => {
     const restic = new Restic(host, parseBackupSettings(settings))
     return {
@@ -62,7 +62,7 @@ export async function restoreBackup(
   ]
   await restic.run(args, signal, { volumes, isWritable: true })
   if (!backup.hasHoles || writesHoles) return
-  const { stdout } = await restic.run(['dump', '-q', '--no-lock', backup.id, `/${SPARSE_LIST}`], signal)
+  const { stdout } = await restic.run(['dump', '-q', '--no-lock', backup.id, `/${SPARSE_LIST_FILE_NAME}`], signal)
   await punchHoles(kernel, volumes, stdout, signal)
 }
 

@@ -18,7 +18,8 @@ const CONNECTION_ERROR_PATTERN = anyOfPatterns(
   'ssh command exited|unable to start the sftp session|not responding',
 )
 /** Matches a missing repository. "does not exist" alone is too broad: AWS also says that of an unknown access key. */
-const NO_CONFIG = /unable to open config file.*(?:no such file or directory|(?:file|key|bucket) does not exist)/i
+const NO_REPOSITORY_PATTERN =
+  /unable to open config file.*(?:no such file or directory|(?:file|key|bucket) does not exist)/i
 /** Matches a missing bucket. restic 0.17 and newer retry for 15 minutes before they report the missing config file. */
 const NO_BUCKET = /^Stat\(<config\/.*(?:bucket does not exist|NoSuchBucket)/i
 /** Lines that explain nothing: Go's stack traces, and restic's answer to a signal. */
@@ -45,8 +46,8 @@ export function resticError(lines: readonly string[], settings: BackupSettings):
   const where = `repository ${settings.repository}`
   if (find(/wrong password or no key found/) !== undefined)
     return new ShoalError('invalid-argument', 'wrong-backup-passphrase', `wrong passphrase for ${where}`)
-  if (find(/exec: .*restic: not found/) !== undefined) return notInstalled('restic')
-  if (find(/exec: ssh: not found/) !== undefined) return notInstalled('ssh')
+  if (find(/exec: .*restic: not found/) !== undefined) return notInstalledError('restic')
+  if (find(/exec: ssh: not found/) !== undefined) return notInstalledError('ssh')
   if (find(/Host key verification failed/) !== undefined)
     return repositoryRefusedError(
       `the host key of ${where} is not in SSH_KNOWN_HOSTS; compare it with what ssh-keyscan prints`,
@@ -58,7 +59,9 @@ export function resticError(lines: readonly string[], settings: BackupSettings):
   if (find(/x509: /) !== undefined)
     return repositoryRefusedError(`the certificate of ${where} is not trusted (${find(/x509: /)}); set CA_CERTIFICATE`)
   if (find(/xattr\.LRemove .* security\.selinux/) !== undefined)
-    return resticFailed('restic 0.17 cannot restore this backup on a node with SELinux; install restic 0.18 or newer')
+    return resticFailedError(
+      'restic 0.17 cannot restore this backup on a node with SELinux; install restic 0.18 or newer',
+    )
   // Errors of restored files and temporary files concern the node's disk.
   if (find(/(?:ignoring error for|restic-temp-pack).*no space left on device/) !== undefined)
     return new ShoalError('resource-exhausted', 'backup-no-room', "no space left on the node's disk; make room there")
@@ -75,16 +78,18 @@ export function resticError(lines: readonly string[], settings: BackupSettings):
       `another restic uses ${where} (${find(/repository is already locked/)}); if it has died, its lock expires ` +
         'after 30 minutes, or with `restic unlock --remove-all`',
     )
-  if ((find(NO_CONFIG) ?? find(NO_BUCKET)) !== undefined)
+  if ((find(NO_REPOSITORY_PATTERN) ?? find(NO_BUCKET)) !== undefined)
     return new ShoalError('not-found', 'no-backup-repository', `there is no repository at ${settings.repository}`)
   if (find(ACCESS_DENIED) !== undefined)
     return repositoryRefusedError(`${where} refused access: ${find(ACCESS_DENIED)}`)
   if (settings.place.kind !== 'folder' && find(CONNECTION_ERROR_PATTERN) !== undefined)
     return unreachableError(settings, find(CONNECTION_ERROR_PATTERN) ?? '')
   if (find(/internal (?:server )?error/i) !== undefined)
-    return resticFailed(`the server of ${where} reports an internal error; see its log, and whether its disk is full`)
+    return resticFailedError(
+      `the server of ${where} reports an internal error; see its log, and whether its disk is full`,
+    )
   const reason = sanitizeErrorLine(relevant.slice(-3).join('; '), settings)
-  return resticFailed(`restic failed with ${where}: ${reason === '' ? 'it was ended by a signal' : reason}`)
+  return resticFailedError(`restic failed with ${where}: ${reason === '' ? 'it was ended by a signal' : reason}`)
 }
 
 export function unreachableError({ repository }: BackupSettings, detail: string): ShoalError {
@@ -92,7 +97,7 @@ export function unreachableError({ repository }: BackupSettings, detail: string)
   return new ShoalError('failed-precondition', 'backup-repository-unreachable', message)
 }
 
-export function resticFailed(message: string): ShoalError {
+export function resticFailedError(message: string): ShoalError {
   return new ShoalError('failed-precondition', 'restic-failed', message)
 }
 
@@ -100,8 +105,8 @@ function repositoryRefusedError(message: string): ShoalError {
   return new ShoalError('failed-precondition', 'backup-repository-refused', message)
 }
 
-function notInstalled(program: 'restic' | 'ssh'): ShoalError {
-  return resticFailed(`backups need ${program}, which the node lacks: ${howToInstall(program)}`)
+function notInstalledError(program: 'restic' | 'ssh'): ShoalError {
+  return resticFailedError(`backups need ${program}, which the node lacks: ${howToInstall(program)}`)
 }
 
 /** With `--json`, restic 0.18 prints its errors as JSON too. */

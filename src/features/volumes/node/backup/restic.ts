@@ -6,7 +6,13 @@ import type { KernelProcesses } from '../../../../../agent/kernel/kernel.ts'
 import type { BackupSettings } from '../../../../api/swarm/volume/backup-settings.ts'
 import type { Clock, Timer } from '../../../../base/clock.ts'
 import { TEXT as PREPARE_SCRIPT } from './prepare-stage.sh.js'
-import { isPermanentFailure, resticError, resticFailed, retriedOperation, unreachableError } from './restic-errors.ts'
+import {
+  isPermanentFailure,
+  resticError,
+  resticFailedError,
+  retriedOperation,
+  unreachableError,
+} from './restic-errors.ts'
 
 const SIGINT = 2
 const SIGKILL = 9
@@ -16,11 +22,11 @@ const OUTPUT_BYTES_MAX = 64 * 2 ** 20
 const ERROR_LINES_MAX = 100
 const LINE_LENGTH_MAX = 64 * 1024
 /** restic counts as stalled if it reads fewer bytes and uses fewer CPU ticks than this within the stall timeout. */
-const IDLE_USAGE_MAX = { bytes: 16 * 1024, ticks: 30 }
+const STALL_USAGE_THRESHOLD = { bytes: 16 * 1024, ticks: 30 }
 /** Multiplies the stall timeout for repositories in a local folder: a healthy disk may take minutes to flush. */
-const FOLDER_STALL_FACTOR = 10
+const LOCAL_STALL_TIMEOUT_FACTOR = 10
 
-interface ResticLimits {
+interface ResticTimeouts {
   /** restic is stopped when one operation has failed for this long; it would go on for 1 to 15 minutes. */
   readonly retryMs: number
   /** restic is stopped when it has done nothing for this long; TCP would wait for 15 minutes or for ever. */
@@ -28,17 +34,17 @@ interface ResticLimits {
   /** Longest wait for the lock of another restic. */
   readonly lockMs: number
 }
-export const RESTIC_LIMITS: ResticLimits = { retryMs: 20_000, stallMs: 60_000, lockMs: 60_000 }
+export const RESTIC_TIMEOUTS: ResticTimeouts = { retryMs: 20_000, stallMs: 60_000, lockMs: 60_000 }
 
-export interface ResticHost {
+export interface ResticDeps {
   readonly processes: Pick<KernelProcesses, 'run' | 'kill'>
   readonly clock: Clock
   readonly folders: ResticFolders
   readonly program: string
-  readonly limits: ResticLimits
+  readonly limits: ResticTimeouts
 }
 
-interface ResticRunOptions extends ResticWorkdir {
+interface ResticRunOptions extends ResticWorkdirContents {
   /** Receives the lines of the standard output, which is not returned then. */
   readonly onLine?: (line: string) => void
   readonly onErrorLine?: (line: string) => void
@@ -48,11 +54,11 @@ interface ResticRunOptions extends ResticWorkdir {
 
 /** Runs restic against one repository, and stops it early when it stalls or keeps retrying. */
 export class Restic {
-  readonly host: ResticHost
+  readonly host: ResticDeps
   readonly settings: BackupSettings
   #whyTooOld: Promise<string | undefined> | undefined
 
-  constructor(host: ResticHost, settings: BackupSettings) {
+  constructor(host: ResticDeps, settings: BackupSettings) {
     this.host = host
     this.settings = settings
   }
@@ -65,7 +71,7 @@ export class Restic {
   ): Promise<{ readonly code: number; readonly stdout: Buffer }> {
     const { processes, clock, folders, program, limits } = this.host
     const refusal = await (this.#whyTooOld ??= whyTooOld(processes, 'restic', program))
-    if (refusal !== undefined) throw resticFailed(refusal)
+    if (refusal !== undefined) throw resticFailedError(refusal)
     for (const folder of [folders.stage, folders.cache]) await mkdir(folder, { recursive: true, mode: 0o700 })
     signal.throwIfAborted()
     const { argv, env, input } = resticCommand(program, folders, this.settings, args, options)
@@ -88,7 +94,7 @@ export class Restic {
     const keepOutput = (chunk: Uint8Array): void => {
       outputBytes += chunk.length
       if (outputBytes <= OUTPUT_BYTES_MAX) output.push(chunk)
-      else watchdog.stop(resticFailed(`restic ${args[0]} printed more than ${OUTPUT_BYTES_MAX / 2 ** 20} MiB`))
+      else watchdog.stop(resticFailedError(`restic ${args[0]} printed more than ${OUTPUT_BYTES_MAX / 2 ** 20} MiB`))
     }
     const onAbort = (): void => watchdog.stop(signal.reason as Error)
     signal.addEventListener('abort', onAbort)
@@ -113,12 +119,12 @@ export class Restic {
 /** Stops a restic process on request, or when it shows no I/O and no CPU activity. */
 class ResticWatchdog {
   reason: Error | undefined
-  readonly #host: ResticHost
+  readonly #host: ResticDeps
   readonly #settings: BackupSettings
   #pid: number | undefined
   #timer: Timer | undefined
 
-  constructor(host: ResticHost, settings: BackupSettings) {
+  constructor(host: ResticDeps, settings: BackupSettings) {
     this.#host = host
     this.#settings = settings
   }
@@ -126,13 +132,18 @@ class ResticWatchdog {
   start(pid: number): void {
     this.#pid = pid
     const { clock, limits } = this.#host
-    const stallMs = limits.stallMs * (this.#settings.place.kind === 'folder' ? FOLDER_STALL_FACTOR : 1)
+    const stallMs = limits.stallMs * (this.#settings.place.kind === 'folder' ? LOCAL_STALL_TIMEOUT_FACTOR : 1)
     const checks = 6
     const samples = [readProcessUsage(pid)]
     const check = (): void => {
       const now = readProcessUsage(pid)
       const then = samples.push(now) > checks ? samples.shift() : undefined
-      if (now && then && now.bytes - then.bytes < IDLE_USAGE_MAX.bytes && now.ticks - then.ticks < IDLE_USAGE_MAX.ticks)
+      if (
+        now &&
+        then &&
+        now.bytes - then.bytes < STALL_USAGE_THRESHOLD.bytes &&
+        now.ticks - then.ticks < STALL_USAGE_THRESHOLD.ticks
+      )
         this.stop(unreachableError(this.#settings, `it has not answered for ${stallMs / 1000} s`))
       else this.#timer = clock.after(stallMs / checks, check)
     }
@@ -176,7 +187,7 @@ function splitLines(onLine: (line: string) => void): (chunk: Uint8Array) => void
 }
 
 /** Name of the list of sparse files at the root of a backup: their paths, each ended by a zero byte. */
-export const SPARSE_LIST = '.sparse-files'
+export const SPARSE_LIST_FILE_NAME = '.sparse-files'
 
 interface ResticFolders {
   /** An empty folder; restic runs in a tmpfs that is mounted there. */
@@ -185,7 +196,7 @@ interface ResticFolders {
 }
 
 /** What restic finds in its working directory. */
-interface ResticWorkdir {
+interface ResticWorkdirContents {
   /** Host folders to mount in restic's working directory, by the name under which they appear (D-1351). */
   readonly volumes?: ReadonlyMap<string, string>
   readonly isWritable?: boolean
@@ -222,7 +233,7 @@ function resticCommand(
   folders: ResticFolders,
   settings: BackupSettings,
   args: readonly string[],
-  stage: ResticWorkdir,
+  stage: ResticWorkdirContents,
 ): ResticCommand {
   const files = {
     password: settings.passphrase,
@@ -236,7 +247,15 @@ function resticCommand(
   return {
     argv: [
       ...['setpriv', '--pdeathsig', 'KILL', 'unshare', '--mount', '--propagation', 'slave'],
-      ...['sh', '-c', PREPARE_SCRIPT, 'sh', folders.stage, stage.isWritable === true ? 'rw' : 'ro', SPARSE_LIST],
+      ...[
+        'sh',
+        '-c',
+        PREPARE_SCRIPT,
+        'sh',
+        folders.stage,
+        stage.isWritable === true ? 'rw' : 'ro',
+        SPARSE_LIST_FILE_NAME,
+      ],
       ...[...(stage.volumes ?? [])].flat(),
       ...['--', program, '--cleanup-cache', ...connectionOptions(settings), ...args],
     ],

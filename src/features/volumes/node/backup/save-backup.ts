@@ -3,15 +3,15 @@ import { keepOptions } from '../../../../api/swarm/volume/backup-labels.ts'
 import { hasCode, messageOf, ShoalError } from '../../../../base/errors.ts'
 import {
   COMPLETE_TAG,
-  confirmedSnapshots,
-  CONFIRMS_TAG,
+  snapshotsCompleteByReceipt,
+  RECEIPT_TAG_PREFIX,
   findSnapshots,
   INCOMPLETE_TAG,
   leftoverSnapshots,
   tagsOf,
 } from './backup-tags.ts'
-import { resticFailed } from './restic-errors.ts'
-import { SPARSE_LIST, type Restic } from './restic.ts'
+import { resticFailedError } from './restic-errors.ts'
+import { SPARSE_LIST_FILE_NAME, type Restic } from './restic.ts'
 import { scanSparseFiles } from './sparse-files.ts'
 
 const LOCK_RETRY_MS = 3_000
@@ -43,7 +43,7 @@ export interface SavedBackup {
 }
 
 /** The fields of `restic backup --json` that are used. */
-interface BackupMessage {
+interface ResticBackupOutputLine {
   readonly message_type?: string
   readonly bytes_done?: number
   readonly data_added?: number
@@ -65,14 +65,14 @@ export async function saveBackup(
     throw error
   })
   const isTagged = await tagComplete(restic, [saved.id], signal)
-  if (!isTagged) await saveReceipt(restic, request.labels, saved.id, signal)
+  if (!isTagged) await saveCompletionReceipt(restic, request.labels, saved.id, signal)
   let snapshots = await findSnapshots(restic, [series], signal)
-  const confirmed = confirmedSnapshots(snapshots).map(each => each.id)
+  const confirmed = snapshotsCompleteByReceipt(snapshots).map(each => each.id)
   // Look the snapshot up again: tagging changes its id, and restic reports a failure to tag only as a warning.
   const id = isTagged
     ? snapshots.find(each => each.original?.startsWith(saved.id) && each.tags?.includes(COMPLETE_TAG))?.id
     : confirmed.find(each => each.startsWith(saved.id))
-  if (id === undefined) throw resticFailed(`restic could not mark snapshot ${saved.id} as complete`)
+  if (id === undefined) throw resticFailedError(`restic could not mark snapshot ${saved.id} as complete`)
   try {
     if (isTagged && confirmed.length > 0 && (await tagComplete(restic, confirmed, signal)))
       snapshots = await findSnapshots(restic, [series], signal)
@@ -119,9 +119,9 @@ async function saveSnapshot(
     ...['backup', '--json', '--host', labels.hostname],
     ...['--time', new Date(atMs).toISOString().slice(0, -1).replace('T', ' ')],
     ...['--tag', [...tagsOf({ ...labels, volumes: names, bytes, hasHoles }), INCOMPLETE_TAG].join(',')],
-    ...['--', ...names, ...(hasHoles ? [SPARSE_LIST] : [])],
+    ...['--', ...names, ...(hasHoles ? [SPARSE_LIST_FILE_NAME] : [])],
   ]
-  let summary: BackupMessage | undefined
+  let summary: ResticBackupOutputLine | undefined
   const unread = { count: 0, first: '' }
   const onLine = (line: string): void => {
     const message = parseMessage(line)
@@ -133,7 +133,7 @@ async function saveSnapshot(
   const options = { volumes, sparseList, onLine, onErrorLine: onLine, allowsIncomplete: true }
   const { code } = await retryWhileLocked(restic, () => restic.run(args, signal, options), signal)
   if (code !== 0) throw incompleteBackupError(unread.count, unread.first.replace(`${restic.host.folders.stage}/`, ''))
-  if (summary?.snapshot_id === undefined) throw resticFailed('restic did not report a snapshot')
+  if (summary?.snapshot_id === undefined) throw resticFailedError('restic did not report a snapshot')
   return { id: summary.snapshot_id, atMs, bytes, addedBytes: summary.data_added ?? 0 }
 }
 
@@ -165,13 +165,21 @@ async function tagComplete(restic: Restic, ids: readonly string[], signal: Abort
  * Saves a receipt: an empty snapshot that marks snapshot `id` as complete. Unlike tagging, this needs only a shared
  * lock. restic requires a file to save, so it gets the empty list of sparse files.
  */
-async function saveReceipt(
+async function saveCompletionReceipt(
   restic: Restic,
   { hostname, series }: SaveBackupRequest['labels'],
   id: string,
   signal: AbortSignal,
 ): Promise<void> {
-  const args = ['backup', '-q', '--host', hostname, '--tag', `shoal,series=${series},${CONFIRMS_TAG}${id}`, SPARSE_LIST]
+  const args = [
+    'backup',
+    '-q',
+    '--host',
+    hostname,
+    '--tag',
+    `shoal,series=${series},${RECEIPT_TAG_PREFIX}${id}`,
+    SPARSE_LIST_FILE_NAME,
+  ]
   await retryWhileLocked(restic, () => restic.run(args, signal), signal)
 }
 
@@ -209,9 +217,9 @@ async function retryWhileLocked<T>(
   }
 }
 
-function parseMessage(line: string): BackupMessage {
+function parseMessage(line: string): ResticBackupOutputLine {
   try {
-    return line.startsWith('{') ? (JSON.parse(line) as BackupMessage) : {}
+    return line.startsWith('{') ? (JSON.parse(line) as ResticBackupOutputLine) : {}
   } catch {
     return {}
   }

@@ -1,7 +1,7 @@
 import { constants } from 'node:fs'
 import { lstat, open, realpath } from 'node:fs/promises'
 import type { Kernel, KernelProcesses } from '../../../../../agent/kernel/kernel.ts'
-import { resticFailed } from './restic-errors.ts'
+import { resticFailedError } from './restic-errors.ts'
 
 /** Maximum size of the list of sparse files. Files that do not fit in the list are restored without holes. */
 const LIST_BYTES_MAX = 8 * 2 ** 20
@@ -78,7 +78,7 @@ async function punchFile({ processes, mounts }: SparseFileKernel, path: Buffer, 
     ]) {
       const { code, stderr } = await processes.run([...argv, '/proc/self/fd/3'], { fd: file.fd, signal })
       if (code !== 0 && !stderr.includes('supported'))
-        throw resticFailed(`cannot make ${path.toString()} sparse: ${stderr.toString().trim()}`)
+        throw resticFailedError(`cannot make ${path.toString()} sparse: ${stderr.toString().trim()}`)
     }
     if (capability !== undefined) mounts.setAttribute(own, CAPABILITY_XATTR, capability)
   } finally {

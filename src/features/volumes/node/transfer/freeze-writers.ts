@@ -1,7 +1,7 @@
 import { freeze, isFrozen, thaw } from '../../../../../agent/engine/container/run/freezer.ts'
 import { createLatch } from '../../../../base/async/latch.ts'
 import type { VolumeHost } from '../volume-host.ts'
-import { watchdogLog } from '../watchdog-log.ts'
+import { prepareWatchdogLogPath } from '../watchdog-log.ts'
 import { TEXT as WATCHDOG } from './thaw-watchdog.sh.js'
 
 /** Extra delay before the watchdog thaws the containers, so that the daemon's own timer normally fires first. */
@@ -49,7 +49,7 @@ async function freezeNow(
   const files = cgroups.map(cgroup => kernel.cgroups.filePath(cgroup, 'freezer', file))
   const seconds = String((limitMs + WATCHDOG_MARGIN_MS) / 1000)
   const argv = ['/bin/sh', '-c', WATCHDOG, 'shoal-volume-thaw', seconds, text, ...files]
-  const watchdog = kernel.processes.spawnMonitor(argv, { stderrPath: watchdogLog(host) }).control
+  const watchdog = kernel.processes.spawnMonitor(argv, { stderrPath: prepareWatchdogLogPath(host) }).control
   watchdog.on('error', () => undefined).resume()
   let [isOver, isExpired] = [false, false]
   const end = (): boolean => {

@@ -12,11 +12,11 @@ import type { TreeStore } from '../tree-store.ts'
 import { containersMounting, type VolumeHost } from '../volume-host.ts'
 import { freezeWriters, type Freeze } from './freeze-writers.ts'
 import { serveRsync } from './rsync.ts'
-import { transferFailed, type Source, type SurveyQuery, type VolumeStats } from './source.ts'
-import { changesSince, measureTree, saveSurvey, survey } from './survey.ts'
+import { transferFailedError, type TransferSource, type FileScanQuery, type VolumeStats } from './source.ts'
+import { queryForChangesSince, measureTree, saveSurvey, scanVolumeFiles } from './survey.ts'
 
 /** Safety margin for comparing ctimes, whose resolution is a clock tick, or up to two seconds on some file systems. */
-const STAMP_MARGIN_MS = 2_000
+const CTIME_MARGIN_MS = 2_000
 /** How long to wait for a container to exit after the managers already consider its task stopped. */
 const STOP_WAIT_MS = 60_000
 const STOP_POLL_MS = 50
@@ -24,7 +24,7 @@ const STOP_POLL_MS = 50
  * Maximum number of files for a reflink clone. At about 0.1 ms per file, cloning more would freeze the containers for
  * longer than sending the changes does.
  */
-const CLONE_FILES_MAX = 10_000
+const REFLINK_FILES_MAX = 10_000
 
 export interface LocalSourceOptions {
   readonly host: VolumeHost
@@ -36,7 +36,7 @@ export interface LocalSourceOptions {
 }
 
 /** Serves this node's volumes for one transfer. Disposal thaws the containers, runs the `after` hooks and cleans up. */
-export class LocalSource implements Source, AsyncDisposable {
+export class LocalSource implements TransferSource, AsyncDisposable {
   readonly #options: LocalSourceOptions
   readonly #id: string
   readonly #folder: string
@@ -70,7 +70,7 @@ export class LocalSource implements Source, AsyncDisposable {
   folderOf(volumeId: string): string {
     const { host, trees, volumes } = this.#options
     const volume = volumes.find(({ id }) => id === volumeId)
-    if (volume === undefined) throw transferFailed(`volume ${volumeId} is not part of this transfer`)
+    if (volume === undefined) throw transferFailedError(`volume ${volumeId} is not part of this transfer`)
     return this.#isCloned ? trees.dataOf(volumeId, this.#id) : dataFolderOf(host, volumeName(volume))
   }
 
@@ -78,7 +78,7 @@ export class LocalSource implements Source, AsyncDisposable {
     const { host, volumes, purpose, signal } = this.#options
     const plain = (await this.#writers()).find(({ service }) => service === '')
     if (purpose === 'move' && plain !== undefined)
-      throw transferFailed(
+      throw transferFailedError(
         `container ${plain.name} on node ${host.hostname} uses it, and belongs to no service: stop it`,
       )
     const facts: Record<string, VolumeStats> = {}
@@ -92,13 +92,13 @@ export class LocalSource implements Source, AsyncDisposable {
 
   async stamp(): Promise<number> {
     const { clock, kernel, volumesFolder } = this.#options.host
-    const stampMs = clock.nowMs() - STAMP_MARGIN_MS
+    const stampMs = clock.nowMs() - CTIME_MARGIN_MS
     // Flush dirty pages: a write through mmap updates the file's ctime only if the page was clean.
     await kernel.mounts.sync(volumesFolder)
     return stampMs
   }
 
-  async survey(volumeId: string, query: SurveyQuery): Promise<AsyncIterable<Uint8Array>> {
+  async survey(volumeId: string, query: FileScanQuery): Promise<AsyncIterable<Uint8Array>> {
     // Buffer the scan in a file, so that a failed scan gives an error response instead of a broken connection.
     if (!this.#isCloned) await this.#scan(volumeId, query)
     return createReadStream(this.#surveyOf(volumeId))
@@ -136,7 +136,7 @@ export class LocalSource implements Source, AsyncDisposable {
   /** Whether hold() can clone the volumes with reflinks (XFS, btrfs) and thaw right away. Valid after describe(). */
   async canClone(): Promise<boolean> {
     const { host, trees, volumes, purpose } = this.#options
-    if (purpose === 'move' || this.freezeMs === 0 || this.#files > CLONE_FILES_MAX) return false
+    if (purpose === 'move' || this.freezeMs === 0 || this.#files > REFLINK_FILES_MAX) return false
     const probe = `${await trees.open(volumes[0]?.id ?? '', this.#id)}.probe`
     await writeFile(probe, 'x')
     return (await host.kernel.processes.run(['cp', '--reflink=always', probe, `${probe}2`])).code === 0
@@ -154,7 +154,7 @@ export class LocalSource implements Source, AsyncDisposable {
     const { host, trees, volumes, signal } = this.#options
     for (const { id } of volumes) {
       // Scan the originals for changes, since the cloned files get new ctimes.
-      await this.#scan(id, changesSince(sinceMs))
+      await this.#scan(id, queryForChangesSince(sinceMs))
       const argv = [
         'cp',
         '-a',
@@ -165,7 +165,7 @@ export class LocalSource implements Source, AsyncDisposable {
         await trees.open(id, this.#id),
       ]
       const { code, stderr } = await host.kernel.processes.run(argv, { signal })
-      if (code !== 0) throw transferFailed(`cannot clone the volume: ${stderr.toString().split('\n')[0]}`)
+      if (code !== 0) throw transferFailedError(`cannot clone the volume: ${stderr.toString().split('\n')[0]}`)
     }
     await this.#endHold()
     this.#isCloned = true
@@ -174,17 +174,17 @@ export class LocalSource implements Source, AsyncDisposable {
   async #endHold(): Promise<void> {
     const { host, purpose } = this.#options
     const hold = this.#hold
-    if (hold === undefined) throw transferFailed('the data was not held')
+    if (hold === undefined) throw transferFailedError('the data was not held')
     const wasFrozen = hold.freeze?.end() ?? true
     const started = (await this.#writers()).find(({ id }) => !hold.writers.includes(id))
     await this.#hooks.after()
     if (!wasFrozen)
-      throw transferFailed(
+      throw transferFailedError(
         `the last changes were not copied within the freeze of ${this.freezeMs / 1000} s on node ${host.hostname}; ` +
           'the label shoal.volume.freeze allows a longer one',
       )
     if (started !== undefined && (purpose === 'move' || this.freezeMs > 0))
-      throw transferFailed(`container ${started.name} started during the last pass`)
+      throw transferFailedError(`container ${started.name} started during the last pass`)
   }
 
   async #untilUnused(): Promise<void> {
@@ -197,12 +197,12 @@ export class LocalSource implements Source, AsyncDisposable {
       return writer === undefined || writer.service === ''
     }
     await poll(isSettled, { clock: host.clock, signal, intervalMs: STOP_POLL_MS, timeoutMs: STOP_WAIT_MS })
-    if (user !== undefined) throw transferFailed(`container ${user} on node ${host.hostname} still uses it`)
+    if (user !== undefined) throw transferFailedError(`container ${user} on node ${host.hostname} still uses it`)
   }
 
-  async #scan(volumeId: string, query: SurveyQuery): Promise<void> {
+  async #scan(volumeId: string, query: FileScanQuery): Promise<void> {
     const { host, signal } = this.#options
-    await saveSurvey(survey(host, this.folderOf(volumeId), query, signal), this.#surveyOf(volumeId))
+    await saveSurvey(scanVolumeFiles(host, this.folderOf(volumeId), query, signal), this.#surveyOf(volumeId))
   }
 
   #surveyOf(volumeId: string): string {

@@ -6,7 +6,7 @@ import { howToInstall } from '../../../../../agent/kernel/host-programs.ts'
 import type { KernelProcesses } from '../../../../../agent/kernel/kernel.ts'
 import type { Clock, Timer } from '../../../../base/clock.ts'
 import { streamOf } from '../../../../base/rpc.ts'
-import { transferFailed } from './source.ts'
+import { transferFailedError } from './source.ts'
 
 const RSYNC_MODULE = 'volume'
 const RSYNC_USER = 'shoal'
@@ -18,7 +18,7 @@ const PRESERVE_OPTIONS = ['--archive', '--hard-links', '--acls', '--xattrs', '--
  */
 const XATTR_FILTERS = ['--filter=-x security.selinux', '--filter=-x system.*']
 /** Exit codes for "some files were not transferred" and "some files vanished". */
-const PARTIAL_CODES = [23, 24]
+const PARTIAL_TRANSFER_EXIT_CODES = [23, 24]
 /** Matches rsync's messages about files that a running service changed during the pass. The next pass copies them. */
 const FILE_CHANGED_MESSAGE =
   /vanished|No such file or dir|No data available|failed verification|a directory|skipping file deletion|get_acl: /
@@ -27,7 +27,7 @@ const ERROR_SUMMARY_LINE = /^rsync (?:error|warning): /
 /** @throws ShoalError `volume-transfer-failed` if rsync is not installed */
 export async function requireRsync(processes: Pick<KernelProcesses, 'run'>, hostname: string): Promise<void> {
   await processes.run(['rsync', '--version']).catch((cause: unknown) => {
-    throw transferFailed(`node ${hostname} has no rsync: ${howToInstall('rsync')}`, cause)
+    throw transferFailedError(`node ${hostname} has no rsync: ${howToInstall('rsync')}`, cause)
   })
 }
 
@@ -78,7 +78,7 @@ export async function pullWithRsync(
     server.close()
     if (client !== undefined) return void socket.destroy()
     client = socket
-    splice(socket, connection, clock)
+    pipeBothWays(socket, connection, clock)
     connection.on('data', (chunk: Buffer) => onBytes(chunk.length))
   })
   try {
@@ -91,8 +91,8 @@ export async function pullWithRsync(
       .split('\n')
       .filter(line => line !== '')
     const errors = lines.filter(line => !ERROR_SUMMARY_LINE.test(line) && !(isLive && FILE_CHANGED_MESSAGE.test(line)))
-    if (code === 0 || (isLive && PARTIAL_CODES.includes(code) && errors.length === 0)) return
-    throw transferFailed(explainRsyncError([...errors, ...lines], code))
+    if (code === 0 || (isLive && PARTIAL_TRANSFER_EXIT_CODES.includes(code) && errors.length === 0)) return
+    throw transferFailedError(explainRsyncError([...errors, ...lines], code))
   } finally {
     server.close()
     client?.destroy()
@@ -116,7 +116,7 @@ const BATCH_MS = 1
 const BUFFER_BYTES_MAX = 4 * BATCH_BYTES
 
 /** Pipes two connections into each other. When one closes, the other is flushed and ended. */
-export function splice(a: Duplex, b: Duplex, clock: Clock): void {
+export function pipeBothWays(a: Duplex, b: Duplex, clock: Clock): void {
   pipeBatched(a, b, clock)
   pipeBatched(b, a, clock)
 }

@@ -2,8 +2,8 @@ import type { Duplex } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
 import type { Clock } from '../../../../base/clock.ts'
 import { messageOf } from '../../../../base/errors.ts'
-import { splice } from './rsync.ts'
-import { transferFailed, type Source, type SurveyQuery, type VolumeStats } from './source.ts'
+import { pipeBothWays } from './rsync.ts'
+import { transferFailedError, type TransferSource, type FileScanQuery, type VolumeStats } from './source.ts'
 
 /**
  * The wire protocol for calling a Source on another node. Each call uses a new connection: one line of JSON each way,
@@ -15,7 +15,7 @@ const LINE_BYTES_MAX = 2 ** 20
 type SourceRequest =
   | { readonly op: 'describe' | 'stamp' | 'before' | 'release' }
   | { readonly op: 'hold'; readonly sinceMs: number }
-  | { readonly op: 'survey'; readonly volumeId: string; readonly query: SurveyQuery }
+  | { readonly op: 'survey'; readonly volumeId: string; readonly query: FileScanQuery }
   | { readonly op: 'rsync'; readonly volumeId: string; readonly password: string }
 
 interface CallResponse {
@@ -24,14 +24,14 @@ interface CallResponse {
 }
 
 /** Serves one call from the receiving node. */
-export async function serveCall(source: Source, connection: Duplex, clock: Clock): Promise<void> {
+export async function serveCall(source: TransferSource, connection: Duplex, clock: Clock): Promise<void> {
   const send = (answer: CallResponse): boolean => connection.write(`${JSON.stringify(answer)}\n`)
   try {
-    const call = await readLine<SourceRequest>(connection)
+    const call = await readJsonLine<SourceRequest>(connection)
     if (call.op === 'rsync') {
       const daemon = await source.rsync(call.volumeId, String(call.password))
       send({})
-      return splice(connection, daemon, clock)
+      return pipeBothWays(connection, daemon, clock)
     }
     if (call.op === 'survey') {
       const list = await source.survey(call.volumeId, call.query)
@@ -47,7 +47,7 @@ export async function serveCall(source: Source, connection: Duplex, clock: Clock
   connection.end().resume()
 }
 
-export class RemoteSource implements Source {
+export class RemoteSource implements TransferSource {
   readonly #connect: () => Promise<Duplex>
 
   constructor(connect: () => Promise<Duplex>) {
@@ -70,7 +70,7 @@ export class RemoteSource implements Source {
     return this.#call({ op: 'release' })
   }
 
-  async survey(volumeId: string, query: SurveyQuery): Promise<AsyncIterable<Uint8Array>> {
+  async survey(volumeId: string, query: FileScanQuery): Promise<AsyncIterable<Uint8Array>> {
     return untilTerminator((await this.#open({ op: 'survey', volumeId, query })).connection)
   }
 
@@ -88,8 +88,8 @@ export class RemoteSource implements Source {
     const connection = await this.#connect()
     try {
       connection.write(`${JSON.stringify(call)}\n`)
-      const { result, error } = await readLine<CallResponse>(connection)
-      if (error !== undefined) throw transferFailed(error)
+      const { result, error } = await readJsonLine<CallResponse>(connection)
+      if (error !== undefined) throw transferFailedError(error)
       return { connection, result }
     } catch (error) {
       connection.destroy()
@@ -114,14 +114,14 @@ async function* untilTerminator(connection: Duplex): AsyncIterable<Uint8Array> {
     previous = chunk.at(-1) ?? previous
     yield chunk
   }
-  throw connectionBroken()
+  throw connectionBrokenError()
 }
 
 /** Reads a line, and leaves the connection paused with what follows it. */
-function readLine<T>(connection: Duplex): Promise<T> {
+function readJsonLine<T>(connection: Duplex): Promise<T> {
   return new Promise<string>((resolve, reject) => {
     let bytes = Buffer.alloc(0)
-    const onClose = (): void => reject(connectionBroken())
+    const onClose = (): void => reject(connectionBrokenError())
     const onData = (chunk: Buffer): void => {
       bytes = Buffer.concat([bytes, chunk])
       const end = bytes.indexOf('\n')
@@ -136,6 +136,6 @@ function readLine<T>(connection: Duplex): Promise<T> {
   }).then(line => JSON.parse(line) as T)
 }
 
-function connectionBroken(): Error {
-  return transferFailed('the connection between the nodes broke')
+function connectionBrokenError(): Error {
+  return transferFailedError('the connection between the nodes broke')
 }

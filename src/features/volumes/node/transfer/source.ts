@@ -19,14 +19,14 @@ export interface VolumeStats {
 }
 
 /** The arguments of agent/trees/survey.c. The times are by the source's clock. */
-export interface SurveyQuery {
+export interface FileScanQuery {
   readonly kinds: string
   readonly earlierMs: number
   readonly sinceMs: number
 }
 
 /** The sending side of a volume transfer, driven by the receiver. Implemented by LocalSource and RemoteSource. */
-export interface Source {
+export interface TransferSource {
   /** Returns the size, file counts and labels of each volume, by volume id. */
   describe(): Promise<Readonly<Record<string, VolumeStats>>>
   /**
@@ -34,7 +34,7 @@ export interface Source {
    */
   stamp(): Promise<number>
   /** Scans the volume's files, and returns NUL-terminated records. */
-  survey(volumeId: string, query: SurveyQuery): Promise<AsyncIterable<Uint8Array>>
+  survey(volumeId: string, query: FileScanQuery): Promise<AsyncIterable<Uint8Array>>
   /** Connects to an rsync daemon that can only read this volume. */
   rsync(volumeId: string, password: string): Promise<Duplex>
   /** Runs the hook that precedes a copy. @returns whether there was one */
@@ -49,6 +49,6 @@ export interface Source {
   release(): Promise<number>
 }
 
-export function transferFailed(message: string, cause?: unknown): ShoalError {
+export function transferFailedError(message: string, cause?: unknown): ShoalError {
   return new ShoalError('failed-precondition', 'volume-transfer-failed', message, { cause })
 }

@@ -3,11 +3,11 @@ import { createWriteStream } from 'node:fs'
 import { pipeline } from 'node:stream/promises'
 import { messageOf } from '../../../../base/errors.ts'
 import type { VolumeHost } from '../volume-host.ts'
-import { transferFailed, type SurveyQuery, type VolumeStats } from './source.ts'
+import { transferFailedError, type FileScanQuery, type VolumeStats } from './source.ts'
 
 type SurveyHost = Pick<VolumeHost, 'kernel' | 'monitorPath'>
 
-export const RECORD = {
+export const SURVEY_RECORD_KINDS = {
   changed: 'c',
   changedEarlier: 'e',
   hardLinked: 'h',
@@ -22,7 +22,7 @@ export const DIGEST_LENGTH = 32
 const NEVER_MS = Number.MAX_SAFE_INTEGER
 
 /** A query for records that do not depend on ctimes. */
-export function queryWithoutCtimes(kinds: string): SurveyQuery {
+export function queryWithoutCtimes(kinds: string): FileScanQuery {
   return { kinds, earlierMs: NEVER_MS, sinceMs: NEVER_MS }
 }
 
@@ -30,15 +30,19 @@ export function queryWithoutCtimes(kinds: string): SurveyQuery {
  * Builds a query for files changed since `sinceMs`.
  * @param earlierMs changes from this time up to `sinceMs` are listed separately
  */
-export function changesSince(sinceMs: number, earlierMs = sinceMs): SurveyQuery {
-  const kinds = RECORD.changed + RECORD.changedEarlier + RECORD.hardLinked + RECORD.folder
+export function queryForChangesSince(sinceMs: number, earlierMs = sinceMs): FileScanQuery {
+  const kinds =
+    SURVEY_RECORD_KINDS.changed +
+    SURVEY_RECORD_KINDS.changedEarlier +
+    SURVEY_RECORD_KINDS.hardLinked +
+    SURVEY_RECORD_KINDS.folder
   return { kinds, earlierMs: Math.min(earlierMs, sinceMs), sinceMs }
 }
 
-export async function* survey(
+export async function* scanVolumeFiles(
   { kernel, monitorPath }: SurveyHost,
   folder: string,
-  { kinds, earlierMs, sinceMs }: SurveyQuery,
+  { kinds, earlierMs, sinceMs }: FileScanQuery,
   signal: AbortSignal,
 ): AsyncIterable<Uint8Array> {
   const times = [earlierMs, sinceMs].map(ms => String(Math.floor(ms)))
@@ -49,7 +53,7 @@ export async function* survey(
     }
   } catch (cause) {
     signal.throwIfAborted()
-    throw transferFailed(`cannot read the volume: ${messageOf(cause)}`, cause)
+    throw transferFailedError(`cannot read the volume: ${messageOf(cause)}`, cause)
   }
 }
 
@@ -73,7 +77,9 @@ export async function measureTree(
   signal: AbortSignal,
 ): Promise<Omit<VolumeStats, 'labels'>> {
   let totals = ''
-  for await (const items of splitAtNul(survey(host, folder, queryWithoutCtimes(RECORD.totals), signal)))
+  for await (const items of splitAtNul(
+    scanVolumeFiles(host, folder, queryWithoutCtimes(SURVEY_RECORD_KINDS.totals), signal),
+  ))
     totals += items.join('')
   const [bytes = 0, files = 0, largeFiles = 0, holeBytes = 0] = totals.slice(1).split(' ').map(Number)
   return { bytes, files, largeFiles, holeBytes }
@@ -82,7 +88,9 @@ export async function measureTree(
 /** The digests of all folders of a tree. Equal ones mean the same path, entries, sizes, times, owners and modes. */
 export async function folderDigests(host: SurveyHost, tree: string, signal: AbortSignal): Promise<ReadonlySet<bigint>> {
   const digests = new Set<bigint>()
-  for await (const records of splitAtNul(survey(host, tree, queryWithoutCtimes(RECORD.folder), signal)))
+  for await (const records of splitAtNul(
+    scanVolumeFiles(host, tree, queryWithoutCtimes(SURVEY_RECORD_KINDS.folder), signal),
+  ))
     for (const record of records) digests.add(parseFolderDigest(record))
   return digests
 }

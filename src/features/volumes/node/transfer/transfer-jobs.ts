@@ -6,12 +6,12 @@ import { settingsOf, volumeName } from '../../../../api/swarm/volume/volume-labe
 import { delayAfter } from '../../../../base/async/backoff.ts'
 import { TaskGroup } from '../../../../base/async/task-group.ts'
 import { hasCode, messageOf, ShoalError } from '../../../../base/errors.ts'
-import type { FindJobs, LatestVolumes, VolumeJob } from '../job-runner.ts'
+import type { FindJobs, VolumeRecordWaiter, VolumeJob } from '../job-runner.ts'
 import { isPlainLocalVolume } from '../local-data.ts'
 import { refuseDedicatedMount } from '../set-aside.ts'
 import type { TreeStore } from '../tree-store.ts'
 import { containersMounting, type VolumeHost } from '../volume-host.ts'
-import { transferFailed } from './source.ts'
+import { transferFailedError } from './source.ts'
 import type { Receiver, Transport } from './transport.ts'
 
 const PROGRESS_MS = 1_000
@@ -35,7 +35,7 @@ interface TransferContext extends TransferDeps {
 }
 
 /** Creates the jobs that send or receive volumes on this node, for moves and standby copies. */
-export function transferJobs(deps: TransferDeps): FindJobs {
+export function createTransferJobFinder(deps: TransferDeps): FindJobs {
   const { host } = deps
   return all => {
     const jobs = new Map<string, VolumeJob>()
@@ -44,7 +44,7 @@ export function transferJobs(deps: TransferDeps): FindJobs {
       if (transfer === undefined || transfer.isRestore === true || jobs.has(transfer.id)) continue
       if (nodeId !== host.nodeId && transfer.toNodeId !== host.nodeId) continue
       const volumes = all.filter(volume => (volume.move ?? volume.copying)?.id === transfer.id)
-      const run = async (signal: AbortSignal, latest: LatestVolumes): Promise<void> => {
+      const run = async (signal: AbortSignal, latest: VolumeRecordWaiter): Promise<void> => {
         const context: TransferContext = {
           ...deps,
           transfer,
@@ -92,14 +92,14 @@ async function reportStep(
 
 async function runSendJob(context: TransferContext): Promise<void> {
   const { host, transfer, signal } = context
-  if (transfer.endpoint !== undefined) throw transferFailed('its daemon was restarted')
+  if (transfer.endpoint !== undefined) throw transferFailedError('its daemon was restarted')
   for (const volume of context.volumes) await context.check(volume)
   await context.transport.offer(context, transfer, endpoint =>
     reportStep(host, { transferId: transfer.id, step: 'ready', endpoint }, signal),
   )
 }
 
-async function runReceiveJob(context: TransferContext, latest: LatestVolumes): Promise<void> {
+async function runReceiveJob(context: TransferContext, latest: VolumeRecordWaiter): Promise<void> {
   const { host, volumes, purpose, signal } = context
   const transferId = context.transfer.id
   const until = (isDue: (transfer: VolumeTransfer) => boolean): Promise<VolumeTransfer> =>
@@ -107,8 +107,8 @@ async function runReceiveJob(context: TransferContext, latest: LatestVolumes): P
       all => all.map(({ move, copying }) => move ?? copying).find(each => each?.id === transferId && isDue(each)),
       signal,
     )
-  if (context.transfer.phase !== 'copying') throw transferFailed('its daemon was restarted')
-  if (purpose === 'move') await checkMoveTarget(context)
+  if (context.transfer.phase !== 'copying') throw transferFailedError('its daemon was restarted')
+  if (purpose === 'move') await prepareMoveTarget(context)
   const transfer = await until(({ endpoint }) => endpoint !== undefined)
   const receiver = context.transport.receiver({ ...context, treeId: transferId }, transfer)
   await using reporting = new TaskGroup(host.logger)
@@ -126,14 +126,14 @@ async function runReceiveJob(context: TransferContext, latest: LatestVolumes): P
 }
 
 /** Checks that the tasks could start on this node, before the move stops them on the source. */
-async function checkMoveTarget({ host, volumes, transfer, incomingTasksOf, signal }: TransferContext): Promise<void> {
+async function prepareMoveTarget({ host, volumes, transfer, incomingTasksOf, signal }: TransferContext): Promise<void> {
   for (const name of volumes.map(volumeName)) {
     const record = host.engine.volumeIndex.find(name)
     if (record !== undefined && !isPlainLocalVolume(record))
-      throw transferFailed(`it has a volume ${name} with a driver or options`)
+      throw transferFailedError(`it has a volume ${name} with a driver or options`)
     refuseDedicatedMount(host, name)
     const [writer] = await containersMounting(host, [name])
-    if (writer !== undefined) throw transferFailed(`its container ${writer.name} uses another volume ${name}`)
+    if (writer !== undefined) throw transferFailedError(`its container ${writer.name} uses another volume ${name}`)
   }
   for (const task of incomingTasksOf(transfer.id)) await host.prepareFor(task, signal)
 }

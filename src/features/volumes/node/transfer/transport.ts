@@ -9,7 +9,7 @@ import type { VolumeHost } from '../volume-host.ts'
 import { LocalSource, type LocalSourceOptions } from './local-source.ts'
 import { requireRsync } from './rsync.ts'
 import { RemoteSource, serveCall } from './source-protocol.ts'
-import { transferFailed } from './source.ts'
+import { transferFailedError } from './source.ts'
 import { TreeReceiver, type TreeReceiverOptions } from './tree-receiver.ts'
 
 export type Receiver = Pick<TreeReceiver, 'bytes' | 'progress' | 'catchUp' | 'finish' | 'complete'>
@@ -38,18 +38,18 @@ export const RSYNC_TRANSPORT: Transport = {
     new TreeReceiver({ ...options, source: new RemoteSource(sourceDialer(options.host, transfer, options.signal)) }),
 }
 
-const DIRECT_TIMEOUT_MS = 3_000
-const TUNNEL_TIMEOUT_MS = 30_000
+const DIRECT_PROBE_TIMEOUT_MS = 3_000
+const CONNECT_TIMEOUT_MS = 30_000
 const TUNNEL_BACKOFF = { baseMs: 500, maxMs: 4_000 }
 
-type LinkHost = Pick<VolumeHost, 'leader' | 'port' | 'clock' | 'logger'>
+type TransferConnectionDeps = Pick<VolumeHost, 'leader' | 'port' | 'clock' | 'logger'>
 
 /**
  * Serves the transfer's receiver, directly and through the leader, until the signal aborts.
  * @param onReady gets the address of the port; '' if none could be opened
  */
 async function offerTransfer(
-  { leader, port, clock, logger }: LinkHost,
+  { leader, port, clock, logger }: TransferConnectionDeps,
   transfer: VolumeTransfer,
   serve: (connection: Duplex) => void,
   onReady: (endpoint: string) => Promise<void>,
@@ -78,7 +78,11 @@ async function offerTransfer(
 }
 
 /** Connects to the source of a transfer: directly if the first attempt succeeds, else through the leader. */
-function sourceDialer(host: LinkHost, transfer: VolumeTransfer, signal: AbortSignal): () => Promise<Duplex> {
+function sourceDialer(
+  host: TransferConnectionDeps,
+  transfer: VolumeTransfer,
+  signal: AbortSignal,
+): () => Promise<Duplex> {
   const { clock, leader, logger } = host
   const endpoint = transfer.endpoint ?? ''
   const within = async (limitMs: number, open: (signal: AbortSignal) => Promise<Duplex>): Promise<Duplex> => {
@@ -100,7 +104,7 @@ function sourceDialer(host: LinkHost, transfer: VolumeTransfer, signal: AbortSig
     )
   let isDirect: Promise<boolean> | undefined
   return async () => {
-    isDirect ??= (endpoint === '' ? Promise.reject(new Error('it has no port')) : direct(DIRECT_TIMEOUT_MS)).then(
+    isDirect ??= (endpoint === '' ? Promise.reject(new Error('it has no port')) : direct(DIRECT_PROBE_TIMEOUT_MS)).then(
       probe => probe.destroy().destroyed,
       (error: unknown) => {
         logger.info('a volume is copied through the leader, which is slower', {
@@ -111,10 +115,10 @@ function sourceDialer(host: LinkHost, transfer: VolumeTransfer, signal: AbortSig
       },
     )
     const connecting = (await isDirect)
-      ? direct(TUNNEL_TIMEOUT_MS)
-      : within(TUNNEL_TIMEOUT_MS, ends => leader.tunnel(transfer.id, ends))
+      ? direct(CONNECT_TIMEOUT_MS)
+      : within(CONNECT_TIMEOUT_MS, ends => leader.tunnel(transfer.id, ends))
     return connecting.catch((cause: unknown) => {
-      throw transferFailed(`cannot connect to the source: ${messageOf(cause)}`, cause)
+      throw transferFailedError(`cannot connect to the source: ${messageOf(cause)}`, cause)
     })
   }
 }

@@ -8,8 +8,8 @@ import { MONITOR_PATH } from '../../../../../test/support/monitor-path.ts'
 import { SeededRandom } from '../../../../platform/clock/seeded-random.ts'
 import { SystemClock } from '../../../../platform/clock/system-clock.ts'
 import { serveRsync } from './rsync.ts'
-import type { Source } from './source.ts'
-import { measureTree, survey } from './survey.ts'
+import type { TransferSource } from './source.ts'
+import { measureTree, scanVolumeFiles } from './survey.ts'
 import { TreePuller, type IncrementalBase } from './tree-puller.ts'
 import * as fs from 'node:fs'
 
@@ -96,8 +96,8 @@ async function copyGenerations(top: string): Promise<void> {
     return Math.floor(fs.statSync(join(top, 'stamp')).ctimeMs)
   }
   let [isLive, served] = [true, 0]
-  const source: Pick<Source, 'survey' | 'rsync'> = {
-    survey: async (_, query) => survey(host, volume, query, signal),
+  const source: Pick<TransferSource, 'survey' | 'rsync'> = {
+    survey: async (_, query) => scanVolumeFiles(host, volume, query, signal),
     rsync: async (_, password) => {
       if (isLive) change(2)
       return serveRsync(kernel.processes, { folder: volume, password, configFolder: top, name: String(served++) })

@@ -5,20 +5,26 @@ import { removeTree } from '../../../../../agent/disk/remove-tree.ts'
 import { createId } from '../../../../base/ids.ts'
 import type { VolumeHost } from '../volume-host.ts'
 import { pullWithRsync } from './rsync.ts'
-import { LARGE_FILE_BYTES, transferFailed, type Source, type SurveyQuery, type VolumeStats } from './source.ts'
 import {
-  changesSince,
+  LARGE_FILE_BYTES,
+  transferFailedError,
+  type TransferSource,
+  type FileScanQuery,
+  type VolumeStats,
+} from './source.ts'
+import {
+  queryForChangesSince,
   DIGEST_LENGTH,
   parseFolderDigest,
   folderDigests,
   splitAtNul,
   queryWithoutCtimes,
-  RECORD,
+  SURVEY_RECORD_KINDS,
 } from './survey.ts'
 
 /** Compression is enabled for volumes with more sparse-file holes than this, since rsync sends holes as zeros. */
-const COMPRESS_HOLE_BYTES = 256 * 2 ** 20
-const SMALL_FILES = `--max-size=${LARGE_FILE_BYTES - 1}`
+const COMPRESS_ABOVE_HOLE_BYTES = 256 * 2 ** 20
+const SMALL_FILES_FLAG = `--max-size=${LARGE_FILE_BYTES - 1}`
 const LARGE_FILES_FLAG = `--min-size=${LARGE_FILE_BYTES}`
 
 /**
@@ -34,7 +40,7 @@ export interface IncrementalBase {
 
 interface TreePullerOptions {
   readonly host: Pick<VolumeHost, 'kernel' | 'monitorPath' | 'random' | 'clock'>
-  readonly source: Pick<Source, 'survey' | 'rsync'>
+  readonly source: Pick<TransferSource, 'survey' | 'rsync'>
   readonly volumeId: string
   readonly facts: Omit<VolumeStats, 'labels'>
   /** The folder to fill, which nothing else writes to. */
@@ -70,7 +76,7 @@ export class TreePuller {
    * @param isLive the source's files may change meanwhile
    */
   async changes(sinceMs: number, isLive: boolean): Promise<void> {
-    await using lists = await this.#survey(changesSince(sinceMs))
+    await using lists = await this.#survey(queryForChangesSince(sinceMs))
     await this.#breakHardLinks(lists.changed)
     await this.#rsyncList(lists.changed, this.#byContent, isLive)
     await this.#syncFolders(lists, isLive)
@@ -82,16 +88,16 @@ export class TreePuller {
     const sparse = facts.holeBytes > 0 ? ['--sparse'] : []
     if (facts.largeFiles === 0) return this.#rsync(sparse, true)
     const large = async (): Promise<void> => {
-      await using lists = await this.#survey(queryWithoutCtimes(RECORD.large))
+      await using lists = await this.#survey(queryWithoutCtimes(SURVEY_RECORD_KINDS.large))
       await this.#rsyncList(lists.large, sparse, true)
     }
-    await awaitAll(this.#rsync([...sparse, SMALL_FILES], true), large())
+    await settleAllThenRethrow(this.#rsync([...sparse, SMALL_FILES_FLAG], true), large())
   }
 
   async #copyIncrementally({ folder, sinceMs, spareSinceMs }: IncrementalBase): Promise<void> {
     const { facts, into } = this.#options
     if (spareSinceMs === undefined) await this.#link(folder)
-    await using lists = await this.#survey(changesSince(sinceMs, spareSinceMs))
+    await using lists = await this.#survey(queryForChangesSince(sinceMs, spareSinceMs))
     await this.#breakHardLinks(lists.changed)
     const small = async (sizes: readonly string[]): Promise<void> => {
       // The previous copy already has these files. Hard-linking them avoids storing them twice.
@@ -101,7 +107,10 @@ export class TreePuller {
     }
     if (facts.largeFiles === 0) await small([])
     else
-      await awaitAll(small([SMALL_FILES]), this.#rsyncList(lists.changed, [...this.#byContent, LARGE_FILES_FLAG], true))
+      await settleAllThenRethrow(
+        small([SMALL_FILES_FLAG]),
+        this.#rsyncList(lists.changed, [...this.#byContent, LARGE_FILES_FLAG], true),
+      )
     await this.#syncFolders(lists, true)
   }
 
@@ -110,7 +119,7 @@ export class TreePuller {
     const { host, into, signal } = this.#options
     const ours = (this.#digests ??= await folderDigests(host, into, signal))
     const differs = (record: string): boolean =>
-      record[0] === RECORD.changedFolder || !ours.has(parseFolderDigest(record))
+      record[0] === SURVEY_RECORD_KINDS.changedFolder || !ours.has(parseFolderDigest(record))
     await using list = new PathList(`${into}.differing`)
     for await (const records of folder.read())
       await list.add(records.filter(differs).map(record => record.slice(1 + DIGEST_LENGTH)))
@@ -124,7 +133,7 @@ export class TreePuller {
   async #link(basis: string): Promise<void> {
     const { host, into, signal } = this.#options
     const { code, stderr } = await host.kernel.processes.run(['cp', '-al', '-T', basis, into], { signal })
-    if (code !== 0) throw transferFailed(`cannot link the previous copy: ${stderr.toString().split('\n')[0]}`)
+    if (code !== 0) throw transferFailedError(`cannot link the previous copy: ${stderr.toString().split('\n')[0]}`)
   }
 
   /**
@@ -141,7 +150,7 @@ export class TreePuller {
     return ['--ignore-times', '--inplace', '--sparse', ...(basis ? [`--link-dest=${basis.folder}`] : [])]
   }
 
-  async #survey(query: SurveyQuery): Promise<SurveyLists> {
+  async #survey(query: FileScanQuery): Promise<SurveyLists> {
     const { source, volumeId, into } = this.#options
     const listOf = (name: string): PathList => new PathList(`${into}.${name}`)
     const paths = {
@@ -153,9 +162,9 @@ export class TreePuller {
     const folder = listOf('folders')
     for await (const records of splitAtNul(await source.survey(volumeId, query))) {
       const ofKind = (...kinds: string[]): string[] => records.filter(record => kinds.includes(record.charAt(0)))
-      await folder.add(ofKind(RECORD.folder, RECORD.changedFolder))
+      await folder.add(ofKind(SURVEY_RECORD_KINDS.folder, SURVEY_RECORD_KINDS.changedFolder))
       for (const [kind, list] of Object.entries(paths))
-        await list.add(ofKind(RECORD[kind as keyof typeof paths]).map(record => record.slice(1)))
+        await list.add(ofKind(SURVEY_RECORD_KINDS[kind as keyof typeof paths]).map(record => record.slice(1)))
     }
     const dispose = async (): Promise<void> => {
       for (const list of [folder, ...Object.values(paths)]) await list[Symbol.asyncDispose]()
@@ -172,7 +181,10 @@ export class TreePuller {
     const { host, source, volumeId, facts, into, onBytes, signal } = this.#options
     this.#digests = undefined
     const password = createId(host.random)
-    const all = [...options, ...(facts.holeBytes > COMPRESS_HOLE_BYTES ? ['--compress', '--compress-level=1'] : [])]
+    const all = [
+      ...options,
+      ...(facts.holeBytes > COMPRESS_ABOVE_HOLE_BYTES ? ['--compress', '--compress-level=1'] : []),
+    ]
     const connection = await source.rsync(volumeId, password)
     const pull = { connection, clock: host.clock, password, options: all, into, isLive, onBytes }
     await pullWithRsync(host.kernel.processes, pull, signal)
@@ -180,7 +192,7 @@ export class TreePuller {
 }
 
 /** Waits for all copies to settle before throwing an error, since the caller may delete the target folder next. */
-async function awaitAll(...copies: readonly Promise<void>[]): Promise<void> {
+async function settleAllThenRethrow(...copies: readonly Promise<void>[]): Promise<void> {
   for (const result of await Promise.allSettled(copies)) if (result.status === 'rejected') throw result.reason
 }
 

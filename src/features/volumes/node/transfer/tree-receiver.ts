@@ -6,17 +6,17 @@ import { volumeName } from '../../../../api/swarm/volume/volume-labels.ts'
 import { humanSize } from '../../../../base/human-size.ts'
 import type { TreeStore } from '../tree-store.ts'
 import type { VolumeHost } from '../volume-host.ts'
-import { transferFailed, type Source, type VolumeStats } from './source.ts'
+import { transferFailedError, type TransferSource, type VolumeStats } from './source.ts'
 import { TreePuller } from './tree-puller.ts'
 
 /** Sync passes repeat until a pass is this short, or stops getting shorter. The final pass will take about as long. */
-const SHORT_PASS_MS = 2_000
+const CAUGHT_UP_PASS_MS = 2_000
 const PASSES_MAX = 6
 
 export interface TreeReceiverOptions {
   readonly host: VolumeHost
   readonly trees: TreeStore
-  readonly source: Source
+  readonly source: TransferSource
   readonly volumes: readonly Volume[]
   readonly treeId: string
   readonly signal: AbortSignal
@@ -58,7 +58,7 @@ export class TreeReceiver {
     await this.#open()
     let lastMs = await this.#runPass(puller => puller.first())
     this.#sinceMs = stampMs
-    for (let isShorter = true; isShorter && lastMs > SHORT_PASS_MS && this.#pass.number < PASSES_MAX;) {
+    for (let isShorter = true; isShorter && lastMs > CAUGHT_UP_PASS_MS && this.#pass.number < PASSES_MAX;) {
       const tookMs = await this.#livePass()
       isShorter = tookMs < lastMs * 0.8
       lastMs = tookMs
@@ -108,7 +108,7 @@ export class TreeReceiver {
     let neededBytes = 0
     for (const volume of volumes) {
       const facts = this.#facts[volume.id]
-      if (facts === undefined) throw transferFailed('the source does not have all volumes of the transfer')
+      if (facts === undefined) throw transferFailedError('the source does not have all volumes of the transfer')
       const copy = volume.copies.find(({ nodeId }) => nodeId === host.nodeId)
       const metadata = copy === undefined ? undefined : await trees.metadataOf(volume.id, copy.treeId)
       // A copy from another epoch was timed by another node's ctimes, so in that case all files are compared.
@@ -123,7 +123,7 @@ export class TreeReceiver {
     }
     const { bfree, bsize } = await statfs(host.volumesFolder)
     if (bfree * bsize < neededBytes)
-      throw transferFailed(
+      throw transferFailedError(
         `the disk has ${humanSize(bfree * bsize, 3)} free, and the data needs ${humanSize(neededBytes, 3)}`,
       )
   }

@@ -4,8 +4,8 @@ import { once } from 'node:events'
 import { writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
 import { join } from 'node:path'
-import { ingressState } from '../../../../../src/features/ingress/node/proxy/ingress-state.ts'
-import { proxyFiles } from '../../../../../src/features/ingress/node/proxy/proxy-config.ts'
+import { desiredProxyState } from '../../../../../src/features/ingress/node/proxy/ingress-state.ts'
+import { renderProxyConfig } from '../../../../../src/features/ingress/node/proxy/proxy-config.ts'
 import { make } from '../../../../../src/api/codec/codec.ts'
 import { certificatePair } from '../../../../support/certificate-pair.ts'
 import { eventually } from '../../../../support/until.ts'
@@ -49,9 +49,9 @@ export async function startShoal(folder: string, stacks: readonly Stack[]): Prom
     const spec = { annotations: { name: host, labels: {} }, data: Buffer.from(certificatePair(host)) }
     return [host, make('Secret', { id: host, spec, certificate: { host } })] as const
   })
-  const state = ingressState(make('NetworkTable', { networkId: 'ingress', services }), new Map(secrets))
+  const state = desiredProxyState(make('NetworkTable', { networkId: 'ingress', services }), new Map(secrets))
   const listen = { http: `${SHOAL_ADDRESS}:80`, https: `${SHOAL_ADDRESS}:443` }
-  const { files, faults } = proxyFiles(state, { folder, controlSocket: join(folder, 'control.sock'), listen })
+  const { files, faults } = renderProxyConfig(state, { folder, controlSocket: join(folder, 'control.sock'), listen })
   for (const [name, content] of Object.entries(files)) writeFileSync(join(folder, name), content)
   keepRunning('haproxy', ['-db', '-f', join(folder, 'haproxy.cfg')])
   await eventually('HAProxy answers', START_MS, () => fetch(`http://${listen.http}/`))
