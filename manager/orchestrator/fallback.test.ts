@@ -334,6 +334,18 @@ test('a failing update that is scaled to one replica keeps the good task', async
   assert.deepEqual([world.live().map(imageOf), stateOfUpdate(world)], [['a'], 'paused'])
 })
 
+test('a start-first update that is scaled to one replica keeps only one old task', async () => {
+  const world = await running({ replicated: { replicas: 2 }, update: { order: 'start-first', parallelism: 1 } })
+  await world.updateService(scaled(3))
+  await world.settle()
+  // The update begins with the third slot, whose old task has yet to start.
+  await world.updateService(withImage('stuck'))
+  await play(world, 2_000)
+  await world.updateService(scaled(1))
+  await play(world, 2_000)
+  assert.deepEqual(world.live().map(imageOf).sort(), ['a', 'stuck'])
+})
+
 test('a good task that is killed or drained during the monitor period comes back with its own version', async () => {
   for (const loss of ['killed', 'drained']) {
     const world = await running({ replicated: { replicas: 2 }, update: { parallelism: 1, monitorNs: 60e9 } })

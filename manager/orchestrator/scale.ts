@@ -48,7 +48,9 @@ function keepFallback(plan: ServicePlan, ranked: readonly Slot[], replicas: numb
   if (replicas !== 1 || !isUnderWay || !kept.every(isFallback) || kept.some(isUpdated)) return kept
   const stopsFirst = configOf(plan.service).order === 'stop-first'
   const trial = ranked.find(isUpdated) ?? ranked.find(slot => stopsFirst && !kept.includes(slot))
-  return trial === undefined ? kept : [...kept, trial]
+  if (trial === undefined) return kept
+  // With start-first one slot holds both tasks, and a second old task may take the room that the new one needs.
+  return !stopsFirst && isFallback(trial) ? [trial] : [...kept, trial]
 }
 
 function fillSlots(plan: ServicePlan, occupied: readonly Slot[], missing: number): void {
