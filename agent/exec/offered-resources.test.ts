@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import { isGpu } from '../../src/api/swarm/host/gpus.ts'
 import { writeFakeGpus } from '../../test/support/fake-gpus.ts'
 import { ProjectFolder } from '../../test/support/project-folder.ts'
-import { offeredResources } from './offered-resources.ts'
+import { offeredResources, missingGpuWarnings } from './offered-resources.ts'
 
 test('each card is offered once, and node-generic-resources limits the offer', () => {
   using folder = new ProjectFolder({ 'broken.yaml': '{' })
@@ -21,6 +21,14 @@ test('each card is offered once, and node-generic-resources limits the offer', (
       .filter(isGpu)
       .map(({ aliases }) => aliases)
   assert.deepEqual(['NVIDIA-GPU=GPU-bb', 'gpu=1', 'gpu=0', 'gpu=9'].map(indexes), [['1'], ['0'], [], ['0', '1']])
+})
+
+test('a mistyped UUID offers no other card, and gets a warning', () => {
+  using folder = new ProjectFolder({})
+  writeFakeGpus(folder.path, ['GPU-aa-1'])
+  assert.deepEqual(offeredResources(['gpu=GPU-ab'], [folder.path]), [])
+  assert.match(missingGpuWarnings(['gpu=GPU-ab'], [folder.path]).join(), /No CDI file describes GPU-ab/)
+  assert.deepEqual(missingGpuWarnings(['gpu=GPU-aa', 'gpu=2'], [folder.path]), [])
 })
 
 test('a malformed CDI file offers no card', () => {

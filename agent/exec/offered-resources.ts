@@ -1,4 +1,4 @@
-import { GPU_CDI_KIND, gpuCdiName } from '../../src/api/engine/gpu-names.ts'
+import { GPU_CDI_KIND, gpuCdiName, GPU_REMEDY } from '../../src/api/engine/gpu-names.ts'
 import type { GenericResource } from '../../src/api/generated/specs.ts'
 import { isGpuKind, isNameOfGpu } from '../../src/api/swarm/host/gpus.ts'
 import { readSpecs } from '../engine/runtime/cdi-specs.ts'
@@ -12,16 +12,38 @@ export function offeredResources(
   configured: readonly string[],
   cdiFolders: readonly string[],
 ): readonly GenericResource[] {
-  const resources = configured.map((text): GenericResource => {
-    const at = text.indexOf('=')
-    const [kind, value] = [text.slice(0, at), text.slice(at + 1)]
-    return /^\d+$/.test(value) ? { kind, discrete: Number(value) } : { kind, named: value }
-  })
-  const limits = resources.filter(({ kind }) => isGpuKind(kind))
+  const resources = configured.map(parseResource)
   const cards = findGpus(cdiFolders)
-  const listed = cards.filter(card => limits.some(({ named = '' }) => isNameOfGpu(card, named)))
-  const count = limits.length === 0 ? Infinity : limits.reduce((sum, { discrete = 1 }) => sum + discrete, 0)
-  return [...resources, ...(listed.length > 0 ? listed : cards.slice(0, count))]
+  const limits = resources.filter(({ kind }) => isGpuKind(kind))
+  if (cards.length === 0 || limits.length === 0) return [...resources, ...cards]
+  const count = limits.reduce((sum, { discrete = 1 }) => sum + discrete, 0)
+  const offered = limits.some(isGpuUuid)
+    ? cards.filter(card => limits.some(({ named = '' }) => isNameOfGpu(card, named)))
+    : cards.slice(0, count)
+  return [...resources.filter(resource => !isMissingGpu(resource, cards)), ...offered]
+}
+
+/** Warnings for `docker info` about the cards of `node-generic-resources` that no CDI file describes. */
+export function missingGpuWarnings(configured: readonly string[], cdiFolders: readonly string[]): readonly string[] {
+  const listed = configured.map(parseResource).filter(isGpuUuid)
+  const cards = listed.length === 0 ? [] : findGpus(cdiFolders)
+  return listed
+    .filter(resource => isMissingGpu(resource, cards))
+    .map(({ named }) => `WARNING: No CDI file describes ${named}. Correct node-generic-resources, or ${GPU_REMEDY}`)
+}
+
+function parseResource(text: string): GenericResource {
+  const at = text.indexOf('=')
+  const [kind, value] = [text.slice(0, at), text.slice(at + 1)]
+  return /^\d+$/.test(value) ? { kind, discrete: Number(value) } : { kind, named: value }
+}
+
+function isGpuUuid({ kind, named = '' }: GenericResource): boolean {
+  return isGpuKind(kind) && /^(GPU|MIG)-/.test(named)
+}
+
+function isMissingGpu(resource: GenericResource, cards: readonly GenericResource[]): boolean {
+  return isGpuUuid(resource) && !cards.some(card => isNameOfGpu(card, resource.named ?? ''))
 }
 
 /** nvidia-ctk lists each card by index and by UUID. The UUID is the longer name, and is stable across reboots. */

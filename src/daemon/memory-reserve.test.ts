@@ -12,6 +12,7 @@ test('the default reserve grows with the host, and leaves a custom parent cgroup
   const sizes = [0.5, 1, 8, 64].map(gib => Math.floor((reservedMemoryBytes(config, gib * GIB) ?? 0) / MIB))
   assert.deepEqual(sizes, [256, 371, 729, 2048])
   assert.equal(reservedMemoryBytes(parseDaemonConfig(['--cgroup-parent', '/own']), GIB), undefined)
+  assert.throws(() => parseDaemonConfig(['--reserved-memory', '512']), /add a unit/)
   assert.throws(() => parseDaemonConfig(['--reserved-memory', '900t']), /less than this host's memory/)
 })
 

@@ -49,6 +49,7 @@ const RESERVED_MEMORY: SettingType<number | undefined> = {
 }
 
 function checkReserve(bytes: number): number {
+  if (bytes > 0 && bytes < 2 ** 20) throw badConfig(`reserved-memory is only ${bytes} bytes; add a unit, as in 512m`)
   if (bytes >= totalmem()) throw badConfig("reserved-memory must be less than this host's memory")
   return bytes
 }

@@ -32,7 +32,7 @@ const LISTENING_SOCKET_ROW = /^ *\d+: ([0-9A-F]+):([0-9A-F]{4}) \S+ 0A /gm
 /** Address of the embedded DNS server inside containers. */
 const EMBEDDED_DNS_ADDRESS = '127.0.0.11'
 
-interface LocalIngressDeps {
+interface IngressDiagnosticsDeps {
   /** HAProxy's runtime folder. */
   readonly folder: string
   readonly netnsOf: (networkId: string) => string
@@ -44,12 +44,12 @@ interface LocalIngressDeps {
 
 /** Probes this node's HTTP ingress and reads its access log, on demand. Does no background work. */
 export class LocalIngressDiagnostics implements IngressDiagnostics {
-  readonly #deps: LocalIngressDeps
+  readonly #deps: IngressDiagnosticsDeps
   readonly #names: TaskAddressHistory
   readonly #newTables = new WorkQueue<'table'>()
   #table: NetworkTable | undefined
 
-  constructor(deps: LocalIngressDeps) {
+  constructor(deps: IngressDiagnosticsDeps) {
     this.#deps = deps
     this.#names = new TaskAddressHistory(deps.folder)
   }

@@ -75,7 +75,7 @@ export function previewConflict(message: string): ShoalError {
 }
 
 /** Marks the preview of a removed stack, so that its volumes, images and certificates are deleted. */
-export function markPreviewAndOneOffsRemoved(tx: StoreTx, stack: string): void {
+export function markPreviewForRemoval(tx: StoreTx, stack: string): void {
   const preview = previewOfStack(tx, stack)
   if (preview?.value.stack !== stack) return
   const hosts = hostsOfPreview(tx, preview)

@@ -23,7 +23,7 @@ import { cancellationOf } from '../../../base/rpc.ts'
 import {
   checkPreviewIsolation,
   confinePreview,
-  markPreviewAndOneOffsRemoved,
+  markPreviewForRemoval,
   ownsImage,
   previewConflict,
 } from './admission.ts'
@@ -35,7 +35,7 @@ export const PREVIEWS: ManagerFeature = {
   name: 'previews',
   checkSpec: checkPreviewIsolation,
   adjustStack: confinePreview,
-  onStackRemove: markPreviewAndOneOffsRemoved,
+  onStackRemove: markPreviewForRemoval,
   ownsImage,
   adjustProblems: ({ view }, findings, routes) => withoutPreviewProblems(view, routes, findings),
   kinds: [PREVIEW_RECORD],

@@ -86,7 +86,7 @@ export class PreviewReaper implements LeaderService {
     }
     await store.update(tx => {
       removePreviewArtifacts(tx, this.#routes)
-      updateAndPruneRecords(tx, this.#routes, nowMs)
+      recordHostsAndPrunePreviews(tx, this.#routes, nowMs)
     }, signal)
   }
 
@@ -124,7 +124,7 @@ export class PreviewReaper implements LeaderService {
 }
 
 /** Records the new host names of live previews, and deletes the records of removed previews after the grace period. */
-function updateAndPruneRecords(tx: StoreTx, routes: ServiceRoutes, nowMs: number): void {
+function recordHostsAndPrunePreviews(tx: StoreTx, routes: ServiceRoutes, nowMs: number): void {
   for (const record of PREVIEW_RECORD.list(tx)) {
     const { name: id, value } = record
     if (value.isRemoved) {
