@@ -272,13 +272,13 @@ test('an image with a digest is pulled, and copied from a dockerd to nodes that 
 test("an adopted backup service that mounts dockerd's volumes sees what is written after the move", async () => {
   const volumes = `type=bind,src=${lab.peer.folder}/h2/docker-data/volumes,dst=/volumes,ro`
   const onSecond = ['--constraint', 'node.hostname==h2', '--mount']
-  await service('ledger', 'echo row >>/data/rows; sleep 999', ...onSecond, 'src=rows,dst=/data')
+  await service('ledger', 'echo row >>/data/rows; sleep 999', ...onSecond, 'src=ledger,dst=/data')
   await service('backup', 'sleep 999', ...onSecond, volumes)
   await runs('docker', 'ledger 1/1', 'backup 1/1')
   await adoptSwarm(lab.hosts, lab.options({ stacks: ['backup', 'ledger'] }), lab.parts())
   assert.match(said(), /container backup\.1\.\w+ on h2 reads dockerd's volumes/)
   const backup = await lab.cli('shoal', 2, ['ps', '-qf', 'name=backup'])
-  assert.equal(await lab.cli('shoal', 2, ['exec', backup, 'cat', '/volumes/rows/_data/rows']), 'row\nrow')
+  assert.equal(await lab.cli('shoal', 2, ['exec', backup, 'cat', '/volumes/ledger/_data/rows']), 'row\nrow')
 })
 
 test('the swarm is finished only when everything has moved, and keeps its data', async () => {
