@@ -30,6 +30,7 @@ const EXPECTED = [
   // The released build omitted an image's empty fields, which API 1.50 and 1.51 have.
   /^image\.[\w:]+\.Config\.\w+: (undefined → (null|"")|(null|"") → undefined)$/,
   // As dockerd 28 shows a container.
+  /^container\.\w+\.(Host)?Config\.\w+: (undefined → (null|""|0|false)|(null|""|0|false) → undefined)$/,
   /^container\.\w+\.GraphDriver\.Data\.ID: (undefined → "\w+"|"\w+" → undefined)$/,
   /^container\.\w+\.HostConfig\.NetworkMode: ("default" → "bridge"|"bridge" → "default")$/,
   /^container\.\w+\.(State\.Health\.Log|ExecIDs)/,
