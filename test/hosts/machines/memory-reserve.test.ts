@@ -47,7 +47,7 @@ test('SSH answers, the node stays ready, and the alert names the service', optio
     },
     3000,
   )
-  assert.match(alerts, /hog[^"]*ran out of memory/)
+  assert.match(alerts, /"title":"Service hog[^"]*","text":"[^"]*ran out of memory/)
   assert.deepEqual([...new Set(states)], ['SSH, Ready'])
   assert.equal(await sh(processes), before)
   const kills = (await sh('dmesg')).match(/(?<=oom-kill:constraint=)\w+/g) ?? []
