@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { make, type Draft } from '../src/api/codec/codec.ts'
 import type { AssignmentChange, AssignmentsMessage } from '../src/api/generated/dispatcher.ts'
 import type { Task, TaskState } from '../src/api/generated/objects.ts'
-import { taskDigest } from '../src/api/calls/resumed-assignments.ts'
+import { assignmentDigest } from '../src/api/calls/resumed-assignments.ts'
 import { ShoalError } from '../src/base/errors.ts'
 import { FakeClock } from '../src/platform/clock/fake-clock.ts'
 import { SeededRandom } from '../src/platform/clock/seeded-random.ts'
@@ -284,7 +284,12 @@ test('a new session keeps the tasks that the leader omits, and reports only the 
     assert.deepEqual(world.processes.running().toSorted(), ['differs', 'same'])
     return ['same', 'differs'].filter(id => world.manager.reported(id).length > 0)
   }
-  const stale = { digests: agent.tasks().slice(1).map(taskDigest) }
+  const stale = {
+    digests: agent
+      .tasks()
+      .slice(1)
+      .map(held => assignmentDigest({ task: held })),
+  }
   assert.deepEqual(await resume({ changes: [task('differs')], stale }), ['differs'])
   assert.deepEqual(await resume({ changes: [task('same'), task('differs')] }), ['same', 'differs'], 'an older leader')
 })

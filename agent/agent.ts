@@ -32,8 +32,10 @@ const FLUSH_MS = 5_000
 /** Interval between checks for a session, and between attempts of a call. */
 const CALL_RETRY_MS = 100
 const CALL_TIMEOUT_MS = 10_000
-/** Managers answer within five seconds; the rest is for finding the next leader. */
-const SETTLE_TIMEOUT_MS = 8_000
+/** Time for finding a leader that confirms a change of the load balancers. */
+const SETTLE_SEARCH_MS = 8_000
+/** The leader answers within five seconds, or within thirty while most nodes are slow. */
+const SETTLE_TIMEOUT_MS = 35_000
 /** Time for a manager to answer when the machine shuts down. */
 const GOODBYE_MS = 2_000
 
@@ -180,13 +182,19 @@ export class Agent implements AsyncDisposable {
    * @throws ShoalError `no-session` (unavailable), or what the manager answered
    */
   async call<Req, Res>(method: RpcMethod<Req, Res>, request: Req, options: RpcCallOptions = {}): Promise<Res> {
+    return this.#retry((client, timeoutMs) => client.unary(method, request, { ...options, timeoutMs }), options)
+  }
+
+  async #retry<Res>(
+    attempt: (client: RpcClient, leftMs: number) => Promise<Res>,
+    options: RpcCallOptions,
+  ): Promise<Res> {
     const { clock } = this.#options
     const endMs = clock.monotonicMs() + (options.timeoutMs ?? CALL_TIMEOUT_MS)
     let last = noSession()
     for (let leftMs = endMs - clock.monotonicMs(); leftMs > 0; leftMs = endMs - clock.monotonicMs()) {
       try {
-        if (this.#client !== undefined)
-          return await this.#client.unary(method, request, { ...options, timeoutMs: leftMs })
+        if (this.#client !== undefined) return await attempt(this.#client, leftMs)
       } catch (error) {
         if (!(error instanceof ShoalError) || error.kind !== 'unavailable') throw error
         last = error
@@ -264,7 +272,10 @@ export class Agent implements AsyncDisposable {
     if (this.#isGoingDown) return
     try {
       const request = { taskId, withdrawn: state === 'withdrawn' }
-      await this.call(DISPATCHER_RPC.awaitBalancers, request, { signal, timeoutMs: SETTLE_TIMEOUT_MS })
+      await this.#retry(
+        client => client.unary(DISPATCHER_RPC.awaitBalancers, request, { signal, timeoutMs: SETTLE_TIMEOUT_MS }),
+        { signal, timeoutMs: SETTLE_SEARCH_MS },
+      )
     } catch (err) {
       signal.throwIfAborted()
       this.#options.logger.debug('no manager confirmed the load balancing state of a task', { taskId, state, err })

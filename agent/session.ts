@@ -1,9 +1,14 @@
 import { RepeatedCall } from '../src/api/calls/repeated-call.ts'
 import { DISPATCHER_RPC } from '../src/api/generated/methods.ts'
 import { encode } from '../src/api/codec/codec.ts'
-import type { NetworkRevision, SessionMessage, AssignmentsMessage } from '../src/api/generated/dispatcher.ts'
-import type { NodeDescription, TlsInfo, Task } from '../src/api/generated/objects.ts'
-import { omittedTasks, taskDigest } from '../src/api/calls/resumed-assignments.ts'
+import type {
+  NetworkRevision,
+  SessionMessage,
+  AssignmentsMessage,
+  Assignment,
+} from '../src/api/generated/dispatcher.ts'
+import type { NodeDescription, TlsInfo } from '../src/api/generated/objects.ts'
+import { assignmentDigest, omittedOf, restoreOmitted } from '../src/api/calls/resumed-assignments.ts'
 import { abortable } from '../src/base/async/abort.ts'
 import { delayAfter } from '../src/base/async/backoff.ts'
 import type { NodeLoad } from '../src/api/generated/load.ts'
@@ -254,7 +259,7 @@ export class Session {
     const { client, worker, logger } = this.#options
     for (;;) {
       let sequence: string | undefined
-      const held = new Map(worker.snapshot().map(task => [taskDigest(task), task]))
+      const held = new Map(worker.assignments().map(assignment => [assignmentDigest(assignment), assignment]))
       const request = { sessionId: this.#sessionId, takesNetworkChanges: true, held: { digests: [...held.keys()] } }
       for await (const message of client.stream(DISPATCHER_RPC.assignments, streamOf(request), { signal })) {
         if (message.type === 'incremental' && message.appliesTo !== sequence) {
@@ -272,14 +277,13 @@ export class Session {
     }
   }
 
-  /** Adds the omitted tasks to a complete set, and reports the others, whose status the leader may lack. */
-  #resume(message: AssignmentsMessage, held: ReadonlyMap<string, Task>): AssignmentsMessage {
+  /** Adds what was omitted to a complete set, and reports the other tasks, whose status the leader may lack. */
+  #resume(message: AssignmentsMessage, held: ReadonlyMap<string, Assignment>): AssignmentsMessage {
     const { worker, reporter } = this.#options
-    const omitted = omittedTasks(message, held)
-    const agreed = new Set(omitted.map(({ id }) => id))
+    const omitted = omittedOf(message, held)
+    const agreed = new Set(omitted.map(({ task }) => task?.id))
     for (const [taskId, status] of worker.statuses()) if (!agreed.has(taskId)) reporter.report(taskId, status)
-    const kept = omitted.map(task => ({ assignment: { task }, action: 'update' as const }))
-    return { ...message, changes: [...message.changes, ...kept] }
+    return { ...message, changes: restoreOmitted(message.changes, omitted) }
   }
 
   /**

@@ -77,6 +77,14 @@ export class Worker implements AsyncDisposable {
     return this.tasks().map(({ task, status }) => ({ ...task, status }))
   }
 
+  /** These tasks and their dependencies. */
+  assignments(): readonly Assignment[] {
+    return [
+      ...this.#executor.held().map(({ kind, value }) => ({ [kind]: value })),
+      ...this.snapshot().map(task => ({ task })),
+    ]
+  }
+
   tasks(): readonly TaskManager[] {
     return [...this.#managers.values()]
   }

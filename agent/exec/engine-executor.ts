@@ -129,6 +129,14 @@ export class EngineExecutor implements Executor {
     ]
   }
 
+  held(): readonly Dependency[] {
+    return [
+      ...Array.from(this.#secrets.values(), value => ({ kind: 'secret', value }) as const),
+      ...Array.from(this.#configs.values(), value => ({ kind: 'config', value }) as const),
+      ...this.#networks.tables().map(value => ({ kind: 'network', value }) as const),
+    ]
+  }
+
   usage(containerId: string): Promise<ContainerUsage | undefined> {
     return containerUsage(this.#options.engine.containers, containerId)
   }

@@ -1,13 +1,12 @@
 import type { NetworkTable } from '../../src/api/generated/dispatcher.ts'
-import { withChanges, type ChangedTable } from '../../src/api/engine/overlay-changes.ts'
 import { delayAfter } from '../../src/base/async/backoff.ts'
 import type { Clock, Timer } from '../../src/base/clock.ts'
-import { ShoalError } from '../../src/base/errors.ts'
 import type { Logger } from '../../src/base/logger.ts'
 import { TaskGroup } from '../../src/base/async/task-group.ts'
 import { WorkQueue } from '../../src/base/async/work-queue.ts'
 import type { Secret } from '../../src/api/generated/objects.ts'
 import type { Networks } from '../network/networks.ts'
+import { wholeTable } from './executor.ts'
 import type { IngressProxy } from './ingress-proxy.ts'
 
 /** The part of the engine that programs overlay networks. */
@@ -58,12 +57,9 @@ export class NetworkProgrammer implements AsyncDisposable {
     this.#group.run('HTTP ingress', signal => this.#runProxy(signal))
   }
 
-  /**
-   * @param table a whole table, or the changes since an earlier revision
-   * @throws `network-table-missing` (failed-precondition) without that revision: the session must start over
-   */
+  /** See wholeTable(). */
   put(table: NetworkTable): void {
-    this.#wanted.set(table.networkId, isChanged(table) ? this.#whole(table) : table)
+    this.#wanted.set(table.networkId, wholeTable(table, this.#wanted.get(table.networkId)))
     this.#dirty.add(table.networkId)
   }
 
@@ -117,17 +113,6 @@ export class NetworkProgrammer implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     await this.#group[Symbol.asyncDispose]()
     for (const { timer } of this.#retries.values()) timer.cancel()
-  }
-
-  #whole(changed: ChangedTable<NetworkTable>): NetworkTable {
-    const { networkId, changes } = changed
-    const before = this.#wanted.get(networkId)
-    if (before?.revision === changes.since) return withChanges(before, changed)
-    throw new ShoalError(
-      'failed-precondition',
-      'network-table-missing',
-      `network ${networkId} changed since revision ${changes.since}, but this node has ${before?.revision ?? 'none'}`,
-    )
   }
 
   async #run(signal: AbortSignal): Promise<void> {
@@ -198,8 +183,4 @@ export class NetworkProgrammer implements AsyncDisposable {
     this.#retries.get(networkId)?.timer.cancel()
     this.#retries.delete(networkId)
   }
-}
-
-function isChanged(table: NetworkTable): table is ChangedTable<NetworkTable> {
-  return table.changes !== undefined
 }

@@ -85,6 +85,9 @@ export class ScriptedExecutor implements Executor {
   provided(): readonly DependencyRef[] {
     return [...this.#dependencies.values()].map(refOf)
   }
+  held(): readonly Dependency[] {
+    return [...this.#dependencies.values()]
+  }
 
   networkRevisions(): ReadonlyMap<string, number> {
     return new Map(

@@ -1,47 +1,34 @@
-import { isDeepStrictEqual } from 'node:util'
-import type { NetworkAttachment, Node } from '../../src/api/generated/objects.ts'
-import { isTaskLive, stateOf } from '../../src/api/swarm/task-state.ts'
+import type { NetworkAttachment, Node, Task } from '../../src/api/generated/objects.ts'
+import { stateOf, occupiesNode } from '../../src/api/swarm/task-state.ts'
+import { memoize } from '../../src/base/memoize.ts'
 import { addressesOf, attachmentOf, type Allocation } from './allocation.ts'
 import { hasIpv6, isAddressed } from './network-roles.ts'
 import { fullNetwork } from './shortages.ts'
-import type { UsedNetworks } from './used-networks.ts'
 
-const NONE: ReadonlySet<string> = new Set()
+/** Sorted ids of the networks that a node's tasks use. A view returns the same list until one of the tasks changes. */
+const usedNetworks = memoize((tasks: readonly Task[]): readonly string[] => {
+  const used = new Set<string>()
+  for (const task of tasks) if (occupiesNode(task)) for (const { networkId } of task.networks) used.add(networkId)
+  return [...used].sort()
+})
 
 /** Allocates each node's own address on its overlays: the ingress network, and the networks of its live tasks. */
-export function allocateNodes(allocation: Allocation, used: UsedNetworks, nowMs: number): void {
+export function allocateNodes(allocation: Allocation, nowMs: number): void {
   const ingress = allocation.ingress()
-  const everywhere = ingress !== undefined && isAddressed(ingress) ? [ingress.id] : []
-  const others = [...allocation.networks()].some(network => network !== ingress && isAddressed(network))
+  const everywhere = isAddressed(ingress) ? [ingress.id] : []
+  const others = new Set<string>()
+  for (const network of allocation.networks()) if (network !== ingress && isAddressed(network)) others.add(network.id)
   const unattached = new Map<string, Node>()
   for (const node of allocation.view.list('node')) {
-    // Most tasks have no network of their own. Skipping them early matters with thousands of nodes.
-    const own = others ? used.of(allocation.view.tasksOfNode(node.id)) : NONE
-    const wanted = own.size === 0 ? everywhere : wantedNetworks(allocation, own)
-    if (isAttached(allocation, node, wanted)) continue
+    const own = others.size === 0 ? [] : usedNetworks(allocation.view.tasksOfNode(node.id))
+    const wanted = everywhere.concat(own.filter(id => others.has(id)))
     const attachments = attach(allocation, node, wanted)
     if (attachments.length < wanted.length) unattached.set(node.id, node)
     // Without a new address there must be no write, or the decision would never settle.
-    if (attachments.length === 0 && node.attachments.length === 0) continue
-    if (!isDeepStrictEqual(node.attachments, attachments)) allocation.putNode({ ...node, attachments })
+    if (attachments.length !== node.attachments.length || attachments.some((each, at) => each !== node.attachments[at]))
+      allocation.putNode({ ...node, attachments })
   }
   if (unattached.size > 0) explainHeldTasks(allocation, unattached, nowMs)
-}
-
-function wantedNetworks(allocation: Allocation, used: ReadonlySet<string>): string[] {
-  const ingress = allocation.ingress()
-  const own = [...used].filter(id => id !== ingress?.id).sort()
-  return [...(ingress === undefined ? [] : [ingress.id]), ...own].filter(id => isAddressed(allocation.network(id)))
-}
-
-function isAttached(allocation: Allocation, node: Node, networkIds: readonly string[]): boolean {
-  return (
-    node.attachments.length === networkIds.length &&
-    networkIds.every((id, at) => {
-      const attachment = node.attachments[at]
-      return attachment?.networkId === id && isWhole(allocation, attachment)
-    })
-  )
 }
 
 /** False for an attachment by an older leader, which gave no IPv6 address. */
@@ -72,12 +59,11 @@ function explainHeldTasks(allocation: Allocation, nodes: ReadonlyMap<string, Nod
   const ingress = allocation.ingress()
   if (ingress === undefined) return
   const reason = fullNetwork(ingress)
-  for (const task of allocation.view.tasksWith('networks')) {
+  for (const task of allocation.view.tasksOnNetwork(ingress.id)) {
     const { status } = task
-    const node = stateOf(task) === 'assigned' && isTaskLive(task) ? nodes.get(task.nodeId) : undefined
+    const node = stateOf(task) === 'assigned' ? nodes.get(task.nodeId) : undefined
     if (node === undefined || status === undefined) continue
     const err = `node ${node.description?.hostname ?? node.id} has no address for published ports: ${reason}`
-    if (status.err !== err && task.networks.some(({ networkId }) => networkId === ingress.id))
-      allocation.putTask({ ...task, status: { ...status, err, appliedAtMs: nowMs } })
+    if (status.err !== err) allocation.putTask({ ...task, status: { ...status, err, appliedAtMs: nowMs } })
   }
 }

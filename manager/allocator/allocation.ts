@@ -1,5 +1,4 @@
 import type { Network, NetworkAttachment, Node, Service, Task } from '../../src/api/generated/objects.ts'
-import { isTaskLive } from '../../src/api/swarm/task-state.ts'
 import { familyOf } from '../../src/base/ip-address.ts'
 import type { StoreView, StoreWrite } from '../store/object-store.ts'
 import { AddressSpace } from './address-space.ts'
@@ -33,12 +32,14 @@ export class Allocation {
   readonly #services: Map<string, Service>
   readonly #changed = new Map<string, StoreWrite>()
   readonly #gaveOut = new Set<string>()
-  #spaces: Map<string, Spaces> | undefined
+  readonly #spaces = new Map<string, Spaces>()
+  readonly #ingressId: string | undefined
 
   constructor(view: StoreView) {
     this.view = view
     this.#networks = new Map(view.list('network').map(network => [network.id, network]))
     this.#services = new Map(view.list('service').map(service => [service.id, service]))
+    this.#ingressId = view.list('network').find(network => network.spec?.ingress === true)?.id
   }
 
   networks(): Iterable<Network> {
@@ -54,8 +55,7 @@ export class Allocation {
     return this.#services.get(id)
   }
   ingress(): Network | undefined {
-    for (const network of this.#networks.values()) if (network.spec?.ingress === true) return network
-    return undefined
+    return this.#networks.get(this.#ingressId ?? '')
   }
 
   putNetwork(network: Network): void {
@@ -81,9 +81,7 @@ export class Allocation {
     networkId: string,
     options: { readonly wanted?: readonly string[]; readonly held?: Partial<Addresses> } = {},
   ): Addresses | undefined {
-    // Lazy, because most decisions need no address.
-    this.#spaces ??= this.#collectSpaces()
-    const { ipv4, ipv6 } = this.#spaces.get(networkId) ?? {}
+    const { ipv4, ipv6 } = this.#spacesOf(networkId)
     if (ipv4 === undefined && ipv6 === undefined) return undefined
     const { wanted = [], held = {} } = options
     const wantedOf = (family: 4 | 6): string => wanted.find(address => familyOf(address) === family) ?? ''
@@ -98,15 +96,14 @@ export class Allocation {
 
   /** The family of which no address is left on the network, if any. */
   fullFamily(networkId: string): 'ipv4' | 'ipv6' | undefined {
-    this.#spaces ??= this.#collectSpaces()
-    const { ipv4, ipv6 } = this.#spaces.get(networkId) ?? {}
+    const { ipv4, ipv6 } = this.#spacesOf(networkId)
     if (ipv4?.isFull === true) return 'ipv4'
     return ipv6?.isFull === true ? 'ipv6' : undefined
   }
 
   /** Returns the addresses of an allocation that could not be completed. */
   releaseAddresses(networkId: string, { address, address6 }: Partial<Addresses>): void {
-    const { ipv4, ipv6 } = this.#spaces?.get(networkId) ?? {}
+    const { ipv4, ipv6 } = this.#spacesOf(networkId)
     if (address !== undefined) ipv4?.release(address)
     if (address6 !== undefined) ipv6?.release(address6)
   }
@@ -122,7 +119,7 @@ export class Allocation {
     if (this.#changed.size === 0) return []
     for (const networkId of this.#gaveOut) {
       const network = this.#networks.get(networkId)
-      const { ipv4, ipv6 } = this.#spaces?.get(networkId) ?? {}
+      const { ipv4, ipv6 } = this.#spacesOf(networkId)
       if (network?.state === undefined) continue
       const lastOffset = ipv4?.lastOffset ?? 0
       const lastOffset6 = ipv6?.lastOffset
@@ -135,23 +132,27 @@ export class Allocation {
     return [...this.#changed.values()]
   }
 
-  #collectSpaces(): Map<string, Spaces> {
-    const spaces = new Map<string, Spaces>()
-    for (const network of this.#networks.values())
-      spaces.set(network.id, {
-        ipv4: hasIpv4(network) ? new AddressSpace(network) : undefined,
-        ipv6: hasIpv6(network) ? new Ipv6Space(network) : undefined,
-      })
-    const reserveIn = (networkId: string, { address, address6 }: Partial<Addresses>): void => {
-      const { ipv4, ipv6 } = spaces.get(networkId) ?? {}
-      if (address !== undefined) ipv4?.reserve(address)
-      if (address6 !== undefined) ipv6?.reserve(address6)
+  /** Computed at the first use, because a decision needs addresses of few networks. */
+  #spacesOf(networkId: string): Spaces {
+    const known = this.#spaces.get(networkId)
+    if (known !== undefined) return known
+    const network = this.#networks.get(networkId)
+    const spaces = {
+      ipv4: hasIpv4(network) ? new AddressSpace(network) : undefined,
+      ipv6: hasIpv6(network) ? new Ipv6Space(network) : undefined,
     }
-    const reserve = (attachment: NetworkAttachment): void => reserveIn(attachment.networkId, addressesOf(attachment))
-    for (const service of this.#services.values())
-      for (const vip of service.endpoint?.virtualIps ?? []) reserveIn(vip.networkId, vip)
-    for (const node of this.view.list('node')) node.attachments.forEach(reserve)
-    for (const task of this.view.tasksWith('networks')) if (isTaskLive(task)) task.networks.forEach(reserve)
+    const reserve = ({ address, address6 }: Partial<Addresses>): void => {
+      if (address !== undefined) spaces.ipv4?.reserve(address)
+      if (address6 !== undefined) spaces.ipv6?.reserve(address6)
+    }
+    const reserveOwn = (attachments: readonly NetworkAttachment[]): void => {
+      for (const attachment of attachments) if (attachment.networkId === networkId) reserve(addressesOf(attachment))
+    }
+    for (const service of this.view.list('service'))
+      for (const vip of service.endpoint?.virtualIps ?? []) if (vip.networkId === networkId) reserve(vip)
+    for (const node of this.view.nodesOnNetwork(networkId)) reserveOwn(node.attachments)
+    for (const task of this.view.tasksOnNetwork(networkId)) reserveOwn(task.networks)
+    this.#spaces.set(networkId, spaces)
     return spaces
   }
 }

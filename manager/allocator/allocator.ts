@@ -7,7 +7,6 @@ import { allocateEndpoints } from './allocate-endpoints.ts'
 import { allocateNetworks } from './allocate-networks.ts'
 import { allocateNodes } from './allocate-nodes.ts'
 import { allocateTasks } from './allocate-tasks.ts'
-import { UsedNetworks } from './used-networks.ts'
 
 const KEY = 'cluster'
 
@@ -18,7 +17,6 @@ const KEY = 'cluster'
  */
 export class Allocator implements Reconciler {
   readonly name = 'allocator'
-  readonly #used = new UsedNetworks()
 
   keys(): Iterable<string> {
     return [KEY]
@@ -32,7 +30,7 @@ export class Allocator implements Reconciler {
     const allocation = new Allocation(view)
     allocateNetworks(allocation)
     allocateEndpoints(allocation)
-    allocateNodes(allocation, this.#used, nowMs)
+    allocateNodes(allocation, nowMs)
     const hasMore = allocateTasks(allocation, nowMs)
     const writes = allocation.writes()
     return hasMore ? { writes, wakeAtMs: nowMs } : { writes }

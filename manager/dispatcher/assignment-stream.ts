@@ -1,5 +1,5 @@
 import type { Assignment, AssignmentsMessage, AssignmentsRequest } from '../../src/api/generated/dispatcher.ts'
-import { omitHeldTasks } from '../../src/api/calls/resumed-assignments.ts'
+import { omitHeld } from '../../src/api/calls/resumed-assignments.ts'
 import type { Clock } from '../../src/base/clock.ts'
 import type { StoreView } from '../store/object-store.ts'
 import { assignmentSet, diffAssignments, type AssignmentSet } from './assignment-set.ts'
@@ -18,6 +18,8 @@ export interface AssignmentStreamParts {
   readonly sessionCount: () => number
   /** Shared by all streams; a message costs 1. */
   readonly rounds: StoreRounds
+  /** The same for the first message of each stream, which costs the node's number of tasks. */
+  readonly completeRounds: StoreRounds
   readonly tables: NetworkTableCache
   readonly incrementalTables: IncrementalTables
   readonly secrets: PluginSecrets
@@ -34,6 +36,13 @@ export async function* streamAssignments(
   const { changed, signal } = session.open('assignments', caller)
   const pacer = new SendPacer(parts.clock, parts.sessionCount)
   session.takesNetworkChanges = request.takesNetworkChanges === true
+  if (parts.completeRounds.isNeeded)
+    await parts.completeRounds.wait(() => {
+      signal.throwIfAborted()
+      return 1 + parts.view().tasksOfNode(session.nodeId).length
+    })
+  signal.throwIfAborted()
+  changed.takeAll()
   let sent = new Map<string, Assignment>()
   let taskIds = new Set([EVERYTHING])
   for (let sequence = 0; ;) {
@@ -45,7 +54,7 @@ export async function* streamAssignments(
       session.sent = sent = set
     } else applyChanges(sent, changes)
     if (sequence === 0)
-      yield { type: 'complete', appliesTo: '', resultsIn: String(++sequence), ...omitHeldTasks(changes, request.held) }
+      yield { type: 'complete', appliesTo: '', resultsIn: String(++sequence), ...omitHeld(changes, request.held) }
     else if (changes.length > 0)
       yield { type: 'incremental', appliesTo: String(sequence), resultsIn: String(++sequence), changes }
     await changed.ready(signal)

@@ -27,6 +27,7 @@ async function setUp(states: readonly NodeStatus['state'][]) {
     clock,
     logger: new MemoryLogger(),
     view: () => store.view(),
+    lagMs: () => 0,
     tableOf: () => shared,
   })
   const sendTable = (revision: number, ready: boolean | undefined): void => {

@@ -6,7 +6,7 @@ import type { Logger } from '../../src/base/logger.ts'
 import type { StoreView } from '../store/object-store.ts'
 import { hasAddress, type SharedTable } from './build-network-table.ts'
 
-/** Longest wait for the confirmations of all nodes. */
+/** Longest wait for the confirmations of all nodes, unless most of them are slow. */
 const CONFIRM_LIMIT_MS = 5_000
 /** Longest wait for nodes of earlier versions, which confirm their tables with heartbeats only. */
 const HEARTBEAT_ONLY_LIMIT_MS = 2_000
@@ -41,6 +41,7 @@ export class BalancerWaits {
   readonly #logger: Logger
   readonly #view: () => StoreView
   readonly #tableOf: (networkId: string) => SharedTable | undefined
+  readonly #lagMs: () => number
   readonly #applied = new Map<string, Applied>()
   readonly #waits = new Set<Wait>()
 
@@ -50,7 +51,10 @@ export class BalancerWaits {
     readonly logger: Logger
     readonly view: () => StoreView
     readonly tableOf: (networkId: string) => SharedTable | undefined
+    /** See NetworkTablePacer.lagMs. */
+    readonly lagMs: () => number
   }) {
+    this.#lagMs = options.lagMs
     this.#clock = options.clock
     this.#logger = options.logger
     this.#view = options.view
@@ -59,7 +63,7 @@ export class BalancerWaits {
 
   /**
    * Resolves when each node on the task's networks sends clients to the task, or no longer does (`isWithdrawn`); at the
-   * latest after CONFIRM_LIMIT_MS.
+   * latest after CONFIRM_LIMIT_MS and twice the lag: once for the table to leave, once for the nodes to apply it.
    * @returns ids of the nodes that did not confirm the change
    */
   async until(task: Task, isWithdrawn: boolean, signal: AbortSignal): Promise<readonly string[]> {
@@ -71,7 +75,9 @@ export class BalancerWaits {
     const heartbeatOnly = this.#clock.after(HEARTBEAT_ONLY_LIMIT_MS, () =>
       this.#drop(wait, id => !this.#of(id).confirmsAtOnce),
     )
-    const limit = this.#clock.after(CONFIRM_LIMIT_MS, finish)
+    let limit = this.#clock.after(CONFIRM_LIMIT_MS, () => {
+      limit = this.#clock.after(2 * this.#lagMs(), finish)
+    })
     try {
       this.#decide(wait)
       await abortable(done, signal)
@@ -97,8 +103,12 @@ export class BalancerWaits {
       applied.revisions.set(networkId, Math.max(revision, applied.revisions.get(networkId) ?? 0))
       if (revision >= (applied.missed.get(networkId) ?? Infinity)) applied.missed.delete(networkId)
     }
-    for (const wait of this.#waits)
-      this.#drop(wait, (id, networkId, revision) => id === nodeId && this.hasApplied(id, networkId, revision))
+    for (const wait of this.#waits) {
+      for (const [networkId, missing] of wait.open)
+        if (missing !== undefined && this.hasApplied(nodeId, networkId, missing.revision))
+          missing.nodeIds.delete(nodeId)
+      finishIfConfirmed(wait)
+    }
   }
 
   /** Whether the node has confirmed this revision of the network's table, or a later one. */
@@ -137,23 +147,20 @@ export class BalancerWaits {
       if (known !== undefined || (table !== undefined && !hasChange(table, wait))) continue
       const revision = table?.revision ?? 0
       // From the store, because the table lists no nodes without an address of their own (D-955).
-      const nodes = table === undefined ? [] : view.list('node').filter(node => isUp(node) && isOn(node, networkId))
+      const nodes = table === undefined ? [] : view.nodesOnNetwork(networkId).filter(isUp)
       const waitedFor = nodes
         .map(({ id }) => id)
         .filter(id => !this.hasApplied(id, networkId, revision) && !this.#of(id).missed.has(networkId))
       wait.open.set(networkId, { revision, nodeIds: new Set(waitedFor) })
     }
-    this.#drop(wait, () => false)
+    finishIfConfirmed(wait)
   }
 
   /** Stops waiting for these nodes, and ends the wait when none is left. */
-  #drop(wait: Wait, isDone: (nodeId: string, networkId: string, revision: number) => boolean): void {
-    for (const [networkId, missing] of wait.open) {
-      if (missing === undefined) continue
-      for (const id of missing.nodeIds) if (isDone(id, networkId, missing.revision)) missing.nodeIds.delete(id)
-      if (missing.nodeIds.size === 0) wait.open.delete(networkId)
-    }
-    if (wait.open.size === 0) wait.finish()
+  #drop(wait: Wait, isDone: (nodeId: string) => boolean): void {
+    for (const missing of wait.open.values())
+      for (const id of missing?.nodeIds ?? []) if (isDone(id)) missing?.nodeIds.delete(id)
+    finishIfConfirmed(wait)
   }
 
   #noteMissed({ task, isWithdrawn, open }: Wait): readonly string[] {
@@ -181,6 +188,11 @@ export class BalancerWaits {
   }
 }
 
+function finishIfConfirmed({ open, finish }: Wait): void {
+  for (const [networkId, missing] of open) if (missing?.nodeIds.size === 0) open.delete(networkId)
+  if (open.size === 0) finish()
+}
+
 function hasChange({ endpoints }: SharedTable, { task, isWithdrawn }: Wait): boolean {
   const endpoint = endpoints.find(({ taskId }) => taskId === task.id)
   return isWithdrawn ? endpoint?.ready !== true : endpoint !== undefined
@@ -189,8 +201,4 @@ function hasChange({ endpoints }: SharedTable, { task, isWithdrawn }: Wait): boo
 /** Includes unknown and disconnected nodes: they go on balancing while they look for this leader. */
 function isUp({ status }: Node): boolean {
   return status !== undefined && status.state !== 'down'
-}
-
-function isOn(node: Node, networkId: string): boolean {
-  return node.attachments.some(attachment => attachment.networkId === networkId)
 }

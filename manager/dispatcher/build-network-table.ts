@@ -1,5 +1,6 @@
 import type { NetworkEndpoint, NetworkNode, NetworkService, NetworkTable } from '../../src/api/generated/dispatcher.ts'
 import type { Cluster, Network, NetworkAttachment, Node, Service, Task } from '../../src/api/generated/objects.ts'
+import type { NetworkAttachmentConfig } from '../../src/api/generated/specs.ts'
 import { readAffinityLabel } from '../../src/api/swarm/labels/affinity.ts'
 import { checksResponses } from '../../src/api/swarm/checked-update.ts'
 import { closesPorts } from '../../src/api/swarm/labels/closed-ports.ts'
@@ -21,7 +22,7 @@ import { groupOf, publicAliases, removedServices } from './service-groups.ts'
 import { withReach } from './service-reach.ts'
 
 /** The part of the store that tables are built from. */
-export type NetworkObjects = Pick<StoreView, 'version' | 'get' | 'list' | 'cluster'>
+export type NetworkObjects = Pick<StoreView, 'version' | 'get' | 'list' | 'cluster' | 'nodesOnNetwork'>
 
 const VXLAN_PORT_DEFAULT = 4789
 const SHORT_ID_LENGTH = 12
@@ -32,28 +33,36 @@ export type SharedTable = Omit<NetworkTable, 'nodeAddress' | 'nodeAddress6' | 'n
   readonly withoutHttp?: ReadonlySet<string>
 }
 
-/** Endpoints of earlier tables with the nodes that they were built from, since most tasks do not change. */
-export type KnownEndpoints = WeakMap<Task, { readonly node: Node; readonly endpoint: NetworkEndpoint }>
+/** Entries of a network's earlier tables. Most do not change, and tables that share them are compared quickly. */
+export interface KnownEntries {
+  readonly endpoints: WeakMap<Task, { readonly node: Node; readonly endpoint: NetworkEndpoint }>
+  readonly nodes: WeakMap<Node, NetworkNode | undefined>
+}
+
+export function createKnownEntries(): KnownEntries {
+  return { endpoints: new WeakMap(), nodes: new WeakMap() }
+}
 
 /**
  * Builds what the data path needs of a network: addresses, names, and the backends of each virtual IP. A pure function
  * of the objects. An endpoint is `ready` only while its task serves and is desired to run, so that a task leaves DNS
  * and the virtual IP before it stops.
  * @param tasks all tasks attached to the network
- * @param known endpoints of the same network, updated by the call
+ * @param known entries of the same network, updated by the call
  * @param routes read from labels for earlier tables
  */
 export function buildSharedTable(
   view: NetworkObjects,
   network: Network,
   tasks: readonly Task[],
-  known: KnownEndpoints = new WeakMap(),
+  known = createKnownEntries(),
   routes = new ServiceRoutes(),
 ): SharedTable {
   const isOverlay = isOverlayNetwork(network)
   // Other drivers keep their endpoints on each host (D-925).
-  const endpoints = isOverlay ? endpointsOf(view, network.id, tasks, known) : []
-  const members = view.list('node').filter(node => attachmentOn(node, network.id) !== undefined)
+  const endpoints = isOverlay ? endpointsOf(view, network.id, tasks, known.endpoints) : []
+  const members = view.nodesOnNetwork(network.id)
+  for (const node of members) if (!known.nodes.has(node)) known.nodes.set(node, nodeOf(node, network.id))
   const config = network.state?.ipam?.configs[0]
   const options = network.state?.options ?? {}
   return {
@@ -70,7 +79,7 @@ export function buildSharedTable(
     encrypted: 'encrypted' in options,
     vxlanPort: view.cluster()?.dataPathPort || VXLAN_PORT_DEFAULT,
     endpoints,
-    nodes: members.flatMap(node => nodeOf(node, network.id) ?? []),
+    nodes: members.flatMap(node => known.nodes.get(node) ?? []),
     ...linkMtuOf(members),
     ...(closesPorts(view.cluster()) && { closesPorts: true }),
     services: isOverlay
@@ -117,7 +126,7 @@ function endpointsOf(
   view: NetworkObjects,
   networkId: string,
   tasks: Iterable<Task>,
-  known: KnownEndpoints,
+  known: KnownEntries['endpoints'],
 ): NetworkEndpoint[] {
   const endpoints: NetworkEndpoint[] = []
   for (const task of tasks) {
@@ -193,11 +202,10 @@ function servicesOf(
     if (endpoint.ready) known.push(endpoint)
   }
   const services: NetworkService[] = []
+  const isThis = ({ target }: NetworkAttachmentConfig): boolean => target === network.id
   for (const service of view.list('service')) {
     const vip = service.endpoint?.virtualIps.find(candidate => candidate.networkId === network.id)
-    const config = [...(service.spec?.task?.networks ?? []), ...(service.spec?.networks ?? [])].find(
-      candidate => candidate.target === network.id,
-    )
+    const config = service.spec?.task?.networks.find(isThis) ?? service.spec?.networks.find(isThis)
     if (vip === undefined && config === undefined && !backends.has(service.id)) continue
     const name = service.spec?.annotations?.name ?? ''
     services.push({
@@ -281,7 +289,7 @@ export function addressOn(node: Node, networkId: string): string {
   return attachment?.addresses[0] ?? attachment?.address6 ?? ''
 }
 
-function attachmentOn(node: Node, networkId: string): NetworkAttachment | undefined {
+export function attachmentOn(node: Node, networkId: string): NetworkAttachment | undefined {
   return node.attachments.find(attachment => attachment.networkId === networkId)
 }
 

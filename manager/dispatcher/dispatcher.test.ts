@@ -9,7 +9,7 @@ import type {
   SessionRequest,
 } from '../../src/api/generated/dispatcher.ts'
 import type { StoreObject, TaskState } from '../../src/api/generated/objects.ts'
-import { taskDigest } from '../../src/api/calls/resumed-assignments.ts'
+import { assignmentDigest } from '../../src/api/calls/resumed-assignments.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import type { RpcContext } from '../../src/base/rpc.ts'
 import { FakeClock } from '../../src/platform/clock/fake-clock.ts'
@@ -47,15 +47,15 @@ test('nodes of a large cluster that wait too long to register are refused, but n
   let release = (): void => {}
   t.mock.method(world.clock, 'sleep', () => new Promise<void>(resolve => (release = resolve)))
   await world.clock.advance(10_000)
-  for (let at = 0; at < 50; at++) await world.register(`n${at}`)
+  for (let at = 0; at < 200; at++) await world.register(`n${at}`)
   await world.clock.advance(10_000)
-  const refused = ['n0', 'n50'].map(id => rejectsWith(world.register(id), 'unavailable', 'too-many-registrations'))
+  const refused = ['n0', 'n200'].map(id => rejectsWith(world.register(id), 'unavailable', 'too-many-registrations'))
   await world.clock.advance(14_000)
   release()
   await Promise.all(refused)
-  const states = ['n0', 'n1', 'n50', 'n51'].map(id => world.store.view().get('node', id)?.status?.state)
+  const states = ['n0', 'n1', 'n200', 'n201'].map(id => world.store.view().get('node', id)?.status?.state)
   assert.deepEqual(states, ['ready', 'down', 'unknown', 'down'])
-  await world.register('n50')
+  await world.register('n200')
 })
 
 test('a removed node cannot register', async () => {
@@ -245,7 +245,9 @@ test('a node gets only the tasks that differ from those that it has', async () =
     make('Task', { id, nodeId: 'n1', desiredState, status: { state } })
   const stored = [task('same'), task('ended'), task('stopped', 'running', 'shutdown'), task('new')]
   await using world = await setUp([{ node: { id: 'n1' } }, ...stored.map(each => ({ task: each }))])
-  const digests = [task('same'), task('ended', 'failed'), task('stopped'), task('gone')].map(taskDigest)
+  const digests = [task('same'), task('ended', 'failed'), task('stopped'), task('gone')].map(held =>
+    assignmentDigest({ task: held }),
+  )
   const stream = await world.assignments('n1', { held: { digests } })
   const first = await stream.next()
   assert.deepEqual(kinds(first), ['update task ended', 'update task new', 'update task stopped'])
@@ -499,7 +501,7 @@ test('the dispatcher delays the next version of a large network table in proport
   await create(1002)
   await world.clock.advance(15)
   assert.equal(isSent, false)
-  await world.clock.advance(10)
+  await world.clock.advance(15)
   assert.equal(endpoints(await next), 1003)
 })
 

@@ -62,6 +62,8 @@ const HEARTBEAT_JITTER_MS = 500
  * tasks in that time, so about ten share each message and its reports, which cost more than their tasks.
  */
 const MESSAGES_PER_ROUND_MAX = 50
+/** Tasks of complete sets in one round. Heartbeats and registrations are answered between the rounds. */
+const TASKS_PER_ROUND_MAX = 5_000
 
 export interface DispatcherComponents extends SessionMessageParts {
   readonly store: ObjectStore
@@ -108,6 +110,7 @@ export class Dispatcher implements AsyncDisposable {
   readonly #unknownNodes: UnknownNodes
   readonly #registrations: RegistrationPacer
   readonly #messageRounds: StoreRounds
+  readonly #completeRounds: StoreRounds
   #isStopping = false
 
   constructor(components: DispatcherComponents) {
@@ -119,6 +122,7 @@ export class Dispatcher implements AsyncDisposable {
       clock,
       logger,
       view: () => store.view(),
+      lagMs: () => this.#tablePacer.lagMs,
       tableOf: networkId => this.#tables.sharedTable(networkId),
     })
     this.#tablePacer = new NetworkTablePacer({
@@ -134,6 +138,7 @@ export class Dispatcher implements AsyncDisposable {
     })
     this.#registrations = new RegistrationPacer(components)
     this.#messageRounds = new StoreRounds(components, MESSAGES_PER_ROUND_MAX)
+    this.#completeRounds = new StoreRounds(components, TASKS_PER_ROUND_MAX)
     this.#unknownNodes = new UnknownNodes({
       store,
       clock,
@@ -189,7 +194,6 @@ export class Dispatcher implements AsyncDisposable {
       await this.#markDown(session.nodeId, GOING_DOWN, context.signal)
       return { periodMs }
     }
-    this.#expectBeat(session, periodMs)
     this.#balancers.confirm(session.nodeId, request.appliedNetworks)
     this.#tablePacer.confirmed(session.nodeId)
     const { tlsInfo } = request
@@ -241,6 +245,7 @@ export class Dispatcher implements AsyncDisposable {
         view: () => this.#deps.store.view(),
         sessionCount: () => this.#sessions.size,
         rounds: this.#messageRounds,
+        completeRounds: this.#completeRounds,
         tables: this.#tables,
         incrementalTables: this.#incrementalTables,
         secrets: this.#secrets,
@@ -298,7 +303,7 @@ export class Dispatcher implements AsyncDisposable {
     // Twice the grace, because the agent may wait as long as the usual one before it asks again.
     if (known !== undefined) this.#expectBeat(known, 2 * heartbeatPeriodMsOf(store.view().cluster()))
     this.#unknownNodes.heard(nodeId)
-    await this.#registrations.wait(store.view().tasksOfNode(nodeId).length, signal)
+    await this.#registrations.wait(signal)
     this.#checkLeads()
   }
 
@@ -306,6 +311,7 @@ export class Dispatcher implements AsyncDisposable {
     if (this.#isStopping) throw leadsNoMore()
   }
 
+  /** Any call of a session counts as a heartbeat: a busy node sends reports long before its timers fire. */
   #sessionOf(sessionId: string, context: RpcContext): NodeSession {
     const session = this.#sessions.get(callerOf(context))
     if (session === undefined) throw nodeNotRegistered(callerOf(context))
@@ -315,6 +321,7 @@ export class Dispatcher implements AsyncDisposable {
         'session-invalid',
         'session invalid: the node has registered again since',
       )
+    this.#expectBeat(session, heartbeatPeriodMsOf(this.#deps.store.view().cluster()))
     return session
   }
 

@@ -2,15 +2,17 @@ import { isDeepStrictEqual } from 'node:util'
 import { closesPorts } from '../../src/api/swarm/labels/closed-ports.ts'
 import { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
 import type { NetworkTable } from '../../src/api/generated/dispatcher.ts'
-import type { Node, Service, Task } from '../../src/api/generated/objects.ts'
-import { isTaskLive } from '../../src/api/swarm/task-state.ts'
+import type { Node, Service } from '../../src/api/generated/objects.ts'
+import { concernsTasks } from '../store/node-changes.ts'
 import type { StoreChange, StoreCommit, StoreView } from '../store/object-store.ts'
 import {
   isAddressedAs,
   buildNetworkTable,
   buildSharedTable,
-  type KnownEndpoints,
+  type KnownEntries,
   type SharedTable,
+  attachmentOn,
+  createKnownEntries,
 } from './build-network-table.ts'
 
 /**
@@ -19,18 +21,13 @@ import {
  */
 export class NetworkTableCache {
   #view: StoreView
-  readonly #tasks = new Map<string, Map<string, Task>>()
   readonly #shared = new Map<string, SharedTable>()
-  readonly #stale = new Set<string>()
-  readonly #endpoints = new Map<string, KnownEndpoints>()
+  readonly #entries = new Map<string, KnownEntries>()
   readonly #routes = new ServiceRoutes()
-  /** Networks whose newest tasks are still at the end of `#tasks`. */
-  readonly #unsorted = new Set<string>()
   readonly #tables = new WeakMap<SharedTable, Map<string, NetworkTable>>()
 
   constructor(view: StoreView) {
     this.#view = view
-    this.#reload(view)
   }
 
   /**
@@ -40,26 +37,22 @@ export class NetworkTableCache {
   observe(commit: StoreCommit): readonly string[] {
     this.#view = commit.view
     if (commit.changes !== 'all') return commit.changes.flatMap(change => this.#touchedBy(change))
-    this.#reload(commit.view)
     return [...new Set([...this.#shared.keys(), ...commit.view.list('network').map(network => network.id)])]
   }
 
-  /** Marks these networks' tables as stale: the next read builds them again. */
-  refresh(networkIds: Iterable<string>): void {
-    for (const id of networkIds) {
-      this.#stale.add(id)
-      if (this.#view.get('network', id) === undefined) this.#forget(id)
-    }
+  /** Builds the cached tables of these networks again. @returns the networks whose tables changed */
+  refresh(networkIds: Iterable<string>): readonly string[] {
+    return [...networkIds].filter(id => this.#shared.has(id) && this.#shared.get(id) !== this.#build(id))
   }
 
   /** Number of networks with cached data. */
   get size(): number {
-    return new Set([...this.#tasks.keys(), ...this.#shared.keys(), ...this.#endpoints.keys(), ...this.#stale]).size
+    return new Set([...this.#shared.keys(), ...this.#entries.keys()]).size
   }
 
-  /** Approximate number of endpoints in the table, which is its cost to send. */
+  /** Number of endpoints in the cached table, which is its cost to send. */
   endpointCount(networkId: string): number {
-    return this.#tasks.get(networkId)?.size ?? 0
+    return this.#shared.get(networkId)?.endpoints.length ?? 0
   }
 
   /** The network's table for one node; undefined if the network does not exist. */
@@ -76,17 +69,19 @@ export class NetworkTableCache {
 
   /** The part of the table that is the same for all nodes, as of the last refresh(). */
   sharedTable(networkId: string): SharedTable | undefined {
+    return this.#shared.get(networkId) ?? this.#build(networkId)
+  }
+
+  #build(networkId: string): SharedTable | undefined {
     const known = this.#shared.get(networkId)
-    if (known !== undefined && !this.#stale.has(networkId)) return known
-    this.#stale.delete(networkId)
     const network = this.#view.get('network', networkId)
     if (network === undefined) {
       this.#forget(networkId)
       return undefined
     }
-    let endpoints = this.#endpoints.get(networkId)
-    if (endpoints === undefined) this.#endpoints.set(networkId, (endpoints = new WeakMap()))
-    const fresh = buildSharedTable(this.#view, network, this.#inOrder(networkId), endpoints, this.#routes)
+    let entries = this.#entries.get(networkId)
+    if (entries === undefined) this.#entries.set(networkId, (entries = createKnownEntries()))
+    const fresh = buildSharedTable(this.#view, network, this.#view.tasksOnNetwork(networkId), entries, this.#routes)
     if (known !== undefined && isDeepStrictEqual({ ...fresh, revision: known.revision }, known)) return known
     this.#shared.set(networkId, fresh)
     return fresh
@@ -94,32 +89,17 @@ export class NetworkTableCache {
 
   #forget(networkId: string): void {
     this.#shared.delete(networkId)
-    this.#endpoints.delete(networkId)
-    this.#stale.delete(networkId)
-  }
-
-  /** Tasks sorted by id. Sorting whole tables would take longer than all other steps of building them. */
-  #inOrder(networkId: string): readonly Task[] {
-    const tasks = this.#tasks.get(networkId)
-    if (tasks === undefined) return []
-    if (!this.#unsorted.delete(networkId)) return [...tasks.values()]
-    const sorted = [...tasks].sort(([a], [b]) => (a < b ? -1 : 1))
-    this.#tasks.set(networkId, new Map(sorted))
-    return sorted.map(([, task]) => task)
+    this.#entries.delete(networkId)
   }
 
   #touchedBy(change: StoreChange): string[] {
     switch (change.kind) {
       case 'task':
-        return this.#track(change.action === 'remove' ? undefined : change.object, change.old ?? change.object)
+        return [...change.object.networks, ...(change.old?.networks ?? [])].map(({ networkId }) => networkId)
       case 'network':
         return [change.object.id]
       case 'node':
-        return [
-          ...new Set(
-            [...change.object.attachments, ...(change.old?.attachments ?? [])].map(attachment => attachment.networkId),
-          ),
-        ]
+        return networksChangedByNode(change.object, change.action === 'update' ? change.old : undefined)
       case 'service':
         return [
           ...new Set([
@@ -135,35 +115,13 @@ export class NetworkTableCache {
         return []
     }
   }
+}
 
-  #track(task: Task | undefined, old: Task): string[] {
-    const live = task !== undefined && isTaskLive(task) ? task.networks.map(({ networkId }) => networkId) : []
-    const ids = new Set([...old.networks, ...(task?.networks ?? [])].map(({ networkId }) => networkId))
-    for (const id of ids) if (!live.includes(id)) this.#drop(id, old.id)
-    if (task !== undefined) for (const id of live) this.#put(id, task)
-    return [...ids]
-  }
-
-  #drop(networkId: string, taskId: string): void {
-    const tasks = this.#tasks.get(networkId)
-    tasks?.delete(taskId)
-    if (tasks?.size !== 0) return
-    this.#tasks.delete(networkId)
-    this.#unsorted.delete(networkId)
-  }
-
-  /** A known task keeps its position in the order. */
-  #put(networkId: string, task: Task): void {
-    let tasks = this.#tasks.get(networkId)
-    if (tasks === undefined) this.#tasks.set(networkId, (tasks = new Map<string, Task>()))
-    if (!tasks.has(task.id)) this.#unsorted.add(networkId)
-    tasks.set(task.id, task)
-  }
-
-  #reload(view: StoreView): void {
-    this.#tasks.clear()
-    for (const task of view.tasksWith('networks')) this.#track(task, task)
-  }
+function networksChangedByNode(node: Node, old: Node | undefined): string[] {
+  const attachments = [...node.attachments, ...(old?.attachments ?? [])]
+  const ids = [...new Set(attachments.map(({ networkId }) => networkId))]
+  if (old === undefined || concernsTasks(node, old)) return ids
+  return ids.filter(id => !isDeepStrictEqual(attachmentOn(node, id), attachmentOn(old, id)))
 }
 
 function networksOfService(service: Service): string[] {

@@ -19,7 +19,10 @@ function setUp(endpoints: number) {
   const pacer = new NetworkTablePacer({
     clock,
     tables: {
-      refresh: ids => void refreshed.push([...ids]),
+      refresh: ids => {
+        refreshed.push([...ids])
+        return [...ids]
+      },
       endpointCount: () => endpoints,
       sharedTable: () => undefined,
     },
@@ -41,7 +44,7 @@ test('the pacer sends a changed table at once when idle, and wakes only nodes on
 })
 
 test('the pacer delays the next tables by the cost of the last ones, and sends them together', async () => {
-  const { clock, pacer, refreshed } = setUp(990)
+  const { clock, pacer, refreshed } = setUp(800)
   pacer.add(['net'])
   pacer.add(['a'])
   pacer.add(['b', 'a'])
@@ -71,7 +74,10 @@ function setUpMany(isChanging = true) {
   const pacer = new NetworkTablePacer({
     clock,
     tables: {
-      refresh: () => void (sent += 1),
+      refresh: ids => {
+        sent += 1
+        return isChanging ? [...ids] : []
+      },
       endpointCount: () => 0,
       sharedTable: () => ({ revision: revision() }) as SharedTable,
     },

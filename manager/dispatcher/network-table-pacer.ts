@@ -6,8 +6,14 @@ import type { NodeSession } from './node-session.ts'
 const ENDPOINTS_PER_MS = 50
 /** Cost of an incremental table, in endpoints. */
 const INCREMENTAL_ENDPOINTS = 10
-/** Longest delay of a table under load: tasks wait for it before they stop. */
+/** Cost of going through an endpoint or a session, as a share of sending an endpoint. */
+const SCAN_SHARE = 0.25
+/** Longest delay of a table while the nodes keep up: tasks wait for it before they stop. */
 const SPACING_MAX_MS = 1_500
+/** Longest additional delay for slow nodes. */
+const LAG_MAX_MS = 12_000
+/** After a pause of this length, nodes no longer count as slow. */
+const LAG_MEMORY_MS = 60_000
 /** From this many receivers on, tables are also spaced by the time that the nodes take to apply them. */
 const MANY_NODES = 8
 /** The spacing as a multiple of that time, so that tables take a quarter of a node's time at most. */
@@ -42,11 +48,23 @@ export class NetworkTablePacer implements Disposable {
   /** Networks whose tables may have changed since they were sent. */
   readonly #pending = new Set<string>()
   #dueAtMs = 0
+  /** Kept while later tables go out, so that a late confirmation is measured too. */
   #round: Round | undefined
+  #sentAtMs = 0
+  /** Durations of the last two rounds. */
+  #tookMs: readonly [number, number] = [0, 0]
   #timer: Timer | undefined
 
   constructor(parts: NetworkTablePacerParts) {
     this.#parts = parts
+  }
+
+  /**
+   * Time that tables need beyond the usual, because most nodes are slow. A single slow round does not count: it may
+   * have been a partition.
+   */
+  get lagMs(): number {
+    return Math.min(LAG_MAX_MS, Math.max(0, APPLY_SPACING * Math.min(...this.#tookMs) - SPACING_MAX_MS))
   }
 
   /** Sends the tables of these networks, now or with the next batch. */
@@ -63,8 +81,10 @@ export class NetworkTablePacer implements Disposable {
     if (round === undefined || isDone !== true) return
     round.open.delete(nodeId)
     if (round.open.size > round.openMax) return
-    const spacingMs = Math.min(SPACING_MAX_MS, APPLY_SPACING * (clock.monotonicMs() - round.sentAtMs))
-    this.#dueAtMs = Math.max(this.#dueAtMs, round.sentAtMs + spacingMs)
+    const tookMs = clock.monotonicMs() - round.sentAtMs
+    this.#tookMs = [tookMs, this.#tookMs[0]]
+    const spacingMs = Math.min(SPACING_MAX_MS + this.lagMs, APPLY_SPACING * tookMs)
+    this.#dueAtMs = Math.max(this.#dueAtMs, this.#sentAtMs + spacingMs)
     this.#round = undefined
     this.#timer?.cancel()
     this.#timer = undefined
@@ -79,7 +99,7 @@ export class NetworkTablePacer implements Disposable {
     if (this.#pending.size === 0 || this.#timer !== undefined) return
     const { clock } = this.#parts
     const nowMs = clock.monotonicMs()
-    const dueAtMs = this.#round === undefined ? this.#dueAtMs : this.#round.sentAtMs + SPACING_MAX_MS
+    const dueAtMs = this.#round === undefined ? this.#dueAtMs : this.#sentAtMs + SPACING_MAX_MS + this.lagMs
     if (nowMs >= dueAtMs) return this.#send(nowMs)
     this.#timer = clock.after(dueAtMs - nowMs, () => {
       this.#timer = undefined
@@ -87,15 +107,25 @@ export class NetworkTablePacer implements Disposable {
     })
   }
 
+  /** False when most of its nodes have lost their session or left the network. */
+  #canEnd({ open, openMax }: Round): boolean {
+    let gone = open.size
+    for (const { nodeId, networks } of this.#parts.sessions())
+      if (open.get(nodeId)?.every(id => networks.has(id)) === true) gone--
+    return gone <= openMax
+  }
+
   #send(nowMs: number): void {
     const { tables, sessions, hasApplied, onSent } = this.#parts
-    tables.refresh(this.#pending)
+    const refreshed = new Set(tables.refresh(this.#pending))
     const revisions = new Map<string, number>()
     const open = new Map<string, readonly string[]>()
     let endpoints = 0
-    for (const session of sessions()) {
+    for (const id of this.#pending) endpoints += tables.endpointCount(id) * SCAN_SHARE
+    for (const session of refreshed.size === 0 ? [] : sessions()) {
       const { nodeId, networks, takesNetworkChanges } = session
-      const changed = [...this.#pending].filter(id => networks.has(id))
+      const changed = [...networks].filter(id => refreshed.has(id))
+      endpoints += SCAN_SHARE
       if (changed.length === 0) continue
       for (const id of changed) {
         endpoints += Math.min(tables.endpointCount(id), takesNetworkChanges ? INCREMENTAL_ENDPOINTS : Infinity)
@@ -107,7 +137,10 @@ export class NetworkTablePacer implements Disposable {
     }
     this.#pending.clear()
     this.#dueAtMs = nowMs + Math.min(SPACING_MAX_MS, Math.floor(endpoints / ENDPOINTS_PER_MS))
-    this.#round = open.size < MANY_NODES ? undefined : { sentAtMs: nowMs, revisions, open, openMax: open.size / 2 }
+    if (nowMs - this.#sentAtMs > LAG_MEMORY_MS) this.#tookMs = [0, 0]
+    this.#sentAtMs = nowMs
+    if (this.#round !== undefined && !this.#canEnd(this.#round)) this.#round = undefined
+    if (open.size >= MANY_NODES) this.#round ??= { sentAtMs: nowMs, revisions, open, openMax: open.size / 2 }
     onSent()
   }
 }

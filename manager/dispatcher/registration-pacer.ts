@@ -2,15 +2,13 @@ import type { Clock } from '../../src/base/clock.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import { StoreRounds, type StoreRoundsParts } from './store-rounds.ts'
 
-const TASKS_PER_ROUND_MAX = 2_500
-/** A registration itself costs as much as so many tasks. */
-const NODE_AS_TASKS = 50
+const NODES_PER_ROUND_MAX = 200
 /** Well below an agent's timeout, or the queue would admit only nodes that are about to give up. */
 const WAIT_MAX_MS = 6_000
 
 /**
- * Admits the registrations of a large cluster in rounds, as fast as the store's queue moves. Each node's tasks are
- * compared with the store's: if thousands came at once, their heartbeats would time out, and all would begin anew.
+ * Admits the registrations of a large cluster in rounds, as fast as the store's queue moves. If thousands came at
+ * once, their heartbeats would time out, and all would begin anew.
  */
 export class RegistrationPacer {
   readonly #clock: Clock
@@ -18,7 +16,7 @@ export class RegistrationPacer {
 
   constructor(parts: StoreRoundsParts) {
     this.#clock = parts.clock
-    this.#rounds = new StoreRounds(parts, TASKS_PER_ROUND_MAX)
+    this.#rounds = new StoreRounds(parts, NODES_PER_ROUND_MAX)
   }
 
   get isNeeded(): boolean {
@@ -26,16 +24,16 @@ export class RegistrationPacer {
   }
 
   /**
-   * Resolves when a node with so many tasks may register, in the order of the calls.
+   * Resolves when a node may register, in the order of the calls.
    * @throws ShoalError `too-many-registrations` (unavailable)
    */
-  wait(tasks: number, signal: AbortSignal): Promise<void> {
+  wait(signal: AbortSignal): Promise<void> {
     const endMs = this.#clock.monotonicMs() + WAIT_MAX_MS
     return this.#rounds.wait(() => {
       signal.throwIfAborted()
       if (this.#clock.monotonicMs() > endMs)
         throw new ShoalError('unavailable', 'too-many-registrations', 'many nodes register at once; try again')
-      return NODE_AS_TASKS + tasks
+      return 1
     })
   }
 }

@@ -36,9 +36,9 @@ export function removedServices(view: Pick<StoreView, 'get'>, tasks: readonly Ta
   const removed = new Map<string, NetworkService>()
   for (const task of tasks) {
     const [serviceId, { serviceAnnotations }] = [originOf(task), task]
+    if (serviceId === '' || removed.has(serviceId) || view.get('service', serviceId) !== undefined) continue
     const group = groupOf(serviceAnnotations)
-    if (serviceId === '' || group.group === undefined || removed.has(serviceId)) continue
-    if (view.get('service', serviceId) !== undefined) continue
+    if (group.group === undefined) continue
     const name = serviceAnnotations?.name ?? ''
     removed.set(serviceId, {
       serviceId,

@@ -1,10 +1,12 @@
 import { gpuIdIn } from '../../src/api/engine/gpu-names.ts'
 import { nodeMeetsConstraints } from '../../src/api/swarm/constraint.ts'
 import { lastGoodOf } from '../../src/api/swarm/last-good.ts'
-import type { Node, Task } from '../../src/api/generated/objects.ts'
+import type { Node, Service, Task } from '../../src/api/generated/objects.ts'
 import { isOneOff } from '../../src/api/swarm/one-off.ts'
 import type { GenericResource } from '../../src/api/generated/specs.ts'
 import { EVICTED, isTaskDesired, occupiesNode } from '../../src/api/swarm/task-state.ts'
+import { memoize } from '../../src/base/memoize.ts'
+import { concernsTasks } from '../store/node-changes.ts'
 import type { StoreChange, StoreView } from '../store/object-store.ts'
 import type { Decision, Reconciler } from '../store/reconciler.ts'
 import { WRITES_PER_DECISION_MAX } from './service-plan.ts'
@@ -20,10 +22,12 @@ export class ConstraintEnforcer implements Reconciler {
     const node = view.get('node', key)
     if (node === undefined || (node.spec?.availability ?? 'active') !== 'active') return { writes: [] }
     const left = new NodeRoom(node)
+    // The tasks of a service share their constraints.
+    const isAllowed = memoize((owner: Service | Task) => meetsConstraints(owner, node))
     const misfits = view
       .tasksOfNode(key)
       .filter(task => occupiesNode(task) && isTaskDesired(task) && !isOneOff(task))
-      .filter(task => !meetsConstraints(view, task, node) || !left.takeIfFits(task))
+      .filter(task => !isAllowed(view.get('service', task.serviceId) ?? task) || !left.takeIfFits(task))
     const writes = misfits
       .slice(0, WRITES_PER_DECISION_MAX)
       .map(task => ({ action: 'update', kind: 'task', object: rejected(task, nowMs) }) as const)
@@ -35,15 +39,16 @@ export class ConstraintEnforcer implements Reconciler {
   }
 
   *keysOf(change: StoreChange): Iterable<string> {
-    if (change.kind === 'node' && change.action === 'update') yield change.object.id
+    if (change.kind === 'node' && change.action === 'update' && concernsTasks(change.object, change.old))
+      yield change.object.id
   }
 }
 
 /** Until a new spec has run well, the constraints of the last good one suffice: the update moves the tasks safely. */
-function meetsConstraints(view: StoreView, task: Task, node: Node): boolean {
-  const service = view.get('service', task.serviceId)
-  const good = service && lastGoodOf(service)?.spec?.task
-  const specs = [service?.spec?.task ?? task.spec, ...(good === undefined ? [] : [good])]
+function meetsConstraints(owner: Service | Task, node: Node): boolean {
+  if ('serviceId' in owner) return nodeMeetsConstraints(owner.spec?.placement?.constraints, node)
+  const good = lastGoodOf(owner)?.spec?.task
+  const specs = [owner.spec?.task, ...(good === undefined ? [] : [good])]
   return specs.some(spec => nodeMeetsConstraints(spec?.placement?.constraints ?? [], node))
 }
 

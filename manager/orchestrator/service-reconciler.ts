@@ -1,19 +1,25 @@
-import { isDeepStrictEqual } from 'node:util'
 import type { Node, Service, Task } from '../../src/api/generated/objects.ts'
 import { hasStopped, isAtLeast, isTerminal, serviceMode, stateOf } from '../../src/api/swarm/task-state.ts'
 import { assertNever } from '../../src/base/errors.ts'
+import { memoize } from '../../src/base/memoize.ts'
 import type { AdmissionHooks } from '../store/admission-hooks.ts'
+import { concernsTasks } from '../store/node-changes.ts'
 import type { StoreChange, StoreView, StoreWrite } from '../store/object-store.ts'
 import type { Decision, Reconciler } from '../store/reconciler.ts'
 import { Dependents } from '../start-order/dependencies.ts'
 import { reconcileGlobal } from './global-service.ts'
 import { reconcileGlobalJob } from './global-job.ts'
-import { isNodeDead, isNodeLost } from './node-fitness.ts'
+import { isNodeLost } from './node-fitness.ts'
 import { reconcileReplicated } from './replicated-service.ts'
 import { reconcileReplicatedJob } from './replicated-job.ts'
 import { endsSparing } from './spared-tasks.ts'
 import { followUpdates, markWaiting } from './start-in-order.ts'
 import { ServicePlan, WRITES_PER_DECISION_MAX } from './service-plan.ts'
+
+/** Cached, because thousands of nodes change after an election. */
+const globalServices = memoize((services: readonly Service[]) =>
+  services.filter(service => serviceMode(service) === 'global' || serviceMode(service) === 'global-job'),
+)
 
 /**
  * Creates, restarts, updates and removes the tasks of services. Key: a service id, including removed services that
@@ -162,17 +168,8 @@ function wasUpdated(service: Service | undefined): boolean {
 /** Services with a task on the node, and global ones, which may need one there. */
 function servicesOfNode(view: StoreView, node: Node, old: Node | undefined): Set<string> {
   const ids = new Set<string>()
-  if (old === undefined || concernsTasks(node, old))
+  if (concernsTasks(node, old))
     for (const { serviceId } of view.tasksOfNode(node.id)) if (serviceId !== '') ids.add(serviceId)
-  for (const service of view.list('service')) {
-    const mode = serviceMode(service)
-    if (mode === 'global' || mode === 'global-job') ids.add(service.id)
-  }
+  for (const { id } of globalServices(view.list('service'))) ids.add(id)
   return ids
-}
-
-/** Not a mere registration: after an election all nodes register, and each would have all its services decided. */
-function concernsTasks(node: Node, old: Node): boolean {
-  const facts = ({ status, spec, role, description }: Node): unknown => [status?.addr, spec, role, description]
-  return isNodeDead(node) || isNodeDead(old) || !isDeepStrictEqual(facts(node), facts(old))
 }

@@ -28,7 +28,7 @@ export class TaskReaper implements Reconciler {
   readonly name = 'task-reaper'
 
   decide(view: StoreView, key: string, nowMs: number): Decision {
-    const tasks = key === NO_SERVICE ? view.tasksWith('no-service') : view.tasksOfService(key)
+    const tasks = key === NO_SERVICE ? view.tasksWithoutService() : view.tasksOfService(key)
     const service = view.get('service', key)
     const ended = tasks.filter(
       task => task.spec?.attachment !== undefined && isTerminal(stateOf(task)) && !isRemovable(task),

@@ -1,4 +1,5 @@
 import type { Task } from '../../src/api/generated/objects.ts'
+import { concernsTasks } from '../store/node-changes.ts'
 import type { StoreChange, StoreCommit, StoreView } from '../store/object-store.ts'
 import { countTask, createLoad } from './loads.ts'
 import type { NodeLoad } from './node-load.ts'
@@ -54,10 +55,12 @@ export class LoadTable {
     if (load !== undefined) countTask(view, load, task, times)
   }
 
-  #followNode({ action, object: node }: ChangeOf<'node'>, view: StoreView): void {
+  #followNode({ action, object: node, old }: ChangeOf<'node'>, view: StoreView): void {
+    const load = this.#loads.get(node.id)
     if (action === 'remove') this.#loads.delete(node.id)
+    else if (load !== undefined && !concernsTasks(node, old)) load.node = node
     else {
-      if (!this.#loads.has(node.id)) this.#isSorted = false
+      if (load === undefined) this.#isSorted = false
       this.#loads.set(node.id, createLoad(view, node))
     }
   }

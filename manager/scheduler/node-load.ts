@@ -11,7 +11,8 @@ const FAILURE_MEMORY_MS = 5 * 60_000
 
 /** A node with the resources that its tasks use. */
 export class NodeLoad {
-  readonly node: Node
+  /** May be replaced by a later version with the same description. */
+  node: Node
   readonly generic: GenericPool
   readonly gpus: GpuPool
   nanoCpusFree: number

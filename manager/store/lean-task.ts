@@ -1,4 +1,4 @@
-import type { Meta, Task, TaskStatus } from '../../src/api/generated/objects.ts'
+import type { Meta, NetworkAttachment, Task, TaskStatus } from '../../src/api/generated/objects.ts'
 import type { Annotations } from '../../src/api/generated/specs.ts'
 import type { KindedObject } from './store-object.ts'
 
@@ -20,7 +20,7 @@ export function leanTask(task: Task, meta: Meta | undefined, old?: Task): Task {
   lean.id = old?.id ?? task.id
   lean.serviceId = sharedText(task.serviceId, old?.serviceId)
   lean.nodeId = sharedText(task.nodeId, old?.nodeId)
-  lean.networks = sharedIfEmpty(task.networks)
+  lean.networks = task.networks.length === 0 ? NO_ITEMS : task.networks.map(leanAttachment)
   lean.genericResources = sharedIfEmpty(task.genericResources)
   if (task.annotations !== undefined) lean.annotations = leanAnnotations(task.annotations, old?.annotations)
   if (task.status !== undefined) lean.status = leanStatus(task.status)
@@ -38,6 +38,16 @@ function leanAnnotations(annotations: Annotations, old: Annotations | undefined)
     ...annotations,
     name: old?.name === name ? old.name : name,
     labels: Object.keys(labels).length === 0 ? NO_LABELS : labels,
+  }
+}
+
+function leanAttachment(attachment: NetworkAttachment): NetworkAttachment {
+  const { networkId, aliases, driverOptions } = attachment
+  return {
+    ...attachment,
+    networkId: sharedText(networkId),
+    aliases: sharedIfEmpty(aliases),
+    driverOptions: Object.keys(driverOptions).length === 0 ? NO_LABELS : driverOptions,
   }
 }
 

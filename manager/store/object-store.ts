@@ -39,9 +39,6 @@ export type ObjectKind = keyof ObjectTypes
 /** States of tasks that wait for the allocator or for a node. */
 export type WaitingState = 'new' | 'pending'
 
-/** Tasks with an index of their own: those with a network attachment, and those without a service. */
-export type TaskTrait = 'networks' | 'no-service'
-
 /** An immutable view of all objects at one version. Cheap to take and to keep. */
 export interface StoreView {
   /** Raft index of the last applied entry. */
@@ -58,7 +55,11 @@ export interface StoreView {
   tasksOfService(serviceId: string): readonly Task[]
   tasksOfNode(nodeId: string): readonly Task[]
   /** In order of id. */
-  tasksWith(trait: TaskTrait): readonly Task[]
+  tasksWithoutService(): readonly Task[]
+  /** The live tasks that are attached to the network, in order of id. */
+  tasksOnNetwork(networkId: string): readonly Task[]
+  /** The nodes that are attached to the network, in order of id. */
+  nodesOnNetwork(networkId: string): readonly Node[]
   /** Ids of the services that have tasks, also of removed ones. */
   servicesWithTasks(): readonly string[]
   /** Waiting tasks in this state, service by service. Lazy, because a million may wait. */

@@ -172,22 +172,19 @@ test('the index of tasks by service and node follows when they are assigned', as
   assert.deepEqual(store.view().tasksOfService('none'), [])
 })
 
-test('tasks with networks, those without a service, and their services are listed, also after a restart', async () => {
+test('live tasks of a network, tasks without a service, and services are listed, also after a restart', async () => {
   const networks = [{ networkId: 'net' }]
   const { store } = await createTestStore({
     objects: [
       { task: { id: 't1', serviceId: 'a', networks } },
       { task: { id: 't2', serviceId: 'b', annotations: { name: 'b.1' } } },
       { task: { id: 't3', networks } },
+      { task: { id: 't4', serviceId: 'b', networks, status: { state: 'failed' } } },
+      { task: { id: 't5', serviceId: 'b', networks: [{ networkId: 'other' }] } },
     ],
   })
   const listed = (view: StoreView): readonly string[] => [
-    ...(['networks', 'no-service'] as const).map(trait =>
-      view
-        .tasksWith(trait)
-        .map(({ id }) => id)
-        .join(' '),
-    ),
+    ...[view.tasksOnNetwork('net'), view.tasksWithoutService()].map(tasks => tasks.map(({ id }) => id).join(' ')),
     view.servicesWithTasks().join(' '),
   ]
   const objects = store

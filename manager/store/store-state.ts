@@ -1,67 +1,38 @@
-import type { Cluster, Resource, Task, Volume } from '../../src/api/generated/objects.ts'
-import { stateOf } from '../../src/api/swarm/task-state.ts'
-import type { ObjectKind, ObjectTypes, StoreView, TaskTrait, WaitingState } from './object-store.ts'
+import type { Cluster, Node, Resource, Task, Volume } from '../../src/api/generated/objects.ts'
+import type { ObjectKind, ObjectTypes, StoreView, WaitingState } from './object-store.ts'
 import { SortedMap, type Edit } from './sorted-map.ts'
+import { createIndexes, indexNode, indexTask, type StoreIndexes } from './store-indexes.ts'
 import { nameOf, OBJECT_KINDS, type AnyObject, type KindedObject } from './store-object.ts'
 
 type TablesOf<V> = { readonly [K in ObjectKind]: SortedMap<V> }
 type Tables = TablesOf<AnyObject>
 /** Ids by lower-case name + NUL + id, so that the holders of a name that is not unique are in order of id. */
 type NameTables = TablesOf<string>
-type TaskGroups = SortedMap<SortedMap<Task>>
 
-/** Each gives a task's group among the marked ones or '', and its key there. */
-const MARKS: readonly {
-  readonly groupOf: (task: Task) => WaitingState | TaskTrait | ''
-  readonly placeOf: (task: Task) => string
-}[] = [
-  { groupOf: waitingFor, placeOf: besideItsKin },
-  { groupOf: task => (task.networks.length > 0 ? 'networks' : ''), placeOf: idOf },
-  { groupOf: task => (task.serviceId === '' ? 'no-service' : ''), placeOf: idOf },
-]
+const NONE: readonly never[] = []
 
 /** All objects at one version with their indexes. Immutable: the results of put() and drop() share everything else. */
 export class StoreState implements StoreView {
   readonly version: number
   readonly #objects: Tables
   readonly #names: NameTables
-  readonly #byService: TaskGroups
-  readonly #byNode: TaskGroups
-  /** Tasks by WaitingState and by TaskTrait. */
-  readonly #marked: TaskGroups
+  readonly #indexes: StoreIndexes
 
-  private constructor(
-    version: number,
-    objects: Tables,
-    names: NameTables,
-    byService: TaskGroups,
-    byNode: TaskGroups,
-    marked: TaskGroups,
-  ) {
+  private constructor(version: number, objects: Tables, names: NameTables, indexes: StoreIndexes) {
     this.version = version
     this.#objects = objects
     this.#names = names
-    this.#byService = byService
-    this.#byNode = byNode
-    this.#marked = marked
+    this.#indexes = indexes
   }
 
   static empty(): StoreState {
-    return new StoreState(
-      0,
-      tablesOf(() => SortedMap.empty()),
-      tablesOf(() => SortedMap.empty()),
-      SortedMap.empty(),
-      SortedMap.empty(),
-      SortedMap.empty(),
-    )
+    return StoreState.of(0, [])
   }
 
   /** Creates a state from all objects, each once, when loading. */
   static of(version: number, objects: readonly KindedObject[]): StoreState {
     const ofKind = (kind: ObjectKind): AnyObject[] =>
       objects.filter(each => each.kind === kind).map(each => each.object)
-    const tasks = ofKind('task') as Task[]
     return new StoreState(
       version,
       tablesOf(kind => SortedMap.of(ofKind(kind).map(object => [object.id, object]))),
@@ -72,9 +43,7 @@ export class StoreState implements StoreView {
             .map(object => [nameKey(nameOf(kind, object), object.id), object.id]),
         ),
       ),
-      grouped(tasks, task => task.serviceId),
-      grouped(tasks, task => task.nodeId),
-      SortedMap.of(MARKS.flatMap(({ groupOf, placeOf }) => [...grouped(tasks, groupOf, placeOf).entriesFrom('')])),
+      createIndexes(ofKind('task') as Task[], ofKind('node') as Node[]),
     )
   }
 
@@ -122,19 +91,25 @@ export class StoreState implements StoreView {
   }
 
   tasksOfService(serviceId: string): readonly Task[] {
-    return this.#byService.get(serviceId)?.values() ?? []
+    return serviceId === '' ? NONE : (this.#indexes.tasksByService.get(serviceId)?.values() ?? NONE)
   }
   tasksOfNode(nodeId: string): readonly Task[] {
-    return this.#byNode.get(nodeId)?.values() ?? []
+    return this.#indexes.tasksByNode.get(nodeId)?.values() ?? NONE
   }
-  tasksWith(trait: TaskTrait): readonly Task[] {
-    return this.#marked.get(trait)?.values() ?? []
+  tasksWithoutService(): readonly Task[] {
+    return this.#indexes.tasksByService.get('')?.values() ?? NONE
+  }
+  tasksOnNetwork(networkId: string): readonly Task[] {
+    return this.#indexes.tasksByNetwork.get(networkId)?.values() ?? NONE
+  }
+  nodesOnNetwork(networkId: string): readonly Node[] {
+    return this.#indexes.nodesByNetwork.get(networkId)?.values() ?? NONE
   }
   servicesWithTasks(): readonly string[] {
-    return Array.from(this.#byService.entriesFrom(''), ([id]) => id)
+    return Array.from(this.#indexes.tasksByService.entriesFrom(''), ([id]) => id).filter(id => id !== '')
   }
   waitingTasks(state: WaitingState): Iterable<Task> {
-    return this.#marked.get(state) ?? []
+    return this.#indexes.tasksByWaitingState.get(state) ?? NONE
   }
   cluster(): Cluster | undefined {
     return this.list('cluster')[0]
@@ -147,7 +122,7 @@ export class StoreState implements StoreView {
 
   /** The same objects at another version. */
   at(version: number): StoreState {
-    return new StoreState(version, this.#objects, this.#names, this.#byService, this.#byNode, this.#marked)
+    return new StoreState(version, this.#objects, this.#names, this.#indexes)
   }
 
   /**
@@ -175,20 +150,10 @@ export class StoreState implements StoreView {
   ): StoreState {
     const objects = withTable(this.#objects, kind, table)
     const names = kind === 'task' ? this.#names : renamed(this.#names, kind, old, object)
-    if (kind !== 'task')
-      return new StoreState(this.version, objects, names, this.#byService, this.#byNode, this.#marked)
-    const [before, task] = [old as Task | undefined, object as Task | undefined]
-    let marked = this.#marked
-    for (const { groupOf, placeOf } of MARKS)
-      marked = moved(marked, before && groupOf(before), before, task && groupOf(task), task, edit, placeOf)
-    return new StoreState(
-      this.version,
-      objects,
-      names,
-      moved(this.#byService, before?.serviceId, before, task?.serviceId, task, edit),
-      moved(this.#byNode, before?.nodeId, before, task?.nodeId, task, edit),
-      marked,
-    )
+    let indexes = this.#indexes
+    if (kind === 'task') indexes = indexTask(indexes, old as Task | undefined, object as Task | undefined, edit)
+    if (kind === 'node') indexes = indexNode(indexes, old as Node | undefined, object as Node | undefined, edit)
+    return new StoreState(this.version, objects, names, indexes)
   }
 }
 
@@ -217,36 +182,6 @@ function withTable<V>(
   }
 }
 
-function grouped(
-  tasks: readonly Task[],
-  keyOf: (task: Task) => string,
-  placeOf: (task: Task) => string = idOf,
-): TaskGroups {
-  const groups = new Map<string, (readonly [string, Task])[]>()
-  for (const task of tasks) {
-    const key = keyOf(task)
-    if (key === '') continue
-    const group = groups.get(key)
-    if (group === undefined) groups.set(key, [[placeOf(task), task]])
-    else group.push([placeOf(task), task])
-  }
-  return SortedMap.of([...groups].map(([key, group]) => [key, SortedMap.of(group)]))
-}
-
-function waitingFor(task: Task): WaitingState | '' {
-  const state = stateOf(task)
-  return state === 'new' || state === 'pending' ? state : ''
-}
-
-function idOf({ id }: Task): string {
-  return id
-}
-
-/** Key that sorts waiting tasks by service: callers that take a part of them get whole services. */
-function besideItsKin({ id, serviceId }: Task): string {
-  return `${serviceId}/${id}`
-}
-
 function nameKey(name: string, id: string): string {
   return `${name.toLowerCase()}\0${id}`
 }
@@ -264,23 +199,4 @@ function renamed(
   if (old !== undefined && oldName !== '') table = table.delete(nameKey(oldName, old.id))
   if (object !== undefined && name !== '') table = table.set(nameKey(name, object.id), object.id)
   return withTable(names, kind, table)
-}
-
-/** Moves a task from its old group to its new one. Groups named '' are not kept, nor are empty ones. */
-function moved(
-  groups: TaskGroups,
-  oldKey: string | undefined,
-  old: Task | undefined,
-  key: string | undefined,
-  task: Task | undefined,
-  edit: Edit,
-  placeOf: (task: Task) => string = idOf,
-): TaskGroups {
-  let next = groups
-  if (old !== undefined && oldKey !== undefined && oldKey !== '' && oldKey !== key) {
-    const group = (next.get(oldKey) ?? SortedMap.empty<Task>()).delete(placeOf(old), edit)
-    next = group.size === 0 ? next.delete(oldKey, edit) : next.set(oldKey, group, edit)
-  }
-  if (task === undefined || key === undefined || key === '') return next
-  return next.set(key, (next.get(key) ?? SortedMap.empty<Task>()).set(placeOf(task), task, edit), edit)
 }

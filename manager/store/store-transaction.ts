@@ -1,8 +1,8 @@
-import type { Cluster, Resource, Task, Volume } from '../../src/api/generated/objects.ts'
+import type { Cluster, Node, Resource, Task, Volume } from '../../src/api/generated/objects.ts'
 import type { StoreAction } from '../../src/api/generated/raft.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import type { AdmissionHooks } from './admission-hooks.ts'
-import type { ObjectKind, ObjectTypes, StoreTx, TaskTrait, WaitingState } from './object-store.ts'
+import type { ObjectKind, ObjectTypes, StoreTx, WaitingState } from './object-store.ts'
 import { requireOfManagers } from './outdated-managers.ts'
 import { NAMED_KINDS, nameOf, toStoreObject, versionOf, withMeta, type AnyObject } from './store-object.ts'
 import type { StoreState } from './store-state.ts'
@@ -82,8 +82,14 @@ export class StoreTransaction implements StoreTx {
   tasksOfNode(nodeId: string): readonly Task[] {
     return this.#state.tasksOfNode(nodeId)
   }
-  tasksWith(trait: TaskTrait): readonly Task[] {
-    return this.#state.tasksWith(trait)
+  tasksWithoutService(): readonly Task[] {
+    return this.#state.tasksWithoutService()
+  }
+  tasksOnNetwork(networkId: string): readonly Task[] {
+    return this.#state.tasksOnNetwork(networkId)
+  }
+  nodesOnNetwork(networkId: string): readonly Node[] {
+    return this.#state.nodesOnNetwork(networkId)
   }
   servicesWithTasks(): readonly string[] {
     return this.#state.servicesWithTasks()

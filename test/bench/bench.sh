@@ -19,7 +19,7 @@ fi
 if [ "${1:-}" = scale-raft ]; then
   shift
   bash deploy/setup/install.sh run
-  exec node --max-old-space-size=4096 --max-semi-space-size=128 dist/test/bench/scale-raft/main.js "$@"
+  exec node --max-old-space-size=6144 --max-semi-space-size=128 dist/test/bench/scale-raft/main.js "$@"
 fi
 if [ "${1:-}" = troubles ]; then
   shift

@@ -1,35 +1,89 @@
 /**
- * A node that opens its assignments names its tasks by digest. Those on which it agrees with the leader are
- * neither sent nor reported again. The digests cover content, not log positions, so they also hold after a restore.
+ * A node that opens its assignments names those that it has by digest. What it agrees on with the leader is neither
+ * sent nor reported again. The digests cover content, not log positions, so they also hold after a restore.
  */
+import { memoize } from '../../base/memoize.ts'
 import { sha256Hex } from '../../system/sha256.ts'
 import { encode } from '../codec/codec.ts'
-import type { AssignmentChange, AssignmentsMessage, TaskDigests } from '../generated/dispatcher.ts'
-import type { Task } from '../generated/objects.ts'
+import type {
+  Assignment,
+  AssignmentChange,
+  AssignmentsMessage,
+  Digests,
+  NetworkTable,
+} from '../generated/dispatcher.ts'
+import type { Config, Secret, Task } from '../generated/objects.ts'
 
 const DIGEST_LENGTH = 24
 
-/** Covers all but the managers' own bookkeeping, whose changes are not sent to nodes. */
-export function taskDigest(task: Task): string {
-  const status = { ...task.status, appliedAtMs: 0, appliedBy: '' }
-  return sha256Hex(encode('Task', { ...task, meta: undefined, restart: undefined, status })).slice(0, DIGEST_LENGTH)
+/** These parts are large, and are the same objects for many nodes. */
+const SHARED = {
+  secret: memoize((secret: Secret) => digest(encode('Assignment', { secret }))),
+  config: memoize((config: Config) => digest(encode('Assignment', { config }))),
+  endpoints: memoize((endpoints: NetworkTable['endpoints']) => digest(encode('NetworkTable', { endpoints }))),
+  services: memoize((services: NetworkTable['services']) => digest(encode('NetworkTable', { services }))),
+}
+
+/** A network's digest covers only its lists. The rest is always sent, because each leader has its own revisions. */
+export function assignmentDigest({ task, secret, config, network }: Assignment): string {
+  if (task !== undefined) return taskDigest(task)
+  if (secret !== undefined) return SHARED.secret(secret)
+  if (config !== undefined) return SHARED.config(config)
+  if (network === undefined) return ''
+  const { networkId, nodes, endpoints, services } = network
+  return digest(encode('NetworkTable', { networkId, nodes })) + SHARED.endpoints(endpoints) + SHARED.services(services)
 }
 
 /** On the leader: reduces a complete set to what the node lacks. */
-export function omitHeldTasks(
+export function omitHeld(
   complete: readonly AssignmentChange[],
-  held: TaskDigests | undefined,
+  held: Digests | undefined,
 ): Pick<AssignmentsMessage, 'changes' | 'stale'> {
   if (held === undefined) return { changes: complete }
   const stale = new Set(held.digests)
-  const changes = complete.filter(({ assignment }) => !(assignment?.task && stale.delete(taskDigest(assignment.task))))
+  const changes: AssignmentChange[] = []
+  for (const change of complete) {
+    const { assignment = {} } = change
+    if (stale.size === 0 || !stale.delete(assignmentDigest(assignment))) changes.push(change)
+    else if (assignment.network !== undefined)
+      changes.push(update({ network: { ...assignment.network, endpoints: [], nodes: [], services: [] } }))
+  }
   return { changes, stale: { digests: [...stale] } }
 }
 
-/** On the node: the tasks that the leader has omitted. @param held by digest */
-export function omittedTasks({ stale }: AssignmentsMessage, held: ReadonlyMap<string, Task>): readonly Task[] {
+/** On the node: the assignments that the leader has omitted. @param held by digest */
+export function omittedOf({ stale }: AssignmentsMessage, held: ReadonlyMap<string, Assignment>): readonly Assignment[] {
   if (stale === undefined) return []
-  const omitted = new Map(held)
-  for (const digest of stale.digests) omitted.delete(digest)
-  return [...omitted.values()]
+  const digests = new Set(stale.digests)
+  return [...held].filter(([key]) => !digests.has(key)).map(([, assignment]) => assignment)
+}
+
+/** On the node: undoes omitHeld(). */
+export function restoreOmitted(
+  changes: readonly AssignmentChange[],
+  omitted: readonly Assignment[],
+): readonly AssignmentChange[] {
+  const tables = new Map(omitted.map(({ network }) => [network?.networkId, network]))
+  const restored = changes.map(change => {
+    const network = change.assignment?.network
+    const table = tables.get(network?.networkId)
+    if (network === undefined || table === undefined) return change
+    const { endpoints, nodes, services } = table
+    return update({ network: { ...network, endpoints, nodes, services } })
+  })
+  return [...restored, ...omitted.filter(({ network }) => network === undefined).map(update)]
+}
+
+/** Covers all but the managers' own bookkeeping, whose changes are not sent to nodes. */
+function taskDigest(task: Task): string {
+  const status = { ...task.status, appliedAtMs: 0, appliedBy: '' }
+  return digest(encode('Task', { ...task, meta: undefined, restart: undefined, status }))
+}
+
+function digest(bytes: Uint8Array): string {
+  return sha256Hex(bytes).slice(0, DIGEST_LENGTH)
+}
+
+function update(assignment: Assignment): AssignmentChange {
+  return { assignment, action: 'update' }
 }

@@ -118,11 +118,11 @@ export interface AssignmentsRequest {
   readonly sessionId: string
   /** absent: the agent needs complete tables */
   readonly takesNetworkChanges?: boolean
-  /** the tasks that the node has, each with its present status */
-  readonly held?: TaskDigests
+  /** the assignments that the node has; tasks with their present status */
+  readonly held?: Digests
 }
 
-export interface TaskDigests {
+export interface Digests {
   readonly digests: readonly string[]
 }
 
@@ -149,8 +149,8 @@ export interface AssignmentsMessage {
   readonly resultsIn: string
   /** secrets, configs and networks precede the tasks that need them */
   readonly changes: readonly AssignmentChange[]
-  /** Of a complete set: the held tasks that differ or are gone. `changes` omits the others. Absent: it omits none. */
-  readonly stale?: TaskDigests
+  /** Of a complete set: the held assignments that differ or are gone. `changes` omits the others; of networks, it omits only the endpoints, nodes and services. Absent: it omits nothing. */
+  readonly stale?: Digests
 }
 
 /** An overlay network as one node must program it: a pure function of replicated objects. */

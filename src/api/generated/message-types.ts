@@ -269,6 +269,7 @@ import type {
   AwaitBalancersResponse,
   ConfirmNetworksRequest,
   ConfirmNetworksResponse,
+  Digests,
   EncryptionPeer,
   FindNetworkRequest,
   FindNetworkResponse,
@@ -287,7 +288,6 @@ import type {
   PortSources,
   SessionMessage,
   SessionRequest,
-  TaskDigests,
   TaskIds,
   TaskStatusUpdate,
   TaskUsage,
@@ -731,6 +731,7 @@ export interface MessageTypes {
   readonly Deployer: Deployer
   readonly DeviceMapping: DeviceMapping
   readonly DeviceRequest: DeviceRequest
+  readonly Digests: Digests
   readonly DiskPressure: DiskPressure
   readonly DiskUsage: DiskUsage
   readonly DnsConfig: DnsConfig
@@ -1062,7 +1063,6 @@ export interface MessageTypes {
   readonly SyncResult: SyncResult
   readonly SyncRun: SyncRun
   readonly Task: Task
-  readonly TaskDigests: TaskDigests
   readonly TaskIds: TaskIds
   readonly TaskLoad: TaskLoad
   readonly TaskMove: TaskMove

@@ -4369,12 +4369,12 @@ export const SCHEMA = {
          }
         },
         "held": {
-         "type": "TaskDigests",
+         "type": "Digests",
          "id": 90
         }
        }
       },
-      "TaskDigests": {
+      "Digests": {
        "fields": {
         "digests": {
          "rule": "repeated",
@@ -4447,7 +4447,7 @@ export const SCHEMA = {
          "id": 4
         },
         "stale": {
-         "type": "TaskDigests",
+         "type": "Digests",
          "id": 90
         }
        }

@@ -18,14 +18,20 @@ import { dropLateWrites } from './drop-late-writes.ts'
 import { parseAddress } from './rpc-address.ts'
 import {
   ALIVE_NOTE_MS,
+  CALLER_SILENCE_MAX_MS,
   CONNECT_TIMEOUT_MS,
   KEEPALIVE_TIME_MS,
   KEEPALIVE_TIMEOUT_MS,
   MESSAGE_BYTES_MAX,
-  STALL_MS,
   WINDOW_BYTES,
 } from './rpc-limits.ts'
+import { SilentPeers } from './silent-peers.ts'
 import { errorOfStatus } from './status-codes.ts'
+
+/** After a suspension of this length, the server may have closed the connection. */
+const STALL_MS = CALLER_SILENCE_MAX_MS - KEEPALIVE_TIME_MS - KEEPALIVE_TIMEOUT_MS
+/** The longest delay of a timer. */
+const NEVER_MS = 2 ** 31 - 1
 
 type Call = ClientDuplexStream<Uint8Array, Uint8Array>
 interface Connection {
@@ -39,17 +45,19 @@ interface Connection {
 /** Detects that this process was suspended. */
 class RunningNote {
   readonly #timer: Timer
+  readonly #stallMs: number
   #atMs = performance.now()
 
-  constructor() {
+  constructor(stallMs: number) {
+    this.#stallMs = stallMs
     this.#timer = alignedInterval(ALIVE_NOTE_MS, () => {
-      if (!this.isStalled(STALL_MS)) this.#atMs = performance.now()
+      if (!this.isStalled) this.#atMs = performance.now()
     })
   }
 
-  /** Whether the process was suspended for at least this long, at any time since this note was created. */
-  isStalled(stallMs: number): boolean {
-    return performance.now() - this.#atMs > stallMs
+  /** Whether the process was suspended at any time since this note was created. */
+  get isStalled(): boolean {
+    return performance.now() - this.#atMs > this.#stallMs
   }
 
   end(): void {
@@ -151,13 +159,13 @@ export class GrpcClient implements RpcClient {
     const credentials = this.#source.current()
     // The process was suspended (SIGSTOP, a frozen machine), so the server may have closed the connection. Otherwise
     // this only shows after the keepalive timeout (D-742).
-    if (this.#connection?.life.isStalled(this.#stallMs) === true) this.#giveUp(this.#connection)
+    if (this.#connection?.life.isStalled === true) this.#giveUp(this.#connection)
     if (this.#connection?.credentials === credentials) return this.#connection
     const old = this.#connection
     const connection: Connection = {
       client: createClient(this.address, credentials),
       credentials,
-      life: new RunningNote(),
+      life: new RunningNote(this.#stallMs),
       calls: 0,
       retired: false,
     }
@@ -228,13 +236,15 @@ function createClient(address: string, credentials: TlsCredentials): Client {
   dropLateWrites()
   const target = parseAddress(address)
   const name = target.kind === 'unix' ? address : `dns:${address}`
-  return new Client(name, target.kind === 'unix' ? grpcCredentials.createInsecure() : channelCredentials(credentials), {
+  const security = target.kind === 'unix' ? grpcCredentials.createInsecure() : channelCredentials(credentials)
+  watchSockets(security)
+  return new Client(name, security, {
     'grpc.ssl_target_name_override': SERVER_NAME,
     'grpc.max_receive_message_length': MESSAGE_BYTES_MAX,
     'grpc.max_send_message_length': MESSAGE_BYTES_MAX,
     'grpc-node.flow_control_window': WINDOW_BYTES,
     'grpc.keepalive_time_ms': KEEPALIVE_TIME_MS,
-    'grpc.keepalive_timeout_ms': KEEPALIVE_TIMEOUT_MS,
+    'grpc.keepalive_timeout_ms': NEVER_MS,
     'grpc.keepalive_permit_without_calls': 1,
     'grpc.initial_reconnect_backoff_ms': 100,
     'grpc.max_reconnect_backoff_ms': 2_000,
@@ -246,6 +256,25 @@ function createClient(address: string, credentials: TlsCredentials): Client {
     // Ignores http_proxy, which is not meant for traffic between nodes.
     'grpc.enable_http_proxy': 0,
   })
+}
+
+/**
+ * Replaces the keepalive timeout of grpc-js, which fires on a busy host before an answer that has arrived is read.
+ * Credentials are the only place where grpc-js shows its sockets.
+ */
+function watchSockets(security: ChannelCredentials): void {
+  const silence = new SilentPeers(KEEPALIVE_TIME_MS + KEEPALIVE_TIMEOUT_MS)
+  const create = security._createSecureConnector.bind(security)
+  security._createSecureConnector = (...target) => {
+    const connector = create(...target)
+    const connect = connector.connect.bind(connector)
+    connector.connect = async socket => {
+      const connected = await connect(socket)
+      silence.add(connected.socket)
+      return connected
+    }
+    return connector
+  }
 }
 
 function channelCredentials(credentials: TlsCredentials): ChannelCredentials {

@@ -14,6 +14,7 @@ import type { FrameLinkHandler, FrameLinkServer } from '../../base/frame-link.ts
 import type { Logger } from '../../base/logger.ts'
 import type { MessageHandler, MessageServer } from '../../base/message-channel.ts'
 import type { RpcContext, RpcHandler, RpcMethod } from '../../base/rpc.ts'
+import { acceptWaiting } from '../processes/accept-waiting.ts'
 import { readAll, writeAll } from './byte-stream.ts'
 import { TLS_CIPHERS } from '../../base/tls-ciphers.ts'
 import type { CredentialsSource, TlsCredentials } from './credentials-source.ts'
@@ -26,8 +27,8 @@ import { identityOf, keepPeerCertificate, peerSubject, plainAddress } from './pe
 import {
   ANONYMOUS_BYTES_MAX,
   HANDSHAKE_TIMEOUT_MS,
+  CALLER_SILENCE_MAX_MS,
   KEEPALIVE_TIME_MS,
-  KEEPALIVE_TIMEOUT_MS,
   MESSAGE_BYTES_MAX,
   SHUTDOWN_GRACE_MS,
 } from './rpc-limits.ts'
@@ -72,7 +73,7 @@ export class GrpcServer implements MessageServer, FrameLinkServer {
   readonly #running = new Set<Promise<void>>()
   readonly #messages: MessageReceiver
   readonly #peers: TrustedPeers
-  readonly #silent = new SilentPeers()
+  readonly #silent = new SilentPeers(CALLER_SILENCE_MAX_MS)
   #links: LinkReceiver | undefined
   /** Created once: an error for each call, with its stack trace, would cost as much as a small call. */
   readonly #gone = new ShoalError('cancelled', 'cancelled', 'the caller went away')
@@ -85,7 +86,7 @@ export class GrpcServer implements MessageServer, FrameLinkServer {
     /** How long a caller may answer no ping. */
     readonly keepaliveTimeoutMs?: number
   }) {
-    this.#keepaliveTimeoutMs = options.keepaliveTimeoutMs ?? KEEPALIVE_TIMEOUT_MS
+    this.#keepaliveTimeoutMs = options.keepaliveTimeoutMs ?? CALLER_SILENCE_MAX_MS
     this.#credentials = options.credentials
     this.#logger = options.logger
     this.#messages = new MessageReceiver({ logger: options.logger })
@@ -177,6 +178,7 @@ export class GrpcServer implements MessageServer, FrameLinkServer {
       handshakeTimeout: HANDSHAKE_TIMEOUT_MS,
       ALPNProtocols: ['h2', MESSAGE_PROTOCOL],
     })
+    acceptWaiting(server)
     // Runs before each handshake, so that new connections use a renewed certificate, and existing ones keep theirs.
     server.prependListener('connection', () => {
       const current = this.#credentials.current()
@@ -213,6 +215,7 @@ export class GrpcServer implements MessageServer, FrameLinkServer {
       'grpc.max_receive_message_length': kind === 'anonymous' ? ANONYMOUS_BYTES_MAX : MESSAGE_BYTES_MAX,
       'grpc.max_send_message_length': MESSAGE_BYTES_MAX,
       'grpc.enable_channelz': 0,
+      // Keepalives to workers would cost a timer and two wake-ups for each node.
       ...(kind !== 'worker' && {
         'grpc.keepalive_time_ms': KEEPALIVE_TIME_MS,
         'grpc.keepalive_timeout_ms': this.#keepaliveTimeoutMs,

@@ -9,8 +9,8 @@ export const ANONYMOUS_BYTES_MAX = 64 * 1024
 export const KEEPALIVE_TIME_MS = 2_000
 /** Timeout of a keepalive request. Together with the time above, a broken connection is detected within 5 s. */
 export const KEEPALIVE_TIMEOUT_MS = 3_000
-/** A manager closes a worker's connection after this silence. Generous, since a worker's tasks may slow it down. */
-export const WORKER_SILENCE_MAX_MS = 10_000
+/** A manager closes a caller's connection after this silence. Generous, since a node's tasks may slow it down. */
+export const CALLER_SILENCE_MAX_MS = 30_000
 /**
  * After a suspension of this length, a process must assume that its peers have closed its connections: equal to their
  * keepalive timeout.

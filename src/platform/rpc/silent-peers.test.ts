@@ -5,7 +5,7 @@ import test from 'node:test'
 import { SilentPeers } from './silent-peers.ts'
 
 test('a connection that sends nothing is closed, and one that sends keepalives stays', async t => {
-  using peers = new SilentPeers(20)
+  using peers = new SilentPeers(10_000, 20)
   const server = net.createServer(socket => peers.add(socket.resume())).listen(0, '127.0.0.1')
   t.after(() => server.close())
   await once(server, 'listening')

@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net'
 import type { Timer } from '../../base/clock.ts'
 import { alignedInterval } from './aligned-interval.ts'
-import { ALIVE_NOTE_MS, WORKER_SILENCE_MAX_MS } from './rpc-limits.ts'
+import { ALIVE_NOTE_MS } from './rpc-limits.ts'
 
 interface Heard {
   bytes: number
@@ -9,17 +9,19 @@ interface Heard {
 }
 
 /**
- * Closes connections on which nothing arrives. Their clients send keepalives, so the server needs none of its own,
- * which would cost a timer and two wake-ups for each node. It counts checks instead of time: a pause of this process
- * is not the peer's silence.
+ * Closes connections on which nothing arrives. Clients send keepalives and servers answer them, so both ends of a
+ * working connection hear something. It counts checks instead of time: a pause of this process is not the peer's
+ * silence.
  */
 export class SilentPeers implements Disposable {
   readonly #peers = new Map<Socket, Heard>()
+  readonly #silenceMaxMs: number
   readonly #checkMs: number
   #timer: Timer | undefined
 
   /** @param checkMs only tests change it */
-  constructor(checkMs = ALIVE_NOTE_MS) {
+  constructor(silenceMaxMs: number, checkMs = ALIVE_NOTE_MS) {
+    this.#silenceMaxMs = silenceMaxMs
     this.#checkMs = checkMs
   }
 
@@ -35,11 +37,12 @@ export class SilentPeers implements Disposable {
   }
 
   #check(): void {
+    if (this.#peers.size === 0) this[Symbol.dispose]()
     for (const [socket, heard] of this.#peers) {
       const bytes = socket.bytesRead
       heard.silentChecks = bytes === heard.bytes ? heard.silentChecks + 1 : 0
       heard.bytes = bytes
-      if (heard.silentChecks * ALIVE_NOTE_MS >= WORKER_SILENCE_MAX_MS) socket.destroy()
+      if (heard.silentChecks * ALIVE_NOTE_MS >= this.#silenceMaxMs) socket.destroy()
     }
   }
 }

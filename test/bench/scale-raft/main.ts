@@ -1,13 +1,16 @@
 /**
- * `npm run bench -- scale-raft [nodes] [services] [tasks of each] [--grpc] [--minutes 30] [--folder /var/tmp]
- * [--profile FOLDER]`: three manager processes as the daemon starts them, and simulated nodes in this one. Starts all
- * tasks, then kills the leader. With `--grpc` each node has its own connection with mutual TLS, else they share trunks.
- * After `--minutes` the leader is killed even if tasks still start.
+ * `npm run bench -- scale-raft [nodes] [services] [tasks of each] [--tls 1000] [--pool 10] [--minutes 30]
+ * [--folder /var/tmp] [--profile FOLDER]`: three manager processes as the daemon starts them, and simulated nodes in
+ * this one. Starts all tasks, then kills the leader, after `--minutes` even if tasks still start.
+ *
+ * `--tls` nodes, by default a fifth, have a gRPC connection with mutual TLS; the others share trunks. Each service has
+ * its own overlay network and runs on a pool of `--pool` nodes, each of which gets all endpoints of that network.
  */
 import { mkdtempSync, rmSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { parseArgs } from 'node:util'
-import { make } from '../../../src/api/codec/codec.ts'
+import { make, type Draft } from '../../../src/api/codec/codec.ts'
+import type { CreateObjectRequest } from '../../../src/api/generated/control.ts'
 import { CONTROL_RPC } from '../../../src/api/generated/methods.ts'
 import { messageOf } from '../../../src/base/errors.ts'
 import { createId } from '../../../src/base/ids.ts'
@@ -25,15 +28,17 @@ import { cpuSeconds, TRUNKS, WatchedManager } from './watched-manager.ts'
 const { values, positionals } = parseArgs({
   allowPositionals: true,
   options: {
-    grpc: { type: 'boolean', default: false },
+    tls: { type: 'string' },
+    pool: { type: 'string', default: '10' },
     minutes: { type: 'string', default: '30' },
     folder: { type: 'string', default: '/var/tmp' },
     profile: { type: 'string' },
   },
 })
 const [nodeCount = 5_000, serviceCount = 1_000, replicas = 1_000] = positionals.map(Number)
-/** Few with connections of their own, whose handshakes would time out. */
-const NODES_PER_WRITE = values.grpc ? 25 : 250
+const tlsCount = Number(values.tls ?? nodeCount / 5)
+const poolCount = Math.ceil(nodeCount / Number(values.pool))
+const NODES_PER_WRITE = 250
 const TOLD_EVERY_MS = 20_000
 const WAIT_MAX_MS = 3_600_000
 
@@ -79,7 +84,7 @@ function tellState(): void {
 
 function startNode(nodeId: string): void {
   const trunk = nodes.length % TRUNKS
-  const dialGrpc = values.grpc ? cluster.workerDialer(nodeId) : undefined
+  const dialGrpc = (nodes.length * tlsCount) % nodeCount < tlsCount ? cluster.workerDialer(nodeId) : undefined
   const dial = async (): Promise<RpcClient> => {
     const manager = await eventually('a manager leads', WAIT_MAX_MS, async () => leader(), 500)
     return dialGrpc?.(managers.indexOf(manager)) ?? (manager.trunks[trunk] as Trunk).clientOf(nodeId)
@@ -88,7 +93,15 @@ function startNode(nodeId: string): void {
     const reason = messageOf(error).replace(nodeId, 'NODE').slice(0, 60)
     sessionEnds.set(reason, (sessionEnds.get(reason) ?? 0) + 1)
   }
-  const node = new SimulatedNode({ hostname: `node-${nodes.length}`, clock, random, logger, dial, onSessionEnd })
+  const node = new SimulatedNode({
+    hostname: `node-${nodes.length}`,
+    pool: nodes.length % poolCount,
+    clock,
+    random,
+    logger,
+    dial,
+    onSessionEnd,
+  })
   nodes.push(node)
   void node.run()
 }
@@ -98,33 +111,46 @@ async function registerNodes(): Promise<void> {
     const ids = Array.from({ length: Math.min(NODES_PER_WRITE, nodeCount - nodes.length) }, () => createId(random))
     await (await until('a manager leads', leader)).ask(PROBE_RPC.addNodes, ids)
     for (const id of ids) startNode(id)
-    if (values.grpc) await untilSettled()
+    await untilSettled()
   }
-  await untilSettled()
 }
 
-/** Repeats the request under one id, as a daemon does. @returns the service's id */
-function createService(number: number, tasks: number): Promise<string> {
+/** Repeats the request under one id, as a daemon does. @returns the object's id */
+function create(spec: Draft<CreateObjectRequest['spec']>): Promise<string> {
+  const request = make('CreateObjectRequest', { spec, requestId: createId(random) })
+  return until('an object is created', async () => {
+    const manager = leader() ?? managers.find(({ look }) => look)
+    const { service, network } = (await manager?.caller.unary(CONTROL_RPC.create, request))?.object ?? {}
+    return (service ?? network)?.id
+  })
+}
+
+function createNetwork(number: number): Promise<string> {
+  const subnet = `10.${1 + (number >> 4)}.${(number % 16) * 16}.0/20`
+  const annotations = { name: `network-${number}` }
+  return create({ network: { annotations, driver: { name: 'overlay' }, ipam: { configs: [{ subnet }] } } })
+}
+
+function createService(number: number, tasks: number, networkId: string): Promise<string> {
   const service = make('ServiceSpec', {
     annotations: { name: `service-${number}`, labels: { 'com.docker.stack.namespace': 'scale' } },
     replicated: { replicas: tasks },
     task: {
       container: { image: 'busybox:1.36', command: ['sleep', '3600'], env: ['MODE=production', `NUMBER=${number}`] },
       resources: { reservations: { nanoCpus: 1e7, memoryBytes: 64 * 2 ** 20 } },
+      networks: [{ target: networkId }],
+      placement: { constraints: [`engine.labels.pool==${number % poolCount}`] },
       restart: { condition: 'any', delayNs: 5e9 },
     },
   })
-  const request = { spec: { service }, requestId: createId(random) }
-  return until(`service ${number} is created`, async () => {
-    const manager = leader() ?? managers.find(({ look }) => look)
-    return (await manager?.caller.unary(CONTROL_RPC.create, request))?.object?.service?.id
-  })
+  return create({ service })
 }
 
 async function startTasks(): Promise<void> {
   const endMs = startMs + Number(values.minutes) * 60_000
   const isLate = (): boolean => performance.now() > endMs
-  for (let number = 0; number < serviceCount && !isLate(); number++) await createService(number, replicas)
+  for (let number = 0; number < serviceCount && !isLate(); number++)
+    await createService(number, replicas, await createNetwork(number))
   await untilLeader('all tasks run', ({ running }) => running >= serviceCount * replicas || isLate())
   tell(isLate() ? 'the time is over' : `all ${serviceCount * replicas} tasks run`)
 }
@@ -132,12 +158,16 @@ async function startTasks(): Promise<void> {
 async function killLeader(): Promise<void> {
   const killed = await until('a manager leads', leader)
   killed.kill()
-  const id = await createService(serviceCount, 1)
-  tell('the first write, a new service, is acknowledged')
+  const networkId = await createNetwork(serviceCount)
+  tell('the first write is acknowledged')
+  const runOneTask = async (): Promise<void> => {
+    const id = await createService(serviceCount, 1, networkId)
+    await until('its task runs', async () => (await leader()?.ask(PROBE_RPC.runs, id)) || undefined)
+  }
+  const isReady = ({ readyNodes }: Look): boolean => readyNodes === nodes.length && nodes.every(n => n.isRegistered)
   await Promise.all([
-    until('its task runs', async () => (await leader()?.ask(PROBE_RPC.runs, id)) || undefined).then(() =>
-      tell('its task runs'),
-    ),
+    runOneTask().then(() => tell('the task of a new service runs')),
+    untilLeader('all nodes are ready', isReady).then(() => tell('all nodes are ready')),
     untilSettled().then(() => tell('all nodes have their assignments, and the leader has their statuses')),
   ])
 }

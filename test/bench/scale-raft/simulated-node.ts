@@ -1,9 +1,10 @@
+import { wholeTable } from '../../../agent/exec/executor.ts'
 import { Reporter } from '../../../agent/reporter.ts'
 import { Session, type SessionParts } from '../../../agent/session.ts'
 import { leanTask } from '../../../manager/store/lean-task.ts'
 import { make, decodeStored, encode } from '../../../src/api/codec/codec.ts'
 import { CAPABILITY } from '../../../src/api/swarm/capability.ts'
-import type { AssignmentsMessage } from '../../../src/api/generated/dispatcher.ts'
+import type { AssignmentsMessage, NetworkTable } from '../../../src/api/generated/dispatcher.ts'
 import type { TaskState, TaskStatus, Task } from '../../../src/api/generated/objects.ts'
 import { isAtLeast } from '../../../src/api/swarm/task-state.ts'
 import { abortable } from '../../../src/base/async/abort.ts'
@@ -20,9 +21,12 @@ const BACKOFF = { baseMs: 100, maxMs: 600 }
 const BLANK = make('TaskStatus', { container: { containerId: 'c'.repeat(64), pid: 4242 } })
 /** By service and version. */
 const FIRST_TASKS = new Map<string, Task>()
+/** By network. Nodes with the same revision share its endpoints, or they would not fit into one process. */
+const LAST_TABLES = new Map<string, NetworkTable>()
 
 interface SimulatedNodeOptions {
   readonly hostname: string
+  readonly pool: number
   readonly clock: Clock
   readonly random: Random
   readonly logger: Logger
@@ -36,7 +40,10 @@ export class SimulatedNode {
   readonly #reporter: Reporter
   readonly #statuses = new Map<string, TaskStatus>()
   readonly #tasks = new Map<string, Task>()
+  readonly #tables = new Map<string, NetworkTable>()
+  #onTable = (): void => {}
   #hasAssignments = false
+  isRegistered = false
 
   constructor(options: SimulatedNodeOptions) {
     this.#options = options
@@ -55,20 +62,23 @@ export class SimulatedNode {
     let previousSessionId = ''
     const onMessage = async ({ sessionId }: { readonly sessionId: string }): Promise<void> => {
       previousSessionId = sessionId
+      this.isRegistered = true
       backoff.reset()
     }
     for (; ; await clock.sleep(backoff.next())) {
       await using client = await dial()
       const session = new Session({ ...this.#parts(), client, previousSessionId, onMessage })
       await session.run(new AbortController().signal).catch(onSessionEnd)
-      this.#hasAssignments = false
+      this.#hasAssignments = this.isRegistered = false
     }
   }
 
   #parts(): SessionParts {
-    const { hostname, clock, logger } = this.#options
+    const { hostname, pool, clock, logger } = this.#options
     const description = make('NodeDescription', {
       hostname,
+      engineLabels: { pool: String(pool) },
+      plugins: [{ type: 'Network', name: 'overlay' }],
       capability: CAPABILITY,
       platform: { os: 'linux', architecture: 'x86_64' },
       resources: { nanoCpus: 64e9, memoryBytes: 256 * 2 ** 30 },
@@ -78,12 +88,18 @@ export class SimulatedNode {
       executor: partOf<'executor'>({
         describe: async () => description,
         configure: () => {},
-        networkRevisions: () => new Map(),
-        watchNetworks: () => () => {},
+        networkRevisions: () => new Map([...this.#tables].map(([id, { revision }]) => [id, revision])),
+        watchNetworks: callback => {
+          this.#onTable = callback
+          return () => {}
+        },
       }),
       worker: partOf<'worker'>({
         statuses: () => [...this.#statuses],
-        snapshot: () => [...this.#statuses].map(([id, status]) => ({ ...(this.#tasks.get(id) as Task), status })),
+        assignments: () => [
+          ...Array.from(this.#tables.values(), network => ({ network })),
+          ...Array.from(this.#statuses, ([id, status]) => ({ task: { ...(this.#tasks.get(id) as Task), status } })),
+        ],
         assign: async message => this.#take(message),
       }),
       logs: partOf<'logs'>({ run: (_, signal) => abortable(new Promise<never>(() => {}), signal) }),
@@ -93,6 +109,7 @@ export class SimulatedNode {
   #take({ changes }: AssignmentsMessage): void {
     this.#hasAssignments = true
     for (const { assignment, action } of changes) {
+      if (assignment?.network !== undefined) this.#program(assignment.network)
       if (assignment?.task === undefined) continue
       const { id, desiredState } = assignment.task
       if (assignment.task.status !== this.#statuses.get(id)) this.#tasks.set(id, compact(assignment.task))
@@ -105,6 +122,15 @@ export class SimulatedNode {
         })
       }
     }
+  }
+
+  #program(sent: NetworkTable): void {
+    const table = wholeTable(sent, this.#tables.get(sent.networkId))
+    const known = LAST_TABLES.get(table.networkId)
+    const shared = known?.revision === table.revision ? known : table
+    LAST_TABLES.set(table.networkId, shared)
+    this.#tables.set(table.networkId, { ...table, endpoints: shared.endpoints, services: shared.services })
+    this.#onTable()
   }
 
   #becomes(taskId: string, state: TaskState): void {

@@ -1,6 +1,6 @@
 import type { ContainerUsage } from '../../../agent/exec/container-usage.ts'
 import type { Controller } from '../../../agent/exec/controller.ts'
-import { refOf, type Dependency, type DependencyRef, type Executor } from '../../../agent/exec/executor.ts'
+import { refOf, type Dependency, type DependencyRef, type Executor, wholeTable } from '../../../agent/exec/executor.ts'
 import { nodeDescription } from '../../../agent/exec/node-description.ts'
 import { driversWith } from '../../../agent/engine/drivers.ts'
 import type { NetworkTable } from '../../../src/api/generated/dispatcher.ts'
@@ -51,8 +51,11 @@ export class SimExecutor implements Executor {
     // Simulated containers use no templates.
   }
 
-  provide(dependency: Dependency): void {
-    this.dependencies.set(refOf(dependency).id, dependency)
+  provide(sent: Dependency): void {
+    const { id } = refOf(sent)
+    const before = this.tables.find(({ networkId }) => networkId === id)
+    const dependency = sent.kind === 'network' ? { ...sent, value: wholeTable(sent.value, before) } : sent
+    this.dependencies.set(id, dependency)
     for (const observer of this.#world.observers) observer.onProvide?.(this.#host, dependency)
     if (dependency.kind === 'network') for (const watcher of this.#watchers) watcher()
   }
@@ -63,6 +66,10 @@ export class SimExecutor implements Executor {
 
   provided(): readonly DependencyRef[] {
     return [...this.dependencies.values()].map(refOf)
+  }
+
+  held(): readonly Dependency[] {
+    return [...this.dependencies.values()]
   }
 
   /** Each container uses half a core while it serves. */

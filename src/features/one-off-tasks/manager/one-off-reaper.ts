@@ -20,7 +20,7 @@ export class OneOffReaper implements Reconciler {
 
   keys(view: StoreView): Iterable<string> {
     return view
-      .tasksWith('no-service')
+      .tasksWithoutService()
       .filter(isOneOff)
       .map(({ id }) => id)
   }

@@ -1,0 +1,111 @@
+import type { NetworkAttachment, Node, Task } from '../../src/api/generated/objects.ts'
+import { isTaskLive, stateOf } from '../../src/api/swarm/task-state.ts'
+import { SortedMap, type Edit } from './sorted-map.ts'
+
+/** Objects by the name of their group. Empty groups are not kept. */
+type Groups<T> = SortedMap<SortedMap<T>>
+
+/** The secondary indexes of a StoreState. They are immutable, and are not stored. */
+export interface StoreIndexes {
+  /** Tasks without a service are under ''. */
+  readonly tasksByService: Groups<Task>
+  readonly tasksByNode: Groups<Task>
+  readonly tasksByNetwork: Groups<Task>
+  readonly tasksByWaitingState: Groups<Task>
+  readonly nodesByNetwork: Groups<Node>
+}
+
+/** Defines an index: the groups that an object belongs to, and its key within them. */
+interface Grouping<T> {
+  readonly groupsOf: (object: T) => readonly string[]
+  readonly keyOf: (object: T) => string
+}
+
+const NONE: readonly string[] = []
+const BY_SERVICE: Grouping<Task> = { groupsOf: ({ serviceId }) => [serviceId], keyOf: idOf }
+const BY_NODE: Grouping<Task> = { groupsOf: ({ nodeId }) => (nodeId === '' ? NONE : [nodeId]), keyOf: idOf }
+const BY_NETWORK: Grouping<Task> = {
+  groupsOf: task => (task.networks.length > 0 && isTaskLive(task) ? task.networks.map(networkIdOf) : NONE),
+  keyOf: idOf,
+}
+const BY_WAITING_STATE: Grouping<Task> = {
+  groupsOf: task => (stateOf(task) === 'new' || stateOf(task) === 'pending' ? [stateOf(task)] : NONE),
+  // Sorted by service, so that callers that take a part of the tasks get whole services.
+  keyOf: ({ id, serviceId }) => `${serviceId}/${id}`,
+}
+const BY_ATTACHMENT: Grouping<Node> = { groupsOf: node => node.attachments.map(networkIdOf), keyOf: idOf }
+
+export function createIndexes(tasks: readonly Task[], nodes: readonly Node[]): StoreIndexes {
+  return {
+    tasksByService: group(tasks, BY_SERVICE),
+    tasksByNode: group(tasks, BY_NODE),
+    tasksByNetwork: group(tasks, BY_NETWORK),
+    tasksByWaitingState: group(tasks, BY_WAITING_STATE),
+    nodesByNetwork: group(nodes, BY_ATTACHMENT),
+  }
+}
+
+/** Replaces `old` by `task`. One of them is undefined for a creation or a removal. */
+export function indexTask(
+  indexes: StoreIndexes,
+  old: Task | undefined,
+  task: Task | undefined,
+  edit: Edit,
+): StoreIndexes {
+  return {
+    tasksByService: regroup(indexes.tasksByService, BY_SERVICE, old, task, edit),
+    tasksByNode: regroup(indexes.tasksByNode, BY_NODE, old, task, edit),
+    tasksByNetwork: regroup(indexes.tasksByNetwork, BY_NETWORK, old, task, edit),
+    tasksByWaitingState: regroup(indexes.tasksByWaitingState, BY_WAITING_STATE, old, task, edit),
+    nodesByNetwork: indexes.nodesByNetwork,
+  }
+}
+
+/** As indexTask(). */
+export function indexNode(
+  indexes: StoreIndexes,
+  old: Node | undefined,
+  node: Node | undefined,
+  edit: Edit,
+): StoreIndexes {
+  return { ...indexes, nodesByNetwork: regroup(indexes.nodesByNetwork, BY_ATTACHMENT, old, node, edit) }
+}
+
+function group<T>(objects: readonly T[], { groupsOf, keyOf }: Grouping<T>): Groups<T> {
+  const groups = new Map<string, (readonly [string, T])[]>()
+  for (const object of objects)
+    for (const name of groupsOf(object)) {
+      const members = groups.get(name)
+      if (members === undefined) groups.set(name, [[keyOf(object), object]])
+      else members.push([keyOf(object), object])
+    }
+  return SortedMap.of([...groups].map(([name, members]) => [name, SortedMap.of(members)]))
+}
+
+function regroup<T>(
+  groups: Groups<T>,
+  { groupsOf, keyOf }: Grouping<T>,
+  old: T | undefined,
+  object: T | undefined,
+  edit: Edit,
+): Groups<T> {
+  let next = groups
+  const names = object === undefined ? NONE : groupsOf(object)
+  if (old !== undefined)
+    for (const name of groupsOf(old)) {
+      const members = names.includes(name) ? undefined : next.get(name)?.delete(keyOf(old), edit)
+      if (members !== undefined) next = members.size === 0 ? next.delete(name, edit) : next.set(name, members, edit)
+    }
+  if (object !== undefined)
+    for (const name of names)
+      next = next.set(name, (next.get(name) ?? SortedMap.empty<T>()).set(keyOf(object), object, edit), edit)
+  return next
+}
+
+function idOf({ id }: Task | Node): string {
+  return id
+}
+
+function networkIdOf({ networkId }: NetworkAttachment): string {
+  return networkId
+}

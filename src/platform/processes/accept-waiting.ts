@@ -1,0 +1,26 @@
+import { Socket, type Server } from 'node:net'
+import koffi from 'koffi'
+
+/** Bounds the TLS handshakes of one turn to about a tenth of a second. */
+const PER_TURN_MAX = 32
+/** SOCK_NONBLOCK and SOCK_CLOEXEC. */
+const FLAGS = 0o4000 | 0o2000000
+
+/**
+ * Has a TCP server accept many connections in one turn of the event loop. Node accepts one, so a busy manager would
+ * reach each of a thousand waiting nodes only after it has given up, and none would ever connect.
+ */
+export function acceptWaiting(server: Server): void {
+  const accept = koffi.load('libc.so.6').func('int accept4(int fd, void *address, void *length, int flags)')
+  const acceptOthers = (): void => {
+    const listening = (server as { readonly _handle?: { readonly fd: number } | null })._handle?.fd ?? -1
+    for (let count = 1; count < PER_TURN_MAX; count++) {
+      const fd = accept(listening, null, null, FLAGS) as number
+      // Node reports errors when it meets them itself.
+      if (fd < 0) break
+      server.emit('connection', new Socket({ fd }).setNoDelay())
+    }
+    server.once('connection', acceptOthers)
+  }
+  server.once('connection', acceptOthers)
+}
