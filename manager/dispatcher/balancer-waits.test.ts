@@ -11,7 +11,7 @@ import type { SharedTable } from './build-network-table.ts'
 const TASK = make('Task', { id: 't1', nodeId: 'a', networks: [{ networkId: 'net', addresses: ['10.0.1.5/24'] }] })
 
 /** Nodes a, b, … on one network, and the table that was sent to them. */
-async function setUp(states: readonly NodeStatus['state'][]) {
+async function setUp(states: readonly NodeStatus['state'][], lagMs = 0) {
   const ids = states.map((_, at) => 'abc'.charAt(at))
   const clock = new FakeClock()
   const { store } = await createTestStore({
@@ -27,7 +27,7 @@ async function setUp(states: readonly NodeStatus['state'][]) {
     clock,
     logger: new MemoryLogger(),
     view: () => store.view(),
-    lagMs: () => 0,
+    lagMs: () => lagMs,
     tableOf: () => shared,
   })
   const sendTable = (revision: number, ready: boolean | undefined): void => {
@@ -123,4 +123,16 @@ test('a wait gives nodes that confirm with heartbeats only two seconds, and ends
   waits.forget('b')
   await done
   assert.deepEqual(seen.silent, [])
+})
+
+test('a task waits longer for confirmations while most nodes are slow', async () => {
+  const { clock, sendTable, confirm, until } = await setUp(['ready'], 4_000)
+  confirm('a', 4)
+  sendTable(5, false)
+  const { seen, done } = until(true)
+  await clock.advance(12_999)
+  assert.deepEqual(Object.keys(seen), [])
+  await clock.advance(1)
+  await done
+  assert.deepEqual(seen.silent, ['a'])
 })

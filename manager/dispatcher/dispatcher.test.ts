@@ -93,6 +93,35 @@ test('a node whose heartbeats stop is down after three periods and has to regist
   )
 })
 
+test('a status report counts as a heartbeat', async () => {
+  await using world = await setUp([{ node: { id: 'n1' } }])
+  const { sessionId } = (await world.register('n1')).message
+  await world.clock.advance(14_000)
+  await world.dispatcher.updateTaskStatus({ sessionId, updates: [] }, world.context('n1'))
+  await world.clock.advance(14_000)
+  assert.equal(world.store.view().get('node', 'n1')?.status?.state, 'ready')
+})
+
+for (const [others, beatSeconds, downSeconds] of [
+  [6, 5, 15],
+  [5, 10, 15],
+  [6, 10, 90],
+] as const)
+  test(`beside ${others} nodes beating every ${beatSeconds} s, a silent one lasts ${downSeconds} s`, async () => {
+    const ids = Array.from({ length: others }, (_, at) => `n${at}`)
+    await using world = await setUp([...ids, 'silent'].map(id => ({ node: { id } })))
+    const sessions = new Map<string, string>()
+    for (const id of ids) sessions.set(id, (await world.register(id)).message.sessionId)
+    await world.register('silent')
+    let seconds = 0
+    for (; seconds < 100 && world.store.view().get('node', 'silent')?.status?.state === 'ready'; seconds += 5) {
+      for (const [id, sessionId] of seconds % beatSeconds === 0 ? sessions : [])
+        await world.dispatcher.heartbeat({ sessionId, appliedNetworks: [] }, world.context(id))
+      await world.clock.advance(5_000)
+    }
+    assert.equal(seconds, downSeconds)
+  })
+
 test('a node whose machine shuts down is down at once, until it registers again', async () => {
   await using world = await setUp([{ node: { id: 'n1' } }])
   const { message } = await world.register('n1')

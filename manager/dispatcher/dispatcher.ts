@@ -37,6 +37,7 @@ import { streamAssignments } from './assignment-stream.ts'
 import { BalancerWaits } from './balancer-waits.ts'
 import { concernsNode, shareTask } from './changed-tasks.ts'
 import { IncrementalTables } from './incremental-tables.ts'
+import { LateHeartbeats } from './late-heartbeats.ts'
 import { markDisconnected, markReconnected } from './mark-disconnected.ts'
 import { markDown } from './mark-down.ts'
 import { NetworkTableCache } from './network-table-cache.ts'
@@ -53,6 +54,8 @@ import { UnknownNodes } from './unknown-nodes.ts'
 
 /** A node is down after this many heartbeat periods without a heartbeat. */
 const GRACE_PERIODS = 3
+/** While the cluster is overloaded, a node gets that grace up to this many times. */
+const GRACES_MAX = 6
 /** A heartbeat usually arrives within this many periods. */
 const USUAL_PERIODS = 1.25
 /** Random part of the heartbeat period, so that the heartbeats of many agents spread. */
@@ -108,6 +111,7 @@ export class Dispatcher implements AsyncDisposable {
   readonly #secrets: PluginSecrets
   readonly #httpSecrets = new HttpSecrets()
   readonly #unknownNodes: UnknownNodes
+  readonly #lateBeats: LateHeartbeats
   readonly #registrations: RegistrationPacer
   readonly #messageRounds: StoreRounds
   readonly #completeRounds: StoreRounds
@@ -136,6 +140,7 @@ export class Dispatcher implements AsyncDisposable {
       ...components,
       wake: nodeId => this.#sessions.get(nodeId)?.wake('assignments'),
     })
+    this.#lateBeats = new LateHeartbeats(clock)
     this.#registrations = new RegistrationPacer(components)
     this.#messageRounds = new StoreRounds(components, MESSAGES_PER_ROUND_MAX)
     this.#completeRounds = new StoreRounds(components, TASKS_PER_ROUND_MAX)
@@ -194,6 +199,9 @@ export class Dispatcher implements AsyncDisposable {
       await this.#markDown(session.nodeId, GOING_DOWN, context.signal)
       return { periodMs }
     }
+    const nowMs = this.#deps.clock.monotonicMs()
+    this.#lateBeats.note(session.nodeId, (nowMs - (session.beatAtMs ?? nowMs)) / periodMs)
+    session.beatAtMs = nowMs
     this.#balancers.confirm(session.nodeId, request.appliedNetworks)
     this.#tablePacer.confirmed(session.nodeId)
     const { tlsInfo } = request
@@ -282,6 +290,7 @@ export class Dispatcher implements AsyncDisposable {
     // Before the write, which can wait long for a quorum: if the old session expired meanwhile, the node would be
     // declared down right after its registration.
     if (!isResumed) known?.end(new ShoalError('cancelled', 'stream-superseded', 'the node registered again'))
+    session.beatAtMs = undefined
     this.#sessions.set(nodeId, session)
     this.#unknownNodes.registered(nodeId)
     this.#expectBeat(session, periodMs)
@@ -325,8 +334,10 @@ export class Dispatcher implements AsyncDisposable {
     return session
   }
 
-  #expectBeat(session: NodeSession, periodMs: number): void {
+  #expectBeat(session: NodeSession, periodMs: number, graces = 1): void {
     const expire = (): void => {
+      if (graces < GRACES_MAX && this.#lateBeats.areCommon(this.#sessions.size))
+        return this.#expectBeat(session, periodMs, graces + 1)
       this.#endSession(session)
       this.#declareDown(session.nodeId, 'heartbeat failure')
     }

@@ -70,3 +70,15 @@ test('the table of the ingress network follows the settings of the HTTP ingress'
   if (commit.done !== true) tables.refresh(tables.observe(commit.value))
   assert.equal(tables.sharedTable('net')?.httpIngress?.acmeThumbprint, 'digest')
 })
+
+test('a registration touches no table, a new address of the node does', async () => {
+  const node = { id: 'n1', status: { state: 'unknown', addr: 'old' }, attachments: [{ networkId: 'net' }] } as const
+  const { store } = await createTestStore({ objects: [{ network: { id: 'net' } }, { node }] })
+  const tables = new NetworkTableCache(store.view())
+  const old = make('Node', node)
+  const touchedBy = (addr: string): readonly string[] => {
+    const object = make('Node', { ...node, status: { state: 'ready', addr } })
+    return tables.observe({ view: store.view(), changes: [{ kind: 'node', action: 'update', object, old }] })
+  }
+  assert.deepEqual([touchedBy('old'), touchedBy('new')], [[], ['net']])
+})

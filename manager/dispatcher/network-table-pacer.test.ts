@@ -125,3 +125,19 @@ test('a table that did not change needs no confirmation, and delays nothing', ()
   pacer.add(['net'])
   assert.equal(sent(), 2)
 })
+
+test('nodes that are slow twice in a row get tables less often, until they are fast again', async () => {
+  const { clock, pacer, confirm, sent } = setUpMany()
+  const applyIn = async (ms: number): Promise<number> => {
+    await clock.advance(ms)
+    confirm(10)
+    pacer.add(['net'])
+    return pacer.lagMs
+  }
+  pacer.add(['net'])
+  assert.deepEqual([await applyIn(2_000), await applyIn(2_000)], [0, 6_500])
+  await clock.advance(5_999)
+  assert.equal(sent(), 2)
+  await clock.advance(1)
+  assert.deepEqual([sent(), await applyIn(10)], [3, 0])
+})

@@ -28,6 +28,8 @@ export class NodeSession {
   sent = new Map<string, Assignment>()
   /** The agent accepts incremental network tables. */
   takesNetworkChanges = false
+  /** Time of the last heartbeat since the agent registered. */
+  beatAtMs: number | undefined
   /** The leadership has ended: the session stream sends `disconnect` and closes. */
   isDisconnecting = false
   readonly #streams = new Map<SessionStream, OpenStream>()

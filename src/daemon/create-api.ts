@@ -96,7 +96,7 @@ export function createApi(host: Host, member: Member, parts: ApiParts): HttpServ
 export function createSystem(host: Host, { swarm, backups, diskState }: Member): SystemBackend {
   const { live, clock, kernel, id, engine, selfCheck } = host
   const clusterTlsInfo = createClusterTlsReader()
-  const hostWarnings = createHostWarnings(kernel, clock, engine.runtimeWarnings)
+  const hostWarnings = createHostWarnings(kernel, engine.runtimeWarnings)
   return createSystemBackend({
     config: () => live.current,
     clock,

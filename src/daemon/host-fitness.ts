@@ -1,10 +1,9 @@
 /** Compares this host with the table of needs: what stops the daemon, and what `docker info` warns of. */
-import { existsSync, readFileSync } from 'node:fs'
+import { existsSync, readFileSync, statSync } from 'node:fs'
 import { arch, release } from 'node:os'
 import { whyTooOld } from '../../agent/kernel/host-programs.ts'
 import type { Kernel } from '../../agent/kernel/kernel.ts'
 import type { Nft } from '../../agent/kernel/nft.ts'
-import type { Clock } from '../base/clock.ts'
 import { ShoalError } from '../base/errors.ts'
 import { ARCHITECTURES, LEAST_KERNEL, MODULES } from '../base/host-needs.ts'
 import { modulesRemedy, tooOld } from '../base/host-remedies.ts'
@@ -12,8 +11,7 @@ import { isAtLeast } from '../base/version-order.ts'
 import { hostFamily } from '../system/host-family.ts'
 import { goArch } from './api/machine-facts.ts'
 
-/** Asking programs for their versions takes longer than all the rest of `docker info`. */
-const WARNINGS_KEPT_MS = 60_000
+const PROGRAMS = ['haproxy', 'restic'] as const
 /** The kernel's command line on a Raspberry Pi, whose firmware turns the memory controller off. */
 const PI_FILES = ['/boot/firmware/cmdline.txt', '/boot/cmdline.txt']
 
@@ -39,29 +37,36 @@ function unfit(message: string): ShoalError {
   return new ShoalError('failed-precondition', 'host-unfit', message)
 }
 
-/** What does not work on this host, each with its remedy. */
+/**
+ * What does not work on this host, each with its remedy. Asking programs for their versions takes longer than all the
+ * rest of `docker info`, so the result is kept until their files change.
+ */
 export function createHostWarnings(
   kernel: Kernel,
-  clock: Clock,
   runtimeWarnings: readonly string[],
 ): () => Promise<readonly string[]> {
   const find = async (): Promise<readonly string[]> => {
-    const ask = (name: 'haproxy' | 'restic') => whyTooOld(kernel.processes, name).catch(() => undefined)
-    const programs = await Promise.all([ask('haproxy'), ask('restic')])
+    const programs = await Promise.all(PROGRAMS.map(name => whyTooOld(kernel.processes, name).catch(() => undefined)))
     return [...runtimeWarnings, ...programs, missingModules(), kernel.cgroups.has('memory') ? undefined : noMemory()]
       .filter(warning => warning !== undefined)
       .map(warning => `WARNING: ${warning}`)
   }
-  let kept: { readonly atMs: number; readonly warnings: Promise<readonly string[]> } | undefined
+  let kept: { readonly stamp: string; readonly warnings: Promise<readonly string[]> } | undefined
   return () => {
-    const atMs = clock.monotonicMs()
-    if (kept === undefined || atMs - kept.atMs > WARNINGS_KEPT_MS) kept = { atMs, warnings: find() }
+    const stamp = [...PROGRAMS.map(name => kernel.processes.findProgram(name)), ...moduleLists()]
+      .map(path => path && statSync(path, { throwIfNoEntry: false })?.ctimeMs)
+      .join()
+    if (kept?.stamp !== stamp) kept = { stamp, warnings: find() }
     return kept.warnings
   }
 }
 
+function moduleLists(): readonly string[] {
+  return ['builtin', 'dep'].map(kind => `/lib/modules/${release()}/modules.${kind}`)
+}
+
 function missingModules(): string | undefined {
-  const lists = ['builtin', 'dep'].map(kind => `/lib/modules/${release()}/modules.${kind}`)
+  const lists = moduleLists()
   // Without them, a module that is built in cannot be told from one that is missing.
   if (!lists.every(existsSync)) return undefined
   const listed = lists.map(path => readFileSync(path, 'latin1')).join('\n')

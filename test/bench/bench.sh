@@ -4,43 +4,29 @@
 # them balance to a new task, "live-feed" what an open dashboard page costs, "dashboard" how fast that page is,
 # "troubles" the leader's look for them, "scale-raft" the nodes of "scale" with three manager processes,
 # "soak" what grows in an hour on small disks, "idle" what an idle node takes beside one of another checkout.
+# A leading --no-sha hides the SHA instructions of an x86 processor from Shoal and from its peer.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
-if [ "${1:-}" = placement ]; then
+if [ "${1:-}" = --no-sha ]; then
   shift
-  bash deploy/setup/install.sh run
-  exec node dist/test/bench/placement-bench.js "$@"
+  # OpenSSL takes masks of CPUID bits. SHA is bit 29 of the second mask; the others stay as they are.
+  export OPENSSL_ia32cap='~0:~0x20000000:~0:~0:~0' GODEBUG=cpu.sha=off
 fi
-if [ "${1:-}" = scale ]; then
-  shift
-  bash deploy/setup/install.sh run
-  exec node --expose-gc --max-old-space-size=12000 --max-semi-space-size=256 dist/test/bench/scale.js "$@"
-fi
-if [ "${1:-}" = scale-raft ]; then
-  shift
-  bash deploy/setup/install.sh run
-  exec node --max-old-space-size=6144 --max-semi-space-size=128 dist/test/bench/scale-raft/main.js "$@"
-fi
-if [ "${1:-}" = troubles ]; then
-  shift
-  bash deploy/setup/install.sh run
-  exec node dist/test/bench/troubles.js "$@"
-fi
-if [ "${1:-}" = live-feed ]; then
-  shift
-  bash deploy/setup/install.sh run
-  exec node --expose-gc dist/test/bench/live-feed.js "$@"
-fi
-if [ "${1:-}" = dashboard ]; then
-  shift
-  bash deploy/setup/install.sh peer
-  exec node dist/test/bench/dashboard.js "$@"
-fi
-if [ "${1:-}" = balance-scale ]; then
-  shift
-  bash deploy/setup/install.sh run
-  exec node dist/test/bench/balance-scale.js "$@"
-fi
+
+# run_alone PACKAGES PROGRAM [NODE OPTION…]: a benchmark that needs no lab.
+options=("${@:2}")
+run_alone() {
+  bash deploy/setup/install.sh "$1"
+  exec node "${@:3}" "dist/test/bench/$2.js" "${options[@]}"
+}
+case ${1:-} in
+  placement) run_alone run placement-bench ;;
+  scale) run_alone run scale --expose-gc --max-old-space-size=12000 --max-semi-space-size=256 ;;
+  scale-raft) run_alone run scale-raft/main --max-old-space-size=6144 --max-semi-space-size=128 ;;
+  troubles | balance-scale) run_alone run "$1" ;;
+  live-feed) run_alone run live-feed --expose-gc ;;
+  dashboard) run_alone peer dashboard ;;
+esac
 [ "$(id -u)" = 0 ] || {
   echo 'npm run bench makes network namespaces and containers: run it as root (sudo npm run bench).' >&2
   exit 1

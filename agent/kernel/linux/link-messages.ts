@@ -42,9 +42,23 @@ const AF_INET = 2
 const AF_INET6 = 10
 const IFA_F_NODAD = 2
 const AF_BRIDGE = 7
-const IFLA = { address: 1, name: 3, mtu: 4, link: 5, master: 10, portInfo: 12, linkInfo: 18, group: 27, netnsFd: 28 }
+const IFLA = {
+  address: 1,
+  name: 3,
+  mtu: 4,
+  link: 5,
+  master: 10,
+  portInfo: 12,
+  linkInfo: 18,
+  group: 27,
+  netnsFd: 28,
+  txQueues: 31,
+  rxQueues: 32,
+}
 const INFO = { kind: 1, data: 2 }
 const VETH_INFO_PEER = 1
+/** A veth uses one queue. By default the kernel creates one for each processor, then removes the others from sysfs. */
+const ONE_QUEUE = [attribute(IFLA.txQueues, u32(1)), attribute(IFLA.rxQueues, u32(1))]
 const BRIDGE = { multicastSnooping: 23, callIptables: 36, callIp6tables: 37 }
 const PORT = { hairpin: 4, isolated: 33 }
 const VXLAN = { id: 1, learning: 7, proxy: 11, port: 15, group6: 16 }
@@ -94,6 +108,7 @@ export function linkRequest(operation: LinkOperation, lookups: Lookups): LinkReq
       return newLink([
         attribute(IFLA.name, text(operation.name)),
         ...common({ mtu: operation.mtu }),
+        ...ONE_QUEUE,
         nested(
           IFLA.linkInfo,
           attribute(INFO.kind, text('veth')),
@@ -256,6 +271,7 @@ function vethPeer({ peer, mtu }: Of<'add-veth'>, lookups: Lookups): Buffer[] {
     linkHeader(0),
     attribute(IFLA.name, text(peer.name)),
     ...common({ mac: peer.mac, mtu }),
+    ...ONE_QUEUE,
     ...(peer.netns === undefined ? [] : [attribute(IFLA.netnsFd, u32(lookups.netnsFd(peer.netns)))]),
   ]
 }

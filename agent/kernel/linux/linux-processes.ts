@@ -22,6 +22,8 @@ const REAP_FIRST_MS = 5
 const REAP_MAX_MS = 5000
 const FOLDERS = ['/usr/local/sbin', '/usr/local/bin', '/usr/sbin', '/usr/bin', '/sbin', '/bin']
 const PATH = `PATH=${FOLDERS.join(':')}`
+/** Helpers that hash with OpenSSL use the same processor features as the daemon. */
+const ENVIRONMENT = { PATH: PATH.slice(5), OPENSSL_ia32cap: process.env['OPENSSL_ia32cap'] }
 /** memfd_create(2): close-on-exec and sealable. 0x10: executable regardless of vm.memfd_noexec (since Linux 6.3). */
 const MFD_CLOEXEC_SEALABLE = 0x1 | 0x2
 const MFD_EXEC = 0x10
@@ -104,7 +106,7 @@ export class LinuxProcesses implements KernelProcesses {
     const [command = '', ...args] = argv
     const child = spawn(command, args, {
       stdio: ['pipe', 'pipe', 'pipe', ...(options.fd === undefined ? [] : [options.fd])],
-      env: { PATH: PATH.slice(5), ...options.env },
+      env: { ...ENVIRONMENT, ...options.env },
       cwd: options.cwd,
       signal: options.signal,
     }) as ChildProcessWithoutNullStreams
@@ -216,7 +218,7 @@ function isProgram(path: string): boolean {
 function filterStream([command = '', ...args]: readonly string[], input?: AsyncIterable<Uint8Array>): Readable {
   let child: ReturnType<typeof spawn> | undefined
   const start = (): NonNullable<typeof child> => {
-    const started = spawn(command, args, { stdio: 'pipe', env: { PATH: PATH.slice(5) } })
+    const started = spawn(command, args, { stdio: 'pipe', env: ENVIRONMENT })
     const stderr = collect(started.stderr)
     stderr.catch(() => undefined)
     const ended = Promise.all([

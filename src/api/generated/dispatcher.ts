@@ -149,7 +149,7 @@ export interface AssignmentsMessage {
   readonly resultsIn: string
   /** secrets, configs and networks precede the tasks that need them */
   readonly changes: readonly AssignmentChange[]
-  /** Of a complete set: the held assignments that differ or are gone. `changes` omits the others; of networks, it omits only the endpoints, nodes and services. Absent: it omits nothing. */
+  /** Of a complete set: the held ones that differ or are gone. `changes` omits the others. Absent: it omits none. */
   readonly stale?: Digests
 }
 

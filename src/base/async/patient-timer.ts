@@ -1,6 +1,8 @@
 import type { Clock, Timer } from '../clock.ts'
 
-const STEP_MS = 1_000
+const FIRST_STEP_MS = 1_000
+/** Short, because on a slow host each step is one turn of the event loop, and an exchange takes several. */
+const STEP_MS = 250
 
 /**
  * A deadline for another process, which does not count the time in which this one did not run: on a slow or frozen
@@ -12,7 +14,7 @@ export function afterRunning(
   clock: Pick<Clock, 'after'>,
   delayMs: number,
   callback: () => void,
-  firstStepMs = STEP_MS,
+  firstStepMs = FIRST_STEP_MS,
 ): Timer {
   let timer: Timer
   const wait = (leftMs: number, stepMs: number): void => {

@@ -6,6 +6,7 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { test } from 'node:test'
 import { setInterval as every, setTimeout as sleep } from 'node:timers/promises'
+import { once } from 'node:events'
 import { streamOf, unaryHandler, type RpcMethod } from '../../base/rpc.ts'
 import { createTestCluster } from '../../../test/support/test-cluster.ts'
 import { until } from '../../../test/support/until.ts'
@@ -14,7 +15,7 @@ import { fixedCredentials, RenewableCredentials, type CredentialsSource } from '
 import { GrpcClient } from './grpc-client.ts'
 import { createInsecureDialer, GrpcDialer } from './grpc-dialer.ts'
 import { GrpcServer } from './grpc-server.ts'
-import { WINDOW_BYTES } from './rpc-limits.ts'
+import { WINDOW_BYTES, KEEPALIVE_TIME_MS, KEEPALIVE_TIMEOUT_MS } from './rpc-limits.ts'
 
 const encode = (text: string): Uint8Array => new TextEncoder().encode(text)
 const decode = (bytes: Uint8Array): string => new TextDecoder().decode(bytes)
@@ -98,6 +99,32 @@ test('after a certificate renewal new calls use the new certificates, and live o
     send('after')
   }
   assert.deepEqual(got, ['before', 'after'])
+})
+
+test('a connection outlasts a busy process, and ends when the server falls silent', async t => {
+  const { server, address } = await serve(fixedCredentials(HOME.node('m', 'manager')))
+  await using _ = server
+  const passing = createServer().listen(0, '127.0.0.1')
+  t.after(() => passing.close())
+  await once(passing, 'listening')
+  const dialer = new GrpcDialer({ credentials: fixedCredentials(HOME.node('w', 'worker')) })
+  await using client = dialer.dial(`127.0.0.1:${(passing.address() as { port: number }).port}`)
+  const { requests, send } = dialogue()
+  const answers = client.stream(HOLD, requests)[Symbol.asyncIterator]()
+  const first = answers.next()
+  const [socket] = (await once(passing, 'connection')) as [Socket]
+  const onward = connect(Number(address.split(':')[1]), '127.0.0.1')
+  for (const each of [socket, onward]) t.after(() => each.destroy())
+  socket.pipe(onward).pipe(socket)
+  await first
+  await sleep(KEEPALIVE_TIME_MS / 2)
+  // The next bytes are a keepalive, whose answer this process is too busy to read in time.
+  await once(socket, 'data')
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, KEEPALIVE_TIMEOUT_MS + 100)
+  send('after')
+  assert.equal((await answers.next()).value, 'after')
+  onward.unpipe()
+  await assert.rejects(answers.next(), { kind: 'unavailable' })
 })
 
 test('after its process was suspended a client reconnects, and calls in flight continue', async () => {

@@ -437,3 +437,22 @@ test('a crash while segments are dropped never leaves a gap', () => {
     )
   }
 })
+
+test('the next segment is filled in advance for small appends only, and both kinds are read again', () => {
+  const options = { ...OPTIONS, segmentBytes: 128 * 1024 }
+  for (const [recordBytes, spareBytes] of [
+    [4_000, options.segmentBytes],
+    [20_000, HEAD_BYTES],
+  ] as const) {
+    const disk = new NodeLogDisk(newFolder())
+    const log = SegmentLog.open(disk, options)
+    const records = Array.from({ length: 220_000 / recordBytes }, (_, at) => String(at).padEnd(recordBytes))
+    for (const record of records) {
+      log.append([bytes(record)])
+      log.prepare()
+    }
+    assert.equal(statSync(join(disk.path, 'spare.new')).size, spareBytes)
+    log.close()
+    assert.deepEqual(reopened(disk, options), records)
+  }
+})

@@ -39,6 +39,8 @@ const CHUNK_BYTES = 1024 * 1024
  * and charges a whole unit as written for each flush of a small append.
  */
 const FILL_BYTES = 16 * 1024
+/** With groups of this average size, allocating their blocks costs less than writing each segment twice. */
+const LARGE_GROUP_BYTES = 16 * 1024
 /** Unused space that a closed segment may keep. */
 const EMPTY_BYTES_MAX = 64 * 1024
 const SPARE_NAME = 'spare.new'
@@ -376,14 +378,20 @@ export class SegmentLog {
   #makeSpare(): void {
     const file = this.#disk.create(SPARE_NAME)
     try {
-      const zeros = Buffer.alloc(Math.min(FILL_BYTES, this.#segmentBytes))
-      for (let at = 0; at < this.#segmentBytes; at += zeros.length)
-        file.write(zeros.subarray(0, Math.min(zeros.length, this.#segmentBytes - at)), at)
+      const bytes = this.#hasLargeGroups() ? HEAD_BYTES : this.#segmentBytes
+      const zeros = Buffer.alloc(Math.min(FILL_BYTES, bytes))
+      for (let at = 0; at < bytes; at += zeros.length) file.write(zeros.subarray(0, bytes - at), at)
       file.sync()
     } finally {
       file.close()
     }
     this.#hasSpare = true
+  }
+
+  #hasLargeGroups(): boolean {
+    const last = this.#segments.at(-1)
+    if (last === undefined || last.end < this.#segmentBytes / 2) return false
+    return last.end >= LARGE_GROUP_BYTES * (this.#chain.sequence - last.head.sequence)
   }
 
   #remove({ head, file }: Segment): void {
