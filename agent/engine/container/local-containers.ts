@@ -398,7 +398,7 @@ export class LocalContainers implements Containers {
   async #writtenBytes({ id }: Container): Promise<number> {
     const { snapshotter } = this.#options
     const changes = snapshotter.changesDirectory(id)
-    return (await snapshotter.sizeBytes(id)) - (changes === undefined ? 0 : await standardFilesBytes(changes))
+    return (await snapshotter.sizeBytes(id)) - (changes === undefined ? 0 : standardFilesBytes(changes))
   }
 
   #get(ref: string): Container {

@@ -9,8 +9,18 @@ export interface LinkState {
   readonly neighbours: readonly NeighbourInfo[]
 }
 
-export function linkState({ links }: Pick<NetworkKernel, 'links'>, netns: NetnsPath): LinkState {
-  return { links: links.list(netns), addresses: links.addresses(netns), neighbours: links.neighbours(netns) }
+/** Compares a namespace with operations. Neighbours are read only if needed: a sandbox has some for every task. */
+export function linkDifferences(
+  { links }: Pick<NetworkKernel, 'links'>,
+  netns: NetnsPath,
+  operations: readonly LinkOperation[],
+): readonly LinkDifference[] {
+  const hasNeighbours = operations.some(({ kind }) => kind === 'add-neighbour' || kind === 'add-forwarding')
+  return compareLinks(operations, {
+    links: links.list(netns),
+    addresses: links.addresses(netns),
+    neighbours: hasNeighbours ? links.neighbours(netns) : [],
+  })
 }
 
 /** An operation whose result is missing from the kernel. */

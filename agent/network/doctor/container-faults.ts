@@ -5,7 +5,7 @@ import type { ContainerState } from '../container-attachments.ts'
 import type { NetworkedContainer } from '../container-networks.ts'
 import type { EndpointRecord } from '../network-records.ts'
 import type { OverlayNetwork } from '../overlay/overlay-network.ts'
-import { compareLinks, linkState } from './compare-links.ts'
+import { linkDifferences } from './compare-links.ts'
 import type { KernelRules } from './kernel-rules.ts'
 import { RESTART } from './overlay-faults.ts'
 
@@ -25,10 +25,7 @@ export async function containerFaults(
   if (!kernel.netns.exists(netns)) return []
   const Network = network.table.name
   const { here, inside } = network.plugged(netns, endpoint)
-  const differences = [
-    ...compareLinks(here, linkState(kernel, network.sandboxPath)),
-    ...compareLinks(inside, linkState(kernel, netns)),
-  ]
+  const differences = [...linkDifferences(kernel, network.sandboxPath, here), ...linkDifferences(kernel, netns, inside)]
   const [cut] = differences
   const faults: NetworkFault[] = []
   if (cut !== undefined)

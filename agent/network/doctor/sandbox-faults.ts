@@ -1,7 +1,7 @@
 import type { NetworkFault } from '../../../src/api/engine/network-examination.ts'
 import type { NetworkKernel } from '../../kernel/network-kernel.ts'
 import type { OverlayNetwork } from '../overlay/overlay-network.ts'
-import { compareLinks, linkState } from './compare-links.ts'
+import { linkDifferences } from './compare-links.ts'
 import type { KernelRules } from './kernel-rules.ts'
 import { linkFaults, RESTART, ruleFaults } from './overlay-faults.ts'
 
@@ -38,7 +38,7 @@ export async function sandboxFaults(
         'virtual IPs and published ports do not work',
       Remedy: RESTART,
     })),
-    ...linkFaults(table, compareLinks(state.links, linkState(kernel, sandboxPath))),
+    ...linkFaults(table, linkDifferences(kernel, sandboxPath, state.links)),
     ...ruleFaults(table, changed),
   ]
 }

@@ -2,7 +2,7 @@ import protobuf from 'protobufjs'
 import type { ListObjectsRequest, ListObjectsResponse, ServiceStatus } from '../generated/control.ts'
 import type { StoreObject } from '../generated/objects.ts'
 import type { RpcMethod } from '../../base/rpc.ts'
-import { decode } from './codec.ts'
+import { decode, decodeStored } from './codec.ts'
 import { CONTROL_RPC } from '../generated/methods.ts'
 import { readEnd, readInt64 } from './wire-reader.ts'
 
@@ -34,7 +34,7 @@ export async function decodeObjects(bytes: Uint8Array, turn: () => Promise<void>
     const field = reader.uint32()
     if (field === OBJECTS) {
       const end = readEnd(reader)
-      objects.push(decode('StoreObject', bytes.subarray(reader.pos, end)))
+      objects.push(decodeStored('StoreObject', bytes.subarray(reader.pos, end)))
       reader.pos = end
       if (objects.length % OBJECTS_PER_TURN === 0) await turn()
     } else if (field === STATUSES) {

@@ -6,11 +6,16 @@ import type {
 } from '../../api/engine/swarm-json.ts'
 import type { Network, NetworkAttachment, Task, TaskStatus } from '../../api/generated/objects.ts'
 import { isTaskDesired, isTaskLive, WARNING_PREFIX } from '../../api/swarm/task-state.ts'
+import { memoize } from '../../base/memoize.ts'
 import { annotationsToJson, genericToJson, metaToJson } from './common.ts'
 import { some, timeText } from './json-value.ts'
 import { ipamOfSpec, ipamOfState, networkOptions } from './network.ts'
 import { portToJson } from './service-spec.ts'
 import { taskSpecToJson } from './task-spec.ts'
+
+/** The tasks of a list share these objects. */
+const sharedSpecToJson = memoize(taskSpecToJson)
+const sharedNetworkToJson = memoize(swarmNetworkToJson)
 
 /** @param networks by id, for the attachments: clients such as Traefik read names and subnets there */
 export function taskToJson(task: Task, networks: ReadonlyMap<string, Network>): TaskJson {
@@ -18,7 +23,7 @@ export function taskToJson(task: Task, networks: ReadonlyMap<string, Network>): 
     ID: task.id,
     ...metaToJson(task.meta),
     ...annotationsToJson(task.annotations),
-    Spec: task.spec === undefined ? {} : taskSpecToJson(task.spec),
+    Spec: task.spec === undefined ? {} : sharedSpecToJson(task.spec),
     ServiceID: some(task.serviceId),
     Slot: some(task.slot),
     NodeID: some(task.nodeId),
@@ -66,7 +71,7 @@ function statusToJson(status: TaskStatus | undefined): StatusJson {
 function attachmentToJson(attachment: NetworkAttachment, networks: ReadonlyMap<string, Network>): AttachmentJson {
   const network = networks.get(attachment.networkId)
   return {
-    Network: network === undefined ? { ID: attachment.networkId } : swarmNetworkToJson(network),
+    Network: network === undefined ? { ID: attachment.networkId } : sharedNetworkToJson(network),
     Addresses: some([...attachment.addresses, ...(attachment.address6 === undefined ? [] : [attachment.address6])]),
   }
 }

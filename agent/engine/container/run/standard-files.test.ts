@@ -16,7 +16,7 @@ test('a new root gets the standard files once', async t => {
   for (let times = 0; times < 2; times++) makeStandardFiles(root)
   assert.equal(await readFile(join(root, '.dockerenv'), 'utf8'), '')
   assert.equal(await readlink(join(root, 'etc/mtab')), '/proc/mounts')
-  assert.equal(await standardFilesBytes(root), 12)
+  assert.equal(standardFilesBytes(root), 12)
 })
 
 test('existing files of the image stay, and links do not lead out of the root', async t => {
@@ -27,5 +27,5 @@ test('existing files of the image stay, and links do not lead out of the root', 
   await symlink('/nonexistent/outside', join(root, '.dockerenv'))
   makeStandardFiles(root)
   assert.equal(await readFile(join(root, 'data/mtab'), 'utf8'), 'own')
-  assert.equal(await standardFilesBytes(root), 0)
+  assert.equal(standardFilesBytes(root), 0)
 })

@@ -1,5 +1,4 @@
-import { lchownSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs'
-import { lstat, readlink } from 'node:fs/promises'
+import { lchownSync, mkdirSync, symlinkSync, writeFileSync, lstatSync, readlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Owner } from '../../../kernel/id-mapping.ts'
 import { resolveInOwnRoot } from '../../runtime/path-in-root.ts'
@@ -24,11 +23,14 @@ export function makeStandardFiles(root: string, owner?: Owner): void {
 }
 
 /** Size of the standard files in a container's changes, which reported sizes leave out. */
-export async function standardFilesBytes(written: string): Promise<number> {
+export function standardFilesBytes(written: string): number {
   const etc = join(written, 'etc')
-  // A link here could lead to the host's files.
-  if ((await lstat(etc).catch(() => undefined))?.isDirectory() !== true) return 0
-  return (await readlink(join(etc, 'mtab')).catch(() => '')) === MOUNTS ? MOUNTS.length : 0
+  try {
+    // A link here could lead to the host's files.
+    return lstatSync(etc).isDirectory() && readlinkSync(join(etc, 'mtab')) === MOUNTS ? MOUNTS.length : 0
+  } catch {
+    return 0 // Missing, or not a link.
+  }
 }
 
 function isDone(work: () => void): boolean {
