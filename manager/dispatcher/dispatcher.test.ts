@@ -53,9 +53,11 @@ test('nodes of a large cluster that wait too long to register are refused, but n
   await world.clock.advance(14_000)
   release()
   await Promise.all(refused)
-  const states = ['n0', 'n1', 'n200', 'n201'].map(id => world.store.view().get('node', id)?.status?.state)
-  assert.deepEqual(states, ['ready', 'down', 'unknown', 'down'])
+  const states = () => ['n0', 'n1', 'n200', 'n201'].map(id => world.store.view().get('node', id)?.status?.state)
+  assert.deepEqual(states(), ['ready', 'ready', 'unknown', 'unknown'], 'others may be just as delayed')
   await world.register('n200')
+  await world.clock.advance(60_000)
+  assert.deepEqual(states(), ['down', 'down', 'down', 'down'])
 })
 
 test('a removed node cannot register', async () => {

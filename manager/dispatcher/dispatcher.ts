@@ -20,7 +20,7 @@ import type { Node, TlsInfo } from '../../src/api/generated/objects.ts'
 import { GOING_DOWN } from '../../src/api/swarm/status-messages.ts'
 import { stateOf } from '../../src/api/swarm/task-state.ts'
 import type { NodeReport } from '../../src/api/generated/troubles.ts'
-import type { Clock } from '../../src/base/clock.ts'
+import type { Clock, Timer } from '../../src/base/clock.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import { createId } from '../../src/base/ids.ts'
 import type { Logger } from '../../src/base/logger.ts'
@@ -37,7 +37,6 @@ import { streamAssignments } from './assignment-stream.ts'
 import { BalancerWaits } from './balancer-waits.ts'
 import { concernsNode, shareTask } from './changed-tasks.ts'
 import { IncrementalTables } from './incremental-tables.ts'
-import { LateHeartbeats } from './late-heartbeats.ts'
 import { markDisconnected, markReconnected } from './mark-disconnected.ts'
 import { markDown } from './mark-down.ts'
 import { NetworkTableCache } from './network-table-cache.ts'
@@ -46,6 +45,7 @@ import { tasksWithOtherImages } from './next-images.ts'
 import { nodeNotRegistered, RegistrationLimiter, registerNode } from './node-registration.ts'
 import { NodeSession } from './node-session.ts'
 import { HttpSecrets } from './http-secrets.ts'
+import { Overload } from './overload.ts'
 import { PluginSecrets } from './plugin-secrets.ts'
 import { RegistrationPacer } from './registration-pacer.ts'
 import { isSessionChanged, sessionMessage, type SessionMessageParts } from './session-message.ts'
@@ -54,8 +54,8 @@ import { UnknownNodes } from './unknown-nodes.ts'
 
 /** A node is down after this many heartbeat periods without a heartbeat. */
 const GRACE_PERIODS = 3
-/** While the cluster is overloaded, a node gets that grace up to this many times. */
-const GRACES_MAX = 6
+/** A heartbeat is late when it follows the previous one by this many periods. */
+const LATE_PERIODS = 1.5
 /** A heartbeat usually arrives within this many periods. */
 const USUAL_PERIODS = 1.25
 /** Random part of the heartbeat period, so that the heartbeats of many agents spread. */
@@ -111,7 +111,7 @@ export class Dispatcher implements AsyncDisposable {
   readonly #secrets: PluginSecrets
   readonly #httpSecrets = new HttpSecrets()
   readonly #unknownNodes: UnknownNodes
-  readonly #lateBeats: LateHeartbeats
+  readonly #overload: Overload
   readonly #registrations: RegistrationPacer
   readonly #messageRounds: StoreRounds
   readonly #completeRounds: StoreRounds
@@ -140,13 +140,14 @@ export class Dispatcher implements AsyncDisposable {
       ...components,
       wake: nodeId => this.#sessions.get(nodeId)?.wake('assignments'),
     })
-    this.#lateBeats = new LateHeartbeats(clock)
+    this.#overload = new Overload(clock, () => this.#sessions.size)
     this.#registrations = new RegistrationPacer(components)
     this.#messageRounds = new StoreRounds(components, MESSAGES_PER_ROUND_MAX)
     this.#completeRounds = new StoreRounds(components, TASKS_PER_ROUND_MAX)
     this.#unknownNodes = new UnknownNodes({
       store,
       clock,
+      overload: this.#overload,
       hasSession: nodeId => this.#sessions.has(nodeId),
       declareDown: (nodeId, message) => this.#declareDown(nodeId, message),
     })
@@ -200,7 +201,7 @@ export class Dispatcher implements AsyncDisposable {
       return { periodMs }
     }
     const nowMs = this.#deps.clock.monotonicMs()
-    this.#lateBeats.note(session.nodeId, (nowMs - (session.beatAtMs ?? nowMs)) / periodMs)
+    if (nowMs - (session.beatAtMs ?? nowMs) >= LATE_PERIODS * periodMs) this.#overload.noteDelayed(session.nodeId)
     session.beatAtMs = nowMs
     this.#balancers.confirm(session.nodeId, request.appliedNetworks)
     this.#tablePacer.confirmed(session.nodeId)
@@ -312,6 +313,7 @@ export class Dispatcher implements AsyncDisposable {
     // Twice the grace, because the agent may wait as long as the usual one before it asks again.
     if (known !== undefined) this.#expectBeat(known, 2 * heartbeatPeriodMsOf(store.view().cluster()))
     this.#unknownNodes.heard(nodeId)
+    this.#overload.noteDelayed(nodeId)
     await this.#registrations.wait(signal)
     this.#checkLeads()
   }
@@ -334,15 +336,15 @@ export class Dispatcher implements AsyncDisposable {
     return session
   }
 
-  #expectBeat(session: NodeSession, periodMs: number, graces = 1): void {
+  #expectBeat(session: NodeSession, periodMs: number): void {
     const expire = (): void => {
-      if (graces < GRACES_MAX && this.#lateBeats.areCommon(this.#sessions.size))
-        return this.#expectBeat(session, periodMs, graces + 1)
       this.#endSession(session)
       this.#declareDown(session.nodeId, 'heartbeat failure')
     }
     // Nodes are not to blame for the time in which this process stood still.
-    session.expectBy(afterRunning(this.#deps.clock, GRACE_PERIODS * periodMs, expire, USUAL_PERIODS * periodMs))
+    const start = (onEnd: () => void): Timer =>
+      afterRunning(this.#deps.clock, GRACE_PERIODS * periodMs, onEnd, USUAL_PERIODS * periodMs)
+    session.expectBy(this.#overload.deadline(start, expire))
   }
 
   #endSession(session: NodeSession): void {

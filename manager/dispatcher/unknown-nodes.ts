@@ -3,6 +3,7 @@ import type { Clock, Timer } from '../../src/base/clock.ts'
 import { afterRunning } from '../../src/base/async/patient-timer.ts'
 import type { ObjectStore } from '../store/object-store.ts'
 import { withState } from './node-registration.ts'
+import type { Overload } from './overload.ts'
 
 /** Heartbeat periods until an unknown node is down: agents have to find the new leader first. */
 const GRACE_PERIODS_UNKNOWN = 6
@@ -11,6 +12,7 @@ const UNKNOWN_MESSAGE = 'Node moved to "unknown" state due to leadership change 
 export interface UnknownNodesParts {
   readonly store: ObjectStore
   readonly clock: Clock
+  readonly overload: Overload
   readonly hasSession: (nodeId: string) => boolean
   readonly declareDown: (nodeId: string, message: string) => void
 }
@@ -63,19 +65,18 @@ export class UnknownNodes implements Disposable {
   }
 
   #startTimer(nodeId: string): void {
-    const { store, clock, declareDown } = this.#parts
+    const { store, clock, overload, declareDown } = this.#parts
     const view = store.view()
     const delayMs = Math.max(
       GRACE_PERIODS_UNKNOWN * heartbeatPeriodMsOf(view.cluster()),
       (view.get('node', nodeId)?.expectedUntilMs ?? 0) - clock.nowMs(),
     )
-    this.#timers.set(
-      nodeId,
-      afterRunning(clock, delayMs, () => {
-        this.#timers.delete(nodeId)
-        const state = store.view().get('node', nodeId)?.status?.state ?? 'unknown'
-        declareDown(nodeId, `heartbeat failure for node in "${state}" state`)
-      }),
-    )
+    const expire = (): void => {
+      this.#timers.delete(nodeId)
+      const state = store.view().get('node', nodeId)?.status?.state ?? 'unknown'
+      declareDown(nodeId, `heartbeat failure for node in "${state}" state`)
+    }
+    const start = (onEnd: () => void): Timer => afterRunning(clock, delayMs, onEnd)
+    this.#timers.set(nodeId, overload.deadline(start, expire))
   }
 }

@@ -70,6 +70,17 @@ test('a node that disconnects while it is asked makes the log stream incomplete'
   assert.match((await read).at(-1)?.warning ?? '', /node n1 disconnected unexpectedly/)
 })
 
+test('a log stream does not wait for a node that is down and still connected', async () => {
+  await using world = await setUp([['t1', 'n1', 'running']])
+  const node = world.listen('n1')
+  const asked = node.next()
+  const read = collect(world.subscribe(false))
+  await asked
+  await world.store.update(tx => tx.create('node', make('Node', { id: 'n1', status: { state: 'down' } })))
+  assert.equal((await node.next()).done, true)
+  assert.match((await read).at(-1)?.warning ?? '', /node n1 disconnected unexpectedly/)
+})
+
 test('a followed log stream includes new tasks on other nodes, and ends with its client', async () => {
   await using world = await setUp([['t1', 'n1', 'running']])
   const first = world.listen('n1')

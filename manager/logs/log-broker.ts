@@ -183,8 +183,11 @@ export class LogBroker implements AsyncDisposable {
     )
   }
 
-  /** Asks further nodes when a followed service gets tasks there. */
+  /** Asks further nodes when a followed service gets tasks there, and stops waiting for nodes that are down. */
   #observe(commit: StoreCommit): void {
+    for (const change of commit.changes === 'all' ? [] : commit.changes)
+      if (change.kind === 'node' && change.object.status?.state === 'down')
+        this.#listeners.get(change.object.id)?.close()
     for (const subscription of this.#subscriptions.values()) {
       if (!subscription.isFollowing) continue
       const nodeIds =

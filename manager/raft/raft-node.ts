@@ -323,7 +323,7 @@ export class RaftNode implements AsyncDisposable {
         'a snapshot stream does not begin with its message',
       )
     }
-    await this.#receiver.receive(message.snapshot.metadata.index, chunks, async () => {
+    await this.#receiver.receive({ index: message.snapshot.metadata.index, term: message.term }, chunks, async () => {
       await loop.work
       this.#give(node => node.step(message))
       await loop.work

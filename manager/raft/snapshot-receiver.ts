@@ -1,4 +1,5 @@
 import type { SnapshotChunk } from '../../src/api/generated/raft.ts'
+import { abortable } from '../../src/base/async/abort.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import { recordsOfChunks } from './snapshot-stream.ts'
 import type { StagedSnapshot, StateMachine } from './state-machine.ts'
@@ -6,7 +7,7 @@ import type { StagedSnapshot, StateMachine } from './state-machine.ts'
 /** Receives a state from the leader, and stages it beside the present one until the core accepts it. One at a time. */
 export class SnapshotReceiver {
   readonly #machine: StateMachine
-  #isReceiving = false
+  #receiving: { readonly term: number; readonly end: AbortController } | undefined
   #staged: { readonly index: number; readonly snapshot: StagedSnapshot } | undefined
 
   constructor(machine: StateMachine) {
@@ -14,14 +15,28 @@ export class SnapshotReceiver {
   }
 
   /**
-   * Stages a state of `index`, and keeps it while `offer` passes it to the core.
+   * Stages a state of `index`, and keeps it while `offer` passes it to the core. A later leader's state ends the
+   * present transfer, whose sender may have vanished, so that its next attempt succeeds.
    * @throws ShoalError `snapshot-busy` (unavailable), `snapshot-malformed` (invalid-argument)
    */
-  async receive(index: number, chunks: AsyncIterator<SnapshotChunk>, offer: () => Promise<void>): Promise<void> {
-    if (this.#isReceiving) throw new ShoalError('unavailable', 'snapshot-busy', 'another snapshot is being received')
-    this.#isReceiving = true
+  async receive(
+    { index, term }: { readonly index: number; readonly term: number },
+    chunks: AsyncIterator<SnapshotChunk>,
+    offer: () => Promise<void>,
+  ): Promise<void> {
+    if (this.#receiving !== undefined) {
+      const busy = new ShoalError('unavailable', 'snapshot-busy', 'another snapshot is being received')
+      if (term > this.#receiving.term) this.#receiving.end.abort(busy)
+      throw busy
+    }
+    const end = new AbortController()
+    this.#receiving = { term, end }
+    const next = (): Promise<IteratorResult<SnapshotChunk>> => {
+      end.signal.throwIfAborted()
+      return abortable(chunks.next(), end.signal)
+    }
     try {
-      const snapshot = await this.#machine.stage(recordsOfChunks(chunks))
+      const snapshot = await this.#machine.stage(recordsOfChunks({ next }))
       if (snapshot.header.version !== index)
         throw new ShoalError(
           'invalid-argument',
@@ -32,7 +47,7 @@ export class SnapshotReceiver {
       await offer()
     } finally {
       this.#staged = undefined
-      this.#isReceiving = false
+      this.#receiving = undefined
     }
   }
 
