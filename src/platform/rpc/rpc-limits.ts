@@ -7,12 +7,12 @@ export const MESSAGE_BYTES_MAX = 64 * 1024 * 1024
 export const ANONYMOUS_BYTES_MAX = 64 * 1024
 /** Idle time before a keepalive request. */
 export const KEEPALIVE_TIME_MS = 2_000
-/** Timeout of a keepalive request. Together with the time above, a broken connection is detected within 5 s. */
+/** Timeout of a keepalive request. Together with the time above, a broken connection is detected in about 5 s. */
 export const KEEPALIVE_TIMEOUT_MS = 3_000
 /** A manager closes a caller's connection after this silence. Generous, since a node's tasks may slow it down. */
 export const CALLER_SILENCE_MAX_MS = 30_000
 /**
- * After a suspension of this length, a process must assume that its peers have closed its connections: equal to their
+ * After a suspension of this length, a process must assume that its peers have closed its channels: equal to their
  * keepalive timeout.
  */
 export const STALL_MS = KEEPALIVE_TIMEOUT_MS
