@@ -25,7 +25,7 @@ export const NETWORKS: WorldFeature = {
       name: 'address-twice',
       what: 'the allocator forgets the addresses of tasks',
       invariant: 'OneOwner',
-      edits: [{ file: 'manager/allocator/allocation.ts', from: 'task.networks.forEach(reserve)', to: '' }],
+      edits: [{ file: 'manager/allocator/allocation.ts', from: 'reserveOwn(task.networks)', to: '' }],
     },
   ],
 }
