@@ -35,7 +35,7 @@ export interface SuiteOptions {
 }
 
 /** Room for a slow machine, and for what a first run has to build or download. */
-const FILE_SECONDS_MIN = 420
+const FILE_SECONDS_MIN = 600
 const LONG_FILE_FACTOR = 2
 
 /** Against a file that hangs. */
