@@ -64,6 +64,8 @@ for (const [index, name] of ENGINES.entries()) {
     // dockerd's default parent is /docker, which the lab has replaced.
     const parent = name === 'docker' ? `--cgroup-parent ${CGROUP}/docker ` : ''
     await engine.docker(`run -d --name web ${parent}busybox sleep 600`)
+    // Netdata has no CPU chart for a cgroup that has used less than one clock tick, and a start can take less.
+    await engine.docker('exec web dd if=/dev/urandom of=/dev/null bs=1M count=100')
     const port = 19_000 + index
     const libraries = readdirSync(join(NETDATA, 'usr/lib')).map(folder => join(NETDATA, 'usr/lib', folder))
     const config = writeNetdataConfig(join(peer.folder, `netdata-${name}`), port)
