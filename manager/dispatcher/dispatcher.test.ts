@@ -49,15 +49,24 @@ test('nodes of a large cluster that wait too long to register are refused, but n
   await world.clock.advance(10_000)
   for (let at = 0; at < 200; at++) await world.register(`n${at}`)
   await world.clock.advance(10_000)
-  const refused = ['n0', 'n200'].map(id => rejectsWith(world.register(id), 'unavailable', 'too-many-registrations'))
+  const queued = ['n0', 'n200', ...Array.from({ length: 60 }, (_, at) => `n${300 + at}`)]
+  const refused = queued.map(id => rejectsWith(world.register(id), 'unavailable', 'too-many-registrations'))
   await world.clock.advance(14_000)
   release()
   await Promise.all(refused)
   const states = () => ['n0', 'n1', 'n200', 'n201'].map(id => world.store.view().get('node', id)?.status?.state)
   assert.deepEqual(states(), ['ready', 'ready', 'unknown', 'unknown'], 'others may be just as delayed')
   await world.register('n200')
-  await world.clock.advance(60_000)
+  await world.clock.advance(90_000)
   assert.deepEqual(states(), ['down', 'down', 'down', 'down'])
+})
+
+test('a dead node of a large cluster is down 30 s after an election, if the others registered promptly', async () => {
+  await using world = await setUp(Array.from({ length: 501 }, (_, at) => ({ node: { id: `n${at}` } })))
+  await world.clock.advance(10_000)
+  for (let at = 0; at < 200; at++) await world.register(`n${at}`)
+  await world.clock.advance(24_000)
+  assert.equal(world.store.view().get('node', 'n500')?.status?.state, 'down')
 })
 
 test('a removed node cannot register', async () => {

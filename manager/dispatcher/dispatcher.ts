@@ -56,6 +56,8 @@ import { UnknownNodes } from './unknown-nodes.ts'
 const GRACE_PERIODS = 3
 /** A heartbeat is late when it follows the previous one by this many periods. */
 const LATE_PERIODS = 1.5
+/** A registration is late when it has been queued for this long. */
+const LATE_REGISTRATION_MS = 2500
 /** A heartbeat usually arrives within this many periods. */
 const USUAL_PERIODS = 1.25
 /** Random part of the heartbeat period, so that the heartbeats of many agents spread. */
@@ -308,13 +310,13 @@ export class Dispatcher implements AsyncDisposable {
 
   /** A node that asks to register is alive, however often it is refused. */
   async #queue(nodeId: string, signal: AbortSignal): Promise<void> {
-    const { store } = this.#deps
+    const { store, clock } = this.#deps
     const known = this.#sessions.get(nodeId)
     // Twice the grace, because the agent may wait as long as the usual one before it asks again.
     if (known !== undefined) this.#expectBeat(known, 2 * heartbeatPeriodMsOf(store.view().cluster()))
     this.#unknownNodes.heard(nodeId)
-    this.#overload.noteDelayed(nodeId)
-    await this.#registrations.wait(signal)
+    const late = clock.after(LATE_REGISTRATION_MS, () => this.#overload.noteDelayed(nodeId))
+    await this.#registrations.wait(signal).finally(() => late.cancel())
     this.#checkLeads()
   }
 

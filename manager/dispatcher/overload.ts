@@ -23,7 +23,7 @@ export class Overload {
     this.#nodeCount = nodeCount
   }
 
-  /** The node's heartbeat was late, or it has to queue for its registration. */
+  /** The node's heartbeat or registration was late. */
   noteDelayed(nodeId: string): void {
     this.#delayedAtMs.delete(nodeId)
     this.#delayedAtMs.set(nodeId, this.#clock.monotonicMs())
