@@ -14,6 +14,7 @@ import type { ControlBackend } from '../../http/routes/control-backend.ts'
 import type { NetworkDoctorBackend } from '../../http/routes/network-doctor.ts'
 import { API_VERSION_OF_ALL_NODES, formatApiVersion } from '../../http/server/api-version.ts'
 import { forwardRequest } from '../../http/server/forward-request.ts'
+import { examineNodes } from './examine-nodes.ts'
 import { noLeader, silentNodes, worstFirst } from './findings.ts'
 import { nodeFindings, nodeName, storeFindings, type AnsweringNode } from './node-findings.ts'
 import { ownFindings } from './own-findings.ts'
@@ -25,7 +26,7 @@ import { steadyNodes, steadyTasks } from './steady-parts.ts'
 const CONNECT_MS = 15_000
 /** Timeout for its checks, which are slow on a busy node with many containers. */
 const ANSWER_MS = 60_000
-/** Limit for nodes that run checks concurrently. They must overlap, because each listens for the others' probes. */
+/** Limit for nodes that probe each other, and so may have to run their checks concurrently. */
 const TOGETHER_MAX = 200
 /** Default port, and the tunnel's overhead per packet. */
 const VXLAN_PORT = 4789
@@ -76,13 +77,13 @@ export class NetworkDoctor implements NetworkDoctorBackend {
     for (let at = 0; at < ready.length; at += TOGETHER_MAX) {
       const together = ready.slice(at, at + TOGETHER_MAX)
       const plan = planExamination(objects, together, networks)
-      answers.push(...(await Promise.all(together.map(node => this.#ask(node, plan.get(node.id) ?? {}, signal)))))
+      const ask = (node: Node): Promise<Answer> => this.#ask(node, plan.get(node.id) ?? {}, signal)
+      answers.push(...(await examineNodes(together, ask, answer => answer.kind === 'silent' || hasLostPaths(answer))))
     }
     const answering = answers.flatMap(answer => (answer.kind === 'answer' ? [answer.of] : []))
     const older = answers.flatMap(answer => (answer.kind === 'older' ? [nodeName(answer.node)] : []))
-    const isAnyLost = answering.some(({ examination }) => examination.Networks.some(({ Lost }) => Lost.length > 0))
     // The findings matter most when the leader has just been lost.
-    const later = isAnyLost ? await this.#objects(signal).catch(() => objects) : objects
+    const later = answers.some(hasLostPaths) ? await this.#objects(signal).catch(() => objects) : objects
     const steady = { ...later, tasks: steadyTasks(objects.tasks, later.tasks) }
     const findings = [
       ...storeFindings(concerned),
@@ -193,6 +194,10 @@ export class NetworkDoctor implements NetworkDoctorBackend {
       timer.cancel()
     }
   }
+}
+
+function hasLostPaths(answer: Answer): boolean {
+  return answer.kind === 'answer' && answer.of.examination.Networks.some(({ Lost }) => Lost.length > 0)
 }
 
 /** @returns undefined if the node's build does not support the request */
