@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process'
 import { closeSync, mkdirSync, openSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { CURRENT_DOCKER, unpackCurrentDocker } from '../support/current-docker.ts'
+import { CURRENT_DOCKER, dockerdPath, unpackCurrentDocker } from '../support/current-docker.ts'
 import { run, type Lab } from '../support/lab.ts'
 import { eventually } from '../support/until.ts'
 
@@ -37,7 +37,7 @@ export async function startPeer(lab: Lab, host: number): Promise<Peer> {
       '-H',
       `unix://${socket}`,
     ],
-    { env: { ...process.env, LAB: lab.name, PATH: CURRENT_DOCKER.path }, stdio: ['ignore', log, log], detached: true },
+    { env: { ...process.env, LAB: lab.name, PATH: dockerdPath(folder) }, stdio: ['ignore', log, log], detached: true },
   )
   child.unref()
   closeSync(log)

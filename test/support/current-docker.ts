@@ -1,3 +1,4 @@
+import { mkdirSync, writeFileSync } from 'node:fs'
 import { homedir } from 'node:os'
 import { join } from 'node:path'
 import { unpackDebianPackages } from './debian-suite.ts'
@@ -25,4 +26,18 @@ export const OLD_DOCKER = {
 /** Downloads the programs of `CURRENT_DOCKER`, unless deploy/setup/install.sh or another test has. */
 export async function unpackCurrentDocker(): Promise<void> {
   await unpackDebianPackages(ROOT, 'forky', PACKAGES)
+}
+
+/**
+ * The PATH for a dockerd, whose containerd does not inherit GODEBUG. Benchmarks hide the SHA instructions with it, and
+ * the shim would print a warning that containerd takes for its address. Layers are hashed by dockerd itself.
+ * @param folder gets a wrapper for containerd
+ */
+export function dockerdPath(folder: string, path = CURRENT_DOCKER.path): string {
+  if (process.env['GODEBUG'] === undefined) return path
+  const bin = join(folder, 'bin')
+  mkdirSync(bin, { recursive: true })
+  const wrapper = `#!/bin/sh\nexec env -u GODEBUG PATH='${path}' containerd "$@"\n`
+  writeFileSync(join(bin, 'containerd'), wrapper, { mode: 0o755 })
+  return `${bin}:${path}`
 }

@@ -3,7 +3,7 @@ import { existsSync, openSync, readFileSync } from 'node:fs'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { CURRENT_DOCKER, unpackCurrentDocker, type OLD_DOCKER } from './current-docker.ts'
+import { CURRENT_DOCKER, dockerdPath, unpackCurrentDocker, type OLD_DOCKER } from './current-docker.ts'
 import { formCluster, run, type Output } from './lab.ts'
 import { eventually } from './until.ts'
 
@@ -116,7 +116,7 @@ export class Peer implements AsyncDisposable {
         ...flags,
       ],
       {
-        env: { ...process.env, LAB: this.name, PATH: this.#release.path },
+        env: { ...process.env, LAB: this.name, PATH: dockerdPath(dir, this.#release.path) },
         stdio: ['ignore', log, log],
         detached: true,
       },
