@@ -74,7 +74,7 @@ export class LeaderWork implements AsyncDisposable {
     this.loadCache = new LoadCache({ store, clock })
     this.dispatcher = createDispatcher(components, { rootRotation, autoscaler, load: this.loadCache })
     this.logBroker = new LogBroker({ store, clock, random, logger })
-    this.taskAccessBroker = new TaskAccessBroker({ store, managers: components.managers })
+    this.taskAccessBroker = new TaskAccessBroker({ store, clock, managers: components.managers })
     this.#services = [
       this.logBroker,
       ...(components.problemMonitor === undefined ? [] : [components.problemMonitor]),

@@ -49,7 +49,7 @@ test('a subscription waits three seconds for nodes that register again', async (
     for (const id of ['n1', 'n2']) tx.create('node', make('Node', { id, status: { state: 'unknown' } }))
   })
   const read = collect(world.subscribe(false))
-  await world.clock.advance(2_900)
+  await world.clock.advance(7_900)
   const id = (await world.listen('n1').next()).value?.id ?? ''
   await world.broker.publish(streamOf(world.log(id, 'n1', 'late'), done(id)), world.as('n1'))
   await world.clock.advance(100)

@@ -10,12 +10,13 @@ import type { RpcContext } from '../../src/base/rpc.ts'
 import { TaskGroup } from '../../src/base/async/task-group.ts'
 import { followStore } from '../store/follow-store.ts'
 import type { ObjectStore, StoreCommit } from '../store/object-store.ts'
+import { RECONNECT_MS } from '../store/reconnecting-nodes.ts'
 import { LogSubscription } from './log-subscription.ts'
 
 /** Subscriptions queued for one node: more than users have open at once. */
 const MESSAGES_PER_LISTENER_MAX = 1_000
 const SUBSCRIPTIONS_MAX = 500
-/** Wait for a node that is not down but does not listen: it registers again after an election or a new plugin. */
+/** Wait for a node that is not down but does not listen: it registers again, as after a new plugin. */
 const LISTENER_WAIT_MS = 3_000
 
 /** Dependencies of LogBroker. */
@@ -35,10 +36,12 @@ export class LogBroker implements AsyncDisposable {
   readonly #subscriptions = new Map<string, LogSubscription>()
   readonly #listeners = new Map<string, Channel<SubscriptionMessage>>()
   readonly #group: TaskGroup
+  readonly #reconnectEndMs: number
 
   constructor(components: LogBrokerComponents) {
     this.#deps = components
     this.#group = new TaskGroup(components.logger)
+    this.#reconnectEndMs = components.clock.monotonicMs() + RECONNECT_MS
   }
 
   /** Call once. */
@@ -56,7 +59,8 @@ export class LogBroker implements AsyncDisposable {
     const subscription = this.#open(request)
     const onAbort = (): void => subscription.pipe.close()
     context.signal.addEventListener('abort', onAbort, { once: true })
-    const timer = this.#deps.clock.after(LISTENER_WAIT_MS, () => {
+    const { clock } = this.#deps
+    const timer = clock.after(Math.max(LISTENER_WAIT_MS, this.#reconnectEndMs - clock.monotonicMs()), () => {
       for (const nodeId of subscription.expected) this.#ask(subscription, nodeId)
       void subscription.endIfDone()
     })

@@ -14,6 +14,7 @@ import {
   occupiesSlot,
   stateOf,
 } from '../../src/api/swarm/task-state.ts'
+import { isReconnecting } from '../store/reconnecting-nodes.ts'
 import { isNodeDead } from './node-fitness.ts'
 import type { ServicePlan } from './service-plan.ts'
 import { isTaskDirty } from './task-dirty.ts'
@@ -114,6 +115,5 @@ export function hasProvedItself(plan: ServicePlan, task: Task, monitorMs: number
 /** Since when the task's node reports to this leader; now, if it does not yet. Earlier statuses may be stale. */
 export function reportsSinceMs(plan: ServicePlan, task: Task): number {
   const node = plan.node(task.nodeId)
-  const isAwaited = node?.status?.state === 'unknown' || node?.status?.state === 'disconnected'
-  return isAwaited ? plan.nowMs : (node?.readySinceMs ?? 0)
+  return isReconnecting(node) ? plan.nowMs : (node?.readySinceMs ?? 0)
 }

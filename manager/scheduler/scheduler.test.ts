@@ -64,3 +64,25 @@ test('an idle scheduler places the next task of an update at once, and a busy on
   }
   assert.deepEqual([await nodeOfNext('t1'), await nodeOfNext('t2')], ['n1', ''])
 })
+
+for (const [lost, waitMs] of [
+  [1, 200],
+  [2, 5_200],
+] as const)
+  test(`a new leader spreads tasks over the nodes that reconnect, with ${lost} of 5 lost`, async () => {
+    const clock = new FakeClock()
+    const ids = ['n1', 'n2', 'n3', 'n4', 'n5']
+    const { store } = await createTestStore({
+      objects: ids.flatMap(id => [{ node: { id, status: { state: 'unknown' } } }, { task: pending(`t${id}`) }]),
+      nowMs: () => clock.nowMs(),
+    })
+    await using scheduler = new Scheduler({ store, clock, logger: new MemoryLogger() })
+    scheduler.start()
+    for (const id of ids.slice(lost)) {
+      await clock.advance(1_000)
+      await store.update(tx => tx.update('node', make('Node', { ...tx.get('node', id), status: { state: 'ready' } })))
+    }
+    await clock.advance(waitMs)
+    const tasks = store.view().list('task')
+    assert.deepEqual(new Set(tasks.map(({ nodeId }) => nodeId)), new Set(ids.slice(lost)))
+  })

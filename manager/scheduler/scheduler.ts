@@ -1,6 +1,7 @@
 import { isTaskDesired, isTerminal, stateOf } from '../../src/api/swarm/task-state.ts'
 import { abortable } from '../../src/base/async/abort.ts'
 import { delayAfter } from '../../src/base/async/backoff.ts'
+import { poll } from '../../src/base/async/poll.ts'
 import type { Clock } from '../../src/base/clock.ts'
 import type { Logger } from '../../src/base/logger.ts'
 import { TaskGroup } from '../../src/base/async/task-group.ts'
@@ -8,6 +9,7 @@ import { applyWrites } from '../store/apply-writes.ts'
 import { followStore } from '../store/follow-store.ts'
 import type { ObjectStore, StoreChange, StoreCommit } from '../store/object-store.ts'
 import { NO_INVENTORIES, type VolumeInventories } from '../store/volume-inventories.ts'
+import { isReconnecting, RECONNECT_MS, RECONNECT_POLL_MS } from '../store/reconnecting-nodes.ts'
 import { bindVolumes } from './bind-volumes.ts'
 import { LoadTable } from './load-table.ts'
 import { changesPlacement, placedTask, planPlacements, type Placement } from './plan-placements.ts'
@@ -20,6 +22,8 @@ const DEBOUNCE_MAX_MS = 1_000
  * up until one plan blocks the leader for seconds.
  */
 const WRITES_PER_UPDATE_MAX = 750
+/** Share of the nodes that a new leader does not wait for. */
+const MISSING_SHARE_MAX = 0.1
 /** Delays after failed updates. */
 const RETRY = { baseMs: 100, maxMs: 5_000 }
 
@@ -98,6 +102,7 @@ export class Scheduler implements AsyncDisposable {
 
   async #work(signal: AbortSignal): Promise<void> {
     using _reports = this.#inventories.watch(() => this.#unplaced > 0 && this.#changed())
+    await this.#awaitNodes(signal)
     for (let failures = 0; ;) {
       await this.#quiet(signal)
       try {
@@ -110,6 +115,16 @@ export class Scheduler implements AsyncDisposable {
         await this.#clock.sleep(delayAfter(++failures, RETRY), signal)
       }
     }
+  }
+
+  /** Waits for the nodes after an election, or the first to register would get all pending tasks. */
+  async #awaitNodes(signal: AbortSignal): Promise<void> {
+    const areBack = (): boolean => {
+      const nodes = this.#store.view().list('node')
+      // One of them is usually the lost leader.
+      return nodes.filter(isReconnecting).length <= Math.max(1, MISSING_SHARE_MAX * nodes.length)
+    }
+    await poll(areBack, { clock: this.#clock, signal, intervalMs: RECONNECT_POLL_MS, timeoutMs: RECONNECT_MS })
   }
 
   /** Resolves after a change once it is quiet, or after the longest delay. */

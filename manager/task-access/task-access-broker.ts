@@ -2,9 +2,12 @@ import type { WeightedPeer } from '../../src/api/generated/dispatcher.ts'
 import type { Node } from '../../src/api/generated/objects.ts'
 import type { Summons, SummonRequest, SummonResponse } from '../../src/api/generated/relay.ts'
 import { Channel } from '../../src/base/async/channel.ts'
+import { poll } from '../../src/base/async/poll.ts'
+import type { Clock } from '../../src/base/clock.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import type { RpcContext } from '../../src/base/rpc.ts'
 import type { ObjectStore } from '../store/object-store.ts'
+import { isReconnecting, RECONNECT_MS, RECONNECT_POLL_MS } from '../store/reconnecting-nodes.ts'
 import { findContainer, type FoundContainer } from './find-container.ts'
 
 /** Summons that may wait for a node to take them. */
@@ -16,11 +19,19 @@ const SUMMONS_PER_NODE_MAX = 1_000
  */
 export class TaskAccessBroker implements Disposable {
   readonly #store: ObjectStore
+  readonly #clock: Clock
+  readonly #reconnectEndMs: number
   readonly #managers: () => readonly WeightedPeer[]
   readonly #listeners = new Map<string, Channel<Summons>>()
 
-  constructor(parts: { readonly store: ObjectStore; readonly managers: () => readonly WeightedPeer[] }) {
+  constructor(parts: {
+    readonly store: ObjectStore
+    readonly clock: Clock
+    readonly managers: () => readonly WeightedPeer[]
+  }) {
     this.#store = parts.store
+    this.#clock = parts.clock
+    this.#reconnectEndMs = parts.clock.monotonicMs() + RECONNECT_MS
     this.#managers = parts.managers
   }
 
@@ -42,13 +53,14 @@ export class TaskAccessBroker implements Disposable {
   }
 
   /** @throws ShoalError `no-such-container` (not-found), `node-unreachable` (unavailable), as findContainer() */
-  summon({ target, relayId }: SummonRequest, context: RpcContext): SummonResponse {
+  async summon({ target, relayId }: SummonRequest, context: RpcContext): Promise<SummonResponse> {
     const callerId = callerOf(context)
     const { nodeId, containerId } = this.#placeOf(target?.ref ?? '', target?.nodeId ?? '')
     const node = this.#store.view().get('node', nodeId)
     const hostname = node?.description?.hostname ?? nodeId
     const found = { nodeId, hostname, containerId }
     if (nodeId === callerId) return { ...found, here: true }
+    if ((node?.status?.state ?? 'down') !== 'down') await this.#awaitReconnect(nodeId, context.signal)
     const managerAddr = this.#managers().find(manager => manager.nodeId === callerId)?.addr
     if (managerAddr === undefined)
       throw unreachable(hostname, 'the manager that asks is not known to the others yet; try again')
@@ -59,6 +71,13 @@ export class TaskAccessBroker implements Disposable {
   [Symbol.dispose](): void {
     for (const listener of this.#listeners.values()) listener.close()
     this.#listeners.clear()
+  }
+
+  /** Only waits in the first seconds of a leadership. */
+  async #awaitReconnect(nodeId: string, signal: AbortSignal): Promise<void> {
+    const clock = this.#clock
+    const timeoutMs = this.#reconnectEndMs - clock.monotonicMs()
+    await poll(() => this.#listeners.has(nodeId), { clock, signal, intervalMs: RECONNECT_POLL_MS, timeoutMs })
   }
 
   #placeOf(ref: string, nodeId: string): FoundContainer {
@@ -75,6 +94,7 @@ function unreachable(hostname: string, why: string): ShoalError {
 
 function whyDeaf(node: Node | undefined): string {
   if (node === undefined) return 'it is no node of this swarm any more'
+  if (isReconnecting(node)) return 'it has not connected to the present leader yet'
   if (node.status?.state !== 'ready') return `it is ${node.status?.state ?? 'unknown'}`
   return 'it has no connection to the managers at the moment, or runs a version before Shoal 0.1.0'
 }

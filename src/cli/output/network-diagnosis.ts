@@ -6,7 +6,7 @@ export function describeDiagnosis({ Findings, Notes, Nodes, Networks }: NetworkD
   const notes = Notes.map(note => `Note: ${note}`)
   if (Findings.length === 0) return [`Nothing is wrong with ${looked}.`, ...notes].join('\n')
   return [
-    `${count(Findings.length, 'problem')} on ${looked}, the worst first:`,
+    `${count(Findings.length, 'problem')} found in a check of ${looked}, the worst first:`,
     ...Findings.map((finding, at) => `\n${at + 1}. ${describeFinding(finding)}`),
     ...(notes.length === 0 ? [] : ['', ...notes]),
   ].join('\n')

@@ -2,10 +2,12 @@ import type { Engine } from '../../../agent/engine/engine.ts'
 import { readContainerLogs } from '../../../agent/exec/container-logs.ts'
 import { encode } from '../../api/codec/codec.ts'
 import type { SubscribeLogsRequest } from '../../api/generated/logs.ts'
-import { hasCode, messageOf } from '../../base/errors.ts'
+import { hasCode, messageOf, ShoalError } from '../../base/errors.ts'
 import type { ControlBackend } from '../../http/routes/control-backend.ts'
 
 type Containers = Pick<Engine['containers'], 'list' | 'logs'>
+
+const LEADER_LOST = 'the connection to the leader was lost; run the command again'
 
 /** Only the leader can collect logs. Without one, a manager serves those of its own node's tasks, and says so. */
 export function withLocalLogs(control: ControlBackend, containers: Containers): ControlBackend {
@@ -19,6 +21,8 @@ export function withLocalLogs(control: ControlBackend, containers: Containers): 
           yield batch
         }
       } catch (error) {
+        if (hasCode(error, 'rpc-unavailable'))
+          throw new ShoalError('unavailable', 'rpc-unavailable', LEADER_LOST, { cause: error })
         if (hasBegun || !hasCode(error, 'no-leader')) throw error
         yield* localLogs(containers, request, signal)
         const warning = `only the tasks on this node are shown, up to now. ${messageOf(error)}`

@@ -13,6 +13,8 @@ type SwarmInfo = NonNullable<SystemInfo['Swarm']>
 const ANSWER_TIMEOUT_MS = 2_000
 /** A cluster without a leader for less than this is electing one, which needs no warning. */
 const LEADERLESS_WARNING_MS = 5_000
+const NO_COUNTS =
+  'WARNING: The leader did not answer, so the numbers of nodes and managers and the settings of the swarm are missing.'
 const TWO_MANAGERS =
   'WARNING: Running Swarm in a two-manager configuration. This configuration provides no fault tolerance, and ' +
   'poses a high risk to lose control over the cluster. Refer to ' +
@@ -82,8 +84,8 @@ async function withCluster(
     return { info, warnings: [...warnings, ...httpWarnings(known), ...diskWarnings(known)] }
   } catch (error) {
     // There is neither a leader nor a local state.
-    if (error instanceof ShoalError) return { info: local, warnings: [] }
-    throw error
+    if (!(error instanceof ShoalError)) throw error
+    return { info: local, warnings: [NO_COUNTS] }
   }
 }
 

@@ -5,10 +5,12 @@ import type {
 } from '../../api/engine/network-examination.ts'
 import type { Network, Node } from '../../api/generated/objects.ts'
 import { abortable } from '../../base/async/abort.ts'
+import { poll } from '../../base/async/poll.ts'
 import type { Clock, Timer } from '../../base/clock.ts'
 import { hasCode, ShoalError } from '../../base/errors.ts'
 import { withoutMask } from '../../base/ip-address.ts'
 import { addressOn } from '../../../manager/dispatcher/build-network-table.ts'
+import { isReconnecting, RECONNECT_MS } from '../../../manager/store/reconnecting-nodes.ts'
 import type { TaskAccessBackend } from '../../http/task-access/task-access-backend.ts'
 import type { ControlBackend } from '../../http/routes/control-backend.ts'
 import type { NetworkDoctorBackend } from '../../http/routes/network-doctor.ts'
@@ -26,6 +28,7 @@ import { steadyNodes, steadyTasks } from './steady-parts.ts'
 const CONNECT_MS = 15_000
 /** Timeout for its checks, which are slow on a busy node with many containers. */
 const ANSWER_MS = 60_000
+const NODES_POLL_MS = 500
 /** Limit for nodes that probe each other, and so may have to run their checks concurrently. */
 const TOGETHER_MAX = 200
 /** Default port, and the tunnel's overhead per packet. */
@@ -61,6 +64,7 @@ export class NetworkDoctor implements NetworkDoctorBackend {
   async diagnose(target: string, signal: AbortSignal): Promise<NetworkDiagnosis> {
     let objects: ClusterObjects
     try {
+      await this.#awaitNodes(signal)
       objects = await this.#objects(signal)
     } catch (error) {
       signal.throwIfAborted()
@@ -130,6 +134,13 @@ export class NetworkDoctor implements NetworkDoctorBackend {
       Nodes: 1,
       Networks: ids.length,
     }
+  }
+
+  /** Right after an election, healthy nodes would be reported as missing. */
+  async #awaitNodes(signal: AbortSignal): Promise<void> {
+    const { control, clock } = this.#parts
+    const areBack = async (): Promise<boolean> => !(await control.list('node', {}, signal)).some(isReconnecting)
+    await poll(areBack, { clock, signal, intervalMs: NODES_POLL_MS, timeoutMs: RECONNECT_MS })
   }
 
   async #objects(signal: AbortSignal): Promise<ClusterObjects> {

@@ -169,7 +169,7 @@ export const TEST_FOLDERS: readonly TestFolder[] = [
       src/daemon/recovery src/platform/storage src/platform/rpc`,
     tests: `managers:120 manager-chaos:150 root-rotation:40 damaged-log:40 failed-joins:60 large-state:45
       late-join:15 manager-disk-full:60 managers-updates:120 member-addresses:90 restore-autolocked:25
-      sites:110 slow-hosts:400`,
+      after-election:35 sites:110 slow-hosts:400`,
     related: 'upgrade/rolling',
   }),
   row('long/manual', {
