@@ -22,8 +22,8 @@ export async function examineNodes<Node, Result>(
       isAnySuspect ||= isSuspect(result)
       return [result]
     }
-    const results = await Promise.all(nodes.map(node => limiter.run(() => examineInTurn(node))))
-    if (!isAnySuspect) return results.flat()
+    const results = (await Promise.all(nodes.map(node => limiter.run(() => examineInTurn(node))))).flat()
+    if (!results.some(isSuspect)) return results
   }
   return Promise.all(nodes.map(examine))
 }
