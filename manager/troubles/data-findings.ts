@@ -1,7 +1,7 @@
 /** Detects data that the cluster has lost, or is about to delete. */
 import type { Volume, VolumeFailover } from '../../src/api/generated/objects.ts'
 import type { NodeReport } from '../../src/api/generated/troubles.ts'
-import { counted, safeError } from '../../src/api/swarm/trouble/new-trouble.ts'
+import { counted, safeError, someNames } from '../../src/api/swarm/trouble/new-trouble.ts'
 import { epochName } from '../../src/api/swarm/volume/set-aside-names.ts'
 import { volumeName } from '../../src/api/swarm/volume/volume-labels.ts'
 import { timeText, volumeState, whyUnavailable } from '../../src/api/swarm/volume/volume-state.ts'
@@ -137,7 +137,8 @@ function lostVolumeFindings({ view }: Scene, volume: Volume): readonly Finding[]
       tellAfterMs: 30 * SECOND_MS,
       isCritical: true,
       title: `The data of volume ${subject.name} is missing`,
-      cause: safeError(why),
+      // The alert may be sent before these services have a trouble that this one explains.
+      cause: `Used by ${someNames(volume.users.map(({ service }) => service))}: ${safeError(why)}`,
       remedy: `See "shoal volume status ${subject.name}". Bring the data back, or continue from a copy or a backup.`,
     },
   ]
