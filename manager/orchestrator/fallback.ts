@@ -100,16 +100,31 @@ export function hasLastGoodSpec(plan: ServicePlan, task: Task): boolean {
  * decision for the time when it may have.
  */
 export function hasProvedItself(plan: ServicePlan, task: Task, monitorMs: number): boolean {
-  if (stateOf(task) === 'complete') return task.restart?.byUpdate === true && !failedTask(plan, task, monitorMs)
+  const isSurvivor = (task.meta?.createdAtMs ?? 0) < (plan.service.updateStatus?.startedAtMs ?? 0)
+  if (stateOf(task) === 'complete') {
+    const hasSucceeded = task.restart?.byUpdate === true && !failedTask(plan, task, monitorMs)
+    return hasSucceeded && !(isSurvivor && isSuperseded(plan, task))
+  }
   if (!occupiesSlot(task) || !isTaskServing(task) || failingTasks(plan).some(({ taskId }) => taskId === task.id))
     return false
   // A task that has outlasted the failed update needs no further proof for the rollback.
-  const isSurvivor = (task.meta?.createdAtMs ?? 0) < (plan.service.updateStatus?.startedAtMs ?? 0)
   if (isSurvivor && hasLastGoodSpec(plan, task)) return true
   const servesSinceMs = task.restart?.runningAtMs || (task.status?.appliedAtMs ?? 0)
   const atMs = Math.max(servesSinceMs + monitorMs, reportsSinceMs(plan, task) + REPORT_MS)
   if (atMs > plan.nowMs) plan.wakeAt(atMs)
   return atMs <= plan.nowMs
+}
+
+/**
+ * Whether another spec has taken the task's slot since, as in a rollback. Its early exit may have been the reason,
+ * which failedTask() cannot tell once the task's predecessor has left the history.
+ */
+function isSuperseded(plan: ServicePlan, { slot, nodeId, meta }: Task): boolean {
+  const isLaterInSlot = (other: Task): boolean =>
+    other.slot === slot &&
+    (slot !== 0 || other.nodeId === nodeId) &&
+    (other.meta?.createdAtMs ?? 0) > (meta?.createdAtMs ?? 0)
+  return plan.tasks().some(other => isLaterInSlot(other) && plan.isDirty(other))
 }
 
 /** Since when the task's node reports to this leader; now, if it does not yet. Earlier statuses may be stale. */
