@@ -171,7 +171,8 @@ export class Manager implements AsyncDisposable {
     })
     const { clock, random, features } = options
     const summon = this.#proxy.wrap(RELAY_RPC.summon, summonHandler(this.#gate))
-    this.#relays = new TaskAccessRelay({ clock, random, summon })
+    const isDown = (nodeId: string): boolean => parts.store.view().get('node', nodeId)?.status?.state === 'down'
+    this.#relays = new TaskAccessRelay({ clock, random, summon, isDown })
     this.#troubles = this.#createProblemCache()
     this.#featureParts = this.#lendParts()
     this.#attendants = features.flatMap(feature => feature.attend?.(this.#featureParts) ?? [])

@@ -12,12 +12,15 @@ import { splitFirst, streamOf, type RpcContext, type RpcHandler } from '../../sr
 const RELAYS_MAX = 1_000
 /** How long a node that was summoned may take to connect. */
 const ANSWER_TIMEOUT_MS = 5_000
+const DOWN_CHECK_MS = 500
 
 export interface TaskAccessRelayParts {
   readonly clock: Clock
   readonly random: Random
   /** Asks the leader to find the node and to summon it here. */
   readonly summon: RpcHandler<SummonRequest, SummonResponse>
+  /** Ends the connections to a node that is marked down, which the transport would keep for half a minute. */
+  readonly isDown?: (nodeId: string) => boolean
 }
 
 interface Answerer {
@@ -112,13 +115,37 @@ export class TaskAccessRelay {
     }
   }
 
-  async *#read({ parts }: Answerer, { hostname }: SummonResponse, { signal }: RpcContext): AsyncIterable<RelayPart> {
+  async *#read(
+    { nodeId, parts }: Answerer,
+    { hostname }: SummonResponse,
+    { signal }: RpcContext,
+  ): AsyncIterable<RelayPart> {
+    const { clock, isDown } = this.#parts
+    const down = new AbortController()
+    const check = (): void => {
+      if (isDown?.(nodeId) === true) down.abort()
+      else timer = clock.after(DOWN_CHECK_MS, check)
+    }
+    let timer = isDown && clock.after(DOWN_CHECK_MS, check)
     try {
-      yield* parts
+      yield* abortableItems(parts, down.signal)
     } catch (cause) {
       signal.throwIfAborted()
-      throw gone(hostname, 'the connection to it broke', cause)
+      throw gone(hostname, down.signal.aborted ? 'it is down' : 'the connection to it broke', cause)
+    } finally {
+      timer?.cancel()
     }
+  }
+}
+
+function abortableItems<T>(items: AsyncIterable<T>, signal: AbortSignal): AsyncIterable<T> {
+  const iterator = items[Symbol.asyncIterator]()
+  const next = async (): Promise<IteratorResult<T>> => {
+    signal.throwIfAborted()
+    return abortable(iterator.next(), signal)
+  }
+  return {
+    [Symbol.asyncIterator]: () => ({ next, ...(iterator.return && { return: iterator.return.bind(iterator) }) }),
   }
 }
 
