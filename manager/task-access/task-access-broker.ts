@@ -12,6 +12,8 @@ import { findContainer, type FoundContainer } from './find-container.ts'
 
 /** Summons that may wait for a node to take them. */
 const SUMMONS_PER_NODE_MAX = 1_000
+/** Wait for a node that is not down but does not listen: it registers again when its description changes. */
+const LISTENER_WAIT_MS = 1_000
 
 /**
  * Finds the node that has a task's container and tells it to connect to the manager that asks. The leader's: each node
@@ -73,10 +75,9 @@ export class TaskAccessBroker implements Disposable {
     this.#listeners.clear()
   }
 
-  /** Only waits in the first seconds of a leadership. */
   async #awaitReconnect(nodeId: string, signal: AbortSignal): Promise<void> {
     const clock = this.#clock
-    const timeoutMs = this.#reconnectEndMs - clock.monotonicMs()
+    const timeoutMs = Math.max(LISTENER_WAIT_MS, this.#reconnectEndMs - clock.monotonicMs())
     await poll(() => this.#listeners.has(nodeId), { clock, signal, intervalMs: RECONNECT_POLL_MS, timeoutMs })
   }
 

@@ -13,11 +13,13 @@ import { TaskAccessRelay } from './task-access-relay.ts'
 async function ask() {
   const clock = new FakeClock()
   let relayId = ''
+  let summonses = 0
   const exchange = new TaskAccessRelay({
     clock,
     random: new SeededRandom(1),
     summon: unaryHandler(async request => {
       relayId = request.relayId
+      summonses++
       return { nodeId: 'n1', hostname: 'host1', containerId: 'c1', here: false }
     }),
   })
@@ -30,7 +32,7 @@ async function ask() {
     await input.put(make('RelayPart', { relayId }))
     return { input, heard: exchange.answer(input, as(nodeId))[Symbol.asyncIterator]() }
   }
-  return { clock, exchange, out, asked, answer }
+  return { clock, exchange, out, asked, answer, summonses: () => summonses }
 }
 
 function as(nodeId: string): RpcContext {
@@ -84,5 +86,17 @@ test('a node that breaks off, does not come, or is another one, is told of', asy
 test('a node finds nobody once whoever asked has left', async () => {
   const { asked, answer } = await ask()
   await asked.return?.(undefined)
+  await assert.rejects((await answer('n1')).heard.next(), error => hasCode(error, 'no-such-relay'))
+})
+
+test('a summons without an answer is repeated, and only the first answer counts', async () => {
+  const { clock, asked, answer, summonses } = await ask()
+  const next = asked.next()
+  await clock.advance(2_000)
+  assert.equal(summonses(), 2)
+  const { input, heard } = await answer('n1')
+  void heard.next().catch(() => undefined)
+  await input.put(text('out'))
+  assert.equal(read(await next), 'out')
   await assert.rejects((await answer('n1')).heard.next(), error => hasCode(error, 'no-such-relay'))
 })

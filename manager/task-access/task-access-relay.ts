@@ -1,7 +1,7 @@
 import { make } from '../../src/api/codec/codec.ts'
 import type { RelayPart, SummonRequest, SummonResponse } from '../../src/api/generated/relay.ts'
 import { abortable } from '../../src/base/async/abort.ts'
-import type { Clock } from '../../src/base/clock.ts'
+import type { Clock, Timer } from '../../src/base/clock.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import { createId } from '../../src/base/ids.ts'
 import { createLatch } from '../../src/base/async/latch.ts'
@@ -12,6 +12,8 @@ import { splitFirst, streamOf, type RpcContext, type RpcHandler } from '../../sr
 const RELAYS_MAX = 1_000
 /** How long a node that was summoned may take to connect. */
 const ANSWER_TIMEOUT_MS = 5_000
+/** A summons is lost if the node's session ends just then, as it does when the node's description changes. */
+const SUMMON_AGAIN_MS = 2_000
 const DOWN_CHECK_MS = 500
 
 export interface TaskAccessRelayParts {
@@ -33,6 +35,7 @@ interface Relay {
   readonly asked: AsyncIterable<RelayPart>
   readonly answer: (answerer: Answerer) => void
   readonly over: Promise<void>
+  isAnswered: boolean
 }
 
 /**
@@ -66,14 +69,21 @@ export class TaskAccessRelay {
     const answered = new Promise<Answerer>(resolve => {
       answer = resolve
     })
-    this.#relays.set(relayId, { asked: rest, answer, over: over.opened })
+    const relay: Relay = { asked: rest, answer, over: over.opened, isAnswered: false }
+    this.#relays.set(relayId, relay)
+    const summon = async (): Promise<SummonResponse> =>
+      (await splitFirst(this.#parts.summon(streamOf({ target: first.target, relayId }), context))).first
+    let again: Timer | undefined
     try {
-      const { first: found } = await splitFirst(
-        this.#parts.summon(streamOf({ target: first.target, relayId }), context),
-      )
+      const found = await summon()
+      again = this.#parts.clock.after(SUMMON_AGAIN_MS, () => {
+        // If this fails too, the wait for the answer times out.
+        if (!relay.isAnswered) summon().catch(() => undefined)
+      })
       yield make('RelayPart', { found })
       if (!found.here) yield* this.#read(await this.#untilAnswered(answered, found, context.signal), found, context)
     } finally {
+      again?.cancel()
       this.#relays.delete(relayId)
       over.open()
     }
@@ -81,13 +91,14 @@ export class TaskAccessRelay {
 
   /**
    * What this host's daemon says to the calling node.
-   * @throws ShoalError `no-such-relay` (not-found): whoever asked is gone
+   * @throws ShoalError `no-such-relay` (not-found): whoever asked is gone, or has been answered
    */
   async *answer(requests: AsyncIterable<RelayPart>, { identity }: RpcContext): AsyncIterable<RelayPart> {
     const { first, rest } = await splitFirst(requests)
     const relay = this.#relays.get(first.relayId)
-    if (relay === undefined || identity === undefined)
+    if (relay === undefined || relay.isAnswered || identity === undefined)
       throw new ShoalError('not-found', 'no-such-relay', 'whoever asked this node is gone')
+    relay.isAnswered = true
     relay.answer({ nodeId: identity.nodeId, parts: rest })
     yield* relay.asked
     yield make('RelayPart', { end: true })
