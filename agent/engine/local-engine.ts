@@ -152,7 +152,7 @@ export interface LocalEngine extends Engine {
   /** The files that a layer may be in while it is pulled. */
   readonly downloadPaths: (digest: string) => readonly string[]
   /** The size of each container's log. */
-  readonly logSizes: () => readonly number[]
+  readonly logSizes: () => Promise<readonly number[]>
   readonly pullFrom: RegistryImages['pullFrom']
   readonly builder: EngineBuilder
   /** What the builder was made with, for what becomes of its images. */
@@ -209,7 +209,7 @@ export async function createLocalEngine(options: LocalEngineOptions): Promise<Lo
     imageCleaner,
     pruneDownloads: () => parts.downloads.prune(),
     downloadPaths: digest => parts.downloads.paths(digest),
-    logSizes: () => table.all().map(container => logBytes(parts.logs.path(container))),
+    logSizes: () => Promise.all(table.all().map(container => logBytes(parts.logs.path(container)))),
     pullFrom: (source, reference, signal) => registry.pullFrom(source, reference, signal),
     drivers: () => driversWith(volumes.driverNames()),
     findDrivers: async () => driversWith(await volumes.findDriverNames()),

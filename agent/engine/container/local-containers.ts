@@ -387,7 +387,7 @@ export class LocalContainers implements Containers {
     container: Container,
     withLogs = false,
   ): Promise<{ readonly SizeRw: number; readonly SizeRootFs: number }> {
-    const logged = withLogs ? logBytes(this.#options.logs.path(container)) : 0
+    const logged = withLogs ? await logBytes(this.#options.logs.path(container)) : 0
     const written = logged + (await this.#writtenBytes(container))
     return {
       SizeRw: written,

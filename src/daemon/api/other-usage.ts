@@ -9,7 +9,7 @@ import type { Host } from '../host.ts'
 /** Measures what is on this host's disk besides images, containers, volumes and build cache. */
 export async function otherUsage({ engine, live }: Pick<Host, 'engine' | 'live'>): Promise<OtherUsage> {
   const { dataRoot } = live.current
-  const logs = engine.logSizes().filter(bytes => bytes > 0)
+  const logs = (await engine.logSizes()).filter(bytes => bytes > 0)
   const kept = await engine.keptLogs.usage()
   return {
     Logs: { Count: logs.length, Size: logs.reduce((sum, bytes) => sum + bytes, 0) },

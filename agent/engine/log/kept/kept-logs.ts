@@ -96,7 +96,7 @@ export class KeptLogs {
   /** With the logs that are not compressed yet. */
   async usage(): Promise<KeptUsage> {
     const { usage } = this.#archive
-    const sizes = this.waiting.map(({ files }) => logBytes(files.path))
+    const sizes = await Promise.all(this.waiting.map(async ({ files }) => logBytes(files.path)))
     return { ...usage, bytes: sizes.reduce((sum, size) => sum + size, usage.bytes), files: usage.files + sizes.length }
   }
 
@@ -128,7 +128,7 @@ export class KeptLogs {
     let bytes = await this.#purgeRemoved(service)
     const logs = present().filter(({ task }) => task.service === service)
     for (const log of logs) {
-      if (!log.isRunning) bytes += logBytes(log.files.path)
+      if (!log.isRunning) bytes += await logBytes(log.files.path)
       const path = join(dirname(log.files.path), PURGED_FILE)
       await (log.isRunning ? writeDurably(path, time, { sync: true }) : deleteLogFiles(log)).catch((error: unknown) => {
         if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error
@@ -162,7 +162,7 @@ export class KeptLogs {
       if (waiting.log.task.service !== service) continue
       waiting.purged.abort(new Error('the log was purged'))
       this.#waiting.delete(waiting)
-      bytes += logBytes(waiting.log.files.path)
+      bytes += await logBytes(waiting.log.files.path)
       await deleteFolder(dirname(waiting.log.files.path))
     }
     return bytes + (await this.#archive.remove(service))
