@@ -11,11 +11,13 @@ import type { StoreTx, StoreView } from '../store/object-store.ts'
 import { askedSpec } from '../store/stack-objects.ts'
 import { hasRunWell } from './replace-spec.ts'
 
-/** Whether a deployment replaces a version that rollbacks must skip: its update has not shown it to work. */
+/** Whether a deployment replaces a version that rollbacks must skip: it was tried and has not run well. */
 export function leavesUnproven(view: StoreView, service: Service, nowMs: number): boolean {
   // A rollback that is under way returns to a version that has run well.
   if (service.restoredSpecVersion === service.specVersion && !hasFailedUpdate(service)) return false
-  return hasUnfinishedUpdate(service) && canReturnToLastGood(service) && !hasRunWell(view, service, nowMs)
+  if (!canReturnToLastGood(service)) return false
+  // A service that had no replicas starts a new version without an update.
+  return (hasUnfinishedUpdate(service) || isMeantToServe(view, service)) && !hasRunWell(view, service, nowMs)
 }
 
 /**
@@ -30,10 +32,14 @@ export function noteReplacement(tx: StoreTx, service: Service, next: ServiceSpec
   markUnapproved(tx, stack.id, number => number > before)
 }
 
-/** Whether the service's tasks fail, and it has had no better version. The runs of jobs are judged by their clients. */
+/** Whether the service's tasks fail, and it has had no better version. */
 function hasNeverRunWell(view: StoreView, service: Service, nowMs: number): boolean {
-  const isFailing = view.tasksOfService(service.id).some(occupiesSlot) && !hasRunWell(view, service, nowMs)
-  return isFailing && !hasRuns(service) && lastGoodOf(service)?.spec === undefined
+  return isMeantToServe(view, service) && !hasRunWell(view, service, nowMs) && lastGoodOf(service)?.spec === undefined
+}
+
+/** Whether the service has tasks that should keep running. The runs of jobs are judged by their clients. */
+function isMeantToServe(view: StoreView, service: Service): boolean {
+  return !hasRuns(service) && view.tasksOfService(service.id).some(occupiesSlot)
 }
 
 export function markUnapproved(tx: StoreTx, name: string, isMeant: (number: number) => boolean): void {
