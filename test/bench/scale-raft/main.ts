@@ -18,6 +18,8 @@ import type { RpcClient } from '../../../src/base/rpc.ts'
 import { SeededRandom } from '../../../src/platform/clock/seeded-random.ts'
 import { SystemClock } from '../../../src/platform/clock/system-clock.ts'
 import { PinoLogger } from '../../../src/platform/log/pino-logger.ts'
+import { V8Heap } from '../../../src/platform/processes/buffer-collector.ts'
+import { limitHeapGrowth } from '../../../src/platform/processes/old-generation.ts'
 import { eventually } from '../../support/until.ts'
 import { ManagerCluster, POLL_MS } from '../raft/managers.ts'
 import { PROBE_RPC, type Look } from './probe-methods.ts'
@@ -189,6 +191,8 @@ async function measure(name: string, work: () => Promise<void>): Promise<void> {
   await profile((to, i) => resolve(to, `${name}-${i}.cpuprofile`))
 }
 
+// The nodes' heap gets as large as a manager's, and all four must fit into one machine.
+limitHeapGrowth(new V8Heap())
 for (const manager of managers) void manager.watch()
 await until('all managers answer', () => managers.every(({ look }) => look) || undefined)
 await measure('registration', registerNodes)

@@ -6,10 +6,13 @@ import { Manager } from '../../../manager/manager.ts'
 import { followStore } from '../../../manager/store/follow-store.ts'
 import type { StoreCommit } from '../../../manager/store/object-store.ts'
 import { make } from '../../../src/api/codec/codec.ts'
-import type { Task } from '../../../src/api/generated/objects.ts'
+import type { Node, Task } from '../../../src/api/generated/objects.ts'
+import { memoize } from '../../../src/base/memoize.ts'
 import { unaryHandler, type RpcHandler, type RpcServer } from '../../../src/base/rpc.ts'
 import { PROBE_RPC } from './probe-methods.ts'
 import { serveTrunks, type Handlers } from './trunk.ts'
+
+const countReady = memoize((nodes: readonly Node[]) => nodes.filter(({ status }) => status?.state === 'ready').length)
 
 /** Makes the manager of this process serve trunks beside its Unix socket, with its handlers and PROBE_RPC. */
 export function installProbe(): void {
@@ -65,8 +68,7 @@ function answerProbes(parts: ManagerParts, manager: () => Manager, add: RpcServe
     PROBE_RPC.look,
     unaryHandler(async () => {
       const { leader: isLeader, term } = manager().status()
-      const nodes = store.view().list('node')
-      const readyNodes = nodes.filter(({ status }) => status?.state === 'ready').length
+      const readyNodes = countReady(store.view().list('node'))
       const stallMs = takeStall()
       return { ...counts, isLeader, term, readyNodes, stallMs, heapBytes: getHeapStatistics().used_heap_size }
     }),
