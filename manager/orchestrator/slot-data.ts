@@ -8,7 +8,10 @@ import { compareClaims } from '../store/volume-records.ts'
 export interface SlotData {
   /** Each slot has a volume of its own name, so the lowest numbers count, as in a StatefulSet. */
   readonly isPerSlot: boolean
-  /** By slot number: its volume; of several, the one with the weakest claim. */
+  /**
+   * By slot number: its volume with the strongest claim. A volume that is added later becomes primary in whichever slot
+   * is updated first, and must not outrank the older data.
+   */
   readonly volumes: ReadonlyMap<number, Volume>
 }
 
@@ -20,7 +23,7 @@ export function slotData(view: StoreView, service: Service): SlotData | undefine
   const used = view
     .list('volume')
     .filter(volume => mounts.some(({ source }) => source === volumeName(volume) || source.includes('{{')))
-    .sort(compareClaims)
+    .sort((a, b) => compareClaims(b, a))
     .flatMap(volume => volume.users.filter(user => user.service === name).map(({ slot }) => [slot, volume] as const))
   return { isPerSlot: mounts.some(isPerSlot), volumes: new Map(used) }
 }

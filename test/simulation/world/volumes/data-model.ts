@@ -102,12 +102,18 @@ export class DataModel {
     for (const [key, own] of slots) if (own === lineage && own !== primary) slots.delete(key)
   }
 
-  /** Checks that scaling has kept the replica with the primary volume. */
+  /** Checks that scaling has kept the replica with the primary volumes; if several replicas have one, the oldest. */
   checkPrimary(service: Service): void {
     const { view } = this.#world
     const tasks = view.tasksOfService(service.id).filter(occupiesSlot)
     if (tasks.length === 0 || new Set(tasks.map(slotOf)).size !== service.spec?.replicated?.replicas) return
-    for (const { source } of volumeMounts(service.spec.task)) {
+    const sources = volumeMounts(service.spec.task).map(({ source }) => source)
+    const records = sources
+      .flatMap(source => view.volumesNamed(source).filter(({ isSecondary }) => isSecondary !== true))
+      .sort((a, b) => (a.meta?.createdAtMs ?? 0) - (b.meta?.createdAtMs ?? 0))
+    const outranked = records.filter(({ nodeId }) => nodeId !== records[0]?.nodeId)
+    for (const source of sources) {
+      if (view.volumesNamed(source).some(record => outranked.includes(record))) continue
       const { primary, slots } = this.#expected(source)
       if (primary === undefined || this.permits.mayReplace(primary)) continue
       const hadPrimary = [...slots].some(([key, own]) => key.startsWith(service.id) && own === primary)
