@@ -30,7 +30,9 @@ const COMMANDS = {
   'service rm': (control, { service }) => control.remove('service', service),
   'service update': async (control, { service }) => {
     const { id, meta, spec } = await control.get('service', service)
-    return control.update({ kind: 'service', id, version: meta?.version ?? 0, spec: spec && withImage(spec, 'app:0') })
+    // A schedule whose runs never end would keep replacing them.
+    const image = spec?.annotations?.labels['swarm.cronjob.enable'] === undefined ? 'app:0' : 'exits-5s:0'
+    return control.update({ kind: 'service', id, version: meta?.version ?? 0, spec: spec && withImage(spec, image) })
   },
 } satisfies Record<string, (control: ControlBackend, target: Target) => Promise<unknown>>
 

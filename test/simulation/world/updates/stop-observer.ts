@@ -33,7 +33,9 @@ export class StopObserver implements Observer {
       const [old, service] = [before.get('task', object.id), view.get('service', object.serviceId)]
       if (service === undefined || !isServer(service)) continue
       // Scaling up may use the number of a slot again.
-      if (old === undefined && object.restart === undefined) this.#interrupted.get(service.id)?.delete(slotOf(object))
+      const isScaled =
+        old === undefined ? object.restart === undefined : occupiesSlot(old) && object.desiredState === 'remove'
+      if (isScaled) this.#interrupted.get(service.id)?.delete(slotOf(object))
       if (old === undefined) continue
       const hasFailed = !isTerminal(stateOf(old)) && ['failed', 'rejected', 'complete'].includes(stateOf(object))
       if (hasFailed || (isTaskHealthy(object) && occupiesSlot(object)))
