@@ -15,6 +15,8 @@ import { printError, type CliContext } from '../cli-context.ts'
 const RECONNECT_TIMEOUT_MS = 30_000
 const RETRY_DELAY_MS = 1_000
 const CONNECTION_ERRORS = ['ECONNRESET', 'EPIPE', 'ETIMEDOUT', 'ERR_STREAM_PREMATURE_CLOSE']
+/** `swarm-starting`: the daemon answers, but its manager is restarting or hangs. */
+const OUTAGE_CODES = ['no-leader', 'swarm-starting'] as const
 
 /** An open connection to the cluster to deploy to. */
 export interface Cluster extends Disposable {
@@ -99,7 +101,8 @@ export async function reconnecting<T>(context: CliContext, work: () => Promise<T
 export function isOutage(error: unknown): boolean {
   if (!(error instanceof ShoalError))
     return CONNECTION_ERRORS.includes((error as NodeJS.ErrnoException | undefined)?.code ?? '')
-  if (error.code === 'api-error') return hasRemoteCode(error, 'no-leader') || hasText(error, 'leaderUnavailable')
+  if (error.code === 'api-error')
+    return OUTAGE_CODES.some(code => hasRemoteCode(error, code)) || hasText(error, 'leaderUnavailable')
   return error.code === 'cannot-connect' && error.kind === 'unavailable'
 }
 

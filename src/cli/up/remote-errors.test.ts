@@ -21,6 +21,7 @@ test('only an outdated plan is retried, whatever the message says', async () => 
 
 test('a missing or unreachable leader is an outage, and a refusal is not', () => {
   assert.ok(isOutage(remote('no-leader')))
+  assert.ok(isOutage(remote('swarm-starting')))
   assert.ok(isOutage(remote('rpc-failed', 'service web: rpc error: code = Unavailable desc = closed')))
   assert.ok(!isOutage(remote('invalid-spec')))
 })
