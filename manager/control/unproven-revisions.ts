@@ -11,35 +11,37 @@ import type { StoreTx, StoreView } from '../store/object-store.ts'
 import { askedSpec } from '../store/stack-objects.ts'
 import { hasRunWell } from './replace-spec.ts'
 
-/** Whether a deployment replaces a version that rollbacks must skip: it was tried and has not run well. */
+/** Whether a deployment replaces a version that rollbacks must skip: its update has not shown it to work. */
 export function leavesUnproven(view: StoreView, service: Service, nowMs: number): boolean {
-  // A rollback that is under way returns to a version that has run well.
-  if (service.restoredSpecVersion === service.specVersion && !hasFailedUpdate(service)) return false
-  if (!canReturnToLastGood(service)) return false
-  // A service that had no replicas starts a new version without an update.
-  return (hasUnfinishedUpdate(service) || isMeantToServe(view, service)) && !hasRunWell(view, service, nowMs)
+  if (isRestored(service)) return false
+  return hasUnfinishedUpdate(service) && canReturnToLastGood(service) && !hasRunWell(view, service, nowMs)
+}
+
+/** A rollback returns to a version that has run well, so that version needs no new proof. */
+function isRestored(service: Service): boolean {
+  return service.restoredSpecVersion === service.specVersion && !hasFailedUpdate(service)
 }
 
 /**
- * Marks the revisions with a service's present version for rollbacks to skip, if the service leaves that version before
- * it has run well. Afterwards the service no longer knows that.
+ * Marks the revisions with a service's present version for rollbacks to skip, if that version is replaced or scaled to
+ * zero before it has run well. Afterwards the service no longer knows that.
  */
 export function noteReplacement(tx: StoreTx, service: Service, next: ServiceSpec | undefined, nowMs: number): void {
   const stack = tx.get('stack', stackOf(service.spec?.annotations) ?? '')
-  if (stack === undefined || haveSameTasks(service.spec, next)) return
+  const isStopped = next?.replicated?.replicas === 0 && service.spec?.replicated?.replicas !== 0
+  if (stack === undefined || (haveSameTasks(service.spec, next) && !isStopped)) return
   if (!leavesUnproven(tx, service, nowMs) && !hasNeverRunWell(tx, service, nowMs)) return
   const before = stack.revisions.findLast(revision => !hasVersionOf(tx, revision, service))?.number ?? 0
   markUnapproved(tx, stack.id, number => number > before)
 }
 
-/** Whether the service's tasks fail, and it has had no better version. */
+/**
+ * Judges a version that started without an update: the first one, or one that followed zero replicas. The runs of jobs
+ * are judged by their clients.
+ */
 function hasNeverRunWell(view: StoreView, service: Service, nowMs: number): boolean {
-  return isMeantToServe(view, service) && !hasRunWell(view, service, nowMs) && lastGoodOf(service)?.spec === undefined
-}
-
-/** Whether the service has tasks that should keep running. The runs of jobs are judged by their clients. */
-function isMeantToServe(view: StoreView, service: Service): boolean {
-  return !hasRuns(service) && view.tasksOfService(service.id).some(occupiesSlot)
+  const isFailing = view.tasksOfService(service.id).some(occupiesSlot) && !hasRunWell(view, service, nowMs)
+  return isFailing && !hasRuns(service) && (lastGoodOf(service)?.spec === undefined || !isRestored(service))
 }
 
 export function markUnapproved(tx: StoreTx, name: string, isMeant: (number: number) => boolean): void {

@@ -68,8 +68,9 @@ export function withNewRevision(view: StoreView, name: string, note: RevisionNot
   // Such as the mix of two versions that is left when one service has rolled back by itself.
   const inherited = note.message === NOTED_MESSAGE && last?.unconfirmed === true ? { unconfirmed: true } : {}
   const number = (last?.number ?? 0) + 1
-  // Scaling or an image update does not make the stack another project's.
-  const origin = note.origin ?? (note.client === '' || note.client === IMAGE_UPDATES ? last?.origin : undefined)
+  // Scaling or an image update does not make the stack another project's, but is not its last deployer's work.
+  const project = note.client === '' || note.client === IMAGE_UPDATES ? last?.origin : undefined
+  const origin = note.origin ?? (project && { ...project, person: '' })
   const revision: StackRevision = {
     number,
     createdAtMs: nowMs,

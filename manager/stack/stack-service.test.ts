@@ -156,6 +156,33 @@ for (const status of [{ state: 'rejected' }, { state: 'pending', err: 'no suitab
     await deploy(undefined, { revision: 1 })
   })
 
+for (const [what, state, next, isSkipped] of [
+  ['replaced while it fails', 'failed', { port: 82, replicas: 1 }, true],
+  ['scaled to zero while it fails', 'failed', { port: 81, replicas: 0 }, true],
+  ['scaled up while it starts', 'starting', { port: 81, replicas: 2 }, false],
+] as const)
+  test(`a version that follows zero replicas and is ${what} is ${isSkipped ? 'no' : 'a'} rollback target`, async () => {
+    const { deploy, store } = await createWorld()
+    await deploy({ services: [web(80, { replicated: { replicas: 0 } })] })
+    await deploy({ services: [web(81)] })
+    const { id: serviceId, spec, specVersion } = store.view().list('service')[0] ?? assert.fail()
+    const task = { id: 't', serviceId, specVersion, slot: 1, spec: spec?.task, status: { state } }
+    await store.update(tx => void tx.create('task', make('Task', { ...task, desiredState: 'running' })))
+    await deploy({ services: [web(next.port, { replicated: { replicas: next.replicas } })] })
+    assert.equal(store.view().get('stack', 'shop')?.revisions[1]?.unapproved === true, isSkipped)
+  })
+
+test('a manual change keeps the repository of the last deployment, but not its person', async () => {
+  const { deploy, store } = await createWorld()
+  await deploy({ services: [web(80)], origin: { repository: 'example.test/shop', person: 'ops' } }, { client: 'shoal' })
+  const service = store.view().list('service')[0] ?? assert.fail()
+  const spec = make('ServiceSpec', { ...service.spec, replicated: { replicas: 3 } })
+  await store.update(tx => void tx.update('service', { ...service, spec }))
+  await deploy({ services: [web(81)] })
+  const { repository, person } = store.view().get('stack', 'shop')?.revisions[1]?.origin ?? {}
+  assert.deepEqual([repository, person], ['example.test/shop', ''])
+})
+
 test('the last revision that ran well outlasts any number of failed ones', async () => {
   const { deploy, store } = await createWorld()
   const present = (): Service => store.view().list('service')[0] ?? assert.fail()
