@@ -120,10 +120,10 @@ export class SwarmNode implements AsyncDisposable {
 
   /**
    * Waits until this host's manager responds: while it loads, and a few seconds more. Returns at once if it has
-   * reported a failure.
+   * reported a failure, or if this host has no manager, as after a demotion.
    */
   async untilManagerAnswers(): Promise<void> {
-    await this.#untilManager(status => status !== undefined || this.error !== '')
+    await this.#untilManager(status => status !== undefined || this.error !== '' || this.ownManager === undefined)
   }
 
   /**

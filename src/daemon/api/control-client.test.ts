@@ -67,6 +67,12 @@ test('the control client reports a refusal at once, and an unknown outcome after
   assert.ok(unsettled.requestIds.length > 10 && unsettled.requestIds.length < 1000)
 })
 
+test('the control client answers as a worker when the leader has already demoted this node', async () => {
+  const demoted = new ShoalError('permission-denied', 'manager-not-wanted', 'demoted')
+  for (const failures of [[demoted], [new ShoalError('unavailable', 'rpc-refused', 'gone'), demoted]])
+    await assert.rejects(setUp(failures).backend.get('config', 'c'), { kind: 'unavailable', code: 'swarm-worker' })
+})
+
 test('the control client asks for task counts apart when the leader lists services without them', async () => {
   const asked: string[] = []
   const status = { serviceId: 's1', runningTasks: 1, desiredTasks: 2, completedTasks: 0 }

@@ -14,7 +14,7 @@ import type { StoreObject } from '../../api/generated/objects.ts'
 import { make } from '../../api/codec/codec.ts'
 import type { Filters } from '../../api/engine/filters.ts'
 import type { Clock } from '../../base/clock.ts'
-import { ShoalError } from '../../base/errors.ts'
+import { hasCode, ShoalError } from '../../base/errors.ts'
 import { createId } from '../../base/ids.ts'
 import type { Random } from '../../base/random.ts'
 import { streamOf, type RpcClient } from '../../base/rpc.ts'
@@ -75,14 +75,14 @@ export function createControlBackend(parts: ControlBackendParts, deployer?: Depl
   })
   const call = async <T>(work: (client: RpcClient) => Promise<T>): Promise<T> => {
     try {
-      return await work(manager())
+      return await work(manager()).catch(rethrowAsWorker)
     } catch (error) {
       if (!(error instanceof ShoalError) || !GONE.has(error.code)) throw error
     }
     // The process is starting, or restarting after a crash.
     await untilManagerAnswers()
     try {
-      return await work(manager())
+      return await work(manager()).catch(rethrowAsWorker)
     } catch (error) {
       throw error instanceof ShoalError && GONE.has(error.code) ? swarmStateError('starting', failure()) : error
     }
@@ -209,6 +209,11 @@ async function* wholeVersions(messages: AsyncIterable<WatchMessage>): AsyncItera
     yield { events, version: message.version, clusterId: message.clusterId }
     events = []
   }
+}
+
+/** The leader refuses a demoted manager before this node has learned that it is a worker. */
+function rethrowAsWorker(error: unknown): never {
+  throw hasCode(error, 'manager-not-wanted') ? swarmStateError('worker') : error
 }
 
 function updateRequest<K extends keyof ControlSpecs>(update: UpdateCall<K>): UpdateObjectRequest {

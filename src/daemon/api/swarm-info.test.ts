@@ -1,7 +1,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { make } from '../../api/codec/codec.ts'
-import { countWarnings, meshWarnings } from './swarm-info.ts'
+import { swarmStateError } from '../../api/swarm/swarm-state-error.ts'
+import type { SwarmNode } from '../../node/swarm-node.ts'
+import { countWarnings, meshWarnings, wholeSwarmInfo } from './swarm-info.ts'
 
 test("info warns of an even number of managers: in dockerd's words for two, with the consequences for more", () => {
   for (const odd of [0, 1, 3, 5, 7]) assert.deepEqual(countWarnings(odd), [])
@@ -22,4 +24,17 @@ test('info warns of nodes without an address on the ingress network', () => {
     meshWarnings([joined, make('Node', {})], [ingress])[0] ?? '',
     /^WARNING: 1 of 2 nodes have no address on the ingress network.* 10\.0\.0\.0\/24 is too small/,
   )
+})
+
+test('info answers when the node is demoted while its manager reports its status', async () => {
+  const swarm = {
+    state: { nodeId: 'n1', role: 'manager' },
+    advertiseAddress: '10.0.0.1:2377',
+    error: '',
+    managerStatus: async () => make('ManagerStatusResponse', { hasLeader: true }),
+    ownManager: undefined,
+    manager: () => assert.fail(swarmStateError('worker')),
+  } as unknown as SwarmNode
+  const { info, warnings } = await wholeSwarmInfo(swarm, () => undefined)
+  assert.deepEqual([info.NodeID, warnings], ['n1', []])
 })

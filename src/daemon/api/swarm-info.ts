@@ -51,10 +51,12 @@ export async function wholeSwarmInfo(
   const local = localSwarmInfo(swarm)
   if (local.ControlAvailable !== true) return { info: local, warnings: [] }
   const status = await swarm.managerStatus()
-  if (status === undefined) return { info: local, warnings: failureWarnings(swarm.error) }
+  // A demotion may have taken the manager away meanwhile.
+  const manager = swarm.ownManager
+  if (status === undefined || manager === undefined) return { info: local, warnings: failureWarnings(swarm.error) }
   const { info, warnings } = await withCluster(
     { ...local, Error: local.Error || status.error || status.refusal },
-    swarm.manager(),
+    manager.client,
     clusterJson,
   )
   return { info, warnings: [...leaderWarnings(status), ...countWarnings(info.Managers ?? 0), ...warnings] }

@@ -7,11 +7,14 @@ import { fakeBackends } from '../../../test/support/fake-backends.ts'
 import { frame } from '../../../test/support/fake-containers.ts'
 import type { RelayPart } from '../../api/generated/relay.ts'
 import { Pipe } from '../../base/async/pipe.ts'
+import { ShoalError } from '../../base/errors.ts'
+import type { RpcClient } from '../../base/rpc.ts'
 import type { TaskAccessBackend } from '../../http/task-access/task-access-backend.ts'
 import { createTaskApiServer } from '../../http/task-access/task-api-server.ts'
 import { SystemClock } from '../../platform/clock/system-clock.ts'
 import { MemoryLogger } from '../../platform/log/memory-logger.ts'
 import { RelayStream } from './relay-stream.ts'
+import { createTaskAccess } from './task-access.ts'
 
 const NODE = { nodeId: 'node1', hostname: 'host1' }
 
@@ -146,4 +149,16 @@ test('errors from another node name the container as the user did', async () => 
   await nodes.api.call('DELETE', '/containers/web.1')
   const gone = await nodes.api.call('GET', '/containers/web.1/json')
   assert.deepEqual([gone.status, gone.body.message], [404, 'No such container: web.1'])
+})
+
+test('a manager that the leader has just demoted finds no container on other nodes, like a worker', async () => {
+  const stream = (): never => assert.fail(new ShoalError('permission-denied', 'manager-not-wanted', 'demoted'))
+  const access = createTaskAccess({
+    self: () => NODE,
+    isLocal: () => false,
+    isExact: () => false,
+    manager: () => ({ stream }) as unknown as RpcClient,
+    untilManagerAnswers: async () => {},
+  })
+  assert.equal(await access.find({ ref: 'web.1' }, new AbortController().signal), undefined)
 })

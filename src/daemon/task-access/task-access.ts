@@ -33,7 +33,8 @@ export function createTaskAccess(parts: TaskAccessParts): TaskAccessBackend {
         })
       } catch (error) {
         signal.throwIfAborted()
-        if (hasCode(error, 'no-such-container')) return undefined
+        // A demoted manager is a worker, which knows only its own containers.
+        if (hasCode(error, 'no-such-container') || hasCode(error, 'manager-not-wanted')) return undefined
         throw 'ref' in target && isUnasked(error) ? notFoundLocally(target.ref, error) : error
       }
     },

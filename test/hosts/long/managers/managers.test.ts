@@ -83,9 +83,11 @@ test('a demoted leader hands over without losing data, and can be promoted again
   } finally {
     process.kill(lab.pid(3, 'daemon'), 'SIGCONT')
   }
+  // A node refuses manager commands as soon as its demotion begins. Only info shows that it has finished.
   await eventually('h1 is a worker', WAIT_MS, async () =>
-    /Worker nodes can't be used/.test((await lab.docker(1, 'node', 'ls')).stderr) ? true : undefined,
+    (await lab.ok(1, 'info', '--format', '{{.Swarm.ControlAvailable}}')) === 'false' ? true : undefined,
   )
+  assert.match((await lab.docker(1, 'node', 'ls')).stderr, /Worker nodes can't be used/)
   assert.equal(
     (await managers(2))
       .replace(/h[23]:(Leader|Reachable)/g, '$1')
