@@ -125,3 +125,21 @@ test('docker stack deploy of a changed file becomes a revision of the stack', as
     (await shoal('history', 'shop')).status === 1 ? true : undefined,
   )
 })
+
+test('stack rollback skips a crashing version that started from zero replicas', async () => {
+  const file = join(lab.folder, 'paused.yaml')
+  const deploy = async (command: string, replicas: number): Promise<void> => {
+    const app = { image: 'busybox', command, stop_grace_period: '0s', deploy: { replicas } }
+    writeFileSync(file, JSON.stringify({ services: { app } }))
+    const { status, stderr } = await shoal('deploy', '--detach=true', '--resolve-image', 'never', '-c', file, 'paused')
+    assert.equal(status, 0, stderr)
+  }
+  await deploy('sleep 1000', 0)
+  await deploy('false', 1)
+  await eventually('a task has failed', 30_000, async () =>
+    (await lab.ok(1, 'service', 'ps', 'paused_app')).includes('Failed') ? true : undefined,
+  )
+  await deploy('sleep 2000', 1)
+  const { stderr } = await shoal('rollback', '--detach=true', 'paused')
+  assert.match(stderr, /^Revision 4 of the stack paused: rollback to 1$/m)
+})
