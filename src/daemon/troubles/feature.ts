@@ -3,7 +3,7 @@ import { TROUBLES_RPC } from '../../api/generated/methods.ts'
 import type { ClusterCountsJson, TroubleJson, TroublesJson } from '../../api/engine/trouble-json.ts'
 import { versionNeeded } from '../../api/swarm/capability.ts'
 import type { ClusterCounts, Trouble } from '../../api/generated/troubles.ts'
-import { messageOf, ShoalError } from '../../base/errors.ts'
+import { hasCode, messageOf, ShoalError } from '../../base/errors.ts'
 import { ruledRoute, VIEWER } from '../../http/access/route-rules.ts'
 import { timeText } from '../../http/convert/json-value.ts'
 import { json } from '../../http/server/reply.ts'
@@ -26,7 +26,11 @@ async function read(parts: Parts, signal: AbortSignal): Promise<TroublesJson> {
   const message = `the list of troubles needs ${versionNeeded('resources')} on the leader: upgrade all managers`
   const call = managerCaller(swarm, () => new ShoalError('not-implemented', 'managers-outdated', message))
   try {
-    const { list, counts } = await call(TROUBLES_RPC.list, {}, signal)
+    const { list, counts } = await call(TROUBLES_RPC.list, {}, signal).catch((error: unknown) => {
+      // A manager exits when it is demoted or upgraded. The second call waits for the outcome.
+      if (!hasCode(error, 'rpc-unavailable')) throw error
+      return call(TROUBLES_RPC.list, {}, signal)
+    })
     return {
       Role: 'manager',
       ...(counts !== undefined && { Cluster: countsToJson(counts) }),
@@ -35,9 +39,15 @@ async function read(parts: Parts, signal: AbortSignal): Promise<TroublesJson> {
       ...(list?.isSettled !== true && { Incomplete: true }),
     }
   } catch (error) {
+    if (isDemoted(parts, error)) return { ...(await ofHost(parts, disconnectionOf(parts))), Role: 'worker' }
     if (!(error instanceof ShoalError) || !['unavailable', 'deadline-exceeded'].includes(error.kind)) throw error
     return ofHost(parts, { reason: swarm.error || `its manager has no answer: ${messageOf(error)}`, isLocked: false })
   }
+}
+
+/** Whether the node lost its manager role during a call. The leader learns of that before the node. */
+function isDemoted({ swarm }: Parts, error: unknown): boolean {
+  return swarm.ownManager === undefined || hasCode(error, 'manager-not-wanted')
 }
 
 function disconnectionOf({ swarm, agent }: Parts): OwnState['disconnection'] {
