@@ -32,7 +32,9 @@ export function noteReplacement(tx: StoreTx, service: Service, next: ServiceSpec
   if (stack === undefined || (haveSameTasks(service.spec, next) && !isStopped)) return
   if (!leavesUnproven(tx, service, nowMs) && !hasNeverRunWell(tx, service, nowMs)) return
   const before = stack.revisions.findLast(revision => !hasVersionOf(tx, revision, service))?.number ?? 0
-  markUnapproved(tx, stack.id, number => number > before)
+  // Nothing failed in the revisions before the version's first replica.
+  const first = stack.revisions.find(each => each.number > before && specIn(each, service)?.replicated?.replicas !== 0)
+  if (first !== undefined) markUnapproved(tx, stack.id, number => number >= first.number)
 }
 
 /**
@@ -53,14 +55,17 @@ export function markUnapproved(tx: StoreTx, name: string, isMeant: (number: numb
 
 /** Whether the revision gives the service the tasks that it has now, with the same data in its secrets and configs. */
 export function hasVersionOf(view: StoreView, revision: StackRevision, service: Service): boolean {
-  const deployed = revision.services.find(spec => spec.annotations?.name === service.spec?.annotations?.name)
   const hasOtherData = (kind: BlobKind, noted: readonly StackBlob[]): boolean =>
     blobIdsOf(service.spec?.task, kind)
       .flatMap(id => view.get(kind, id) ?? [])
       .some(blob => noted.some(({ id, annotations }) => annotations?.name === blobNameOf(blob) && id !== blob.id))
   return (
-    haveSameTasks(deployed, askedSpec(view, service)) &&
+    haveSameTasks(specIn(revision, service), askedSpec(view, service)) &&
     !hasOtherData('secret', revision.secrets) &&
     !hasOtherData('config', revision.configs)
   )
+}
+
+function specIn(revision: StackRevision, service: Service): ServiceSpec | undefined {
+  return revision.services.find(spec => spec.annotations?.name === service.spec?.annotations?.name)
 }

@@ -89,7 +89,7 @@ export function applyStack(
     if (kind === 'secret' && action === 'update')
       about(`secret ${name}`, () => checkNewCertificate(tx, name, secretsBefore.get(name.toLowerCase()), nowMs))
   return {
-    changes,
+    changes: revision === undefined ? changes : changes.map(change => withStopWarning(change, revision)),
     message:
       revision === undefined
         ? ''
@@ -98,6 +98,14 @@ export function applyStack(
     commit: content.commit,
     origin: content.origin,
   }
+}
+
+/** Users expect a rollback to bring a service back, so one that stops it says so. */
+function withStopWarning(change: StackChange, revision: StackRevision): StackChange {
+  const [before = 0, after] = [change.before, change.after].map(spec => spec?.service?.replicated?.replicas)
+  if (before === 0 || after !== 0) return change
+  const warning = `the rollback stops it, because it has 0 replicas in revision ${revision.number}`
+  return { ...change, problems: [...change.problems, warning] }
 }
 
 /** A rollback from a failed deployment undoes that deployment, but not the scaling that somebody has done since. */

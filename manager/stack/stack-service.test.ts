@@ -172,6 +172,24 @@ for (const [what, state, next, isSkipped] of [
     assert.equal(store.view().get('stack', 'shop')?.revisions[1]?.unapproved === true, isSkipped)
   })
 
+test('a rollback to zero replicas warns, and does not mark its own target as failed', async () => {
+  const { deploy, store } = await createWorld()
+  await deploy({ services: [web(80, { replicated: { replicas: 0 } })] })
+  await deploy({ services: [web(80)] })
+  const { id: serviceId, spec, specVersion } = store.view().list('service')[0] ?? assert.fail()
+  const task = { id: 't', serviceId, specVersion, slot: 1, spec: spec?.task, endpoint: { spec: spec?.endpoint } }
+  await store.update(
+    tx => void tx.create('task', make('Task', { ...task, desiredState: 'running', status: { state: 'failed' } })),
+  )
+  const { changes } = await deploy(undefined)
+  const { revisions } = store.view().get('stack', 'shop') ?? assert.fail()
+  assert.deepEqual(
+    revisions.map(({ unapproved }) => unapproved === true),
+    [false, true, false],
+  )
+  assert.deepEqual(changes[0]?.problems, ['the rollback stops it, because it has 0 replicas in revision 1'])
+})
+
 test('a manual change keeps the repository of the last deployment, but not its person', async () => {
   const { deploy, store } = await createWorld()
   await deploy({ services: [web(80)], origin: { repository: 'example.test/shop', person: 'ops' } }, { client: 'shoal' })

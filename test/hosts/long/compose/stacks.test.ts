@@ -142,4 +142,5 @@ test('stack rollback skips a crashing version that started from zero replicas', 
   await deploy('sleep 2000', 1)
   const { stderr } = await shoal('rollback', '--detach=true', 'paused')
   assert.match(stderr, /^Revision 4 of the stack paused: rollback to 1$/m)
+  assert.match(stderr, /^service paused_app: the rollback stops it, because it has 0 replicas in revision 1$/m)
 })
