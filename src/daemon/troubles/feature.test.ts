@@ -27,6 +27,6 @@ for (const [when, failures] of [
       diskState: () => undefined,
       clock: new FakeClock(),
     } as unknown as FeatureParts)
-    const reply = await routes?.[0]?.handler({ signal: new AbortController().signal } as never)
+    const reply = await routes[0]?.handler({ signal: new AbortController().signal } as never)
     assert.deepEqual(reply, json({ Role: 'worker', Troubles: [], Omitted: 0 }))
   })
