@@ -33,8 +33,10 @@ export class StopObserver implements Observer {
       const [old, service] = [before.get('task', object.id), view.get('service', object.serviceId)]
       if (service === undefined || !isServer(service)) continue
       // Scaling up may use the number of a slot again.
-      const isScaled =
-        old === undefined ? object.restart === undefined : occupiesSlot(old) && object.desiredState === 'remove'
+      const isSlotGone = !view
+        .tasksOfService(service.id)
+        .some(task => slotOf(task) === slotOf(object) && occupiesSlot(task))
+      const isScaled = old === undefined ? object.restart === undefined : isSlotGone
       if (isScaled) this.#interrupted.get(service.id)?.delete(slotOf(object))
       if (old === undefined) continue
       const hasFailed = !isTerminal(stateOf(old)) && ['failed', 'rejected', 'complete'].includes(stateOf(object))
