@@ -27,6 +27,17 @@ export function dueSteps(volume: ClusterVolume): readonly ControllerStep[] {
   })
 }
 
+/**
+ * The steps that a late call of the previous leader could undo. It would detach the volume from under a running task,
+ * or leave it attached to a node that has no publication.
+ */
+export function stepsAtRisk({ state, idleSinceMs }: Publication): readonly ('publish' | 'unpublish')[] {
+  if (state === 'pending-publish') return ['unpublish']
+  if (state !== 'pending-controller-unpublish') return []
+  // Only a completed attachment becomes idle. Any other may have been given up during its call.
+  return idleSinceMs > 0 ? ['publish'] : ['publish', 'unpublish']
+}
+
 /** Identifies a step within its volume. */
 export function keyOfStep(step: ControllerStep): string {
   return 'publication' in step ? `${step.kind} ${step.publication.number}` : step.kind

@@ -15,12 +15,22 @@ import { hostnameIn, volumeNameOf } from '../store/cluster-volume-users.ts'
 import { followStore } from '../store/follow-store.ts'
 import type { ObjectStore, StoreCommit } from '../store/object-store.ts'
 import { callController, type ControllerPlugin } from './controller-calls.ts'
-import { dueSteps, keyOfStep, storeResult, type ControllerStep, type StepResult } from './controller-steps.ts'
+import {
+  dueSteps,
+  keyOfStep,
+  stepsAtRisk,
+  storeResult,
+  type ControllerStep,
+  type StepResult,
+} from './controller-steps.ts'
 import { secretValuesOf } from './volume-secrets.ts'
 
 const CALLS_AT_ONCE_MAX = 32
-const STILL_DETACHING =
-  'the previous leader may still be detaching it from this node; waiting for that call to time out'
+/** Why a step waits for the opposite call of the previous leader. */
+const HELD = {
+  publish: 'the previous leader may still be detaching it from this node; waiting for that call to time out',
+  unpublish: 'the previous leader may still be attaching it to this node; waiting for that call to time out',
+}
 
 /** What the leader needs to call controller plugins. */
 export interface CsiAccess {
@@ -49,8 +59,8 @@ export class CsiController implements AsyncDisposable {
   readonly #refusals = new Map<string, CsiRefusals>()
   /** Ids of the volumes whose first CreateVolume may have been sent, also by an earlier leader, and has no result. */
   readonly #unanswered = new Set<string>()
-  /** By volume and node: until when a detachment that the previous leader began may still take effect. */
-  readonly #detachingUntilMs = new Map<string, number>()
+  /** By kind of step, volume and node: until when a late call of the previous leader could undo that step. */
+  readonly #heldUntilMs = new Map<string, number>()
   #plugins = ''
 
   constructor(parts: CsiControllerParts) {
@@ -60,10 +70,10 @@ export class CsiController implements AsyncDisposable {
 
   start(): void {
     const { store, clock } = this.#parts
-    for (const volume of store.view().list('clustervolume'))
-      for (const step of dueSteps(volume))
-        if (step.kind === 'unpublish')
-          this.#detachingUntilMs.set(`${volume.id} ${step.publication.csiNodeId}`, clock.monotonicMs() + CSI_TIMEOUT_MS)
+    for (const { id, publications } of store.view().list('clustervolume'))
+      for (const publication of publications)
+        for (const kind of stepsAtRisk(publication))
+          this.#heldUntilMs.set(`${kind} ${id} ${publication.csiNodeId}`, clock.monotonicMs() + CSI_TIMEOUT_MS)
     this.#tasks.run('watch cluster volumes', signal =>
       followStore(this.#parts, commit => this.#observe(commit), signal),
     )
@@ -133,7 +143,8 @@ export class CsiController implements AsyncDisposable {
     const volume = store.view().get('clustervolume', id)
     if (volume === undefined || !dueSteps(volume).some(due => keyOfStep(due) === keyOfStep(step))) return undefined
     if (step.kind === 'forget') return {}
-    if (this.#mayBeUndone(id, step)) return { failure: { message: STILL_DETACHING, isUncertain: false } }
+    if ('publication' in step && this.#isHeld(`${step.kind} ${id} ${step.publication.csiNodeId}`))
+      return { failure: { message: HELD[step.kind], isUncertain: false } }
     const plugin = this.#pluginOf(volume, signal)
     // No later error disproves a creation that timed out: the plugin may still be at it.
     const mayExist = step.kind === 'create' && (volume.failure?.isUncertain ?? this.#unanswered.has(id))
@@ -164,10 +175,8 @@ export class CsiController implements AsyncDisposable {
     }
   }
 
-  /** The previous leader's plugin may still be at work, and would detach the volume from under a running task. */
-  #mayBeUndone(id: string, step: ControllerStep): boolean {
-    if (step.kind !== 'publish') return false
-    return this.#parts.clock.monotonicMs() < (this.#detachingUntilMs.get(`${id} ${step.publication.csiNodeId}`) ?? 0)
+  #isHeld(key: string): boolean {
+    return this.#parts.clock.monotonicMs() < (this.#heldUntilMs.get(key) ?? 0)
   }
 
   /** Before CreateVolume is sent: if its result is lost with this leader, the next one must not forget the volume. */

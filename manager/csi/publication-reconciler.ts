@@ -71,7 +71,7 @@ function nextVolume(view: StoreView, volume: ClusterVolume, users: readonly Task
     // A node that shuts down gets both requests at once: it has only seconds to answer.
     if (isDown(one.nodeId) && !users.some(task => task.nodeId === one.nodeId)) return unused(one, nowMs, 0)
     if (!usedOn.has(one.nodeId)) return unused(one, nowMs, LINGER_MS)
-    return one.idleSinceMs === 0 ? one : { ...one, idleSinceMs: 0 }
+    return one.idleSinceMs === 0 || one.state !== 'published' ? one : { ...one, idleSinceMs: 0 }
   })
   const isUsable = volume.info !== undefined && !volume.isRemoved && volume.spec?.availability !== 'drain'
   const wanting = isUsable ? users.filter(isTaskDesired) : []
@@ -97,7 +97,7 @@ function unused(publication: Publication, nowMs: number, lingerMs: number): Publ
   if (publication.state === 'pending-publish') return moveTo(publication, 'pending-controller-unpublish')
   if (publication.state !== 'published') return publication
   const idleSinceMs = publication.idleSinceMs || nowMs
-  if (nowMs >= idleSinceMs + lingerMs) return moveTo(publication, 'pending-node-unpublish')
+  if (nowMs >= idleSinceMs + lingerMs) return moveTo({ ...publication, idleSinceMs }, 'pending-node-unpublish')
   return publication.idleSinceMs === 0 ? { ...publication, idleSinceMs } : publication
 }
 
