@@ -2,13 +2,16 @@
 # npm start, or shoal demo: a whole cluster on this machine (three managers, two workers) with an example stack on it.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
+PATH=$PATH:/usr/local/sbin:/usr/sbin:/sbin
+# shellcheck source=deploy/setup/sudo.sh
+. deploy/setup/sudo.sh
 # How the user calls what is here: SHOAL is set by the command `shoal demo`.
 shoal=${SHOAL:-deploy/bin/shoal} start=${SHOAL:+$SHOAL demo} stop=${SHOAL:+$SHOAL demo --stop}
-[ "$(id -u)" = 0 ] || {
-  echo "${start:-npm start} makes network namespaces and containers: run it as root (sudo ${start:-npm start})." >&2
-  exit 1
-}
+bash deploy/setup/check-host.sh "${start:-npm start}"
 bash deploy/setup/install.sh run
+# Printed commands must reach this lab from the user's own shell. DEMO_EXEC is set by the demo's container.
+as_root=${DEMO_EXEC:+$DEMO_EXEC }${SUDO_USER:+$(sudo_prefix) }
+in_lab=$as_root${LAB:+env LAB=$LAB }${LAB_DIR:+env LAB_DIR=$LAB_DIR }
 export LAB=${LAB:-shoal}
 export LAB_DIR=${LAB_DIR:-/var/lib/$LAB-lab}
 lab=deploy/lab/lab.sh
@@ -18,34 +21,35 @@ on() { local i=$1; shift; deploy/bin/shoal -H "unix://$LAB_DIR/h$i/shoal.sock" "
 fetch() { "$lab" client curl -sS --max-time 5 "http://10.99.0.$1:8080/"; }
 
 next_steps() {
+  local link port host="-H unix://$LAB_DIR/h1/shoal.sock"
   # Through the second host, so that the page goes on when the first one is killed.
-  local link port; link=$("$lab" dashboard 2); port=${link##*:}; port=${port%%/*}
+  link=$("$lab" dashboard 2); port=${link##*:}; port=${port%%/*}
+  printf '\n%s\n' 'Open the dashboard'
+  printf '  %s\n' "$link" "# The link works once. For a new one: $in_lab$lab dashboard 2"
+  [ "${DEMO_EXEC:-}" ] ||
+    echo "  # From another machine, first run: ssh -L $port:127.0.0.1:$port ${SUDO_USER:-root}@$HOSTNAME"
   cat <<TEXT
 
-Open the dashboard
-  $link
-      works once; ${start:-npm start} prints a new link
-      from another machine, first run: ssh -L $port:127.0.0.1:$port ${SUDO_USER:-root}@$(hostname)
-
 Try next
-  $shoal -H unix://$LAB_DIR/h1/shoal.sock service ls
-      Shoal's own command line
-  echo welcome >$LAB_DIR/demo/greeting.txt
-  $shoal -H unix://$LAB_DIR/h1/shoal.sock up -f $LAB_DIR/demo/compose.yaml
-      change the example, build it and roll it out
-  export DOCKER_HOST=unix://$LAB_DIR/h1/shoal.sock
-      the stock docker CLI, with every command:
-  docker node ls; docker service scale demo_web=8; docker service logs demo_worker
-  $lab client curl http://10.99.0.3:8080/
-      the page, through any host
-  $lab kill 1; $lab start 1
-      kill -9 the first host's daemon and manager; start them again
-  ${stop:-npm run stop}
-      leave nothing behind
+  # List the services
+  $as_root$shoal $host service ls
+  # Change the example, build it and roll it out
+  ${as_root}sed -i s/hello/welcome/ $LAB_DIR/demo/greeting.txt
+  $as_root$shoal $host up -f $LAB_DIR/demo/compose.yaml
+  # Fetch the page through any host
+  $in_lab$lab client curl -sS http://10.99.0.3:8080/
 TEXT
+  ! command -v docker >/dev/null ||
+    printf '  %s\n' '# Use the stock docker CLI' "${as_root}docker $host service scale demo_web=8"
+  cat <<TEXT
+  # Kill the daemon and the manager of the first host, and start them again
+  $in_lab$lab kill 1
+  $in_lab$lab start 1
+TEXT
+  [ "${DEMO_EXEC:-}" ] || printf '  %s\n' '# Remove the demo. Installed packages stay' "$in_lab${stop:-npm run stop}"
 }
 
-if [ -e "$LAB_DIR/h1/shoal.pid" ] && [ -d "/proc/$(cat "$LAB_DIR/h1/shoal.pid")" ]; then
+if [ -e "$LAB_DIR/dashboard" ] && on 1 version &>/dev/null; then
   echo "The cluster is running already (state in $LAB_DIR)."
   on 1 node ls
   on 1 stack services demo

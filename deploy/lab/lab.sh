@@ -18,8 +18,9 @@
 #   lab.sh down              stop everything and remove every trace
 #
 # LAB (default shoal) keeps several labs apart; state is in $LAB_DIR (default /var/lib/$LAB-lab), sockets are at
-# $LAB_DIR/hI/shoal.sock.
+# $LAB_DIR/hI/shoal.sock. DASHBOARD_PORT sets the port of the dashboard.
 set -euo pipefail
+PATH=$PATH:/usr/local/sbin:/usr/sbin:/sbin
 LAB=${LAB:-shoal}
 LAB_DIR=${LAB_DIR:-/var/lib/$LAB-lab}
 here=$(cd "$(dirname "$0")" && pwd)
@@ -35,7 +36,7 @@ alive() { [ -n "${1:-}" ] && grep -q '^State:[[:space:]]*[^ZX[:space:]]' "/proc/
 # Runs as the first process of a host: its own /sys (so that network devices are its own) with the machine's cgroups,
 # without the empty cgroup v2 tree that makes crun refuse a hybrid layout, and a resolver that refuses at once.
 make_host() {
-  hostname "$1"
+  echo "$1" >/proc/sys/kernel/hostname
   # As on a new machine: a namespace begins with the setting of the one that made it.
   echo 0 >/proc/sys/net/ipv4/ip_forward
   keep=$(mktemp -d)
@@ -213,7 +214,8 @@ dashboard() {
     echo 1<>"$dir/input"
   else
     rm -rf "$dir"; mkdir -m 700 "$dir"; mkfifo "$dir/input"; touch "$dir/log"
-    setsid "$shoal" -H "unix://$(host_dir "$1")/shoal.sock" dashboard --no-browser <>"$dir/input" >>"$dir/log" 2>&1 &
+    setsid "$shoal" -H "unix://$(host_dir "$1")/shoal.sock" dashboard --no-browser \
+      ${DASHBOARD_PORT:+--port "$DASHBOARD_PORT"} <>"$dir/input" >>"$dir/log" 2>&1 &
     echo $! >"$dir/pid"
   fi
   for _ in $(seq 600); do
@@ -233,12 +235,15 @@ down() {
   end_processes "$(echo "$LAB_DIR"/h*)" "$LAB-lab"
   # Those beside the hosts: clients, and the machines of machine.sh.
   ip netns pids "$lan" 2>/dev/null | xargs -r kill -9 2>/dev/null || true
-  for ns in $(ip netns list | awk '{print $1}' | grep "^$LAB-\(lan\|h[0-9]*\)$" || true); do ip netns del "$ns"; done
+  for ns in $(ip netns list 2>/dev/null | awk '{print $1}' | grep "^$LAB-\(lan\|h[0-9]*\)$" || true); do ip netns del "$ns"; done
   remove_cgroups "$LAB-lab"
   rm -rf "$LAB_DIR"
 }
 
 command=${1:?up|start|stop|kill|reboot|slow|small|exec|client|cut|mend|dashboard|down}; shift
+[ $EUID = 0 ] || { echo "The lab needs root, so run: sudo $0 $command $*" >&2; exit 1; }
+# A reboot takes the namespaces and leaves the files, whose process ids may then be those of other programs.
+[ -e "/run/netns/$lan" ] || rm -f "$LAB_DIR"/h*/{host,shoal,exec/manager}.pid
 case $command in
   up) up "${1:?number of hosts}" ;;
   make-host) make_host "$@" ;;

@@ -27,7 +27,7 @@ install_by_apt() {
   # A file, so that a run after an interrupted one knows it too.
   is_haproxy_new=/run/shoal-new-haproxy
   command -v haproxy >/dev/null || : >"$is_haproxy_new"
-  set -- install --allow-downgrades "$@"
+  set -- install --no-remove --allow-downgrades "$@"
   for tool in haproxy rsync restic; do command -v "$tool" >/dev/null || set -- "$@" "$tool"; done
   command -v ip >/dev/null || set -- "$@" iproute2
   run_apt "$@" || { dpkg --configure -a || true; update_apt || true; run_apt "$@"; } || return
