@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # npm start, or shoal demo: a whole cluster on this machine (three managers, two workers) with an example stack on it.
+# The demo's container, which has everything installed, sets DEMO_EXEC to the command that enters it.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 PATH=$PATH:/usr/local/sbin:/usr/sbin:/sbin
@@ -8,17 +9,18 @@ PATH=$PATH:/usr/local/sbin:/usr/sbin:/sbin
 # How the user calls what is here: SHOAL is set by the command `shoal demo`.
 shoal=${SHOAL:-deploy/bin/shoal} start=${SHOAL:+$SHOAL demo} stop=${SHOAL:+$SHOAL demo --stop}
 bash deploy/setup/check-host.sh "${start:-npm start}"
-bash deploy/setup/install.sh run
-# Printed commands must reach this lab from the user's own shell. DEMO_EXEC is set by the demo's container.
-as_root=${DEMO_EXEC:+$DEMO_EXEC }${SUDO_USER:+$(sudo_prefix) }
+[ "${DEMO_EXEC:-}" ] || bash deploy/setup/install.sh run
+# Printed commands must reach this lab from the user's own shell.
+as_root=${SUDO_USER:+$(sudo_prefix) }
 in_lab=$as_root${LAB:+env LAB=$LAB }${LAB_DIR:+env LAB_DIR=$LAB_DIR }
+[ -z "${DEMO_EXEC:-}" ] || as_root="$DEMO_EXEC " in_lab="$DEMO_EXEC "
 export LAB=${LAB:-shoal}
 export LAB_DIR=${LAB_DIR:-/var/lib/$LAB-lab}
 lab=deploy/lab/lab.sh
 [ -z "${SHOAL:-}" ] || lab=$PWD/$lab
 hosts=5
 on() { local i=$1; shift; deploy/bin/shoal -H "unix://$LAB_DIR/h$i/shoal.sock" "$@"; }
-fetch() { "$lab" client curl -sS --max-time 5 "http://10.99.0.$1:8080/"; }
+fetch() { "$lab" client curl -sS --noproxy '*' --max-time 5 "http://10.99.0.$1:8080/"; }
 
 next_steps() {
   local link port host="-H unix://$LAB_DIR/h1/shoal.sock"
@@ -58,6 +60,8 @@ if [ -e "$LAB_DIR/dashboard" ] && on 1 version &>/dev/null; then
 fi
 # Whatever an interrupted run left.
 "$lab" down
+[ "${DEMO_EXEC:-}" ] ||
+  trap '[ $? = 0 ] || echo "The demo failed to start. To remove its hosts, run: $in_lab${stop:-npm run stop}" >&2' EXIT
 began=$(date +%s%N)
 since() { local tenths=$((($(date +%s%N) - began) / 100000000)); echo "$((tenths / 10)).$((tenths % 10))"; }
 

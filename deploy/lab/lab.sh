@@ -51,6 +51,8 @@ make_host() {
 up() {
   local n=$1 i
   mkdir -p "$LAB_DIR"
+  # Builds mount overlays, whose upper folders cannot be on another overlay, such as a container's root.
+  [ "$(stat -f -c %T "$LAB_DIR")" != overlayfs ] || mount -t tmpfs -o mode=755 "$LAB-lab" "$LAB_DIR"
   ip netns add "$lan"
   ip -n "$lan" link set lo up
   ip -n "$lan" link add br0 type bridge
@@ -235,8 +237,11 @@ down() {
   end_processes "$(echo "$LAB_DIR"/h*)" "$LAB-lab"
   # Those beside the hosts: clients, and the machines of machine.sh.
   ip netns pids "$lan" 2>/dev/null | xargs -r kill -9 2>/dev/null || true
-  for ns in $(ip netns list 2>/dev/null | awk '{print $1}' | grep "^$LAB-\(lan\|h[0-9]*\)$" || true); do ip netns del "$ns"; done
+  for ns in $(ip netns list 2>/dev/null | awk '{print $1}' | grep "^$LAB-\(lan\|h[0-9]*\)$" || true); do
+    ip netns del "$ns"
+  done
   remove_cgroups "$LAB-lab"
+  [ "$(findmnt -no SOURCE --mountpoint "$LAB_DIR")" != "$LAB-lab" ] || umount --lazy "$LAB_DIR"
   rm -rf "$LAB_DIR"
 }
 

@@ -1,10 +1,21 @@
-/** Runs other programs for the build scripts, on Linux, macOS and Windows. */
+/** Helpers of the build scripts, for Linux, macOS and Windows. */
 import { spawnSync } from 'node:child_process'
+import { accessSync, constants } from 'node:fs'
 import { dirname, join } from 'node:path'
 
 export function fail(message) {
   console.error(message)
   process.exit(1)
+}
+
+/** Whether this user may write to a folder, or create it. */
+export function isWritable(folder) {
+  try {
+    accessSync(folder, constants.W_OK)
+    return true
+  } catch (error) {
+    return error.code === 'ENOENT' && folder !== dirname(folder) && isWritable(dirname(folder))
+  }
 }
 
 /** Ends this script if the program fails. @returns its output, if `options.stdio` captures it */

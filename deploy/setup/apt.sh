@@ -24,10 +24,13 @@ forbid_starts() {
 
 allow_starts() { if grep -qs SHOAL_SETUP $POLICY; then rm $POLICY; fi; }
 
-# disable_services PACKAGE…: Debian enables the services of every new package for the next boot.
+# files_added LOG: the files of the packages that this run of apt has added, as opposed to upgraded.
+files_added() { sed -n 's/^Selecting previously unselected package \(.*\)\..*/\1/p' "$1" | xargs -r dpkg-query -L; }
+
+# disable_services LOG: Debian enables the services of every new package for the next boot.
 disable_services() {
   local file
-  for file in $(dpkg-query -L "$@" 2>/dev/null | grep -E '(/lib/systemd/(system|user)|^/etc/init\.d)/[^/]+$'); do
+  for file in $(files_added "$1" | grep -E '(/lib/systemd/(system|user)|^/etc/init\.d)/[^/]+$'); do
     if [[ $file = /etc/init.d/* ]]; then
       update-rc.d "${file##*/}" disable &>/dev/null || true
     else
@@ -41,8 +44,8 @@ disable_services() {
 
 # install_packages PACKAGE…
 install_packages() (
-  log=$(mktemp) added=()
-  trap 'allow_starts; disable_services "${added[@]}"; rm -f "$log"' EXIT
+  log=$(mktemp)
+  trap 'allow_starts; disable_services "$log"; rm -f "$log"' EXIT
   echo 'Installing system packages'
   # An unrelated repository that fails to answer need not stop the installation.
   run_apt update >"$log" 2>&1 || true
@@ -50,8 +53,6 @@ install_packages() (
   removed=$(awk '$1 == "Remv" { print $2 }' "$log" | xargs)
   [ -z "$removed" ] ||
     fail "Nothing was installed, because apt would remove $removed. To accept that, run: sudo apt-get install $*"
-  # The line of an upgrade has the old version in brackets.
-  mapfile -t added < <(awk '$1 == "Inst" && $3 !~ /^\[/ { print $2 }' "$log")
-  forbid_starts
+  forbid_starts || exit
   run_apt --no-remove install "$@" >"$log" 2>&1 || { tail -20 "$log" >&2; fail "apt failed to install: $*"; }
 )

@@ -5,7 +5,7 @@
 import { spawnSync } from 'node:child_process'
 import { existsSync, readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
-import { node, npm } from '../package/programs.mjs'
+import { fail, isWritable, node, npm } from '../package/programs.mjs'
 
 const INSTALLED = 'node_modules/.package-lock.json'
 /** The last file that bundle.mjs writes. */
@@ -33,6 +33,11 @@ function returnOutputs() {
 }
 
 process.chdir(join(import.meta.dirname, '../..'))
+if (!['.', 'dist', 'bundle'].every(isWritable)) {
+  if (isOutdated(BUNDLED, bundleInputs())) fail('You may not write to this checkout, so run: sudo chown -R "$USER" .')
+  console.log('Using the existing build, since you may not write to this checkout')
+  process.exit(0)
+}
 process.once('exit', returnOutputs)
 // Ctrl-C also ends the running step, whose failure then exits through the handler above.
 process.on('SIGINT', () => process.exit(130))

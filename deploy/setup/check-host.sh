@@ -7,7 +7,7 @@ LEAST_KERNEL=5.14
 CGROUPS=/sys/fs/cgroup
 
 refuse() {
-  echo "$1: use a Debian virtual machine, or start the demo with \"npm run start:docker\" where Docker runs." >&2
+  echo "$1: use a Debian virtual machine, or for the demo, \"npm run start:docker\" on a computer with Docker." >&2
   exit 1
 }
 

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Installs the system packages that are missing (packages.txt). In a checkout, it then installs npm's and builds.
 #   install.sh           what running needs
-#   install.sh try       the same, but without root or apt it builds what it can; for npm test
+#   install.sh try       the same, but it continues without packages that it cannot install; for npm test
 #   install.sh test      and what npm run test:full needs; Docker 28 is unpacked into ~/.cache/shoal, not installed
 #   install.sh peer      and what the long tests need: Docker 20.10, SDKs, a browser, backup servers
 #   install.sh bench     what running needs, and etcd, for comparison (npm run bench:raft)
@@ -10,7 +10,7 @@
 #   install.sh wine      only Wine, for the tests of Windows
 #   install.sh release   only what npm run release needs for this machine's architecture
 #   install.sh list      only print the packages that building and running need
-#   install.sh missing   only print those of them that this machine lacks
+#   install.sh required  only print the programs, libraries and headers that the demo requires and this machine lacks
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 PATH=$PATH:/usr/local/sbin:/usr/sbin:/sbin
@@ -33,6 +33,7 @@ is_present() {
   [[ $dpkg_names != *" $1 "* ]] || return 0
   case $2 in
     -) return 1 ;;
+    /*) [ -e "$2" ] ;;
     *.h) "${CC:-cc}" -E - <<<"#include <$2>" &>/dev/null ;;
     *.so.*) [[ $(ldconfig -p 2>/dev/null) = *"$2 "* ]] ;;
     *) has "$2" ;;
@@ -62,11 +63,13 @@ confirm_plan() {
   [[ ${answer,,} =~ ^(y|yes)?$ ]] || fail 'Nothing was changed.'
 }
 
+may_continue() { [[ $level = try || ${#required[@]} = 0 ]]; }
+
 install_missing() {
   if has apt-get && [ "$(id -u)" = 0 ]; then
     confirm_plan
-    install_packages "${missing[@]}"
-  elif [[ $level = try || ${#required[@]} = 0 ]]; then
+    install_packages "${missing[@]}" || may_continue || exit 1
+  elif may_continue; then
     echo "Continuing without these packages, because installing them needs root and apt: ${missing[*]}"
   elif has apt-get; then
     fail "Run this with sudo, or first install the missing packages: ${missing[*]}"
@@ -83,7 +86,7 @@ case $level in
   peer) groups=(run extra "$build" test peer); [ "$(uname -m)" != x86_64 ] || groups+=(wine) ;;
   machine | arm64 | wine | release) groups=("$level") build='' ;;
   list) rows_of run extra build | cut -d' ' -f2 | xargs; exit ;;
-  missing) groups=(run extra build); find_missing; echo "${missing[*]}"; exit ;;
+  required) groups=(run build); find_missing; echo "${required[*]}"; exit ;;
   *) fail "unknown level $level: see the head of $0" ;;
 esac
 
