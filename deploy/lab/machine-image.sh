@@ -25,7 +25,7 @@ server=(
 # Without the compilers that a checkout is built with; it is brought along as it is.
 mapfile -t ours < <(bash "$here/../setup/install.sh" list | tr ' ' '\n' | grep -vE '^(gcc|.*-dev|make)$')
 others=(docker.io iptables ufw firewalld systemd-resolved libstdc++6)
-for_tests=(iptables bash-completion dnf rpm)
+for_tests=(iptables bash-completion dnf rpm gcc libc6-dev libssl-dev make)
 [ "$kind" != debian13 ] || for_tests+=(firewalld needrestart network-manager)
 [ "$kind" != crowded ] || server+=("${ours[@]}" "${others[@]}")
 # Each package costs seconds of emulation.

@@ -1,11 +1,11 @@
 /**
  * node deploy/package/bundle.mjs: joins each program of a built checkout with the packages that it uses into a few
  * files, in bundle/ at the same place as in dist/. Only packages with machine code stay outside. SHOAL_RELEASE_SITE has
- * the address and key of a release as JSON, for the command line. bundled/package.json declares the libraries.
+ * the address and key of a release as JSON, for the command line.
  */
 import { createHash } from 'node:crypto'
 import { cpSync, readFileSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
-import { dirname, join, relative, resolve } from 'node:path'
+import { dirname, join, relative, resolve, sep } from 'node:path'
 import { decode, encode } from '@jridgewell/sourcemap-codec'
 import { build } from 'esbuild'
 
@@ -129,17 +129,17 @@ function keepApart(context) {
 function nameReleaseSite(context) {
   const site = process.env.SHOAL_RELEASE_SITE
   if (!site) return
-  context.onLoad({ filter: /\/dist\/src\/machine\/release\/release-site\.js$/ }, () => ({
+  context.onLoad({ filter: /[\\/]release[\\/]release-site\.js$/ }, () => ({
     contents: `export const RELEASE_SITE = ${JSON.stringify(JSON.parse(site))}`,
   }))
 }
 
 /** Sources find programs beside themselves; joined into another file, they still look from their own place. */
 const keepPlaces = folder => context =>
-  context.onLoad({ filter: /\/dist\/.*\.js$/ }, ({ path }) => {
+  context.onLoad({ filter: /[\\/]dist[\\/].*\.js$/ }, ({ path }) => {
     const text = readFileSync(path, 'utf8')
     if (!text.includes('import.meta.url')) return undefined
-    const place = relative(folder, path.replace(join(root, 'dist'), join(root, 'bundle')))
+    const place = relative(folder, path.replace(join(root, 'dist'), join(root, 'bundle'))).replaceAll(sep, '/')
     return { contents: text.replaceAll('import.meta.url', `new URL(${JSON.stringify(place)},import.meta.url)`) }
   })
 

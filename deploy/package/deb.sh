@@ -1,4 +1,4 @@
-# shellcheck shell=bash disable=SC2154 # package.sh sets the variables
+# shellcheck shell=bash disable=SC2154 # assemble.sh sets the variables
 # What Debian wants of a package.
 
 # In KiB, as dpkg-gencontrol counts: `du` would depend on the file system.

@@ -6,22 +6,11 @@ set -euo pipefail
 shopt -s inherit_errexit
 cd "$(dirname "$0")/../.."
 umask 022
-export LC_ALL=C.UTF-8 TZ=UTC SOURCE_DATE_EPOCH=${SOURCE_DATE_EPOCH:-$(date +%s)}
-here=$PWD/deploy/package
-version=$(node -p 'require("./package.json").version')
-# dpkg and rpm sort 1.0.0~rc.1 before 1.0.0.
-package_version=${version/-/\~}
-# Who makes the package, as Debian's own tools have it.
-maintainer="${DEBFULLNAME:-The Shoal developers} <${DEBEMAIL:-shoal@localhost}>"
-level=${ZSTD_CLEVEL:-19}
 
 fail() { echo "$1" >&2; exit 1; }
 # shellcheck source=deploy/package/tree.sh
-. "$here/tree.sh"
-# shellcheck source=deploy/package/deb.sh
-. "$here/deb.sh"
-# shellcheck source=deploy/package/rpm.sh
-. "$here/rpm.sh"
+. deploy/package/tree.sh
+command -v dpkg >/dev/null || fail 'Packages are made on Debian or Ubuntu. "shoal machine add" builds one on a server.'
 
 formats=() architectures=()
 for word; do
@@ -33,14 +22,8 @@ for arch in "${architectures[@]}"; do check_compiler "$arch"; done
 
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
-[ -e node_modules/typescript ] || npm ci --ignore-scripts --no-audit --no-fund --loglevel=error
-npm pack --silent --pack-destination "$work" >/dev/null
-node "$here/describe.mjs" "$work/describe"
+node deploy/package/source.mjs "$work/source"
 for arch in "${architectures[@]}"; do
-  write_tree "$arch" "$work/$arch"
-  for format in "${formats[@]:-deb}"; do
-    cp -a "$work/$arch" "$work/root"
-    "write_$format" "$arch" "$work/root"
-    rm -rf "$work/root"
-  done
+  node "$work/source/deploy/package/download.mjs" "$arch" "$work/$arch"
+  bash "$work/source/deploy/package/assemble.sh" "$arch" "$work/$arch" "${formats[@]:-deb}"
 done

@@ -1,4 +1,4 @@
-# shellcheck shell=bash disable=SC2154 # package.sh sets the variables
+# shellcheck shell=bash disable=SC2154 # assemble.sh sets the variables
 # The same files as an rpm, made by Debian's rpmbuild.
 declare -A rpm_cpu=([amd64]=x86_64 [arm64]=aarch64)
 
@@ -8,7 +8,7 @@ write_rpm() {
   file=shoal-$version-1.$cpu.rpm
   mv "$root"/usr/share/zsh/{vendor-completions,site-functions}
   mkdir -p "$root/usr/share/licenses/shoal" "$top"
-  cp LICENSE "$root/usr/share/licenses/shoal/"
+  cp "$source/LICENSE" "$root/usr/share/licenses/shoal/"
   sed '1s|/usr/share/.*|LICENSE|' "$root/usr/share/doc/shoal/copyright" >"$root/usr/share/licenses/shoal/copyright"
   rm "$root/usr/share/doc/shoal/copyright"
   settle_tree "$root"

@@ -10,7 +10,7 @@ import { join } from 'node:path'
 const root = realpathSync(process.argv[2] ?? join(import.meta.dirname, '../..'))
 const DIGITS = 8
 const SOURCE = /\.(tsx?|css|html|c|h|lua|sh)$/
-const NOT_SOURCE = /(^|\/)(dist|node_modules)\//
+const NOT_SOURCE = /(^|[\\/])(dist|node_modules)[\\/]/
 
 function git(...args) {
   const { status, stdout } = spawnSync('git', ['--no-optional-locks', '-C', root, ...args], { encoding: 'utf8' })
@@ -19,7 +19,7 @@ function git(...args) {
 
 function commitId() {
   // A tarball may be unpacked inside the repository of something else.
-  if (git('rev-parse', '--show-toplevel') !== root) return undefined
+  if (git('rev-parse', '--show-prefix') !== '') return undefined
   const commit = git('rev-parse', 'HEAD')?.slice(0, DIGITS)
   if (commit === undefined) return undefined
   return git('status', '--porcelain', '--untracked-files=no') === '' ? commit : `${commit}.dirty`

@@ -1,27 +1,6 @@
-# shellcheck shell=bash disable=SC2154 # package.sh sets the variables
+# shellcheck shell=bash disable=SC2154 # assemble.sh sets the variables
 # The files that the Debian package and the rpm share: what `npm pack` takes, Node.js, units and documentation.
-SHA512='crypto.createHash("sha512").update(fs.readFileSync(process.argv[1])).digest("base64")'
 declare -A compiler=([amd64]=x86_64-linux-gnu [arm64]=aarch64-linux-gnu) cpu=([amd64]=x64 [arm64]=arm64)
-
-# The Node.js of an architecture, from where it was kept the last time.
-node_of() {
-  local arch=$1 name integrity file tarball
-  read -r _ name integrity < <(grep "^$arch " "$here/node.txt")
-  file=${XDG_CACHE_HOME:-$HOME/.cache}/shoal/${name/@/-}
-  if [ ! -e "$file/node" ]; then
-    npm pack --silent --pack-destination "$work" "$name" >/dev/null
-    tarball=$work/${name/@/-}.tgz
-    [ "sha512-$(node -p "$SHA512" "$tarball")" = "$integrity" ] || {
-      echo "$name is not what deploy/package/node.txt says" >&2
-      exit 1
-    }
-    mkdir -p "$file"
-    tar -xzf "$tarball" -C "$work" package/bin/node package/LICENSE
-    "${compiler[$arch]}-strip" "$work/package/bin/node"
-    mv "$work/package/LICENSE" "$work/package/bin/node" "$file/"
-  fi
-  echo "$file"
-}
 
 # The folder `usr` with Debian's libssl-dev for an architecture. The host's package lists stay as they are.
 openssl_of() {
@@ -36,15 +15,12 @@ openssl_of() {
 
 # Packages with machine code, without that of other systems and without sources.
 install_modules() {
-  local arch=$1 lib=$2 npm=$work/npm-$1
-  mkdir -p "$npm"
-  cp package.json package-lock.json "$npm/"
-  # The workspaces' dependencies are inside the bundles. With --workspaces=false, npm would still install some of them.
-  (cd "$npm" && npm pkg delete workspaces devDependencies)
-  (cd "$npm" && npm ci --omit=dev --ignore-scripts --no-audit --no-fund --loglevel=error \
-    --os=linux --cpu="${cpu[$arch]}")
-  rm -rf "$npm"/node_modules/{.bin,.package-lock.json} "$npm"/node_modules/koffi/{vendor,doc,cnoke.cjs} \
-    "$npm"/node_modules/classic-level/{deps,*.gyp}
+  local arch=$1 lib=$2 npm=$work/npm-$1 path
+  while read -r path; do
+    mkdir -p "$npm/${path%.tgz}"
+    tar -xzf "$downloads/$path" -C "$npm/${path%.tgz}" --strip-components=1 --no-same-owner
+  done < <(cd "$downloads" && find node_modules -name '*.tgz')
+  rm -rf "$npm"/node_modules/koffi/{vendor,doc,cnoke.cjs} "$npm"/node_modules/classic-level/{deps,*.gyp}
   find "$npm/node_modules/classic-level/prebuilds" -mindepth 1 -maxdepth 1 \
     ! -name "linux-${cpu[$arch]}" -exec rm -r {} +
   find "$npm/node_modules" -type f -regextype egrep -regex '.*\.(musl\.node|md|ts|map|cc|hh|c|h|S|asm|txt|def)' \
@@ -59,17 +35,17 @@ write_docs() {
   local root=$1 node=$2 openssl_version=$3 doc=$1/usr/share/doc/shoal
   mkdir -p "$doc" "$root/usr/share/man/man1" \
     "$root"/usr/share/{bash-completion/completions,zsh/vendor-completions,fish/vendor_completions.d}
-  cp "$work"/describe/man1/* "$root/usr/share/man/man1/"
+  cp "$source"/describe/man1/* "$root/usr/share/man/man1/"
   gzip -9n "$root"/usr/share/man/man1/*
-  cp "$work/describe/shoal.bash" "$root/usr/share/bash-completion/completions/shoal"
-  cp "$work/describe/_shoal" "$root/usr/share/zsh/vendor-completions/"
-  cp "$work/describe/shoal.fish" "$root/usr/share/fish/vendor_completions.d/"
-  gzip -9n <CHANGELOG.md >"$doc/NEWS.gz"
+  cp "$source/describe/shoal.bash" "$root/usr/share/bash-completion/completions/shoal"
+  cp "$source/describe/_shoal" "$root/usr/share/zsh/vendor-completions/"
+  cp "$source/describe/shoal.fish" "$root/usr/share/fish/vendor_completions.d/"
+  gzip -9n <"$source/CHANGELOG.md" >"$doc/NEWS.gz"
   {
     printf 'Shoal: Apache License 2.0, see /usr/share/common-licenses/Apache-2.0\n\n'
     printf 'OpenSSL %s, in shoal-monitor: the same license, by The OpenSSL Project Authors\n\n' "$openssl_version"
     printf '%.0s-' {1..80}; printf '\n\nNode.js\n\n'; cat "$node/LICENSE"
-    printf '%.0s-' {1..80}; printf '\n\n'; cat bundle/LICENSES
+    printf '%.0s-' {1..80}; printf '\n\n'; cat "$source/lib/bundle/LICENSES"
   } >"$doc/copyright"
 }
 
@@ -82,23 +58,27 @@ check_compiler() {
 
 # write_tree ARCH ROOT
 write_tree() {
-  local arch=$1 root=$2 lib=$2/usr/lib/shoal node openssl target=${compiler[$1]}
-  node=$(node_of "$arch")
+  local arch=$1 root=$2 lib=$2/usr/lib/shoal node=$work/package openssl target=${compiler[$1]}
+  local units=$source/lib/deploy/systemd
   openssl=$(openssl_of "$arch")
   mkdir -p "$root"/{etc/shoal,usr/bin,usr/lib/systemd/system} "$lib/bin"
-  tar -xzf "$work"/shoal-*.tgz -C "$lib" --strip-components=1
+  cp -r --no-preserve=mode "$source/lib/." "$lib"
+  # A source from Windows has no modes.
+  find "$lib/deploy" -type f -exec awk '{ exit !/^#!/ }' {} \; -exec chmod +x {} +
   make -s -C "$lib/agent/monitor" clean shoal-monitor CC="$target-gcc" \
     CPPFLAGS="-I$openssl/include -I$openssl/include/$target" LDFLAGS="-L$openssl/lib/$target"
-  rm -r "$lib"/agent/{monitor/{*.c,*.h,Makefile},trees} "$lib"/{LICENSE,README.md,bundle/LICENSES,deploy/systemd}
-  install -m 755 "$node/node" "$lib/bin/node"
+  rm -r "$lib"/agent/{monitor/{*.c,*.h,Makefile},trees} "$lib"/{bundle/LICENSES,deploy/systemd}
+  tar -xzf "$downloads/node.tgz" -C "$work" --no-same-owner package/bin/node package/LICENSE
+  mv "$node/bin/node" "$lib/bin/node"
+  "$target-strip" "$lib/bin/node"
   install_modules "$arch" "$lib"
   # Without a look for where it is: that would be a process more for each command.
   # shellcheck disable=SC2016 # the text to find
-  sed 's|^root=.*|root=/usr/lib/shoal|; /readlink -f "$0"/d' deploy/bin/shoal >"$root/usr/bin/shoal"
+  sed 's|^root=.*|root=/usr/lib/shoal|; /readlink -f "$0"/d' "$lib/deploy/bin/shoal" >"$root/usr/bin/shoal"
   chmod 755 "$root/usr/bin/shoal"
-  cp deploy/systemd/shoal* "$root/usr/lib/systemd/system/"
-  install -D -m 644 deploy/systemd/networkmanager.conf "$root/usr/lib/NetworkManager/conf.d/90-shoal.conf"
-  install -D -m 644 deploy/systemd/needrestart.conf "$root/etc/needrestart/conf.d/shoal.conf"
+  cp "$units"/shoal* "$root/usr/lib/systemd/system/"
+  install -D -m 644 "$units/networkmanager.conf" "$root/usr/lib/NetworkManager/conf.d/90-shoal.conf"
+  install -D -m 644 "$units/needrestart.conf" "$root/etc/needrestart/conf.d/shoal.conf"
   # `docker shoal stack plan`: the stock command line finds its plugins there.
   mkdir -p "$root/usr/libexec/docker/cli-plugins"
   ln -s ../../../bin/shoal "$root/usr/libexec/docker/cli-plugins/docker-shoal"

@@ -71,10 +71,12 @@ export async function addMachines(
     options.isAlone === true ? undefined : await findCluster(seen, options.clusterName, { ...parts, known, logins })
   refuse(seen.flatMap(each => takenName(each, cluster, known)))
   const joiners = cluster === undefined ? [] : withAddresses(seen, cluster, options, known)
-  for (const { facts } of seen) if (facts.shoalVersion === '') await packages.fileFor(facts.architecture, facts.family)
+  const bare = seen.filter(({ facts }) => facts.shoalVersion === '')
+  for (const { facts } of bare) await packages.check(facts.architecture, facts.family)
   reportOtherVersions(seen, cluster, parts)
   if (options.isCheck === true) return undefined
 
+  for (const { host, facts } of bare) await packages.provide({ host, facts, cluster: cluster?.name })
   await onAll(seen, async each => install(each, packages, options, parts))
   if (cluster !== undefined) await formCluster(joiners, cluster, options, { ...parts, known, logins })
   else

@@ -81,11 +81,11 @@ function pick(options: DriverOptions, names: readonly string[]): DriverOptions {
 
 /** The name of a user's own image may not tell its system; then either kind of package will do for now. */
 async function findPackage({ architecture, image }: NonNullable<Quote['system']>, packages: Packages): Promise<void> {
-  if (DNF_SYSTEMS.test(image)) await packages.fileFor(architecture, 'dnf')
+  if (DNF_SYSTEMS.test(image)) await packages.check(architecture, 'dnf')
   else
-    await packages.fileFor(architecture).catch(async (error: unknown) => {
+    await packages.check(architecture).catch(async (error: unknown) => {
       if (APT_SYSTEMS.test(image)) throw error
-      await packages.fileFor(architecture, 'dnf').catch(() => Promise.reject(error as Error))
+      await packages.check(architecture, 'dnf').catch(() => Promise.reject(error as Error))
     })
 }
 

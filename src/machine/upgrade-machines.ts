@@ -6,7 +6,7 @@ import { KnownMachines, type KnownMachine } from './known-machines.ts'
 import { machineProblem, onAll, refuse, waitFor, type MachineParts } from './machine-parts.ts'
 import { SshHost } from './ssh/ssh-host.ts'
 import { parseSshTarget } from './ssh/ssh-target.ts'
-import { readFacts } from './steps/host-facts.ts'
+import { readFacts, type HostFacts } from './steps/host-facts.ts'
 import { installPackage, startDaemon } from './steps/install.ts'
 import { settledMembership } from './steps/join.ts'
 import { Packages } from './steps/packages.ts'
@@ -33,8 +33,8 @@ export async function upgradeMachines(
   parts: MachineParts,
 ): Promise<void> {
   const known = new KnownMachines(parts.environment)
-  using packages = new Packages(packageFiles, parts)
   for (const cluster of new Set(machines.map(({ Cluster }) => Cluster))) {
+    using packages = new Packages(packageFiles, parts)
     await using manager =
       cluster === undefined ? undefined : await openManager(cluster, known.membersOf(cluster), parts)
     const nodes = (await manager?.api().get<Node[]>('/nodes')) ?? []
@@ -47,8 +47,8 @@ export async function upgradeMachines(
             `${nameOfNode(node)}: this manager is down, and an upgrade restarts others. Repair or remove it first`,
         ),
     )
-    await onAll(members, async machine => checkMachine(machine, packages, parts))
     const order = upgradeOrder(members, nodes)
+    await preparePackages(order, packages, parts)
     for (const [at, machine] of order.entries())
       await withUnfinishedNote(
         () => describeProgress(order, at),
@@ -57,17 +57,32 @@ export async function upgradeMachines(
   }
 }
 
+/** Checks all machines, and builds missing packages. Managers build, so that a worker cannot supply their program. */
+async function preparePackages(order: readonly KnownMachine[], packages: Packages, parts: MachineParts): Promise<void> {
+  const checked = await onAll(order, async machine => ({
+    machine,
+    facts: await checkMachine(machine, packages, parts),
+  }))
+  const lastOfEachKind = new Map(checked.map(each => [`${each.facts.family} ${each.facts.architecture}`, each]))
+  for (const { machine, facts } of lastOfEachKind.values()) {
+    await using host = await SshHost.open(parseSshTarget(machine.SSH), parts)
+    await packages.provide({ host, facts, cluster: machine.Cluster })
+  }
+}
+
 /** @throws ShoalError `machine-problems` if the machine cannot be upgraded */
-async function checkMachine({ Name, SSH }: KnownMachine, packages: Packages, parts: MachineParts): Promise<void> {
+async function checkMachine({ Name, SSH }: KnownMachine, packages: Packages, parts: MachineParts): Promise<HostFacts> {
   await using host = await SshHost.open(parseSshTarget(SSH), parts)
-  const { shoalVersion, problems, architecture, family } = await readFacts(host)
+  const facts = await readFacts(host)
+  const { shoalVersion, problems, architecture, family } = facts
   refuse(problems.map(problem => `${Name}: ${problem}`))
   if (!packages.areNamed && isNewer(shoalVersion, VERSION))
     throw machineProblem(
       `${Name}: it has ${shoalVersion}, and this command line would install ${VERSION}. ` +
         'Upgrade the command line, or go back on purpose with --package',
     )
-  await packages.fileFor(architecture, family)
+  await packages.check(architecture, family)
+  return facts
 }
 
 function describeProgress(order: readonly KnownMachine[], at: number): string {

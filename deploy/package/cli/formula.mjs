@@ -5,7 +5,8 @@
 import { createHash } from 'node:crypto'
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { resolve } from 'node:path'
-import { DESCRIPTION, fail, PROJECT, readFlags } from './parts.mjs'
+import { fail } from '../programs.mjs'
+import { DESCRIPTION, PROJECT, readFlags } from './parts.mjs'
 
 const flags = readFlags({ tarball: undefined, url: undefined, homepage: undefined, out: undefined })
 // Ruby would read \, " and # in a string.

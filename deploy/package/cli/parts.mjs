@@ -3,21 +3,22 @@ import { existsSync, mkdtempSync, readFileSync, readdirSync, rmSync } from 'node
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { parseArgs } from 'node:util'
+import { fail } from '../programs.mjs'
 
 export const ROOT = resolve(import.meta.dirname, '../../..')
 export const PROJECT = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'))
 export const DESCRIPTION = 'Command line of Shoal, a swarm-style cluster orchestrator'
 
-export function fail(message) {
-  console.error(message)
-  process.exit(1)
-}
-
-/** The script's flags. @param defaults undefined for a flag that is required */
+/** The script's flags. @param defaults undefined for a required flag, empty for an optional one */
 export function readFlags(defaults) {
   const options = Object.fromEntries(Object.keys(defaults).map(name => [name, { type: 'string' }]))
-  const flags = { ...defaults, ...parseArgs({ options }).values }
-  for (const [name, value] of Object.entries(flags)) if (!value) fail(`--${name} is missing`)
+  const flags = { ...defaults }
+  try {
+    Object.assign(flags, parseArgs({ options }).values)
+  } catch (error) {
+    fail(`${error.message}. The options are: --${Object.keys(defaults).join(', --')}`)
+  }
+  for (const [name, value] of Object.entries(flags)) if (!value && defaults[name] !== '') fail(`--${name} is missing`)
   return flags
 }
 

@@ -8,6 +8,7 @@ import { machineProblem, type MachineParts } from '../machine-parts.ts'
 import { isPackageFor, packageName } from '../release/package-names.ts'
 import { Release } from '../release/release.ts'
 import { runTool } from '../ssh/run-tool.ts'
+import { buildPackage, findBuildRoot, type BuildRequest } from './build-package.ts'
 import { TEXT as REPACK } from '../scripts/repack.sh.js'
 
 const INSTALLED = ['dpkg-query', '-W', '-f=${db:Status-Status} ${Architecture} ${Version}', 'shoal']
@@ -16,7 +17,7 @@ const INSTALLED = ['dpkg-query', '-W', '-f=${db:Status-Status} ${Architecture} $
 export class Packages implements Disposable {
   readonly #files: readonly string[]
   readonly #parts: MachineParts
-  readonly #found = new Map<string, Promise<string>>()
+  readonly #found = new Map<string, Promise<string | undefined>>()
   #folder: string | undefined
 
   /** @param files `--package`; one for each family and architecture, which stand at the end of its name */
@@ -29,31 +30,55 @@ export class Packages implements Disposable {
     return this.#files.length > 0
   }
 
+  /** @throws ShoalError `machine-problems` unless there is a package, or `provide` can build one */
+  async check(architecture: string, family: Family = 'apt'): Promise<void> {
+    if (this.#buildRoot(family) === undefined) await this.fileFor(architecture, family)
+    else await this.#findOnce(architecture, family)
+  }
+
+  /** Builds the package for a host on that host, unless there is one. @throws ShoalError `machine-problems` */
+  async provide(request: BuildRequest): Promise<void> {
+    const { architecture, family = 'apt' } = request.facts
+    const root = this.#buildRoot(family)
+    if (root === undefined || (await this.#findOnce(architecture, family)) !== undefined) return
+    const file = await buildPackage(request, { root, work: this.#ownFolder() }, this.#parts)
+    this.#found.set(packageName(family, architecture), Promise.resolve(file))
+  }
+
   /**
    * A file that was named. Without any: one in the working directory, else this computer's installed Shoal packed
-   * again, else that of this version's release.
+   * again, else that of this version's release, else the one that `provide` has built.
    * @throws ShoalError `machine-problems`
    */
   async fileFor(architecture: string, family: Family = 'apt'): Promise<string> {
-    const usual = packageName(family, architecture)
-    let found = this.#found.get(usual)
-    if (found === undefined) this.#found.set(usual, (found = this.#find(architecture, family)))
-    return found
+    const file = await this.#findOnce(architecture, family)
+    if (file !== undefined) return file
+    throw machineProblem(
+      `there is no package for ${architecture}. Name it with --package ${packageName(family, architecture)}; ` +
+        `in a checkout on Debian, "npm run package -- ${family === 'dnf' ? '--rpm ' : ''}${architecture}" makes it`,
+    )
   }
 
   [Symbol.dispose](): void {
     if (this.#folder !== undefined) rmSync(this.#folder, { recursive: true, force: true })
   }
 
-  async #find(architecture: string, family: Family): Promise<string> {
+  /** Hosts with dnf cannot build: their systems lack the static OpenSSL that the monitor is linked with. */
+  #buildRoot(family: Family): string | undefined {
+    return family === 'apt' && !this.areNamed ? findBuildRoot() : undefined
+  }
+
+  async #findOnce(architecture: string, family: Family): Promise<string | undefined> {
+    const usual = packageName(family, architecture)
+    let found = this.#found.get(usual)
+    if (found === undefined) this.#found.set(usual, (found = this.#find(architecture, family)))
+    return found
+  }
+
+  async #find(architecture: string, family: Family): Promise<string | undefined> {
     const named = this.#files.find(file => isPackageFor(basename(file), family, architecture))
     if (named !== undefined && !existsSync(named)) throw machineProblem(`--package: ${named} does not exist`)
-    const file = this.areNamed ? named : await this.#unnamed(architecture, family)
-    if (file !== undefined) return file
-    throw machineProblem(
-      `there is no package for ${architecture}. Name it with --package ${packageName(family, architecture)}; ` +
-        `in a checkout, "npm run package -- ${family === 'dnf' ? '--rpm ' : ''}${architecture}" makes it`,
-    )
+    return this.areNamed ? named : this.#unnamed(architecture, family)
   }
 
   async #unnamed(architecture: string, family: Family): Promise<string | undefined> {
@@ -61,7 +86,8 @@ export class Packages implements Disposable {
     if (existsSync(usual)) return resolve(usual)
     const release = Release.own(this.#parts)
     const installed = family === 'apt' ? await this.#installedVersion(architecture) : undefined
-    if (installed === VERSION || (installed !== undefined && release === undefined)) return this.#repack()
+    const isLastResort = release === undefined && this.#buildRoot(family) === undefined
+    if (installed === VERSION || (installed !== undefined && isLastResort)) return this.#repack()
     const data = await release?.download(usual)
     if (data === undefined) return undefined
     const file = join(this.#ownFolder(), usual)

@@ -12,7 +12,7 @@ const STEP_COLUMNS = 8
 export const RUN_AGAIN = 'Run the same command again: it continues where it stopped.'
 
 export const PACKAGE_FLAG = texts(
-  'The .deb or .rpm to install, one for each kind of host (default: in this directory, installed, or downloaded)',
+  'The .deb or .rpm to install, one for each kind of host (default: in this directory, installed, downloaded or built)',
   { value: 'file' },
 )
 
