@@ -12,6 +12,8 @@ export function needWholeShoal(command: string): void {
     'not-supported',
     `"shoal ${command}" needs Linux and Shoal's package for hosts; this is the command line alone. ` +
       'Set up a host with "shoal machine add USER@HOST", or run the command there' +
-      (command === 'down' ? '\nTo remove what "shoal up" has deployed: shoal stack rm NAME' : ''),
+      (command === 'down'
+        ? '\nTo remove what "shoal up" has deployed: shoal compose down, or shoal stack rm NAME'
+        : ''),
   )
 }

@@ -17,7 +17,7 @@ import { resolveEndpoint } from '../client/resolve-endpoint.ts'
 import { explainFileError } from './file-error.ts'
 import { HOST_PROGRAMS, needWholeShoal } from './installation.ts'
 import { explainLostStream } from './lost-stream.ts'
-import { otherEngineHint } from './other-engine.ts'
+import { otherEngineHint, unselectedClusterHint } from './other-engine.ts'
 
 const EXIT_INTERRUPTED = 130
 /** The exit status of a process that SIGPIPE ended, as the docker CLI; scripts with `pipefail` check for it. */
@@ -52,7 +52,8 @@ async function main(): Promise<void> {
     }
     const details = input.flags['debug'] === true && error instanceof Error ? `\n${error.stack ?? ''}` : ''
     const message = (await explainLostStream(context, error)) ?? explainFileError(error)
-    printError(context, `${message}${await otherEngineHint(context, error)}${details}`)
+    const hint = (await unselectedClusterHint(context, error)) || (await otherEngineHint(context, error))
+    printError(context, `${message}${hint}${details}`)
     setExitCode(isUsage(error) ? EXIT_USAGE : 1)
   }
 }

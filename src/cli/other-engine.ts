@@ -6,6 +6,15 @@ import { hasText } from '../client/error-text.ts'
 import { currentContext } from '../client/resolve-endpoint.ts'
 import type { CliContext } from './cli-context.ts'
 
+/** @returns a further line for a command that found no local daemon, although the user has a cluster; else empty */
+export async function unselectedClusterHint(context: CliContext, error: unknown): Promise<string> {
+  if (!hasCode(error, 'cannot-connect')) return ''
+  const { code } = ((error as Error).cause ?? {}) as NodeJS.ErrnoException
+  if (code !== 'ENOENT') return ''
+  const [name] = (await import('./up/connection.ts')).candidateClusters(context)
+  return name === undefined ? '' : `\nTo use your cluster "${name}", run: shoal context use ${name}`
+}
+
 /**
  * Docker Desktop makes its own context the current one, which `shoal` then uses too.
  * @returns a further line for the error of a command that such an engine lacks; else empty

@@ -1,9 +1,10 @@
 /** Chooses the cluster to deploy to, and retries requests during short outages. */
 import { existsSync } from 'node:fs'
+import type { SystemInfo } from '../../api/engine/engine-json.ts'
 import { messageOf, ShoalError } from '../../base/errors.ts'
 import { ApiClient, hasRemoteCode } from '../../client/api-client.ts'
 import { DEFAULT_CONTEXT } from '../../client/context-store.ts'
-import { DEFAULT_HOST, describeEndpoint, type Endpoint } from '../../client/endpoint.ts'
+import { DEFAULT_HOST, describeEndpoint, parseHost, type Endpoint } from '../../client/endpoint.ts'
 import { variable } from '../../client/environment.ts'
 import { hasText } from '../../client/error-text.ts'
 import { currentContext, hostVariable, resolveEndpoint, type Surroundings } from '../../client/resolve-endpoint.ts'
@@ -17,6 +18,8 @@ const RETRY_DELAY_MS = 1_000
 const CONNECTION_ERRORS = ['ECONNRESET', 'EPIPE', 'ETIMEDOUT', 'ERR_STREAM_PREMATURE_CLOSE']
 /** `swarm-starting`: the daemon answers, but its manager is restarting or hangs. */
 const OUTAGE_CODES = ['no-leader', 'swarm-starting'] as const
+/** Docker Desktop and its alternatives select these contexts by themselves, so they are not the user's choice. */
+const DESKTOP_CONTEXTS = ['desktop-linux', 'desktop-windows', 'colima', 'orbstack', 'rancher-desktop', 'rootless']
 
 /** An open connection to the cluster to deploy to. */
 export interface Cluster extends Disposable {
@@ -31,7 +34,8 @@ export interface Cluster extends Disposable {
 
 /** @throws ShoalError `no-cluster-chosen` */
 export async function openCluster(given: CliContext): Promise<Cluster> {
-  const unselected = onlyCluster(given, () => existsSync(DEFAULT_HOST.replace('unix://', '')))
+  const isOwnDaemonAPlace = candidateClusters(given).length > 0 && (await hasOwnCluster(given, DEFAULT_HOST))
+  const unselected = onlyCluster(given, () => isOwnDaemonAPlace)
   const connection = { ...given.connection, ...(unselected !== undefined && { context: unselected }) }
   const surroundings = { environment: given.environment, connection }
   const login = await shareLogin(await resolveEndpoint(surroundings))
@@ -50,11 +54,7 @@ export async function openCluster(given: CliContext): Promise<Cluster> {
  * @throws ShoalError `no-cluster-chosen` if there are several places that could be meant
  */
 export function onlyCluster(surroundings: Surroundings, hasOwnDaemon: () => boolean): string | undefined {
-  const { environment, connection = {} } = surroundings
-  const named = connection.context ?? connection.host ?? hostVariable(environment)
-  if ((named ?? variable(environment, 'DOCKER_CONTEXT')) !== undefined) return undefined
-  if (currentContext(surroundings) !== DEFAULT_CONTEXT) return undefined
-  const names = new KnownMachines(environment).clusters().map(({ name }) => name)
+  const names = candidateClusters(surroundings)
   if (names.length === 0) return undefined
   const places = hasOwnDaemon() ? [...names, `${DEFAULT_CONTEXT} (this computer)`] : names
   if (places.length === 1) return names[0]
@@ -64,6 +64,31 @@ export function onlyCluster(surroundings: Surroundings, hasOwnDaemon: () => bool
     `no context is selected, and there are several places to deploy to: ${places.join(', ')}\n` +
       `Choose one: shoal --context ${names[0]} up, or for all commands: shoal context use ${names[0]}`,
   )
+}
+
+/** The names of the known clusters; none if the user has selected a daemon. */
+export function candidateClusters(surroundings: Surroundings): readonly string[] {
+  const { environment, connection = {} } = surroundings
+  const named = connection.context ?? connection.host ?? hostVariable(environment)
+  if ((named ?? variable(environment, 'DOCKER_CONTEXT')) !== undefined) return []
+  if (![DEFAULT_CONTEXT, ...DESKTOP_CONTEXTS].includes(currentContext(surroundings))) return []
+  return new KnownMachines(environment).clusters().map(({ name }) => name)
+}
+
+/** Whether the daemon at this local address may belong to a cluster that has no context. */
+export async function hasOwnCluster(
+  { environment, signal }: Pick<CliContext, 'environment' | 'signal'>,
+  address: string,
+): Promise<boolean> {
+  if (!existsSync(address.replace('unix://', ''))) return false
+  try {
+    const { Swarm } = await new ApiClient(parseHost(address)).json<SystemInfo>('GET', '/info', { signal })
+    const isKnown = new KnownMachines(environment).clusters().some(({ id }) => id === Swarm?.Cluster?.ID)
+    return Swarm?.LocalNodeState !== 'inactive' && !isKnown
+  } catch {
+    // A daemon that is stopped or needs sudo could still be the one that the user means.
+    return true
+  }
 }
 
 /** A copy of a command context with some fields replaced. Does not invoke the lazy getter of standard input. */

@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict'
+import { once } from 'node:events'
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { createServer } from 'node:http'
 import { tmpdir } from 'node:os'
 import { dirname, join, relative } from 'node:path'
 import { after, test } from 'node:test'
@@ -7,7 +9,7 @@ import type { Service } from '../../api/engine/swarm-json.ts'
 import { AFTER_FAILURE, NOTED_MESSAGE } from '../../api/swarm/stack.ts'
 import { loadStack } from '../../compose/load/load-stack.ts'
 import { KnownMachines } from '../../machine/known-machines.ts'
-import { onlyCluster } from './connection.ts'
+import { hasOwnCluster, onlyCluster } from './connection.ts'
 import { schemeOf, withHostNames } from './ingress.ts'
 import { findSource } from './source.ts'
 import { rollbackTarget, assertNoConcurrentDeploy, type Revision } from './stack-state.ts'
@@ -76,6 +78,33 @@ test('the only known cluster is chosen only if nothing else is selected or could
     )
   await save('staging')
   assert.throws(() => onlyCluster({ environment }, () => false), /production, staging/)
+})
+
+test("Docker Desktop's context does not hide the only cluster, unlike one that the user has selected", async () => {
+  const chosenWith = async (currentContext: string): Promise<string | undefined> => {
+    const environment = { DOCKER_CONFIG: folderWith({ 'config.json': JSON.stringify({ currentContext }) }) }
+    await new KnownMachines(environment).saveCluster({ name: 'swarm', id: 'id', url: 'ssh://host' })
+    return onlyCluster({ environment }, () => false)
+  }
+  assert.deepEqual([await chosenWith('desktop-linux'), await chosenWith('staging')], ['swarm', undefined])
+})
+
+test('a local daemon could be meant only if it may be in another cluster', async () => {
+  const folder = folderWith({})
+  const context = { environment: { DOCKER_CONFIG: folder }, signal: new AbortController().signal }
+  await new KnownMachines(context.environment).saveCluster({ name: 'swarm', id: 'known', url: 'ssh://host' })
+  const couldBeMeant = async (Swarm: object, status = 200): Promise<boolean> => {
+    await using server = createServer((_, response) =>
+      response.writeHead(status, { Connection: 'close' }).end(JSON.stringify({ Swarm })),
+    )
+    await once(server.listen(join(folder, 'socket')), 'listening')
+    return await hasOwnCluster(context, `unix://${folder}/socket`)
+  }
+  assert.equal(await hasOwnCluster(context, `unix://${folder}/none`), false)
+  assert.equal(await couldBeMeant({ LocalNodeState: 'inactive' }), false)
+  assert.equal(await couldBeMeant({ LocalNodeState: 'active', Cluster: { ID: 'known' } }), false)
+  assert.equal(await couldBeMeant({ LocalNodeState: 'active', Cluster: { ID: 'other' } }), true)
+  assert.equal(await couldBeMeant({}, 403), true)
 })
 
 test('--host finds its service unless that would be a guess, and is remembered until it is ended', async () => {
