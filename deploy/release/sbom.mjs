@@ -45,9 +45,15 @@ function openssl() {
   return component('library', `pkg:generic/openssl@${version}`, { name: 'openssl', version, license: 'Apache-2.0' })
 }
 
+/** Our own workspace. An npm address would name a stranger's package. */
+function raft() {
+  const own = readJson(import.meta.dirname, '../../manager/raft-ts/package.json')
+  return component('library', `pkg:generic/shoal/${own.name}@${own.version}`, own)
+}
+
 const shoal = readJson(lib, 'package.json')
 const modules = [...readJson(lib, 'bundle/packages.json'), ...installedModules()]
-const all = [nodeJs(), glibc(), openssl(), ...modules.map(ofNpm)]
+const all = [nodeJs(), glibc(), openssl(), raft(), ...modules.map(ofNpm)]
 const byPurl = new Map(all.map(each => [each.purl, each]))
 const bill = {
   bomFormat: 'CycloneDX',

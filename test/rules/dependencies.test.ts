@@ -5,33 +5,32 @@ import { test } from 'node:test'
 import ts from 'typescript'
 import { readSources } from './tidy.ts'
 
-const BUNDLED = 'deploy/package/bundled/package.json'
-/** Packages with machine code, which cannot be bundled. */
-const NATIVE = ['classic-level', 'koffi']
-
 interface Lock {
   readonly packages: Readonly<Record<string, { readonly version?: string; readonly dev?: boolean }>>
 }
 
-const dependenciesOf = (file: string): Readonly<Record<string, string>> =>
-  (JSON.parse(readFileSync(file, 'utf8')) as { dependencies: Record<string, string> }).dependencies
+const { dependencies, bundleDependencies } = JSON.parse(readFileSync('package.json', 'utf8')) as {
+  readonly dependencies: Readonly<Record<string, string>>
+  readonly bundleDependencies: readonly string[]
+}
+const { 'raft-ts': raft, ...fetched } = dependencies
 
 test('the packages that product code imports, and no others, are declared as dependencies', () => {
   const imported = readSources('.')
     .filter(({ path }) => /^(src|agent|manager)\/.*(?<!\.test)\.tsx?$/.test(path))
     .flatMap(({ text }) => ts.preProcessFile(text, true, true).importedFiles)
-    .flatMap(({ fileName }) => /^(?!\.|node:|raft-ts\/)(@[^/]+\/)?[^/]+/.exec(fileName)?.[0] ?? [])
-  const bundled = new Set(imported.filter(name => !NATIVE.includes(name)))
-  assert.deepEqual(Object.keys(dependenciesOf(BUNDLED)).sort(), [...bundled].sort())
+    .flatMap(({ fileName }) => /^(?!\.|node:)(@[^/]+\/)?[^/]+/.exec(fileName)?.[0] ?? [])
+  // The packages with machine code stay outside the bundles, which load them by these names.
+  assert.deepEqual(Object.keys(dependencies).sort(), [...new Set([...imported, 'classic-level', 'koffi'])].sort())
 })
 
-test('an installation fetches only the packages with machine code', () => {
-  assert.deepEqual(Object.keys(dependenciesOf('package.json')), NATIVE, `declare other libraries in ${BUNDLED}`)
+test('raft-ts is our workspace and travels inside the npm package, so no installation asks a registry for it', () => {
+  assert.deepEqual([raft, bundleDependencies], ['file:manager/raft-ts', ['raft-ts']])
 })
 
 test('the copy of each library that gets bundled has the declared version, and is audited', () => {
   const { packages } = JSON.parse(readFileSync('package-lock.json', 'utf8')) as Lock
-  for (const [name, version] of Object.entries(dependenciesOf(BUNDLED))) {
+  for (const [name, version] of Object.entries(fetched)) {
     const locked = packages[`node_modules/${name}`]
     assert.deepEqual([locked?.version, locked?.dev], [version, undefined], name)
   }

@@ -119,6 +119,7 @@ test('two builds of one tag give the same bytes, with signed checksums and a bil
   for (const name of [
     'generic/node',
     'generic/openssl',
+    'generic/shoal/raft-ts',
     'npm/koffi',
     'npm/classic-level',
     'npm/%40grpc/grpc-js',

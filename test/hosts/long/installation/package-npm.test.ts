@@ -1,6 +1,6 @@
 /** The npm package, made from a git URL as `npm install URL` makes it, runs a container in an empty folder. */
 import assert from 'node:assert/strict'
-import { existsSync, mkdtempSync, readdirSync, rmSync } from 'node:fs'
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
@@ -29,6 +29,8 @@ test('npm makes a package of a git URL, which runs containers in an empty folder
     const tarball = readdirSync(folder).find(file => file.endsWith('.tgz')) ?? ''
     const quiet = ['--prefer-offline', '--no-audit', '--no-fund']
     await ok('npm', ['install', '--prefix', folder, ...quiet, join(folder, tarball)])
+    const lock = readFileSync(join(folder, 'package-lock.json'), 'utf8')
+    assert.match(lock, /shoal\/node_modules\/raft-ts": {[^}]*"inBundle": true/)
     await ok(lab, ['up', '1'], env)
     await ok(lab, ['start', '1'], env)
     const shoal = async (...args: readonly string[]): Promise<string> =>
