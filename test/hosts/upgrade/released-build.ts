@@ -9,7 +9,9 @@ export const CLASSIC_BUILDER = '0811581'
 export const STICKY_VOLUMES = '4bd95a0d'
 /** Version 0.2.0, the first with alerts, tokens, followed stacks, previews and kept logs. */
 export const VERSION_0_2 = '5f61597f'
-export const RELEASES = [RELEASED, CLASSIC_BUILDER, STICKY_VOLUMES, VERSION_0_2]
+/** Version 0.3.0, the first with closed cluster ports and Compose's meaning in `shoal up`. */
+export const VERSION_0_3 = 'df4591f9'
+export const RELEASES = [RELEASED, CLASSIC_BUILDER, STICKY_VOLUMES, VERSION_0_2, VERSION_0_3]
 /** With npm's packages and a compiler on a busy machine. */
 const BUILD_TIMEOUT_MS = 900_000
 

@@ -1,11 +1,11 @@
 /**
- * A cluster of 0.2.0 with an alert channel, a token, a followed stack, a preview, kept logs and unfinished updates is
+ * A released cluster with an alert channel, a token, a followed stack, a preview, kept logs and unfinished updates is
  * upgraded host by host, and its manager is downgraded again. The tests build on each other.
  */
 import assert from 'node:assert/strict'
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { after, before, test } from 'node:test'
+import { test, type TestContext } from 'node:test'
 import type { FollowJson } from '../../../src/features/git-sync/model/json.ts'
 import { ApiClient } from '../../../src/client/api-client.ts'
 import { listener, WebReceiver } from '../../support/channel-servers.ts'
@@ -13,7 +13,7 @@ import { dispose } from '../../support/dispose.ts'
 import { GitServer, labCertificate, type Repository } from '../../support/git-server.ts'
 import { Lab, run } from '../../support/lab.ts'
 import { eventually } from '../../support/until.ts'
-import { releasedBuild, startBuild, VERSION_0_2 } from './released-build.ts'
+import { releasedBuild, startBuild, VERSION_0_2, VERSION_0_3 } from './released-build.ts'
 
 const [MANAGER, FIRST, SECOND] = [1, 2, 3]
 const HOSTS = [MANAGER, FIRST, SECOND]
@@ -38,8 +38,9 @@ services:
     deploy: { update_config: { monitor: 100ms } }
 `
 
-before(async () => {
-  released = await releasedBuild(VERSION_0_2)
+async function setUp(commit: string): Promise<void> {
+  round = 0
+  released = await releasedBuild(commit)
   lab = await Lab.up('shoalworking', 0, { idleHosts: HOSTS.length, images: false })
   const [cert, key] = labCertificate(lab.folder, ['10.99.0.1'])
   managerFlags = ['--dashboard', `tcp://${GATE}`, '--dashboard-cert', cert, '--dashboard-key', key]
@@ -50,8 +51,7 @@ before(async () => {
   token = await oldShoal(['token', 'create', 'ci', '--stack', 'shop'])
   await oldShoal(['machine', 'push', '--to', `unix://${lab.socket(MANAGER)}`, 'busybox'])
   await Promise.all([followStack(), deployPreview(), leaveLogs(), beginUpdates()])
-})
-after(async () => dispose(channel, git, lab))
+}
 
 const flagsOf = (host: number): readonly string[] => (host === MANAGER ? managerFlags : [])
 const docker = async (...args: readonly string[]): Promise<string> => lab.ok(MANAGER, ...args)
@@ -59,7 +59,7 @@ const previewFile = (): string => join(lab.folder, 'compose.yaml')
 /** A folder that the tasks mount: files in it let their updates go on. */
 const signals = (): string => join(lab.folder, 'signals')
 
-/** The command line of 0.2.0, which must work with both versions. */
+/** The released command line, which must work with both versions. */
 async function oldShoal(args: readonly string[], input = ''): Promise<string> {
   const words = ['-H', `unix://${lab.socket(MANAGER)}`, ...args]
   const { status, stdout, stderr } = await run(join(released, 'deploy/bin/shoal'), words, { input, timeoutMs: WAIT_MS })
@@ -155,7 +155,7 @@ async function upgrade(host: number): Promise<void> {
   await lab.start(host, ...flagsOf(host))
 }
 
-/** Uses everything that 0.2.0 has set up. */
+/** Uses everything that the release has set up. */
 async function checkFeatures(): Promise<void> {
   await until('all nodes are ready', async () =>
     assert.equal(await docker('node', 'ls', '--format', '{{.Status}}'), 'Ready\nReady\nReady'),
@@ -170,43 +170,64 @@ async function checkFeatures(): Promise<void> {
   assert(channel.received.length > received)
 }
 
-test('an upgraded worker works with a manager and a worker of 0.2.0', async () => {
-  await upgrade(FIRST)
-  await checkFeatures()
-})
-
-test('an upgraded manager works with a worker of 0.2.0, and keeps the updates where they were', async () => {
-  await upgrade(MANAGER)
-  repository.push('An override', { 'compose.override.yml': stackFile(round) })
-  await until('the followed stack keeps to the file that 0.2.0 deployed it from', async () => {
-    const api = new ApiClient({ kind: 'unix', path: lab.socket(MANAGER) })
-    assert.match((await api.get<FollowJson>('/shoal/stacks/shop/follow')).Reason, /is deployed from compose.yaml, but/)
+async function upgradeHostByHost(t: TestContext): Promise<void> {
+  await t.test('an upgraded worker works with a manager and a worker of the release', async () => {
+    await upgrade(FIRST)
+    await checkFeatures()
   })
-  repository.save({ 'compose.override.yml': null })
-  await checkFeatures()
-  for (const name of ['good', 'failing']) await untilService(name, 'updating', '1,1')
-  await untilService('paused', 'paused', '1,1')
-})
 
-test('updates that 0.2.0 began finish or roll back, and the rollback is sent to its channel', async () => {
-  writeFileSync(join(signals(), 'go'), '')
-  await docker('service', 'rollback', '-d', 'paused')
-  await untilService('good', 'completed', '2,2,2')
-  for (const name of ['failing', 'paused']) await untilService(name, 'rollback_completed', '1,1,1')
-  await until('an alert of the rollback', () => {
-    const alerts = channel.bodies().flatMap(({ data }) => data.alerts)
-    assert(alerts.some(({ kind, title }) => kind === 'rolled-back' && title.includes('failing')))
+  await t.test(
+    'an upgraded manager works with a worker of the release, and keeps the updates where they were',
+    async () => {
+      await upgrade(MANAGER)
+      repository.push('An override', { 'compose.override.yml': stackFile(round) })
+      await until('the followed stack keeps to the file that the release deployed it from', async () => {
+        const api = new ApiClient({ kind: 'unix', path: lab.socket(MANAGER) })
+        assert.match(
+          (await api.get<FollowJson>('/shoal/stacks/shop/follow')).Reason,
+          /is deployed from compose.yaml, but/,
+        )
+      })
+      repository.save({ 'compose.override.yml': null })
+      await checkFeatures()
+      for (const name of ['good', 'failing']) await untilService(name, 'updating', '1,1')
+      await untilService('paused', 'paused', '1,1')
+    },
+  )
+
+  await t.test(
+    'updates that the release began finish or roll back, and the rollback is sent to its channel',
+    async () => {
+      writeFileSync(join(signals(), 'go'), '')
+      await docker('service', 'rollback', '-d', 'paused')
+      await untilService('good', 'completed', '2,2,2')
+      for (const name of ['failing', 'paused']) await untilService(name, 'rollback_completed', '1,1,1')
+      await until('an alert of the rollback', () => {
+        const alerts = channel.bodies().flatMap(({ data }) => data.alerts)
+        assert(alerts.some(({ kind, title }) => kind === 'rolled-back' && title.includes('failing')))
+      })
+    },
+  )
+
+  await t.test('everything works once the last host is upgraded', async () => {
+    await upgrade(SECOND)
+    await checkFeatures()
   })
-})
 
-test('everything works once the last host is upgraded', async () => {
-  await upgrade(SECOND)
-  await checkFeatures()
-})
+  await t.test('the manager can be downgraded to the release', async () => {
+    await lab.lab('stop', String(MANAGER))
+    await startBuild(lab, released, MANAGER, ...managerFlags)
+    await checkFeatures()
+    await oldShoal(['stack', 'rm', 'blog-7'])
+  })
+}
 
-test('the manager can be downgraded to 0.2.0', async () => {
-  await lab.lab('stop', String(MANAGER))
-  await startBuild(lab, released, MANAGER, ...managerFlags)
-  await checkFeatures()
-  await oldShoal(['stack', 'rm', 'blog-7'])
-})
+for (const commit of [VERSION_0_2, VERSION_0_3])
+  test(`a working cluster is upgraded from ${commit}`, async t => {
+    try {
+      await setUp(commit)
+      await upgradeHostByHost(t)
+    } finally {
+      await dispose(channel, git, lab)
+    }
+  })
