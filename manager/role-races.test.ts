@@ -5,8 +5,9 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { RoleWorld } from '../test/support/role-world.ts'
+import { rounds } from '../test/support/rounds.ts'
 
-const SEEDS = [1, 2, 3, 4, 5, 6]
+const SEEDS = Array.from({ length: rounds(6) }, (_, at) => at + 1)
 const BATCHES = 7
 
 for (const seed of SEEDS) {

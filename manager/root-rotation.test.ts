@@ -17,13 +17,14 @@ import { nodeTlsInfo } from '../src/ca/tls-info.ts'
 import { FakeClock } from '../src/platform/clock/fake-clock.ts'
 import { SeededRandom } from '../src/platform/clock/seeded-random.ts'
 import { MemoryLogger } from '../src/platform/log/memory-logger.ts'
+import { rounds } from '../test/support/rounds.ts'
 import { CertificateService } from './certificate-service.ts'
 import { ControlService } from './control/control-service.ts'
 import { RootRotation } from './root-rotation.ts'
 import type { ReplicatedStore } from './store/replicated-store.ts'
 import { createTestStore } from './store/test-store.ts'
 
-const SEEDS = 3
+const SEEDS = rounds(3)
 const STEPS = 40
 const text = (bytes: Uint8Array): string => new TextDecoder().decode(bytes)
 const bytes = (value: string): Uint8Array => new TextEncoder().encode(value)

@@ -28,7 +28,7 @@ jobs:
   test:
     uses: ./.github/workflows/in-debian.yml
     with:
-      command: npm test
+      command: CI=true npm run test:full
 
   long:
     needs: plan

@@ -12,11 +12,12 @@ import { SeededRandom } from '../../src/platform/clock/seeded-random.ts'
 import { nodeDraft, serviceDraft, TaskWorld, withImage } from '../../test/support/task-world.ts'
 import { updateService } from '../control/service-commands.ts'
 import { serviceStatusOf } from '../control/service-statuses.ts'
+import { rounds } from '../../test/support/rounds.ts'
 import { ConstraintEnforcer } from './constraint-enforcer.ts'
 
 /** SEED=… repeats one history; HISTORIES=… runs more of them. */
 const SEED = Number(process.env['SEED'] ?? 0)
-const HISTORIES = Number(process.env['HISTORIES'] ?? 20)
+const HISTORIES = Number(process.env['HISTORIES'] ?? rounds(20))
 const NODES = ['n1', 'n2', 'n3']
 const TICK_MS = 500
 /** The name of an image says how it behaves. All others work. */

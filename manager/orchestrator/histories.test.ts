@@ -8,10 +8,11 @@ import { isTaskDesired, isTaskLive, isTerminal, serviceMode, stateOf } from '../
 import { randomInt, type Random } from '../../src/base/random.ts'
 import { SeededRandom } from '../../src/platform/clock/seeded-random.ts'
 import { nodeDraft, serviceDraft, TaskWorld, withImage } from '../../test/support/task-world.ts'
+import { rounds } from '../../test/support/rounds.ts'
 
 /** SEED=… repeats one history; HISTORIES=… runs more of them. */
 const SEED = Number(process.env['SEED'] ?? 0)
-const HISTORIES = Number(process.env['HISTORIES'] ?? 15)
+const HISTORIES = Number(process.env['HISTORIES'] ?? rounds(15))
 const EVENTS = 40
 const NODES = ['n1', 'n2', 'n3']
 

@@ -7,10 +7,11 @@ import { stateOf } from '../../src/api/swarm/task-state.ts'
 import { randomInt, type Random } from '../../src/base/random.ts'
 import { SeededRandom } from '../../src/platform/clock/seeded-random.ts'
 import { nodeDraft, serviceDraft, TaskWorld, withImage } from '../../test/support/task-world.ts'
+import { rounds } from '../../test/support/rounds.ts'
 
 /** SEED=… repeats one history; HISTORIES=… runs more of them. */
 const SEED = Number(process.env['SEED'] ?? 0)
-const HISTORIES = SEED === 0 ? Number(process.env['HISTORIES'] ?? 15) : 1
+const HISTORIES = SEED === 0 ? Number(process.env['HISTORIES'] ?? rounds(15)) : 1
 const EVENTS = 25
 const NODES = ['n1', 'n2']
 const SERVICES = ['db', 'migrate', 'web', 'proxy'] as const

@@ -4,8 +4,9 @@ import { encode, make } from '../../src/api/codec/codec.ts'
 import { randomInt } from '../../src/base/random.ts'
 import { SeededRandom } from '../../src/platform/clock/seeded-random.ts'
 import { RaftCluster, type Host } from '../../test/support/raft-cluster.ts'
+import { rounds } from '../../test/support/rounds.ts'
 
-const SEEDS = 12
+const SEEDS = rounds(12)
 const STEPS = 40
 const NAMES = ['a', 'b', 'c'] as const
 

@@ -9,11 +9,12 @@ import { randomInt } from '../../src/base/random.ts'
 import { SeededRandom } from '../../src/platform/clock/seeded-random.ts'
 import { nodeDraft, serviceDraft, TaskWorld, withImage } from '../../test/support/task-world.ts'
 import { createTestStore } from '../store/test-store.ts'
+import { rounds } from '../../test/support/rounds.ts'
 import { Rebalancer } from './rebalancer.ts'
 
 /** SEED=… repeats one history. */
 const SEED = Number(process.env['SEED'] ?? 0)
-const HISTORIES = 20
+const HISTORIES = rounds(20)
 const EVENTS = 30
 const COOL_DOWN_MS = 60_000
 

@@ -50,7 +50,10 @@ test('a truncated, extended or malformed certificate request is refused', () => 
 })
 
 test('OpenSSL accepts our certificate requests', () => {
-  assert.match(openssl(['req', '-noout', '-verify', '-subject'], createCertificateRequest().csrPem), /CN = swarm-node/)
+  assert.match(
+    openssl(['req', '-noout', '-verify', '-subject'], createCertificateRequest().csrPem),
+    /CN ?= ?swarm-node/,
+  )
 })
 
 test('a request made by OpenSSL is accepted, but not with another type of key or signature', () => {

@@ -55,7 +55,10 @@ test('OpenSSL verifies a root and its node certificates', () => {
 })
 
 test('a node certificate has the right value in each field', () => {
-  const text = execFileSync('openssl', ['x509', '-noout', '-text'], { input: managerCertificate(), encoding: 'utf8' })
+  const text = execFileSync('openssl', ['x509', '-noout', '-text', '-nameopt', 'oneline'], {
+    input: managerCertificate(),
+    encoding: 'utf8',
+  })
   for (const line of [
     'Version: 3 (0x2)',
     'Issuer: CN = swarm-ca',

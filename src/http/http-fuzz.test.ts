@@ -5,6 +5,7 @@ import { startApi } from '../../test/support/fake-api.ts'
 import { fakeBackends } from '../../test/support/fake-backends.ts'
 import { SeededRandom } from '../platform/clock/seeded-random.ts'
 import { randomInt, type Random } from '../base/random.ts'
+import { rounds } from '../../test/support/rounds.ts'
 
 const METHODS = ['GET', 'POST', 'PUT', 'DELETE', 'HEAD', 'OPTIONS', 'PATCH']
 const PATHS = [
@@ -163,7 +164,7 @@ function randomTarget(random: Random): string {
 
 for (const isManager of [false, true]) {
   test(`no request fails with anything but a well-formed error (${isManager ? 'manager' : 'no swarm'})`, async () => {
-    for (let seed = 1; seed <= 4; seed++) {
+    for (let seed = 1; seed <= rounds(4); seed++) {
       const random = new SeededRandom(seed)
       const backends = fakeBackends()
       if (isManager) backends.control.init({} as Parameters<typeof backends.control.init>[0])

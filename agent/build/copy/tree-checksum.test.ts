@@ -7,9 +7,10 @@ import { pathOf } from '../../engine/files/file-name.ts'
 import { FileTrees } from '../../engine/files/file-trees.ts'
 import { TreePrograms } from '../../engine/files/tree-programs.ts'
 import { createLinuxKernel } from '../../kernel/linux/linux-kernel.ts'
+import { rounds } from '../../../test/support/rounds.ts'
 import { TreeChecksum } from './tree-checksum.ts'
 
-const SEEDS = 30
+const SEEDS = rounds(30)
 const NAMES = ['a', 'a b', 'a-b', 'a\nb', ' ', 'größe', 'latin\udce9', 'n'.repeat(255)]
 const SIZES = [0, 1, 63, 64, 5000, 2 ** 18, 2 ** 18 + 1]
 const skip = process.getuid?.() === 0 ? false : 'needs root to make devices'

@@ -6,13 +6,14 @@ import { test } from 'node:test'
 import { createLinuxKernel } from '../../kernel/linux/linux-kernel.ts'
 import { SeededRandom } from '../../../src/platform/clock/seeded-random.ts'
 import { MONITOR_PATH } from '../../../test/support/monitor-path.ts'
+import { rounds } from '../../../test/support/rounds.ts'
 import { ConfinedRoot } from './confined-root.ts'
 import { bytesOfName, isText, nameOf } from './file-name.ts'
 import { layerSelection, type Selection } from './layer-selection.ts'
 import { packArguments } from './pack-arguments.ts'
 import { packTree } from './pack-tree.ts'
 
-const SEEDS = 20
+const SEEDS = rounds(20)
 const skip = process.getuid?.() === 0 ? false : 'needs root to make devices'
 const LATIN1 = nameOf(Buffer.from([0x66, 0xfc, 0x72]))
 const NAMES = [

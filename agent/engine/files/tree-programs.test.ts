@@ -7,12 +7,13 @@ import { DEEP_TREES, makeDeepTree } from '../../../test/support/deep-tree.ts'
 import { createLinuxKernel } from '../../kernel/linux/linux-kernel.ts'
 import { diskUsage } from '../snapshot/disk-usage.ts'
 import { MONITOR_PATH } from '../../../test/support/monitor-path.ts'
+import { rounds } from '../../../test/support/rounds.ts'
 import { ConfinedRoot } from './confined-root.ts'
 import { FileTrees } from './file-trees.ts'
 import { overlayChanges } from './overlay-changes.ts'
 import { TreePrograms } from './tree-programs.ts'
 
-const SEEDS = 40
+const SEEDS = rounds(40)
 const skip = process.getuid?.() === 0 ? false : 'needs root to make devices'
 const kernel = createLinuxKernel()
 const programs = new TreePrograms(MONITOR_PATH, kernel.processes)

@@ -23,6 +23,7 @@ import { SeededRandom } from '../../../src/platform/clock/seeded-random.ts'
 import { MONITOR_PATH } from '../../../test/support/monitor-path.ts'
 import { tarOf, type TarMember } from '../../../test/support/tar-of.ts'
 import { createLinuxKernel } from '../../kernel/linux/linux-kernel.ts'
+import { rounds } from '../../../test/support/rounds.ts'
 import { ConfinedRoot } from './confined-root.ts'
 import { FileTrees } from './file-trees.ts'
 import { layerArguments } from './pack-arguments.ts'
@@ -111,7 +112,7 @@ test('a layer is unpacked as GNU tar does it, from each of its formats, and its 
       ['posix', '-S', '--sparse-version=0.1'],
       ['v7'],
     ]
-    for (let seed = 1; seed <= 18; seed++)
+    for (let seed = 1; seed <= rounds(18); seed++)
       await inFolder(folder => {
         const [source, expected] = [join(folder, 'source'), join(folder, 'expected')]
         mkdirSync(source)
@@ -153,7 +154,7 @@ function members(random: SeededRandom): readonly TarMember[] {
 
 test('the program unpacks a copy as unpackTar does, and refuses what that refuses', { skip }, async () => {
   let refused = 0
-  for (let seed = 1; seed <= 150; seed++)
+  for (let seed = 1; seed <= rounds(150); seed++)
     await inFolder(async folder => {
       const tar = await tarOf([['large', Buffer.alloc(100_000)], ...members(new SeededRandom(seed))])
       const results: unknown[] = []
@@ -189,7 +190,7 @@ test('the program unpacks a copy as unpackTar does, and refuses what that refuse
 
 test('damaged archives of layers are unpacked or refused, and the kept tar is always what came', { skip }, async () => {
   const random = new SeededRandom(1)
-  for (let round = 0; round < 150; round++)
+  for (let round = 0; round < rounds(150); round++)
     await inFolder(async folder => {
       const tar = await tarOf([...members(random), [{ name: 'x'.repeat(150), mtime: new Date(1e12) }, 'long']])
       const damaged = tar.subarray(0, random.next() < 0.2 ? Math.floor(random.next() * tar.length) : tar.length)

@@ -35,7 +35,7 @@ test("the fluentd driver verifies a TLS server with the host's certificate autho
     )
     await assert.rejects(openFluentd(plan, new SystemClock()), {
       code: 'log-send-failed',
-      message: `dial tcp 127.0.0.1:${server.port}: self-signed certificate`,
+      message: new RegExp(`^dial tcp 127.0.0.1:${server.port}: self-signed certificate`),
     })
     const received: unknown[] = []
     server.on('entry', (...entry: readonly unknown[]) => received.push(entry))

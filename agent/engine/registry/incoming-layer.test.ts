@@ -206,7 +206,7 @@ test('corrupt and hostile layers with right digests are refused with the reason'
   }
 })
 
-test('a full disk ends the pull before its download', { skip: OWNER.uid !== 0 }, async t => {
+test('a full disk ends the pull before its download', { skip: OWNER.uid !== 0 && 'needs root' }, async t => {
   const world = await open(t, { diskBytes: MIB })
   const layer = await layerOf('first', gzipSync)
   const pulling = world.pull([layer], async (_digest, _from, signal) => {

@@ -8,6 +8,7 @@ import { garbageCollector } from '../../platform/processes/buffer-collector.ts'
 import { decode, decodeStored, encode, make } from './codec.ts'
 import type { MessageName } from '../generated/message-types.ts'
 import { SCHEMA } from '../generated/schema.ts'
+import { rounds } from '../../../test/support/rounds.ts'
 
 type Plain = Record<string, unknown>
 
@@ -18,8 +19,8 @@ const TYPES: readonly protobuf.Type[] =
         (each): each is protobuf.Type => each instanceof protobuf.Type,
       )
     : []
-const ROUNDS = 8
-const DAMAGED_ROUNDS = 20
+const ROUNDS = rounds(8)
+const DAMAGED_ROUNDS = rounds(20)
 const TEXTS = [
   '',
   'a',

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { rounds } from '../../../test/support/rounds.ts'
 import { hasCode } from '../../base/errors.ts'
 import { streamOf } from '../../base/rpc.ts'
 import { SeededRandom } from '../clock/seeded-random.ts'
@@ -54,7 +55,7 @@ test('a truncated, changed or reordered backup is detected', async () => {
     40,
     1024 * 1024,
     sealed.length - 1,
-    ...Array.from({ length: 12 }, () => Math.floor(random.next() * sealed.length)),
+    ...Array.from({ length: rounds(12) }, () => Math.floor(random.next() * sealed.length)),
   ]
   for (const end of ends) await assert.rejects(open(sealed.subarray(0, end)), `cut at ${end}`)
   for (const at of [
@@ -63,7 +64,7 @@ test('a truncated, changed or reordered backup is detected', async () => {
     8,
     13,
     30,
-    ...Array.from({ length: 12 }, () => Math.floor(random.next() * sealed.length)),
+    ...Array.from({ length: rounds(12) }, () => Math.floor(random.next() * sealed.length)),
     sealed.length - 1,
   ]) {
     const changed = Buffer.from(sealed)

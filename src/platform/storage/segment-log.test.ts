@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import { after, test } from 'node:test'
 import { randomInt } from '../../base/random.ts'
 import { SeededRandom } from '../clock/seeded-random.ts'
+import { rounds } from '../../../test/support/rounds.ts'
 import { crc32c } from './crc32c.ts'
 import { NodeLogDisk, type LogDisk } from './log-disk.ts'
 import type { LogKey } from './log-seal.ts'
@@ -315,7 +316,7 @@ test('a disk that fills up during a write keeps acknowledged records, and the lo
 
 test('after a machine crash at any operation, acknowledged records survive in order', () => {
   let losses = 0
-  for (let seed = 0; seed < 400; seed++) {
+  for (let seed = 0; seed < rounds(400); seed++) {
     const random = new SeededRandom(seed)
     const disk = new SimulatedLogDisk()
     let acknowledged: string[] = []
@@ -359,7 +360,7 @@ test('after a machine crash at any operation, acknowledged records survive in or
 
 test('unflushed records of a killed process are durable once the next process has read them', () => {
   let unflushed = 0
-  for (let seed = 0; seed < 300; seed++) {
+  for (let seed = 0; seed < rounds(300); seed++) {
     const random = new SeededRandom(seed)
     const disk = new SimulatedLogDisk()
     const log = SegmentLog.open(disk, OPTIONS)
@@ -386,12 +387,12 @@ test('unflushed records of a killed process are durable once the next process ha
     disk.crash(random)
     assert.deepEqual(reopened(disk), read, `seed ${seed}`)
   }
-  assert.ok(unflushed > 50, 'some read what was not acknowledged')
+  assert.ok(unflushed > rounds(50), 'some read what was not acknowledged')
 })
 
 test('a crash during a rewrite leaves the old or the new log', () => {
   const outcomes = new Set<string>()
-  for (let seed = 0; seed < 200; seed++) {
+  for (let seed = 0; seed < rounds(200); seed++) {
     const random = new SeededRandom(seed)
     const disk = new SimulatedLogDisk()
     const log = SegmentLog.open(disk, OPTIONS)
@@ -416,7 +417,7 @@ test('a crash during a rewrite leaves the old or the new log', () => {
 })
 
 test('a crash while segments are dropped never leaves a gap', () => {
-  for (let seed = 0; seed < 100; seed++) {
+  for (let seed = 0; seed < rounds(100); seed++) {
     const random = new SeededRandom(seed)
     const disk = new SimulatedLogDisk()
     const log = SegmentLog.open(disk, OPTIONS)

@@ -1,4 +1,4 @@
-/** One thin path through each feature that has no other test in `npm test`, on a cluster of a manager and a worker. */
+/** One thin path through each feature that has no other end-to-end test, on a cluster of a manager and a worker. */
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
 import { join } from 'node:path'

@@ -9,10 +9,13 @@ export const CI_MINUTES_MAX = 66
 /** A long test starts only if it should end by then. The rest is room for a slow machine. */
 export const LONG_TESTS_END_SECONDS = 62 * 60
 
-/** About five minutes of the simulated world on two cores. */
-const FRESH_SEEDS = 400
+/**
+ * The options of `npm run sim:world`: about five minutes on two cores. The range is fixed, so that a red run is about
+ * the change. New seeds are the job of the nightly run.
+ */
+export const SEED_RANGE = ['--from', '101', '--seeds', '400'] as const
 
-/** npm test and the fresh seeds, on the CI machine. */
+/** npm run test:full and the seeds, on the CI machine. */
 const BEFORE_LONG_TESTS_SECONDS = (17 + 5) * 60
 /** Tests that the change does not touch are worth a shorter wait. */
 const ROTATION_END_SECONDS = 45 * 60
@@ -31,17 +34,12 @@ export function planLanding(): {
 } {
   const landing = presentLanding()
   const choice = chooseLongTests(TEST_FOLDERS, landing, LANDING_BUDGET)
-  const seeds = `fresh seeds: npm run sim:world -- ${freshSeeds().join(' ')}`
+  const seeds = `seeds: npm run sim:world -- ${SEED_RANGE.join(' ')}`
   return {
     tests: [...choice.covering, ...choice.rotating],
     overflow: choice.leftOut,
     lines: [...describeChoice(landing, choice), seeds],
   }
-}
-
-/** The options of `npm run sim:world` for this commit. Each run of one commit has the same. */
-export function freshSeeds(): readonly string[] {
-  return ['--from', String(presentLanding().rotation + 1), '--seeds', String(FRESH_SEEDS)]
 }
 
 function presentLanding(): Landing {

@@ -1,4 +1,4 @@
-/** Every test that `npm test` leaves out, by folder. A landing chooses from these (choose-long-tests.ts). */
+/** Every test that `npm run test:full` leaves out, by folder. A landing chooses from these (choose-long-tests.ts). */
 export interface LongTest {
   /** From the repository's root. */
   readonly file: string
@@ -161,8 +161,8 @@ export const TEST_FOLDERS: readonly TestFolder[] = [
   row('long/installation', {
     covers: `deploy src/machine src/cli/commands/machine test/contracts/machine-drivers package.json
       package-lock.json`,
-    tests: `package-npm:40 package-deb:130 package-cli:40 cloud-drivers:15 cloud-add:23 other-systems:20
-      prometheus-rules:5 adopt:165`,
+    tests: `package-cli:40 package-npm:120 package-deb:130 cloud-drivers:15 cloud-add:23 other-systems:20
+      demo-container:90 prometheus-rules:5 adopt:165 plain-user:300`,
   }),
   row('long/managers', {
     covers: `manager/* manager/raft manager/raft-ts manager/store src/ca src/node src/daemon/manager
@@ -208,13 +208,14 @@ export const TEST_FOLDERS: readonly TestFolder[] = [
   }),
   row('upgrade', {
     covers: 'proto src/api manager/store manager/feature src/features/*',
-    tests: `either-leader:60 one-host:60 mixed-cluster:120 rolling:120 team-access:25 log-search:30 pushed-images:30
+    tests: `either-leader:60 one-host:60 mixed-cluster:120 rolling:150 team-access:25 log-search:30 pushed-images:30
       build-cache:40 ingress-log:40 volumes:40 compose-meaning:45 shared-layers:50 previews:55 cluster-data:60
-      networks:60 http-ingress:65 working-cluster:70 volume-history:185 host-resources:60`,
+      networks:60 http-ingress:65 working-cluster:140 volume-history:185 host-resources:60`,
   }),
   row('machines', {
     covers: 'deploy src/machine src/cli/commands/machine',
-    tests: `machine-origins:60 first-deployment:150 machine-commands:310 cluster:600 adopt:90 from-windows:120
+    tests: `machine-origins:60 setup:60 manual-quickstart:300
+      first-deployment:150 machine-commands:310 cluster:600 adopt:90 from-windows:120
       system-services:150 local-driver:300 shared-storage:300 crowded:500 machine-patch:520 release:520
       manual:300 memory-reserve:260 security-modules:400 reachability:540 arm64:600`,
   }),

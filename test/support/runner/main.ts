@@ -1,5 +1,5 @@
 /**
- * Runs the tests; start.sh installs and builds before. `main.js WHAT [--concurrency N] [WORD…]`: with words, only files
+ * Runs the tests; start.cjs installs and builds first. `main.js WHAT [--concurrency N] [WORD…]`: with words, only files
  * with one of them in their names. The last line is "N passed, N failed". `--list` only prints the long tests that a
  * landing would run.
  */
@@ -7,6 +7,7 @@ import { randomUUID } from 'node:crypto'
 import { parseArgs } from 'node:util'
 import { messageOf } from '../../../src/base/errors.ts'
 import { CI_MINUTES_MAX, planLanding } from './ci.ts'
+import { findLacks } from './needs.ts'
 import { isPlan, PLANS } from './plans.ts'
 import { TestRun } from './test-run.ts'
 
@@ -34,6 +35,9 @@ const run = new TestRun({
   id: randomUUID(),
   print: lines => lines.forEach(line => console.log(line)),
   words,
+  lacks: what === 'test' ? findLacks() : [],
+  isCi: !['', '0', 'false'].includes(process.env['CI'] ?? ''),
+  sharesMachine: what === 'test',
   concurrency: values.concurrency === undefined ? undefined : Number(values.concurrency),
 })
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.once(signal, () => run.stop(signal))

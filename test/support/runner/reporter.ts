@@ -9,11 +9,12 @@ export interface TestEvent {
   readonly data: {
     readonly name?: string
     readonly file?: string
+    readonly nesting?: number
     readonly line?: number
     readonly column?: number
     readonly skip?: string | boolean
     readonly todo?: string | boolean
-    readonly details?: { readonly type?: string; readonly error?: unknown }
+    readonly details?: { readonly type?: string; readonly error?: unknown; readonly duration_ms?: number }
   }
 }
 
@@ -23,7 +24,8 @@ export { report as default }
 async function* report(events: AsyncIterable<TestEvent>): AsyncGenerator<string> {
   for await (const event of events) {
     const result = readEvent(event)
-    if (result !== undefined) yield `${JSON.stringify(result)}\n`
+    const seconds = event.data.nesting === 0 ? (event.data.details?.duration_ms ?? 0) / 1000 : 0
+    if (result !== undefined) yield `${JSON.stringify({ ...result, seconds })}\n`
   }
 }
 

@@ -10,12 +10,12 @@ export interface Flaky {
 export async function retryKnownFlaky(
   results: readonly FileResult[],
   known: readonly string[],
-  run: (file: string) => Promise<FileResult>,
+  run: (file: string) => Promise<readonly FileResult[]>,
 ): Promise<{ readonly files: readonly FileResult[]; readonly flaky: readonly Flaky[] }> {
   const files = [...results]
   const flaky: Flaky[] = []
   for (const first of results.filter(({ file, failures }) => failures.length > 0 && known.includes(file))) {
-    const second = await run(first.file)
+    const [second = first] = await run(first.file)
     files[files.indexOf(first)] = second
     if (second.failures.length === 0) flaky.push({ file: first.file, first })
   }

@@ -2,33 +2,39 @@ import { spawn } from 'node:child_process'
 import { closeSync, existsSync, mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { fileURLToPath } from 'node:url'
 import { builtFile } from './test-files.ts'
 import type { FileRun } from './test-result.ts'
 
 const REPORTER = new URL('./reporter.js', import.meta.url).href
+const BATCH = fileURLToPath(new URL('./batch-main.js', import.meta.url))
 const KILL_AFTER_MS = 10_000
 
 export interface RunFileOptions {
+  /** Further files that run in the same process (batches.ts). */
+  readonly others?: readonly string[]
   readonly lowPriority?: boolean
   readonly env?: Readonly<Record<string, string>>
   /** Ends the process; what it left on the machine is the caller's. */
   readonly signal: AbortSignal
-  /** Called with the id of the process that runs the file. */
-  readonly onStart?: (pid: number) => void
+  /** Called with the id of the process that runs the file, and a reader of its results so far. */
+  readonly onStart?: (pid: number, readResults: () => string) => void
 }
 
-/** Runs one test file in a process of its own. */
+/** Runs one test file, or a batch that begins with it, in a new process. */
 export async function runFile(file: string, options: RunFileOptions): Promise<FileRun> {
   const folder = mkdtempSync(join(tmpdir(), 'shoal-test-'))
   const [results, output] = [join(folder, 'results'), join(folder, 'output')]
   const beganMs = performance.now()
   try {
-    const fault = await runToEnd(builtFile(file), results, output, options)
+    const { others = [] } = options
+    const script = others.length === 0 ? [builtFile(file)] : [BATCH, file, ...others]
+    const fault = await runToEnd(script, results, output, options)
     return {
       file,
       seconds: (performance.now() - beganMs) / 1000,
       fault,
-      results: existsSync(results) ? readFileSync(results, 'utf8') : '',
+      results: readIfExists(results),
       output: readFileSync(output, 'utf8'),
     }
   } finally {
@@ -36,14 +42,16 @@ export async function runFile(file: string, options: RunFileOptions): Promise<Fi
   }
 }
 
+const readIfExists = (path: string): string => (existsSync(path) ? readFileSync(path, 'utf8') : '')
+
 /** The output goes to a file, because daemons that a test leaves running would hold a pipe open. */
 async function runToEnd(
-  built: string,
+  script: readonly string[],
   results: string,
   output: string,
   { lowPriority = false, env = {}, signal, onStart }: RunFileOptions,
 ): Promise<string | undefined> {
-  const node = [process.execPath, `--test-reporter=${REPORTER}`, `--test-reporter-destination=${results}`, built]
+  const node = [process.execPath, `--test-reporter=${REPORTER}`, `--test-reporter-destination=${results}`, ...script]
   const [program = '', ...args] = lowPriority ? ['nice', '-n', '19', ...node] : node
   const descriptor = openSync(output, 'w')
   const child = spawn(program, args, {
@@ -51,10 +59,10 @@ async function runToEnd(
     env: { SHOAL_BUNDLES: '0', ...process.env, ...env },
     stdio: ['ignore', descriptor, descriptor],
     // Ctrl-C reaches the runner alone, which takes down what the file has made.
-    detached: true,
+    detached: process.platform !== 'win32',
   })
   closeSync(descriptor)
-  if (child.pid !== undefined) onStart?.(child.pid)
+  if (child.pid !== undefined) onStart?.(child.pid, () => readIfExists(results))
   let killer: NodeJS.Timeout | undefined
   const stop = (): void => {
     child.kill()

@@ -1,3 +1,4 @@
+import { formBatches, splitBatch } from './batches.ts'
 import { KNOWN_FLAKY } from './exceptions.ts'
 import { longTestOf } from './long-tests.ts'
 import { retryKnownFlaky, type Flaky } from './retry.ts'
@@ -9,10 +10,11 @@ import type { FileRun } from './test-result.ts'
 export interface Suite {
   readonly name: string
   readonly files: readonly string[]
-  /** How many files run at a time. */
+  /** How many processes run at a time. */
   readonly concurrency: number
   /** Its tests use real hosts. They take long, so each file is reported when it ends. */
   readonly onHosts?: boolean
+  readonly sharesProcesses?: boolean
   readonly lowPriority?: boolean
   readonly env?: Readonly<Record<string, string>>
 }
@@ -36,6 +38,7 @@ export interface SuiteOptions {
 
 /** Room for a slow machine, and for what a first run has to build or download. */
 const FILE_SECONDS_MIN = 600
+const SHARING_FILE_SECONDS = 5
 const LONG_FILE_FACTOR = 2
 
 /** Against a file that hangs. */
@@ -49,31 +52,33 @@ export async function runSuite(suite: Suite, runFile: RunFile, options: SuiteOpt
     secondsMaxOf = fileSecondsMax,
   } = options
   const beganMs = performance.now()
-  const run = async (file: string): Promise<FileResult> => {
-    const seconds = secondsMaxOf(file)
+  const run = async (batch: readonly string[]): Promise<readonly FileResult[]> => {
+    const [file = '', ...others] = batch
+    const seconds = secondsMaxOf(file) + others.length * SHARING_FILE_SECONDS
     const limit = new AbortController()
     const timer = setTimeout(() => limit.abort(`the limit of ${seconds} s for this file`), seconds * 1000)
     try {
-      return readFileRun(await runFile(file, { ...suite, signal: AbortSignal.any([signal, limit.signal]) }))
+      const ended = await runFile(file, { ...suite, others, signal: AbortSignal.any([signal, limit.signal]) })
+      return (others.length === 0 ? [ended] : splitBatch(batch, ended)).map(readFileRun)
     } finally {
       clearTimeout(timer)
     }
   }
   const first = await runAll(suite, run, file => !signal.aborted && mayStart(file))
-  const { files, flaky } = await retryKnownFlaky(first, signal.aborted ? [] : knownFlaky, run)
+  const { files, flaky } = await retryKnownFlaky(first, signal.aborted ? [] : knownFlaky, file => run([file]))
   return { name: suite.name, seconds: (performance.now() - beganMs) / 1000, files, flaky }
 }
 
 async function runAll(
-  { files, concurrency }: Suite,
-  run: (file: string) => Promise<FileResult>,
+  { files, concurrency, sharesProcesses = false }: Suite,
+  run: (batch: readonly string[]) => Promise<readonly FileResult[]>,
   mayStart: (file: string) => boolean,
 ): Promise<readonly FileResult[]> {
-  const waiting = [...files]
+  const waiting = sharesProcesses ? [...formBatches(files)] : files.map(file => [file])
   const results: FileResult[] = []
   const work = async (): Promise<void> => {
-    for (let file = waiting.shift(); file !== undefined; file = waiting.shift())
-      if (mayStart(file)) results.push(await run(file))
+    for (let batch = waiting.shift(); batch !== undefined; batch = waiting.shift())
+      if (batch.every(mayStart)) results.push(...(await run(batch)))
   }
   await Promise.all(Array.from({ length: concurrency }, work))
   return results

@@ -16,7 +16,8 @@ test('a test file belongs to the suite of its folder', () => {
     Object.entries(suitesOf([file])).find(([, { files }]) => files.length > 0)?.[0]
   const expected: Readonly<Record<string, SuiteName>> = {
     'manager/raft-ts/src/raft.test.ts': 'unit',
-    'test/simulation/history/check.test.ts': 'unit',
+    'test/simulation/history/check.test.ts': 'contracts',
+    'test/hosts/tour.test.ts': 'tour',
     'test/simulation/core/core.test.ts': 'simulation',
     'test/hosts/end-to-end/build.test.ts': 'end-to-end',
     'test/hosts/long/compose/stacks.test.ts': 'long',

@@ -1,5 +1,5 @@
 import type { Flaky } from './retry.ts'
-import type { SuiteResult } from './run-suite.ts'
+import type { Suite, SuiteResult } from './run-suite.ts'
 import type { Failure, FileRun } from './test-result.ts'
 
 /** What a check or a suite of tests has shown. */
@@ -29,6 +29,12 @@ export function outcomeOfSuite({ name, files, flaky }: SuiteResult): Outcome {
 /** Printed when a test file has ended. */
 export const describeFileRun = ({ file, seconds, fault }: FileRun): string =>
   `${`${seconds.toFixed(1)} s`.padStart(13)} ${file}${fault === undefined ? '' : ` ${fault}`}`
+
+/** Printed while a suite runs. @param seconds since the start of the whole run */
+export function describeProgress({ name, files }: Suite, done: number, seconds: number): string {
+  const state = files.length > 1 ? `${done} of ${files.length} files` : 'running'
+  return `${`${Math.round(seconds)} s`.padStart(13)} ${name}: ${state}`
+}
 
 /** Printed when a suite has ended. */
 export function describeSuite(result: SuiteResult): readonly string[] {

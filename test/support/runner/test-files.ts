@@ -1,5 +1,5 @@
 import { readdirSync } from 'node:fs'
-import { join } from 'node:path'
+import { join, sep } from 'node:path'
 
 const FOLDERS = ['src', 'agent', 'manager', 'test']
 const RAFT = 'manager/raft-ts/'
@@ -8,8 +8,9 @@ const RAFT = 'manager/raft-ts/'
 export function listTestFiles(root = '.'): readonly string[] {
   return FOLDERS.flatMap(folder =>
     readdirSync(join(root, folder), { recursive: true, encoding: 'utf8' })
+      .map(name => name.replaceAll(sep, '/'))
       .filter(name => name.endsWith('.test.ts') && !/(^|\/)(dist|node_modules)\//.test(name))
-      .map(name => join(folder, name)),
+      .map(name => `${folder}/${name}`),
   ).sort()
 }
 

@@ -4,6 +4,8 @@ import { isExpectedSkip } from './exceptions.ts'
 export interface TestResult {
   readonly test: string
   readonly kind: 'passed' | 'failed' | 'skipped'
+  /** Zero for a subtest, whose time is part of its parent's. */
+  readonly seconds?: number
   /** Why it was skipped. */
   readonly reason?: string
   /** Where it failed: a source file and a line. */

@@ -1,13 +1,23 @@
+import { countEnded } from './batches.ts'
 import { check, outcomeOfCheck, type CheckOptions } from './check.ts'
 import { nameOf } from './choose-long-tests.ts'
-import { freshSeeds, LONG_TESTS_END_SECONDS, planLanding } from './ci.ts'
+import { LONG_TESTS_END_SECONDS, planLanding, SEED_RANGE } from './ci.ts'
 import { MARK, markedProcesses, takeDownLeftovers, type MarkedProcess } from './leftovers.ts'
 import { findWrongSeconds, longTestOf } from './long-tests.ts'
+import { describeLeftOut, type Lack } from './needs.ts'
 import type { Step } from './plans.ts'
 import { runFile } from './run-file.ts'
 import { runSuite, type Suite } from './run-suite.ts'
-import { narrow, suitesOf } from './suites.ts'
-import { describeCheck, describeFileRun, describeRun, describeSuite, outcomeOfSuite, type Outcome } from './summary.ts'
+import { narrow, suitesOf, withAllRounds } from './suites.ts'
+import {
+  describeCheck,
+  describeFileRun,
+  describeProgress,
+  describeRun,
+  describeSuite,
+  outcomeOfSuite,
+  type Outcome,
+} from './summary.ts'
 import { listTestFiles } from './test-files.ts'
 import { listTraces, newTraces } from './traces.ts'
 
@@ -18,6 +28,11 @@ interface TestRunOptions {
   readonly words: readonly string[]
   /** Files at a time, instead of each suite's own number. */
   readonly concurrency: number | undefined
+  /** Files that these affect are left out, which in CI is a failure. */
+  readonly lacks: readonly Lack[]
+  readonly isCi: boolean
+  /** Docker or the demo may be at work beside the run, so new mounts and namespaces need not be its leftovers. */
+  readonly sharesMachine: boolean
 }
 
 const CHECKS = [
@@ -28,9 +43,12 @@ const CHECKS = [
   ['layout (npm run format)', 'npm', 'run', '--silent', 'format:check'],
 ] as const
 
+const FEW_SEEDS = ['--from', '21', '--seeds', '4', '--workers', '1']
+
 /** What was just killed takes a moment to go. */
 const TRACES_TRIES = 20
 const TRACES_PAUSE_MS = 500
+const PROGRESS_MS = 10_000
 
 /** One run of a plan, from the first check to the summary. */
 export class TestRun {
@@ -39,6 +57,7 @@ export class TestRun {
   readonly #outcomes: Outcome[] = []
   readonly #stopped = new AbortController()
   readonly #pids: number[] = []
+  readonly #leftOut: string[] = []
   readonly #beganMs = performance.now()
   #marked: readonly MarkedProcess[] = []
   /** Test files. */
@@ -56,16 +75,25 @@ export class TestRun {
 
   /** @returns whether all is well */
   async complete(plan: readonly (readonly Step[])[]): Promise<boolean> {
-    const before = listTraces()
+    const before = this.#options.sharesMachine ? undefined : listTraces()
     for (const steps of plan) await Promise.all(steps.map(async step => this.#complete(step)))
     if (this.#stopped.signal.aborted) await this.#takeDownLeftovers()
-    this.#reportCheck(outcomeOfCheck('the run left nothing behind', await this.#tracesSince(before)))
+    if (before !== undefined)
+      this.#reportCheck(outcomeOfCheck('the run left nothing behind', await this.#tracesSince(before)))
     await this.#takeDownLeftovers()
     const mayBeEmpty = plan.flat().includes('overflow') && this.#options.words.length === 0
-    if (this.#ran === 0 && !mayBeEmpty && !this.#stopped.signal.aborted)
+    if (this.#ran + this.#leftOut.length === 0 && !mayBeEmpty && !this.#stopped.signal.aborted)
       this.#reportCheck(outcomeOfCheck('there is a test to run', ['no test file has such a name']))
+    this.#reportLeftOut()
     this.#options.print(describeRun(this.#outcomes))
     return this.#outcomes.every(({ failures }) => failures.length === 0)
+  }
+
+  #reportLeftOut(): void {
+    const { lacks, isCi, print } = this.#options
+    const lines = describeLeftOut(this.#leftOut, lacks)
+    if (isCi && lines.length > 0) this.#reportCheck(outcomeOfCheck('in CI, no test is left out', lines))
+    else print(lines)
   }
 
   async #takeDownLeftovers(): Promise<void> {
@@ -78,7 +106,9 @@ export class TestRun {
     const hasWords = this.#options.words.length > 0
     if (step === 'checks') await (hasWords ? undefined : this.#completeChecks())
     else if (step === 'switched-off') await (hasWords ? undefined : this.#completeSwitchedOff())
-    else if (step === 'fresh-seeds') await (hasWords ? undefined : this.#completeFreshSeeds())
+    else if (step === 'few-seeds') await (hasWords ? undefined : this.#completeSeeds(FEW_SEEDS))
+    else if (step === 'seed-range') await (hasWords ? undefined : this.#completeSeeds(SEED_RANGE))
+    else if (step === 'all-rounds') await this.#completeSuite(withAllRounds(this.#suites.unit))
     else if (step === 'chosen') await this.#completeChosen()
     else if (step === 'overflow') await this.#completeOverflow()
     else await this.#completeSuite(this.#suites[step])
@@ -95,8 +125,7 @@ export class TestRun {
     }
   }
 
-  async #completeFreshSeeds(): Promise<void> {
-    const options = freshSeeds()
+  async #completeSeeds(options: readonly string[]): Promise<void> {
     const title = `the simulated world keeps all guarantees (npm run sim:world -- ${options.join(' ')})`
     this.#reportCheck(await check(title, this.#checkOptions, 'node', 'dist/test/simulation/world/main.js', ...options))
   }
@@ -108,19 +137,34 @@ export class TestRun {
   }
 
   async #completeSuite(whole: Suite, mayStart?: (file: string) => boolean): Promise<readonly string[]> {
-    const { id, words, print } = this.#options
-    const suite = narrow(whole, words)
+    const { id, words, print, lacks } = this.#options
+    const { files } = narrow(whole, words)
+    this.#leftOut.push(...files.filter(file => lacks.some(({ affects }) => affects(file))))
+    const suite = { ...whole, files: files.filter(file => !this.#leftOut.includes(file)) }
     if (suite.files.length === 0) return []
+    /** How many files each process has ended, by its first file. */
+    const counters = new Map<string, () => number>()
+    const showProgress = (): void => {
+      const done = [...counters.values()].reduce((sum, count) => sum + count(), 0)
+      print([describeProgress(suite, done, (performance.now() - this.#beganMs) / 1000)])
+    }
+    showProgress()
+    const ticker = suite.onHosts || suite.lowPriority ? undefined : setInterval(showProgress, PROGRESS_MS)
     const result = await runSuite(
       { ...suite, concurrency: this.#options.concurrency ?? suite.concurrency, env: { ...suite.env, [MARK]: id } },
       async (file, options) => {
-        const run = await runFile(file, { ...options, onStart: pid => this.#pids.push(pid) })
+        const onStart = (pid: number, readResults: () => string): void => {
+          this.#pids.push(pid)
+          counters.set(file, () => countEnded(readResults()))
+        }
+        const run = await runFile(file, { ...options, onStart })
+        counters.set(file, () => 1 + (options.others?.length ?? 0))
         // Minutes pass between them.
         if (suite.onHosts === true) print([describeFileRun(run)])
         return run
       },
       { signal: this.#stopped.signal, mayStart },
-    )
+    ).finally(() => clearInterval(ticker))
     this.#ran += result.files.length
     this.#outcomes.push(outcomeOfSuite(result))
     print([...describeSuite(result), ...findWrongSeconds(result.files)])

@@ -1,4 +1,4 @@
-/** The tests of the proxy once more, with the HAProxy of newer Debian suites. `npm test` runs them with the host's. */
+/** The tests of the proxy once more, with the HAProxy of newer Debian suites. They usually run with the host's. */
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
