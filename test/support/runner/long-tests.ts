@@ -162,7 +162,7 @@ export const TEST_FOLDERS: readonly TestFolder[] = [
     covers: `deploy src/machine src/cli/commands/machine test/contracts/machine-drivers package.json
       package-lock.json`,
     tests: `package-cli:40 package-npm:120 package-deb:130 cloud-drivers:15 cloud-add:23 other-systems:20
-      demo-container:90 prometheus-rules:5 adopt:165 plain-user:300`,
+      demo-container:90 prometheus-rules:5 adopt:165 plain-user:360`,
   }),
   row('long/managers', {
     covers: `manager/* manager/raft manager/raft-ts manager/store src/ca src/node src/daemon/manager
@@ -174,7 +174,7 @@ export const TEST_FOLDERS: readonly TestFolder[] = [
   }),
   row('long/manual', {
     covers: 'src/cli',
-    tests: `https:15 site:300 tutorial:80 deploy:25 volume-backups:90 troubleshooting:60 updates:55 volumes:35
+    tests: `https:15 site:450 tutorial:80 deploy:25 volume-backups:90 troubleshooting:60 updates:55 volumes:35
       access:25 alerts:15 backup-and-recovery:35 builds:25 certificates:10 ci:20 dashboard:10 disks:10 git:20 gpus:10
       image-updates:10 laptops:40 logs:30 monitoring:10 moving-from-compose:40 networks:20 nodes:35 one-off-tasks:15
       previews:20 secrets:20 services-and-stacks:35 shared-storage:15`,
@@ -210,7 +210,7 @@ export const TEST_FOLDERS: readonly TestFolder[] = [
     covers: 'proto src/api manager/store manager/feature src/features/*',
     tests: `either-leader:60 one-host:60 mixed-cluster:120 rolling:150 team-access:25 log-search:30 pushed-images:30
       build-cache:40 ingress-log:40 volumes:40 compose-meaning:45 shared-layers:50 previews:55 cluster-data:60
-      networks:60 http-ingress:65 working-cluster:140 volume-history:185 host-resources:60`,
+      networks:60 http-ingress:65 working-cluster:180 volume-history:185 host-resources:60`,
   }),
   row('machines', {
     covers: 'deploy src/machine src/cli/commands/machine',
