@@ -59,7 +59,7 @@ export async function buildPackage(
   const downloads = join(work, architecture)
   parts.report(host.hostname, 'package', `downloading Node.js for ${architecture} to this computer`)
   await runScript([join(source, 'deploy/package/download.mjs'), architecture, downloads], parts)
-  parts.report(host.hostname, 'package', 'building it on this host, which takes a minute or two')
+  parts.report(host.hostname, 'package', 'building it on the server, which can take a few minutes')
   const script = withArguments(PACKAGE_MANAGER + BUILD, architecture)
   const encoded = await host.run(script, { input: packFolders({ source, downloads }) })
   mkdirSync(dirname(file), { recursive: true })
