@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { chmodSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { after, before, test } from 'node:test'
 import { run, type Output } from '../../../support/lab.ts'
 import { AS_NOBODY, cloneForNobody } from '../../../support/plain-user.ts'
@@ -17,8 +17,10 @@ before(() => {
 after(() => rmSync(home, { recursive: true }))
 
 /** `CC=false` stands for a missing compiler. */
+const VARIABLES = [`HOME=${home}`, `PATH=${dirname(process.execPath)}:/usr/bin:/bin`, 'CC=false']
+
 async function type(...words: readonly string[]): Promise<Output> {
-  return run('env', [...AS_NOBODY, '-C', join(home, 'shoal'), `HOME=${home}`, 'CC=false', ...words], {
+  return run('env', [...AS_NOBODY, '-C', join(home, 'shoal'), ...VARIABLES, ...words], {
     timeoutMs: RUN_MS,
   })
 }
