@@ -1,4 +1,5 @@
 /** batch-main.js FILE…: runs the tests of several files in this process, each after a test that marks its start. */
+import assert from 'node:assert/strict'
 import asyncHooks, { type AsyncHook } from 'node:async_hooks'
 import { pathToFileURL } from 'node:url'
 import { FILE_MARK } from './batches.ts'
@@ -23,7 +24,7 @@ const loaded = new Promise<void>(resolve => (release = resolve))
 for (const file of process.argv.slice(2)) {
   void test(FILE_MARK, async () => loaded)
   await import(pathToFileURL(builtFile(file)).href).catch((error: unknown) => {
-    void test(`${file} loads`, () => Promise.reject(error))
+    void test(`${file} loads`, () => assert.ifError(error))
   })
 }
 release()
