@@ -25,7 +25,9 @@ test('the packages that product code imports, and no others, are declared as dep
 })
 
 test('raft-ts is our workspace and travels inside the npm package, so no installation asks a registry for it', () => {
-  assert.deepEqual([raft, bundleDependencies], ['file:manager/raft-ts', ['raft-ts']])
+  const { packages } = JSON.parse(readFileSync('package-lock.json', 'utf8')) as Lock
+  assert.deepEqual(packages['node_modules/raft-ts'], { resolved: 'manager/raft-ts', link: true })
+  assert.deepEqual([raft, bundleDependencies], [packages['manager/raft-ts']?.version, ['raft-ts']])
 })
 
 test('the copy of each library that gets bundled has the declared version, and is audited', () => {
