@@ -8,7 +8,9 @@ import { FakeNetworkKernel } from '../../kernel/fake-network-kernel.ts'
 import { createLinuxNetworkKernel } from '../../kernel/linux/linux-network-kernel.ts'
 import { DnsServer, RESOLVER_ADDRESS } from './dns-server.ts'
 
-test('on a kernel that cannot translate addresses the resolver takes port 53 itself', async () => {
+const skip = process.getuid?.() === 0 ? false : 'needs root for port 53'
+
+test('on a kernel that cannot translate addresses the resolver takes port 53 itself', { skip }, async () => {
   const kernel = new FakeNetworkKernel()
   kernel.nft.run = async () => Promise.reject(new Error('Operation not supported'))
   // Any namespace's loopback will do.
