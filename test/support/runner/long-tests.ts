@@ -74,7 +74,7 @@ export const TEST_FOLDERS: readonly TestFolder[] = [
     covers: 'src/features/ingress agent/haproxy src/api/swarm/http src/platform/acme src/base/go-regexp agent/monitor',
     tests: `http-routes:65 differential-traefik:45 http-certificates:100 http-probes:10 http-authority:20
       http-access-log:25 http-check:40 http-any-labels:45 http-applications:60 http-leftovers:60
-      http-proxy-versions:60 http-proxy-updates:75 lego-versions:25 http-wildcards:80 http-handover:150`,
+      http-proxy-versions:200 http-proxy-updates:75 lego-versions:25 http-wildcards:80 http-handover:150`,
     related: 'upgrade/http-ingress upgrade/ingress-log upgrade/cluster-data',
   }),
   row('long/layer-sharing', {
@@ -115,7 +115,7 @@ export const TEST_FOLDERS: readonly TestFolder[] = [
   }),
   row('long/clients', {
     covers: 'src/cli src/client src/http src/daemon/api src/daemon/task-access manager/task-access deploy/package/cli',
-    tests: `same-as-docker:20 current-clients:30 client-habits:12 compose-projects:30 containers-on-any-node:15
+    tests: `same-as-docker:20 current-clients:65 client-habits:12 compose-projects:30 containers-on-any-node:15
       newest-clients:25 old-clients:20 sdk-dockerode:15 sdk-go:20 sdk-compose:30 windows:100`,
   }),
   row('long/tools', {
@@ -132,7 +132,7 @@ export const TEST_FOLDERS: readonly TestFolder[] = [
   row('long/compose', {
     covers: `src/compose src/cli/up src/cli/stack src/cli/commands/compose src/daemon/stack-files
       manager/stack`,
-    tests: `up:150 stacks:20 apps:40 changed-secrets:25 compose-files:10 compose-commands:130 project-files:50
+    tests: `up:190 stacks:20 apps:40 changed-secrets:25 compose-files:10 compose-commands:130 project-files:50
       running-files:15 sops-format:10 sops:30 stack-failures:20 stack-keys:20 stack-files:30
       up-as-compose:240 up-faults:330`,
     related: 'upgrade/compose-meaning',
@@ -161,8 +161,8 @@ export const TEST_FOLDERS: readonly TestFolder[] = [
   row('long/installation', {
     covers: `deploy src/machine src/cli/commands/machine test/contracts/machine-drivers package.json
       package-lock.json`,
-    tests: `package-cli:40 package-npm:120 package-deb:130 cloud-drivers:15 cloud-add:23 other-systems:20
-      demo-container:90 prometheus-rules:5 adopt:165 plain-user:360`,
+    tests: `package-cli:70 package-npm:120 package-deb:130 cloud-drivers:15 cloud-add:23 other-systems:20
+      demo-container:90 prometheus-rules:5 adopt:165 plain-user:260`,
   }),
   row('long/managers', {
     covers: `manager/* manager/raft manager/raft-ts manager/store src/ca src/node src/daemon/manager
@@ -174,7 +174,7 @@ export const TEST_FOLDERS: readonly TestFolder[] = [
   }),
   row('long/manual', {
     covers: 'src/cli',
-    tests: `https:15 site:450 tutorial:80 deploy:25 volume-backups:90 troubleshooting:60 updates:55 volumes:35
+    tests: `https:15 site:350 tutorial:120 deploy:25 volume-backups:90 troubleshooting:60 updates:55 volumes:35
       access:25 alerts:15 backup-and-recovery:35 builds:25 certificates:10 ci:20 dashboard:10 disks:10 git:20 gpus:10
       image-updates:10 laptops:40 logs:30 monitoring:10 moving-from-compose:40 networks:20 nodes:35 one-off-tasks:15
       previews:20 secrets:20 services-and-stacks:35 shared-storage:15`,
@@ -214,7 +214,7 @@ export const TEST_FOLDERS: readonly TestFolder[] = [
   }),
   row('machines', {
     covers: 'deploy src/machine src/cli/commands/machine',
-    tests: `machine-origins:60 setup:60 manual-quickstart:400
+    tests: `machine-origins:200 setup:30 manual-quickstart:400
       first-deployment:150 machine-commands:310 cluster:600 adopt:90 from-windows:120
       system-services:150 local-driver:300 shared-storage:300 crowded:500 machine-patch:520 release:520
       manual:300 memory-reserve:260 security-modules:400 reachability:540 arm64:600`,

@@ -44,7 +44,7 @@ const listeners = async (port: number): Promise<readonly string[]> =>
 const daemonWith = (execRoot: string, pidFile: string, host: string): readonly string[] => [
   ...[join(process.cwd(), 'deploy/bin/shoal'), 'daemon'],
   ...['--data-root', join(folder(), 'data'), '--exec-root', join(folder(), execRoot), '--pidfile', pidFile],
-  ...['-H', host],
+  ...['-H', host, '--cgroup-parent', `/${lab.name}-lab/h1`],
 ]
 const dockerInHost = (...args: readonly string[]): Promise<Output> => lab.lab('exec', '1', 'docker', ...args)
 
@@ -462,14 +462,7 @@ test(
     })
     await eventually('the supervisor listens', WAIT_MS, async () => (told.includes('listening') ? true : undefined))
     const pidFile = join(folder(), 'shoal.pid')
-    const args = [
-      '-e',
-      ACTIVATE,
-      socket,
-      ...daemonWith('exec', pidFile, 'fd://'),
-      '--cgroup-parent',
-      `/${lab.name}-lab/h1`,
-    ]
+    const args = ['-e', ACTIVATE, socket, ...daemonWith('exec', pidFile, 'fd://')]
     const daemon = spawn('bash', [lab.script, 'exec', '1', 'perl', ...args], {
       env: { ...process.env, LAB: lab.name, NOTIFY_SOCKET: notify },
       stdio: ['ignore', 'ignore', 'pipe'],
