@@ -1,3 +1,4 @@
+import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Volume, VolumeCreateOptions } from '../../../src/api/engine/engine-json.ts'
 import { isDiskFull, messageOf, ShoalError } from '../../../src/base/errors.ts'
@@ -419,13 +420,13 @@ export class LocalVolumes implements Volumes {
     const target = await this.acquire(name, user)
     try {
       await this.#locks.run(name, async () => {
-        if (subpath !== undefined) return fillSubpath(source, { data: target, subpath }, this.#options)
+        if (subpath !== undefined) return fillSubpath(source, { data: target, subpath }, user, this.#options)
         if (!(await wantsCopyUp(source, target))) return
         const record = this.#get(name)
-        const isAlone = this.#active.get(name)?.size === 1
+        const isAlone = this.#active.get(name)?.size === 1 && (await readdir(target)).length === 0
         if (record.driver === undefined && !isMountedVolume(record.options ?? {}) && isAlone)
           await fillAtOnce(source, target, this.#options)
-        else await copyUp(source, target, this.#options)
+        else await copyUp(source, target, user, this.#options)
       })
     } finally {
       await this.release(name, user)
