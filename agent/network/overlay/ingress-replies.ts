@@ -5,13 +5,14 @@ import type { NetworkKernel } from '../../kernel/network-kernel.ts'
 import type { SandboxRecord } from '../network-records.ts'
 import { ClientReplies } from './client-replies.ts'
 import type { Overlays } from './overlays.ts'
-import { hasSamePaths, replyPaths, type ReplyPaths } from './reply-paths.ts'
+import { hasSamePaths, hostnameRules, replyPaths, type ReplyPaths } from './reply-paths.ts'
 
 /**
  * Reply routing of containers on the ingress network: replies return through the host that forwarded the client's
  * packets. Follows the ingress network's table.
  */
 export class IngressReplies {
+  readonly #kernel: NetworkKernel
   readonly #overlays: Overlays
   readonly #logger: Logger
   readonly #replies: ClientReplies
@@ -19,6 +20,7 @@ export class IngressReplies {
   readonly #applied = new WeakMap<SandboxRecord, OverlayTable>()
 
   constructor(options: { readonly kernel: NetworkKernel; readonly overlays: Overlays; readonly logger: Logger }) {
+    this.#kernel = options.kernel
     this.#overlays = options.overlays
     this.#logger = options.logger
     this.#replies = new ClientReplies(options.kernel)
@@ -30,6 +32,17 @@ export class IngressReplies {
     if (paths.length === 0) return
     const previous = isAgain ? this.#paths(record, id => this.#overlays.previousTable(id)) : undefined
     await this.#replies.open(record.netnsPath, paths, { isAgain, previous })
+    if (!isAgain) await this.#forwardToHostname(record, paths)
+  }
+
+  /** A kernel without the module nft_socket refuses these rules, which only few servers need. */
+  async #forwardToHostname({ netnsPath, endpoints }: SandboxRecord, paths: readonly ReplyPaths[]): Promise<void> {
+    const named = endpoints.find(({ isHidden, link }) => !isHidden && link !== paths[0]?.link)
+    const rules = paths.map(each => hostnameRules(each, each.family === 4 ? named?.address : named?.address6)).join('')
+    if (rules === '') return
+    await this.#kernel.nft
+      .run(netnsPath, rules)
+      .catch((err: unknown) => this.#logger.warn('a server that listens only on its host name is unreachable', { err }))
   }
 
   /** Applies the current table. A failure in one container must not stop the others; the next table retries it. */

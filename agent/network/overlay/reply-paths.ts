@@ -117,6 +117,23 @@ export function replyRules(paths: ReplyPaths, isAgain: boolean): string {
 ${hostElements('add', paths, paths.hosts)}`
 }
 
+/**
+ * Rules for a server that listens on the address of its host name, as Next.js does, while its clients arrive on the
+ * ingress network. A connection that finds no listener there goes to that address.
+ */
+export function hostnameRules({ family, link, address }: ReplyPaths, named: string | undefined): string {
+  if (!named) return ''
+  const ip = family === 4 ? 'ip' : 'ip6'
+  return `table ${ip} shoal_hostname {
+  chain incoming {
+    type nat hook prerouting priority -90; policy accept
+    socket transparent <= 1 accept comment "matches any socket"
+    iifname "${link}" ${ip} daddr ${address} meta l4proto tcp dnat to ${named}
+  }
+}
+`
+}
+
 /** Deletes the table. */
 export function noReplyRules(paths: Pick<ReplyPaths, 'family'>): string {
   return `table ${tableOf(paths)}\ndelete table ${tableOf(paths)}\n`
