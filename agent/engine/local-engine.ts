@@ -204,7 +204,7 @@ export async function createLocalEngine(options: LocalEngineOptions): Promise<Lo
       const container = table.all().find(({ record }) => record.id === id)
       return container === undefined ? undefined : runner.cgroupPath(container)
     },
-    staleBindWarnings: () => staleBindWarnings(table, parts.binds, parts.launcher),
+    staleBindWarnings: () => staleBindWarnings(table, parts.binds, parts.launcher, volumes.index),
     imageStore: images,
     imageCleaner,
     pruneDownloads: () => parts.downloads.prune(),

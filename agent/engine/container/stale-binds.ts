@@ -1,17 +1,33 @@
 import type { Launcher } from '../runtime/launcher.ts'
-import type { BindSources } from './create/bind-sources.ts'
+import { isBindVolume } from '../volume/local-options.ts'
+import type { VolumeRecords } from '../volume/volume-records.ts'
+import { isSameFile, type BindSources } from './create/bind-sources.ts'
+import type { ContainerMount } from './record/container-record.ts'
 import type { ContainerTable } from './record/container-table.ts'
 
 /** Names the running containers that got a folder of dockerd at their start, and would get ours now. */
-export function staleBindWarnings(table: ContainerTable, binds: BindSources, launcher: Launcher): readonly string[] {
-  return table.all().flatMap(({ id, record }) =>
-    record.mounts
-      .filter(({ Type, Source }) => Type === 'bind' && (binds.ownFolder(Source) ?? Source) !== Source)
-      .filter(({ Source }) => launcher.specOf(id)?.mounts.some(({ source }) => source === Source))
-      .map(
-        ({ Source }) =>
-          `WARNING: Container ${record.name} still sees dockerd's old files in ${Source}. Restart it to get the ` +
-          'current ones; for a task: shoal service update --force SERVICE',
-      ),
-  )
+export function staleBindWarnings(
+  table: ContainerTable,
+  binds: BindSources,
+  launcher: Launcher,
+  volumes: Pick<VolumeRecords, 'find'>,
+): readonly string[] {
+  const staleSource = (id: string, { Type, Source, Name = '' }: ContainerMount): string | undefined => {
+    const options = (Type === 'volume' && volumes.find(Name)?.options) || {}
+    const folder = Type === 'bind' ? Source : isBindVolume(options) ? options['device'] : undefined
+    const own = folder && binds.ownFolder(folder)
+    if (!own || own === folder || !launcher.specOf(id)?.mounts.some(({ source }) => source === Source)) return undefined
+    return Type === 'bind' || !isSameFile(Source, own) ? folder : undefined
+  }
+  return table
+    .all()
+    .flatMap(({ id, record }) =>
+      record.mounts
+        .flatMap(mount => staleSource(id, mount) ?? [])
+        .map(
+          folder =>
+            `WARNING: Container ${record.name} still sees dockerd's old files in ${folder}. Restart it to get the ` +
+            'current ones; for a task: shoal service update --force SERVICE',
+        ),
+    )
 }

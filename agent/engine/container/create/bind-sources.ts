@@ -97,7 +97,7 @@ export class BindSources {
   }
 }
 
-function isSameFile(one: string, other: string): boolean {
+export function isSameFile(one: string, other: string): boolean {
   const [a, b] = [one, other].map(path => statSync(path, { throwIfNoEntry: false }))
   return a !== undefined && a.dev === b?.dev && a.ino === b.ino
 }
