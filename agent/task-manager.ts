@@ -218,7 +218,7 @@ export class TaskManager implements AsyncDisposable {
     return {
       mayHaveSome: this.#status.state === 'running',
       leave: () => this.#leave(),
-      reportHealth: healthOutput => this.#report({ ...this.#status, healthOutput }),
+      reportStart: report => this.#report(make('TaskStatus', { ...this.#status, err: '', ...report })),
       settled: (state, signal) => this.#settled(this.#task.id, state, signal),
     }
   }

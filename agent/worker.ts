@@ -1,6 +1,7 @@
 import { make } from '../src/api/codec/codec.ts'
 import type { Assignment, AssignmentChange, AssignmentsMessage } from '../src/api/generated/dispatcher.ts'
 import type { Task, TaskStatus } from '../src/api/generated/objects.ts'
+import { firstToStop } from '../src/api/swarm/labels/stop-order.ts'
 import { compareTaskStates, isAtLeast, isTerminal } from '../src/api/swarm/task-state.ts'
 import type { Clock } from '../src/base/clock.ts'
 import type { Logger } from '../src/base/logger.ts'
@@ -15,6 +16,8 @@ import { TaskManager, type SettleClients } from './task-manager.ts'
 /** Time for networks to be removed when the node leaves the swarm. */
 const WITHDRAWAL_MS_MAX = 10_000
 const WITHDRAWAL_POLL_MS = 20
+/** How long a task waits for its dependents at a shutdown. systemd's limit must leave a database time to stop. */
+const ORDERED_STOP_MS = 60_000
 
 export interface WorkerOptions {
   readonly executor: Executor
@@ -122,11 +125,23 @@ export class Worker implements AsyncDisposable {
    */
   async endTasks(): Promise<void> {
     this.#isEnding = true
-    await Promise.all(
-      [...this.#managers.values()]
-        .filter(({ task }) => task.spec?.attachment === undefined)
-        .map(manager => manager.end()),
-    )
+    const all = [...this.#managers.values()].filter(({ task }) => task.spec?.attachment === undefined)
+    const left = new Set(all)
+    const ending = new Map<TaskManager, Promise<unknown>>()
+    const end = (managers: readonly TaskManager[]): void => {
+      for (const manager of managers)
+        if (!ending.has(manager))
+          ending.set(
+            manager,
+            manager.end().then(() => left.delete(manager)),
+          )
+    }
+    const timer = this.#clock.after(ORDERED_STOP_MS, () => end(all))
+    while (left.size > 0) {
+      end(firstToStop([...left], ({ task }) => task.serviceAnnotations))
+      await Promise.race([...left].flatMap(manager => ending.get(manager) ?? []))
+    }
+    timer.cancel()
   }
 
   /** Containers keep running. */

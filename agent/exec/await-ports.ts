@@ -1,9 +1,11 @@
 import type { NetworkEndpoint, NetworkService, NetworkTable } from '../../src/api/generated/dispatcher.ts'
+import { HOLD_MS } from '../../src/api/swarm/http/held-requests.ts'
 import { readHttpRoutes } from '../../src/api/swarm/http/read-http-routes.ts'
 import { orReason } from '../../src/api/swarm/labels/label-values.ts'
 import type { Task } from '../../src/api/generated/objects.ts'
 import { isComposeService } from '../../src/api/swarm/stack.ts'
 import { LISTEN_TIMEOUT_LABEL, updateLabelsOf } from '../../src/api/swarm/labels/update-labels.ts'
+import { poll } from '../../src/base/async/poll.ts'
 import type { Clock } from '../../src/base/clock.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import { withoutMask } from '../../src/base/ip-address.ts'
@@ -11,6 +13,7 @@ import { withoutMask } from '../../src/base/ip-address.ts'
 /** Most programs listen within a second. Later the interval is a tenth of the time waited. */
 const INTERVAL_MIN_MS = 20
 const INTERVAL_MAX_MS = 500
+const HELD_INTERVAL_MS = 50
 /** Other tasks that are asked whether they listen. */
 const ASKED_MAX = 3
 /** The default ports of application servers. Compose needs no `expose`, so many files declare no port. */
@@ -36,8 +39,9 @@ export interface PortWait {
 
 /**
  * For a task without a health check: waits until it accepts connections on each port of its routes, or of the routing
- * mesh, on which another task of its service accepts them. Without such a task there is no client to protect. For a
- * service of `shoal up` that has neither, these are its exposed ports and the usual ones: a proxy may call them.
+ * mesh, on which another task of its service accepts them. For a service of `shoal up` that has neither, these are its
+ * exposed ports and the usual ones: a proxy may call them. Without another task, the only clients to protect are those
+ * that the HTTP ingress holds.
  * @returns the ports, if the task replaces another and has opened none in time; else none
  */
 export async function awaitPorts(wait: PortWait, signal: AbortSignal): Promise<readonly number[]> {
@@ -57,6 +61,14 @@ export async function awaitPorts(wait: PortWait, signal: AbortSignal): Promise<r
       .tables()
       .find(({ networkId }) => networkId === table.networkId)
       ?.endpoints.filter(each => each.ready && each.serviceId === task.serviceId && each.taskId !== task.id) ?? []
+  const address = withoutMask(own.addresses[0] ?? own.address6 ?? '')
+  if (others().length === 0 && service.holdUntilMs !== undefined) {
+    const isOver = async (): Promise<boolean> =>
+      (await filterAsync(portsOf(service, task), port => accepts(address, port))).length > 0 ||
+      !(await wait.isRunning())
+    await poll(isOver, { clock, signal, intervalMs: HELD_INTERVAL_MS, timeoutMs: Math.min(HOLD_MS, listenTimeoutMs) })
+    return []
+  }
   const asked = others()
     .toSorted((a, b) => Number(isPredecessor(b, task)) - Number(isPredecessor(a, task)))
     .slice(0, ASKED_MAX)
@@ -65,7 +77,6 @@ export async function awaitPorts(wait: PortWait, signal: AbortSignal): Promise<r
   const awaited = await filterAsync([...new Set([...declared, ...guessed])], async port =>
     (await Promise.all(asked.map(other => accepts(other.address || (other.address6 ?? ''), port)))).includes(true),
   )
-  const address = withoutMask(own.addresses[0] ?? own.address6 ?? '')
   const beganMs = clock.monotonicMs()
   for (let closed = awaited; ;) {
     closed = await filterAsync(closed, async port => !(await accepts(address, port)))

@@ -7,6 +7,7 @@ import type { Clock } from '../../src/base/clock.ts'
 import { hasCode, messageOf, ShoalError } from '../../src/base/errors.ts'
 import type { KeyedMutex } from '../../src/base/async/keyed-mutex.ts'
 import type { Logger } from '../../src/base/logger.ts'
+import { DatabaseInUse, serverIn } from '../engine/container/database-guard.ts'
 import { hasHealthCheck } from '../engine/container/run/health.ts'
 import type { Engine } from '../engine/engine.ts'
 import { anonymousVolumeWarning } from './anonymous-volumes.ts'
@@ -14,11 +15,13 @@ import { awaitPorts, notListening, type PortProbe } from './await-ports.ts'
 import { checkNetworks } from './check-networks.ts'
 import { verdictOf, waitForVerdict, type Verdict } from './container-health.ts'
 import { runHooks } from './container-hooks.ts'
+import type { ReadIo } from '../engine/container/process-io.ts'
 import { readContainerLogs } from './container-logs.ts'
 import { volumeLabelsOf } from './container-mounts.ts'
 import { containerRequest, hostPorts, portKey, stopGraceSeconds } from './container-request.ts'
-import type { Controller, Observation, TaskClients, TaskLogEntry, TaskLogOptions } from './controller.ts'
+import type { Controller, Observation, StartReport, TaskClients, TaskLogEntry, TaskLogOptions } from './controller.ts'
 import { failedCheckOutput } from './health-output.ts'
+import { awaitInitialization, mayInitialize, type Initialization } from './initialization.ts'
 import type { NetworkProgrammer } from './network-programmer.ts'
 import type { PullFailure, TaskImages } from './pull-image.ts'
 import { causeOf, taskExit } from './task-exit.ts'
@@ -43,10 +46,14 @@ export interface ContainerSurroundings {
   readonly volumes?: VolumeGate | undefined
   /** Absent: no task waits for its ports. */
   readonly ports?: PortProbe | undefined
+  /** Absent: no task is seen to work on its data. */
+  readonly readIo?: ReadIo | undefined
   /** Shared by all tasks of this node. */
   readonly turns: StartLimiter
   /** Shared too; by a task's slot and sticky volumes. */
   readonly volumeStarts: KeyedMutex
+  /** Shared too: the ids of the containers that are being stopped. */
+  readonly stopping: Set<string>
   readonly node: () => Node | undefined
   readonly clock: Clock
   readonly logger: Logger
@@ -100,11 +107,14 @@ export class ContainerController implements Controller {
       await this.#admitAndStart(id, signal)
       await this.#runPostStart(id, signal)
     }
-    const verdict = await this.#firstVerdict(container, clients, signal)
+    const isStateful = mayInitialize(this.#task, container)
+    const verdict = isStateful
+      ? await this.#awaitInitialization(clients, signal)
+      : await this.#firstVerdict(container, clients, signal)
     if (verdict === 'healthy' && !hasHealthCheck(container.Config)) await this.#awaitPorts(container, signal)
     if (verdict === 'healthy' && this.#hasClients()) await clients.settled('reachable', signal)
     if (verdict === 'unhealthy') await this.#failUnhealthy(id)
-    if (verdict === 'ended' && hasHealthCheck((await this.#require()).Config)) await this.#hasEnded()
+    if (verdict === 'ended' && (isStateful || hasHealthCheck((await this.#require()).Config))) await this.#hasEnded()
   }
 
   async wait(signal: AbortSignal, clients: TaskClients): Promise<void> {
@@ -124,11 +134,17 @@ export class ContainerController implements Controller {
   async shutdown(signal: AbortSignal, clients: TaskClients): Promise<void> {
     const container = await this.#find()
     if (container === undefined) return
-    if (container.State?.Running === true) {
-      await this.#handOver(clients, signal)
-      await this.#runPreStop(container.Id ?? this.#name, signal)
+    const id = container.Id ?? this.#name
+    this.#around.stopping.add(id)
+    try {
+      if (container.State?.Running === true) {
+        await this.#handOver(clients, signal)
+        await this.#runPreStop(id, signal)
+      }
+      await this.#stop(id)
+    } finally {
+      this.#around.stopping.delete(id)
     }
-    await this.#stop(container.Id ?? this.#name)
   }
 
   async remove(): Promise<void> {
@@ -149,7 +165,9 @@ export class ContainerController implements Controller {
     const { State: state, NetworkSettings: network } = container
     const warning =
       state?.Running === true ? (anonymousVolumeWarning(this.#task, container) ?? this.#volumeWarning) : undefined
+    const database = serverIn(container)?.name
     return {
+      ...(database !== undefined && { database }),
       ...(warning !== undefined && { warning }),
       ...(this.#healthOutput !== undefined && { healthOutput: this.#healthOutput }),
       container: { containerId: container.Id ?? '', pid: state?.Pid ?? 0, exitCode: state?.ExitCode ?? 0 },
@@ -220,6 +238,8 @@ export class ContainerController implements Controller {
     try {
       await ignoring(['already-started'], this.#around.engine.containers.start(id))
     } catch (error) {
+      if (error instanceof DatabaseInUse && this.#around.stopping.has(error.containerId))
+        throw new ShoalError('unavailable', 'volume-not-ready', 'the previous server of its data has not stopped yet')
       throw startError(error)
     }
   }
@@ -324,7 +344,7 @@ export class ContainerController implements Controller {
         decided.signal.throwIfAborted()
         this.#healthOutput = output
       }
-      await clients.reportHealth?.(this.#healthOutput)
+      await clients.reportStart?.({ healthOutput: this.#healthOutput })
     }
     // The report is optional, and usually ends by the abort.
     if (hasHealthCheck(container.Config)) reportSlowStart().catch(() => undefined)
@@ -340,6 +360,24 @@ export class ContainerController implements Controller {
     } finally {
       decided.abort()
     }
+  }
+
+  /** As #firstVerdict(), for a replica with data. Reports whether it is still initialising. */
+  async #awaitInitialization(clients: TaskClients, signal: AbortSignal): Promise<Verdict> {
+    const { ports, clock, secrets, readIo = async () => new Map() } = this.#around
+    let reported: StartReport = {}
+    const report: Initialization['report'] = async (initializing, container) => {
+      const healthOutput = failedCheckOutput(container, this.#task, secrets)
+      // The output may differ each time, so only the first is news.
+      if (initializing === reported.initializing && (reported.healthOutput !== undefined || !healthOutput)) return
+      reported = { initializing, healthOutput }
+      await clients.reportStart?.(reported)
+    }
+    const listeners = async (pid: number): Promise<readonly string[]> => ports?.listeners(pid) ?? []
+    return awaitInitialization(
+      { task: this.#task, inspect: () => this.#require(), listeners, readIo, report, clock },
+      signal,
+    )
   }
 
   async #failUnhealthy(id: string): Promise<never> {

@@ -8,6 +8,7 @@ import type {
   PortBinding,
 } from '../../src/api/engine/engine-json.ts'
 import { gpuIdIn } from '../../src/api/engine/gpu-names.ts'
+import { stopGraceMsOf } from '../../src/api/swarm/defaults.ts'
 import { GATEWAY_PRIORITY, LINK_LOCAL_IPS, listOption } from '../../src/api/swarm/host/endpoint-options.ts'
 import { isGpu, withAssignedGpus } from '../../src/api/swarm/host/gpus.ts'
 import { hostIpsOf } from '../../src/api/swarm/host/host-ips.ts'
@@ -23,13 +24,13 @@ import type {
   HostSettings,
 } from '../../src/api/generated/specs.ts'
 import { expandTemplate, type TemplateContext } from '../../src/api/swarm/template.ts'
+import { allowsSeveralWriters, SINGLE_WRITER_LABEL } from '../../src/api/swarm/volume/volume-labels.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import { withoutMask } from '../../src/base/ip-address.ts'
 import type { CreateContainerRequest } from '../engine/engine.ts'
 import { engineMount } from './container-mounts.ts'
 import { engineSecurityOptions, plainHostConfig } from './plain-host-config.ts'
 
-const NS_PER_S = 1_000_000_000
 type LogType = NonNullable<HostConfig['LogConfig']>['Type']
 
 /**
@@ -58,8 +59,7 @@ export function containerRequest(
 
 /** Seconds between the stop signal and the kill. */
 export function stopGraceSeconds(task: Task): number {
-  const ns = task.spec?.container?.stopGracePeriodNs
-  return ns === undefined ? 10 : Math.ceil(ns / NS_PER_S)
+  return Math.ceil(stopGraceMsOf(task.spec) / 1000)
 }
 
 /** Ports that this task publishes on its own host. */
@@ -82,7 +82,7 @@ function containerConfig(task: Task, spec: ContainerSpec, context: TemplateConte
     // The end of its client's input is the end of its own. A terminal outlasts a broken connection.
     ...(task.oneOff !== undefined && { StdinOnce: spec.openStdin && !spec.tty }),
     Env: [...spec.env.map(entry => expandEnv(entry, context)), ...resourceEnv(task)],
-    Labels: { ...ownLabels(task, spec), ...systemLabels(task) },
+    Labels: { ...ownLabels(task, spec), ...writerLabel(task, spec), ...systemLabels(task) },
     ...(spec.command.length > 0 ? { Entrypoint: spec.command } : {}),
     ...(spec.args.length > 0 ? { Cmd: spec.args } : {}),
     ...(spec.stopSignal === '' ? {} : { StopSignal: spec.stopSignal }),
@@ -155,6 +155,12 @@ function ownLabels(
     ...Object.fromEntries(Object.entries(labels).filter(([name]) => !(name in restricting))),
     ...labelsForPorts(restricting, ports),
   }
+}
+
+/** Passes the service's consent to several writers on to the engine's guard for databases. */
+function writerLabel({ serviceAnnotations }: Task, { mounts }: ContainerSpec): Readonly<Record<string, string>> {
+  const all = [serviceAnnotations?.labels, ...mounts.map(({ volume }) => volume?.labels)]
+  return all.some(allowsSeveralWriters) ? { [SINGLE_WRITER_LABEL]: 'false' } : {}
 }
 
 /** Labels by which swarm tools find a task's container. They override the user's. */

@@ -1,5 +1,5 @@
 import type { LogStream } from '../../src/api/generated/logs.ts'
-import type { ContainerStatus, NextImages, Task } from '../../src/api/generated/objects.ts'
+import type { ContainerStatus, NextImages, Task, TaskStatus } from '../../src/api/generated/objects.ts'
 import type { PortConfig } from '../../src/api/generated/specs.ts'
 import type { ShoalError } from '../../src/base/errors.ts'
 
@@ -41,13 +41,15 @@ export interface TaskClients {
   /** Asks the managers to withdraw the task from load balancing, because it is about to stop. */
   leave(): Promise<void>
   /** Tells the managers why the task is not in load balancing yet. */
-  reportHealth?(output: string): Promise<void>
+  reportStart?(report: StartReport): Promise<void>
   /**
    * Resolves when all nodes have added the task to load balancing, or withdrawn it, or when they or the managers do not
    * answer in time.
    */
   settled(state: 'reachable' | 'withdrawn', signal: AbortSignal): Promise<void>
 }
+
+export type StartReport = Pick<TaskStatus, 'healthOutput' | 'initializing'>
 
 export interface Observation {
   readonly container?: ContainerStatus
@@ -56,6 +58,8 @@ export interface Observation {
   readonly warning?: string
   /** What its failing health check printed. */
   readonly healthOutput?: string
+  /** The database server that its container runs. */
+  readonly database?: string
 }
 
 export interface TaskLogOptions {

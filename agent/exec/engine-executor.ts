@@ -6,6 +6,7 @@ import type { Engine } from '../engine/engine.ts'
 import { AttachmentController } from './attachment-controller.ts'
 import type { PortProbe } from './await-ports.ts'
 import { ContainerController } from './container-controller.ts'
+import type { ReadIo } from '../engine/container/process-io.ts'
 import { containerUsage, type ContainerUsage } from './container-usage.ts'
 import type { Controller } from './controller.ts'
 import type { Dependency, DependencyRef, Executor } from './executor.ts'
@@ -32,6 +33,8 @@ export interface EngineExecutorOptions {
   readonly proxy?: IngressProxy
   /** Absent: no task waits for its ports. */
   readonly ports?: PortProbe
+  /** Absent: no task is seen to work on its data. */
+  readonly readIo?: ReadIo
   /** Adds steps to a container's controller, such as mounting cluster volumes. */
   readonly wrapController?: (task: Task, controller: Controller) => Controller
   readonly clock: Clock
@@ -44,6 +47,7 @@ export class EngineExecutor implements Executor {
   readonly #networks: NetworkProgrammer
   readonly #turns: StartLimiter
   readonly #volumeStarts = new KeyedMutex()
+  readonly #stopping = new Set<string>()
   readonly #secrets = new Map<string, Secret>()
   readonly #configs = new Map<string, Config>()
   #node: Node | undefined
@@ -80,6 +84,8 @@ export class EngineExecutor implements Executor {
       networks: this.#networks,
       turns: this.#turns,
       volumeStarts: this.#volumeStarts,
+      stopping: this.#stopping,
+      readIo: this.#options.readIo,
       volumes: this.#options.volumes,
       ports: this.#options.ports,
       node: () => this.#node,

@@ -119,7 +119,9 @@ function withoutNotes(service: Service): Partial<Service> {
 }
 
 export function removeService(tx: StoreTx, ref: string): void {
-  tx.remove('service', findObject(tx, 'service', ref).id)
+  const service = findObject(tx, 'service', ref)
+  for (const each of tx.hooks) each.onServiceRemove?.(tx, service)
+  tx.remove('service', service.id)
 }
 
 function checkedSpec(

@@ -12,6 +12,7 @@ import { FOLLOW_LABEL, SINGLE_WRITER_LABEL } from '../../src/api/swarm/volume/vo
 import type { AdmissionHooks } from '../store/admission-hooks.ts'
 import type { StoreView } from '../store/object-store.ts'
 import { compareClaims, hostOfVolume } from '../store/volume-records.ts'
+import { firstStartWarnings } from './database-sharing.ts'
 import { httpWarnings } from './http-warnings.ts'
 import { mayCollide, volumeUses, type VolumeUse } from './volume-sharing.ts'
 
@@ -27,8 +28,9 @@ export function serviceWarnings(
   const before = previousSpec === undefined ? undefined : { ...service, spec: previousSpec }
   const known = before === undefined ? [] : warningsOf(view, hooks, before)
   const warnings = warningsOf(view, hooks, service).filter(warning => !known.includes(warning))
-  const mounts = before === undefined ? [] : changedMounts(view, before, service)
-  return [...new Set([...warnings, ...mounts, ...httpWarnings(view, service, routes, nowMs)])]
+  const changes =
+    before === undefined ? [] : [...changedMounts(view, before, service), ...firstStartWarnings(view, before, service)]
+  return [...new Set([...warnings, ...changes, ...httpWarnings(view, service, routes, nowMs)])]
 }
 
 function warningsOf(view: StoreView, hooks: readonly AdmissionHooks[], service: Service): readonly string[] {

@@ -1,8 +1,6 @@
 /** Services that mount one volume: what is refused, because it would corrupt data or misdirect backups. */
 import { isDeepStrictEqual } from 'node:util'
-import { parseReference } from '../../src/api/engine/image-reference.ts'
-import { jobSizeOf, replicasOf } from '../../src/api/swarm/defaults.ts'
-import { orReason, type Labels } from '../../src/api/swarm/labels/label-values.ts'
+import { type Labels } from '../../src/api/swarm/labels/label-values.ts'
 import type { Service } from '../../src/api/generated/objects.ts'
 import type { Mount } from '../../src/api/generated/specs.ts'
 import { stackOf } from '../../src/api/swarm/stack.ts'
@@ -10,15 +8,9 @@ import { invalidSpec } from '../../src/api/swarm/validate-annotations.ts'
 import { BACKUP_LABEL } from '../../src/api/swarm/volume/backup-labels.ts'
 import { isPerSlot, isSticky, mountSettings, plainVolumeMounts } from '../../src/api/swarm/volume/sticky-mounts.ts'
 import { COPY_LABELS, SINGLE_WRITER_LABEL, storedVolumeSettings } from '../../src/api/swarm/volume/volume-labels.ts'
-import { tryAutoscaleLabels } from '../autoscale/autoscale-labels.ts'
 import type { StoreView } from '../store/object-store.ts'
 import { backupSecretName } from '../store/volume-records.ts'
-
-/** Images whose server takes its files for its own. Their locks do not work across containers, or are missing. */
-const DATABASE =
-  /(?:^|\/)(?:postgres(?:ql)?|postgis|pgvector|timescaledb|mysql|mariadb|percona|mongo(?:db)?|redis|valkey)$/
-/** Names with these fields differ between services. */
-const PER_SERVICE = /\.Service\b|\.Task\.(?:ID|Name)\b/
+import { databaseProblems, PER_SERVICE, startsFirst, tasksAtOnce } from './database-sharing.ts'
 
 /** A service's mount of a named volume. */
 export interface VolumeUse {
@@ -56,11 +48,11 @@ export function sharingProblems(view: StoreView, serviceId: string, leftBehind: 
 
 /** The same for a version of a service that is not stored. */
 export function sharingProblemsOf(view: StoreView, service: Service, leftBehind: readonly string[] = []): string[] {
-  return volumeUses(view, service).flatMap(([use, others]) => [
+  const ofLabels = volumeUses(view, service).flatMap(([use, others]) => [
     ...singleWriterProblems(use, others),
-    ...others.flatMap(other => twinProblem(use, other, leftBehind.includes(other.service.id)) ?? []),
     ...others.flatMap(other => settingsProblem(view, use, other) ?? []),
   ])
+  return [...ofLabels, ...databaseProblems(view, service, leftBehind).map(({ cause, remedy }) => `${cause}. ${remedy}`)]
 }
 
 /**
@@ -96,7 +88,7 @@ function singleWriterProblems(use: VolumeUse, others: readonly VolumeUse[]): rea
     ...(tasksAtOnce(service) > 1 && !isPerSlot(mount)
       ? [`service ${name} could run several tasks; keep one replica, or give each a volume NAME-{{.Task.Slot}}`]
       : []),
-    ...([service.spec?.update, service.spec?.rollback].some(config => config?.order === 'start-first')
+    ...(startsFirst(service)
       ? [`with start-first the old and the new task of service ${name} would overlap; use stop-first`]
       : []),
   ])
@@ -106,24 +98,6 @@ function singleWriterProblems(use: VolumeUse, others: readonly VolumeUse[]): rea
         'After a rename, remove the old service first, or deploy with --prune',
     )
   return reasons.map(reason => `volume ${use.mount.source} has one writer (${SINGLE_WRITER_LABEL}), but ${reason}`)
-}
-
-/** Two services that run the same program on the same files: nearly always one service under two names. */
-function twinProblem(use: VolumeUse, other: VolumeUse, isLeftBehind: boolean): string | undefined {
-  if (!mayCollide(use, other) || use.mount.target !== other.mount.target) return undefined
-  const [own, theirs] = [use, other].map(({ service }) => service.spec?.task?.container)
-  const image = repositoryOf(own?.image)
-  if (image !== repositoryOf(theirs?.image)) return undefined
-  const isSameCommand = isDeepStrictEqual([own?.command, own?.args], [theirs?.command, theirs?.args])
-  // A job with a database's image is its client: a dump, or a migration.
-  const isServer = ({ service }: VolumeUse): boolean => service.spec?.replicated !== undefined
-  const isDatabase = DATABASE.test(image) && isServer(use) && isServer(other)
-  if (!(isLeftBehind ? isSameCommand || isDatabase : isSameCommand && isDatabase)) return undefined
-  return (
-    `services ${[use.name, other.name].sort().join(' and ')} would run the same image on volume ${use.mount.source}, ` +
-    'which corrupts a database. After a rename, remove the old service first, or deploy with --prune; ' +
-    `if both are meant to write it, add the label ${SINGLE_WRITER_LABEL}=false`
-  )
 }
 
 /** A volume has one set of copies and one repository. */
@@ -161,16 +135,4 @@ function usesOf(service: Service): readonly VolumeUse[] {
 function writeSameFiles({ mount: a }: VolumeUse, { mount: b }: VolumeUse): boolean {
   const [aPath = '', bPath = ''] = [a.volume?.subpath, b.volume?.subpath]
   return !a.readOnly && !b.readOnly && (aPath === bPath || aPath === '' || bPath === '')
-}
-
-function tasksAtOnce({ spec }: Service): number {
-  if (spec?.replicatedJob !== undefined) return jobSizeOf(spec.replicatedJob).maxConcurrent
-  if (spec?.replicated === undefined) return Infinity
-  const autoscale = tryAutoscaleLabels(spec)
-  return Math.max(replicasOf(spec), typeof autoscale === 'object' ? autoscale.most : 0)
-}
-
-function repositoryOf(image = ''): string {
-  const reference = orReason(() => parseReference(image))
-  return typeof reference === 'string' ? image : reference.repository
 }

@@ -5,6 +5,7 @@ import type { Node, Secret, Task } from '../../src/api/generated/objects.ts'
 import { isPredefinedNetwork } from '../../src/api/swarm/predefined-networks.ts'
 import { compareTaskStates, isTaskDesired, isTaskLive, stateOf } from '../../src/api/swarm/task-state.ts'
 import type { StoreView } from '../store/object-store.ts'
+import { withHostnameInSpec } from '../store/replica-hostnames.ts'
 import { hasAddress } from './build-network-table.ts'
 import { withNextImages } from './next-images.ts'
 
@@ -45,7 +46,7 @@ export function assignmentSet(
     const network = tableOf(networkId, node)
     if (network !== undefined) set.set(`network/${networkId}`, { network })
   }
-  for (const task of tasks) set.set(`task/${task.id}`, { task: withNextImages(view, task) })
+  for (const task of tasks) set.set(`task/${task.id}`, { task: asAssigned(view, task) })
   return set
 }
 
@@ -64,6 +65,11 @@ export function diffAssignments(from: AssignmentSet, to: AssignmentSet): Assignm
     ...changes,
     ...gone.map(([, assignment]) => ({ assignment: withoutContent(assignment), action: 'remove' as const })),
   ]
+}
+
+/** A task as its node gets it. */
+export function asAssigned(view: StoreView, task: Task): Task {
+  return withHostnameInSpec(withNextImages(view, task))
 }
 
 export function belongsOnNode(task: Task): boolean {

@@ -1,6 +1,7 @@
 import type { NetworkEndpoint, NetworkNode, NetworkService, NetworkTable } from '../../src/api/generated/dispatcher.ts'
-import type { Cluster, Network, NetworkAttachment, Node, Service, Task } from '../../src/api/generated/objects.ts'
+import type { Network, NetworkAttachment, Node, Service, Task } from '../../src/api/generated/objects.ts'
 import type { NetworkAttachmentConfig } from '../../src/api/generated/specs.ts'
+import { holdUntilMs } from '../../src/api/swarm/http/held-requests.ts'
 import { readAffinityLabel } from '../../src/api/swarm/labels/affinity.ts'
 import { checksResponses } from '../../src/api/swarm/checked-update.ts'
 import { closesPorts } from '../../src/api/swarm/labels/closed-ports.ts'
@@ -22,7 +23,10 @@ import { groupOf, publicAliases, removedServices } from './service-groups.ts'
 import { withReach } from './service-reach.ts'
 
 /** The part of the store that tables are built from. */
-export type NetworkObjects = Pick<StoreView, 'version' | 'get' | 'list' | 'cluster' | 'nodesOnNetwork'>
+export type NetworkObjects = Pick<
+  StoreView,
+  'version' | 'get' | 'list' | 'cluster' | 'nodesOnNetwork' | 'tasksOfService'
+>
 
 const VXLAN_PORT_DEFAULT = 4789
 const SHORT_ID_LENGTH = 12
@@ -219,7 +223,7 @@ function servicesOf(
       ...(network.spec?.ingress === true && ingressSources(service)),
       reaches: [],
       httpLabels: {},
-      ...(network.spec?.ingress === true && routingOf(service, view.cluster(), routes)),
+      ...(network.spec?.ingress === true && routingOf(view, service, routes, !backends.get(service.id)?.length)),
       ...(vip?.address6 === undefined ? {} : { virtualIp6: withoutMask(vip.address6) }),
       backends6: (backends.get(service.id) ?? []).flatMap(({ address6 }) => address6 ?? []),
       ...groupOf(service.spec?.annotations),
@@ -245,11 +249,19 @@ function ingressPorts(service: Service): NetworkService['ports'] {
 }
 
 /** The labels that the service's routes are read from, and what decides between two services with the same route. */
-function routingOf(service: Service, cluster: Cluster | undefined, routes: ServiceRoutes): Partial<NetworkService> {
+function routingOf(
+  view: NetworkObjects,
+  service: Service,
+  routes: ServiceRoutes,
+  isDown: boolean,
+): Partial<NetworkService> {
+  const cluster = view.cluster()
   if (!hasHttpIngress(cluster) || routes.served(service, cluster).length === 0) return {}
   const labels = Object.entries(service.spec?.annotations?.labels ?? {})
   const { times, takesFrom } = routes.claimant(service, cluster)
+  const untilMs = isDown ? holdUntilMs(view.tasksOfService(service.id)) : undefined
   return {
+    ...(untilMs !== undefined && { holdUntilMs: untilMs }),
     httpLabels: Object.fromEntries(labels.filter(([name]) => /^(shoal\.http|traefik)\b/i.test(name))),
     routeTimes: times,
     ...(checksResponses(service, routes.served(service, cluster)) && { countsResponses: true }),

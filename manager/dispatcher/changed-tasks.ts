@@ -3,6 +3,7 @@ import type { Node, Task } from '../../src/api/generated/objects.ts'
 import { isAtLeast, isTaskLive, stateOf } from '../../src/api/swarm/task-state.ts'
 import type { StoreView } from '../store/object-store.ts'
 import {
+  asAssigned,
   belongsOnNode,
   diffAssignments,
   hasNetworks,
@@ -10,7 +11,6 @@ import {
   networksOfHost,
   type AssignmentSet,
 } from './assignment-set.ts'
-import { withNextImages } from './next-images.ts'
 
 /**
  * The assignment changes for a node when only these tasks have changed. Comparing all of a node's tasks each time would
@@ -38,7 +38,7 @@ export function changesOfTasks(
     )
       return undefined
     if (before !== undefined) from.set(key, { task: before })
-    if (task !== undefined) to.set(key, { task: withNextImages(view, task) })
+    if (task !== undefined) to.set(key, { task: asAssigned(view, task) })
   }
   return diffAssignments(from, to)
 }

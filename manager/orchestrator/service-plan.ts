@@ -7,6 +7,7 @@ import type { AdmissionHooks } from '../store/admission-hooks.ts'
 import type { StoreView, StoreWrite } from '../store/object-store.ts'
 import type { Decision } from '../store/reconciler.ts'
 import { StartOrder } from '../start-order/start-order.ts'
+import { withInheritedHostname } from '../store/replica-hostnames.ts'
 import { Fallback } from './fallback.ts'
 import { slotData, type SlotData } from './slot-data.ts'
 import { groupSlots, type Slot } from './slots.ts'
@@ -123,7 +124,8 @@ export class ServicePlan {
     return this.#slots.slots
   }
 
-  create(task: Task): void {
+  create(made: Task): void {
+    const task = withInheritedHostname(made, id => this.#tasks.get(id))
     this.#slots = undefined
     this.#tasks.set(task.id, task)
     this.#writes.set(task.id, { action: 'create', kind: 'task', object: task })

@@ -1,5 +1,6 @@
 import type { Node, Service, Task } from '../../src/api/generated/objects.ts'
 import { hasStopped, isAtLeast, isTerminal, serviceMode, stateOf } from '../../src/api/swarm/task-state.ts'
+import { isCuttingOver } from '../../src/api/swarm/volume/volume-state.ts'
 import { assertNever } from '../../src/base/errors.ts'
 import { memoize } from '../../src/base/memoize.ts'
 import type { AdmissionHooks } from '../store/admission-hooks.ts'
@@ -7,6 +8,7 @@ import { concernsTasks } from '../store/node-changes.ts'
 import type { StoreChange, StoreView, StoreWrite } from '../store/object-store.ts'
 import type { Decision, Reconciler } from '../store/reconciler.ts'
 import { Dependents } from '../start-order/dependencies.ts'
+import { volumesOfTask } from '../store/volume-records.ts'
 import { reconcileGlobal } from './global-service.ts'
 import { reconcileGlobalJob } from './global-job.ts'
 import { isNodeLost } from './node-fitness.ts'
@@ -15,6 +17,7 @@ import { reconcileReplicatedJob } from './replicated-job.ts'
 import { endsSparing } from './spared-tasks.ts'
 import { followUpdates, markWaiting } from './start-in-order.ts'
 import { ServicePlan, WRITES_PER_DECISION_MAX } from './service-plan.ts'
+import { tasksOfMove } from './volume-hold.ts'
 
 /** Cached, because thousands of nodes change after an election. */
 const globalServices = memoize((services: readonly Service[]) =>
@@ -51,6 +54,7 @@ export class ServiceReconciler implements Reconciler {
     ) {
       yield change.object.serviceId
     }
+    if (change.kind === 'task') yield* servicesOfMove(view, change.object)
     if (change.kind === 'node')
       yield* servicesOfNode(view, change.object, change.action === 'update' ? change.old : undefined)
     if (change.kind === 'volume')
@@ -107,6 +111,12 @@ function reconcile(plan: ServicePlan): void {
   }
 }
 
+/** The services that stop for a move of the task's volumes, whose turn a change of the task may bring. */
+function servicesOfMove(view: StoreView, task: Task): readonly string[] {
+  const move = task.volumes && volumesOfTask(view, task).find(isCuttingOver)?.move
+  return move === undefined ? [] : [task, ...tasksOfMove(view, task.nodeId, move)].flatMap(each => each.serviceId || [])
+}
+
 /** Removes the tasks of a removed service. */
 function retireTasks(tasks: readonly Task[]): Decision {
   const writes: StoreWrite[] = tasks
@@ -132,6 +142,7 @@ function concernsService(view: StoreView, task: Task, old: Task | undefined): bo
   // Its volumes may have begun to move while it was placed, or no longer hold it on a drained node.
   if ((old.volumes === undefined) !== (task.volumes === undefined)) return true
   if (task.restart?.excludesPredecessor === true && old.restart?.excludesPredecessor !== true) return true
+  if (task.status?.initializing !== old.status?.initializing) return true
   if (task.status?.fetched?.specVersion !== old.status?.fetched?.specVersion) return true
   if (task.waitsFor !== old.waitsFor && wasUpdated(view.get('service', task.serviceId))) return true
   if (endsSparing(view, task, old)) return true

@@ -3,7 +3,14 @@ import { hasUnfinishedUpdate } from '../../src/api/swarm/checked-update.ts'
 import type { EffectiveUpdateConfig } from '../../src/api/swarm/defaults.ts'
 import { haveSameTasks } from '../../src/api/swarm/last-good.ts'
 import type { Task } from '../../src/api/generated/objects.ts'
-import { hasFailedByItself, isAtMost, isTaskServing, occupiesSlot, stateOf } from '../../src/api/swarm/task-state.ts'
+import {
+  hasFailedByItself,
+  isAtMost,
+  isInitializing,
+  isTaskServing,
+  occupiesSlot,
+  stateOf,
+} from '../../src/api/swarm/task-state.ts'
 import { updateLabelsOf } from '../../src/api/swarm/labels/update-labels.ts'
 import { dueToStall, httpErrorsIn, stallIn } from '../../src/api/swarm/update-messages.ts'
 import { goDuration } from '../../src/base/duration.ts'
@@ -75,7 +82,8 @@ export function acceptWithoutUpdate(plan: ServicePlan, split: readonly UpdateSlo
 
 /**
  * Fails a running update in which no new task was created or began to serve within the progress timeout. Waits that
- * the service asks for are added to it: the monitor period or delay, and the start period of its health check.
+ * the service asks for are added to it: the monitor period or delay, the start period of its health check, and the
+ * grace period of old tasks. A task that is initialising its data has no deadline.
  * @param own the tasks of this update
  */
 export function enforceDeadline(
@@ -86,7 +94,7 @@ export function enforceDeadline(
 ): void {
   const { spec, updateStatus: status } = plan.service
   const { progressTimeoutMs } = updateLabelsOf(spec?.annotations)
-  if (status === undefined || progressTimeoutMs === 0) return
+  if (status === undefined || progressTimeoutMs === 0 || split.some(({ clean }) => clean.some(isInitializing))) return
   const late = split.find(({ clean }) => clean.length > 0 && !clean.some(isTaskServing))
   const task = late?.clean.at(-1)
   const progressMs = own.reduce(
@@ -94,7 +102,10 @@ export function enforceDeadline(
     Math.max(status.startedAtMs, status.progressAtMs ?? 0, task === undefined ? 0 : reportsSinceMs(plan, task)),
   )
   const startPeriodMs = (spec?.task?.container?.healthcheck?.startPeriodNs ?? 0) / NS_PER_MS
-  const deadlineMs = progressMs + progressTimeoutMs + monitorMsOf(config) + startPeriodMs
+  const graceMs =
+    Math.max(...[spec, plan.service.previousSpec].map(each => each?.task?.container?.stopGracePeriodNs ?? 0)) /
+    NS_PER_MS
+  const deadlineMs = progressMs + progressTimeoutMs + monitorMsOf(config) + startPeriodMs + graceMs
   if (deadlineMs > plan.nowMs) return plan.wakeAt(deadlineMs)
   const blocker = late && task && { taskId: task.id, state: describeBlocker(plan, late, task) }
   const action = config.failureAction === 'rollback' ? 'rollback' : 'pause'

@@ -1,5 +1,7 @@
-import type { Task } from '../../src/api/generated/objects.ts'
-import { isTaskLive } from '../../src/api/swarm/task-state.ts'
+import type { Task, VolumeTransfer } from '../../src/api/generated/objects.ts'
+import { stopGraceMsOf } from '../../src/api/swarm/defaults.ts'
+import { firstToStop } from '../../src/api/swarm/labels/stop-order.ts'
+import { isInitializing, isTaskDesired, isTaskLive, stateOf } from '../../src/api/swarm/task-state.ts'
 import { isCuttingOver } from '../../src/api/swarm/volume/volume-state.ts'
 import type { StoreView } from '../store/object-store.ts'
 import { volumesOfTask } from '../store/volume-records.ts'
@@ -7,12 +9,37 @@ import { isNodeDead } from './node-fitness.ts'
 
 /**
  * What sticky volumes ask of a live task. 'stop': their data is leaving its node, or has left it. 'stay': it runs on,
- * also on a drained node, until the data is nearly copied.
+ * also on a drained node, until the data is nearly copied and it is the task's turn to stop.
  */
-export function volumeHold(view: Pick<StoreView, 'get'>, task: Task): 'stop' | 'stay' | undefined {
+export function volumeHold(view: StoreView, task: Task): 'stop' | 'stay' | undefined {
   if (task.volumes === undefined || !isTaskLive(task)) return undefined
   const volumes = volumesOfTask(view, task)
-  if (volumes.some(volume => isCuttingOver(volume) || volume.nodeId !== task.nodeId)) return 'stop'
+  if (volumes.some(volume => volume.nodeId !== task.nodeId)) return 'stop'
+  const move = volumes.find(isCuttingOver)?.move
+  if (move !== undefined) return mayStopFor(view, task, move) ? 'stop' : 'stay'
   if (volumes.length === 0 || isNodeDead(view.get('node', task.nodeId))) return undefined
   return volumes.every(({ stuck }) => stuck === undefined) ? 'stay' : undefined
+}
+
+/** The started tasks that must stop for a move. */
+export function tasksOfMove(view: StoreView, nodeId: string, { id }: VolumeTransfer): readonly Task[] {
+  return view
+    .tasksOfNode(nodeId)
+    .filter(task => stateOf(task) === 'running' || isInitializing(task))
+    .filter(task => volumesOfTask(view, task).some(({ move }) => move?.id === id))
+}
+
+/**
+ * Tasks stop before those that they depend on, and otherwise the slowest first, so that a site is not down while its
+ * worker finishes a job. None stops while one initialises the data, unless a restore replaces that anyway.
+ */
+function mayStopFor(view: StoreView, task: Task, move: VolumeTransfer): boolean {
+  if (move.phase !== 'stopping' || !isTaskDesired(task) || isNodeDead(view.get('node', task.nodeId))) return true
+  const tasks = tasksOfMove(view, task.nodeId, move)
+  if (!tasks.some(({ id }) => id === task.id)) return true
+  if (move.isRestore !== true && tasks.some(isInitializing)) return false
+  const first = firstToStop(tasks, each => each.serviceAnnotations)
+  return (
+    first.some(({ id }) => id === task.id) && first.every(({ spec }) => stopGraceMsOf(spec) <= stopGraceMsOf(task.spec))
+  )
 }

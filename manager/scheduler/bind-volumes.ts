@@ -1,5 +1,6 @@
 import type { Task, Volume, VolumeUser } from '../../src/api/generated/objects.ts'
 import type { StoreView, StoreWrite } from '../store/object-store.ts'
+import { withHostnameOf, withRecordedHostname } from '../store/replica-hostnames.ts'
 import type { VolumeInventories } from '../store/volume-inventories.ts'
 import { isSameUser, newVolume, userOf } from '../store/volume-records.ts'
 import { VolumeHomes } from './volume-homes.ts'
@@ -27,6 +28,8 @@ export function bindVolumes(
   const user = userOf(task)
   const writes: StoreWrite[] = []
   const ids: string[] = []
+  const present = needs.flatMap(({ name }) => view.volumesNamed(name).filter(({ nodeId }) => nodeId === node.id))
+  const named = withRecordedHostname(view, task, present)
   for (const [index, { name, homes, doubt }] of needs.entries()) {
     const isElsewhere = homes.length > 0 && !homes.some(home => home.nodeId === node.id)
     if ((isElsewhere || doubt !== undefined) && !isRunning) return undefined
@@ -46,15 +49,16 @@ export function bindVolumes(
       writes.push({
         action: 'create',
         kind: 'volume',
-        object: { ...volume, users: [user], ...(all.length > 0 && { isSecondary: true }) },
+        object: { ...withHostnameOf(volume, named), users: [user], ...(all.length > 0 && { isSecondary: true }) },
       })
       ids.push(volume.id)
       continue
     }
     ids.push(known.id)
-    if (isJoining) writes.push(update({ ...known, users: [...known.users.filter(stays), user] }))
+    const next = withHostnameOf(isJoining ? { ...known, users: [...known.users.filter(stays), user] } : known, named)
+    if (next !== known) writes.push(update(next))
   }
-  return { task: { ...task, volumes: { note: '', ...task.volumes, ids } }, writes }
+  return { task: { ...named, volumes: { note: '', ...task.volumes, ids } }, writes }
 }
 
 function update(object: Volume): StoreWrite {

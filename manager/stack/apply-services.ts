@@ -21,11 +21,12 @@ import { askedSpec, nameOf } from '../store/stack-objects.ts'
  * Creates and updates services after their networks, secrets and configs. Published ports and HTTP routes can move
  * between them.
  * @param existing the stack's present services
+ * @param leftBehind the ids of those that its file no longer has
  */
 export function applyServices(
   tx: StoreTx,
   wanted: readonly ServiceSpec[],
-  existing: readonly Service[],
+  { existing, leftBehind }: { readonly existing: readonly Service[]; readonly leftBehind: readonly string[] },
   nextId: () => string,
   nowMs: number,
 ): readonly StackChange[] {
@@ -35,7 +36,6 @@ export function applyServices(
     const service = ofSpec(spec)
     if (service !== undefined) giveUpPorts(tx, service, spec, wanted)
   }
-  const leftBehind = existing.filter(service => !wanted.some(spec => ofSpec(spec) === service)).map(({ id }) => id)
   const known = existing.flatMap(({ id }) => sharingProblems(tx, id, leftBehind))
   const routes = new ServiceRoutes()
   const planned = new Map<string, Service>()

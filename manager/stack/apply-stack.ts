@@ -5,6 +5,7 @@ import { invalidSpec } from '../../src/api/swarm/validate-annotations.ts'
 import { AFTER_FAILURE, NOTED_MESSAGE, STACK_LABEL } from '../../src/api/swarm/stack.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import { checkNewCertificate } from '../control/check-own-certificates.ts'
+import { removeService } from '../control/service-commands.ts'
 import { adjustedSpec } from '../store/admission-hooks.ts'
 import type { Blob, BlobKind } from '../store/blob-versions.ts'
 import type { StoreTx, StoreView } from '../store/object-store.ts'
@@ -53,14 +54,16 @@ export function applyStack(
     throw invalidSpec(`the stack file is larger than ${FILE_BYTES_MAX} bytes; put large data into files of configs`)
   refuseTwins(content)
   const { services } = stackObjects(tx, name)
-  const wanted = new Set(content.services.map(spec => nameOf({ spec }).toLowerCase()))
+  const inFile = [...content.services.map(spec => nameOf({ spec })), ...content.skippedServices]
+  const wanted = new Set(inFile.map(name => name.toLowerCase()))
+  const orphans = services.filter(service => !wanted.has(nameOf(service).toLowerCase()))
   const isPruned = request.prune || revision !== undefined
-  const removed = isPruned ? services.filter(service => !wanted.has(nameOf(service).toLowerCase())) : []
+  const removed = isPruned ? orphans : []
   const changes: StackChange[] = removed.map(service => {
     const before = { service: askedSpec(tx, service) }
     return stackChange({ kind: 'service', action: 'remove', id: service.id, name: nameOf(service), before })
   })
-  for (const { id } of removed) tx.remove('service', id)
+  for (const { id } of removed) removeService(tx, id)
   for (const spec of content.networks) changes.push(applyNetwork(tx, spec, nextId()))
   const secretsBefore = new Map(
     content.secrets.map(spec => [nameOf({ spec }).toLowerCase(), tx.findByName('secret', nameOf({ spec }))?.spec]),
@@ -78,7 +81,7 @@ export function applyStack(
     ...applyServices(
       tx,
       revision === undefined ? content.services.map(kept) : content.services.map(restored),
-      services,
+      { existing: services, leftBehind: orphans.map(({ id }) => id) },
       nextId,
       nowMs,
     ),
@@ -160,6 +163,7 @@ function contentOf(view: StoreView, name: string, revision: StackRevision): Stac
   return {
     networks,
     clusterVolumes: [],
+    skippedServices: [],
     services,
     file,
     ...(commit !== undefined && { commit }),
@@ -182,6 +186,7 @@ function labelled(content: StackContent | undefined, stack: string): StackConten
     configs: configs.map(own),
     clusterVolumes: (content?.clusterVolumes ?? []).map(own),
     services: services.map(own),
+    skippedServices: content?.skippedServices ?? [],
     file,
     ...(commit !== undefined && { commit }),
     ...(origin !== undefined && { origin }),

@@ -17,6 +17,8 @@ export interface AdmissionHooks {
   adjustSpec?(spec: ServiceSpec, current: Service | undefined): ServiceSpec
   /** Rewrites the content of a stack deployment. @throws to refuse it */
   adjustStack?(view: StoreView, stack: string, content: StackContent): StackContent
+  /** Called in the transaction that removes or prunes a service, but not for the removal of its whole stack. */
+  onServiceRemove?(tx: StoreTx, service: Service): void
   /** Called in the transaction that removes a stack, while its objects still exist. */
   onStackRemove?(tx: StoreTx, stack: string): void
   /** The deployers that the feature admits, each with a description for messages and the stacks that it may change. */

@@ -5,7 +5,7 @@ import { restartPolicyOf } from '../../src/api/swarm/defaults.ts'
 import { readPatchMark } from '../../src/api/swarm/labels/patch-label.ts'
 import { hasRuns } from '../../src/api/swarm/service-lifetime.ts'
 import { isComposeService } from '../../src/api/swarm/stack.ts'
-import { isAtMost, stateOf } from '../../src/api/swarm/task-state.ts'
+import { isAtMost, isInitializing, stateOf } from '../../src/api/swarm/task-state.ts'
 import { safeError, troubleId } from '../../src/api/swarm/trouble/new-trouble.ts'
 import type { StoreView } from '../store/object-store.ts'
 import { hasFailed, newest, startedMs } from './crash-history.ts'
@@ -105,6 +105,12 @@ function explainStart(view: StoreView, name: string, task: Task | undefined): Ex
   if (task.waitsFor !== undefined) return { cause: `A task is waiting for ${task.waitsFor}.`, remedy }
   if (isAtMost(state, 'pending'))
     return { cause: `A task has no node. ${safeError(error)}`, remedy: `See why in "shoal task why ${name}".` }
+  if (isInitializing(task))
+    return {
+      cause:
+        `A task${onNode(view, task)} is initialising or recovering its data, and gets no traffic. ` + taskDetails(task),
+      remedy: `Wait for it, since a stop could leave the data incomplete. See "shoal service logs ${name}".`,
+    }
   const step = state === 'starting' ? 'has started, but is not healthy yet' : `is still in the state "${state}"`
   return {
     cause: `A task${onNode(view, task)} ${step}. ${safeError(error)} ${taskDetails(task)}`,

@@ -24,7 +24,7 @@ export function volumeFindings(scene: Scene): readonly Finding[] {
 }
 
 /** Groups volumes that fail for the same reason into one problem. */
-function groupByCause(findings: readonly Finding[]): readonly Finding[] {
+export function groupByCause(findings: readonly Finding[]): readonly Finding[] {
   const firstOf = new Map<string, string>()
   return findings.map(finding => {
     const first = firstOf.get(finding.cause)

@@ -10,6 +10,7 @@ import { oneOffTasksApi } from './one-off-tasks/api.ts'
 import { portForwardApi } from './port-forward/api.ts'
 import { clusterImagesApi } from './cluster-images/api/feature.ts'
 import { troubles } from '../daemon/troubles/feature.ts'
+import { removedServicesApi } from './removed-services/api.ts'
 import { volumesApi } from './volumes/api/feature.ts'
 import { warningOfDowngrade } from '../daemon/warn-of-downgrade.ts'
 
@@ -24,6 +25,7 @@ export const API_FEATURES: readonly DaemonFeature[] = [
   logRetentionApi,
   oneOffTasksApi,
   portForwardApi,
+  removedServicesApi,
   clusterImagesApi,
   troubles,
   volumesApi,

@@ -16,6 +16,7 @@ import { PREVIEWS } from './previews/manager/feature.ts'
 import { clusterImages } from './cluster-images/manager/feature.ts'
 import { LAYER_SHARING } from './layer-sharing/manager.ts'
 import { UPDATES } from '../../manager/updates/feature.ts'
+import { REMOVED_SERVICES } from './removed-services/manager.ts'
 import { VOLUMES } from './volumes/manager/feature.ts'
 
 /** What features need from outside the manager. Simulations leave some out, and replace others. */
@@ -38,6 +39,7 @@ export function managerFeatures(io: ManagerIo = {}): readonly ManagerFeature[] {
     IMAGE_UPDATES,
     ONE_OFF_TASKS,
     PREVIEWS,
+    REMOVED_SERVICES,
     clusterImages(io.readBlob),
     LAYER_SHARING,
     UPDATES,

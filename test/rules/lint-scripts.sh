@@ -13,5 +13,5 @@ mapfile -t lua < <(sources -name '*.lua' -print)
 status=0
 shellcheck "${shell[@]}" || status=1
 # HAProxy has Lua 5.3 and these globals, and passes arguments that not every function needs.
-luacheck --quiet --no-color --std lua53 --no-self --read-globals core filter Regex -- "${lua[@]}" || status=1
+luacheck --quiet --no-color --std lua53 --no-self --read-globals core filter Map Regex -- "${lua[@]}" || status=1
 exit "$status"

@@ -115,6 +115,7 @@ export class RoutedCluster {
     const objects = {
       version: view.version,
       get: view.get.bind(view),
+      tasksOfService: () => [],
       nodesOnNetwork: () => [],
       cluster: () => view.cluster(),
       list: (kind => (kind === 'service' ? services : view.list(kind))) as typeof view.list,

@@ -19,6 +19,7 @@ import type { ContainerNetworks } from '../../network/container-networks.ts'
 import { AttachStream } from '../runtime/attach-stream.ts'
 import type { Launcher } from '../runtime/launcher.ts'
 import type { Snapshotter } from '../snapshot/snapshotter.ts'
+import { DatabaseGuard } from './database-guard.ts'
 import { refuseRemoved, type Container, type ExitNotice } from './record/container.ts'
 import type { ContainerFiles } from './container-files.ts'
 import { logBytes } from '../log/log-bytes.ts'
@@ -62,10 +63,12 @@ export interface LocalContainersOptions {
 
 /** The containers API of the engine. Resolves references, answers queries, and passes changes to the lifecycle. */
 export class LocalContainers implements Containers {
+  readonly #databases: DatabaseGuard
   readonly #options: LocalContainersOptions
 
   constructor(options: LocalContainersOptions) {
     this.#options = options
+    this.#databases = new DatabaseGuard(options.table)
   }
 
   has(ref: string): boolean {
@@ -91,7 +94,8 @@ export class LocalContainers implements Containers {
   }
 
   async start(ref: string): Promise<void> {
-    await this.#options.lifecycle.start(this.#get(ref))
+    const container = this.#get(ref)
+    await this.#databases.admit(container.record, () => this.#options.lifecycle.start(container))
   }
 
   async stop(ref: string, options: { readonly signal?: string; readonly timeoutSeconds?: number } = {}): Promise<void> {
@@ -102,7 +106,8 @@ export class LocalContainers implements Containers {
     ref: string,
     options: { readonly signal?: string; readonly timeoutSeconds?: number } = {},
   ): Promise<void> {
-    await this.#options.lifecycle.restart(this.#get(ref), options)
+    const container = this.#get(ref)
+    await this.#databases.admit(container.record, () => this.#options.lifecycle.restart(container, options))
   }
 
   async kill(ref: string, signal?: string): Promise<void> {

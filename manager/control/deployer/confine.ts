@@ -44,6 +44,8 @@ export function confine<T>(tx: StoreTx, { deployer, services = [] }: Asked, chan
   const note = (kind: ObjectKind, id: string): void => {
     // Replacing a failed version marks the revisions that have it. No request writes a stack's record otherwise.
     if (kind === 'stack') return checkInScope(scope, id)
+    // Only the hooks of features write resources here, about objects that are checked themselves.
+    if (kind === 'resource') return
     if (!(kind in FIELDS)) throw outOfScope(`a deployer cannot change a ${kind}`)
     const before = tx.get(kind as Kind, id)
     if (written.has(`${kind}/${id}`)) return

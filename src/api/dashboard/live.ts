@@ -84,6 +84,8 @@ export interface ServiceRow {
   readonly replicas?: number
   /** Its tasks are meant to end, as those of a job or a schedule. */
   readonly hasRuns?: true
+  /** A further replica might write the same files, and no label says that this is meant. */
+  readonly writesData?: true
   /** Such as `8080:80/tcp`. */
   readonly ports: readonly string[]
   readonly reserved: Resources

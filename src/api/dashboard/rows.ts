@@ -7,6 +7,8 @@ import { hasRuns } from '../swarm/service-lifetime.ts'
 import type { PortConfig, ServiceSpec } from '../generated/specs.ts'
 import { stackOf } from '../swarm/stack.ts'
 import { isOutOfMemory, isTaskDesired, isTaskServing, serviceMode, stateOf } from '../swarm/task-state.ts'
+import { dataMountsOf } from '../swarm/volume/data-mounts.ts'
+import { allowsSeveralWriters } from '../swarm/volume/volume-labels.ts'
 import {
   TASK_CURRENT,
   TASK_EXITED_EARLY,
@@ -77,6 +79,7 @@ export function serviceRow(service: Service): ServiceRow {
     mode,
     ...(mode === 'replicated' && spec?.replicated !== undefined && { replicas: replicasOf(spec) }),
     ...(hasRuns(service) && { hasRuns: true }),
+    ...(writesData(spec) && { writesData: true }),
     ports: (service.endpoint?.ports ?? spec?.endpoint?.ports ?? []).map(portText),
     reserved: resourcesOf(spec?.task?.resources?.reservations),
     limit: resourcesOf(spec?.task?.resources?.limits),
@@ -88,6 +91,11 @@ export function serviceRow(service: Service): ServiceRow {
       }),
     updateRule: { parallelism, delayMs, order, failureAction },
   }
+}
+
+function writesData(spec: ServiceSpec | undefined): boolean {
+  const isShared = dataMountsOf(spec?.task?.container).some(({ source }) => !source.includes('.Task.'))
+  return isShared && !allowsSeveralWriters(spec?.annotations?.labels)
 }
 
 /** After a good update there is no last good spec to return to, but the previous one will do unless it failed. */

@@ -14,6 +14,8 @@ export interface StackRequest {
   /** Cluster volumes, which are created if they are missing, and never changed or removed. */
   readonly Volumes?: readonly VolumeCreateOptions[] | null
   readonly Services?: readonly ServiceSpec[] | null
+  /** The names of the file's other services, such as those of inactive profiles. Prune keeps them. */
+  readonly SkippedServices?: readonly string[] | null
   /** The canonical stack file, stored in the revision. Must not contain secret data. */
   readonly File?: string
   /** Stored in the revision. */

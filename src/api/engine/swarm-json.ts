@@ -257,6 +257,8 @@ export interface TaskStatus {
   readonly Err?: string
   readonly ContainerStatus?: ContainerStatus | null
   readonly PortStatus?: PortStatus | null
+  /** Shoal only, of a starting task with data. True: it must not be interrupted. False: it is idle and unhealthy. */
+  readonly Initializing?: boolean
 }
 
 export interface Task {

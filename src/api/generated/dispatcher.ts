@@ -323,6 +323,8 @@ export interface NetworkService {
   readonly takesRoutesFrom?: string
   /** its update is running: nodes report the responses of its tasks */
   readonly countsResponses?: boolean
+  /** it has no backend during a planned replacement: requests wait until then */
+  readonly holdUntilMs?: number
   /** source-IP affinity: a client always gets the same backend */
   readonly clientAffinity?: boolean
 }

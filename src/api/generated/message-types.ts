@@ -401,6 +401,7 @@ import type {
   Plugin,
   PushedImage,
   RemovedNode,
+  ReplicaHostname,
   Resource,
   ResponseVerdict,
   RestoreOrder,
@@ -471,6 +472,7 @@ import type {
   SurveyedManager,
 } from './recovery.ts'
 import type { ListenSummonsRequest, RelayPart, RelayTarget, SummonRequest, SummonResponse, Summons } from './relay.ts'
+import type { GetRemovedServicesRequest, RemovedServices } from './removed-services.ts'
 import type { BlobNeighbour, BlobOffer, FindBlobRequest, FindBlobResponse } from './shared-layers.ts'
 import type { SnapshotHeader, SnapshotRecord } from './snapshot.ts'
 import type {
@@ -784,6 +786,7 @@ export interface MessageTypes {
   readonly GetDashboardKeyRequest: GetDashboardKeyRequest
   readonly GetObjectRequest: GetObjectRequest
   readonly GetObjectResponse: GetObjectResponse
+  readonly GetRemovedServicesRequest: GetRemovedServicesRequest
   readonly GetRootCaRequest: GetRootCaRequest
   readonly GetRootCaResponse: GetRootCaResponse
   readonly GetSecretRequest: GetSecretRequest
@@ -962,8 +965,10 @@ export interface MessageTypes {
   readonly RemoveStackRequest: RemoveStackRequest
   readonly RemoveStackResponse: RemoveStackResponse
   readonly RemovedNode: RemovedNode
+  readonly RemovedServices: RemovedServices
   readonly RenewLeaseRequest: RenewLeaseRequest
   readonly RenewLeaseResponse: RenewLeaseResponse
+  readonly ReplicaHostname: ReplicaHostname
   readonly ReplicatedJob: ReplicatedJob
   readonly ReplicatedService: ReplicatedService
   readonly ReportBackupRequest: ReportBackupRequest

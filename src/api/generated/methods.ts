@@ -171,6 +171,7 @@ import type {
   WatchFollowsRequest,
   WebhookSecret,
 } from './follow.ts'
+import type { GetRemovedServicesRequest, RemovedServices } from './removed-services.ts'
 import type {
   GetRootCaRequest,
   GetRootCaResponse,
@@ -826,6 +827,15 @@ export const RELAY_NODE_RPC = {
     'Summons',
   ),
   answer: rpcMethod<RelayPart, RelayPart>('shoal.v1.RelayNode/Answer', 'bidi', 'RelayPart', 'RelayPart'),
+}
+
+export const REMOVALS_RPC = {
+  get: rpcMethod<GetRemovedServicesRequest, RemovedServices>(
+    'shoal.v1.Removals/Get',
+    'unary',
+    'GetRemovedServicesRequest',
+    'RemovedServices',
+  ),
 }
 
 export const SHARED_LAYERS_RPC = {

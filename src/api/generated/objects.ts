@@ -346,6 +346,10 @@ export interface TaskStatus {
   readonly healthOutput?: string
   /** the task runs, but probably not as intended */
   readonly warning?: string
+  /** Of a starting replica with data. true: it must not be interrupted. false: it is idle and unhealthy. */
+  readonly initializing?: boolean
+  /** the server that its node has recognised in its container, such as "Redis" */
+  readonly database?: string
 }
 
 /** spec_version: that of the next images. has_images: false if a pull has failed or stalls. */
@@ -421,6 +425,8 @@ export interface Task {
   readonly nextImages?: NextImages
   /** An update keeps it running without traffic: to fall back on, or because it answers with errors. */
   readonly standby?: boolean
+  /** of a replica with data whose spec has none */
+  readonly hostname?: string
 }
 
 /**
@@ -619,6 +625,16 @@ export interface VolumeUser {
   readonly slot: number
 }
 
+/**
+ * The host name under which a replica writes a volume. service: as its Compose file names it. target: of its mount.
+ */
+export interface ReplicaHostname {
+  readonly service: string
+  readonly slot: number
+  readonly target: string
+  readonly hostname: string
+}
+
 /** A complete copy on another node, as the data was at at_ms. tree_id: id of the transfer that made it. */
 export interface VolumeCopy {
   readonly nodeId: string
@@ -712,6 +728,7 @@ export interface Volume {
   readonly firstEpoch?: number
   /** the last one; absent: none */
   readonly failover?: VolumeFailover
+  readonly hostnames: readonly ReplicaHostname[]
   readonly backups?: VolumeBackups
 }
 
@@ -723,6 +740,8 @@ export interface RestoreOrder {
   readonly secret: string
   readonly backupId: string
   readonly names: Readonly<Record<string, string>>
+  /** from the backup */
+  readonly hostnames: readonly ReplicaHostname[]
 }
 
 /**

@@ -589,6 +589,11 @@ export const SCHEMA = {
         "hasHoles": {
          "type": "bool",
          "id": 11
+        },
+        "hostnames": {
+         "rule": "repeated",
+         "type": "ReplicaHostname",
+         "id": 12
         }
        }
       },
@@ -4974,6 +4979,11 @@ export const SCHEMA = {
           "countsResponses"
          ]
         },
+        "_holdUntilMs": {
+         "oneof": [
+          "holdUntilMs"
+         ]
+        },
         "_clientAffinity": {
          "oneof": [
           "clientAffinity"
@@ -5073,6 +5083,13 @@ export const SCHEMA = {
         "countsResponses": {
          "type": "bool",
          "id": 63,
+         "options": {
+          "proto3_optional": true
+         }
+        },
+        "holdUntilMs": {
+         "type": "int64",
+         "id": 64,
          "options": {
           "proto3_optional": true
          }
@@ -7357,6 +7374,16 @@ export const SCHEMA = {
          "oneof": [
           "warning"
          ]
+        },
+        "_initializing": {
+         "oneof": [
+          "initializing"
+         ]
+        },
+        "_database": {
+         "oneof": [
+          "database"
+         ]
         }
        },
        "fields": {
@@ -7411,6 +7438,20 @@ export const SCHEMA = {
         "warning": {
          "type": "string",
          "id": 120,
+         "options": {
+          "proto3_optional": true
+         }
+        },
+        "initializing": {
+         "type": "bool",
+         "id": 131,
+         "options": {
+          "proto3_optional": true
+         }
+        },
+        "database": {
+         "type": "string",
+         "id": 132,
          "options": {
           "proto3_optional": true
          }
@@ -7548,6 +7589,11 @@ export const SCHEMA = {
          "oneof": [
           "standby"
          ]
+        },
+        "_hostname": {
+         "oneof": [
+          "hostname"
+         ]
         }
        },
        "fields": {
@@ -7654,6 +7700,13 @@ export const SCHEMA = {
         "standby": {
          "type": "bool",
          "id": 20,
+         "options": {
+          "proto3_optional": true
+         }
+        },
+        "hostname": {
+         "type": "string",
+         "id": 21,
          "options": {
           "proto3_optional": true
          }
@@ -8205,6 +8258,26 @@ export const SCHEMA = {
         }
        }
       },
+      "ReplicaHostname": {
+       "fields": {
+        "service": {
+         "type": "string",
+         "id": 1
+        },
+        "slot": {
+         "type": "uint64",
+         "id": 2
+        },
+        "target": {
+         "type": "string",
+         "id": 3
+        },
+        "hostname": {
+         "type": "string",
+         "id": 4
+        }
+       }
+      },
       "VolumeCopy": {
        "fields": {
         "nodeId": {
@@ -8496,6 +8569,11 @@ export const SCHEMA = {
          "type": "VolumeFailover",
          "id": 25
         },
+        "hostnames": {
+         "rule": "repeated",
+         "type": "ReplicaHostname",
+         "id": 26
+        },
         "backups": {
          "type": "VolumeBackups",
          "id": 150
@@ -8516,6 +8594,11 @@ export const SCHEMA = {
          "keyType": "string",
          "type": "string",
          "id": 3
+        },
+        "hostnames": {
+         "rule": "repeated",
+         "type": "ReplicaHostname",
+         "id": 4
         }
        }
       },
@@ -9560,6 +9643,28 @@ export const SCHEMA = {
         "relayId": {
          "type": "string",
          "id": 5
+        }
+       }
+      },
+      "RemovedServices": {
+       "fields": {
+        "hosts": {
+         "keyType": "string",
+         "type": "string",
+         "id": 1
+        },
+        "pathNodes": {
+         "keyType": "string",
+         "type": "string",
+         "id": 2
+        }
+       }
+      },
+      "GetRemovedServicesRequest": {
+       "fields": {
+        "stack": {
+         "type": "string",
+         "id": 1
         }
        }
       },
@@ -11194,6 +11299,11 @@ export const SCHEMA = {
          "type": "StackOrigin",
          "id": 7
         },
+        "skippedServices": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 8
+        },
         "clusterVolumes": {
          "rule": "repeated",
          "type": "ClusterVolumeSpec",
@@ -11484,6 +11594,7 @@ export const SCHEMA = {
         "data-deleted": 25,
         "single-manager": 26,
         "route-broken": 27,
+        "database-shared": 28,
         "repository-unreachable": 30,
         "sync-failed": 31,
         "stack-drifted": 32

@@ -13,6 +13,8 @@ export interface StackContent {
   readonly file: string
   readonly commit?: StackCommit
   readonly origin?: StackOrigin
+  /** names of the file's other services, which a prune keeps */
+  readonly skippedServices: readonly string[]
   /** created if they are missing; never changed or removed */
   readonly clusterVolumes: readonly ClusterVolumeSpec[]
 }

@@ -29,6 +29,7 @@ export type TroubleKind =
   | 'data-deleted'
   | 'single-manager'
   | 'route-broken'
+  | 'database-shared'
   | 'repository-unreachable'
   | 'sync-failed'
   | 'stack-drifted'

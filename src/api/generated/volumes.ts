@@ -42,7 +42,7 @@ export interface AcquireVolumesRequest {
   readonly starts: boolean
 }
 
-/** wanted_task_ids: the tasks that are to run on the node. Containers of all others are about to stop. */
+/** wanted_task_ids: the node's tasks that may run beside the asking one. It waits for the others to stop. */
 export interface AcquireVolumesResponse {
   readonly volumes: readonly Volume[]
   readonly wantedTaskIds: readonly string[]

@@ -11,6 +11,7 @@ import type {
   RestartCondition,
   RestartPolicy,
   ServiceSpec,
+  TaskSpec,
   UpdateConfig,
   UpdateOrder,
 } from '../generated/specs.ts'
@@ -125,4 +126,9 @@ export function nodeCertExpiryMs(spec: ClusterSpec | undefined): number {
 export function networksOf(spec: ServiceSpec | undefined): readonly NetworkAttachmentConfig[] {
   const current = spec?.task?.networks ?? []
   return current.length > 0 ? current : (spec?.networks ?? [])
+}
+
+/** The time between a task's stop signal and its kill. */
+export function stopGraceMsOf(spec: TaskSpec | undefined): number {
+  return (spec?.container?.stopGracePeriodNs ?? 10e9) / 1e6
 }

@@ -22,10 +22,10 @@ export function taskContext(task: Task, node: Node | undefined): TemplateContext
   })
 }
 
-/** The host name of the task's container, from the service; undefined without one, or if its template fails. */
+/** The host name of the task's container; undefined if it has the default one, or if its template fails. */
 export function hostnameOf(task: Task, node: Node): string | undefined {
   const { hostname = '' } = task.spec?.container ?? {}
-  if (!hostname.includes('{{')) return hostname || undefined
+  if (!hostname.includes('{{')) return hostname || task.hostname
   try {
     return expandTemplate(hostname, { ...taskContext(task, node), budget: new TemplateBudget(HOSTNAME_LIMITS) })
   } catch (error) {

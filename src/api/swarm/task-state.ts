@@ -73,6 +73,11 @@ export function isTaskServing(task: Pick<Task, 'status' | 'standby'>): boolean {
   return isTaskHealthy(task) && task.standby !== true
 }
 
+/** True when the task may be creating or recovering its data, so that stopping it could damage the data. */
+export function isInitializing(task: Pick<Task, 'status' | 'desiredState'>): boolean {
+  return task.status?.initializing === true && stateOf(task) === 'starting' && isTaskDesired(task)
+}
+
 /** True when the task is on a node and has not ended: it may hold addresses, ports and memory there. */
 export function occupiesNode(task: Pick<Task, 'status' | 'nodeId'>): boolean {
   const state = stateOf(task)

@@ -117,6 +117,11 @@ function failureOf(service: Service, situation: Situation): ServiceFailure | und
     const reason = `${lastText}${remedyOf(last)}`
     if (failed.length >= FAILURES_MAX) return { reason, afterMs: 0, isFinal: false, ...ofTask }
   }
+  const unhealthy = live.find(({ Status }) => Status?.Initializing === false)
+  if (unhealthy !== undefined) {
+    const reason = `${unhealthy.Status?.Message}. It is left running, without traffic`
+    return { reason, afterMs: 0, isFinal: false, taskId: unhealthy.ID }
+  }
   const unplaced = live.find(task => hasText(task.Status?.Err ?? '', 'noSuitableNode'))
   // Its place is that of the last old task, which stops once the new version has proved itself.
   if (unplaced === undefined || isWaitForProof(message ?? '')) return undefined
@@ -195,6 +200,7 @@ export function endOf(service: Service, task: Task, times = 1): string {
 
 function noteOf(live: readonly Task[], failed: Task | undefined): string {
   const waiting = live.find(task => stateOf(task) !== 'running')
+  if (waiting?.Status?.Initializing !== undefined) return waiting.Status.Message ?? ''
   const error = waiting?.Status?.Err || failed?.Status?.Err || ''
   const state = waiting === undefined ? '' : stateOf(waiting)
   return [state, error].filter(text => text !== '').join(': ')

@@ -15,6 +15,7 @@ import { SopsFiles } from '../../compose/sops/sops-files.ts'
 import { isStartError, runProgram } from '../../system/run-program.ts'
 import { printError, type CliContext, type SopsState } from '../cli-context.ts'
 import { count, texts, toggle, type FlagValues } from '../command/flag.ts'
+import { badUsage } from '../command/parse.ts'
 
 const SECRET_COMMAND_FLAG = {
   'no-secret-commands': toggle("Refuse secrets with x-command, which runs the file's programs on this computer"),
@@ -85,6 +86,10 @@ export async function loadForCommand(
     ...options,
     ...secretCommands(context, flags),
     ...(files.includes('-') ? { stdin: await readStdin(context) } : {}),
+    onOmitted: ({ kind, name }) => {
+      if (kind === 'profile' && 'prune' in flags && flags.prune === true)
+        throw badUsage(`no service has the profile "${name}", and --prune would remove those of the other profiles`)
+    },
     ...(flags['env-file'].length === 0 ? {} : { envFiles: flags['env-file'] }),
     ...(flags.profile.length === 0 ? {} : { profiles: flags.profile }),
   })
@@ -101,7 +106,12 @@ export function stackFiles(context: CliContext, flags: FlagValues<typeof STACK_F
   const here = process.cwd()
   const { files } = findComposeFiles(
     here,
-    composeVariables(here, context.environment, flags['env-file'], sopsFilesOf(context)),
+    composeVariables(
+      here,
+      context.environment,
+      flags['env-file'].length > 0 ? flags['env-file'] : undefined,
+      sopsFilesOf(context),
+    ),
   )
   if (files.length > 0) return files.map(file => relative(here, file))
   const message = 'a stack file is required: use --compose-file (-c), since there is no compose.yaml here'

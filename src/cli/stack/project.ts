@@ -21,7 +21,7 @@ import { stackServices } from './stack-services.ts'
 
 const KEY_LENGTH = 24
 
-export interface ReadOptions extends Pick<ProjectOptions, 'hostNodes' | 'unchanged'> {
+export interface ReadOptions extends Pick<ProjectOptions, 'hostNodes' | 'unchanged' | 'deployedVolumes'> {
   /** The folder of the first file. */
   readonly folder: string
   /** Whether writable relative mounts may stay bind mounts when the cluster is only this computer. */
@@ -38,7 +38,7 @@ export async function readProject(
   context: CliContext,
   stack: string,
   model: StackModel,
-  { folder, mayBind = true, keepsMeanings, hostNodes, unchanged }: ReadOptions,
+  { folder, mayBind = true, keepsMeanings, hostNodes, unchanged, deployedVolumes }: ReadOptions,
 ): Promise<Project> {
   const api = context.api()
   const { Name, Swarm } = await api.get<SystemInfo>('/info')
@@ -55,6 +55,7 @@ export async function readProject(
     keepsMeanings,
     hostNodes,
     unchanged,
+    deployedVolumes,
     ...(keepsMeanings !== true && { sops }),
   }
   const project = await sops.run(() => adaptProject(model, options))

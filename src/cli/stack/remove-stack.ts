@@ -8,12 +8,17 @@ const REMOVAL_POLL_MS = 200
 const SILENT_WAIT_MS = 30_000
 
 /** Removes all objects of a stack. A missing stack is no error, since scripts repeat the removal. */
-export async function removeStack(context: CliContext, name: string, wait: boolean): Promise<void> {
+export async function removeStack(
+  context: CliContext,
+  name: string,
+  wait: boolean,
+  { mayBeEmpty = false } = {},
+): Promise<void> {
   const api = context.api()
   const hasRemoved = (await keepsStacks(context))
     ? await removeAtomically(context, name)
     : await removeOneByOne(context, name)
-  if (!hasRemoved) context.stderr.write(`Nothing found in stack: ${name}\n`)
+  if (!hasRemoved && !mayBeEmpty) context.stderr.write(`Nothing found in stack: ${name}\n`)
   const isGone = async (): Promise<boolean> =>
     (await api.get<readonly Task[]>('/tasks', { filters: ofStack(name) })).length === 0
   const pace = { clock: context.clock, signal: context.signal, intervalMs: REMOVAL_POLL_MS }

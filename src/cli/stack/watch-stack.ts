@@ -110,12 +110,29 @@ export async function watchStack(
     const isBusy = all.some(({ note }) => isWaitForProof(note)) || runningJobs(found, tasks).length > 0
     if (reached.size > size || isBusy) lastProgressMs = nowMs
     const late = all.find(service => !isDoneOrPaused(service))
-    if (late !== undefined && nowMs - lastProgressMs > PROGRESS_DEADLINE_MS)
-      throw await startFailure(context, late.name, {
-        reason: `nothing has changed for ${PROGRESS_DEADLINE_MS / 60_000} minutes; ${late.note}`,
-      })
+    if (late !== undefined && nowMs - lastProgressMs > PROGRESS_DEADLINE_MS + stopGraceMs(deployment.before)) {
+      const reason = `nothing has changed for ${PROGRESS_DEADLINE_MS / 60_000} minutes; ${late.note}`
+      throw stillInitializing(services, tasks) ?? (await startFailure(context, late.name, { reason }))
+    }
     await clock.sleep(POLL_MS, context.signal)
   }
+}
+
+/** A long import or recovery is no failure: the command stops waiting, and the cluster goes on. */
+function stillInitializing(services: readonly Service[], tasks: readonly Task[]): ShoalError | undefined {
+  const busy = services.find(({ ID }) =>
+    tasks.some(({ ServiceID, Status }) => ServiceID === ID && Status?.Initializing),
+  )
+  if (busy === undefined) return undefined
+  const message =
+    `${busy.Spec?.Name} is still initialising its data, and is left running. The deployment continues once it is ` +
+    `healthy: run the command again to keep waiting, or see shoal service logs ${busy.Spec?.Name}`
+  return new ShoalError('deadline-exceeded', 'still-initializing', message)
+}
+
+/** The longest time that an old task may take to stop, during which its successor shows no progress. */
+function stopGraceMs(services: readonly Service[]): number {
+  return Math.max(0, ...services.map(({ Spec }) => (Spec?.TaskTemplate?.ContainerSpec?.StopGracePeriod ?? 0) / 1e6))
 }
 
 function isDoneOrPaused({ isDone, isHeld }: ServiceProgress): boolean {

@@ -7,11 +7,12 @@ import type { Service, ServiceSpec, Task } from '../../api/engine/swarm-json.ts'
 import { isNewerTag } from '../../api/swarm/labels/version-tags.ts'
 import { STACK_IMAGE_LABEL } from '../../api/swarm/stack.ts'
 import { someNames } from '../../api/swarm/trouble/new-trouble.ts'
+import { pinnedHosts } from '../../api/swarm/volume/data-mounts.ts'
 import { hasCode, ShoalError } from '../../base/errors.ts'
 import { hasRemoteCode } from '../../client/api-client.ts'
 import { hasText, captureText } from '../../client/error-text.ts'
 import { isDisposable } from '../../compose/project/adapt-services.ts'
-import { isHostData, pinnedHosts } from '../../compose/project/host-data.ts'
+import { isHostData } from '../../compose/project/host-data.ts'
 import { runProgram } from '../../system/run-program.ts'
 import { confirm } from '../ask.ts'
 import { printError, type CliContext } from '../cli-context.ts'
@@ -25,7 +26,7 @@ type Mount = NonNullable<NonNullable<NonNullable<ServiceSpec['TaskTemplate']>['C
 
 /** A risky change, which the user must confirm before it is deployed. */
 export interface Risk {
-  readonly kind: 'foreign' | 'data' | 'downgrade' | 'variables'
+  readonly kind: 'foreign' | 'data' | 'downgrade' | 'variables' | 'unset' | 'interruption'
   readonly text: string
 }
 
@@ -71,6 +72,10 @@ export async function risksOf(
     ]
   })
   return [
+    ...(await interruptedServices(context, plan, running)).map((name): Risk => ({
+      kind: 'interruption',
+      text: `${name} is still initialising its data, which a stop may leave incomplete`,
+    })),
     ...(isForeign ? [{ kind: 'foreign', text: foreign } as const] : []),
     ...[...new Set((await Promise.all(ofServices)).flat())].map(text => ({ kind: 'data', text }) as const),
   ]
@@ -301,6 +306,60 @@ export function lostVariableRisks(
   const [verb, them] = lost.length === 1 ? ['is', 'it'] : ['are', 'them']
   const text = `${someNames(lost)} had a value in the last deployment, and ${verb} not set now. Does .env lack ${them}?`
   return lost.length === 0 ? [] : [{ kind: 'variables', text }]
+}
+
+/** Reports the variables that services lose while an optional `env_file` is missing. @param missing by service name */
+export function missingEnvFileRisks(
+  { Services }: StackRequest,
+  missing: ReadonlyMap<string, string>,
+  running: readonly Service[],
+): Risk[] {
+  return (Services ?? []).flatMap(wanted => {
+    const file = missing.get(wanted.Name ?? '')
+    const [before, after] = [
+      variablesOf(running.find(({ Spec }) => Spec?.Name === wanted.Name)?.Spec),
+      variablesOf(wanted),
+    ]
+    const lost = [...before].flatMap(([name, value]) => (value && !after.has(name) ? name : []))
+    if (file === undefined || lost.length === 0) return []
+    return {
+      kind: 'variables',
+      text: `${wanted.Name} would lose ${someNames(lost)}, and its env_file ${file} is missing`,
+    }
+  })
+}
+
+/** Reports new `environment: [NAME]` entries without a value. A followed stack has no shell to take one from. */
+export function unsetVariableRisks({ Services }: StackRequest, running: readonly Service[]): Risk[] {
+  return (Services ?? []).flatMap(wanted => {
+    const before = variablesOf(running.find(({ Spec }) => Spec?.Name === wanted.Name)?.Spec)
+    const unset = [...variablesOf(wanted)].flatMap(([name, value]) =>
+      value === undefined && !before.has(name) ? name : [],
+    )
+    if (unset.length === 0) return []
+    return {
+      kind: 'unset',
+      text: `${wanted.Name} would start without ${someNames(unset)}: commit a value in .env, encrypted`,
+    }
+  })
+}
+
+/** The services whose tasks a plan would stop while they are initialising their data. */
+export async function interruptedServices(
+  context: CliContext,
+  plan: StackPlan,
+  running: readonly Service[],
+): Promise<readonly string[]> {
+  const stopped = running.filter(
+    ({ Spec }) =>
+      mountsOf(Spec).length > 0 && plan.Changes.some(({ Name, Restarts }) => Name === Spec?.Name && Restarts),
+  )
+  if (stopped.length === 0) return []
+  const filters = JSON.stringify({ service: stopped.map(({ ID }) => ID), 'desired-state': ['running'] })
+  const tasks = (await context.api().get<readonly Task[]>('/tasks', { filters })).filter(
+    ({ Status }) => Status?.Initializing,
+  )
+  return stopped.filter(({ ID }) => tasks.some(({ ServiceID }) => ServiceID === ID)).map(({ Spec }) => Spec?.Name ?? '')
 }
 
 function variablesOf(spec: ServiceSpec | undefined | null): ReadonlyMap<string, string | undefined> {

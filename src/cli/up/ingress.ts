@@ -1,6 +1,6 @@
 /** How deployed services are reached: `--host`, the HTTP ingress, certificates and the printed URLs. */
 import type { IngressStatus, IngressRoute } from '../../features/ingress/model.ts'
-import type { Service, ServiceSpec } from '../../api/engine/swarm-json.ts'
+import type { EndpointPortConfig, Service, ServiceSpec } from '../../api/engine/swarm-json.ts'
 import { hostIpsOf } from '../../api/swarm/host/host-ips.ts'
 import { poll } from '../../base/async/poll.ts'
 import { ShoalError } from '../../base/errors.ts'
@@ -10,15 +10,15 @@ import type { ServiceModel } from '../../compose/model-service.ts'
 import type { StackModel } from '../../compose/model.ts'
 import { clusterKey } from '../../compose/project/cluster-names.ts'
 import { mapServices } from '../../compose/project/map-services.ts'
+import { HOST_LABEL, type RemovedServicesJson } from '../../features/removed-services/model.ts'
 import { ask } from '../ask.ts'
 import { print, printError, type CliContext } from '../cli-context.ts'
 import { badUsage } from '../command/parse.ts'
 import { authorityLabels } from '../swarm/http-settings.ts'
 import { readSwarm, updateSwarm } from '../swarm/read-swarm.ts'
+import type { ClosedPorts } from './await-addresses.ts'
 import { isInteractive } from './check-plan.ts'
 
-/** The service label that remembers --host, so that a later deployment without the flag keeps the host name. */
-const HOST_LABEL = 'shoal.up.host'
 const NO_HOST = 'none'
 const HOST_FLAG = /^(?:([^=]+)=)?(?:https?:\/\/)?([^=:/@\s]+)(?::(\d{1,5}))?\/?$/i
 
@@ -38,15 +38,19 @@ const NON_HTTP_PORTS = [1433, 1883, 3306, 5432, 5672, 6379, 9092, 11211, 27017]
 export function withHostNames(
   model: StackModel,
   flags: readonly string[],
-  { stack, running }: { readonly stack: string; readonly running: readonly Service[] },
+  {
+    stack,
+    running,
+    removed,
+  }: { readonly stack: string; readonly running: readonly Service[]; readonly removed?: RemovedServicesJson },
 ): StackModel {
   const given = flags.flatMap(flag => flag.split(',')).map(text => readHost(text.trim()))
   const asked = given.map(host => ({ ...host, service: serviceFor(model, host.service) }))
   return mapServices(model, (service, name) => {
     const own = asked.filter(host => host.service === name)
-    const kept = running.find(({ Spec }) => Spec?.Name === `${stack}_${clusterKey(stack, name)}`)?.Spec?.Labels?.[
-      HOST_LABEL
-    ]
+    const fullName = `${stack}_${clusterKey(stack, name)}`
+    const deployed = running.find(({ Spec }) => Spec?.Name === fullName)
+    const kept = deployed === undefined ? removed?.Hosts[fullName] : deployed.Spec?.Labels?.[HOST_LABEL]
     const hosts = own.length > 0 || kept === undefined || hasHostName(service) ? own : kept.split(',').map(readHost)
     if (hosts.length === 0 || hosts.some(({ host }) => host === NO_HOST)) return service
     if (hostLabelOf(service) !== undefined)
@@ -182,11 +186,19 @@ export function printAddresses(
   services: readonly Service[],
   ingress: IngressStatus,
   host: string,
+  closed: ReadonlyMap<string, ClosedPorts> = new Map(),
 ): void {
   const rows = services.flatMap(service => {
     const name = service.Spec?.Name ?? ''
     const routes = ingress.Routes.filter(({ Service }) => Service === name)
-    return [...new Set([...routes.map(routeText), ...portTexts(service, host)])].map(text => [name, text] as const)
+    const mark = (port = 0): string => (closed.get(name)?.ports.includes(port) ? ' (does not answer)' : '')
+    const texts = [
+      ...routes.map(route => routeText(route) + mark(route.Port)),
+      ...(service.Endpoint?.Ports ?? [])
+        .filter(({ PublishedPort }) => PublishedPort)
+        .map(port => portText(port, service, host) + ((port.Protocol ?? 'tcp') === 'tcp' ? mark(port.TargetPort) : '')),
+    ]
+    return [...new Set(texts)].map(text => [name, text] as const)
   })
   const width = Math.max(0, ...rows.map(([name]) => name.length))
   for (const [name, text] of rows) print(context, `  ${name.padEnd(width)}  ${text}`)
@@ -212,22 +224,23 @@ function routeText({ Host, Path, TLS, State }: IngressRoute): string {
   return State === 'ready' ? url : `${url} (${State === 'off' ? 'not served yet' : State})`
 }
 
-function portTexts({ Endpoint, Spec }: Service, host: string): readonly string[] {
-  return (Endpoint?.Ports ?? []).flatMap(({ Protocol = 'tcp', PublishedPort = 0, TargetPort = 0, PublishMode }) => {
-    if (PublishedPort === 0) return []
-    const port = {
-      protocol: Protocol === 'udp' || Protocol === 'sctp' ? Protocol : 'tcp',
-      targetPort: TargetPort,
-      publishedPort: PublishedPort,
-    } as const
-    const bound = hostIpsOf(Spec?.TaskTemplate?.ContainerSpec?.HostConfig?.HostIps ?? {}, port).filter(
-      ip => !['0.0.0.0', '::'].includes(ip),
-    )
-    if (bound.length > 0) return `port ${PublishedPort}/${Protocol} of ${bound.join(', ')}, on the nodes`
-    if (PublishMode === 'host') return `port ${PublishedPort}/${Protocol} of the nodes that run it`
-    const scheme = Protocol === 'tcp' ? schemeOf(PublishedPort, TargetPort) : undefined
-    return scheme === undefined ? `${host}:${PublishedPort}/${Protocol}` : `${scheme}://${host}:${PublishedPort}/`
-  })
+function portText(
+  { Protocol = 'tcp', PublishedPort = 0, TargetPort = 0, PublishMode }: EndpointPortConfig,
+  { Spec }: Service,
+  host: string,
+): string {
+  const port = {
+    protocol: Protocol === 'udp' || Protocol === 'sctp' ? Protocol : 'tcp',
+    targetPort: TargetPort,
+    publishedPort: PublishedPort,
+  } as const
+  const bound = hostIpsOf(Spec?.TaskTemplate?.ContainerSpec?.HostConfig?.HostIps ?? {}, port).filter(
+    ip => !['0.0.0.0', '::'].includes(ip),
+  )
+  if (bound.length > 0) return `port ${PublishedPort}/${Protocol} of ${bound.join(', ')}, on the nodes`
+  if (PublishMode === 'host') return `port ${PublishedPort}/${Protocol} of the nodes that run it`
+  const scheme = Protocol === 'tcp' ? schemeOf(PublishedPort, TargetPort) : undefined
+  return scheme === undefined ? `${host}:${PublishedPort}/${Protocol}` : `${scheme}://${host}:${PublishedPort}/`
 }
 
 /** Guesses the URL scheme of a TCP port from its numbers. Below 1024, only 80 to 99 count as plain HTTP. */

@@ -3,6 +3,7 @@ import type { SystemInfo } from '../../api/engine/engine-json.ts'
 import type { StackRequest } from '../../api/engine/stack-json.ts'
 import type { Node, Service, ServiceSpec } from '../../api/engine/swarm-json.ts'
 import { COMPOSE_SERVICE_LABEL, nameInStack } from '../../api/swarm/stack.ts'
+import { pinnedHosts } from '../../api/swarm/volume/data-mounts.ts'
 import { hasCode, ShoalError } from '../../base/errors.ts'
 import { convertService } from '../../compose/convert/convert-service.ts'
 import { convertStack } from '../../compose/convert/convert-stack.ts'
@@ -12,10 +13,11 @@ import { writeStack } from '../../compose/load/write-stack.ts'
 import type { StackModel } from '../../compose/model.ts'
 import type { Project, ProjectOptions } from '../../compose/project/adapt-project.ts'
 import { keptVolumeKey, withImageVolumes, withStartFirst } from '../../compose/project/adapt-services.ts'
-import { isHostData, pinnedHosts, type HostNodes } from '../../compose/project/host-data.ts'
+import { isHostData, type HostNodes } from '../../compose/project/host-data.ts'
 import { mapServices } from '../../compose/project/map-services.ts'
 import type { ClusterBuildOptions } from '../../features/cluster-images/cli/build-in-cluster.ts'
 import type { StoredImage } from '../../features/cluster-images/cli/stored-image.ts'
+import type { RemovedServicesJson } from '../../features/removed-services/model.ts'
 import { printError, type CliContext } from '../cli-context.ts'
 import { registryAuth } from '../registry/pull-image.ts'
 import { unreplacedEnd } from '../service/service-progress.ts'
@@ -192,13 +194,15 @@ export async function readDeployedConstraints(
   stack: string,
   model: StackModel,
   running: readonly Service[],
-): Promise<Pick<ProjectOptions, 'hostNodes' | 'unchanged'>> {
+  removed: RemovedServicesJson,
+): Promise<Pick<ProjectOptions, 'hostNodes' | 'unchanged' | 'deployedVolumes'>> {
   const hasHostData = Object.values(model.services).some(({ volumes }) => volumes?.some(isHostData))
   const [unchanged, hostNodes] = await Promise.all([
     servicesToKeepUnchanged(context, stack, model, running),
-    hasHostData ? readHostNodes(context, stack, running) : undefined,
+    hasHostData ? readHostNodes(context, stack, running, removed) : undefined,
   ])
-  return { unchanged, hostNodes }
+  const mounts = running.flatMap(({ Spec }) => Spec?.TaskTemplate?.ContainerSpec?.Mounts ?? [])
+  return { unchanged, hostNodes, deployedVolumes: new Set(mounts.map(({ Source = '' }) => nameInStack(stack, Source))) }
 }
 
 /**
@@ -233,6 +237,7 @@ async function readHostNodes(
   context: CliContext,
   stack: string,
   services: readonly Service[],
+  removed: RemovedServicesJson,
 ): Promise<HostNodes | undefined> {
   const api = context.api()
   const nodes = await api.get<readonly Node[]>('/nodes').catch((error: unknown) => {
@@ -255,5 +260,12 @@ async function readHostNodes(
   }
   const running = new Map(services.map(service => [nameInFile(stack, service), nodesOf(service)]))
   const writers = services.filter(({ Spec }) => writtenHostPaths(Spec).length > 0).map(each => nameInFile(stack, each))
-  return first === undefined ? undefined : { running, writers: new Set(writers), first }
+  const written = services.flatMap(service => {
+    const [node, ...others] = nodesOf(service)
+    return node === undefined || others.length > 0
+      ? []
+      : writtenHostPaths(service.Spec).map(path => [path, node] as const)
+  })
+  const paths = new Map([...Object.entries(removed.PathNodes), ...written])
+  return first === undefined ? undefined : { running, writers: new Set(writers), paths, first }
 }

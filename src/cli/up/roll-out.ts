@@ -16,10 +16,13 @@ import { awaitJobs, tasksOf, watchStack, type Deployment, type Watched } from '.
 import {
   confirmRisks,
   downgradesOf,
+  interruptedServices,
   lostVariableRisks,
+  missingEnvFileRisks,
   orphansOf,
   otherProjectRisks,
   risksOf,
+  unsetVariableRisks,
   type UsedVariables,
 } from './check-plan.ts'
 import { changedContext, connectionLost, reconnecting } from './connection.ts'
@@ -37,6 +40,7 @@ import {
 } from './stack-state.ts'
 
 const LEASE_RENEWAL_MS = ROLLOUT_LEASE_MS / 4
+const ROLLBACK_WAIT_MS = 300_000
 
 /** Age after which an unconfirmed revision whose updates completed is no longer rolled back for new failures. */
 const SETTLED_MS = 3_600_000
@@ -54,6 +58,11 @@ export interface RollOutOptions extends SuperviseOptions {
   /** The names of the file's services that this deployment leaves alone. */
   readonly unselected: readonly string[]
   readonly variables: UsedVariables
+  /** By service name: an optional `env_file` that does not exist. */
+  readonly missingEnvFiles?: ReadonlyMap<string, string>
+  /** A followed stack is deployed, so nobody reads warnings. */
+  readonly isUnattended?: boolean
+  readonly ignoresOrphans?: boolean
 }
 export interface Outcome extends Watched {
   readonly hasChanges: boolean
@@ -110,14 +119,12 @@ async function planAndDeploy(
 ): Promise<DeployResult> {
   const { stack } = project
   const { plan, state } = await planWhenIdle(context, stack, request, start, options)
+  assertSparesUnselected(plan, options)
   const fills = volumesToFill(project, plan)
   const running = withoutUnselected(state, options)
   const orphans = options.prune ? [] : orphansOf(request, running)
-  if (orphans.length > 0)
-    printError(
-      context,
-      `Not in the file or its active profiles, and left running: ${orphans.join(', ')}. --prune removes them`,
-    )
+  if (orphans.length > 0 && !options.ignoresOrphans)
+    printError(context, `Not in the file, and left running: ${orphans.join(', ')}. --prune removes them`)
   const planAgain = async (): Promise<StackPlan> => planRequest(context, stack, request, options)
   const base = { stack, services: serviceNames(request), isPartial: true }
   const data = dataLines(project, request, plan)
@@ -135,6 +142,8 @@ async function planAndDeploy(
     [
       ...otherProjectRisks(stack, origin, request.Origin),
       ...lostVariableRisks(request, options.variables, { origin, services: running }),
+      ...missingEnvFileRisks(request, options.missingEnvFiles ?? new Map(), running),
+      ...(options.isUnattended ? unsetVariableRisks(request, running) : []),
       ...(await risksOf(context, plan, request, running)),
       ...(options.mayDowngrade ? [] : await downgradesOf(request, state.services)),
     ],
@@ -151,6 +160,16 @@ async function planAndDeploy(
   if (!options.wait) await reportRollout(context, { stack, revision }, 'left')
   const isRestart = revision === plan.Revision && state.revisions[0]?.Unconfirmed !== true
   return { plan, state, rollout: { ...base, revision, before: state.services, isRestart } }
+}
+
+/** Older managers ignore SkippedServices, and would prune them. */
+function assertSparesUnselected({ Changes }: StackPlan, { unselected }: RollOutOptions): void {
+  const lost = Changes.find(
+    ({ Kind, Action, Name }) => Kind === 'service' && Action === 'remove' && unselected.includes(Name),
+  )
+  if (lost === undefined) return
+  const message = `--prune would remove ${lost.Name}, which the file still has: upgrade the managers, or deploy it too`
+  throw new ShoalError('not-implemented', 'managers-outdated', message)
 }
 
 function withoutUnselected({ services }: StackState, { unselected }: RollOutOptions): StackState['services'] {
@@ -263,12 +282,30 @@ async function handleFailure(context: CliContext, rollout: Rollout, options: Sup
     )
   if (!options.rollback) return `${failed}, and was left as it is. To go back: shoal stack rollback ${stack} ${target}`
   try {
+    const busy = await reconnecting(context, async () => awaitInitialized(context, stack, target))
+    if (busy.length > 0)
+      return (
+        `${failed}, and was left as it is, because ${busy.join(', ')} is still initialising its data. Run shoal up ` +
+        `again to keep waiting. To go back anyway: shoal stack rollback ${stack} ${target}`
+      )
     await rollBack(context, rollout, target, options)
   } catch (error) {
     if (context.signal.aborted || hasCode(error, 'stack-changed')) throw error
     return `${failed}, and the rollback to revision ${target} did not finish: ${messageOf(error)}`
   }
   return `${failed}, and was rolled back to revision ${target}.`
+}
+
+/** Waits for the servers that a rollback would interrupt. @returns those that are still initialising after the limit */
+async function awaitInitialized(context: CliContext, stack: string, target: number): Promise<readonly string[]> {
+  if (!(await tasksOf(context, stack)).some(({ Status }) => Status?.Initializing)) return []
+  const plan = await context.api().post<StackPlan>(pathOf(stack, 'rollback'), { Revision: target }, { plan: true })
+  const services = await stackServices(context, stack)
+  let busy = await interruptedServices(context, plan, services)
+  if (busy.length > 0) printError(context, `Waiting for ${busy.join(', ')} to finish initialising, before the rollback`)
+  const isOver = async (): Promise<boolean> => (busy = await interruptedServices(context, plan, services)).length === 0
+  await poll(isOver, { clock: context.clock, signal: context.signal, intervalMs: 1_000, timeoutMs: ROLLBACK_WAIT_MS })
+  return busy
 }
 
 async function rollBack(

@@ -3,7 +3,9 @@ import type { StackChange, StackFieldChange, StackRequest } from '../../api/engi
 import type { Service, ServiceSpec } from '../../api/engine/swarm-json.ts'
 import type { PortProtocol } from '../../api/generated/specs.ts'
 import { hostIpsOf } from '../../api/swarm/host/host-ips.ts'
+import { HOLD_MS } from '../../api/swarm/http/held-requests.ts'
 import { COMPOSE_SERVICE_LABEL, HELD_REPLICAS_LABEL } from '../../api/swarm/stack.ts'
+import { HOST_LABEL } from '../../features/removed-services/model.ts'
 import { fieldLines, showChanges } from '../stack/show-changes.ts'
 
 type Spec = ServiceSpec | undefined | null
@@ -59,6 +61,7 @@ const NON_SECRET_KEYS =
   /^(depends_on|networks|expose|init|read_only|user|working_dir|cap_\w+|secrets|configs|stop_\w+|deploy\.(?!labels))/
 /** Maps with user-chosen keys, which must not be converted to snake case. */
 const USER_MAP_KEYS = /^(environment|labels|deploy\.labels|sysctls)$/
+const ROUTE_LABEL = /^(shoal\.http|traefik\.http\.routers)(\.|$)/
 const KEYS_SHOWN_ON_CREATE = ['Image', 'ports', 'deploy.replicas']
 
 export interface PlanOptions {
@@ -70,18 +73,55 @@ export interface PlanOptions {
 export function showPlan(changes: readonly StackChange[], { request, running, showsValues }: PlanOptions): string {
   return showChanges(
     changes.map(change => withoutNodes(change, request)),
-    ({ Kind, Name, Action, Fields }) => {
-      if (Action === 'remove' || (Action === 'create' && Kind !== 'service')) return []
+    ({ Kind, Name, Action, Fields, Restarts = 0 }) => {
+      const deployed = running.find(({ Spec }) => Kind === 'service' && Spec?.Name === Name)
+      if (Action === 'remove') return lostHostLines(deployed?.Spec, request)
+      if (Action === 'create' && Kind !== 'service') return []
       if (Kind !== 'service') return Fields.flatMap(field => valueLines(field, showsValues))
-      const before = running.find(({ Spec }) => Spec?.Name === Name)?.Spec
+      const before = deployed?.Spec
       const after = request.Services?.find(spec => spec.Name === Name)
       const fields = Fields.map(field => ({ ...field, Path: keyOf(field.Path) }))
       const lines = fields
         .filter(({ Path, After }) => Action !== 'create' || (KEYS_SHOWN_ON_CREATE.includes(Path) && After !== 1))
         .flatMap(field => serviceLines(field, { before, after, showsValues }))
-      return Action === 'update' && Fields.length === 0 ? ['    starts again'] : [...new Set(lines)]
+      const host = Action === 'create' ? after?.Labels?.[HOST_LABEL] : undefined
+      return [
+        ...(Action === 'update' && Fields.length === 0 ? ['    starts again'] : new Set(lines)),
+        ...(host === undefined ? [] : [`    --host: ${host}`]),
+        ...(Restarts > 0 && deployed?.ServiceStatus?.RunningTasks === 1 ? gapLines(after, request) : []),
+      ]
     },
   )
+}
+
+/** Names the --host of a removed service, which a renamed one does not inherit. */
+function lostHostLines(spec: Spec, { Services }: StackRequest): readonly string[] {
+  const host = spec?.Labels?.[HOST_LABEL]
+  if (host === undefined || Services?.some(({ Labels }) => Labels?.[HOST_LABEL] === host)) return []
+  return [`    ! ${host} is no longer served. To keep it after a rename, add --host SERVICE=${host}`]
+}
+
+/** Announces the gap while the only task of a service with clients is replaced. */
+function gapLines(spec: Spec, { Services }: StackRequest): readonly string[] {
+  const writtenBy = (each: Spec): readonly string[] =>
+    (each?.TaskTemplate?.ContainerSpec?.Mounts ?? []).flatMap(({ Type, Source, ReadOnly }) =>
+      Type === 'volume' && Source && !ReadOnly ? Source : [],
+    )
+  const [hasRoutes, hasPorts, written] = [
+    Object.keys(spec?.Labels ?? {}).some(label => ROUTE_LABEL.test(label)),
+    portsOf(spec) !== '',
+    writtenBy(spec),
+  ]
+  const isReplaced = spec?.Mode?.Replicated != null && spec.Mode.Replicated.Replicas !== 0
+  if (!isReplaced || spec.UpdateConfig?.Order === 'start-first' || !(hasRoutes || hasPorts || written.length > 0))
+    return []
+  const clients = hasRoutes ? `; requests to its host names wait for up to ${HOLD_MS / 1000} s` : ''
+  const shared = written.filter(name => Services?.some(other => other !== spec && writtenBy(other).includes(name)))
+  const mayOnlyRead = (hasRoutes || hasPorts) && shared.length > 0 && shared.length === written.length
+  return [
+    `    is unavailable from the stop of its task until the new one is ready${clients}`,
+    ...(mayOnlyRead ? [`    if it only reads ${shared.join(' and ')}, mount that with :ro to avoid the gap`] : []),
+  ]
 }
 
 /**

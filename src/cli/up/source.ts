@@ -5,12 +5,14 @@ import { ShoalError } from '../../base/errors.ts'
 import type { Environment } from '../../compose/load/environment.ts'
 import { composeVariables, findComposeFiles, findDockerfile } from '../../compose/load/find-files.ts'
 import { loadStack, type LoadOptions } from '../../compose/load/load-stack.ts'
+import { previewEnvFile } from '../../compose/load/preview-env.ts'
 import type { StackModel } from '../../compose/model.ts'
 import type { SopsFiles } from '../../compose/sops/sops-files.ts'
 import type { CliContext } from '../cli-context.ts'
 import { badUsage } from '../command/parse.ts'
 import { checkedName } from '../commands/stack/stack-input.ts'
 import { readStdin, sopsFilesOf } from '../stack/load-for-command.ts'
+import { chooseEnvFiles, readComposeSettings, type ComposeSettings } from './compose-settings.ts'
 
 /** The service name used when the folder has only a Dockerfile. */
 const DOCKERFILE_SERVICE = 'web'
@@ -36,7 +38,7 @@ export function findSource(
   given: { readonly files: readonly string[]; readonly envFiles: readonly string[]; readonly sops?: SopsFiles },
 ): Source {
   if (given.files.length > 0) return sourceOf(here, given.files)
-  const variables = composeVariables(here, environment, given.envFiles, given.sops)
+  const variables = composeVariables(here, environment, chooseEnvFiles(environment, given.envFiles), given.sops)
   const { files, ignored } = findComposeFiles(here, variables)
   const dockerfile = findDockerfile(here)
   const [first] = files
@@ -81,27 +83,32 @@ export interface SourceOptions extends Pick<LoadOptions, 'runCommand'> {
   readonly profiles: readonly string[]
   /** The stack's name, if the user gives one. */
   readonly name: string | undefined
+  readonly isPreview?: boolean
 }
 
 /** The loader options that read a source the way Docker Compose does. */
 export async function loadOptionsOf(
   context: CliContext,
   { files, folder, isDockerfile }: Source,
-  { envFiles, profiles, name, runCommand }: SourceOptions,
-): Promise<LoadOptions> {
+  { envFiles: flags, profiles, name, runCommand, isPreview }: SourceOptions,
+): Promise<LoadOptions & { readonly settings: ComposeSettings }> {
   const { environment } = context
   const sops = sopsFilesOf(context)
-  const base = envFiles.length > 0 ? process.cwd() : folder
-  const given =
-    name ?? (await sops.run(() => composeVariables(base, environment, envFiles, sops)))['COMPOSE_PROJECT_NAME']
+  const envFiles = chooseEnvFiles(environment, flags)
+  const base = envFiles === undefined ? folder : process.cwd()
+  const variables = await sops.run(() => composeVariables(base, environment, envFiles, sops))
+  const given = name ?? variables['COMPOSE_PROJECT_NAME']
+  // COMPOSE_ENV_FILES names production's files, so a preview reads their counterparts, as it does for .env.
+  const ofPreview = envFiles?.map(previewEnvFile).filter(file => existsSync(file))
   return {
+    settings: readComposeSettings(environment, variables),
     ...(isDockerfile
       ? { files: ['-'], folder, stdin: Buffer.from(composeTextOf(files[0] ?? '')) }
       : { files, folder: process.cwd(), ...(files.includes('-') && { stdin: await readStdin(context) }) }),
     environment: given ? { ...environment, COMPOSE_PROJECT_NAME: given } : environment,
     dialect: 'compose',
     sops,
-    ...(envFiles.length > 0 && { envFiles }),
+    ...(envFiles && { envFiles: isPreview === true && flags.length === 0 ? ofPreview : envFiles }),
     ...(profiles.length > 0 && { profiles }),
     ...(runCommand !== undefined && { runCommand }),
   }

@@ -8,12 +8,15 @@ import type { StackCommit, StackRequest } from '../../api/engine/stack-json.ts'
 import type { Service } from '../../api/engine/swarm-json.ts'
 import { abortable } from '../../base/async/abort.ts'
 import type { LoadOptions } from '../../compose/load/load-stack.ts'
+import type { Omitted } from '../../compose/load/read-file.ts'
 import type { Project } from '../../compose/project/adapt-project.ts'
 import { clusterKey } from '../../compose/project/cluster-names.ts'
 import { warnIfFollowed } from '../../features/git-sync/cli/follow-api.ts'
 import type { IngressStatus } from '../../features/ingress/model.ts'
 import { loadStackOrReservePreview } from '../../features/previews/cli/load-preview.ts'
 import { PREVIEW_FLAGS, readPreviewFlags } from '../../features/previews/cli/preview-flags.ts'
+import { readRemovedServices } from '../../features/removed-services/cli.ts'
+import type { RemovedServicesJson } from '../../features/removed-services/model.ts'
 import { print, printError, type CliContext } from '../cli-context.ts'
 import { command } from '../command/command.ts'
 import { text, texts, toggle, type Flag, type FlagValues } from '../command/flag.ts'
@@ -30,7 +33,9 @@ import {
 import { readProject, withImageNames } from '../stack/project.ts'
 import { requireStackApi, stackServices } from '../stack/stack-services.ts'
 import { authorityLabels, HTTP_FLAGS } from '../swarm/http-settings.ts'
+import { awaitAddresses } from './await-addresses.ts'
 import { readOrigin, warnOfAnonymousVolumes, withPortConflictHint } from './check-plan.ts'
+import { unsupportedWarnings } from './compose-settings.ts'
 import { changedContext, connectionLost, isOutage, openCluster, reconnecting, type Cluster } from './connection.ts'
 import {
   awaitCertificates,
@@ -122,8 +127,8 @@ export const UP = command({
   flags: UP_FLAGS,
   run: async (given, { flags: written, words: services }) => {
     const flags = { ...written, detach: written.detach && !written.wait, services }
-    if (services.length > 0 && (flags.prune || flags['remove-orphans'] || flags.preview !== undefined))
-      throw badUsage('--prune and --preview deploy the whole file: name no services')
+    if (services.length > 0 && flags.preview !== undefined)
+      throw badUsage('--preview deploys the whole file: name no services')
     if (!flags.build) throw badUsage('--build=false is not possible: shoal stack deploy uses existing images')
     if (flags['acme-directory'] !== undefined) authorityLabels(flags['acme-directory'])
     if (readPreviewFlags(flags) !== undefined && flags.push)
@@ -150,16 +155,16 @@ export const UP = command({
 export async function up(cluster: Cluster, source: Source, flags: UpOptions, checkout?: Checkout): Promise<Outcome> {
   const { context } = cluster
   const loading = checkout === undefined ? context : changedContext(context, { environment: checkout.variables })
-  const { stack, model, start, variables } = await loadModel(loading, source, flags)
+  const { stack, model, start, removed, variables, omitted, settings } = await loadModel(loading, source, flags)
   const from = source.files.map(file => (file === '-' ? 'standard input' : relative(process.cwd(), file))).join(' and ')
   print(context, `Deploying ${from} as the stack ${stack} to ${cluster.title}`)
-  printWarnings(context, [...source.warnings, ...model.warnings])
+  printWarnings(context, [...source.warnings, ...model.warnings, ...unsupportedWarnings(settings, variables)])
   const selected = selectServices(model, flags.services, { withDependencies: !flags['no-deps'] })
   const isPreview = flags.preview !== undefined
   const mayBind = !isPreview && checkout === undefined
   const [project, origin, ingress, info] = await reconnecting(context, async () =>
     Promise.all([
-      readDeployedConstraints(context, stack, model, start.services).then(async facts =>
+      readDeployedConstraints(context, stack, model, start.services, removed).then(async facts =>
         readProject(context, stack, withImageNames(stack, model), { ...source, ...facts, mayBind }),
       ),
       checkout === undefined ? readOrigin(context, source.folder, variables) : undefined,
@@ -187,14 +192,26 @@ export async function up(cluster: Cluster, source: Source, flags: UpOptions, che
       (flags.services.length === 0 || flags.services.some(name => clusterKey(stack, name) === key)),
   })
   checkBuilt?.(made)
-  const unselected = Object.keys(model.services).flatMap(name =>
-    selected.has(name) ? [] : `${stack}_${clusterKey(stack, name)}`,
-  )
+  const fullName = (name: string): string => `${stack}_${clusterKey(stack, name)}`
+  // A preview drops a service by giving it a profile.
+  const inactive = omitted.flatMap(({ kind, name }) => (kind === 'service' && !isPreview ? name : []))
+  const unselected = [...new Set([...Object.keys(model.services), ...inactive])]
+    .filter(name => !selected.has(name))
+    .map(fullName)
   const Services = made.Services?.filter(({ Name = '' }) => !unselected.includes(Name)).map(spec =>
     flags['dry-run'] && !ingress.IsOn ? withoutRoutes(spec) : spec,
   )
+  const spared = inactive
+    .map(fullName)
+    .filter(name => unselected.includes(name) && start.services.some(({ Spec }) => Spec?.Name === name))
+  if (spared.length > 0 && flags.services.length === 0)
+    printError(
+      context,
+      `Not in the active profiles, and left running: ${spared.join(', ')}. shoal service rm removes them`,
+    )
   const request = {
     ...withPauseAfter({ ...made, Services }, flags['pause-after']),
+    ...(unselected.length > 0 && { SkippedServices: unselected }),
     ...(checkout && { Commit: checkout.commit }),
     ...(origin && { Origin: origin }),
   }
@@ -202,8 +219,13 @@ export async function up(cluster: Cluster, source: Source, flags: UpOptions, che
     ...common,
     unselected,
     variables,
+    missingEnvFiles: new Map(
+      omitted.flatMap(each => (each.kind === 'env-file' ? [[fullName(each.service), each.name]] : [])),
+    ),
+    isUnattended: checkout !== undefined,
+    ignoresOrphans: settings.ignoresOrphans,
     showsValues: flags['show-values'],
-    prune: flags.prune || flags['remove-orphans'] || isPreview,
+    prune: flags.prune || flags['remove-orphans'] || settings.removesOrphans || isPreview,
     isAgreed: flags.yes || isPreview,
     mayDowngrade: flags.pull,
     isDryRun: flags['dry-run'],
@@ -223,29 +245,34 @@ export async function up(cluster: Cluster, source: Source, flags: UpOptions, che
  * that others make during the build.
  */
 async function loadModel(context: CliContext, source: Source, flags: UpOptions) {
-  const options = await loadOptionsOf(context, source, {
+  const { settings, ...options } = await loadOptionsOf(context, source, {
     ...secretCommands(context, flags),
     envFiles: flags['env-file'],
     profiles: flags.profile,
     name: flags['project-name'],
+    isPreview: flags.preview !== undefined,
   })
   const variables = new Map<string, boolean | undefined>()
-  const states = new Map<string, StackState>()
-  const stateOf = async (stack: string): Promise<StackState> => {
-    const state = states.get(stack) ?? (await reconnecting(context, async () => readState(context, stack)))
-    states.set(stack, state)
-    return state
+  const omitted: Omitted[] = []
+  const states = new Map<string, readonly [StackState, RemovedServicesJson]>()
+  const stateOf = async (stack: string) => {
+    const read = async () => Promise.all([readState(context, stack), readRemovedServices(context, stack)])
+    const [start, removed] = states.get(stack) ?? (await reconnecting(context, read))
+    states.set(stack, [start, removed])
+    return { start, removed }
   }
   const loadWith = async (adjust: (options: LoadOptions) => LoadOptions) => {
     const onVariable = (name: string, value: string | undefined): void => {
       // An included file has its own variables. A variable counts as set if it has a value in any file.
       variables.set(name, variables.get(name) || (value === undefined ? variables.get(name) : value !== ''))
     }
-    const { stack, model } = await loadNamed({ ...adjust(options), onVariable }, flags.services)
-    return { stack, model: withHostNames(model, flags.host, { stack, running: (await stateOf(stack)).services }) }
+    const onOmitted = (each: Omitted): void => void omitted.push(each)
+    const { stack, model } = await loadNamed({ ...adjust(options), onVariable, onOmitted }, flags.services)
+    const { start, removed } = await stateOf(stack)
+    return { stack, model: withHostNames(model, flags.host, { stack, running: start.services, removed }) }
   }
   const { stack, model } = await loadStackOrReservePreview(context, flags, loadWith, { isDryRun: flags['dry-run'] })
-  return { stack, model, variables, start: await stateOf(stack) }
+  return { stack, model, variables, omitted, settings, ...(await stateOf(stack)) }
 }
 
 async function printOutcome(
@@ -272,10 +299,13 @@ async function printOutcome(
     ...ingress.Routes.map(route => route.Service),
     ...services.flatMap(({ Spec }) => (Spec?.EndpointSpec?.Ports?.length ? (Spec.Name ?? '') : [])),
   ]
-  const { text, isDown } = stateText(outcome, services, { hasWaited: !flags.detach, servers })
+  const deployed = services.filter(({ Spec }) => !flags.detach && outcome.services.includes(Spec?.Name ?? ''))
+  const closed = await reconnecting(context, async () => awaitAddresses(context, deployed, ingress))
+  const faults = [...closed.values()].flatMap(({ fault }) => fault ?? [])
+  const { text, isDown } = stateText(outcome, services, { hasWaited: !flags.detach, servers, faults })
   print(context, `${stack} ${text} (revision ${outcome.revision})`)
   if (isDown && !flags.detach) context.setExitCode(1)
-  printAddresses(context, services, ingress, hostOf(endpoint, start.info.Swarm?.NodeAddr ?? ''))
+  printAddresses(context, services, ingress, hostOf(endpoint, start.info.Swarm?.NodeAddr ?? ''), closed)
   if (unselected !== undefined && outcome.hasChanges)
     printError(context, `To send all other commands to this cluster too: shoal context use ${unselected}`)
 }
@@ -288,11 +318,16 @@ function isSteady({ ServiceStatus: tasks, UpdateStatus: update }: Service): bool
 /**
  * The status in the final line of `shoal up`, such as "is up to date", printed after the stack's name.
  * @param servers names of the services that have an address, and so are not meant to exit
+ * @param faults why addresses do not answer
  */
 export function stateText(
   outcome: Pick<Outcome, 'paused' | 'isIdle' | 'services'>,
   all: readonly Service[],
-  { hasWaited, servers }: { readonly hasWaited: boolean; readonly servers: readonly string[] },
+  {
+    hasWaited,
+    servers,
+    faults = [],
+  }: { readonly hasWaited: boolean; readonly servers: readonly string[]; readonly faults?: readonly string[] },
 ): { readonly text: string; readonly isDown?: true } {
   if (!hasWaited && !outcome.isIdle) return { text: 'is being deployed' }
   const services = all.filter(({ Spec }) => outcome.services.includes(Spec?.Name ?? ''))
@@ -307,6 +342,7 @@ export function stateText(
     const isOneShot = isJob || (mayExit && !servers.includes(Spec?.Name ?? ''))
     return running < desired && !isOneShot ? `${Spec?.Name} runs ${running} of ${desired} tasks` : []
   })
-  if (short.length > 0) return { text: `is deployed, but ${short.join(', ')}`, isDown: true }
+  if (short.length + faults.length > 0)
+    return { text: `is deployed, but ${[...short, ...faults].join(', ')}`, isDown: true }
   return { text: outcome.isIdle ? 'is up to date' : 'is up' }
 }

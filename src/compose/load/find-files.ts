@@ -46,12 +46,12 @@ export function findDockerfile(folder: string): string | undefined {
 export function composeVariables(
   folder: string,
   environment: Environment,
-  envFiles: readonly string[],
+  envFiles: readonly string[] | undefined,
   sops?: SopsFiles,
 ): Environment {
   const files = new TextFiles(folder, new Uint8Array())
   const sources = { files, faults: new Faults(), budget: new Budget(), decrypted: new Decrypted(files, sops) }
-  return withEnvFiles(environment, envFiles.length > 0 ? envFiles : filesIn(folder, ['.env']), sources)
+  return withEnvFiles(environment, envFiles ?? filesIn(folder, ['.env']), sources)
 }
 
 function filesIn(folder: string, names: readonly string[]): readonly string[] {

@@ -36,6 +36,13 @@ export function finishServices(
       ['services'],
       `all need a profile; choose among ${[...known].join(', ')} with --profile or COMPOSE_PROFILES`,
     )
+  for (const name of [...profiles].filter(profile => !known.has(profile) && !['', '*'].includes(profile))) {
+    const others = known.size === 0 ? '' : `; there are ${[...known].join(', ')}`
+    scope.faults.warn(undefined, [], `no service has the profile "${name}"${others}`)
+    if (active.length < Object.keys(services).length) scope.onOmitted?.({ kind: 'profile', name })
+  }
+  for (const [name, service] of Object.entries(services))
+    if (!isActive(service)) scope.onOmitted?.({ kind: 'service', name })
   if (active.length > SERVICES_MAX)
     throw tooLarge(`the stack has more than ${SERVICES_MAX} services`, scope.places.find(source, ['services']))
   const finished = active.map(([name, service]) => [name, finishService(scope, name, service, host)] as const)
@@ -85,6 +92,9 @@ function finishService(scope: LoadScope, name: string, service: ServiceSource, h
   const { places, files, faults, budget, decrypted } = scope
   const notes = places.of(service)
   const environment = serviceEnvironment(withPreviewEnvFiles(scope, name, service), host, scope.dialect, scope)
+  for (const { path, required } of service.env_file ?? [])
+    if (required === false && !files.exists(path))
+      scope.onOmitted?.({ kind: 'env-file', name: files.shown(path), service: name })
   const fileLabels = (label_file ?? []).flatMap(path => {
     const text = files.text(path, faults, { path: ['services', name, 'label_file'] }) ?? ''
     const start = { file: files.shown(path), line: 1, column: 1 }

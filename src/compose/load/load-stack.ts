@@ -12,7 +12,7 @@ import { finishServices } from './finish-model.ts'
 import { Places } from './keys/places.ts'
 import { loadFiles } from './load-files.ts'
 import { lockedEnv } from './locked-env.ts'
-import type { LoadScope } from './read-file.ts'
+import type { LoadScope, Omitted } from './read-file.ts'
 import { TextFiles } from './text-files.ts'
 
 const TEXT_BYTES_MAX = 2 ** 20
@@ -46,6 +46,8 @@ export interface LoadOptions {
   readonly previewFile?: string
   /** Called for each use of a variable in the files. */
   readonly onVariable?: (name: string, value: string | undefined) => void
+  /** Called for each part of the files or options that has no effect on the model. */
+  readonly onOmitted?: (omitted: Omitted) => void
 }
 
 /**
@@ -124,7 +126,7 @@ class Attempt {
     const scope = this.#scope(environment, beside)
     const source = loadFiles(scope, this.#options.files, { folder, environment, trail: [] })
     if (source.version !== undefined && !/^3(\.([0-9]|1[0-3]))?$/.test(source.version)) this.isBeyondVersion3 = true
-    const profiles = new Set(this.#options.profiles ?? environment['COMPOSE_PROFILES']?.split(',') ?? [])
+    const profiles = new Set(this.#options.profiles ?? environment['COMPOSE_PROFILES']?.match(/[^,\s]+/g) ?? [])
     const root = {
       dialect: this.#dialect,
       ...(source.version === undefined ? {} : { version: source.version }),
@@ -183,6 +185,7 @@ class Attempt {
       beside,
       keepsVariables: this.#options.keepsVariables === true,
       previewFile: this.#options.previewFile,
+      onOmitted: this.#options.onOmitted,
       onVariable: this.#options.onVariable,
       omitsData: this.#options.omitsData === true,
       decryptsData: this.#options.dialect === 'compose',

@@ -13,6 +13,11 @@ import { fillIn, fillInTree } from './variables.ts'
 import { readYaml } from './yaml/read-yaml.ts'
 import type { Tree } from './yaml/tree.ts'
 
+/** A service of an inactive profile, a chosen profile that no service has, or a missing optional `env_file`. */
+export type Omitted =
+  | { readonly kind: 'service' | 'profile'; readonly name: string }
+  | { readonly kind: 'env-file'; readonly name: string; readonly service: string }
+
 /** Shared by all files of one load. */
 export interface LoadScope {
   readonly dialect: 'stack' | 'compose'
@@ -33,6 +38,7 @@ export interface LoadScope {
   /** Variables of `.env`, for those that would be empty in a version 3 file. */
   readonly beside: Environment
   readonly onVariable?: ((name: string, value: string | undefined) => void) | undefined
+  readonly onOmitted?: ((omitted: Omitted) => void) | undefined
   /** Called for unset variables. */
   missing(place: Place, path: KeyPath, name: string, hasDefault: boolean): void
 }

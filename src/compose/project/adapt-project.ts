@@ -27,6 +27,8 @@ export interface ProjectOptions extends ClusterFacts {
   readonly hostNodes?: HostNodes | undefined
   /** Services that keep the meaning that an earlier version gave them, since replacing their tasks would lose data. */
   readonly unchanged?: ReadonlySet<string> | undefined
+  /** The keys of the volumes that the deployed stack mounts. */
+  readonly deployedVolumes?: ReadonlySet<string> | undefined
 }
 export interface Project {
   readonly stack: string

@@ -35,6 +35,8 @@ interface Place {
   readonly folder: string
   /** Only what lies in this folder is copied; a path without symbolic links. */
   readonly root: string
+  /** The keys of the volumes that the deployed stack mounts. */
+  readonly deployedVolumes?: ReadonlySet<string> | undefined
 }
 
 interface Use {
@@ -87,10 +89,12 @@ export function withDataVolumes(
   return { model: { ...converted, volumes: { ...model.volumes, ...Object.fromEntries(volumes) } }, folders }
 }
 
-function isData({ mount, service, source }: Use, { folder }: Place): boolean {
+function isData({ mount, service, source }: Use, { folder, deployedVolumes }: Place): boolean {
   if (mount.read_only === true || isWithin(source, folder)) return false
   const build = service.build && { build: { context: folder, ...service.build } }
-  if (!DATA_PURPOSES.includes(purposeOrData(mount, { ...service, ...build }))) return false
+  // The guess depends on the folder's content, which must not take a volume away from a deployed service.
+  const isDeployed = deployedVolumes?.has(volumeKeyOf(mount, folder)) === true
+  if (!isDeployed && !DATA_PURPOSES.includes(purposeOrData(mount, { ...service, ...build }))) return false
   const kind = kindOf(source)
   // A preview gets none of the project's data, and a file cannot start empty.
   return kind === 'file' ? !isOfPreview(service) : kind !== 'other'
@@ -98,18 +102,25 @@ function isData({ mount, service, source }: Use, { folder }: Place): boolean {
 
 function folderOf({ mount, service, source }: Use, uses: readonly Use[], { folder }: Place): DataFolder {
   const path = mount.relative?.path ?? ''
-  // The name is the same on each computer.
-  const portable = path.startsWith('~') ? path.replace(/\/+$/, '') : withSlashes(relative(folder, source))
   const kind = kindOf(source)
   const isFilled = kind === 'folder' && !isOfPreview(service) && hasFiles(source)
   const inner = uses.filter(use => use.source !== source && isWithin(source, use.source))
   return {
-    volume: nameForPath(portable, VOLUME_NAME_MAX),
+    volume: volumeKeyOf(mount, folder),
     path,
     source,
     content: kind === 'file' ? 'file' : isFilled ? 'folder' : 'none',
     subpaths: [...new Set(inner.map(use => withSlashes(relative(source, use.source))))].sort(),
   }
+}
+
+/** The key is the same on each computer. */
+function volumeKeyOf({ source = '', relative: written }: MountModel, folder: string): string {
+  const path = written?.path ?? ''
+  return nameForPath(
+    path.startsWith('~') ? path.replace(/\/+$/, '') : withSlashes(relative(folder, source)),
+    VOLUME_NAME_MAX,
+  )
 }
 
 function asVolume(mount: MountModel, folders: readonly DataFolder[]): MountModel {

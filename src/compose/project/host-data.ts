@@ -1,13 +1,10 @@
 /** Writable paths of the host. Under Compose there is one host; in a cluster the service has to stay on its node. */
+import { isSystemPath, pinnedHosts } from '../../api/swarm/volume/data-mounts.ts'
 import type { Faults } from '../load/faults.ts'
 import type { MountModel, ServiceModel } from '../model-service.ts'
 import type { StackModel } from '../model.ts'
 import { findingsAt } from './findings.ts'
 import { mapServices } from './map-services.ts'
-
-/** Paths that belong to the host's system, and hold no data of a service. */
-const SYSTEM_PATH =
-  /^\/(dev|proc|sys|run|var\/run|lib\/modules|etc\/(localtime|timezone|machine-id))(\/|$)|\.sock$|^\/$/
 
 /** Where services with a writable host path are to run, by host name. */
 export interface HostNodes {
@@ -15,12 +12,14 @@ export interface HostNodes {
   readonly running: ReadonlyMap<string, readonly string[]>
   /** The services whose deployed version writes a host path, and so has files on its nodes. */
   readonly writers: ReadonlySet<string>
+  /** By host path: the node on which any service of the stack writes it, or did before it was removed. */
+  readonly paths?: ReadonlyMap<string, string>
   /** The node that the command talks to, as Compose uses the paths of its daemon's host. */
   readonly first: string
 }
 
 export function isHostData({ type, source = '', relative, read_only: isReadOnly }: MountModel): boolean {
-  return type === 'bind' && relative === undefined && isReadOnly !== true && !SYSTEM_PATH.test(source)
+  return type === 'bind' && relative === undefined && isReadOnly !== true && !isSystemPath(source)
 }
 
 /** Whether the file leaves it to `up` where the service runs. */
@@ -43,7 +42,14 @@ export function withHostNodes(
   nodes: HostNodes,
   { faults, isChanged }: { readonly faults: Faults; readonly isChanged: (name: string) => boolean },
 ): StackModel {
-  const [common = nodes.first] = [...tiedServices(model)].flatMap(name => nodes.running.get(name) ?? [])
+  const nodesWithFiles = (name: string): readonly string[] => {
+    const mounts = model.services[name]?.volumes?.filter(isHostData) ?? []
+    const known = [...(nodes.paths ?? [])].findLast(([path]) => mounts.some(({ source = '' }) => overlap(source, path)))
+    return known === undefined ? [] : [known[1]]
+  }
+  const [common = nodes.first] = [...tiedServices(model)].flatMap(
+    name => nodes.running.get(name) ?? nodesWithFiles(name),
+  )
   return mapServices(model, (service, name) => {
     const mounts = service.volumes ?? []
     const at = mounts.findIndex(mount => writersOf(model, mount).length > 0)
@@ -56,6 +62,7 @@ export function withHostNodes(
       [
         ...[name, ...writers].filter(each => nodes.writers.has(each)).map(each => nodes.running.get(each) ?? []),
         ...writers.map(each => pinnedHosts(model.services[each]?.deploy?.placement?.constraints)),
+        ...[name, ...writers].map(nodesWithFiles),
         ...writers.map(each => nodes.running.get(each)?.slice(0, 1) ?? []),
       ].find(hosts => hosts.length > 0) ?? []
     const findings = findingsAt(model, faults, ['services', name, 'volumes', at])
@@ -73,11 +80,6 @@ export function withHostNodes(
   })
 }
 
-/** The host names that constraints of the form `node.hostname==NAME` ask for. */
-export function pinnedHosts(constraints: readonly string[] | undefined | null): readonly string[] {
-  return (constraints ?? []).flatMap(text => /^node\.hostname *== *(.+)$/.exec(text)?.[1] ?? [])
-}
-
 /** Whether the file places the service, but not on a node that it names. */
 function mayRoam(service: ServiceModel): boolean {
   return !isUnplaced(service) && pinnedHosts(service.deploy?.placement?.constraints).length === 0
@@ -86,10 +88,13 @@ function mayRoam(service: ServiceModel): boolean {
 /** The services that write the host path of a mount, a part of it, or a folder above it. */
 function writersOf({ services }: StackModel, mount: MountModel): readonly string[] {
   if (!isHostData({ ...mount, read_only: false })) return []
-  const folderOf = ({ source = '' }: MountModel): string => source.replace(/\/*$/, '/')
-  const overlaps = (other: MountModel): boolean =>
-    isHostData(other) && (folderOf(mount).startsWith(folderOf(other)) || folderOf(other).startsWith(folderOf(mount)))
+  const overlaps = (other: MountModel): boolean => isHostData(other) && overlap(mount.source ?? '', other.source ?? '')
   return Object.keys(services).filter(name => services[name]?.volumes?.some(overlaps))
+}
+
+function overlap(one: string, other: string): boolean {
+  const [a = '', b = ''] = [one, other].map(path => path.replace(/\/*$/, '/'))
+  return a.startsWith(b) || b.startsWith(a)
 }
 
 export function withConstraint(service: ServiceModel, constraint: string): ServiceModel {

@@ -1,4 +1,4 @@
-import { existsSync, lstatSync, realpathSync } from 'node:fs'
+import { existsSync, lstatSync, readdirSync, realpathSync } from 'node:fs'
 import { posix, relative as pathFrom, sep } from 'node:path'
 import { messageOf } from '../../base/errors.ts'
 import type { MountModel, ServiceModel } from '../model-service.ts'
@@ -122,7 +122,9 @@ function examine(use: MountUse, rules: MountRules): Shipment | string {
       ? `${MISSING} (${source}): create it, or remove the mount`
       : 'is a symbolic link to nothing'
   const real = realpathSync.native(source)
-  if (!isWithin(rules.root, real))
+  // An empty folder gives nothing of this computer away. It stays a path of the node where that is possible.
+  const isHarmless = !rules.mayBind && rules.keepsMeanings !== true && isEmptyFolder(real)
+  if (!isWithin(rules.root, real) && !isHarmless)
     return (
       `is outside the project (${real} is not in ${rules.root}), so it is not sent. Copy it into the project, ` +
       `name a file under "secrets" or "configs", ${NODE_PATH}`
@@ -132,6 +134,10 @@ function examine(use: MountUse, rules: MountRules): Shipment | string {
     return `is not sent: ${tree}. Mount only the part that is needed, COPY it in a Dockerfile, ${NODE_PATH}`
   if (tree.entries.length === 0) return `is a socket, a pipe or a device, which cannot be sent: remove it, ${NODE_PATH}`
   return { path: pathFrom(rules.folder, source).replaceAll(sep, '/'), source: real, tree }
+}
+
+function isEmptyFolder(path: string): boolean {
+  return lstatSync(path).isDirectory() && readdirSync(path).length === 0
 }
 
 function warningsOf({ read_only: isReadOnly }: MountModel, tree: LocalTree, { root }: MountRules): readonly string[] {

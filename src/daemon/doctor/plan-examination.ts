@@ -116,6 +116,7 @@ function viewOf({ nodes, services, cluster, networks, tasks }: ClusterObjects): 
     version: versions.reduce((one, other) => Math.max(one, other), 0),
     get: (_, id) => byId.get(id) as never,
     list: kind => (kinds[kind] ?? []) as never,
+    tasksOfService: () => [],
     nodesOnNetwork: id => nodes.filter(node => attachmentOn(node, id) !== undefined),
     cluster: () => cluster,
   }

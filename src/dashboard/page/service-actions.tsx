@@ -33,6 +33,7 @@ export function Scale({ service }: OfService): VNode {
   const dashboard = useDashboard()
   const { name, replicas, mode } = service
   if (!useMay('operator') || replicas === undefined) return <span class="dim">{replicas ?? mode}</span>
+  const addsWriter = service.writesData === true && replicas === 1
   const step = (Replicas: number): void => actNow(dashboard, service, 'scale', { Replicas })
   const ask = (proposal: number): void =>
     dashboard.showDialog(
@@ -45,6 +46,7 @@ export function Scale({ service }: OfService): VNode {
         }}
       >
         <Field name="replicas" label="Replicas (0 stops the service)" value={`${proposal}`} />
+        {addsWriter && <p>A second replica may write the same files as the first, which corrupts a database.</p>}
       </Dialog>,
     )
   return (
@@ -59,7 +61,11 @@ export function Scale({ service }: OfService): VNode {
       <button type="button" aria-label={`${replicas}: set the replicas of ${name}`} onClick={() => ask(replicas)}>
         {replicas}
       </button>
-      <button type="button" aria-label={`More replicas of ${name}`} onClick={() => step(replicas + 1)}>
+      <button
+        type="button"
+        aria-label={`More replicas of ${name}`}
+        onClick={() => (addsWriter ? ask : step)(replicas + 1)}
+      >
         +
       </button>
     </span>

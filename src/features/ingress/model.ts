@@ -224,3 +224,9 @@ export interface RouteTraffic {
 export function trafficKey({ Host, Path, IsExact }: Pick<RouteTraffic, 'Host' | 'Path' | 'IsExact'>): string {
   return `${IsExact ? '=' : ''}${Host}${Path}`
 }
+
+/** The TCP sockets that a task of a service listens on, and how long it has been running. Empty: not known. */
+export interface ServiceListeners {
+  readonly Sockets?: readonly { readonly Address: string; readonly Port: number }[]
+  readonly RunningMs?: number
+}

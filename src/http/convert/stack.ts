@@ -41,6 +41,7 @@ export function stackContentFromJson(json: StackDeployRequest, version: ApiVersi
     services: (json.Services ?? []).map(service =>
       withAuth(serviceSpecFromJson(adjustForVersion(service, version)), json.RegistryAuth?.[service.Name ?? ''] ?? ''),
     ),
+    skippedServices: json.SkippedServices ?? [],
     file: json.File ?? '',
     ...(json.Commit !== undefined && { commit: commitFromJson(json.Commit) }),
     ...(json.Origin && { origin: originFromJson(json.Origin) }),

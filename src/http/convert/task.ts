@@ -43,7 +43,13 @@ export function taskToJson(task: Task, networks: ReadonlyMap<string, Network>): 
 /** The status message, with the reason of a move on both the old and the new task, and what its volumes lost. */
 function messageOf({ status, move, restart, volumes, standby, desiredState }: Task): string {
   if (standby === true && desiredState === 'running') return 'on standby: the update gives it no traffic'
-  return [status?.message, move?.reason ?? restart?.moveReason, volumes?.note].filter(text => text).join('; ')
+  const start = status?.state === 'starting' && status.initializing !== undefined ? startText(status) : status?.message
+  return [start, move?.reason ?? restart?.moveReason, volumes?.note].filter(text => text).join('; ')
+}
+
+function startText({ initializing, healthOutput }: TaskStatus): string {
+  const state = initializing === true ? 'initialising its data' : 'its health check keeps failing'
+  return healthOutput === undefined ? state : `${state}; health check: ${healthOutput}`
 }
 
 /** `docker service ps` shows errors only, so a warning stands there, and a loss of data on the task that had it. */
@@ -60,6 +66,7 @@ function statusToJson(status: TaskStatus | undefined): StatusJson {
   return {
     Timestamp: timeText(status?.timestampMs ?? 0),
     State: status?.state ?? 'new',
+    Initializing: status?.state === 'starting' ? status.initializing : undefined,
     ContainerStatus:
       container === undefined
         ? undefined

@@ -20,6 +20,7 @@ export const STACK_DEPLOY = object({
     Variables: STRINGS,
   }),
   Prune: 'boolean',
+  SkippedServices: list('string'),
   RegistryAuth: STRING_MAP,
   PlanID: 'string',
   Watched: 'boolean',

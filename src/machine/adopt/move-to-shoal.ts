@@ -2,12 +2,10 @@ import { messageOf, ShoalError } from '../../base/errors.ts'
 import type { AdoptParts, Clusters } from './adopt-host.ts'
 import { createRecord, updateRecord, type MoveRecord } from './move-record.ts'
 import { moveToDocker } from './move-to-docker.ts'
-import { pinsInShoal, stickyNodeOf } from './plan/data-placement.ts'
+import { stickyNodeOf, withDataPlacement } from './plan/data-placement.ts'
 import { titleOf } from './plan/describe-plan.ts'
 import type { Move } from './plan/plan-moves.ts'
-import { forShoal, withConstraints } from './plan/service-specs.ts'
-import { FOLLOW_LABEL } from '../../api/swarm/volume/volume-labels.ts'
-import { usesVolumePerNode } from './plan/service-needs.ts'
+import { forShoal } from './plan/service-specs.ts'
 import { chooseVolumes, copyVolumesToShoal, keepAnonymousVolumes } from './steps/copy-volumes.ts'
 import { parkInDocker, waitForPorts, waitUntilRunning, waitUntilStopped } from './steps/switch-services.ts'
 import { readCluster, type ClusterState } from './survey.ts'
@@ -63,13 +61,11 @@ async function createServices(clusters: Clusters, move: PreparedMove, parts: Ado
   const shoalSocket = clusters.hosts[0]?.sockets.shoal ?? ''
   for (const service of move.services) {
     const { name } = service
-    const Labels = { ...service.spec.Labels, [FOLLOW_LABEL]: 'never' }
-    const spec = usesVolumePerNode(service, move.services) ? { ...service.spec, Labels } : service.spec
     if (shoal.services.some(({ Spec }) => Spec?.Name === name)) continue
     const image = move.images.get(name) ?? ''
     const node = stickyNodeOf(service, move.services)
     if (node !== undefined) await chooseVolumes(clusters, service.volumes, node, parts)
-    const pinned = withConstraints(spec, pinsInShoal(service, move.services, move.docker.nodes))
+    const pinned = withDataPlacement(service, move.services, move.docker.nodes)
     const body = forShoal(pinned, { docker: move.docker, shoal, image, shoalSocket })
     await clusters.shoal.json('POST', '/services/create', { body, headers: await parts.registryHeaders(image) })
   }

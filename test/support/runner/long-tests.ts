@@ -100,6 +100,10 @@ export const TEST_FOLDERS: readonly TestFolder[] = [
     tests: 'previews:130',
     related: 'upgrade/previews',
   }),
+  row('long/removed-services', {
+    covers: 'src/features/removed-services src/cli/commands/compose',
+    tests: 'down:70',
+  }),
   row('long/volumes', {
     covers: 'src/features/volumes agent/engine/volume src/cli/commands/volume',
     tests: `volume-moves:100 volume-guards:60 volume-backups:150 volume-history:170 volume-orders:170
@@ -214,7 +218,7 @@ export const TEST_FOLDERS: readonly TestFolder[] = [
   }),
   row('machines', {
     covers: 'deploy src/machine src/cli/commands/machine',
-    tests: `machine-origins:200 setup:30 manual-quickstart:400
+    tests: `setup:30 machine-origins:200 manual-quickstart:400
       first-deployment:150 machine-commands:310 cluster:600 adopt:90 from-windows:120
       system-services:150 local-driver:300 shared-storage:300 crowded:500 machine-patch:520 release:520
       manual:300 memory-reserve:260 security-modules:400 reachability:540 arm64:600`,

@@ -28,6 +28,7 @@ export const TROUBLE_KINDS: readonly TroubleKind[] = [
   'volume-failover',
   'data-expiring',
   'volume-lost',
+  'database-shared',
   'copy-failed',
   'backup-failed',
   'channel-failing',

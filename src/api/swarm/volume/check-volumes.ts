@@ -1,8 +1,15 @@
-import { orReason } from '../labels/label-values.ts'
+import { orReason, type Labels } from '../labels/label-values.ts'
 import { misplacedLabels, misplacedText } from '../labels/misplaced-labels.ts'
 import type { Mount, ServiceSpec } from '../../generated/specs.ts'
 import { isSticky, mountSettings, plainVolumeMounts } from './sticky-mounts.ts'
-import { FOLLOW_LABEL, readVolumeSettings, VOLUME_LABEL_PREFIX, volumeLabels } from './volume-labels.ts'
+import {
+  allowsSeveralWriters,
+  FOLLOW_LABEL,
+  readVolumeSettings,
+  SINGLE_WRITER_LABEL,
+  VOLUME_LABEL_PREFIX,
+  volumeLabels,
+} from './volume-labels.ts'
 
 const NEAR_PREFIX = /^\s*shoal[._-]volumes?[._-]/i
 
@@ -11,7 +18,10 @@ export function volumeLabelProblems(spec: ServiceSpec): readonly string[] {
   const service = { spec }
   const own = volumeLabels(spec.annotations?.labels)
   const plain = plainVolumeMounts(service, spec.task)
-  const asksForMore = (labels: object): string | undefined => Object.keys(labels).find(key => key !== FOLLOW_LABEL)
+  const asksForMore = (labels: Labels): string | undefined =>
+    Object.keys(labels).find(
+      key => key !== FOLLOW_LABEL && !(key === SINGLE_WRITER_LABEL && allowsSeveralWriters(labels)),
+    )
   const problems = [own, ...plain.map(mount => mountSettings(service, mount))]
     .slice(plain.length === 0 ? 0 : 1)
     .map(labels => orReason(() => readVolumeSettings(labels)))

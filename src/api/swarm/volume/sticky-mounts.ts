@@ -37,7 +37,7 @@ export function isPerSlot({ source }: Mount): boolean {
 }
 
 /** Whether later tasks of a service look for a volume of this name, whatever the service's mode and labels. */
-export function isNamedBy({ type, source }: Mount, name: string): boolean {
+export function isNamedBy({ type, source }: Pick<Mount, 'type' | 'source'>, name: string): boolean {
   if (type !== 'volume' || /\.Task\.(?:ID|Name)\b/.test(source)) return false
   // Each template stands for any text.
   const [head = '', ...rest] = source.split(/\{\{.*?\}\}/)

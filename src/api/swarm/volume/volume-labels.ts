@@ -1,11 +1,12 @@
-import { badLabel, countLabel, durationLabelMs, flagLabel, type Labels } from '../labels/label-values.ts'
+import { SINGLE_WRITER_LABEL } from '../../engine/databases.ts'
+import { badLabel, countLabel, durationLabelMs, flagLabel, orReason, type Labels } from '../labels/label-values.ts'
 import type { Volume } from '../../generated/objects.ts'
 import { invalidSpec } from '../validate-annotations.ts'
 import { BACKUP_LABELS, readBackupPolicy, type BackupPolicy } from './backup-labels.ts'
 
 export const VOLUME_LABEL_PREFIX = 'shoal.volume.'
 export const FOLLOW_LABEL = 'shoal.volume.follow'
-export const SINGLE_WRITER_LABEL = 'shoal.volume.single-writer'
+export { SINGLE_WRITER_LABEL }
 const COPIES = 'shoal.volume.copies'
 const EVERY = 'shoal.volume.every'
 const FREEZE = 'shoal.volume.freeze'
@@ -80,6 +81,11 @@ export function storedVolumeSettings(labels: Labels): VolumeSettings {
   } catch {
     return readVolumeSettings({})
   }
+}
+
+/** Whether the labels of a service, mount or container override the rule against two servers on the same files. */
+export function allowsSeveralWriters(labels: Labels | undefined | null): boolean {
+  return orReason(() => flagLabel(labels ?? {}, SINGLE_WRITER_LABEL, true)) === false
 }
 
 export function settingsOf(volume: Volume): VolumeSettings {

@@ -1,9 +1,8 @@
-import type { Volume } from '../../../api/engine/engine-json.ts'
-import type { StickyVolumeList } from '../../../api/engine/sticky-volume-json.ts'
-import type { Node, Task } from '../../../api/engine/swarm-json.ts'
-import { DATA_FOLDER_LABEL, STACK_LABEL } from '../../../api/swarm/stack.ts'
+import type { Node, Service, Task } from '../../../api/engine/swarm-json.ts'
+import { firstToStop } from '../../../api/swarm/labels/stop-order.ts'
+import { poll } from '../../../base/async/poll.ts'
 import { ShoalError } from '../../../base/errors.ts'
-import { print, printError, type CliContext } from '../../cli-context.ts'
+import { print, printError } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
 import { toggle } from '../../command/flag.ts'
 import { parseInput } from '../../command/parse.ts'
@@ -12,15 +11,15 @@ import { removeStack } from '../../stack/remove-stack.ts'
 import { ofStack, nameInFile } from '../../stack/stack-services.ts'
 import { otherProjectRisks, readOrigin } from '../../up/check-plan.ts'
 import { readRevisions } from '../../up/stack-state.ts'
+import { findVolumes, removeVolumes, volumesIn } from './down-volumes.ts'
 import { FOLDER_FLAGS, openFolderStack, type FolderFlags, type FolderStack } from './folder-stack.ts'
 
 /** The status of the guard if the stack is deployed. deploy/bin/shoal stops the host after any other. */
 const EXIT_DEPLOYED = 3
 /** A host must be able to go down while its cluster does not answer. */
 const GUARD_LIMIT_MS = 10_000
-const REMOVAL_LIMIT_MS = 15_000
-const RETRY_MS = 200
-const KEPT = 'it has the data of a mounted folder. To remove it, run shoal volume rm on its node'
+const POLL_MS = 200
+const SILENT_WAIT_MS = 15_000
 
 export const COMPOSE_DOWN = command({
   usage: '[OPTIONS]',
@@ -28,20 +27,27 @@ export const COMPOSE_DOWN = command({
   words: [0, 0],
   flags: {
     ...FOLDER_FLAGS,
-    'remove-orphans': toggle('Accepted as by Compose: all services of the stack are removed', { isHidden: true }),
+    'remove-orphans': toggle("Also remove the stack's services that the files do not have"),
     volumes: toggle('Also remove its volumes, except external ones and those of folders such as ./data', {
       short: 'v',
     }),
   },
   run: async (given, { flags }) => {
-    using folder = await openFolderStack(given, flags)
-    const { context, stack } = folder
-    await refuseOtherProject(folder)
-    const volumes = flags.volumes ? await volumesOf(folder) : []
-    await removeStack(context, stack, true)
-    for (const volume of volumes)
-      if (volume.isDataFolder) print(context, `Keeping volume ${volume.name}: ${KEPT}`)
-      else await removeVolume(context, volume)
+    using folder = await openFolderStack(given, flags, { readsNamedFiles: true })
+    const { context, stack, services } = folder
+    if (flags['project-name'] === undefined) await refuseOtherProject(folder)
+    const kept = services.flatMap(service => {
+      const reason = whyKept(folder, service, flags['remove-orphans'])
+      return reason === undefined ? [] : { service, reason }
+    })
+    const leaving = services.filter(service => !kept.some(each => each.service === service))
+    const volumes = flags.volumes ? await findVolumes(folder, leaving) : []
+    await removeInOrder(folder, leaving)
+    if (kept.length === 0) await removeStack(context, stack, true, { mayBeEmpty: leaving.length > 0 })
+    for (const { service, reason } of kept) print(context, `Keeping service ${service.Spec?.Name}: ${reason}`)
+    await removeVolumes(context, volumes)
+    const spared = new Set(flags.volumes ? [] : leaving.flatMap(({ Spec }) => volumesIn(Spec?.TaskTemplate)))
+    for (const name of spared) print(context, `Keeping volume ${name}: the next shoal up uses its data`)
     await warnIfFollowed(context, stack)
   },
 })
@@ -84,68 +90,46 @@ async function refuseOtherProject({ context, stack, services, project }: FolderS
   )
 }
 
-interface PlacedVolume {
-  readonly name: string
-  readonly node: string
-  readonly isDataFolder: boolean
+/** Why a service stays, as it would under Compose; undefined if it is removed. */
+function whyKept({ stack, project }: FolderStack, service: Service, removesOrphans: boolean): string | undefined {
+  const name = nameInFile(stack, service)
+  if (project === undefined || Object.hasOwn(project.model.services, name)) return undefined
+  if (project.inactive.includes(name)) return "its profile is not active. To remove it too, add --profile '*'"
+  if (removesOrphans || project.settings.removesOrphans) return undefined
+  return 'these files do not have it. To remove it too, add --remove-orphans'
 }
 
-/**
- * The volumes that the stack has created, as their label says: its sticky ones, also of services that are gone, and the
- * others that its tasks have mounted. Those that another stack mounts too are left out.
- */
-async function volumesOf({ context, stack, services }: FolderStack): Promise<readonly PlacedVolume[]> {
+/** Removes each service once those that depend on it have stopped, and waits for the last. */
+async function removeInOrder({ context, stack }: FolderStack, services: readonly Service[]): Promise<void> {
   const api = context.api()
-  const [{ Volumes }, tasks] = await Promise.all([
-    api.get<StickyVolumeList>('/shoal/volumes'),
-    api.get<readonly Task[]>('/tasks', { filters: ofStack(stack) }),
-  ])
-  const isOwn = (service: string): boolean => services.some(({ Spec }) => Spec?.Name === service)
-  const shared = new Set(Volumes.filter(({ Services }) => !Services.every(isOwn)).map(({ Name }) => Name))
-  const used = [
-    ...Volumes.map(({ Name, NodeID }) => ({ name: Name, node: NodeID })),
-    ...tasks.flatMap(({ Spec, NodeID: node }) => (node ? volumesIn(Spec).map(name => ({ name, node })) : [])),
-  ]
-  // A volume that was filled for a service that has never started may be on any node.
-  const unused = services
-    .flatMap(({ Spec }) => volumesIn(Spec?.TaskTemplate))
-    .filter(name => !used.some(each => each.name === name))
-  const nodes = unused.length === 0 ? [] : await api.get<readonly Node[]>('/nodes')
-  const ready = nodes.filter(({ Status }) => Status?.State === 'ready')
-  const all = [...used, ...unused.flatMap(name => ready.map(({ ID: node = '' }) => ({ name, node })))]
-  const found: PlacedVolume[] = []
-  for (const { name, node } of new Map(all.map(each => [`${each.name} ${each.node}`, each])).values()) {
-    if (shared.has(name)) continue
-    const volume = await api.get<Volume>(routeOf(name), { node }).catch((error: unknown) => {
-      // The volume of another stack may be on a node that is down.
-      if ((error instanceof ShoalError && error.kind === 'not-found') || !name.startsWith(`${stack}_`)) return undefined
-      throw error
-    })
-    if (volume?.Labels?.[STACK_LABEL] === stack)
-      found.push({ name, node, isDataFolder: DATA_FOLDER_LABEL in volume.Labels })
-  }
-  return found
-}
-
-/** A node removes the containers of a stack a moment after their tasks are gone. */
-async function removeVolume(context: CliContext, { name, node }: PlacedVolume): Promise<void> {
-  const { clock, signal } = context
-  print(context, `Removing volume ${name}`)
-  const endMs = clock.monotonicMs() + REMOVAL_LIMIT_MS
-  for (; ; await clock.sleep(RETRY_MS, signal))
-    try {
-      return await context.api().json('DELETE', routeOf(name), { query: { node } })
-    } catch (error) {
-      if (!(error instanceof ShoalError) || error.kind !== 'conflict' || clock.monotonicMs() > endMs) throw error
+  const removed = new Set<Service>()
+  let left = services
+  const advance = async (): Promise<boolean> => {
+    for (const service of firstToStop(left, ({ Spec }) => ({ name: Spec?.Name ?? '', labels: Spec?.Labels ?? {} }))) {
+      if (removed.has(service)) continue
+      print(context, `Removing service ${service.Spec?.Name}`)
+      await api.delete(`/services/${service.ID}`).catch(ignoring('not-found'))
+      removed.add(service)
     }
+    const [tasks, nodes = []] = await Promise.all([
+      api.get<readonly Task[]>('/tasks', { filters: ofStack(stack) }),
+      // A deployer may not list nodes.
+      api.get<readonly Node[]>('/nodes').catch(ignoring('permission-denied')),
+    ])
+    const down = new Set(nodes.filter(({ Status }) => Status?.State === 'down').map(({ ID }) => ID))
+    const stopping = new Set(tasks.filter(({ NodeID }) => !down.has(NodeID)).map(({ ServiceID }) => ServiceID))
+    left = left.filter(service => !removed.has(service) || stopping.has(service.ID))
+    return left.length === 0
+  }
+  const pace = { clock: context.clock, signal: context.signal, intervalMs: POLL_MS }
+  if (await poll(advance, { ...pace, timeoutMs: SILENT_WAIT_MS })) return
+  const names = left.filter(service => removed.has(service)).map(({ Spec }) => Spec?.Name)
+  if (names.length > 0) printError(context, `Waiting for ${names.join(', ')} to stop, for up to stop_grace_period`)
+  await poll(advance, pace)
 }
 
-function volumesIn(spec: Task['Spec']): readonly string[] {
-  return (spec?.ContainerSpec?.Mounts ?? []).flatMap(({ Type, Source = '' }) =>
-    Type === 'volume' && /^[\w.-]+$/.test(Source) ? Source : [],
-  )
-}
-
-function routeOf(volume: string): string {
-  return `/shoal/volumes/${encodeURIComponent(volume)}`
+function ignoring(kind: ShoalError['kind']): (error: unknown) => undefined {
+  return error => {
+    if (!(error instanceof ShoalError) || error.kind !== kind) throw error
+  }
 }

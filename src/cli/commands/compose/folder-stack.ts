@@ -5,7 +5,8 @@ import type { StackModel } from '../../../compose/model.ts'
 import type { CliContext } from '../../cli-context.ts'
 import { text, texts, type FlagValues } from '../../command/flag.ts'
 import { stackServices, nameInFile } from '../../stack/stack-services.ts'
-import { sopsFilesOf } from '../../stack/load-for-command.ts'
+import { printWarnings, sopsFilesOf } from '../../stack/load-for-command.ts'
+import { unsupportedWarnings, type ComposeSettings } from '../../up/compose-settings.ts'
 import { openCluster } from '../../up/connection.ts'
 import { findSource, loadOptionsOf, loadSource } from '../../up/source.ts'
 
@@ -32,23 +33,39 @@ interface LoadedFolder {
   readonly model: StackModel
   /** The folder of the first file. */
   readonly folder: string
+  /** The services of inactive profiles, which the model lacks. */
+  readonly inactive: readonly string[]
+  readonly settings: ComposeSettings
 }
 
 /** Reads the files without the data of their secrets, so it runs no command of theirs. */
 export async function loadFolder(context: CliContext, flags: FolderFlags): Promise<LoadedFolder> {
   const named = { files: flags.file, envFiles: flags['env-file'], sops: sopsFilesOf(context) }
   const source = await named.sops.run(() => findSource(process.cwd(), context.environment, named))
-  const options = await loadOptionsOf(context, source, {
+  const { settings, ...options } = await loadOptionsOf(context, source, {
     ...named,
     profiles: flags.profile,
     name: flags['project-name'],
   })
-  return { ...(await loadSource({ ...options, omitsData: true })), folder: source.folder }
+  const [inactive, used] = [new Set<string>(), new Set<string>()]
+  const loaded = await loadSource({
+    ...options,
+    omitsData: true,
+    onVariable: name => used.add(name),
+    onOmitted: ({ kind, name }) => kind === 'service' && inactive.add(name),
+  })
+  printWarnings(context, unsupportedWarnings(settings, used))
+  return { ...loaded, folder: source.folder, inactive: [...inactive], settings }
 }
 
-/** With a project name, no file is needed. */
-export async function openFolderStack(given: CliContext, flags: FolderFlags): Promise<FolderStack> {
-  const project = flags['project-name'] === undefined ? await loadFolder(given, flags).catch(withNameHint) : undefined
+/** With a project name, no file is needed. @param readsNamedFiles those of `-f` are read nevertheless */
+export async function openFolderStack(
+  given: CliContext,
+  flags: FolderFlags,
+  { readsNamedFiles = false } = {},
+): Promise<FolderStack> {
+  const readsFiles = flags['project-name'] === undefined || (readsNamedFiles && flags.file.length > 0)
+  const project = readsFiles ? await loadFolder(given, flags).catch(withNameHint) : undefined
   const stack = project?.stack ?? flags['project-name'] ?? ''
   const cluster = await openCluster(given)
   const close = (): void => cluster[Symbol.dispose]()

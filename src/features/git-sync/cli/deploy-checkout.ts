@@ -13,6 +13,7 @@ import { describeImage } from '../../../cli/registry/describe-image.ts'
 import { registryAuth } from '../../../cli/registry/pull-image.ts'
 import { readStdin, sopsFilesOf } from '../../../cli/stack/load-for-command.ts'
 import { convertBuilds } from '../../../cli/stack/convert-builds.ts'
+import { chooseEnvFiles } from '../../../cli/up/compose-settings.ts'
 import { UP_FLAGS, type UpFlags, type UpOptions, up } from '../../../cli/up/up.ts'
 import { composeVariables, findComposeFiles, findDockerfile } from '../../../compose/load/find-files.ts'
 import type { StackModel } from '../../../compose/model.ts'
@@ -156,7 +157,7 @@ function chdirAndFindComposeSource(deployment: DeployRequest, sops: SopsFiles): 
   if (!existsSync(folder) || !isWithin(tree, realpathSync(folder))) throw nothing(`no folder ${source.folder}`)
   process.chdir(folder)
   const [here, variables] = [process.cwd(), composeVariablesOf(deployment)]
-  const settings = composeVariables(here, variables, source.envFiles, sops)
+  const settings = composeVariables(here, variables, chooseEnvFiles(variables, source.envFiles), sops)
   if (source.files.length > 0 || settings['COMPOSE_FILE']) return findSource(here, variables, { ...source, sops })
   const hasCompose = findComposeFiles(here).files.some(file => dirname(file) === here)
   const dockerfile = findDockerfile(here)

@@ -18,6 +18,8 @@ export const UNSET_IN_ENV_FILE_WARNING = ` has a variable that${UNSET_VARIABLE_W
 const RISK_EXPLANATIONS: Readonly<Record<Risk['kind'], string>> = {
   foreign: "It has none of the stack's services.",
   variables: 'A variable that had a value is no longer set.',
+  unset: 'It passes on a variable that is not set.',
+  interruption: 'It would stop a server that is initialising its data.',
   data: 'It would part a service from its data.',
   downgrade: 'It would take a service back to an older version than it runs.',
 }

@@ -9,6 +9,7 @@ import { json } from '../../../http/server/reply.ts'
 import type { IngressStatus } from '../model.ts'
 import { createNodeIngressLookup } from '../node/node-ingress.ts'
 import type { CheckDeps } from './check-routes.ts'
+import { readListeners } from './listeners.ts'
 import { ingressToJson, type IngressObjects } from './status.ts'
 
 /**
@@ -50,6 +51,10 @@ export function ingressApi(deps: Pick<FeatureParts, 'control' | 'clock' | 'taskA
         const ingress = scope === undefined ? whole : checkableByDeployer(whole, objects, scope)
         const { checkRoutes } = await import('./check-routes.ts')
         return json(await checkRoutes(ingress, objects, query.text('host'), checkDeps(), signal))
+      }),
+      ruledRoute('GET', '/shoal/ingress/listeners', scoped(ADMIN), async request => {
+        const asked = { serviceId: request.query.text('service'), scope: scopeOf(request) }
+        return json(await readListeners(asked, { ...checkDeps(), control: backend }, request.signal))
       }),
       ruledRoute('GET', '/shoal/ingress/traffic', ADMIN, async ({ signal }) => {
         const objects = await readObjects(signal)

@@ -12,15 +12,14 @@ import { isOneOff } from '../../../api/swarm/one-off.ts'
 import { isAboutServices, readConstraint } from '../../../api/swarm/parse-constraint.ts'
 import { isTaskDesired, isTaskLive, serviceMode } from '../../../api/swarm/task-state.ts'
 import { GROUP_PREFIX } from '../../../api/swarm/validate-cluster-volume.ts'
+import { databaseOfSpec } from '../../../api/swarm/volume/data-mounts.ts'
 import { isNamedBy, isSticky, mountSettings, plainVolumeMounts } from '../../../api/swarm/volume/sticky-mounts.ts'
-import { SINGLE_WRITER_LABEL, storedVolumeSettings, volumeName } from '../../../api/swarm/volume/volume-labels.ts'
+import { allowsSeveralWriters, SINGLE_WRITER_LABEL, volumeName } from '../../../api/swarm/volume/volume-labels.ts'
 import { ShoalError } from '../../../base/errors.ts'
 
 const LIVE_ONE_OFFS_PER_CLUSTER_MAX = 100
 /** Maximum total length of the command and environment, which are written to the Raft store. */
 const REQUEST_CHARACTERS_MAX = 256 * 1024
-/** Database servers that need exclusive access to their files. Their locks are missing or fail across containers. */
-const DATABASE_SERVER = /(?:^|\/)(?:postgres|mysqld|mariadbd|mongod|redis-server|valkey-server)$/
 /** Container labels that would make a reverse proxy such as Traefik route requests to the one-off task. */
 const ROUTING_LABEL = /^(traefik|caddy)\b/i
 
@@ -97,19 +96,14 @@ function dataSafetyViolation(view: StoreView, service: Service, request: CreateO
   const grouped = mounts.find(({ type, source }) => type === 'cluster' && source.startsWith(GROUP_PREFIX))
   if (grouped !== undefined)
     return `the service mounts any volume of ${grouped.source}, so a one-off task might not get its data`
-  const [program = ''] = [...request.entrypoint, ...request.args].filter(word => word !== '')
-  if (!DATABASE_SERVER.test(program) || request.readOnlyVolumes) return undefined
-  const written = mounts.find(
-    mount =>
-      mount.source !== '' &&
-      !mount.readOnly &&
-      storedVolumeSettings(mountSettings(service, mount)).hasSingleWriter !== false,
+  const database = databaseOfSpec(
+    oneOffContainerSpec(service.spec?.task?.container ?? make('ContainerSpec', {}), request),
   )
-  if (written === undefined || !view.tasksOfService(service.id).some(task => isTaskDesired(task) && isTaskLive(task)))
-    return undefined
+  if (database?.isServer !== true || allowsSeveralWriters(mountSettings(service, database.mount))) return undefined
+  if (!view.tasksOfService(service.id).some(task => isTaskDesired(task) && isTaskLive(task))) return undefined
   return (
-    `a second ${program} on ${written.source} would corrupt the database; scale the service to 0 first, use ` +
-    `--read-only-volumes, or add the label ${SINGLE_WRITER_LABEL}=false`
+    `a second ${database.name} server on ${database.mount.source} would corrupt the database; scale the service ` +
+    `to 0 first, use --read-only-volumes, or add the label ${SINGLE_WRITER_LABEL}=false`
   )
 }
 

@@ -15,7 +15,10 @@ export const VOLUME_MOVE = command({
     cancel: toggle('Cancel the move in progress; the data stays where it was'),
     detach: toggle('Return when the move has begun', { short: 'd' }),
     empty: toggle("Give up the data of all the service's volumes on the lost node, and continue with empty ones"),
-    force: toggle('Confirm that the node with the data, which is down, is switched off', { short: 'f' }),
+    force: toggle(
+      "Confirm that a node that is down is switched off, or that a removed replica's data may be set aside",
+      { short: 'f' },
+    ),
     forget: toggle("Drop the cluster's record, and leave the data alone: the next task takes the volume that it finds"),
     from: text('Node that has the volume, if several have one of that name'),
     'from-copy': toggle('Fail over to the newest copy, losing what was written after it'),
@@ -26,8 +29,7 @@ export const VOLUME_MOVE = command({
     if (other !== undefined) throw badUsage(`--${Action} and --${other} exclude each other`)
     if (flags.to !== undefined && (Action === 'cancel' || Action === 'forget'))
       throw badUsage(`--${Action} takes no --to`)
-    if (flags.force && (Action === 'live' || Action === 'cancel'))
-      throw badUsage('--force needs --from-copy, --empty or --forget')
+    if (flags.force && Action === 'cancel') throw badUsage('--force and --cancel exclude each other')
     const body: MoveVolumeJson = { From: flags.from, To: flags.to, Action, Force: flags.force }
     const path = `/shoal/volumes/${encodeURIComponent(name)}/move`
     const { Volumes } = await context.api().post<StickyVolumeList>(path, body)

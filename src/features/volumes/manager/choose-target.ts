@@ -46,7 +46,7 @@ export class TargetSelector {
     const held = this.#volumeCountsByNode()
     const rank = (node: Node): readonly number[] => [
       Number(node.id === failedAt),
-      Number(sameNameVolumeOn(this.#view, first, node.id) !== undefined),
+      Number(group.some(volume => sameNameVolumeOn(this.#view, volume, node.id))),
       Number(purpose === 'move' ? !first.copies.some(({ nodeId }) => nodeId === node.id) : zoneNameOf(node) === home),
       held.get(node.id) ?? 0,
       this.#schedulerState().loads.get(node.id)?.tasksTotal ?? 0,

@@ -209,13 +209,14 @@ test('hooks and backups of a shared volume stay with the service that has their 
   )
 })
 
-test('the volume that a replica left behind does not keep copies and moves from its node', async () => {
+test('the volume that a replica left behind gives way to a move only with --force', async () => {
   await using world = await VolumeWorld.create(['n1', 'n2'], [DB])
   await world.run(3_000)
   await world.scale('db', 2)
   await assert.rejects(world.move({ name: 'data', from: 'n1' }), /n2: it has a volume data of its own/)
   await world.scale('db', 1)
-  await world.move({ name: 'data' })
+  await assert.rejects(world.move({ name: 'data' }), /of a replica that was scaled away/)
+  await world.move({ name: 'data', force: true })
   await world.run(5_000)
   assert.deepEqual([world.places(), world.store.view().list('volume').length], [['db.1@n2'], 1])
 })

@@ -1,3 +1,4 @@
+import { databaseProblems } from '../../../../manager/control/database-sharing.ts'
 import type { FeatureWork, ManagerFeature } from '../../../../manager/feature/feature.ts'
 import {
   MANAGER_READ,
@@ -8,7 +9,11 @@ import {
   unaryRpc,
   type Rpc,
 } from '../../../../manager/feature/rpc.ts'
+import { serviceSubject, type Finding, type Scene } from '../../../../manager/troubles/finding.ts'
+import { groupByCause } from '../../../../manager/troubles/volume-findings.ts'
 import { BACKUP_NODE_RPC, BACKUPS_RPC, STICKY_VOLUMES_RPC, VOLUME_NODE_RPC } from '../../../api/generated/methods.ts'
+import { withAdoptedPlacement } from '../../../api/swarm/labels/adopted-placement.ts'
+import { sentence } from '../../../api/swarm/trouble/new-trouble.ts'
 import { splitFirst } from '../../../base/rpc.ts'
 import { BackupService, nodeIdOf } from './backup/backup-service.ts'
 import { VolumeService } from './volume-service.ts'
@@ -21,6 +26,8 @@ interface VolumeLeaderServices extends FeatureWork {
 /** Sticky volumes with their moves, copies and backups. Their records are the kind `volume`. */
 export const VOLUMES: ManagerFeature<VolumeLeaderServices> = {
   name: 'volumes',
+  adjustSpec: (spec, current) => withAdoptedPlacement(spec, current?.spec),
+  findProblems: sharedDatabaseFindings,
   rpcs: (_deps, work) => [...volumeRpcs(() => work().volumes), ...backupRpcs(() => work().backups)],
   lead: deps => {
     const volumes = new VolumeService(deps)
@@ -86,4 +93,25 @@ function backupRpcs(backups: () => BackupService): readonly Rpc[] {
       return {}
     }),
   ]
+}
+
+/** Services that can run two servers on a database's files. The managers refuse new ones, but stop none. */
+function sharedDatabaseFindings({ view }: Scene): readonly Finding[] {
+  return groupByCause(
+    view.list('service').flatMap((service): readonly Finding[] => {
+      const [problem] = databaseProblems(view, service)
+      if (problem === undefined) return []
+      const subject = serviceSubject(service)
+      return [
+        {
+          kind: 'database-shared',
+          key: service.id,
+          subject,
+          title: `The database of ${subject.name} is at risk from a second server`,
+          cause: sentence(problem.cause),
+          remedy: `${problem.remedy}. Nothing was stopped, but a node refuses to start a second server again.`,
+        },
+      ]
+    }),
+  )
 }

@@ -13,7 +13,7 @@ import { chooseCopy, failoverWrites, whyMayStillBeWritten } from './failover.ts'
 import { findNode, findOrRegisterVolume } from './find-volume.ts'
 import { whyCannotSend } from './reconcile-transfers.ts'
 import { beginMove, failMove, newTransfer, type NewTransferDeps } from './transfers.ts'
-import { groupOf, isOrphanedSecondary, unboundTaskOn, type VolumeGroup } from './volume-group.ts'
+import { groupOf, isOrphanedSecondary, sameNameVolumeOn, unboundTaskOn, type VolumeGroup } from './volume-group.ts'
 
 export interface VolumeRequestContext extends NewTransferDeps {
   readonly inventories: VolumeInventories
@@ -70,7 +70,15 @@ function startLiveMove(operation: MoveOperation): void {
       operation,
       `service ${loose.serviceAnnotations?.name} uses it there, and would not follow; stop it first`,
     )
-  const move = newTransfer(operation, chooseTargetNode(operation).id)
+  const target = chooseTargetNode(operation)
+  const [displaced] = group.flatMap(each => sameNameVolumeOn(tx, each, target.id) ?? [])
+  if (displaced?.hasData === true && !operation.request.force)
+    throw notMovableError(
+      operation,
+      `node ${hostOf(target)} has the volume ${volumeName(displaced)} of a replica that was scaled away, which would ` +
+        'lose its data. Choose another node, or add --force to set that data aside',
+    )
+  const move = newTransfer(operation, target.id)
   for (const each of group) tx.update('volume', beginMove(each, move))
 }
 

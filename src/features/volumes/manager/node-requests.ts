@@ -4,10 +4,13 @@ import { applyWrites } from '../../../../manager/store/apply-writes.ts'
 import type { StoreTx, StoreView } from '../../../../manager/store/object-store.ts'
 import type { VolumeInventories } from '../../../../manager/store/volume-inventories.ts'
 import { volumesOfTask } from '../../../../manager/store/volume-records.ts'
-import type { Node, Volume } from '../../../api/generated/objects.ts'
+import type { Node, Task, Volume } from '../../../api/generated/objects.ts'
 import type { AcquireVolumesRequest, RenewLeaseRequest, WatchVolumesRequest } from '../../../api/generated/volumes.ts'
+import { replicasOf } from '../../../api/swarm/defaults.ts'
+import { originOf } from '../../../api/swarm/one-off.ts'
 import { isTaskDesired, isTaskLive } from '../../../api/swarm/task-state.ts'
 import { dataEpoch } from '../../../api/swarm/volume/data-epoch.ts'
+import { isNamedBy } from '../../../api/swarm/volume/sticky-mounts.ts'
 import { settingsOf, volumeName } from '../../../api/swarm/volume/volume-labels.ts'
 import { isClosed } from '../../../api/swarm/volume/volume-state.ts'
 import { ShoalError } from '../../../base/errors.ts'
@@ -41,6 +44,28 @@ export function acquireVolumes(
       tx.update('volume', { ...volume, hasData: true, epoch: dataEpoch(volume) })
   }
   return volumesOfTask(tx, binding.task)
+}
+
+/**
+ * The tasks of its node that a starting task need not wait for: those that keep running, and stopping ones that share
+ * its volumes by design, such as a worker that finishes a long job. It waits for any task whose place it may be taking.
+ */
+export function tasksBeside(view: StoreView, taskId: string): readonly Task[] {
+  const task = view.get('task', taskId)
+  if (task === undefined) return []
+  const names = volumesOfTask(view, task).map(volumeName)
+  const sharesByDesign = (other: Task): boolean => {
+    const service = view.get('service', other.serviceId)
+    if (service === undefined) return false
+    if (service.id === originOf(task)) return other.slot !== task.slot && replicasOf(service.spec) > 1
+    const mounts = (spec: Task['spec'], name: string): boolean =>
+      spec?.container?.mounts.some(mount => isNamedBy(mount, name)) === true
+    const keepsVolumes = names.every(name => !mounts(other.spec, name) || mounts(service.spec?.task, name))
+    return keepsVolumes && service.spec?.replicated?.replicas !== 0
+  }
+  return view
+    .tasksOfNode(task.nodeId)
+    .filter(other => isTaskLive(other) && (isTaskDesired(other) || sharesByDesign(other)))
 }
 
 /** Records the lease durations that the node enforces. @returns the ids of the volumes that it may keep writing */

@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import { bindVolumes } from '../../../../manager/scheduler/bind-volumes.ts'
 import type { StoreView, StoreWrite } from '../../../../manager/store/object-store.ts'
+import { withHostnameOf } from '../../../../manager/store/replica-hostnames.ts'
 import type { VolumeInventories } from '../../../../manager/store/volume-inventories.ts'
 import { volumesOfTask } from '../../../../manager/store/volume-records.ts'
 import type { Service, Volume, VolumeSpec } from '../../../api/generated/objects.ts'
@@ -86,7 +87,9 @@ function withServiceSettings(view: StoreView, volume: Volume): Volume {
     labelsByService.set(service, { ...mount?.labels, ...labelsByService.get(service) })
     return mount !== undefined
   })
-  return labelsByService.size === 0 ? volume : { ...volume, users, spec: mergeSettings(name, [...labelsByService]) }
+  // Tasks from before host names were recorded keep the ones that they have.
+  const named = [...live.values()].reduce(withHostnameOf, volume)
+  return labelsByService.size === 0 ? volume : { ...named, users, spec: mergeSettings(name, [...labelsByService]) }
 }
 
 /**

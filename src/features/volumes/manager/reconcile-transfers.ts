@@ -7,7 +7,7 @@ import { settingsOf } from '../../../api/swarm/volume/volume-labels.ts'
 import { copiesOfWholeGroup } from './failover.ts'
 import { isUnavailable } from './needed-data.ts'
 import { beginMove, failCopy, failMove, newTransfer, retryAtMs } from './transfers.ts'
-import { liveTasksOf, type VolumeGroup } from './volume-group.ts'
+import { liveTasksOf, prospectiveTasksOf, type VolumeGroup } from './volume-group.ts'
 import type { VolumeReconcilePlan } from './volume-plan.ts'
 
 /** Maximum time that a move may keep tasks stopped. The service is down during the final sync, which might hang. */
@@ -36,7 +36,13 @@ function whyAbortMove(plan: VolumeReconcilePlan, group: VolumeGroup, move: Volum
   if (oneOff !== undefined) return `the one-off task ${oneOff.annotations?.name} uses it`
   if (move.phase !== 'copying') {
     const stoppedAtMs = Math.max(...group.map(volume => volume.stoppedAtMs))
-    return plan.waitsUntil(stoppedAtMs + DOWNTIME_MAX_MS) ? undefined : 'its tasks were stopped for 15 minutes'
+    const graceNs = Math.max(
+      0,
+      ...prospectiveTasksOf(plan.view, group).map(({ spec }) => spec?.container?.stopGracePeriodNs ?? 0),
+    )
+    return plan.waitsUntil(stoppedAtMs + graceNs / 1e6 + DOWNTIME_MAX_MS)
+      ? undefined
+      : 'its tasks were stopped for 15 minutes'
   }
   if (move.isRestore === true) return undefined
   if (move.byDrain && plan.node?.spec?.availability !== 'drain') return 'its node is no longer drained'

@@ -158,8 +158,11 @@ function afterMoveReport(volume: Volume, { transfer, report, nowMs, view, isSour
   const node = view.get('node', transfer.toNodeId)
   if (step !== 'complete' || !isTarget || transfer.phase !== 'finishing' || node === undefined) return undefined
   const isRestore = transfer.isRestore === true
-  const origin = isRestore ? 'restored from a backup' : `moved from node ${volume.hostname}`
-  return beginEpoch(volume, { node, treeId: transfer.id, origin, keepsCopies: !isRestore, nowMs })
+  const displaced = sameNameVolumeOn(view, volume, node.id) ? ", setting aside a removed replica's data" : ''
+  const origin = isRestore ? 'restored from a backup' : `moved from node ${volume.hostname}${displaced}`
+  // Backups of earlier versions have no host names.
+  const hostnames = transfer.restore?.hostnames.length ? transfer.restore.hostnames : volume.hostnames
+  return beginEpoch({ ...volume, hostnames }, { node, treeId: transfer.id, origin, keepsCopies: !isRestore, nowMs })
 }
 
 function afterCopyReport(volume: Volume, { transfer, report, nowMs, isSource, isTarget }: ReportContext) {

@@ -18,7 +18,6 @@ import type {
   WatchVolumesRequest,
   WatchVolumesResponse,
 } from '../../../api/generated/volumes.ts'
-import { isTaskDesired, isTaskLive } from '../../../api/swarm/task-state.ts'
 import { withoutKeys } from '../../../api/swarm/volume/transfer-keys.ts'
 import { abortable } from '../../../base/async/abort.ts'
 import { createLatch, type Latch } from '../../../base/async/latch.ts'
@@ -32,7 +31,7 @@ import { listVolumes } from './list-volumes.ts'
 import { moveVolume, type VolumeRequestContext } from './move-volume.ts'
 import { volumesToKeepOnPrune, decideUnreferencedCopyFate } from './needed-data.ts'
 import { NodeInventories } from './node-inventories.ts'
-import { acquireVolumes, applyDiskReport, renewLeases } from './node-requests.ts'
+import { acquireVolumes, applyDiskReport, renewLeases, tasksBeside } from './node-requests.ts'
 import { findTransfer, applyTransferReport } from './transfers.ts'
 import { switchVolumeData } from './use-volume.ts'
 import { prospectiveTasksOf, involvedNodeIds } from './volume-group.ts'
@@ -133,11 +132,7 @@ export class VolumeService implements AsyncDisposable {
       tx => acquireVolumes(tx, nodeIdOf(caller), request, this.inventories),
       caller.signal,
     )
-    const wanted = store
-      .view()
-      .tasksOfNode(nodeIdOf(caller))
-      .filter(task => isTaskDesired(task) && isTaskLive(task))
-    return { volumes, wantedTaskIds: wanted.map(({ id }) => id) }
+    return { volumes, wantedTaskIds: tasksBeside(store.view(), request.taskId).map(({ id }) => id) }
   }
 
   async renewLease(request: RenewLeaseRequest, caller: Caller): Promise<RenewLeaseResponse> {

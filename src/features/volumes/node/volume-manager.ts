@@ -331,7 +331,7 @@ interface WriterCheckResult {
 
 /**
  * Checks for other containers that mount a task's volumes, before the task's container starts.
- * @param wantedTaskIds containers of all other tasks are about to stop
+ * @param wantedTaskIds the tasks that may run beside this one; all others are about to stop
  */
 async function checkOtherWriters(
   host: VolumeHost,

@@ -1,10 +1,11 @@
 /** How a service stays with its data in Shoal: by sticky volumes where they suffice, otherwise by constraints. Pure. */
 import type { Mount } from '../../../api/engine/engine-json.ts'
-import type { Node } from '../../../api/engine/swarm-json.ts'
+import type { Node, ServiceSpec } from '../../../api/engine/swarm-json.ts'
+import { ADOPTED_PLACEMENT_LABEL } from '../../../api/swarm/labels/adopted-placement.ts'
 import { FOLLOW_LABEL } from '../../../api/swarm/volume/volume-labels.ts'
 import { pins } from './placement.ts'
-import { volumePlaceholders, type PlannedService } from './service-needs.ts'
-import { mountsOf } from './service-specs.ts'
+import { usesVolumePerNode, volumePlaceholders, type PlannedService } from './service-needs.ts'
+import { mountsOf, withConstraints } from './service-specs.ts'
 
 /**
  * The node with the service's data, if sticky volumes are enough to keep the service there. They are not for host
@@ -32,4 +33,18 @@ export function pinsInShoal(
   nodes: readonly Node[],
 ): readonly string[] {
   return stickyNodeOf(service, all) === undefined ? pins(service.spec, nodes, service.nodes) : []
+}
+
+/** The service's spec with what keeps it with its data, marked so that later deployments keep that too. */
+export function withDataPlacement(
+  service: PlannedService,
+  all: readonly PlannedService[],
+  nodes: readonly Node[],
+): ServiceSpec {
+  const constraints = pinsInShoal(service, all, nodes)
+  const labels: Record<string, string> = usesVolumePerNode(service, all) ? { [FOLLOW_LABEL]: 'never' } : {}
+  const added = [...constraints, ...Object.keys(labels)].join()
+  if (added === '') return service.spec
+  const Labels = { ...service.spec.Labels, ...labels, [ADOPTED_PLACEMENT_LABEL]: added }
+  return withConstraints({ ...service.spec, Labels }, constraints)
 }

@@ -21,9 +21,9 @@ export function* serviceNotes(
   const { id, name, spec, replicas, running } = service
   const constraints = pinsInShoal(service, all, docker.nodes)
   if (constraints.length > 0)
-    yield `${name} gets the constraint ${constraints.join(', ')} to stay with its data: add it to the stack file`
+    yield `${name} gets the constraint ${constraints.join(', ')} to stay with its data, also in later deployments`
   if (usesVolumePerNode(service, all))
-    yield `${name} gets the label ${FOLLOW_LABEL}=never to use the volume of each node: add it to the stack file`
+    yield `${name} gets the label ${FOLLOW_LABEL}=never to use the volume of each node, also in later deployments`
   if (docker.services.some(each => each.ID === id && hasEnded(each, docker.tasks)))
     yield `${name} has ended, and gets 0 replicas so that it does not run again: set that in the stack file too`
   if (running === 0 && replicas !== 0) yield `${name} has no running task: it is started again, but not waited for`

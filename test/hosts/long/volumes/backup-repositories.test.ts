@@ -136,6 +136,7 @@ function testRepositories(program: string): void {
       volumeIds: ['v1'],
       services: ['db'],
       images: ['pg:15'],
+      hostnames: [],
     }
     const source = {
       volumes: new Map([['data', folder]]),
@@ -249,7 +250,15 @@ function testRepositories(program: string): void {
     const restic = resticFor(place('folder', 'kept'))
     const source = join(top, 'deep')
     mkdirSync(source)
-    const labels = { hostname: 'b', clusterId: 'c2', series: 's2', volumeIds: [], services: [], images: [] }
+    const labels = {
+      hostname: 'b',
+      clusterId: 'c2',
+      series: 's2',
+      volumeIds: [],
+      services: [],
+      images: [],
+      hostnames: [],
+    }
     const foreign = await save(restic, source, { labels })
     const first = await save(restic, source)
     // A path longer than PATH_MAX makes restic exit with status 3.

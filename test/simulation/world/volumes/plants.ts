@@ -25,7 +25,9 @@ export const VOLUME_PLANTS: readonly Plant[] = [
     name: 'rename-two-writers',
     what: 'a renamed service is deployed beside the old one, on the same volume',
     invariant: INVARIANT,
-    edits: [{ file: 'manager/control/volume-sharing.ts', from: 'leftBehind.includes(other.service.id)', to: 'false' }],
+    edits: [
+      { file: 'manager/control/database-sharing.ts', from: 'leftBehind.includes(other.service.id)', to: 'false' },
+    ],
   },
   {
     name: 'failover-untold',

@@ -44,6 +44,8 @@ export interface IngressBackend {
   readonly serviceName: string
   readonly route: HttpRoute
   readonly addresses: readonly string[]
+  /** Its only task is being replaced, and requests wait until then. */
+  readonly holdUntilMs?: number | undefined
 }
 
 interface IngressService extends Pick<NetworkService, 'names' | 'group' | 'nameInGroup'> {
@@ -90,6 +92,9 @@ export function desiredProxyState(
     }
   const certificates = certificatesByHost(claimants, settled, byName, cache, faults)
   const addresses = new Map(table.services.map(service => [service.serviceId, taskAddressesOf(service)]))
+  const holds = new Map(
+    table.services.flatMap(({ serviceId, holdUntilMs }) => (holdUntilMs ? [[serviceId, { holdUntilMs }]] : [])),
+  )
   addresses.set(DASHBOARD_NAME, [DASHBOARD_ADDRESS])
   return {
     ...(table.httpIngress ?? make('HttpIngress', {})),
@@ -98,6 +103,7 @@ export function desiredProxyState(
       serviceName: name,
       route,
       addresses: addresses.get(id) ?? [],
+      ...holds.get(id),
     })),
     certificates,
     challenges: new Map(

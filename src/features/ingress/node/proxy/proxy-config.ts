@@ -6,6 +6,7 @@ import { TEXT as LUA_ACTIONS } from './actions.lua.js'
 import { passwordCheckSections } from './basic-auth.ts'
 import { authBackendSection } from './forward-auth.ts'
 import { frontendSections, type FrontendPaths } from './frontends.ts'
+import { TEXT as LUA_HOLD } from './hold.lua.js'
 import type { DesiredProxyState } from './ingress-state.ts'
 import { FAIL_CLOSED_RULES, middlewareRules } from './middleware-rules.ts'
 import { TEXT as LUA_NO_ANSWER } from './no-answer.lua.js'
@@ -93,7 +94,8 @@ export function renderProxyConfig(
   const others = {
     'actions.lua': LUA_ACTIONS,
     'no-answer.lua': LUA_NO_ANSWER,
-    ...relayMap(servers),
+    'hold.lua': LUA_HOLD,
+    ...relayMap(servers, open),
     ...Object.fromEntries(shared.files),
     ...routeMaps(groups, state),
     ...certificateFiles('certificates.list', 'certificates', state.certificates, paths),

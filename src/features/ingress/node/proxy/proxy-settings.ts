@@ -76,6 +76,7 @@ export function globalSection(
     ...['.if version_atleast(3.1)', '  tune.lua.bool-sample-conversion normal', '.endif'],
     `  lua-load-per-thread ${folder}/actions.lua`,
     `  lua-load-per-thread ${folder}/no-answer.lua`,
+    `  lua-load-per-thread ${folder}/hold.lua`,
     ...accessLogConfigLines(listen),
   ]
 }

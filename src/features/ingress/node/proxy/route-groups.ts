@@ -16,6 +16,7 @@ export interface RouteGroup extends ServerGroup {
   readonly steps: readonly HttpStep[]
   /** Whether this is a route's separate backend for plain HTTP (`route.plain`). */
   readonly isPlain?: boolean
+  readonly holdUntilMs?: number | undefined
 }
 
 type RouteMatch = Pick<HttpRoute, 'host' | 'path' | 'exact'>
@@ -36,6 +37,7 @@ export function routeGroups(backends: readonly IngressBackend[]): readonly Route
       key: key.replace(/^=/, ''),
       route: first.route,
       serviceName: first.serviceName,
+      holdUntilMs: members.find(each => each.holdUntilMs)?.holdUntilMs,
       steps: sharedSteps(members.map(({ route }) => route.middlewares)),
       members: members.map(({ route, addresses }) => ({
         port: route.port,

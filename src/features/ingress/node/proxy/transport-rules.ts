@@ -1,10 +1,12 @@
 import type { ProxyServer } from '../../../../../agent/haproxy/proxy-control.ts'
 import type { HttpLimits } from '../../../../api/generated/dispatcher.ts'
+import { HELD_REQUESTS_MAX, HOLD_MS } from '../../../../api/swarm/http/held-requests.ts'
 import type { HttpRoute } from '../../../../api/swarm/http/http-route.ts'
 import { TIMEOUT_MAX_MS } from '../../../../api/swarm/http/own-transport.ts'
 import { SET_TASK_HEADER } from './access-log.ts'
 import { protocolOptions } from './proxy-settings.ts'
 import { quoted } from './quote.ts'
+import type { RouteGroup } from './route-groups.ts'
 import { DETECT_BROWSER, joinLines, NO_REUSE, type SharedConfigCollector } from './rule-helpers.ts'
 
 const SERVER_TIMEOUT_DEFAULT_MS = 3_600_000
@@ -16,6 +18,7 @@ const RETRYABLE_REQUEST_RATE_MAX = 2_000
 const RELAY_SERVER = 'relay'
 /** An address that refuses connections, so that a route without tasks gets the usual 503. */
 const DEAD_END = '127.0.0.1/1'
+const IS_HELD = '{ var(txn.task) -m beg hold/ }'
 const PROTOCOLS: readonly HttpRoute['protocol'][] = ['http', 'h2c', 'https']
 
 /** Frontend setting that passes the route and SNI to the relay in the PROXY protocol header. */
@@ -58,9 +61,27 @@ export function transportRules(
  * so HAProxy gives up on either after a second. When no task is left, the relay takes the request and waits longer.
  */
 function relayServerLine(protocol: HttpRoute['protocol'], shared: SharedConfigCollector): readonly string[] {
-  const options = 'backup send-proxy-v2 proxy-v2-options unique-id pool-max-conn 0'
+  return [`server ${RELAY_SERVER} ${relayAddress(protocol, shared)} backup`]
+}
+
+function relayAddress(protocol: HttpRoute['protocol'], shared: SharedConfigCollector): string {
+  const options = 'send-proxy-v2 proxy-v2-options unique-id pool-max-conn 0'
+  return `${shared.socket(`relay-${protocol}`)} ${options}${protocol === 'h2c' ? ' proto h2' : ''}`
+}
+
+/**
+ * Rules that set `txn.task`, after holding the request if its route's only task is being replaced. They are in the
+ * relay, so they cost other requests nothing. After a reload, the newest process takes the held requests over.
+ */
+function findTaskRules(shared: SharedConfigCollector): readonly string[] {
+  const lookUp = `http-request set-var(txn.task) var(txn.route),map_str(${shared.folder}/relay.map,${DEAD_END})`
   return [
-    `server ${RELAY_SERVER} ${shared.socket(`relay-${protocol}`)} ${options}${protocol === 'h2c' ? ' proto h2' : ''}`,
+    `http-request set-var(txn.route) "fc_pp_unique_id,field(1,' ')"`,
+    lookUp,
+    `http-request lua.hold ${HOLD_MS} if ${IS_HELD} { fe_conn le ${HELD_REQUESTS_MAX} }`,
+    `${lookUp} if ${IS_HELD}`,
+    `http-request allow if ${IS_HELD} { stopping }`,
+    `http-request set-var(txn.task) str(${DEAD_END}) if ${IS_HELD}`,
   ]
 }
 
@@ -76,22 +97,30 @@ export function relaySections(shared: SharedConfigCollector, limits: HttpLimits,
       `timeout connect ${limits.connectTimeoutMs}ms`,
       ...['client', 'server', 'tunnel'].map(kind => `timeout ${kind} ${TIMEOUT_MAX_MS}ms`),
       DETECT_BROWSER,
-      `http-request set-var(txn.task) "fc_pp_unique_id,field(1,' '),map_str(${shared.folder}/relay.map,${DEAD_END})"`,
+      ...findTaskRules(shared),
       `http-request set-var(txn.sni) "fc_pp_unique_id,field(2,' ')"`,
       'http-request set-dst var(txn.task),field(1,/)',
       'http-request set-dst-port var(txn.task),field(2,/)',
-      SET_TASK_HEADER,
+      `${SET_TASK_HEADER} unless ${IS_HELD}`,
+      'unique-id-format %[fc_pp_unique_id]',
+      `use-server newest if ${IS_HELD}`,
+      `server newest ${relayAddress(protocol, shared)} weight 0`,
       // `tcp-ut`, because a full listen queue can also drop the handshake's last packet, and then acknowledges no data.
       `server task 0.0.0.0:0${protocolOptions(protocol)} pool-max-conn 0 tcp-ut ${limits.clientTimeoutMs}ms`,
     ].map(line => `  ${line}`),
   ])
 }
 
-/** The map file that gives, for each backend, the task to which the relay connects. */
-export function relayMap(servers: ReadonlyMap<string, readonly ProxyServer[]>): Readonly<Record<string, string>> {
+/** The map file that gives, for each backend, the task to which the relay connects, or until when it holds requests. */
+export function relayMap(
+  servers: ReadonlyMap<string, readonly ProxyServer[]>,
+  groups: readonly RouteGroup[],
+): Readonly<Record<string, string>> {
+  const holds = new Map(groups.map(({ name, holdUntilMs }) => [name, holdUntilMs]))
   const entries = [...servers].flatMap(([backend, slots]) => {
     const task = slots.find(({ address, weight }) => address !== '' && weight > 0)
-    return task === undefined ? [] : [`${backend} ${task.address}/${task.port}`]
+    if (task !== undefined) return `${backend} ${task.address}/${task.port}`
+    return holds.get(backend) === undefined ? [] : `${backend} hold/${holds.get(backend)}`
   })
   return { 'relay.map': joinLines(entries.sort()) }
 }

@@ -138,7 +138,11 @@ export class BackupService implements AsyncDisposable {
       store.update(tx => {
         const { volumes, answer } = plan(tx)
         const names = Object.fromEntries(volumes.map((each, at) => [each.id, at === 0 ? source : volumeName(each)]))
-        const move = { ...transfer, isRestore: true, restore: { secret, backupId: backup.id, names } }
+        const move = {
+          ...transfer,
+          isRestore: true,
+          restore: { secret, backupId: backup.id, names, hostnames: backup.hostnames },
+        }
         for (const volume of volumes)
           if (tx.get('volume', volume.id) === undefined) tx.create('volume', beginMove(volume, move))
           else tx.update('volume', beginMove(volume, move))

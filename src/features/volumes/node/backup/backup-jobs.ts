@@ -141,7 +141,8 @@ async function backUp(
     const repository = deps.open(settings)
     const volumeIds = volumes.map(({ id }) => id).sort()
     const series = sha256Hex(volumeIds.join()).slice(0, 12)
-    const labels = { hostname: volumes[0]?.hostname ?? '', clusterId, series, volumeIds, services, images }
+    const hostnames = volumes.flatMap(volume => volume.hostnames)
+    const labels = { hostname: volumes[0]?.hostname ?? '', clusterId, series, volumeIds, services, images, hostnames }
     const saved = await repository.save({ labels, keep: job.keep, expectsRepository, takeSource, onProgress }, signal)
     outcome = { result: make('BackupResult', { ...saved, repository: repository.address }) }
   } catch (error) {

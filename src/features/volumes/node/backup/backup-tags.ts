@@ -1,4 +1,5 @@
 import type { Backup } from '../../../../api/generated/backups.ts'
+import type { ReplicaHostname } from '../../../../api/generated/objects.ts'
 import type { Restic } from './restic.ts'
 
 /**
@@ -34,6 +35,7 @@ export function tagsOf(backup: Omit<Backup, 'id' | 'atMs' | 'hostname'>): readon
     ...backup.volumeIds.map(id => `volume-id=${id}`),
     ...backup.services.map(name => `service=${name}`),
     ...backup.images.map(name => `image=${name}`),
+    ...new Set(backup.hostnames.map(replicaTag)),
     `bytes=${backup.bytes}`,
     ...(backup.hasHoles ? ['sparse'] : []),
   ]
@@ -54,7 +56,19 @@ function snapshotToBackup({ id, time, hostname = '', tags = [] }: ResticSnapshot
     images: values('image'),
     bytes: Number(values('bytes').find(text => /^\d{1,15}$/.test(text)) ?? 0),
     hasHoles: tags.includes('sparse'),
+    hostnames: values('replica').flatMap(replicaInTag),
   }
+}
+
+/** URL-encoded, because a mount target may contain commas, which separate tags. */
+function replicaTag({ service, slot, target, hostname }: ReplicaHostname): string {
+  return `replica=${new URLSearchParams({ service, slot: String(slot), target, hostname }).toString()}`
+}
+
+function replicaInTag(text: string): readonly ReplicaHostname[] {
+  const { service = '', slot = '', target = '', hostname = '' } = Object.fromEntries(new URLSearchParams(text))
+  const isValid = /^[a-z0-9-]{1,63}$/.test(hostname) && /^\d{1,9}$/.test(slot)
+  return isValid ? [{ service, slot: Number(slot), target, hostname }] : []
 }
 
 /** Shoal's snapshots that have all of `tags`, oldest first. Takes no lock, so it works with a full repository. */

@@ -25,7 +25,7 @@ export interface BackupSource extends AsyncDisposable {
 }
 
 export interface SaveBackupRequest {
-  readonly labels: Pick<Backup, 'hostname' | 'clusterId' | 'series' | 'volumeIds' | 'services' | 'images'>
+  readonly labels: Pick<Backup, 'hostname' | 'clusterId' | 'series' | 'volumeIds' | 'services' | 'images' | 'hostnames'>
   readonly keep: string
   readonly expectsRepository: boolean
   /** Takes the snapshot. Called only once the repository is open, so that containers are not frozen needlessly. */

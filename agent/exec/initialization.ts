@@ -1,0 +1,83 @@
+/**
+ * The start of a replica with data. A server that is killed while it creates its data takes the half-made files for
+ * complete at its next start, and one that is killed in recovery never finishes it.
+ */
+import type { ContainerInspectResponse } from '../../src/api/engine/engine-json.ts'
+import type { Task } from '../../src/api/generated/objects.ts'
+import { updateLabelsOf } from '../../src/api/swarm/labels/update-labels.ts'
+import { isStatefulReplica } from '../../src/api/swarm/volume/data-mounts.ts'
+import type { Clock } from '../../src/base/clock.ts'
+import { serverIn } from '../engine/container/database-guard.ts'
+import { hasHealthCheck } from '../engine/container/run/health.ts'
+import { verdictOf, type Verdict } from './container-health.ts'
+import type { IoCounters, ReadIo } from '../engine/container/process-io.ts'
+
+const POLL_MS = 100
+/** Also the time before the first report, so that a quick start costs the managers no write. */
+const SAMPLE_MS = 2_000
+/** A server that has done no work for this long is not initialising. */
+const IDLE_MS = 60_000
+/** Bytes in one sample that are more than answering and logging a health check. */
+const BUSY: IoCounters = { disk: 2 ** 19, all: 2 ** 23 }
+
+export interface Initialization {
+  readonly task: Task
+  readonly inspect: () => Promise<ContainerInspectResponse>
+  /** Where the process listens, as `ADDRESS:PORT`. */
+  readonly listeners: (pid: number) => Promise<readonly string[]>
+  readonly readIo: ReadIo
+  /** Called after each sample, with the value of TaskStatus.initializing. */
+  readonly report: (initializing: boolean | undefined, container: ContainerInspectResponse) => Promise<void>
+  readonly clock: Clock
+}
+
+/** Whether the end of the task's initialisation can be seen: by its health check, or by a database's port. */
+export function mayInitialize(task: Task, container: ContainerInspectResponse): boolean {
+  if (!isStatefulReplica(task)) return false
+  const hasPort = Object.keys(container.Config?.ExposedPorts ?? {}).length > 0
+  const isAwaited = hasPort && updateLabelsOf(task.serviceAnnotations).listenTimeoutMs > 0
+  return hasHealthCheck(container.Config) || (isAwaited && serverIn(container) !== undefined)
+}
+
+/**
+ * Waits until the container is ready or has ended. A failing health check ends the wait only in an update, which has a
+ * version to return to, and only once the server is no longer at work.
+ */
+export async function awaitInitialization(start: Initialization, signal: AbortSignal): Promise<Verdict> {
+  const { task, clock } = start
+  const isUpdate = task.restart?.byUpdate === true
+  const beganMs = clock.monotonicMs()
+  const listenLimitMs = task.restart === undefined ? Infinity : updateLabelsOf(task.serviceAnnotations).listenTimeoutMs
+  let [sampledMs, busyMs] = [beganMs, beganMs]
+  let counters: ReadonlyMap<number, IoCounters> = new Map()
+  for (; ; await clock.sleep(POLL_MS, signal)) {
+    const container = await start.inspect()
+    const [verdict, hasCheck, nowMs] = [verdictOf(container), hasHealthCheck(container.Config), clock.monotonicMs()]
+    if (verdict === 'ended' || (hasCheck && verdict === 'healthy')) return verdict
+    const isSampleDue = nowMs - sampledMs >= SAMPLE_MS
+    if (hasCheck && !isSampleDue) continue
+    const listens = (await start.listeners(container.State?.Pid ?? 0)).some(each => !/^(127\.|\[::1\])/.test(each))
+    // A database may be set up to serve only a Unix socket.
+    if (!hasCheck && (listens || nowMs - busyMs >= IDLE_MS || nowMs - beganMs >= listenLimitMs)) return 'healthy'
+    if (!isSampleDue) continue
+    const before = counters
+    counters = await start.readIo(container.Id ?? '')
+    sampledMs = nowMs
+    if (hasWorked(before, counters, listens)) busyMs = nowMs
+    // An import may wait for something else. The usual images open their port only after it.
+    const isInitializing = nowMs - busyMs < IDLE_MS || (!listens && (!isUpdate || serverIn(container) !== undefined))
+    if (!isInitializing && verdict === 'unhealthy' && isUpdate) return verdict
+    await start.report(isInitializing || (verdict === 'unhealthy' ? false : undefined), container)
+  }
+}
+
+/** Compares only processes of both samples, which leaves out health checks. A parent counts for its ended children. */
+function hasWorked(
+  before: ReadonlyMap<number, IoCounters>,
+  now: ReadonlyMap<number, IoCounters>,
+  listens: boolean,
+): boolean {
+  const grown = (kind: keyof IoCounters): number =>
+    [...now].reduce((sum, [pid, counters]) => sum + counters[kind] - (before.get(pid) ?? counters)[kind], 0)
+  return grown('all') >= BUSY.all || grown('disk') >= (listens ? BUSY.disk : 1)
+}

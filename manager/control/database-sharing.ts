@@ -1,0 +1,241 @@
+/** The managers' side of the rule against two database servers on the same files. */
+import { isDeepStrictEqual } from 'node:util'
+import { isDatabaseImage, isFirstStartVariable, type Database } from '../../src/api/engine/databases.ts'
+import { parseReference } from '../../src/api/engine/image-reference.ts'
+import type { Service } from '../../src/api/generated/objects.ts'
+import type { ContainerSpec, Mount } from '../../src/api/generated/specs.ts'
+import { jobSizeOf, replicasOf } from '../../src/api/swarm/defaults.ts'
+import { orReason } from '../../src/api/swarm/labels/label-values.ts'
+import { isNamedForStack } from '../../src/api/swarm/stack-image-names.ts'
+import { isComposeService, stackOf } from '../../src/api/swarm/stack.ts'
+import { GROUP_PREFIX } from '../../src/api/swarm/validate-cluster-volume.ts'
+import { databaseOfSpec, dataMountsOf, pinnedHosts, type DataMount } from '../../src/api/swarm/volume/data-mounts.ts'
+import { isSticky, mountSettings, plainVolumeMounts } from '../../src/api/swarm/volume/sticky-mounts.ts'
+import { allowsSeveralWriters, SINGLE_WRITER_LABEL } from '../../src/api/swarm/volume/volume-labels.ts'
+import { memoize } from '../../src/base/memoize.ts'
+import { tryAutoscaleLabels } from '../autoscale/autoscale-labels.ts'
+import { findDependencies } from '../start-order/dependencies.ts'
+import type { StoreView } from '../store/object-store.ts'
+import { nameOf } from '../store/stack-objects.ts'
+
+/** Templates with these fields differ between services, and between all tasks. */
+export const PER_SERVICE = /\.Service\b|\.Task\.(?:ID|Name)\b/
+const PER_TASK = /\.Task\.(?:ID|Name)\b/
+
+const OVERRIDE = `If several writers are safe, add the label ${SINGLE_WRITER_LABEL}=false`
+
+export interface DatabaseProblem {
+  readonly cause: string
+  readonly remedy: string
+}
+
+/** A service's writable mount. `database`: the one whose files it holds. */
+interface Writer {
+  readonly service: Service
+  readonly mount: Mount
+  readonly database: Database | undefined
+}
+
+const writersBySource = memoize((services: readonly Service[]) => {
+  const index = new Map<string, Service[]>()
+  for (const service of services)
+    for (const source of new Set(dataMountsOf(containerOf(service)).map(mount => mount.source)))
+      index.set(source, [...(index.get(source) ?? []), service])
+  return index
+})
+
+/**
+ * The ways in which a service would run a second server on a database's files.
+ * @param leftBehind ids of services that the stack file of this deployment no longer has
+ * @returns the problems, in the same words from the side of either service
+ */
+export function databaseProblems(
+  view: StoreView,
+  service: Service,
+  leftBehind: readonly string[] = [],
+): readonly DatabaseProblem[] {
+  const stack = stackOf(service.spec?.annotations)
+  return writersOf(view, service).flatMap(writer => {
+    const others = (writersBySource(view.list('service')).get(writer.mount.source) ?? [])
+      .filter(({ id }) => id !== service.id)
+      .flatMap(other => writersOf(view, other))
+      .filter(other => haveSameStorage(writer, other) && !areSequential(view, service, other.service))
+    return [
+      ...replicaProblems(writer),
+      ...others.flatMap(other => {
+        const isRenamed = leftBehind.includes(other.service.id)
+        const isOfSameStack = stack !== undefined && stack === stackOf(other.service.spec?.annotations)
+        return pairProblem(writer, other, { isRenamed, isOfSameStack }) ?? []
+      }),
+    ]
+  })
+}
+
+/** The database whose files a service mounts. Its tasks tell what a built or renamed image runs. */
+export function databaseOfService(view: StoreView, service: Service): Database<DataMount> | undefined {
+  const container = containerOf(service)
+  if (dataMountsOf(container).length === 0) return undefined
+  const reporting = view
+    .tasksOfService(service.id)
+    .find(
+      ({ status, spec }) =>
+        status?.database !== undefined &&
+        haveSameCommand(spec?.container, container) &&
+        repositoryOf(spec?.container) === repositoryOf(container),
+    )
+  return databaseOfSpec(container, reporting?.status?.database)
+}
+
+/** Warns of changed variables that a database with existing data ignores. */
+export function firstStartWarnings(view: StoreView, before: Service, service: Service): readonly string[] {
+  const [old, database] = [before, service].map(each => databaseOfService(view, each))
+  if (database === undefined || database.files !== old?.files) return []
+  const hasNeverRun = service.lastGood !== undefined && service.lastGood.spec === undefined
+  const [was, is] = [firstStartSettings(before), firstStartSettings(service)]
+  const changed = [...is.keys()].filter(name => is.get(name) !== was.get(name))
+  if (hasNeverRun || changed.length === 0) return []
+  return [
+    `${database.name} reads ${changed.join(' and ')} only at its first start, so the data in ` +
+      `${database.mount.source} keeps the old settings; change them in the database too, with its own client`,
+  ]
+}
+
+/** The first-start variables by name. One that names a secret's file has the secret's version as its value. */
+function firstStartSettings(service: Service): ReadonlyMap<string, string> {
+  const { env = [], secrets = [] } = containerOf(service) ?? {}
+  return new Map(
+    env.flatMap(entry => {
+      const [name = '', value = ''] = entry.split(/=(.*)/s)
+      const secret = secrets.find(({ file }) => [file?.name, `/run/secrets/${file?.name}`].includes(value))
+      return isFirstStartVariable(name) ? [[name, secret?.secretId ?? value] as const] : []
+    }),
+  )
+}
+
+export function tasksAtOnce({ spec }: Service): number {
+  if (spec?.replicatedJob !== undefined) return jobSizeOf(spec.replicatedJob).maxConcurrent
+  if (spec?.replicated === undefined) return Infinity
+  const autoscale = tryAutoscaleLabels(spec)
+  return Math.max(replicasOf(spec), typeof autoscale === 'object' ? autoscale.most : 0)
+}
+
+export function startsFirst({ spec }: Service): boolean {
+  return [spec?.update, spec?.rollback].some(config => config?.order === 'start-first')
+}
+
+function writersOf(view: StoreView, service: Service): readonly Writer[] {
+  const mounts = dataMountsOf(containerOf(service)).filter(
+    mount => !allowsSeveralWriters(mountSettings(service, mount)) && !mount.source.startsWith(GROUP_PREFIX),
+  )
+  if (mounts.length === 0 || tasksAtOnce(service) === 0) return []
+  const database = databaseOfService(view, service)
+  return mounts.map(mount => ({
+    service,
+    mount,
+    database: database?.mount.target === mount.target ? database : undefined,
+  }))
+}
+
+function replicaProblems(writer: Writer): readonly DatabaseProblem[] {
+  const { service, mount, database } = writer
+  const isJob = service.spec?.replicatedJob !== undefined || service.spec?.globalJob !== undefined
+  if (database === undefined || PER_TASK.test(database.files) || (isJob && !database.isServer)) return []
+  const isOnePerNode = tasksAtOnce(service) === Infinity || service.spec?.task?.placement?.replicasMax === 1
+  const isClusterWide = isRemote(mount) || (isStickyWriter(writer) && isComposeService(service.spec?.annotations))
+  const haveOwnFiles =
+    /\.Task\.Slot\b/.test(database.files) || (isOnePerNode && (!isClusterWide || /\.Node\b/.test(database.files)))
+  const problem = (what: string, remedy: string): DatabaseProblem => ({
+    cause: `${what} of service ${nameOf(service)} would run ${twoServers(database)}`,
+    remedy: `${remedy}. ${OVERRIDE}`,
+  })
+  return [
+    ...(tasksAtOnce(service) > 1 && !haveOwnFiles
+      ? [problem('several replicas', 'Keep one replica, or give each a volume NAME-{{.Task.Slot}}')]
+      : []),
+    ...(startsFirst(service) ? [problem('a start-first update', 'Use stop-first')] : []),
+  ]
+}
+
+function twoServers({ name, mount }: Database): string {
+  return `two ${name} servers on ${mount.source}, which corrupts the data`
+}
+
+/** Two services clash if both are known to be servers, or if they are one service under two names. */
+function pairProblem(
+  a: Writer,
+  b: Writer,
+  { isRenamed, isOfSameStack }: { readonly isRenamed: boolean; readonly isOfSameStack: boolean },
+): DatabaseProblem | undefined {
+  const [own, theirs] = [a, b].map(({ service }) => containerOf(service))
+  const database = a.database ?? b.database
+  const areFilesKnown = a.database !== undefined && b.database !== undefined
+  const isSamePath = a.mount.target === b.mount.target
+  const isSameSubpath = (a.mount.volume?.subpath ?? '') === (b.mount.volume?.subpath ?? '')
+  if (areFilesKnown ? a.database.files !== b.database.files : !isSameSubpath) return undefined
+  // Built images are named after their services. Within one file, two of them are two programs.
+  const isSameImage =
+    repositoryOf(own) === repositoryOf(theirs) || ((isRenamed || !isOfSameStack) && [a, b].every(isBuilt))
+  const isTwin = isSamePath && isSameImage && haveSameCommand(own, theirs)
+  const areLasting = [a, b].every(({ service }) => !service.spec?.replicatedJob && !service.spec?.globalJob)
+  const areServers = [a, b].every(each => each.database?.isServer)
+  const isRenamedServer = isRenamed && isSamePath && (isSameImage || haveSameCommand(own, theirs))
+  // A configuration file can put a database's files anywhere.
+  const mayBeData = areLasting && isDatabaseImage(own?.image ?? '') && databaseOfSpec(own) === undefined
+  const clash =
+    database === undefined
+      ? isTwin && (isRenamed || mayBeData)
+      : areServers || (areLasting && (isTwin || isRenamedServer))
+  if (!clash) return undefined
+  const names = [a, b].map(({ service }) => nameOf(service)).sort()
+  const harm = database ? twoServers(database) : `the same image on ${a.mount.source}, which corrupts a database`
+  return {
+    cause: `services ${names.join(' and ')} would run ${harm}`,
+    remedy:
+      'After a rename, remove the old service first, or deploy with --prune; otherwise give each its own volume. ' +
+      OVERRIDE,
+  }
+}
+
+/** Whether two mounts are certain to be the same storage. If only chance brings them together, the node refuses. */
+function haveSameStorage(a: Writer, b: Writer): boolean {
+  if (a.mount.source !== b.mount.source || PER_SERVICE.test(a.mount.source)) return false
+  // The first task of a job has its node's id as its slot.
+  if (a.mount.source.includes('{{') && [a, b].some(({ service }) => service.spec?.replicatedJob)) return false
+  const [own, theirs] = [a, b].map(({ service }) => pinnedHosts(service.spec?.task?.placement?.constraints)[0])
+  return [a, b].every(each => isStickyWriter(each) || isRemote(each.mount)) || (own !== undefined && own === theirs)
+}
+
+/** Whether one service waits for the other to complete, as a database does for a job that upgrades its files. */
+function areSequential(view: StoreView, a: Service, b: Service): boolean {
+  const awaits = (service: Service, job: Service): boolean =>
+    findDependencies(view, service).some(({ target, condition }) => target?.id === job.id && condition === 'completed')
+  return awaits(a, b) || awaits(b, a)
+}
+
+function isStickyWriter({ service, mount }: Writer): boolean {
+  return plainVolumeMounts(service, service.spec?.task).includes(mount) && isSticky(service, mount)
+}
+
+/** Whether all nodes see the same files under the mount's name. */
+function isRemote({ type, volume }: Mount): boolean {
+  const { name = '', options = {} } = volume?.driver ?? {}
+  return type === 'cluster' || !['', 'local'].includes(name) || /^(nfs|cifs|smb|ceph)/.test(options['type'] ?? '')
+}
+
+function isBuilt({ service }: Writer): boolean {
+  return isNamedForStack(repositoryOf(containerOf(service)), stackOf(service.spec?.annotations) ?? '')
+}
+
+function containerOf({ spec }: Service): ContainerSpec | undefined {
+  return spec?.task?.container
+}
+
+function haveSameCommand(a: ContainerSpec | undefined, b: ContainerSpec | undefined): boolean {
+  return isDeepStrictEqual([a?.command, a?.args], [b?.command, b?.args])
+}
+
+function repositoryOf(container: ContainerSpec | undefined): string {
+  const image = container?.image ?? ''
+  const reference = orReason(() => parseReference(image))
+  return typeof reference === 'string' ? image : reference.repository
+}

@@ -1,0 +1,39 @@
+/** What `swarm adopt` adds to keep a service with its data. The stack file lacks it, so deployments carry it over. */
+import { make } from '../../codec/codec.ts'
+import type { ServiceSpec } from '../../generated/specs.ts'
+import { FOLLOW_LABEL } from '../volume/volume-labels.ts'
+
+/**
+ * Lists the added constraints, and FOLLOW_LABEL if that was added, separated by commas. It has no `shoal.` prefix,
+ * because managers refuse unknown labels of that kind to deployers.
+ */
+export const ADOPTED_PLACEMENT_LABEL = 'adopt.placement'
+
+/**
+ * Adds to a spec from a stack file what the current spec still has from its adoption. The file's own choice of a node
+ * or of FOLLOW_LABEL wins. A spec with the label is an edit of the current one, which may remove those on purpose.
+ */
+export function withAdoptedPlacement(spec: ServiceSpec, current: ServiceSpec | undefined): ServiceSpec {
+  const added = current?.annotations?.labels[ADOPTED_PLACEMENT_LABEL]?.split(',')
+  const { annotations, task } = spec
+  if (added === undefined || annotations === undefined || ADOPTED_PLACEMENT_LABEL in annotations.labels) return spec
+  if (task === undefined || (task.container?.mounts ?? []).length === 0) return spec
+  const own = task.placement?.constraints ?? []
+  const namesNode = own.some(text => /^\s*node\.(hostname|id)\s*==/.test(text))
+  const pins = (current?.task?.placement?.constraints ?? []).filter(
+    text => !namesNode && added.includes(text) && !own.includes(text),
+  )
+  const follow =
+    added.includes(FOLLOW_LABEL) && !(FOLLOW_LABEL in annotations.labels)
+      ? current?.annotations?.labels[FOLLOW_LABEL]
+      : undefined
+  const kept = [...pins, ...(follow === undefined ? [] : [FOLLOW_LABEL])]
+  if (kept.length === 0) return spec
+  const labels = {
+    ...annotations.labels,
+    ...(follow && { [FOLLOW_LABEL]: follow }),
+    [ADOPTED_PLACEMENT_LABEL]: kept.join(),
+  }
+  const placement = { ...(task.placement ?? make('Placement', {})), constraints: [...own, ...pins] }
+  return { ...spec, annotations: { ...annotations, labels }, task: { ...task, placement } }
+}
