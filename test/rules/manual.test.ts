@@ -18,7 +18,7 @@ const pagesIn = (folder: string): readonly string[] =>
   readdirSync(folder)
     .filter(name => name.endsWith('.md'))
     .map(name => `${folder}/${name}`)
-const WORDS_MAX = 80_000
+const WORDS_MAX = 27_000
 const ALL_PAGES = ['docs/guide', 'docs/reference', 'docs/architecture'].flatMap(pagesIn)
 /** The page about formats is for developers too, and names the commit of each. */
 const PAGES = [...pagesIn('docs/guide'), ...pagesIn('docs/reference')].filter(path => !path.endsWith('/formats.md'))
@@ -31,11 +31,8 @@ test('users are not sent to architecture pages, source files, decisions or commi
   )
 })
 
-test('the manual is short enough to read', () => {
-  const readmes = readdirSync('src/features').flatMap(name =>
-    name.includes('.') ? [] : `src/features/${name}/README.md`,
-  )
-  const prose = ['docs/index.md', ...ALL_PAGES, ...readmes].filter(path => !/\/(commands|errors)\.md$/.test(path))
+test('the guide is short enough to read', () => {
+  const prose = ['docs/index.md', ...pagesIn('docs/guide')]
   const words = prose.flatMap(path => readFileSync(path, 'utf8').match(/\S+/g) ?? []).length
   assert.ok(words <= WORDS_MAX, `it has ${words} words`)
 })
