@@ -139,8 +139,7 @@ export class LoopbackProxy implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     const ended = new Promise(resolve => this.#process.once('exit', resolve))
-    this.#process.kill('SIGKILL')
-    await ended
+    if (this.#process.kill('SIGKILL')) await ended
     rmSync(this.folder, { recursive: true, force: true })
   }
 }

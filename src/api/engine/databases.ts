@@ -73,7 +73,7 @@ const PRODUCTS: readonly Product[] = [
 ]
 
 /** Programs and keywords that run the rest of their command line. */
-const WRAPPER = /^(?:exec|env|then|tini|dumb-init|(?:ba|da|a)?sh)$|entrypoint|\.sh$/
+const WRAPPER = /^(?:exec|env|then|tini|dumb-init|(?:ba|da|a)?sh)$|entrypoint/
 /** With these options, a server's program opens no data. */
 const WITHOUT_DATA = / (--version|-V|--help|--sentinel)( |$)/
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import type { ServiceSpec } from '../../api/engine/swarm-json.ts'
-import { downgradesOf } from './check-plan.ts'
+import { downgradesOf, missingEnvFileRisks, unsetVariableRisks } from './check-plan.ts'
 
 function spec(tag: string, fileTag: string, policy?: string): ServiceSpec {
   const Labels = { 'com.docker.stack.image': `app:${fileTag}`, ...(policy && { 'shoal.update': policy }) }
@@ -19,4 +19,23 @@ test("a return to the file's older tag needs consent, however the service has le
   assert.equal(await asks(spec('2.0.0', '1.0.0', '^1'), spec('1.0.0', '1.0.0', '^1')), true, 'set by hand')
   assert.equal(await asks(spec('1.1.0', '1.1.0'), spec('1.0.0', '1.0.0')), false, 'the file asks for it')
   assert.equal(await asks(spec('0.9.0', '1.0.0'), spec('1.0.0', '1.0.0')), false, 'it is no downgrade')
+})
+
+const withEnv = (...Env: readonly string[]): ServiceSpec => ({ Name: 'web', TaskTemplate: { ContainerSpec: { Env } } })
+
+test('dropping variables needs consent while an optional env_file of the service is missing', () => {
+  const risks = (service: string) =>
+    missingEnvFileRisks({ Services: [withEnv('A=1')] }, new Map([[service, 'prod.env']]), [
+      { Spec: withEnv('A=1', 'KEY=2') },
+    ])
+  assert.deepEqual(risks('web'), [
+    { kind: 'variables', text: 'web would lose KEY, and its env_file prod.env is missing' },
+  ])
+  assert.deepEqual(risks('other'), [])
+})
+
+test('a variable without a value needs consent once', () => {
+  const request = { Services: [withEnv('TOKEN', 'EMPTY=')] }
+  assert.match(unsetVariableRisks(request, [])[0]?.text ?? '', /^web would start without TOKEN:/)
+  assert.deepEqual(unsetVariableRisks(request, [{ Spec: withEnv('TOKEN') }]), [])
 })

@@ -420,3 +420,16 @@ test("x-shoal-http names the file's own secrets by their keys, and others as the
   const labels = convertStack({ stack: 'shop', model, isShoal: true }).request.Services?.[0]?.Labels
   assert.deepEqual([labels?.['shoal.http.auth'], labels?.['shoal.http.tls']], ['secret:shop_users', 'secret:wildcard'])
 })
+
+test('a folder that was deployed as a volume stays one when it gets source code', async () => {
+  const compose = mounting('./dags:/opt/dags')
+  const first = await adapt(compose, { 'dags/': '' })
+  const deployedVolumes = new Set(Object.keys(first.model.volumes))
+  assert.deepEqual(webOf(await adapt(compose, { 'dags/daily.py': 'pass' }, { deployedVolumes })), webOf(first))
+})
+
+test('a read-only folder outside the project is accepted while it has nothing to give away', async () => {
+  const compose = mounting('../plugins:/plugins:ro')
+  assert.equal(await refusal(compose, { '../plugins/': '' }), '')
+  assert.match(await refusal(compose, { '../plugins/.key': 'x' }), /is outside the project/)
+})

@@ -136,10 +136,10 @@ export const TEST_FOLDERS: readonly TestFolder[] = [
   row('long/compose', {
     covers: `src/compose src/cli/up src/cli/stack src/cli/commands/compose src/daemon/stack-files
       manager/stack`,
-    tests: `up:190 stacks:20 apps:40 changed-secrets:25 compose-files:10 compose-commands:130 project-files:50
+    tests: `up:190 up-servers:110 stacks:20 apps:40 changed-secrets:25 compose-files:10 compose-commands:130 project-files:50
       running-files:15 sops-format:10 sops:30 stack-failures:20 stack-keys:20 stack-files:30
       up-as-compose:240 up-faults:330`,
-    related: 'upgrade/compose-meaning',
+    related: 'upgrade/compose-meaning upgrade/services-with-data',
   }),
   row('long/daemon', {
     covers: 'src/daemon src/node src/system src/platform src/features/* agent/* agent/disk agent/kernel deploy/bin',
@@ -214,7 +214,7 @@ export const TEST_FOLDERS: readonly TestFolder[] = [
     covers: 'proto src/api manager/store manager/feature src/features/*',
     tests: `either-leader:60 one-host:60 mixed-cluster:120 rolling:150 team-access:25 log-search:30 pushed-images:30
       build-cache:40 ingress-log:40 volumes:40 compose-meaning:45 shared-layers:50 previews:55 cluster-data:60
-      networks:60 http-ingress:65 working-cluster:180 volume-history:185 host-resources:60`,
+      networks:60 http-ingress:65 working-cluster:180 volume-history:185 host-resources:60 services-with-data:60`,
   }),
   row('machines', {
     covers: 'deploy src/machine src/cli/commands/machine',

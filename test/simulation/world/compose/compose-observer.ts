@@ -1,4 +1,6 @@
 import type { Task } from '../../../../src/api/generated/objects.ts'
+import { removedServicesOf } from '../../../../src/features/removed-services/manager.ts'
+import { HOST_LABEL } from '../../../../src/features/removed-services/model.ts'
 import type { Container, ContainerEvent } from '../container.ts'
 import type { Commit, Observer } from '../feature.ts'
 import { taskImageOf } from '../services.ts'
@@ -10,12 +12,14 @@ const MIGRATE = `${STACK}_migrate`
 
 /**
  * Checks that no version runs before its migration, that only a deployment runs a migration, and that the project's
- * volumes are shared as on one host.
+ * volumes are shared as on one host, under lasting host names. A removed service's --host must be remembered.
  */
 export class ComposeObserver implements Observer {
   readonly #world: World
   /** The versions whose migration has ended with status 0. */
   readonly #migrated = new Set<string>()
+  /** By replica. */
+  readonly #hostnames = new Map<string, string>()
 
   constructor(world: World) {
     this.#world = world
@@ -30,6 +34,19 @@ export class ComposeObserver implements Observer {
     for (const { name: volume } of name.startsWith(`${STACK}_`) && event === 'started' ? mountsOf(container.task) : [])
       if (this.#world.view.volumesNamed(volume).length > 1)
         this.#world.violate('VolumeKeepsData', `${container.name} starts, and several nodes have a volume ${volume}`)
+    if (name.startsWith(`${STACK}_`) && event === 'started') this.#checkHostname(container)
+  }
+
+  #checkHostname({ task, name }: Container): void {
+    if (mountsOf(task).length === 0 || task.oneOff !== undefined) return
+    const [replica, hostname] = [
+      `${task.serviceAnnotations?.name}.${task.slot}`,
+      task.spec?.container?.hostname || task.id,
+    ]
+    const before = this.#hostnames.get(replica) ?? hostname
+    if (hostname !== before)
+      this.#world.violate('VolumeKeepsData', `${name} is ${hostname}, and its data is of ${before}`)
+    this.#hostnames.set(replica, hostname)
   }
 
   atRest(): void {
@@ -40,6 +57,12 @@ export class ComposeObserver implements Observer {
   }
 
   onCommit({ view, changes }: Commit): void {
+    for (const { kind, action, object } of changes) {
+      const { name = '', labels = {} } = (kind === 'service' && action === 'remove' && object.spec?.annotations) || {}
+      const isOfStack = name.startsWith(`${STACK}_`) && view.get('stack', STACK) !== undefined
+      if (isOfStack && removedServicesOf(view, STACK).hosts[name] !== labels[HOST_LABEL])
+        this.#world.violate('AcknowledgedLasts', `the --host of ${name} is forgotten with its removal`)
+    }
     for (const { kind, action, object: task } of changes) {
       if (kind !== 'task' || action !== 'create' || task.serviceAnnotations?.name !== MIGRATE) continue
       this.#world.count('a migration is started')

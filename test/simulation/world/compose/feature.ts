@@ -6,6 +6,7 @@ import { rollOut } from '../../../../src/cli/up/roll-out.ts'
 import { readState } from '../../../../src/cli/up/stack-state.ts'
 import type { ServiceModel } from '../../../../src/compose/model-service.ts'
 import { withComposeDefaults } from '../../../../src/compose/project/adapt-services.ts'
+import { HOST_LABEL } from '../../../../src/features/removed-services/model.ts'
 import { action, type WorldFeature } from '../feature.ts'
 import { commandContext, projectOf, ROLL_OUT } from '../follow/up.ts'
 import { killContainer } from '../services.ts'
@@ -34,6 +35,7 @@ const UP = 'up of a Compose project'
 
 export const COMPOSE: WorldFeature = {
   name: 'compose',
+  covers: ['removed-services'],
   share: 0,
   inEveryNthSeed: 8,
   actions: [
@@ -59,6 +61,13 @@ export const COMPOSE: WorldFeature = {
       draw: draft => lastEdition(draft) && { service: `${STACK}_${draft.dice.pick(['web', 'worker'])}` },
       tell: ({ service }) => `docker kill of a container of ${service}`,
       run: (world, { service }) => killContainer(world, service),
+    }),
+    action<object>({
+      kind: 'removal in a Compose project',
+      weight: 8,
+      draw: draft => lastEdition(draft) && {},
+      tell: () => `shoal service rm ${STACK}_worker`,
+      run: world => world.control().remove('service', `${STACK}_worker`),
     }),
   ],
   observe: world => new ComposeObserver(world),
@@ -92,6 +101,12 @@ export const COMPOSE: WorldFeature = {
       edits: [
         { file: 'manager/scheduler/volume-homes.ts', from: 'isComposeService(service.spec?.annotations) ||', to: '' },
       ],
+    },
+    {
+      name: 'host-name-changes',
+      what: 'each task of a replica with data gets a new host name',
+      invariant: 'VolumeKeepsData',
+      edits: [{ file: 'manager/store/replica-hostnames.ts', from: '!isStatefulReplica(task)', to: 'true' }],
     },
     {
       name: 'project-volumes-apart',
@@ -133,7 +148,11 @@ async function up(world: World, { version, migration, web, volumes }: Edition): 
       depends_on: { migrate: { condition: 'service_completed_successfully' } },
       restart: 'always',
     }),
-    worker: service('app', { ...layout?.worker, depends_on: { web: { condition: 'service_started' } } }),
+    worker: service('app', {
+      ...layout?.worker,
+      deploy: { labels: { [HOST_LABEL]: `v${version}.test` } },
+      depends_on: { web: { condition: 'service_started' } },
+    }),
   })
   const model = withComposeDefaults({ ...plain.model, volumes: { static: {}, media: {} } }, () => true)
   const project = { ...plain, model }
