@@ -1,8 +1,8 @@
 import { createWriteStream } from 'node:fs'
 import { readFile, stat, writeFile } from 'node:fs/promises'
 import { join, posix } from 'node:path'
-import { Transform, type Readable } from 'node:stream'
-import { pipeline } from 'node:stream/promises'
+import { Transform, Readable } from 'node:stream'
+import { finished, pipeline } from 'node:stream/promises'
 import { isDiskFull, messageOf, ShoalError } from '../../../src/base/errors.ts'
 import { createTarParser } from '../../../src/system/tar.ts'
 import { diskFull } from '../../disk/durable-file.ts'
@@ -79,11 +79,13 @@ async function unpack(tar: Readable, directory: string, { decompress, onTar }: A
       if (entry.header.type === 'file') {
         // Numbered, because an archive may contain a name twice. The last entry counts.
         const path = join(directory, String(count))
-        const { head, source } = await lookInto(unbroken(entry as AsyncIterable<Uint8Array>, bound), BLOCK_BYTES)
+        const contents = unbroken(entry as AsyncIterable<Uint8Array>, bound)
+        const { head, source } = await lookInto(contents, BLOCK_BYTES)
         if (isTar(head)) {
           await writeFile(path, '')
           await onTar({ name, path, sizeBytes: entry.header.size }, source)
-          entry.resume()
+          // A known layer is left unread, and must not count as the next header.
+          await finished(Readable.from(contents).resume())
         } else await pipeline(source, createWriteStream(path))
         files.set(name, path)
         continue

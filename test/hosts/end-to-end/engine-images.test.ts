@@ -65,6 +65,16 @@ test('save and load give back the same image, and the layer is kept once', { ski
   assert.equal((await images.inspect('busybox')).Id, id)
 })
 
+test('an image with a large layer loads on a host that already has it', { skip }, async () => {
+  const { images } = fixture.engine
+  const layer = await tarOf([['file', Buffer.alloc(20 << 20, 'x')]])
+  const { id } = await images.import(Readable.from([layer]), { repository: 'large', changes: [] })
+  const lines: unknown[] = []
+  for await (const line of images.load(await images.save(['large']), { quiet: true })) lines.push(line)
+  assert.deepEqual(lines, [{ stream: 'Loaded image: large:latest\n' }])
+  await images.remove(id, { force: true, prune: true })
+})
+
 test('import keeps a compressed layer as it is', { skip }, async () => {
   const { images } = fixture.engine
   const tar = await bytesOf(busyboxTar())
