@@ -15,7 +15,7 @@ import { awaitPorts, notListening, type PortProbe } from './await-ports.ts'
 import { checkNetworks } from './check-networks.ts'
 import { verdictOf, waitForVerdict, type Verdict } from './container-health.ts'
 import { runHooks } from './container-hooks.ts'
-import type { ReadIo } from '../engine/container/process-io.ts'
+import type { ReadActivity } from '../engine/container/process-activity.ts'
 import { readContainerLogs } from './container-logs.ts'
 import { volumeLabelsOf } from './container-mounts.ts'
 import { containerRequest, hostPorts, portKey, stopGraceSeconds } from './container-request.ts'
@@ -47,7 +47,7 @@ export interface ContainerSurroundings {
   /** Absent: no task waits for its ports. */
   readonly ports?: PortProbe | undefined
   /** Absent: no task is seen to work on its data. */
-  readonly readIo?: ReadIo | undefined
+  readonly readActivity?: ReadActivity | undefined
   /** Shared by all tasks of this node. */
   readonly turns: StartLimiter
   /** Shared too; by a task's slot and sticky volumes. */
@@ -364,7 +364,7 @@ export class ContainerController implements Controller {
 
   /** As #firstVerdict(), for a replica with data. Reports whether it is still initialising. */
   async #awaitInitialization(clients: TaskClients, signal: AbortSignal): Promise<Verdict> {
-    const { ports, clock, secrets, readIo = async () => new Map() } = this.#around
+    const { ports, clock, secrets, readActivity = async () => new Map() } = this.#around
     let reported: StartReport = {}
     const report: Initialization['report'] = async (initializing, container) => {
       const healthOutput = failedCheckOutput(container, this.#task, secrets)
@@ -375,7 +375,7 @@ export class ContainerController implements Controller {
     }
     const listeners = async (pid: number): Promise<readonly string[]> => ports?.listeners(pid) ?? []
     return awaitInitialization(
-      { task: this.#task, inspect: () => this.#require(), listeners, readIo, report, clock },
+      { task: this.#task, inspect: () => this.#require(), listeners, readActivity, report, clock },
       signal,
     )
   }

@@ -6,7 +6,7 @@ import type { Engine } from '../engine/engine.ts'
 import { AttachmentController } from './attachment-controller.ts'
 import type { PortProbe } from './await-ports.ts'
 import { ContainerController } from './container-controller.ts'
-import type { ReadIo } from '../engine/container/process-io.ts'
+import type { ReadActivity } from '../engine/container/process-activity.ts'
 import { containerUsage, type ContainerUsage } from './container-usage.ts'
 import type { Controller } from './controller.ts'
 import type { Dependency, DependencyRef, Executor } from './executor.ts'
@@ -34,7 +34,7 @@ export interface EngineExecutorOptions {
   /** Absent: no task waits for its ports. */
   readonly ports?: PortProbe
   /** Absent: no task is seen to work on its data. */
-  readonly readIo?: ReadIo
+  readonly readActivity?: ReadActivity
   /** Adds steps to a container's controller, such as mounting cluster volumes. */
   readonly wrapController?: (task: Task, controller: Controller) => Controller
   readonly clock: Clock
@@ -85,7 +85,7 @@ export class EngineExecutor implements Executor {
       turns: this.#turns,
       volumeStarts: this.#volumeStarts,
       stopping: this.#stopping,
-      readIo: this.#options.readIo,
+      readActivity: this.#options.readActivity,
       volumes: this.#options.volumes,
       ports: this.#options.ports,
       node: () => this.#node,

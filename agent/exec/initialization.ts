@@ -10,7 +10,7 @@ import type { Clock } from '../../src/base/clock.ts'
 import { serverIn } from '../engine/container/database-guard.ts'
 import { hasHealthCheck } from '../engine/container/run/health.ts'
 import { verdictOf, type Verdict } from './container-health.ts'
-import type { IoCounters, ReadIo } from '../engine/container/process-io.ts'
+import type { Activity, ReadActivity } from '../engine/container/process-activity.ts'
 
 const POLL_MS = 100
 /** Also the time before the first report, so that a quick start costs the managers no write. */
@@ -18,14 +18,16 @@ const SAMPLE_MS = 2_000
 /** A server that has done no work for this long is not initialising. */
 const IDLE_MS = 60_000
 /** Bytes in one sample that are more than answering and logging a health check. */
-const BUSY: IoCounters = { disk: 2 ** 19, all: 2 ** 23 }
+const BUSY = { disk: 2 ** 19, all: 2 ** 23 }
+/** The official images' script, which creates the data with a temporary server and then becomes the real one. */
+const SETUP_SCRIPT = /^\S*sh \S*docker-entrypoint\.sh /
 
 export interface Initialization {
   readonly task: Task
   readonly inspect: () => Promise<ContainerInspectResponse>
   /** Where the process listens, as `ADDRESS:PORT`. */
   readonly listeners: (pid: number) => Promise<readonly string[]>
-  readonly readIo: ReadIo
+  readonly readActivity: ReadActivity
   /** Called after each sample, with the value of TaskStatus.initializing. */
   readonly report: (initializing: boolean | undefined, container: ContainerInspectResponse) => Promise<void>
   readonly clock: Clock
@@ -33,10 +35,12 @@ export interface Initialization {
 
 /** Whether the end of the task's initialisation can be seen: by its health check, or by a database's port. */
 export function mayInitialize(task: Task, container: ContainerInspectResponse): boolean {
-  if (!isStatefulReplica(task)) return false
+  return isStatefulReplica(task) && (hasHealthCheck(container.Config) || isDatabaseWithPort(task, container))
+}
+
+function isDatabaseWithPort(task: Task, container: ContainerInspectResponse): boolean {
   const hasPort = Object.keys(container.Config?.ExposedPorts ?? {}).length > 0
-  const isAwaited = hasPort && updateLabelsOf(task.serviceAnnotations).listenTimeoutMs > 0
-  return hasHealthCheck(container.Config) || (isAwaited && serverIn(container) !== undefined)
+  return hasPort && updateLabelsOf(task.serviceAnnotations).listenTimeoutMs > 0 && serverIn(container) !== undefined
 }
 
 /**
@@ -49,21 +53,23 @@ export async function awaitInitialization(start: Initialization, signal: AbortSi
   const beganMs = clock.monotonicMs()
   const listenLimitMs = task.restart === undefined ? Infinity : updateLabelsOf(task.serviceAnnotations).listenTimeoutMs
   let [sampledMs, busyMs] = [beganMs, beganMs]
-  let counters: ReadonlyMap<number, IoCounters> = new Map()
+  let sample: Activity = new Map()
   for (; ; await clock.sleep(POLL_MS, signal)) {
     const container = await start.inspect()
     const [verdict, hasCheck, nowMs] = [verdictOf(container), hasHealthCheck(container.Config), clock.monotonicMs()]
-    if (verdict === 'ended' || (hasCheck && verdict === 'healthy')) return verdict
+    if (verdict === 'ended') return verdict
     const isSampleDue = nowMs - sampledMs >= SAMPLE_MS
-    if (hasCheck && !isSampleDue) continue
+    if (hasCheck && verdict !== 'healthy' && !isSampleDue) continue
     const listens = (await start.listeners(container.State?.Pid ?? 0)).some(each => !/^(127\.|\[::1\])/.test(each))
     // A database may be set up to serve only a Unix socket.
-    if (!hasCheck && (listens || nowMs - busyMs >= IDLE_MS || nowMs - beganMs >= listenLimitMs)) return 'healthy'
+    const isWaitOver = listens || nowMs - busyMs >= IDLE_MS || nowMs - beganMs >= listenLimitMs
+    const seemsReady = hasCheck ? verdict === 'healthy' : isWaitOver
+    if (seemsReady && (listens || !(await isInSetup(start, container)))) return 'healthy'
     if (!isSampleDue) continue
-    const before = counters
-    counters = await start.readIo(container.Id ?? '')
+    const before = sample
+    sample = await start.readActivity(container.Id ?? '')
     sampledMs = nowMs
-    if (hasWorked(before, counters, listens)) busyMs = nowMs
+    if (hasWorked(before, sample, listens)) busyMs = nowMs
     // An import may wait for something else. The usual images open their port only after it.
     const isInitializing = nowMs - busyMs < IDLE_MS || (!listens && (!isUpdate || serverIn(container) !== undefined))
     if (!isInitializing && verdict === 'unhealthy' && isUpdate) return verdict
@@ -71,13 +77,18 @@ export async function awaitInitialization(start: Initialization, signal: AbortSi
   }
 }
 
+/** Usual health checks, such as `pg_isready` without `-h`, already pass during the setup. */
+async function isInSetup(
+  { task, readActivity }: Initialization,
+  container: ContainerInspectResponse,
+): Promise<boolean> {
+  if (!isDatabaseWithPort(task, container)) return false
+  return [...(await readActivity(container.Id ?? '')).values()].some(({ command }) => SETUP_SCRIPT.test(command))
+}
+
 /** Compares only processes of both samples, which leaves out health checks. A parent counts for its ended children. */
-function hasWorked(
-  before: ReadonlyMap<number, IoCounters>,
-  now: ReadonlyMap<number, IoCounters>,
-  listens: boolean,
-): boolean {
-  const grown = (kind: keyof IoCounters): number =>
+function hasWorked(before: Activity, now: Activity, listens: boolean): boolean {
+  const grown = (kind: keyof typeof BUSY): number =>
     [...now].reduce((sum, [pid, counters]) => sum + counters[kind] - (before.get(pid) ?? counters)[kind], 0)
   return grown('all') >= BUSY.all || grown('disk') >= (listens ? BUSY.disk : 1)
 }

@@ -22,6 +22,8 @@ import { nameOf } from '../store/stack-objects.ts'
 export const PER_SERVICE = /\.Service\b|\.Task\.(?:ID|Name)\b/
 const PER_TASK = /\.Task\.(?:ID|Name)\b/
 
+const AFTER_RENAME =
+  'After a rename, remove the old service first, or deploy with --prune; otherwise give each its own volume'
 const OVERRIDE = `If several writers are safe, add the label ${SINGLE_WRITER_LABEL}=false`
 
 export interface DatabaseProblem {
@@ -150,7 +152,7 @@ function replicaProblems(writer: Writer): readonly DatabaseProblem[] {
   })
   return [
     ...(tasksAtOnce(service) > 1 && !haveOwnFiles
-      ? [problem('several replicas', 'Keep one replica, or give each a volume NAME-{{.Task.Slot}}')]
+      ? [problem('several replicas', 'Keep one replica, or give each its own volume with "name: NAME-{{.Task.Slot}}"')]
       : []),
     ...(startsFirst(service) ? [problem('a start-first update', 'Use stop-first')] : []),
   ]
@@ -190,9 +192,7 @@ function pairProblem(
   const harm = database ? twoServers(database) : `the same image on ${a.mount.source}, which corrupts a database`
   return {
     cause: `services ${names.join(' and ')} would run ${harm}`,
-    remedy:
-      'After a rename, remove the old service first, or deploy with --prune; otherwise give each its own volume. ' +
-      OVERRIDE,
+    remedy: `${isOfSameStack ? AFTER_RENAME : 'Give each its own volume'}. ${OVERRIDE}`,
   }
 }
 

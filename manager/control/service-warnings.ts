@@ -75,10 +75,11 @@ function replicaWarning(uses: readonly (readonly [VolumeUse, readonly VolumeUse[
   )
   const name = (shared ?? common[0])?.[0].mount.source
   if (name === undefined) return []
+  const hazard = shared?.[0].mount.readOnly ? '' : '; all write the same files, which the program must allow for'
   const what =
     shared === undefined
       ? `each node has its own volume ${name}, and a replica waits for its node when that is down`
-      : `new replicas run on the node that has volume ${name}, and wait for it when it is down`
+      : `new replicas run on the node that has volume ${name}, and wait for it when it is down${hazard}`
   return [`${what}; the label ${FOLLOW_LABEL}=never lets replicas start anywhere, with an empty volume`]
 }
 

@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { Agent } from '../../agent/agent.ts'
 import type { Engine } from '../../agent/engine/engine.ts'
 import type { LocalEngine } from '../../agent/engine/local-engine.ts'
-import { readProcessIo } from '../../agent/engine/container/process-io.ts'
+import { readProcessActivity } from '../../agent/engine/container/process-activity.ts'
 import { EngineExecutor } from '../../agent/exec/engine-executor.ts'
 import { nodeDescription } from '../../agent/exec/node-description.ts'
 import { offeredResources } from '../../agent/exec/offered-resources.ts'
@@ -177,9 +177,9 @@ async function createExecutor(deps: AgentDeps, options: NodeAgentOptions, ingres
     ...{ engine, attachments, volumes, images, files, clock, logger },
     proxy: ingress.proxy,
     ports: ingress.ports,
-    readIo: id => {
+    readActivity: id => {
       const cgroup = engine.cgroupOf(id)
-      return readProcessIo(cgroup === undefined ? [] : deps.kernel.cgroups.pids(cgroup))
+      return readProcessActivity(cgroup === undefined ? [] : deps.kernel.cgroups.pids(cgroup))
     },
     wrapController: (task, controller) => csi.wrapController(task, controller),
     describe: async () => csi.describe(await describeNode(deps, options, ingress, agent)),

@@ -21,6 +21,7 @@ test('a server is recognised by its image, its command or the image that it was 
     find('shop_cache', '', '/data', { reported: 'Redis' }),
     find('bitnami/mariadb', '', '/bitnami/mariadb'),
     find('mongo', '--replSet rs0', '/data/db'),
+    find('eclipse-mosquitto:2', '', '/mosquitto'),
   ]
   for (const [at, server] of servers.entries()) assert.equal(server?.isServer, true, `case ${at}`)
 })

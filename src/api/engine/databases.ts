@@ -11,14 +11,14 @@ interface Product {
   /** The last part of its images' repositories. */
   readonly image: RegExp
   /** A variable that its official image sets, and that images built from it inherit. */
-  readonly imageVariable: RegExp
+  readonly imageVariable?: RegExp
   readonly server: RegExp
   /** The default data folders of its usual images. */
   readonly folders: readonly string[]
   /** Mount targets that other programs do not use. */
   readonly ownTarget?: RegExp
   /** Captures the data folder from an option or a variable. */
-  readonly folderSetting: RegExp
+  readonly folderSetting?: RegExp
   /** Each host name has a subfolder of its own. */
   readonly isPerHostname?: true
 }
@@ -69,6 +69,13 @@ const PRODUCTS: readonly Product[] = [
     ownTarget: /^\/(var\/lib|bitnami)\/rabbitmq(\/mnesia)?$/,
     folderSetting: / RABBITMQ_MNESIA_(?:BASE|DIR)=(\/\S+)/,
     isPerHostname: true,
+  },
+  {
+    name: 'Mosquitto',
+    image: /^(eclipse-)?mosquitto$/,
+    server: /^mosquitto$/,
+    folders: ['/mosquitto/data'],
+    ownTarget: /^\/(var\/lib\/mosquitto|mosquitto\/data)$/,
   },
 ]
 
@@ -124,7 +131,7 @@ export function databaseOf<M extends WritableMount>(workload: Workload<M>): Data
   const byImage = productOfImage(image)
   // A template's variables are the user's, and a shared env_file gives REDIS_VERSION to every service.
   const hasOwnEntrypoint = /docker-entrypoint\.sh$/.test(entrypoint.at(-1) ?? '')
-  const byBase = PRODUCTS.find(each => hasOwnEntrypoint && env.some(entry => each.imageVariable.test(entry)))
+  const byBase = PRODUCTS.find(each => hasOwnEntrypoint && env.some(entry => each.imageVariable?.test(entry)))
   const product = byCommand ?? byImage ?? byBase ?? PRODUCTS.find(each => ownTargetsOf(each, mounts).length > 0)
   const data = product && locateData(product, workload, command)
   if (product === undefined || data === undefined) return undefined
@@ -165,7 +172,7 @@ function locateData<M extends WritableMount>(
   { mounts, env, hostname }: Workload<M>,
   command: string,
 ): Pick<Database<M>, 'mount' | 'files'> | undefined {
-  const chosen = product.folderSetting.exec([command, ...env].join(' ').replaceAll('{{ ', '{{'))?.[1]
+  const chosen = product.folderSetting?.exec([command, ...env].join(' ').replaceAll('{{ ', '{{'))?.[1]
   const innermostFirst = mounts.toSorted((a, b) => b.target.length - a.target.length)
   const folders = chosen === undefined ? [...product.folders, ...ownTargetsOf(product, mounts)] : [cleanPath(chosen)]
   for (const folder of folders) {

@@ -2,7 +2,7 @@
 import type { Service } from '../../api/engine/swarm-json.ts'
 import { updateLabelsOf } from '../../api/swarm/labels/update-labels.ts'
 import { poll } from '../../base/async/poll.ts'
-import { hasCode } from '../../base/errors.ts'
+import { ShoalError } from '../../base/errors.ts'
 import type { IngressStatus, ServiceListeners } from '../../features/ingress/model.ts'
 import { printError, type CliContext } from '../cli-context.ts'
 
@@ -99,8 +99,8 @@ async function readListeners(context: CliContext, service: string | undefined): 
   try {
     return await context.api().get<ServiceListeners>('/shoal/ingress/listeners', { service })
   } catch (error) {
-    // Older managers lack the route.
-    if (hasCode(error, 'api-error')) return {}
+    // Older managers lack the route, and the service may have been removed.
+    if (error instanceof ShoalError && ['not-found', 'permission-denied'].includes(error.kind)) return {}
     throw error
   }
 }

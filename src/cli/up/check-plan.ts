@@ -99,16 +99,16 @@ export async function downgradesOf({ Services }: StackRequest, running: readonly
   return risks
 }
 
-/** Finds the new service that takes over the mounts of a removed service, which suggests a rename. */
+/** Finds the new service that takes over the most mounts of a removed service, which suggests a rename. */
 function findRenamedService(
   { Spec }: Service,
   request: StackRequest,
   running: readonly Service[],
 ): ServiceSpec | undefined {
-  return request.Services?.find(
-    spec =>
-      !running.some(each => each.Spec?.Name === spec.Name) && detachedMounts({ Name: '' }, Spec, spec).length === 0,
-  )
+  const lostWith = (spec: ServiceSpec): number => detachedMounts({ Name: '' }, Spec, spec).length
+  return request.Services?.filter(spec => !running.some(each => each.Spec?.Name === spec.Name)).sort(
+    (a, b) => lostWith(a) - lostWith(b),
+  )[0]
 }
 
 /** Warns about anonymous volumes right after a deployment, while they hold no data to lose yet. */

@@ -48,7 +48,7 @@ function messageOf({ status, move, restart, volumes, standby, desiredState }: Ta
 }
 
 function startText({ initializing, healthOutput }: TaskStatus): string {
-  const state = initializing === true ? 'initialising its data' : 'its health check keeps failing'
+  const state = initializing === true ? 'starting, and may be initialising its data' : 'its health check keeps failing'
   return healthOutput === undefined ? state : `${state}; health check: ${healthOutput}`
 }
 

@@ -17,7 +17,13 @@ async function startHolding(task: EchoTask, holdMs = HOLD_MS): Promise<LoopbackP
 }
 
 async function untilHeld(proxy: LoopbackProxy, count: number): Promise<void> {
-  const isHeld = async () => (await proxy.control('show stat')).includes(`relay-http,FRONTEND,,,${count},`) || undefined
+  const isHeld = async () => {
+    const [names = [], ...rows] = (await proxy.control('show stat')).split('\n').map(line => line.split(','))
+    const relay = rows.find(([name, part]) => name === 'relay-http' && part === 'FRONTEND') ?? []
+    const counter = (name: string): number => Number(relay[names.indexOf(name)])
+    // A connection is counted before its request is read.
+    return (counter('scur') === count && counter('req_tot') >= count) || undefined
+  }
   await eventually(`${count} requests are held`, 30_000, isHeld, 20)
 }
 

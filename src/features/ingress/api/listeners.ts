@@ -15,14 +15,14 @@ export async function readListeners(
   { control: backend, ingressOf, clock }: CheckDeps & Pick<FeatureParts, 'control'>,
   signal: AbortSignal,
 ): Promise<ServiceListeners> {
-  const [task] = (await control(backend.list('task', { serviceIds: [serviceId] }, signal)))
+  const [task] = (await control(backend.list('task', { service: [serviceId] }, signal)))
     .filter(each => isTaskServing(each) && isTaskDesired(each))
     .filter(each => scope === undefined || isInScope(scope, stackOf(each.serviceAnnotations)))
     .sort((a, b) => (b.status?.appliedAtMs ?? 0) - (a.status?.appliedAtMs ?? 0))
   if (task === undefined) return {}
   using deadline = new Deadline(clock, NODE_TIMEOUT_MS, signal)
   try {
-    const sockets = await ingressOf(task.nodeId).listeners(task.annotations?.name ?? '', deadline.signal)
+    const sockets = await ingressOf(task.nodeId).listeners(task.status?.container?.containerId ?? '', deadline.signal)
     return {
       Sockets: sockets.map(({ address, port }) => ({ Address: address, Port: port })),
       RunningMs: clock.nowMs() - (task.status?.appliedAtMs ?? 0),

@@ -60,7 +60,7 @@ describe('servers under shoal up', { concurrency: 3 }, () => {
     for (const host of [1, 2]) assert.equal(await lab.fetch(host, 8080), 'hello')
   })
 
-  test('a built database gets no second server by scaling, a one-off task or a container, but its client runs', async () => {
+  test('a built database gets no second replica, one-off server or container, but its client runs', async () => {
     const project = new LabProject(lab, 'built')
     project.save('FROM busybox\nCOPY --chmod=755 redis-server /bin/\nCMD ["redis-server"]\n', 'Dockerfile')
     project.save('#!/bin/sh\nexec sleep ${1:-900}\n', 'redis-server')

@@ -78,7 +78,9 @@ function findTaskRules(shared: SharedConfigCollector): readonly string[] {
   return [
     `http-request set-var(txn.route) "fc_pp_unique_id,field(1,' ')"`,
     lookUp,
-    `http-request lua.hold ${HOLD_MS} if ${IS_HELD} { fe_conn le ${HELD_REQUESTS_MAX} }`,
+    // HAProxy 3 evaluates a rule's condition again whenever its script resumes, so the count is taken once.
+    'http-request set-var(txn.connections) fe_conn',
+    `http-request lua.hold ${HOLD_MS} if ${IS_HELD} { var(txn.connections) -m int le ${HELD_REQUESTS_MAX} }`,
     `${lookUp} if ${IS_HELD}`,
     `http-request allow if ${IS_HELD} { stopping }`,
     `http-request set-var(txn.task) str(${DEAD_END}) if ${IS_HELD}`,
