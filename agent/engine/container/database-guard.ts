@@ -32,15 +32,15 @@ export class DatabaseGuard {
   }
 
   /** Runs `start`, unless the container would be a second server. @throws DatabaseInUse */
-  async admit(record: ContainerRecord, start: () => Promise<void>): Promise<void> {
-    const database = isUp(record.state) ? undefined : guardedServerIn(record)
+  async admit<T>(record: ContainerRecord, start: () => Promise<T>): Promise<T> {
+    const database = guardedServerIn(record)
     if (database === undefined) return start()
     for (const { id, record: other, state } of this.#table.all()) {
       const isRival = id !== record.id && (isUp(state) || this.#starting.has(id)) && [record, other].some(isTask)
       if (isRival && guardedServerIn(other)?.files === database.files) throw new DatabaseInUse(other, database)
     }
     this.#starting.add(record.id)
-    await start().finally(() => this.#starting.delete(record.id))
+    return start().finally(() => this.#starting.delete(record.id))
   }
 }
 

@@ -19,7 +19,6 @@ import type { ContainerNetworks } from '../../network/container-networks.ts'
 import { AttachStream } from '../runtime/attach-stream.ts'
 import type { Launcher } from '../runtime/launcher.ts'
 import type { Snapshotter } from '../snapshot/snapshotter.ts'
-import { DatabaseGuard } from './database-guard.ts'
 import { refuseRemoved, type Container, type ExitNotice } from './record/container.ts'
 import type { ContainerFiles } from './container-files.ts'
 import { logBytes } from '../log/log-bytes.ts'
@@ -63,12 +62,10 @@ export interface LocalContainersOptions {
 
 /** The containers API of the engine. Resolves references, answers queries, and passes changes to the lifecycle. */
 export class LocalContainers implements Containers {
-  readonly #databases: DatabaseGuard
   readonly #options: LocalContainersOptions
 
   constructor(options: LocalContainersOptions) {
     this.#options = options
-    this.#databases = new DatabaseGuard(options.table)
   }
 
   has(ref: string): boolean {
@@ -94,8 +91,7 @@ export class LocalContainers implements Containers {
   }
 
   async start(ref: string): Promise<void> {
-    const container = this.#get(ref)
-    await this.#databases.admit(container.record, () => this.#options.lifecycle.start(container))
+    await this.#options.lifecycle.start(this.#get(ref))
   }
 
   async stop(ref: string, options: { readonly signal?: string; readonly timeoutSeconds?: number } = {}): Promise<void> {
@@ -106,8 +102,7 @@ export class LocalContainers implements Containers {
     ref: string,
     options: { readonly signal?: string; readonly timeoutSeconds?: number } = {},
   ): Promise<void> {
-    const container = this.#get(ref)
-    await this.#databases.admit(container.record, () => this.#options.lifecycle.restart(container, options))
+    await this.#options.lifecycle.restart(this.#get(ref), options)
   }
 
   async kill(ref: string, signal?: string): Promise<void> {

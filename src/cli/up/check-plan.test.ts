@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import type { ServiceSpec } from '../../api/engine/swarm-json.ts'
-import { downgradesOf, missingEnvFileRisks, unsetVariableRisks } from './check-plan.ts'
+import { downgradesOf, foreignStackRisks, missingEnvFileRisks, unsetVariableRisks } from './check-plan.ts'
 
 function spec(tag: string, fileTag: string, policy?: string): ServiceSpec {
   const Labels = { 'com.docker.stack.image': `app:${fileTag}`, ...(policy && { 'shoal.update': policy }) }
@@ -38,4 +38,11 @@ test('a variable without a value needs consent once', () => {
   const request = { Services: [withEnv('TOKEN', 'EMPTY=')] }
   assert.match(unsetVariableRisks(request, [])[0]?.text ?? '', /^web would start without TOKEN:/)
   assert.deepEqual(unsetVariableRisks(request, [{ Spec: withEnv('TOKEN') }]), [])
+})
+
+test("a stack that runs a service of an inactive profile is not taken for another project's", () => {
+  const running = ['shop_backup', 'shop_old'].map(Name => ({ Spec: { Name } }))
+  const request = { Services: [{ Name: 'shop_web' }] }
+  assert.equal(foreignStackRisks('shop', request, running, []).length, 1)
+  assert.deepEqual(foreignStackRisks('shop', request, running, ['shop_backup']), [])
 })

@@ -45,6 +45,20 @@ export function orphansOf(request: StackRequest, running: readonly Service[]): r
   return running.map(({ Spec }) => Spec?.Name ?? '').filter(name => !wanted.has(name.toLowerCase()))
 }
 
+/** Notices a stack that has none of the file's services. @param unselected the file's services that are not deployed */
+export function foreignStackRisks(
+  stack: string,
+  request: StackRequest,
+  running: readonly Service[],
+  unselected: readonly string[],
+): readonly Risk[] {
+  const strangers = orphansOf(request, running).filter(name => !unselected.includes(name))
+  if (running.length === 0 || strangers.length < running.length) return []
+  return [
+    { kind: 'foreign', text: `the stack ${stack} has none of these services: it may be another project's (see -p)` },
+  ]
+}
+
 /** The changes in a plan that need confirmation, mostly because a service would lose access to its data. */
 export async function risksOf(
   context: CliContext,
@@ -52,8 +66,6 @@ export async function risksOf(
   request: StackRequest,
   running: readonly Service[],
 ): Promise<readonly Risk[]> {
-  const isForeign = running.length > 0 && orphansOf(request, running).length === running.length
-  const foreign = `the stack ${plan.Name} has none of these services: it may be another project's (see -p)`
   const ofServices = plan.Changes.filter(({ Kind }) => Kind === 'service').map(async change => {
     const service = running.find(({ Spec }) => Spec?.Name === change.Name)
     if (service === undefined || change.Action === 'none') return []
@@ -76,7 +88,6 @@ export async function risksOf(
       kind: 'interruption',
       text: `${name} is still initialising its data, which a stop may leave incomplete`,
     })),
-    ...(isForeign ? [{ kind: 'foreign', text: foreign } as const] : []),
     ...[...new Set((await Promise.all(ofServices)).flat())].map(text => ({ kind: 'data', text }) as const),
   ]
 }

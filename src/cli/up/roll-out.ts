@@ -16,6 +16,7 @@ import { awaitJobs, tasksOf, watchStack, type Deployment, type Watched } from '.
 import {
   confirmRisks,
   downgradesOf,
+  foreignStackRisks,
   interruptedServices,
   lostVariableRisks,
   missingEnvFileRisks,
@@ -144,6 +145,7 @@ async function planAndDeploy(
       ...lostVariableRisks(request, options.variables, { origin, services: running }),
       ...missingEnvFileRisks(request, options.missingEnvFiles ?? new Map(), running),
       ...(options.isUnattended ? unsetVariableRisks(request, running) : []),
+      ...foreignStackRisks(stack, request, state.services, options.unselected),
       ...(await risksOf(context, plan, request, running)),
       ...(options.mayDowngrade ? [] : await downgradesOf(request, state.services)),
     ],

@@ -24,8 +24,7 @@ export interface PlacedVolume {
 }
 
 /**
- * The volumes that the stack has created, as their label says: its sticky ones, also of services that are gone, and the
- * others that its tasks have mounted.
+ * The stack's volumes: its sticky ones, also of services that are gone, and the others that its tasks have mounted.
  * @param leaving the services that are about to be removed
  */
 export async function findVolumes(folder: FolderStack, leaving: readonly Service[]): Promise<readonly PlacedVolume[]> {
@@ -64,7 +63,11 @@ export async function findVolumes(folder: FolderStack, leaving: readonly Service
       if ((error instanceof ShoalError && error.kind === 'not-found') || !name.startsWith(`${stack}_`)) return undefined
       throw error
     })
-    if (volume?.Labels?.[STACK_LABEL] === stack) found.push({ name, node, keptBecause: whyKept(volume) })
+    if (volume === undefined) continue
+    const creator = volume.Labels?.[STACK_LABEL]
+    if (creator === stack) found.push({ name, node, keptBecause: whyKept(volume) })
+    else if (creator === undefined && name.startsWith(`${stack}_`))
+      found.push({ name, node, keptBecause: `it was restored or created by hand. ${HOW_TO_REMOVE}` })
   }
   return found
 }

@@ -73,6 +73,8 @@ describe('servers under shoal up', { concurrency: 3 }, () => {
     const image = await project.run('service inspect -f {{.Spec.TaskTemplate.ContainerSpec.Image}} built_cache')
     const second = `-v built_data:/data ${image} redis-server 0`
     assert.match(await project.run(`run ${second}`, 125), /container built_cache\.1\.\w+ already runs Redis/)
+    // The docker CLI waits for the removal of a container that failed to start.
+    assert.equal((await lab.docker(1, 'run', '--rm', ...second.split(' '))).status, 125)
     await project.run(`run -l shoal.volume.single-writer=false ${second}`)
   })
 

@@ -72,6 +72,7 @@ describe('compose down', { concurrency: true }, () => {
     await project.run(remedy)
     await project.run('up -q')
     assert.equal(await project.run('compose exec worker cat /out/saved'), 'saved')
+    assert.match(await project.run('compose down -v'), /Keeping volume order_out: it was restored/)
   })
 
   test('through another manager, a site gets its domain back, and a renamed service its host path', async () => {
