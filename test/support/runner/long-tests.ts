@@ -110,6 +110,10 @@ export const TEST_FOLDERS: readonly TestFolder[] = [
       volume-failures:260 backup-repositories:200`,
     related: 'upgrade/volumes upgrade/cluster-data upgrade/volume-history',
   }),
+  row('long/applications', {
+    covers: 'deploy/examples src/cli/up src/cli/commands/compose src/compose/project src/api/swarm/volume agent/exec',
+    tests: 'database:50 single-replica:150 shop:300 chat:150 wordpress:300 rabbitmq:330 under-compose:480',
+  }),
   row('long/builds', {
     covers: 'agent/build agent/dockerfile agent/engine/step agent/trees src/cli/build',
     tests: `shoal-build:60 dockerfiles:100 build-history:20 build-platforms:25 build-session:30 build-steps:30

@@ -1,0 +1,5 @@
+/** WordPress with nginx and MariaDB, from deploy/examples, on a cluster. */
+import { WORDPRESS } from '../../../support/applications/examples.ts'
+import { journey } from './journey.ts'
+
+journey(WORDPRESS, 'shoal')
