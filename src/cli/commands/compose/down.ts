@@ -80,7 +80,8 @@ async function refuseOtherProject({ context, stack, services, project }: FolderS
     readRevisions(context, stack),
     readOrigin(context, project.folder, new Map()),
   ])
-  const sharesService = services.some(service => Object.hasOwn(project.model.services, nameInFile(stack, service)))
+  const names = [...Object.keys(project.model.services), ...project.inactive]
+  const sharesService = services.some(service => names.includes(nameInFile(stack, service)))
   if (sharesService && otherProjectRisks(stack, last?.Origin, origin).length === 0) return
   const why = sharesService ? 'was deployed from another repository or folder' : "has none of this file's services"
   throw new ShoalError(
