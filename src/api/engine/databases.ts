@@ -141,6 +141,11 @@ export function databaseOf<M extends WritableMount>(workload: Workload<M>): Data
   return { name: product.name, ...data, isServer: byCommand !== undefined || runsImageServer }
 }
 
+/** The name of the database whose server a program is. */
+export function databaseOfProgram(path: string): string | undefined {
+  return PRODUCTS.find(({ server }) => server.test(path.slice(path.lastIndexOf('/') + 1)))?.name
+}
+
 export function isDatabaseImage(image: string): boolean {
   return productOfImage(image) !== undefined
 }

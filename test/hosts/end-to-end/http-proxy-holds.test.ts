@@ -17,13 +17,7 @@ async function startHolding(task: EchoTask, holdMs = HOLD_MS): Promise<LoopbackP
 }
 
 async function untilHeld(proxy: LoopbackProxy, count: number): Promise<void> {
-  const isHeld = async () => {
-    const [names = [], ...rows] = (await proxy.control('show stat')).split('\n').map(line => line.split(','))
-    const relay = rows.find(([name, part]) => name === 'relay-http' && part === 'FRONTEND') ?? []
-    const counter = (name: string): number => Number(relay[names.indexOf(name)])
-    // A connection is counted before its request is read.
-    return (counter('scur') === count && counter('req_tot') >= count) || undefined
-  }
+  const isHeld = async () => (await proxy.control('show stat')).includes(`relay-http,FRONTEND,,,${count},`) || undefined
   await eventually(`${count} requests are held`, 30_000, isHeld, 20)
 }
 
@@ -46,10 +40,15 @@ test('requests get 503 at the deadline', async () => {
 test('requests beyond the limit get 503 at once, and the held ones when the replacement fails', async () => {
   await using task = await EchoTask.start('new')
   await using proxy = await startHolding(task)
-  const answers = Array.from({ length: HELD_REQUESTS_MAX }, async () => proxy.statusOf(URL))
-  await untilHeld(proxy, HELD_REQUESTS_MAX)
-  assert.equal(await proxy.statusOf(URL), 503)
-  await untilHeld(proxy, HELD_REQUESTS_MAX)
+  const surplus = 50
+  let answered = 0
+  const send = (length: number) => Array.from({ length }, async () => proxy.statusOf(URL).finally(() => answered++))
+  // HAProxy counts a connection before it reads the request, so which ones a burst pushes over the limit is chance.
+  const early = send(HELD_REQUESTS_MAX / 2)
+  await untilHeld(proxy, early.length)
+  const answers = [...early, ...send(HELD_REQUESTS_MAX / 2 + surplus)]
+  await eventually('the surplus is refused', 30_000, async () => answered >= surplus || undefined, 200)
+  assert.equal(await Promise.race([...early, Promise.resolve('held')]), 'held')
   await proxy.control(`del map ${proxy.folder}/relay.map ${BACKEND}`)
   assert.deepEqual(new Set(await Promise.all(answers)), new Set([503]))
 })

@@ -3,6 +3,7 @@ import type { StoreTx, StoreView } from '../../../../manager/store/object-store.
 import { managersWithout } from '../../../../manager/store/outdated-managers.ts'
 import { isPrimary } from '../../../../manager/store/volume-records.ts'
 import { make } from '../../../api/codec/codec.ts'
+import { databaseOfProgram } from '../../../api/engine/databases.ts'
 import type { Service, Task } from '../../../api/generated/objects.ts'
 import type { CreateOneOffRequest } from '../../../api/generated/one-offs.ts'
 import type { ContainerSpec, NetworkAttachmentConfig, TaskSpec } from '../../../api/generated/specs.ts'
@@ -12,7 +13,7 @@ import { isOneOff } from '../../../api/swarm/one-off.ts'
 import { isAboutServices, readConstraint } from '../../../api/swarm/parse-constraint.ts'
 import { isTaskDesired, isTaskLive, serviceMode } from '../../../api/swarm/task-state.ts'
 import { GROUP_PREFIX } from '../../../api/swarm/validate-cluster-volume.ts'
-import { databaseOfSpec } from '../../../api/swarm/volume/data-mounts.ts'
+import { databaseOfSpec, dataMountsOf } from '../../../api/swarm/volume/data-mounts.ts'
 import { isNamedBy, isSticky, mountSettings, plainVolumeMounts } from '../../../api/swarm/volume/sticky-mounts.ts'
 import { allowsSeveralWriters, SINGLE_WRITER_LABEL, volumeName } from '../../../api/swarm/volume/volume-labels.ts'
 import { ShoalError } from '../../../base/errors.ts'
@@ -96,13 +97,18 @@ function dataSafetyViolation(view: StoreView, service: Service, request: CreateO
   const grouped = mounts.find(({ type, source }) => type === 'cluster' && source.startsWith(GROUP_PREFIX))
   if (grouped !== undefined)
     return `the service mounts any volume of ${grouped.source}, so a one-off task might not get its data`
-  const database = databaseOfSpec(
-    oneOffContainerSpec(service.spec?.task?.container ?? make('ContainerSpec', {}), request),
+  const container = oneOffContainerSpec(service.spec?.task?.container ?? make('ContainerSpec', {}), request)
+  const database = databaseOfSpec(container)
+  if (database?.isServer === false) return undefined
+  const name = database?.name ?? databaseOfProgram([...request.entrypoint, ...request.args].find(Boolean) ?? '')
+  // The image or a configuration file may put a server's data into any mount.
+  const written = (database === undefined ? dataMountsOf(container) : [database.mount]).find(
+    mount => !allowsSeveralWriters(mountSettings(service, mount)),
   )
-  if (database?.isServer !== true || allowsSeveralWriters(mountSettings(service, database.mount))) return undefined
+  if (name === undefined || written === undefined) return undefined
   if (!view.tasksOfService(service.id).some(task => isTaskDesired(task) && isTaskLive(task))) return undefined
   return (
-    `a second ${database.name} server on ${database.mount.source} would corrupt the database; scale the service ` +
+    `a second ${name} server on ${written.source} would corrupt the database; scale the service ` +
     `to 0 first, use --read-only-volumes, or add the label ${SINGLE_WRITER_LABEL}=false`
   )
 }

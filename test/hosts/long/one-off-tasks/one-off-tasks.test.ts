@@ -235,7 +235,7 @@ describe('beside each other', { concurrency: true }, () => {
   test('it sees the real volume while the service runs, at 0 replicas, and in a crash loop', async () => {
     await createWithData('db')
     assert.equal(await outputOf('db', 'cat', '/data/file'), 'real')
-    assert.match((await runTask('db', 'postgres')).stderr, /second postgres on db would corrupt/)
+    assert.match((await runTask('db', 'postgres')).stderr, /second PostgreSQL server on db would corrupt/)
     await scaleToZero('db')
     assert.equal(await outputOf('db', 'sh', '-c', 'cat /data/file; echo more > /data/file'), 'real')
     await shoal('service', 'update', '-d', '--args', 'false', '--replicas', '1', 'db')
