@@ -1,6 +1,6 @@
 /** What a simulated container does. Its image's name says it, so a story reads without a legend: `crashes-2s:7`. */
 export type Behaviour =
-  /** Serves until it is stopped. */
+  /** Serves until it is stopped. A `slow` image takes long to become healthy, and a `lingering` one to stop. */
   | { readonly kind: 'app' }
   /** Exits after some time, with status 1 or 0. */
   | { readonly kind: 'crashes' | 'exits'; readonly afterMs: number }
@@ -17,4 +17,10 @@ export function behaviourOf(image: string): Behaviour {
 
 export function isGoodImage(image: string): boolean {
   return behaviourOf(image).kind === 'app'
+}
+
+/** Whether no task of the image can last for the monitor period. */
+export function cannotServe(image: string, monitorMs: number): boolean {
+  const behaviour = behaviourOf(image)
+  return 'afterMs' in behaviour ? behaviour.afterMs < monitorMs : !['app', 'errors'].includes(behaviour.kind)
 }

@@ -10,6 +10,8 @@ export type ContainerEvent = 'started' | 'healthy' | 'unhealthy' | 'stopping' | 
 const HEALTHY_MS_MAX = 3_000
 const UNHEALTHY_MS = 6_000
 const STOP_MS_MAX = 1_500
+const SLOW_START_MS = 11 * 60_000
+const SLOW_STOP_MS = 70_000
 
 /** A task's container. It is the truth that invariants compare the cluster's state with, and it outlives the daemon. */
 export class Container {
@@ -53,6 +55,7 @@ export class Container {
       this.#after(behaviour.afterMs, () => this.exit(behaviour.kind === 'crashes' ? 1 : 0))
     if (behaviour.kind === 'unhealthy') this.#after(UNHEALTHY_MS, () => this.#become('unhealthy'))
     else if (behaviour.kind === 'stuck') return
+    else if (this.image.startsWith('slow')) this.#after(SLOW_START_MS, () => this.#become('healthy'))
     else if (this.task.spec?.container?.healthcheck === undefined) this.#become('healthy')
     else this.#after(this.#world.dice.between(100, HEALTHY_MS_MAX), () => this.#become('healthy'))
   }
@@ -62,7 +65,8 @@ export class Container {
     if (!this.isRunning || this.state === 'stopping') return
     this.#become('stopping')
     this.#cancelTimers()
-    this.#after(this.#world.dice.between(10, STOP_MS_MAX), () => this.exit(143))
+    const stopMs = this.image.startsWith('lingering') ? SLOW_STOP_MS : this.#world.dice.between(10, STOP_MS_MAX)
+    this.#after(stopMs, () => this.exit(143))
   }
 
   exit(exitCode: number): void {

@@ -19,6 +19,7 @@ import { DEPLOYERS } from './previews/deployers.ts'
 import { PREVIEWS } from './previews/feature.ts'
 import { PUSHED_IMAGES } from './pushed-images/feature.ts'
 import { RECOVERY } from './recovery/feature.ts'
+import { RELEASES } from './releases/feature.ts'
 import { AUTOSCALING, JOBS, START_ORDER } from './schedules/feature.ts'
 import { SECRET_PLUGINS, SECRETS } from './secrets/feature.ts'
 import { STACKS } from './stacks/feature.ts'
@@ -49,6 +50,7 @@ export const WORLD_FEATURES: readonly WorldFeature[] = [
   IMAGE_UPDATES,
   FOLLOW,
   COMPOSE,
+  RELEASES,
   DEPLOYERS,
   PREVIEWS,
   PUSHED_IMAGES,

@@ -2,11 +2,12 @@
 import { replicasOf, updateConfigOf, type EffectiveUpdateConfig } from '../../../src/api/swarm/defaults.ts'
 import type { Node, Service, Task } from '../../../src/api/generated/objects.ts'
 import { nodeMeetsConstraints } from '../../../src/api/swarm/constraint.ts'
-import type { ClusterSpec, ServiceSpec } from '../../../src/api/generated/specs.ts'
+import type { ClusterSpec, ServiceSpec, TaskSpec } from '../../../src/api/generated/specs.ts'
 import { isJobMode, serviceMode } from '../../../src/api/swarm/task-state.ts'
 import type { UpdateCall } from '../../../src/http/routes/control-backend.ts'
 import type { StoreView } from '../../../manager/store/object-store.ts'
 import type { Container } from './container.ts'
+import { HOST_MEMORY_GB } from './executor.ts'
 import type { World } from './world.ts'
 
 export function nameOf(object: { readonly spec?: { readonly annotations?: { readonly name: string } } }): string {
@@ -121,4 +122,10 @@ export function describeTasks(view: StoreView, service: Service): string {
 /** A global service neither updates nor restarts such a task. */
 export function isOnPausedNode(view: StoreView, { slot, nodeId }: Task): boolean {
   return slot === 0 && view.get('node', nodeId)?.spec?.availability === 'pause'
+}
+
+/** Whether the spec asks for what no simulated host has. */
+export function fitsNowhere(spec: TaskSpec | undefined): boolean {
+  const isTooLarge = (spec?.resources?.reservations?.memoryBytes ?? 0) > HOST_MEMORY_GB * 2 ** 30
+  return isTooLarge || spec?.placement?.constraints.includes('node.platform.os==linx') === true
 }

@@ -27,6 +27,7 @@ export const ROLL_OUT = {
 
 export interface UpOptions extends Pick<RollOutOptions, 'prune' | 'isAgreed' | 'isDryRun'> {
   readonly commit?: StackCommit
+  readonly wait?: boolean
   /** Runs before the build, and may end the deployment by an error. */
   readonly check?: () => void
 }
@@ -49,7 +50,7 @@ export async function up(world: World, context: CliContext, file: StackFile, opt
   const pinning = { resolveImage: undefined, byDefault: 'changed', withRegistryAuth: false } as const
   const request = await pinRequest(context, file.name, converted, { ...pinning, running: start.services })
   const committed = { ...request, Commit: options.commit }
-  return rollOut(context, projectOf(file.name, {}), committed, start, { ...options, ...ROLL_OUT })
+  return rollOut(context, projectOf(file.name, {}), committed, start, { ...ROLL_OUT, ...options })
 }
 
 /** A project without mounts of its folder. */

@@ -1,14 +1,28 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { StoreView } from '../../../../manager/store/object-store.ts'
 import { nodeMeetsConstraints } from '../../../../src/api/swarm/constraint.ts'
-import { DRAIN_PLACE_LIMIT_MS, type EffectiveUpdateConfig } from '../../../../src/api/swarm/defaults.ts'
-import type { Service, Task } from '../../../../src/api/generated/objects.ts'
+import { type EffectiveUpdateConfig } from '../../../../src/api/swarm/defaults.ts'
+import type { Node, Service, Task } from '../../../../src/api/generated/objects.ts'
 import { gpuDemandOf } from '../../../../src/api/swarm/host/gpus.ts'
-import { isTaskHealthy, isTerminal, occupiesSlot, stateOf } from '../../../../src/api/swarm/task-state.ts'
+import { isAtLeast, isTaskHealthy, isTerminal, occupiesSlot, stateOf } from '../../../../src/api/swarm/task-state.ts'
 import { behaviourOf, isGoodImage } from '../behaviour.ts'
+import { isExcused } from '../excuses.ts'
 import type { Commit, Observer } from '../feature.ts'
-import { describeTasks, isOnPausedNode, isServer, nameOf, rolloutOf, taskImageOf, wantedReplicas } from '../services.ts'
+import {
+  alwaysRestarts,
+  describeTasks,
+  fitsNowhere,
+  isOnPausedNode,
+  isServer,
+  nameOf,
+  rolloutOf,
+  taskImageOf,
+} from '../services.ts'
 import { REPORT_MS, type World } from '../world.ts'
+
+/** The deadlines of a drain, as guarantees.md states them. */
+const NO_PLACE_MS = 60_000
+const DRAIN_MS = 300_000
 
 /**
  * Judges each decision to stop a healthy task by what the containers really do. It reads none of the fields in which
@@ -16,10 +30,10 @@ import { REPORT_MS, type World } from '../world.ts'
  */
 export class StopObserver implements Observer {
   readonly #world: World
-  /** By service id: the slots whose healthy task an update has stopped, until another one serves there or fails. */
+  /** By service id: the slots whose healthy task was stopped, until another one serves there or fails. */
   readonly #interrupted = new Map<string, Set<string>>()
-  /** By node id. */
-  readonly #drainedAtMs = new Map<string, number>()
+  /** By task id: when its node was first drained, relabelled against its constraints, or made smaller. */
+  readonly #displacedAtMs = new Map<string, number>()
 
   constructor(world: World) {
     this.#world = world
@@ -27,8 +41,7 @@ export class StopObserver implements Observer {
 
   onCommit({ before, view, changes }: Commit): void {
     for (const { kind, action, object } of changes) {
-      if (kind === 'node' && object.spec?.availability !== before.get('node', object.id)?.spec?.availability)
-        this.#drainedAtMs.set(object.id, this.#world.nowMs)
+      if (kind === 'node') this.#onNode(view, object, before.get('node', object.id))
       if (kind !== 'task') continue
       const [old, service] = [before.get('task', object.id), view.get('service', object.serviceId)]
       if (service === undefined || !isServer(service)) continue
@@ -42,77 +55,105 @@ export class StopObserver implements Observer {
       const hasFailed = !isTerminal(stateOf(old)) && ['failed', 'rejected', 'complete'].includes(stateOf(object))
       if (hasFailed || (isTaskHealthy(object) && occupiesSlot(object)))
         this.#interrupted.get(service.id)?.delete(slotOf(object))
-      const isStopped = occupiesSlot(old) && (action === 'remove' || !occupiesSlot(object))
-      const serves = isTaskHealthy(object) && this.#world.containerOf(object.id)?.state === 'healthy'
-      if (isStopped && serves && isGoodImage(taskImageOf(object)) && !isExcused(view, service, object))
+      const isEnded = action === 'remove' || !occupiesSlot(object) || stateOf(object) === 'rejected'
+      const serves = isTaskHealthy(old) && this.#world.containerOf(object.id)?.state === 'healthy'
+      if (occupiesSlot(old) && isEnded && serves && isGoodImage(taskImageOf(object)))
         this.#onStop(view, service, object)
     }
   }
 
+  #onNode(view: StoreView, node: Node, old: Node | undefined): void {
+    const isSmaller = (node.description?.resources?.nanoCpus ?? 0) < (old?.description?.resources?.nanoCpus ?? 0)
+    for (const task of view.tasksOfNode(node.id)) {
+      const isExcluded = [task.spec, view.get('service', task.serviceId)?.spec?.task].some(
+        spec =>
+          old !== undefined &&
+          nodeMeetsConstraints(spec?.placement?.constraints, old) &&
+          !nodeMeetsConstraints(spec?.placement?.constraints, node),
+      )
+      if (!this.#displacedAtMs.has(task.id) && (isExcluded || isSmaller || node.spec?.availability === 'drain'))
+        this.#displacedAtMs.set(task.id, this.#world.nowMs)
+    }
+  }
+
   #onStop(view: StoreView, service: Service, task: Task): void {
+    const tasks = view.tasksOfService(service.id).filter(other => other.id !== task.id && occupiesSlot(other))
+    const successors = tasks.filter(other => slotOf(other) === slotOf(task))
+    if (this.#isExcused(view, service, task, successors)) return
     this.#world.count('a healthy task is stopped')
-    const tasks = view.tasksOfService(service.id).filter(occupiesSlot)
-    const isReplaced = tasks.some(other => slotOf(other) === slotOf(task) && isTaskHealthy(other))
-    // An update's new task may have waited for a place before the drain.
-    const isAwaited = (other: Task): boolean =>
-      slotOf(other) === slotOf(task) &&
-      (other.nodeId !== '' || this.#world.clock.nowMs() - (other.meta?.createdAtMs ?? 0) < DRAIN_PLACE_LIMIT_MS)
     const fault =
-      view.get('node', task.nodeId)?.spec?.availability === 'drain'
-        ? this.#judgeDrain(service, task, isReplaced || !tasks.some(isAwaited))
-        : (this.#judgeLastTask(view, service, task, tasks) ??
-          (isReplaced ? undefined : this.#judgeGap(service, task, tasks)))
+      this.#judgeLastTask(view, service, task, tasks) ??
+      (successors.length === 0 || successors.some(isTaskHealthy)
+        ? undefined
+        : (judgeSuccessors(task, successors) ?? this.#judgeGap(service, task, successors, tasks)))
     if (fault !== undefined)
       this.#world.violate('KeepsServing', `${nameOf(service)}: ${fault}. Its tasks: ${describeTasks(view, service)}`)
   }
 
-  /** With start-first, a drain waits for the successor for some time. */
-  #judgeDrain(service: Service, task: Task, isNeedless: boolean): string | undefined {
-    const waits =
-      service.spec?.update?.order === 'start-first' &&
-      rolloutOf(service).order === 'start-first' &&
-      task.slot !== 0 &&
-      task.volumes === undefined &&
-      task.spec?.restart?.condition !== 'none' &&
-      !isCrowded(service)
-    const waitedMs = this.#world.nowMs - (this.#drainedAtMs.get(task.nodeId) ?? 0)
-    const isEarly = waits && !isNeedless && waitedMs + REPORT_MS < DRAIN_PLACE_LIMIT_MS
-    return isEarly ? `a drain stops the task of slot ${task.slot} before another serves there` : undefined
+  #isExcused(view: StoreView, service: Service, task: Task, successors: readonly Task[]): boolean {
+    const displacedMs = this.#world.nowMs + REPORT_MS - (this.#displacedAtMs.get(task.id) ?? Infinity)
+    const isPlaced = successors.some(other => isAtLeast(stateOf(other), 'assigned'))
+    const isResumed = service.updateStatus?.failuresAcceptedAtMs !== undefined
+    const isVolumeGone = (id: string): boolean => {
+      const volume = view.get('clustervolume', id)
+      return volume?.isRemoved !== false || volume.spec?.availability === 'drain'
+    }
+    return isExcused({
+      "A lost node's tasks are replaced at once": (view.get('node', task.nodeId)?.status?.state ?? 'down') === 'down',
+      'scaling (except to zero)': service.spec?.replicated?.replicas === 0,
+      '`max_failure_ratio: 1` lets an update stop every task': rolloutOf(service).maxFailureRatio >= 1,
+      'resuming it stops a global service that no node suits': isResumed && task.slot === 0 && successors.length === 0,
+      'Moving a volume pauses its service': task.volumes?.ids.some(id => view.get('volume', id)?.move !== undefined),
+      'draining a cluster volume stops its tasks': task.clusterVolumes?.mounts.some(each =>
+        isVolumeGone(each.volumeId),
+      ),
+      'after one minute if its successor has no node': displacedMs >= NO_PLACE_MS && !isPlaced,
+      'after five minutes at the latest': displacedMs >= DRAIN_MS,
+      'at once if it is global or its restart policy allows no successor':
+        displacedMs > 0 && (task.slot === 0 || (successors.length === 0 && !alwaysRestarts(task))),
+    })
   }
 
   #judgeLastTask(view: StoreView, service: Service, task: Task, others: readonly Task[]): string | undefined {
     const config = rolloutOf(service)
+    if (!this.#hasServed(task, config.monitorMs + REPORT_MS) || others.some(other => this.#canReplace(other, config)))
+      return undefined
+    const successors = others.filter(other => slotOf(other) === slotOf(task))
+    const makesRoom = successors.length > 0 && mustMakeRoom(service, task, successors)
     // The update of a global service can try its version only on nodes that are not paused.
-    const open = others.filter(other => !isOnPausedNode(view, other))
-    const isOnlyReplica = mustMakeRoom(service) && new Set(open.map(slotOf)).size <= 1
-    const isKept = !isOnlyReplica && this.#hasServed(task, config.monitorMs + REPORT_MS)
-    if (!isKept || others.some(other => this.#canReplace(other, config))) return undefined
-    return `its last good task, in slot ${slotOf(task)}, is stopped`
+    const isOnly = others.every(other => slotOf(other) === slotOf(task) || isOnPausedNode(view, other))
+    const isSameVersion = successors.every(other => taskImageOf(other) === taskImageOf(task))
+    const isAllowed = isExcused({
+      'A single replica is down while it is replaced':
+        makesRoom && (isOnly || (this.#displacedAtMs.has(task.id) && isSameVersion)),
+    })
+    return isAllowed ? undefined : `its last good task, in slot ${slotOf(task)}, is stopped`
   }
 
   /** A task is stopped, and its slot has none that serves. */
-  #judgeGap(service: Service, task: Task, others: readonly Task[]): string | undefined {
+  #judgeGap(service: Service, task: Task, successors: readonly Task[], others: readonly Task[]): string | undefined {
     const slots = new Set(others.map(slotOf))
-    if (!slots.has(slotOf(task))) return undefined
-    if (service.updateStatus === undefined && isDeepStrictEqual(task.spec, service.spec?.task) && this.#world.isCalm())
+    const isUnchanged = service.updateStatus === undefined && isDeepStrictEqual(task.spec, service.spec?.task)
+    if (isUnchanged && !this.#displacedAtMs.has(task.id) && this.#world.isCalm())
       return `the task of slot ${slotOf(task)} is replaced without a reason`
     const known = [...(this.#interrupted.get(service.id) ?? [])].filter(slot => slots.has(slot))
     const interrupted = new Set([...known, slotOf(task)])
     this.#interrupted.set(service.id, interrupted)
-    const allowed = mustMakeRoom(service) ? rolloutOf(service).parallelism || Infinity : 0
+    const allowed = mustMakeRoom(service, task, successors) ? rolloutOf(service).parallelism || Infinity : 0
     if (interrupted.size <= allowed) return undefined
     return `${interrupted.size} replicas are stopped at once, and its settings allow ${allowed}`
   }
 
   /** Whether the task is healthy, and either of a good version or of one that has served for the monitor period. */
   #canReplace(task: Task, { monitorMs }: EffectiveUpdateConfig): boolean {
-    // A service's first version has had no update to judge it, and may count as good.
-    const isFirst =
-      this.#world.containers.find(each => each.task.serviceId === task.serviceId)?.image === taskImageOf(task)
-    const isProved = isFirst || isGoodImage(taskImageOf(task)) || this.#hasServed(task, monitorMs - REPORT_MS)
+    const hasServed = this.#hasServed(task, monitorMs - REPORT_MS)
     // A task that ends with status 0 after the monitor period has not failed, and its restart takes its place.
-    const hasEndedWell = behaviourOf(taskImageOf(task)).kind === 'exits' && this.#hasServed(task, monitorMs - REPORT_MS)
-    return hasEndedWell || (isTaskHealthy(task) && (isProved || !this.#world.hasRecovered))
+    if (behaviourOf(taskImageOf(task)).kind === 'exits' && hasServed) return true
+    const isTrusted = isExcused({
+      'a version that fails after `monitor` counts as good': hasServed,
+      "An unresponsive node's tasks count as running": !this.#world.hasRecovered,
+    })
+    return isTaskHealthy(task) && (isGoodImage(taskImageOf(task)) || isTrusted)
   }
 
   /** Whether any container of the task's version has been healthy for this long. */
@@ -124,31 +165,33 @@ export class StopObserver implements Observer {
   }
 }
 
-/** The limits of the guarantee: a user has asked for the stop, the node is lost, or the task follows its volume. */
-function isExcused(view: StoreView, service: Service, task: Task): boolean {
-  const node = view.get('node', task.nodeId)
-  return (
-    node?.status?.state !== 'ready' ||
-    wantedReplicas(view, service) === 0 ||
-    rolloutOf(service).maxFailureRatio >= 1 ||
-    !nodeMeetsConstraints(service.spec?.task?.placement?.constraints, node) ||
-    // Scaling down keeps the slots with the data, whichever tasks serve.
-    (task.volumes !== undefined && task.desiredState === 'remove') ||
-    task.volumes?.ids.some(id => view.get('volume', id)?.move !== undefined) === true
-  )
+/** A successor without a node may wait for what only its predecessor can free. */
+function judgeSuccessors(task: Task, successors: readonly Task[]): string | undefined {
+  const stopped = `the task of slot ${slotOf(task)} is stopped for one that`
+  if (successors.every(({ spec }) => fitsNowhere(spec))) return `${stopped} fits on no node`
+  if (successors.every(other => behaviourOf(taskImageOf(other)).kind === 'missing')) return `${stopped} has no image`
+  const hasPlace = successors.some(other => isAtLeast(stateOf(other), 'assigned') || isCrowded(other))
+  return hasPlace ? undefined : `${stopped} has no node yet`
 }
 
-function mustMakeRoom(service: Service): boolean {
-  return rolloutOf(service).order === 'stop-first' || isCrowded(service)
+/** The order may have changed since a stop-first successor was created. */
+function mustMakeRoom(service: Service, task: Task, successors: readonly Task[]): boolean {
+  const hasOtherSpec = successors.some(({ specVersion }) => specVersion !== service.specVersion)
+  const specs = hasOtherSpec ? [service.previousSpec, service.lastGood?.spec] : []
+  const orders = [rolloutOf(service).order, ...specs.map(spec => spec?.update?.order)]
+  return orders.includes('stop-first') || [task, ...successors].some(isCrowded)
 }
 
-/** Whether a new task may find no room beside the old one. */
-function isCrowded({ spec }: Service): boolean {
+/** Whether the task may find no room beside another of its service. */
+function isCrowded({ spec, endpoint, status }: Task): boolean {
   return (
-    spec?.endpoint?.ports.some(({ publishMode }) => publishMode === 'host') === true ||
-    (spec?.task?.placement?.replicasMax ?? 0) > 0 ||
-    gpuDemandOf(spec?.task) !== undefined ||
-    spec?.task?.container?.mounts.some(({ type }) => type === 'cluster') === true
+    endpoint?.spec?.ports.some(({ publishMode }) => publishMode === 'host') === true ||
+    (spec?.placement?.replicasMax ?? 0) > 0 ||
+    spec?.placement?.constraints.some(each => each.startsWith('service.')) === true ||
+    spec?.resources?.reservations !== undefined ||
+    gpuDemandOf(spec) !== undefined ||
+    spec?.container?.mounts.some(({ type }) => type === 'cluster') === true ||
+    (status?.state === 'new' && status.err !== '')
   )
 }
 

@@ -1,7 +1,7 @@
 import type { StoreView } from '../../../../manager/store/object-store.ts'
 import type { Service } from '../../../../src/api/generated/objects.ts'
 import { isTaskHealthy } from '../../../../src/api/swarm/task-state.ts'
-import { behaviourOf, isGoodImage } from '../behaviour.ts'
+import { cannotServe, isGoodImage } from '../behaviour.ts'
 import type { Commit, Observer } from '../feature.ts'
 import { imageOf, nameOf, rolloutOf, taskImageOf } from '../services.ts'
 import { REPORT_MS, type World } from '../world.ts'
@@ -85,10 +85,4 @@ export class VerdictObserver implements Observer {
     if (first !== undefined && hasServed && (first.state === 'healthy' || this.#world.isCalm()))
       this.#lastGood.set(service.id, first.image)
   }
-}
-
-/** Whether no task of the image can last for the monitor period. */
-function cannotServe(image: string, monitorMs: number): boolean {
-  const behaviour = behaviourOf(image)
-  return 'afterMs' in behaviour ? behaviour.afterMs < monitorMs : !['app', 'errors'].includes(behaviour.kind)
 }
