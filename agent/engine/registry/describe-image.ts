@@ -1,6 +1,7 @@
 import type { DistributionInspect } from '../../../src/api/engine/engine-json.ts'
 import { parseImageConfig } from '../image/image-config.ts'
 import { parseManifest, type Manifest } from './manifest.ts'
+import { RegistryRefusal } from './registry-error.ts'
 import type { RepositoryClient } from './repository-client.ts'
 
 export const CONFIG_BYTES_MAX = 8 * 1024 * 1024
@@ -28,6 +29,29 @@ export async function describeImage(
     variant,
   } = parseImageConfig(await client.smallBlob(manifest.config.digest, CONFIG_BYTES_MAX, signal))
   return { Descriptor: descriptor, Platforms: [{ architecture, os, ...(variant === undefined ? {} : { variant }) }] }
+}
+
+const DESCRIPTIONS_MAX = 500
+
+/** Remembers what tags have named, and checks that with HEAD, which registries do not count against a pull limit. */
+export class ImageDescriptions {
+  readonly #known = new Map<string, DistributionInspect>()
+
+  async describe(client: RepositoryClient, reference: string, signal?: AbortSignal): Promise<DistributionInspect> {
+    const key = `${client.path} ${reference}`
+    const known = this.#known.get(key)
+    if (known !== undefined) {
+      // The GET reports any error, which the answer to a HEAD has no body for.
+      const digest = await client.manifestDigest(reference, signal).catch((error: unknown) => {
+        if (!(error instanceof RegistryRefusal)) throw error
+      })
+      if (digest === known.Descriptor?.digest) return known
+    }
+    const described = await describeImage(client, reference, signal)
+    if (this.#known.size >= DESCRIPTIONS_MAX) this.#known.clear()
+    this.#known.set(key, described)
+    return described
+  }
 }
 
 /** Where the documents of an image are read from. */

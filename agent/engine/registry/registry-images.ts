@@ -12,7 +12,7 @@ import {
   type ImageReference,
 } from '../../../src/api/engine/image-reference.ts'
 import type { ImageStore } from '../image/image-store.ts'
-import { CONFIG_BYTES_MAX, describeImage, readImageVolumes } from './describe-image.ts'
+import { CONFIG_BYTES_MAX, ImageDescriptions, readImageVolumes } from './describe-image.ts'
 import type { LayerDownloads } from './layer-downloads.ts'
 import { MEDIA } from './manifest.ts'
 import { parsePlatform, type Platform } from '../image/platform.ts'
@@ -46,6 +46,7 @@ type PushRequest = Parameters<NonNullable<Images['push']>>[0]
 
 /** Image operations that use a registry. */
 export class RegistryImages {
+  readonly #descriptions = new ImageDescriptions()
   readonly #options: RegistryImagesOptions
 
   constructor(options: RegistryImagesOptions) {
@@ -141,7 +142,11 @@ export class RegistryImages {
         decodeRegistryAuth(registryAuth),
         { mirrors: true, signal },
         async (session, path) =>
-          describeImage(new RepositoryClient(session, path), reference.digest ?? reference.tag ?? 'latest', signal),
+          this.#descriptions.describe(
+            new RepositoryClient(session, path),
+            reference.digest ?? reference.tag ?? 'latest',
+            signal,
+          ),
       )
     } catch (error) {
       throw distributionError(error)

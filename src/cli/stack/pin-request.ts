@@ -32,7 +32,7 @@ export async function pinRequest(
 ): Promise<StackRequest> {
   const running = options.running ?? (await stackServices(context, stack))
   const existing = new Map(running.map(service => [service.Spec?.Name, service]))
-  const unknown = new Set<string>()
+  const [unknown, kept] = [new Set<string>(), new Set<string>()]
   const pin = async (wanted: ServiceSpec): Promise<ServiceSpec> => {
     const { Name = '', Labels } = wanted
     const built = options.built?.get(Labels?.[IMAGE_LABEL] ?? '')
@@ -48,7 +48,7 @@ export async function pinRequest(
     const pinned = await pinImage(wanted, hasLeft ? undefined : existing.get(Name), resolve, async image =>
       describeImage(context, image, auth),
     )
-    if (pinned.unknown !== undefined) unknown.add(pinned.unknown)
+    if (pinned.unknown !== undefined) (imageIn(pinned.spec).digest === undefined ? unknown : kept).add(pinned.unknown)
     return pinned.spec
   }
   const services = await Promise.all((request.Services ?? []).map(spec => pin(withRenamedMounts(spec, options.built))))
@@ -57,6 +57,8 @@ export async function pinRequest(
       `Could not resolve ${[...unknown].join(', ')} to a digest at its registry: each node pulls the tag itself, so ` +
         'nodes may run different versions\n',
     )
+  if (kept.size > 0)
+    context.stderr.write(`Could not check ${[...kept].join(', ')} at its registry: the known digest is kept\n`)
   return { ...request, Services: services }
 }
 

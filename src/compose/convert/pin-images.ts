@@ -22,12 +22,14 @@ export async function pinImage(
   const image = spec.TaskTemplate?.ContainerSpec?.Image ?? ''
   const isSame = current?.Spec?.Labels?.[IMAGE_LABEL] === spec.Labels?.[IMAGE_LABEL]
   const running = current?.Spec?.TaskTemplate?.ContainerSpec?.Image
-  if (resolve !== 'always' && isSame && running !== undefined)
-    return { spec: withImage(spec, running, current?.Spec?.TaskTemplate?.Placement?.Platforms) }
+  const kept = { spec: withImage(spec, running ?? image, current?.Spec?.TaskTemplate?.Placement?.Platforms) }
+  if (resolve !== 'always' && isSame && running !== undefined) return kept
   if (resolve === 'never') return { spec }
   const found = await ask(image)
   const digest = found?.Descriptor?.digest ?? ''
-  if (digest === '') return { spec, unknown: image }
+  // Without its digest the service would restart, perhaps with an older image that a node has under the tag.
+  const isPinned = [`${image}@`, `${image}:latest@`].some(name => running?.startsWith(name)) || running === image
+  if (digest === '') return { ...(isPinned ? kept : { spec }), unknown: image }
   // Ignores ARM variants, whose names vary too much to compare.
   const platforms = (found?.Platforms ?? []).map(({ architecture = '', os = '' }) => ({
     Architecture: architecture.toLowerCase() === 'arm' ? '' : architecture,
