@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { setImmediate } from 'node:timers/promises'
 import { make } from '../../src/api/codec/codec.ts'
 import { FakeClock } from '../../src/platform/clock/fake-clock.ts'
 import { MemoryLogger } from '../../src/platform/log/memory-logger.ts'
@@ -15,7 +16,11 @@ test('the ingress network is confirmed when the proxy serves it, and other netwo
       removeOverlay: async networkId => void applied.delete(networkId),
       overlayRevisions: () => applied,
     },
-    proxy: { apply: () => new Promise(resolve => (serve = resolve)), stop: async () => {} },
+    proxy: {
+      apply: ({ revision }) =>
+        revision === 7 ? Promise.reject(new Error('not loaded')) : new Promise(resolve => (serve = resolve)),
+      stop: async () => {},
+    },
     clock: new FakeClock(),
     logger: new MemoryLogger(),
   })
@@ -34,6 +39,10 @@ test('the ingress network is confirmed when the proxy serves it, and other netwo
     )
     serve()
     await until(() => programmer.revisions().get('mesh') === 5)
+    programmer.put(make('NetworkTable', { ...ingress, revision: 7 }))
+    await until(() => applied.get('mesh') === 7)
+    await setImmediate()
+    assert.equal(programmer.revisions().get('mesh'), 5, 'a table that the proxy has failed to load')
   } finally {
     serve()
     await programmer[Symbol.asyncDispose]()

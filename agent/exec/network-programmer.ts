@@ -37,6 +37,7 @@ export class NetworkProgrammer implements AsyncDisposable {
   readonly #unserved = new WorkQueue<string>()
   /** The ingress network, and the revision that the proxy serves. */
   #served: { readonly networkId: string; readonly revision: number } | undefined
+  #isRouting = false
 
   constructor(options: {
     readonly engine: OverlayNetworks
@@ -160,12 +161,15 @@ export class NetworkProgrammer implements AsyncDisposable {
     try {
       if (table.httpIngress === undefined) await this.#proxy?.stop()
       else await this.#proxy?.apply(table, this.#secrets)
+      this.#isRouting = table.httpIngress !== undefined
       // Unless a newer table has failed meanwhile, or the network is to be removed.
       if (this.#wanted.get(table.networkId) === table && !this.#failures.has(table.networkId))
         this.#succeeded(table.networkId)
     } catch (err) {
       this.#logger.warn('the HTTP ingress does not serve its newest routes, will try again', { err })
       this.#retry(table.networkId)
+      // The proxy may still route by its last table, so the managers must not take this one as applied.
+      if (this.#isRouting) return
     }
     this.#served = { networkId: table.networkId, revision: table.revision }
     for (const watcher of this.#watchers) watcher()
