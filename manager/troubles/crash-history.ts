@@ -73,7 +73,7 @@ export class CrashHistory {
     const added = task.restart?.byUpdate === true ? 0 : 1
     slots.set(
       slot,
-      before !== undefined && lifetimeMs <= LIFETIME_MAX_MS
+      before !== undefined && lifetimeMs <= LIFETIME_MAX_MS && !hasRecovered(before, atMs)
         ? { count: before.count + added, firstMs: before.firstMs, last: task, lifetimeMs }
         : { count: 1, firstMs: atMs, last: task, lifetimeMs: 0 },
     )
@@ -93,9 +93,18 @@ export class CrashHistory {
 }
 
 export function isLooping(crashes: CrashSeries, nowMs: number): boolean {
-  const { count, firstMs, last, lifetimeMs } = crashes
+  const { count, firstMs, last } = crashes
   if (count < CRASHES_MIN || endedMs(last) - firstMs < SERIES_MIN_MS) return false
-  return nowMs < restartMs(crashes) + Math.max(RECOVERY_UPTIME_MIN_MS, 2 * lifetimeMs)
+  return nowMs < recoveryMs(crashes)
+}
+
+/** Whether the series was a crash loop, and that has ended. One more crash must not revive it. */
+function hasRecovered(crashes: CrashSeries, nowMs: number): boolean {
+  return crashes.count >= CRASHES_MIN && nowMs >= recoveryMs(crashes)
+}
+
+function recoveryMs(crashes: CrashSeries): number {
+  return restartMs(crashes) + Math.max(RECOVERY_UPTIME_MIN_MS, 2 * crashes.lifetimeMs)
 }
 
 /** Whether the slot's current task has clearly outlived its predecessor, although the crash loop is not over yet. */
