@@ -16,6 +16,7 @@ import { ConstraintEnforcer } from './orchestrator/constraint-enforcer.ts'
 import { resumeTasks } from './orchestrator/resume-tasks.ts'
 import { ServiceReconciler } from './orchestrator/service-reconciler.ts'
 import { TaskReaper } from './orchestrator/task-reaper.ts'
+import { StackReconciler } from './stack/stack-reconciler.ts'
 import type { Reconciler } from './store/reconciler.ts'
 import { NO_INVENTORIES, type VolumeInventories } from './store/volume-inventories.ts'
 import { TaskAccessBroker } from './task-access/task-access-broker.ts'
@@ -25,7 +26,6 @@ import { ScheduleReconciler } from './schedule/schedule-reconciler.ts'
 import { Rebalancer } from './scheduler/rebalancer.ts'
 import { RootRotation } from './root-rotation.ts'
 import { Scheduler } from './scheduler/scheduler.ts'
-import { RevisionRecorder } from './stack/revision-recorder.ts'
 import type { ProblemMonitor } from './troubles/problem-monitor.ts'
 
 /** Dependencies of the leader's loops and services. */
@@ -119,7 +119,7 @@ function coreReconcilers({ random, store }: LeaderComponents): readonly Reconcil
     new ScheduleReconciler(),
     new Rebalancer(),
     new VersionReaper(),
-    new RevisionRecorder(),
+    new StackReconciler({ store, createId: () => createId(random) }),
   ]
 }
 

@@ -140,6 +140,7 @@ export class ReconcileLoop implements AsyncDisposable {
         const decision = this.#reconciler.decide(tx, key, nowMs)
         writes += decision.writes.length
         applyWrites(tx, decision.writes)
+        decision.change?.(tx)
         outcomes.push({ key, wakeAtMs: decision.wakeAtMs })
         if (this.#clock.monotonicMs() - beganMs >= BUSY_MAX_MS) break
       }

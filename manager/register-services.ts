@@ -124,6 +124,13 @@ function registerControl(server: Server, services: ManagerServices, turn: Turn):
     }),
   )
   server.handle(
+    CONTROL_RPC.forecastNodes,
+    unaryHandler(async request => {
+      await turn()
+      return services.stacks.forecastNodes(request, inventoriesOf(gate))
+    }),
+  )
+  server.handle(
     CONTROL_RPC.watch,
     streamHandler((request, { signal }) => control.watch(request, signal)),
   )
@@ -143,7 +150,7 @@ function registerStacks(server: Server, services: ManagerServices, turn: Turn): 
   )
   server.handle(
     STACKS_RPC.reportRollout,
-    unaryHandler((request, context) => services.stacks.reportRollout(request, cancellationOf(context))),
+    unaryHandler(request => services.stacks.reportRollout(request)),
   )
   server.handle(
     STACKS_RPC.remove,

@@ -24,6 +24,7 @@ const POLICIES: Readonly<Record<string, RpcPolicy>> = {
   'Control/Get': { callers: 'manager', answeredBy: 'leader', withoutLeader: 'stale', isRead: true },
   'Control/List': { callers: 'manager', answeredBy: 'leader', withoutLeader: 'stale', isRead: true },
   'Control/ListServiceStatuses': { callers: 'manager', answeredBy: 'leader', withoutLeader: 'stale', isRead: true },
+  'Control/ForecastNodes': { callers: 'manager', answeredBy: 'leader', withoutLeader: 'stale', isRead: true },
   'Control/ExplainPlacement': { callers: 'manager', answeredBy: 'leader', withoutLeader: 'stale', isRead: true },
   'Control/Watch': { callers: 'manager', answeredBy: 'leader', isRead: true },
   'Control/*': { callers: 'manager', answeredBy: 'leader' },

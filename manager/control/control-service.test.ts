@@ -238,7 +238,7 @@ test('an update keeps one previous spec, and forgets the status of the last upda
   assert.equal(after.updateStatus, undefined)
 })
 
-test('an update without a change is confirmed, not written, and keeps the previous spec for a rollback', async () => {
+test('an update without a change raises the version, and keeps the previous spec for a rollback', async () => {
   let confirmed = 0
   const { control, store } = await setUp([{ service: { id: 's1', spec: serviceSpec() } }], undefined, async () => {
     confirmed += 1
@@ -248,10 +248,9 @@ test('an update without a change is confirmed, not written, and keeps the previo
   assert.equal(confirmed, 0, 'the write shows that this manager leads')
   const before = stored(store)
   const { object } = await control.update(updateOf(before, wider), SIGNAL)
-  assert.deepEqual(object?.service, before)
-  assert.equal(stored(store), before)
+  assert.deepEqual(object?.service, { ...before, meta: { ...before.meta, version: (before.meta?.version ?? 0) + 1 } })
   assert.equal(confirmed, 1)
-  await control.update({ ...updateOf(before), rollback: true }, SIGNAL)
+  await control.update({ ...updateOf(stored(store)), rollback: true }, SIGNAL)
   assert.equal(stored(store).spec?.replicated?.replicas, 1)
 })
 

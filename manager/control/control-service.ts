@@ -23,6 +23,7 @@ import { ShoalError } from '../../src/base/errors.ts'
 import { createId } from '../../src/base/ids.ts'
 import type { Random } from '../../src/base/random.ts'
 import type { SecurePost } from '../../src/base/secure-post.ts'
+import { endingRevision } from './revision-outcome.ts'
 import { adjustedSpec } from '../store/admission-hooks.ts'
 import type { ObjectKind, ObjectStore, StoreTx } from '../store/object-store.ts'
 import { refuseWaitingForItself } from '../start-order/dependencies.ts'
@@ -126,11 +127,11 @@ export class ControlService {
 
   async update(request: UpdateObjectRequest, signal: Cancellation): Promise<UpdateObjectResponse> {
     checkTarget(this.#deps.store.view(), request.deployer, request.kind, request.id)
-    const { id, isWritten } = await withSameSpec(this.#deps.store, request, wanted => this.#update(wanted, signal))
-    // Without a write, nothing else shows that this manager still led when it compared the specs.
-    if (!isWritten) await this.#deps.confirmRead(signal)
+    const { id, isChanged } = await withSameSpec(this.#deps.store, request, wanted => this.#update(wanted, signal))
+    // Without a change there may be no write to show that this manager still leads.
+    if (!isChanged) await this.#deps.confirmRead(signal)
     const object = this.#stored(request.kind, id)
-    const changed = isWritten ? object.service : undefined
+    const changed = isChanged ? object.service : undefined
     return {
       object,
       warnings:
@@ -149,14 +150,14 @@ export class ControlService {
   async #update(
     request: UpdateObjectRequest,
     signal: Cancellation,
-  ): Promise<{ readonly id: string; readonly isWritten: boolean }> {
+  ): Promise<{ readonly id: string; readonly isChanged: boolean }> {
     const { store, clock, random, membership, secrets } = this.#deps
     const nowMs = clock.nowMs()
     const newId = request.kind === 'secret' || request.kind === 'config' ? createId(random) : ''
     const plan = request.kind === 'cluster' ? await planRoot(store.view(), request, this.#deps) : undefined
-    let isWritten = true
+    let isChanged = true
     const change = (tx: StoreTx): string => {
-      isWritten = true
+      isChanged = true
       if (tx.claim(request.requestId ?? '', request.id) !== undefined) return request.id
       switch (request.kind) {
         case 'service': {
@@ -165,7 +166,9 @@ export class ControlService {
           const known = sharingProblems(tx, id)
           const asked = request.spec?.service
           const spec = asked === undefined ? request.spec : { service: adjustedSpec(tx, asked, service) }
-          isWritten = updateService(tx, { ...request, spec }, nowMs, this.#routes)
+          isChanged = endingRevision(tx, service, nowMs, () =>
+            updateService(tx, { ...request, spec }, nowMs, this.#routes),
+          )
           refuseWaitingForItself(tx, findObject(tx, 'service', id))
           refuseBadSharing(tx, id, known)
           return request.id
@@ -193,7 +196,7 @@ export class ControlService {
     }
     const asked = { deployer: request.deployer, services: [request.spec?.service] }
     const id = await store.update(tx => confine(tx, asked, change), signal)
-    return { id, isWritten }
+    return { id, isChanged }
   }
 
   async remove(request: RemoveObjectRequest, signal: Cancellation): Promise<RemoveObjectResponse> {

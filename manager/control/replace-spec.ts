@@ -3,17 +3,10 @@ import { awaitsApproval, hasUnfinishedUpdate } from '../../src/api/swarm/checked
 import type { UpdateObjectRequest } from '../../src/api/generated/control.ts'
 import { replicasOf, updateConfigOf } from '../../src/api/swarm/defaults.ts'
 import { haveSameTasks, lastGoodOf } from '../../src/api/swarm/last-good.ts'
-import type { Service, Task } from '../../src/api/generated/objects.ts'
+import type { Service } from '../../src/api/generated/objects.ts'
 import type { ServiceSpec } from '../../src/api/generated/specs.ts'
 import { stackOf } from '../../src/api/swarm/stack.ts'
-import {
-  hasFailedByItself,
-  isAtLeast,
-  isJobMode,
-  isTaskServing,
-  serviceMode,
-  stateOf,
-} from '../../src/api/swarm/task-state.ts'
+import { hasFailedByItself, isJobMode, isTaskServing, isUnplaced, serviceMode } from '../../src/api/swarm/task-state.ts'
 import { isSameData } from '../../src/base/same-data.ts'
 import type { StoreView } from '../store/object-store.ts'
 import { isUpToDate } from './is-up-to-date.ts'
@@ -47,33 +40,33 @@ type History = Pick<Service, 'previousSpec' | 'previousSpecVersion' | 'previousS
 /** The history of a service once `next` has replaced its present spec. */
 export function historyAfter(view: StoreView, service: Service, next: ServiceSpec | undefined, nowMs: number): History {
   const known = lastGoodOf(service)
-  if (isJobMode(serviceMode(service)) || (known === undefined && haveSameTasks(service.spec, next)))
-    return asPrevious(service, true)
+  if (isJobMode(serviceMode(service))) return asPrevious(service, true)
+  // Scaling and labels change no verdict.
+  if (known?.spec === undefined && haveSameTasks(service.spec, next)) return asPrevious(service, true)
   const { spec, specVersion } = service
   const isGood = hasRunWell(view, service, nowMs)
   return { ...asPrevious(service, isGood), lastGood: isGood ? { spec, specVersion } : (known ?? { specVersion: 0 }) }
 }
 
-/** Whether the present spec is one to return to. */
+/**
+ * Whether the present spec is one to return to. The orchestrator stores that, but clients stop waiting a moment before
+ * it does, and may deploy again at once.
+ */
 export function hasRunWell(view: StoreView, service: Service, nowMs: number): boolean {
-  const { state = 'none', allReplacedAtMs = 0, responses } = service.updateStatus ?? {}
   const lastGood = lastGoodOf(service)
-  // An update that completed without replicas leaves the last good spec in place.
-  if (lastGood === undefined ? state.endsWith('completed') : haveSameTasks(lastGood.spec, service.spec)) return true
-  const { monitorMs } = updateConfigOf(service.spec?.update)
+  // Version 0.3.0 and earlier store no verdict on a service's first version.
+  const isJudged = (service.rollout ?? service.updateStatus) !== undefined
+  if (lastGood === undefined ? isJudged : haveSameTasks(lastGood.spec, service.spec)) return true
   const tasks = view.tasksOfService(service.id).filter(task => isUpToDate(service, task, view.get('node', task.nodeId)))
+  const { monitorMs } = updateConfigOf(service.spec?.update)
   const isProven = tasks.some(task => isTaskServing(task) && (task.status?.appliedAtMs ?? 0) + monitorMs <= nowMs)
-  // A new service has had no update to judge it, so it counts as good unless its tasks fail or cannot start.
-  if (lastGood === undefined)
-    return isProven || !(tasks.some(hasFailedByItself) || (tasks.length > 0 && tasks.every(isStuck)))
-  // Clients stop waiting a moment before an update completes, and may deploy again at once.
+  const isSound = !tasks.some(hasFailedByItself)
+  if (lastGood === undefined) return isProven || (isSound && !tasks.some(isUnplaced))
+  // A first version has no rival, so it need not have served for long.
+  if (lastGood.spec === undefined && service.updateStatus === undefined) return isSound && tasks.some(isTaskServing)
+  const { state, allReplacedAtMs = 0, responses } = service.updateStatus ?? {}
   const hasErrors = responses !== undefined && responses.doubted + responses.failing.length > 0
   return state === 'updating' && allReplacedAtMs > 0 && isProven && !hasErrors
-}
-
-/** Whether the task has no node, and says why. */
-function isStuck(task: Task): boolean {
-  return !isAtLeast(stateOf(task), 'assigned') && (task.status?.err ?? '') !== ''
 }
 
 function asPrevious({ spec, specVersion }: Service, isGood: boolean): History {

@@ -2,18 +2,18 @@ import { isDeepStrictEqual } from 'node:util'
 import { make } from '../../src/api/codec/codec.ts'
 import type { UpdateObjectRequest } from '../../src/api/generated/control.ts'
 import { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
-import { withLastGoodSpec } from '../../src/api/swarm/last-good.ts'
+import { withLastGoodSpec, withNewestLogin } from '../../src/api/swarm/last-good.ts'
 import type { Service } from '../../src/api/generated/objects.ts'
 import type { ServiceSpec } from '../../src/api/generated/specs.ts'
 import { isJobMode, serviceMode } from '../../src/api/swarm/task-state.ts'
 import { isJobSpec, validateServiceSpec } from '../../src/api/swarm/validate-service-spec.ts'
 import { asksToFollow } from '../../src/api/swarm/volume/sticky-mounts.ts'
 import { ShoalError } from '../../src/base/errors.ts'
-import { noteReplacement } from './unproven-revisions.ts'
 import type { StoreTx } from '../store/object-store.ts'
 import { startScaling } from '../autoscale/scaled-service.ts'
 import { runIfForced, tendSchedule } from '../schedule/tend-schedule.ts'
 import { hasNewOrder } from '../start-order/dependencies.ts'
+import { runningOutcome } from '../store/rollout.ts'
 import type { PlannedServices } from './check-http-routes.ts'
 import { checkRollback, checkSpec } from './check-spec.ts'
 import { findObject } from '../store/find-object.ts'
@@ -48,15 +48,16 @@ export function createService(
     id,
     spec: checked,
     hasStickyVolumes: true,
-    ...(isJobSpec(spec) ? { jobStatus: { iteration: 0, lastExecutionMs: nowMs } } : {}),
+    rollout: runningOutcome(tx, nowMs),
+    ...(isJobSpec(spec) ? { jobStatus: { iteration: 0, lastExecutionMs: nowMs } } : { lastGood: {} }),
   })
   tx.create('service', startScaling(tendSchedule(tx, service, nowMs), undefined, nowMs))
 }
 
 /**
  * Replaces the spec (see replaceSpec), or rolls back to the previous or the last good one.
- * An update without a change writes nothing, so that a rollback still finds the last spec that differs.
- * @returns whether it wrote
+ * An update without a change only raises the version, so that a rollback still finds the last spec that differs.
+ * @returns whether it changed anything
  * @throws ShoalError `out-of-sequence` when `request.version` is not the service's; `no-previous-spec`, `no-good-spec`,
  * `not-supported`
  */
@@ -83,17 +84,19 @@ export function updateService(
     ...(hasNewOrder(changed) && { followedUntilMs: nowMs }),
     meta: { createdAtMs: 0, updatedAtMs: 0, ...service.meta, version: request.version },
   }
-  if (request.version === service.meta?.version && !isRollback && isSameService(service, next)) return false
-  noteReplacement(tx, service, next.spec, nowMs)
-  tx.update('service', next)
-  return true
+  const isSame = request.version === service.meta?.version && !isRollback && isSameService(service, next)
+  const isNewRollout = isRollback || next.specVersion !== service.specVersion
+  tx.update('service', isSame ? service : { ...next, ...(isNewRollout && { rollout: runningOutcome(tx, nowMs) }) })
+  return !isSame
 }
 
 function pauseUpdate(tx: StoreTx, service: Service, request: UpdateObjectRequest, nowMs: number): boolean {
   const updateStatus = pausedStatus(service, request.pauseUpdate === true, nowMs)
   if (updateStatus === service.updateStatus && request.version === service.meta?.version) return false
   const meta = { createdAtMs: 0, updatedAtMs: 0, ...service.meta, version: request.version }
-  tx.update('service', { ...service, updateStatus, meta })
+  // Resuming a failed update starts another attempt.
+  const isRetry = request.pauseUpdate === false && service.rollout?.state === 'failed' && !service.rollout.isRolledBack
+  tx.update('service', { ...service, updateStatus, meta, ...(isRetry && { rollout: runningOutcome(tx, nowMs) }) })
   return true
 }
 
@@ -148,7 +151,11 @@ function withPreviousSpec(service: Service): Service {
       `service ${service.id} does not have a previous spec`,
     )
   }
-  return { ...service, spec: service.previousSpec, specVersion: service.previousSpecVersion }
+  return {
+    ...service,
+    spec: withNewestLogin(service.previousSpec, service.spec),
+    specVersion: service.previousSpecVersion,
+  }
 }
 
 function withGoodSpec(service: Service): Service {

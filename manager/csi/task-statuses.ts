@@ -1,11 +1,11 @@
 import { make } from '../../src/api/codec/codec.ts'
 import type { ClusterVolume, Task, TaskStatus } from '../../src/api/generated/objects.ts'
-import { isTaskDesired, stateOf } from '../../src/api/swarm/task-state.ts'
+import { isStarted, isTaskDesired, stateOf } from '../../src/api/swarm/task-state.ts'
 import { describeHolder, nodePluginOf, volumeNameOf } from '../store/cluster-volume-users.ts'
 import type { StoreView } from '../store/object-store.ts'
 
 /**
- * The users of a volume whose status changes: all are rejected when it is drained or removed, so that the orchestrator
+ * The users of a volume whose status changes: all are evicted when it is drained or removed, so that the orchestrator
  * replaces them, and those that have not started show why they cannot get it.
  */
 export function changedTasks(
@@ -18,8 +18,18 @@ export function changedTasks(
     ...task,
     status: make('TaskStatus', { ...task.status, ...status }),
   })
-  const reject = (task: Task, err: string): Task =>
-    withStatus(task, { state: 'rejected', message: 'task rejected', err, timestampMs: nowMs, appliedAtMs: nowMs })
+  // A started task keeps its address and ports until it has stopped. No orchestrator would stop a one-off task.
+  const reject = (task: Task, err: string): Task | [] => {
+    if (task.eviction?.isUrgent === true) return []
+    if (isStarted(task) && task.serviceId !== '') return { ...task, eviction: { reason: err, isUrgent: true } }
+    return withStatus(task, {
+      state: 'rejected',
+      message: 'task rejected',
+      err,
+      timestampMs: nowMs,
+      appliedAtMs: nowMs,
+    })
+  }
   return users.filter(isTaskDesired).flatMap(task => {
     if (volume === undefined || volume.isRemoved) return reject(task, 'its cluster volume was removed')
     const prefix = `volume ${volumeNameOf(volume)} `

@@ -3,7 +3,6 @@ import type { Network, NetworkAttachment, Node, Service, Task } from '../../src/
 import type { NetworkAttachmentConfig } from '../../src/api/generated/specs.ts'
 import { holdUntilMs } from '../../src/api/swarm/http/held-requests.ts'
 import { readAffinityLabel } from '../../src/api/swarm/labels/affinity.ts'
-import { checksResponses } from '../../src/api/swarm/checked-update.ts'
 import { closesPorts } from '../../src/api/swarm/labels/closed-ports.ts'
 import { MTU_OPTION } from '../../src/api/swarm/defaults.ts'
 import { readEarlyNamesLabel } from '../../src/api/swarm/labels/early-names.ts'
@@ -18,6 +17,7 @@ import { hostnameOf } from '../../src/api/swarm/task-context.ts'
 import { isTaskDesired, isTaskLive, isTaskServing } from '../../src/api/swarm/task-state.ts'
 import { withoutMask } from '../../src/base/ip-address.ts'
 import type { StoreView } from '../store/object-store.ts'
+import { countedServices } from '../start-order/responders.ts'
 import { encryptionFor, networkEncryption } from './network-encryption.ts'
 import { groupOf, publicAliases, removedServices } from './service-groups.ts'
 import { withReach } from './service-reach.ts'
@@ -206,6 +206,7 @@ function servicesOf(
     if (endpoint.ready) known.push(endpoint)
   }
   const services: NetworkService[] = []
+  const counted = network.spec?.ingress === true ? countedServices(view, routes) : undefined
   const isThis = ({ target }: NetworkAttachmentConfig): boolean => target === network.id
   for (const service of view.list('service')) {
     const vip = service.endpoint?.virtualIps.find(candidate => candidate.networkId === network.id)
@@ -224,6 +225,7 @@ function servicesOf(
       reaches: [],
       httpLabels: {},
       ...(network.spec?.ingress === true && routingOf(view, service, routes, !backends.get(service.id)?.length)),
+      ...(counted?.has(service.id) && { countsResponses: true }),
       ...(vip?.address6 === undefined ? {} : { virtualIp6: withoutMask(vip.address6) }),
       backends6: (backends.get(service.id) ?? []).flatMap(({ address6 }) => address6 ?? []),
       ...groupOf(service.spec?.annotations),
@@ -264,7 +266,6 @@ function routingOf(
     ...(untilMs !== undefined && { holdUntilMs: untilMs }),
     httpLabels: Object.fromEntries(labels.filter(([name]) => /^(shoal\.http|traefik)\b/i.test(name))),
     routeTimes: times,
-    ...(checksResponses(service, routes.served(service, cluster)) && { countsResponses: true }),
     ...(takesFrom !== undefined && { takesRoutesFrom: takesFrom }),
   }
 }

@@ -92,6 +92,10 @@ export class NetworkTableCache {
     this.#entries.delete(networkId)
   }
 
+  #ingressIds(): string[] {
+    return [...this.#shared.values()].flatMap(({ ingress, networkId }) => (ingress ? networkId : []))
+  }
+
   #touchedBy(change: StoreChange): string[] {
     switch (change.kind) {
       case 'task':
@@ -105,6 +109,10 @@ export class NetworkTableCache {
           ...new Set([
             ...networksOfService(change.object),
             ...(change.old === undefined ? [] : networksOfService(change.old)),
+            // Its update may be judged by the routes of the services that depend on it.
+            ...(change.object.updateStatus?.state === change.old?.updateStatus?.state && change.action !== 'remove'
+              ? []
+              : this.#ingressIds()),
           ]),
         ]
       case 'cluster':

@@ -167,12 +167,14 @@ test('a spared task never runs beside an outdated successor, and yields to a cor
   assert.equal(desired(world), 'c running')
 })
 
-test('a spared task stops for a successor that has no room beside it', async () => {
+test('an update fails if the successor needs the place of a task whose node lacks the image', async () => {
   const world = await withoutImage()
   const status = { state: 'pending', err: 'no suitable node' } as const
-  await world.store.update(tx => tx.update('task', make('Task', { ...newest(world), status })))
+  const restart = { ...newest(world).restart, excludesPredecessor: true }
+  await world.store.update(tx => tx.update('task', make('Task', { ...newest(world), status, restart })))
   await world.settle()
-  assert.equal(desired(world), 'b ready')
+  assert.equal(desired(world), 'a running')
+  assert.equal(world.service().updateStatus?.message, 'update paused because n1 failed to pull b')
 })
 
 test('a resume tries a rejected task again that its policy does not restart', async () => {

@@ -50,3 +50,13 @@ function isFetching({ service }: ServicePlan, task: Task, node: Node): boolean {
   // While the leader changes, nodes are disconnected or unknown, and go on fetching.
   return node.status?.state !== 'down' && nextImagesOf(service, task, node).length > 0 && supports(node, 'early-pulls')
 }
+
+/** Whether the task's node has the image for a successor, which cannot pull it before it has the task's place. */
+export function nextImageOf(plan: ServicePlan, task: Task): 'present' | 'fetching' | 'missing' {
+  const { specVersion, updateStatus: status } = plan.service
+  const [node, fetched] = [plan.node(task.nodeId), task.status?.fetched]
+  // Resuming the update is the user's way to try regardless.
+  if (node === undefined || status?.failuresAcceptedAtMs !== undefined) return 'present'
+  if (fetched?.specVersion === specVersion) return fetched.hasImages ? 'present' : 'missing'
+  return isFetching(plan, task, node) ? 'fetching' : 'present'
+}

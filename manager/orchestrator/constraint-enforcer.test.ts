@@ -10,7 +10,7 @@ const task = (id: string, spec: Draft<TaskSpec>, rest: Draft<Task> = {}): Draft<
   task: { id, serviceId: 's', nodeId: 'n1', desiredState: 'running', status: { state: 'running' }, spec, ...rest },
 })
 
-async function rejectedBy(options: {
+async function evictedBy(options: {
   availability?: NodeAvailability
   service?: Draft<TaskSpec>
   tasks: Draft<StoreObject>[]
@@ -32,18 +32,18 @@ async function rejectedBy(options: {
   return new ConstraintEnforcer().decide(store.view(), 'n1', 5).writes.map(write => {
     assert(write.action === 'update' && write.kind === 'task')
     assert.deepEqual(
-      [write.object.status?.state, write.object.status?.message, write.object.status?.err],
-      ['rejected', 'task rejected by constraint enforcer', 'assigned node no longer meets constraints'],
+      [write.object.status?.state, write.object.eviction?.reason],
+      ['running', 'assigned node no longer meets constraints'],
     )
     return write.object.id
   })
 }
 
-test('tasks that no longer meet the constraints of their service are rejected', async () => {
+test('tasks that no longer meet the constraints of their service are evicted', async () => {
   const service = { placement: { constraints: ['node.labels.a==b'] } }
-  assert.deepEqual(await rejectedBy({ service, tasks: [task('t1', {})] }), ['t1'])
+  assert.deepEqual(await evictedBy({ service, tasks: [task('t1', {})] }), ['t1'])
   assert.deepEqual(
-    await rejectedBy({
+    await evictedBy({
       service,
       tasks: [task('t1', {}, { status: { state: 'failed' } }), task('t2', {}, { desiredState: 'shutdown' })],
     }),
@@ -51,17 +51,16 @@ test('tasks that no longer meet the constraints of their service are rejected', 
   )
 })
 
-test("tasks that no longer fit their node's resources are rejected, the others stay", async () => {
+test("tasks that no longer fit their node's resources are evicted, the others stay", async () => {
   const spec = { resources: { reservations: { nanoCpus: 1e9 } } }
-  assert.deepEqual(await rejectedBy({ tasks: [task('t1', spec), task('t2', spec), task('t3', spec)] }), ['t3'])
-  assert.deepEqual(
-    await rejectedBy({ tasks: [task('t1', {}, { genericResources: [{ kind: 'gpu', discrete: 2 }] })] }),
-    ['t1'],
-  )
+  assert.deepEqual(await evictedBy({ tasks: [task('t1', spec), task('t2', spec), task('t3', spec)] }), ['t3'])
+  assert.deepEqual(await evictedBy({ tasks: [task('t1', {}, { genericResources: [{ kind: 'gpu', discrete: 2 }] })] }), [
+    't1',
+  ])
 })
 
 test('the constraint enforcer leaves paused and drained nodes alone', async () => {
   const service = { placement: { constraints: ['node.labels.a==b'] } }
-  assert.deepEqual(await rejectedBy({ availability: 'drain', service, tasks: [task('t1', {})] }), [])
-  assert.deepEqual(await rejectedBy({ availability: 'pause', service, tasks: [task('t1', {})] }), [])
+  assert.deepEqual(await evictedBy({ availability: 'drain', service, tasks: [task('t1', {})] }), [])
+  assert.deepEqual(await evictedBy({ availability: 'pause', service, tasks: [task('t1', {})] }), [])
 })

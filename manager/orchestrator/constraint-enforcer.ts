@@ -4,15 +4,17 @@ import { lastGoodOf } from '../../src/api/swarm/last-good.ts'
 import type { Node, Service, Task } from '../../src/api/generated/objects.ts'
 import { isOneOff } from '../../src/api/swarm/one-off.ts'
 import type { GenericResource } from '../../src/api/generated/specs.ts'
-import { EVICTED, isTaskDesired, occupiesNode } from '../../src/api/swarm/task-state.ts'
+import { isTaskDesired, occupiesNode } from '../../src/api/swarm/task-state.ts'
 import { memoize } from '../../src/base/memoize.ts'
 import { concernsTasks } from '../store/node-changes.ts'
 import type { StoreChange, StoreView } from '../store/object-store.ts'
 import type { Decision, Reconciler } from '../store/reconciler.ts'
 import { WRITES_PER_DECISION_MAX } from './service-plan.ts'
 
+const MISFIT = { reason: 'assigned node no longer meets constraints', isUrgent: false }
+
 /**
- * Rejects tasks whose node no longer meets the service's constraints, reservations or generic resources, so that the
+ * Evicts tasks whose node no longer meets the service's constraints, reservations or generic resources, so that the
  * orchestrator replaces them elsewhere. Leaves paused and drained nodes alone. Key: a node id.
  */
 export class ConstraintEnforcer implements Reconciler {
@@ -23,48 +25,54 @@ export class ConstraintEnforcer implements Reconciler {
     if (node === undefined || (node.spec?.availability ?? 'active') !== 'active') return { writes: [] }
     const left = new NodeRoom(node)
     // The tasks of a service share their constraints.
-    const isAllowed = memoize((owner: Service | Task) => meetsConstraints(owner, node))
-    const misfits = view
+    const isAllowed = memoize((service: Service) =>
+      nodeMeetsConstraints(service.spec?.task?.placement?.constraints, node),
+    )
+    const fits = (task: Task): boolean => {
+      const service = view.get('service', task.serviceId)
+      return (
+        (service === undefined || isAllowed(service) || meetsConstraints(service, task, node)) && left.takeIfFits(task)
+      )
+    }
+    const changed = view
       .tasksOfNode(key)
-      .filter(task => occupiesNode(task) && isTaskDesired(task) && !isOneOff(task))
-      .filter(task => !isAllowed(view.get('service', task.serviceId) ?? task) || !left.takeIfFits(task))
-    const writes = misfits
+      .filter(task => occupiesNode(task) && isTaskDesired(task) && !isOneOff(task) && !task.eviction?.isUrgent)
+      .filter(task => fits(task) === (task.eviction !== undefined))
+      .map(({ eviction, ...task }): Task => (eviction === undefined ? { ...task, eviction: MISFIT } : task))
+    const writes = changed
       .slice(0, WRITES_PER_DECISION_MAX)
-      .map(task => ({ action: 'update', kind: 'task', object: rejected(task, nowMs) }) as const)
-    return misfits.length > writes.length ? { writes, wakeAtMs: nowMs } : { writes }
+      .map(object => ({ action: 'update', kind: 'task', object }) as const)
+    return changed.length > writes.length ? { writes, wakeAtMs: nowMs } : { writes }
   }
 
   *keys(view: StoreView): Iterable<string> {
     for (const node of view.list('node')) yield node.id
   }
 
-  *keysOf(change: StoreChange): Iterable<string> {
+  *keysOf(change: StoreChange, view: StoreView): Iterable<string> {
+    // A label may change while the scheduler places a task.
+    if (change.kind === 'task' && change.action === 'update' && change.object.nodeId !== change.old?.nodeId) {
+      const node = view.get('node', change.object.nodeId)
+      if (node !== undefined && !nodeMeetsConstraints(change.object.spec?.placement?.constraints, node)) yield node.id
+    }
+    // New constraints may let an evicted task stay.
+    if (
+      change.kind === 'service' &&
+      change.action === 'update' &&
+      change.object.specVersion !== change.old?.specVersion
+    )
+      for (const task of view.tasksOfService(change.object.id)) if (task.eviction !== undefined) yield task.nodeId
     if (change.kind === 'node' && change.action === 'update' && concernsTasks(change.object, change.old))
       yield change.object.id
   }
 }
 
-/** Until a new spec has run well, the constraints of the last good one suffice: the update moves the tasks safely. */
-function meetsConstraints(owner: Service | Task, node: Node): boolean {
-  if ('serviceId' in owner) return nodeMeetsConstraints(owner.spec?.placement?.constraints, node)
-  const good = lastGoodOf(owner)?.spec?.task
-  const specs = [owner.spec?.task, ...(good === undefined ? [] : [good])]
-  return specs.some(spec => nodeMeetsConstraints(spec?.placement?.constraints ?? [], node))
-}
-
-function rejected(task: Task, nowMs: number): Task {
-  const status = task.status ?? { hostPorts: [], leaving: false, appliedBy: '' }
-  return {
-    ...task,
-    status: {
-      ...status,
-      state: 'rejected',
-      timestampMs: nowMs,
-      appliedAtMs: nowMs,
-      message: EVICTED,
-      err: 'assigned node no longer meets constraints',
-    },
-  }
+/** Until a new spec has run well, the earlier constraints suffice: the update moves the tasks safely. */
+export function meetsConstraints(service: Service, task: Task, node: Node): boolean {
+  const good = lastGoodOf(service)
+  const isOfOtherSpec = good !== undefined && task.specVersion !== service.specVersion
+  const specs = [service.spec?.task, ...(isOfOtherSpec ? [good.spec?.task ?? task.spec, task.spec] : [])]
+  return specs.some(spec => nodeMeetsConstraints(spec?.placement?.constraints, node))
 }
 
 /** A node's remaining capacity while its tasks are counted in order of task id. */

@@ -1,13 +1,6 @@
 import type { EffectiveUpdateConfig } from '../../src/api/swarm/defaults.ts'
 import type { Task } from '../../src/api/generated/objects.ts'
-import {
-  hasFailedByItself,
-  isAtLeast,
-  isEvicted,
-  isTaskServing,
-  occupiesSlot,
-  stateOf,
-} from '../../src/api/swarm/task-state.ts'
+import { hasFailedByItself, isAtLeast, isTaskServing, occupiesSlot, stateOf } from '../../src/api/swarm/task-state.ts'
 import { dueToFailure } from '../../src/api/swarm/update-messages.ts'
 import type { ServicePlan } from './service-plan.ts'
 import type { Slot } from './slots.ts'
@@ -86,10 +79,9 @@ export function inheritedBy(plan: ServicePlan, split: readonly UpdateSlot[], own
     const own = slot.tasks.filter(({ id }) => ownIds.has(id))
     if (!own.every(wasStopped) || (isRollback && own.length === 0)) continue
     const before = plan.task(task.restart.predecessorId)
-    const isRetry = before !== undefined && (hasFailedByItself(before) || isEvicted(before)) && !plan.isDirty(before)
+    const isRetry = before !== undefined && hasFailedByItself(before) && !plan.isDirty(before)
     if (task.restart.byUpdate || isRetry || own.length > 0) waiting.push(task)
-    if (isRetry && !isEvicted(before) && (before.status?.appliedAtMs ?? 0) >= updateStatus.startedAtMs)
-      failed.push(before)
+    if (isRetry && (before.status?.appliedAtMs ?? 0) >= updateStatus.startedAtMs) failed.push(before)
   }
   const starting = isRollback ? [] : startingOnPausedNodes(plan)
   return { waiting: [...waiting, ...starting.filter(({ id }) => !ownIds.has(id))], failed }

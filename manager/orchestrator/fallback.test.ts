@@ -75,11 +75,11 @@ test('a version that crashes after two seconds costs a stop-first update one rep
   assert.equal(stateOfUpdate(world), 'paused')
 })
 
-test('start-first gives all traffic to the new version at once, and keeps one old task on standby', async () => {
+test('start-first gives all traffic to the new version at once, and keeps further old tasks on standby', async () => {
   const world = await running({ replicated: { replicas: 3 }, update: { order: 'start-first', parallelism: 1 } })
   await world.updateService(withImage('b'))
   await world.run()
-  assert.deepEqual([serving(world), good(world).length], ['b b b', 1])
+  assert.deepEqual([serving(world), good(world).length], ['b b b', 2])
   assert.equal(serviceStatusOf(world.store.view(), 's').runningTasks, 3)
   await world.advance(5_000)
   assert.deepEqual([good(world).length, stateOfUpdate(world), world.service().lastGood], [0, 'completed', undefined])
@@ -114,7 +114,7 @@ test('a failure counts before a proof that comes in the same moment', async () =
   world.nowMs += 5_000
   await world.fail(world.live().find(task => imageOf(task) === 'b'))
   await world.run()
-  assert.deepEqual([good(world).length, stateOfUpdate(world)], [1, 'paused'])
+  assert.deepEqual([good(world).length, stateOfUpdate(world)], [2, 'paused'])
 })
 
 test('a failure ratio of 1 replaces all replicas at once, but does not call a failed update completed', async () => {
@@ -251,7 +251,7 @@ test('the constraints of a failed version do not evict the good one', async () =
   await play(world, 2_000)
   for (const id of NODES) await world.setNode(id, { availability: 'active' })
   await world.settle()
-  assert.equal(serving(world), 'a a')
+  assert.equal(serving(world), 'a a a')
 })
 
 function pick<T>(random: Random, values: readonly T[]): T {

@@ -1,7 +1,6 @@
 /**
  * The safety rule of updates: the last healthy task of the old version keeps running until the new version has proved
- * itself, which it has once one of its tasks has served for the monitor period. Updates, rollbacks, scaling and drains
- * all ask Fallback before they stop a healthy task (D-884).
+ * itself, which it has once one of its tasks has served for the monitor period. StopGate enforces it (D-884).
  */
 import { hasFailedUpdate } from '../../src/api/swarm/checked-update.ts'
 import { lastGoodOf } from '../../src/api/swarm/last-good.ts'
@@ -27,13 +26,17 @@ const REPORT_MS = 2_000
 
 /** The tasks that the service could fall back on. There are none once the new version has proved itself. */
 export class Fallback {
+  /** There are outdated tasks, and the new version has not proved itself. */
+  readonly isNeeded: boolean
   readonly #plan: ServicePlan
   readonly #ids: ReadonlySet<string>
   readonly #tasks: readonly Task[]
 
   constructor(plan: ServicePlan) {
     this.#plan = plan
-    this.#tasks = fallbackTasks(plan)
+    const old = neededOldTasks(plan)
+    this.isNeeded = old.length > 0
+    this.#tasks = fallbackTasks(plan, old)
     this.#ids = new Set(this.#tasks.map(({ id }) => id))
   }
 
@@ -41,21 +44,21 @@ export class Fallback {
     return this.#ids.has(task.id)
   }
 
-  /** False for the last of these tasks that the plan has not stopped. A restarting task is no substitute for it. */
-  mayStop(task: Task): boolean {
+  /**
+   * False for the last of these tasks that the plan has not stopped. A restarting task is no substitute for it.
+   * @param outgoing the ids of tasks that are about to stop
+   */
+  mayStop(task: Task, outgoing?: ReadonlySet<string>): boolean {
     const isSubstitute = (other: Task): boolean =>
       other.id !== task.id &&
+      outgoing?.has(other.id) !== true &&
       isTaskHealthy(other) === isTaskHealthy(task) &&
       occupiesSlot(this.#plan.task(other.id) ?? other)
     return !this.has(task) || this.#tasks.findLast(isSubstitute) !== undefined
   }
 }
 
-/**
- * The healthy outdated tasks of the last good spec. If there are none: those of other specs, preferably ones that have
- * proved themselves, and the tasks of the last good spec that are restarting.
- */
-function fallbackTasks(plan: ServicePlan): readonly Task[] {
+function neededOldTasks(plan: ServicePlan): readonly Task[] {
   const config = configOf(plan.service)
   // A ratio of 1 is the user's way to say that the update is to reach all replicas regardless.
   if (config.maxFailureRatio >= 1) return []
@@ -66,6 +69,15 @@ function fallbackTasks(plan: ServicePlan): readonly Task[] {
   const isTrusted =
     !hasFailedUpdate(plan.service) && !hasDoubtedTasks(plan) && awaitedResponses(plan, config) === undefined
   if (isTrusted && tasks.some(task => !plan.isDirty(task) && hasProvedItself(plan, task, config.monitorMs))) return []
+  return old
+}
+
+/**
+ * The healthy outdated tasks of the last good spec. If there are none: those of other specs, preferably ones that have
+ * proved themselves, and the tasks of the last good spec that are restarting.
+ */
+function fallbackTasks(plan: ServicePlan, old: readonly Task[]): readonly Task[] {
+  const config = configOf(plan.service)
   const good = old.filter(task => hasLastGoodSpec(plan, task))
   if (good.some(isTaskHealthy)) return good.filter(isTaskHealthy)
   const healthy = old.filter(isTaskHealthy)
@@ -107,12 +119,9 @@ export function hasProvedItself(plan: ServicePlan, task: Task, monitorMs: number
   }
   if (!occupiesSlot(task) || !isTaskServing(task) || failingTasks(plan).some(({ taskId }) => taskId === task.id))
     return false
-  // A task that has outlasted the failed update needs no further proof for the rollback.
-  if (isSurvivor && hasLastGoodSpec(plan, task)) return true
   const servesSinceMs = task.restart?.runningAtMs || (task.status?.appliedAtMs ?? 0)
   const atMs = Math.max(servesSinceMs + monitorMs, reportsSinceMs(plan, task) + REPORT_MS)
-  if (atMs > plan.nowMs) plan.wakeAt(atMs)
-  return atMs <= plan.nowMs
+  return !plan.waitsUntil(atMs)
 }
 
 /**

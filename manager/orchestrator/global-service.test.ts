@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
+import { make } from '../../src/api/codec/codec.ts'
 import { stateOf } from '../../src/api/swarm/task-state.ts'
 import { nodeDraft, serviceDraft, TaskWorld, withImage } from '../../test/support/task-world.ts'
 
@@ -85,13 +86,30 @@ test('a node that is paused after its old task was told to stop still starts the
   await world.run()
   await world.updateService(withImage('b'))
   await world.settle()
-  const [successor] = world.live()
+  const successor = world.live().at(-1)
   assert(successor?.desiredState === 'ready')
   await world.put(successor, 'ready')
+  await world.settle()
   await world.setNode('n1', { availability: 'pause' })
   await world.run()
   assert.deepEqual(
     world.live().map(task => [task.spec?.container?.image, task.status?.state]),
     [['b', 'running']],
   )
+})
+
+test('an update whose constraints no node meets fails, and stops no task', async () => {
+  const world = await TaskWorld.create([nodeDraft('n1'), nodeDraft('n2'), serviceDraft({ global: {} })])
+  const constrain = async (constraint: string): Promise<void> => {
+    await world.updateService(spec =>
+      make('ServiceSpec', { ...spec, task: { ...spec.task, placement: { constraints: [constraint] } } }),
+    )
+    await world.advance(60_000)
+  }
+  await world.advance(60_000)
+  await constrain('node.hostname==typo')
+  assert.equal(world.places(), 'n1 running, n2 running')
+  assert.equal(world.service().updateStatus?.message, 'update paused because no active node meets its constraints')
+  await constrain('node.hostname==n2')
+  assert.equal(world.places(), 'n2 running')
 })

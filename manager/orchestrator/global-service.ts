@@ -1,13 +1,18 @@
 import { compileConstraints } from '../../src/api/swarm/constraint.ts'
 import type { Node, Service } from '../../src/api/generated/objects.ts'
+import { hasRuns } from '../../src/api/swarm/service-lifetime.ts'
+import { isTaskHealthy } from '../../src/api/swarm/task-state.ts'
+import { meetsConstraints } from './constraint-enforcer.ts'
 import { newTask } from './new-task.ts'
-import { isNodeLost } from './node-fitness.ts'
+import { isNodeLost, isNodeOpen } from './node-fitness.ts'
 import { templateForNewSlot } from './replacement-template.ts'
 import type { ServicePlan } from './service-plan.ts'
 import { releaseTask } from './restart-task.ts'
 import { slotFate, tendSlot } from './slot-restarts.ts'
 import type { Slot } from './slots.ts'
-import { isScheduledRun, updateSlots } from './updater.ts'
+import { followsStop } from './stop-gate.ts'
+import { isScheduledRun } from './update-config.ts'
+import { updateSlots } from './updater.ts'
 
 /**
  * Reconciles a global service: one task on each node that is neither lost nor excluded by constraints. Paused nodes
@@ -16,13 +21,17 @@ import { isScheduledRun, updateSlots } from './updater.ts'
 export function reconcileGlobal(plan: ServicePlan): void {
   const isMet = compileConstraints(plan.service.spec?.task?.placement?.constraints)
   const nodes = new Map(plan.nodes().map(node => [node.id, node]))
+  let excluded = 0
   for (const slot of plan.slots('node')) {
     if (plan.isFull) return
-    tendNodeSlot(plan, slot, nodes.get(slot.nodeId), isMet)
+    const node = nodes.get(slot.nodeId)
+    const isKept = node !== undefined && !isMet(node) && keepsExcludedNode(plan, slot, node)
+    if (isKept) excluded++
+    tendNodeSlot(plan, slot, node, each => isKept || isMet(each))
   }
   const slots = plan.slots('node')
   const occupied = new Set(slots.filter(slot => slotFate(plan, slot) !== 'dead').map(slot => slot.nodeId))
-  const open = [...nodes.values()].filter(node => isOpen(node) && isMet(node))
+  const open = [...nodes.values()].filter(node => isNodeOpen(node) && isMet(node))
   const template = templateForNewSlot(plan)
   for (const node of open) {
     if (plan.isFull) return
@@ -35,20 +44,27 @@ export function reconcileGlobal(plan: ServicePlan): void {
   updateSlots(
     plan,
     plan.slots('node').filter(slot => openIds.has(slot.nodeId)),
-    { isImmediate },
+    { isImmediate, excluded },
   )
 }
 
-function isOpen(node: Node): boolean {
-  return !isNodeLost(node) && node.spec?.availability !== 'pause'
+/** Whether a node that new constraints exclude keeps its task, because the new version has not proved itself yet. */
+function keepsExcludedNode(plan: ServicePlan, slot: Slot, node: Node): boolean {
+  const { service } = plan
+  if (isNodeLost(node) || hasRuns(service) || service.updateStatus?.failuresAcceptedAtMs !== undefined) return false
+  return slot.live.some(task => meetsConstraints(service, task, node)) && plan.fallback.isNeeded
 }
 
 function tendNodeSlot(plan: ServicePlan, slot: Slot, node: Node | undefined, isMet: (node: Node) => boolean): void {
   if (node === undefined) for (const task of slot.tasks) plan.remove(task)
-  else if (isNodeLost(node) || !isMet(node)) for (const task of slot.live) plan.desire(task, 'shutdown')
-  else if (isOpen(node)) tendSlot(plan, slot)
-  // A replacement that the node got before its pause still starts, since its predecessor has been stopped for it.
-  else for (const task of slot.live) releaseTask(plan, task, slot)
+  else if (isNodeLost(node) || !isMet(node)) for (const task of slot.live) plan.gate.stopNow(task)
+  else if (isNodeOpen(node)) tendSlot(plan, slot)
+  else
+    for (const task of slot.live) {
+      // A replacement that the node got before its pause starts only if its predecessor has been stopped for it.
+      if (followsStop(task) && !isTaskHealthy(task) && slot.live.some(isTaskHealthy)) plan.gate.stopNow(task)
+      else releaseTask(plan, task, slot)
+    }
 }
 
 function addTask(plan: ServicePlan, service: Service, node: Node): void {

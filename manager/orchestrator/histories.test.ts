@@ -118,7 +118,7 @@ function checkSafety({ world, order }: History): void {
   }
   for (const [slot, tasks] of bySlot) {
     assert(
-      tasks.length <= (order === 'start-first' ? 2 : 1),
+      tasks.length <= 2 && (order === 'start-first' || tasks.filter(task => task.desiredState !== 'ready').length <= 1),
       `slot ${slot} has ${tasks.map(task => `${task.id} ${stateOf(task)}/${task.desiredState}`).join(', ')}`,
     )
   }

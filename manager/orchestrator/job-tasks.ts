@@ -1,5 +1,6 @@
 import type { Task } from '../../src/api/generated/objects.ts'
-import { hasStopped, stateOf } from '../../src/api/swarm/task-state.ts'
+import { stateOf } from '../../src/api/swarm/task-state.ts'
+import { cancelLeaving } from './leave-node.ts'
 import { isHeldBack, needsRestart, releaseTask, restartTask } from './restart-task.ts'
 import type { ServicePlan } from './service-plan.ts'
 import type { Slot } from './slots.ts'
@@ -12,9 +13,7 @@ export function retireOldIterations(plan: ServicePlan): number {
   const iteration = plan.service.jobStatus?.iteration ?? 0
   for (const task of plan.tasks()) {
     if (plan.isFull) break
-    if (task.jobIteration === iteration) continue
-    if (hasStopped(task)) plan.remove(task)
-    else plan.desire(task, 'remove')
+    if (task.jobIteration !== iteration) plan.gate.removeNow([task])
   }
   return iteration
 }
@@ -25,6 +24,8 @@ export function retireOldIterations(plan: ServicePlan): number {
  */
 export function tendJobTask(plan: ServicePlan, task: Task, slot: Slot): void {
   if (stateOf(task) === 'complete') return
-  if (!needsRestart(plan, task)) releaseTask(plan, task, slot)
-  else if (!isHeldBack(plan, task)) restartTask(plan, task, slot)
+  if (!needsRestart(plan, task)) {
+    cancelLeaving(plan, task, slot)
+    releaseTask(plan, task, slot)
+  } else if (!isHeldBack(plan, task)) restartTask(plan, task, slot)
 }

@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
-import type { Draft } from '../../src/api/codec/codec.ts'
+import { make, type Draft } from '../../src/api/codec/codec.ts'
+import type { Task } from '../../src/api/generated/objects.ts'
 import type { ServiceSpec } from '../../src/api/generated/specs.ts'
-import { stateOf } from '../../src/api/swarm/task-state.ts'
-import { nodeDraft, serviceDraft, TaskWorld } from '../../test/support/task-world.ts'
+import { isTaskServing, stateOf } from '../../src/api/swarm/task-state.ts'
+import { nodeDraft, serviceDraft, TaskWorld, withImage } from '../../test/support/task-world.ts'
 
 const START_FIRST = { parallelism: 1, order: 'start-first' } as const
 
@@ -77,4 +78,42 @@ test('a drained node that is activated again keeps its task', async () => {
     world.live().map(({ id }) => id),
     before,
   )
+})
+
+test('a drain stops one stop-first replica at a time, and only once its successor has a node', async () => {
+  const world = await onOneNode({ replicated: { replicas: 3 }, update: { parallelism: 1 } })
+  await world.setNode('n1', { availability: 'drain' })
+  await world.settle()
+  assert.equal(world.live().filter(isTaskServing).length, 3)
+  for (let steps = 0; steps < 20; steps++) {
+    await world.step()
+    await world.settle()
+    assert(world.live().filter(isTaskServing).length >= 2, world.places())
+  }
+  assert.equal(world.places(), 'n2 running, n2 running, n2 running')
+})
+
+test('the only replica outlasts an update whose task finds no node', async () => {
+  const world = await onOneNode({ replicated: { replicas: 1 }, update: {} })
+  for (const node of ['n1', 'n2']) await world.setNode(node, { availability: 'pause' })
+  await world.updateService(withImage('b'))
+  await world.advance(3_600_000)
+  assert.deepEqual([world.places(), world.service().rollout?.state], ['n1 running', 'failed'])
+})
+
+test('a drain during an update without a place moves the old version', async () => {
+  const world = await onOneNode({ replicated: { replicas: 1 }, update: {} })
+  await world.advance(60_000)
+  await world.updateService(withImage('b'))
+  const isNew = (task: Task): boolean => task.spec?.container?.image === 'b'
+  for (let steps = 0; steps < 20; steps++) {
+    if (steps === 2) await world.setNode('n1', { availability: 'drain' })
+    await world.settle()
+    await world.step()
+    await world.store.update(tx => {
+      for (const task of world.live().filter(isNew))
+        tx.update('task', make('Task', { ...task, nodeId: '', status: { state: 'pending', err: 'no suitable node' } }))
+    })
+  }
+  assert.equal(world.places(), ' pending, n2 running')
 })

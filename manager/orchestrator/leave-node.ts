@@ -1,57 +1,88 @@
-import { DRAIN_HEALTH_LIMIT_MS, DRAIN_PLACE_LIMIT_MS } from '../../src/api/swarm/defaults.ts'
+/** Moves the tasks off a node that is drained, or that no longer suits them. */
 import type { Task } from '../../src/api/generated/objects.ts'
-import { isTaskHealthy, isTaskServing, serviceMode } from '../../src/api/swarm/task-state.ts'
+import { DRAIN_FINISH_LIMIT_MS, DRAIN_HEALTH_LIMIT_MS, DRAIN_PLACE_LIMIT_MS } from '../../src/api/swarm/defaults.ts'
+import {
+  hasFailedByItself,
+  isInitializing,
+  isStarted,
+  isTaskHealthy,
+  serviceMode,
+} from '../../src/api/swarm/task-state.ts'
 import { besideTask } from './new-task.ts'
 import { isNodeDead } from './node-fitness.ts'
 import { templateFor } from './replacement-template.ts'
 import { shouldRestart } from './restart-policy.ts'
 import type { ServicePlan } from './service-plan.ts'
-import type { Slot } from './slots.ts'
+import { youngest, type Slot } from './slots.ts'
 
-/**
- * Whether a serving task on a drained node stays until its replacement is healthy elsewhere: its service allows
- * start-first (D-881), and it has no sticky volume, which only one node may write.
- */
-export function isLeaving(plan: ServicePlan, task: Task, slot: Slot): boolean {
+/** Whether the task has to leave a node that still works. On a drained one, it stays while its volumes are copied. */
+function isDisplaced(plan: ServicePlan, task: Task): boolean {
   const node = plan.node(task.nodeId)
+  if (task.eviction === undefined && node?.spec?.availability !== 'drain') return false
+  if (isNodeDead(node) || task.eviction?.isUrgent === true) return false
+  const hold = plan.volumeHold(task)
+  return hold === undefined || (hold === 'stay' && task.eviction !== undefined)
+}
+
+/** Whether the task has to leave its node, and serves until a successor takes over. */
+export function isLeaving(plan: ServicePlan, task: Task, slot: Slot): boolean {
   return (
-    node?.spec?.availability === 'drain' &&
-    !isNodeDead(node) &&
-    task.volumes === undefined &&
-    plan.service.spec?.update?.order === 'start-first' &&
+    isDisplaced(plan, task) &&
     serviceMode(plan.service) === 'replicated' &&
     task.desiredState === 'running' &&
     isTaskHealthy(task) &&
+    !plan.isMigration &&
+    !mayFinish(plan, task) &&
     shouldRestart(task, slot.tasks, { isJob: false })
   )
 }
 
-/**
- * Takes the next step in replacing a task on a drained node. Guarantees: the task has one successor, started at once;
- * `task` is stopped when that is healthy, after DRAIN_PLACE_LIMIT_MS without a node for it, or after
- * DRAIN_HEALTH_LIMIT_MS. All state is in the tasks, so a new leader continues. A successor that fails is restarted by
- * its policy within these limits.
- */
-export function leaveNode(plan: ServicePlan, task: Task, successor: Task | undefined): void {
-  if (successor === undefined) {
-    plan.create(successorOf(plan, task))
-    plan.wakeAt(plan.nowMs + DRAIN_PLACE_LIMIT_MS)
-    return
-  }
-  const bornMs = successor.meta?.createdAtMs || plan.nowMs
-  const limitMs = Math.min(
-    (successor.restart?.besideSinceMs ?? bornMs) + DRAIN_HEALTH_LIMIT_MS,
-    successor.nodeId === '' ? bornMs + DRAIN_PLACE_LIMIT_MS : Infinity,
-  )
-  if (isTaskServing(successor) || limitMs <= plan.nowMs) plan.desire(task, 'shutdown')
-  else plan.wakeAt(limitMs)
+/** Whether a task that has to leave its node may first initialise its data, or see a migration through. */
+export function mayFinish(plan: ServicePlan, task: Task): boolean {
+  if (!isDisplaced(plan, task) || !isStarted(task)) return false
+  if (plan.isMigration) return plan.waitsUntil(leavingSinceMs(plan, task) + DRAIN_FINISH_LIMIT_MS)
+  // A server's own deadlines begin only afterwards, so this one counts from the start of the work.
+  const work = task.leavingSinceMs === undefined ? [task].filter(isInitializing).concat(plan.migrations) : []
+  return work.some(({ meta }) => plan.waitsUntil((meta?.createdAtMs ?? 0) + DRAIN_FINISH_LIMIT_MS))
 }
 
-function successorOf(plan: ServicePlan, task: Task): Task {
-  const { cluster, nowMs } = plan
+/**
+ * Takes the next step for a task that is leaving: gives it a successor, and stops it when the gate allows, or at its
+ * deadline. All state is in the tasks, so a new leader continues.
+ */
+export function leaveNode(plan: ServicePlan, task: Task, slot: Slot, successor: Task | undefined): void {
+  const sinceMs = leavingSinceMs(plan, task)
+  if (successor !== undefined && plan.gate.stopFor(task, successor)) return
+  const last = youngest(slot)
+  const isGivenUp = last?.restart?.besideSinceMs === sinceMs && hasFailedByItself(last)
+  if (successor === undefined && !isGivenUp) plan.create(successorOf(plan, task, sinceMs))
+  const hasPlace = successor !== undefined && (successor.nodeId !== '' || successor.restart?.excludesPredecessor)
+  const placeLimitMs = Math.max(sinceMs, successor?.meta?.createdAtMs || plan.nowMs) + DRAIN_PLACE_LIMIT_MS
+  if (!plan.waitsUntil(Math.min(sinceMs + DRAIN_HEALTH_LIMIT_MS, hasPlace ? Infinity : placeLimitMs)))
+    plan.gate.stopNow(task)
+}
+
+/** Lets a task stay whose node suits it again, and drops its successor. */
+export function cancelLeaving(plan: ServicePlan, task: Task, slot: Slot): void {
+  const { leavingSinceMs: sinceMs, ...staying } = task
+  if (sinceMs === undefined || isDisplaced(plan, task)) return
+  plan.update(staying)
+  for (const other of slot.live) if (other.restart?.besideSinceMs === sinceMs) plan.gate.stopNow(other)
+}
+
+/** Stores the time at the first call. */
+function leavingSinceMs(plan: ServicePlan, given: Task): number {
+  const task = plan.task(given.id) ?? given
+  if (task.leavingSinceMs === undefined) plan.update({ ...task, leavingSinceMs: plan.nowMs })
+  return task.leavingSinceMs ?? plan.nowMs
+}
+
+function successorOf(plan: ServicePlan, task: Task, besideSinceMs: number): Task {
+  const { cluster, nowMs, service } = plan
+  const waitForPredecessor = service.spec?.update?.order !== 'start-first' || task.volumes !== undefined
   return besideTask(
     task,
     { id: plan.createId(), service: templateFor(plan, task), cluster, nowMs, nodeId: '' },
-    { besideSinceMs: plan.nowMs },
+    { besideSinceMs, waitForPredecessor },
   )
 }

@@ -1,10 +1,9 @@
 import type { Task } from '../../src/api/generated/objects.ts'
 import { isTaskServing, isTerminal, stateOf } from '../../src/api/swarm/task-state.ts'
 import { besideTask } from './new-task.ts'
-import { isNodeLost } from './node-fitness.ts'
+import { isNodeDead, isNodeLost } from './node-fitness.ts'
 import type { ServicePlan } from './service-plan.ts'
 import type { Slot } from './slots.ts'
-import { isTaskDirty } from './task-dirty.ts'
 
 /** Time that the new task must have been healthy before the old one stops. */
 const PROOF_MS = 5_000
@@ -26,10 +25,10 @@ export function isMoving(slot: Slot): boolean {
  */
 export function moveTask(plan: ServicePlan, slot: Slot): boolean {
   const old = slot.live.find(({ move }) => move !== undefined)
-  if (old?.move === undefined || isTerminal(stateOf(old)) || isNodeLost(plan.node(old.nodeId))) return false
+  if (old?.move === undefined || isTerminal(stateOf(old)) || isNodeDead(plan.node(old.nodeId))) return false
   // The slot's history may have the task of an earlier attempt.
   const made = slot.live.find(({ restart }) => restart?.moveReason !== undefined && restart.predecessorId === old.id)
-  const isOutdated = isTaskDirty(plan.service, old, plan.node(old.nodeId))
+  const isOutdated = plan.isDirty(old) || isNodeLost(plan.node(old.nodeId)) || old.eviction !== undefined
   if (made === undefined && !isOutdated) {
     plan.create(successorOf(plan, old, old.move))
     plan.wakeAt(plan.nowMs + PLACE_LIMIT_MS)
@@ -37,7 +36,7 @@ export function moveTask(plan: ServicePlan, slot: Slot): boolean {
   }
   const limitMs = made === undefined || isOutdated ? 0 : limitOf(plan, made)
   if (made === undefined || limitMs <= plan.nowMs) {
-    if (made !== undefined) plan.desire(made, 'shutdown')
+    if (made !== undefined) plan.gate.stopNow(made)
     const { move: _, ...staying } = plan.task(old.id) ?? old
     plan.update(staying)
     return true
@@ -51,7 +50,7 @@ export function moveTask(plan: ServicePlan, slot: Slot): boolean {
 /** Deadline of the new task; 0 when it has failed. */
 function limitOf(plan: ServicePlan, made: Task): number {
   const isOver = isTerminal(stateOf(made)) || made.desiredState !== 'running' || made.status?.leaving === true
-  if (isOver || isNodeLost(plan.node(made.nodeId))) return 0
+  if (isOver || isNodeLost(plan.node(made.nodeId)) || made.eviction !== undefined) return 0
   if (isTaskServing(made)) return Infinity
   const isPlaced = stateOf(made) !== 'new' && stateOf(made) !== 'pending'
   return (made.meta?.createdAtMs || plan.nowMs) + (isPlaced ? HEALTH_LIMIT_MS : PLACE_LIMIT_MS)
@@ -60,7 +59,7 @@ function limitOf(plan: ServicePlan, made: Task): number {
 function takeOver(plan: ServicePlan, old: Task, made: Task): void {
   // A task made for a move without this time did not replace the old one.
   if (made.restart !== undefined) plan.update({ ...made, restart: { ...made.restart, runningAtMs: plan.nowMs } })
-  plan.desire(old, 'shutdown')
+  plan.gate.stopFor(old, made)
 }
 
 function successorOf(plan: ServicePlan, old: Task, { nodeId, reason }: NonNullable<Task['move']>): Task {

@@ -58,16 +58,16 @@ export function newTask({
   }
 }
 
-/** Creates a task that starts while its predecessor still runs. `why` is the reason for it. */
+/** Creates the successor of a task that still runs. `why` is the reason for it. */
 export function besideTask(
   old: Task,
   made: Pick<NewTask, 'id' | 'service' | 'cluster' | 'nodeId' | 'nowMs'>,
-  why: Pick<TaskRestart, 'besideSinceMs' | 'moveReason'>,
+  why: Partial<Pick<TaskRestart, 'besideSinceMs' | 'moveReason' | 'waitForPredecessor'>>,
 ): Task {
   return newTask({
     ...made,
     slot: old.slot,
-    desiredState: 'running',
+    desiredState: why.waitForPredecessor === true ? 'ready' : 'running',
     restart: {
       predecessorId: old.id,
       notBeforeMs: made.nowMs,

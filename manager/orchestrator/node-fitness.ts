@@ -9,3 +9,8 @@ export function isNodeLost(node: Node | undefined): boolean {
 export function isNodeDead(node: Node | undefined): boolean {
   return node === undefined || node.status?.state === 'down'
 }
+
+/** Whether a global service may start and replace tasks on the node. */
+export function isNodeOpen(node: Node | undefined): boolean {
+  return !isNodeLost(node) && node?.spec?.availability !== 'pause'
+}

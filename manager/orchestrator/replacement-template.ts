@@ -1,4 +1,4 @@
-import { hasFailedUpdate } from '../../src/api/swarm/checked-update.ts'
+import { hasFailedUpdate, isMovingForward } from '../../src/api/swarm/checked-update.ts'
 import { withLastGoodSpec } from '../../src/api/swarm/last-good.ts'
 import type { Service, Task } from '../../src/api/generated/objects.ts'
 import type { ServiceSpec } from '../../src/api/generated/specs.ts'
@@ -24,13 +24,19 @@ function keptVersionOf(plan: ServicePlan, task: Task): Service | undefined {
 }
 
 /**
- * The template for a slot that scaling or a new node adds. After a failed update it is the last good one, provided that
- * this version still runs: a service that has left it entirely may have converted its data.
+ * The template for a slot that scaling or a new node adds. Once an update has failed, or is trying its version in
+ * another slot, it is the last good one, provided that this version still runs: a service that has left it entirely
+ * may have converted its data.
  */
 export function templateForNewSlot(plan: ServicePlan): Service {
-  if (!hasFailedUpdate(plan.service)) return plan.service
+  if (!hasFailedUpdate(plan.service) && !isOnTrial(plan)) return plan.service
   const good = plan.tasks().find(task => occupiesSlot(task) && hasLastGoodSpec(plan, task))
   return good === undefined ? plan.service : templateFor(plan, good)
+}
+
+/** A global service's new nodes may be those that only the new constraints admit. */
+function isOnTrial(plan: ServicePlan): boolean {
+  return plan.service.spec?.replicated !== undefined && isMovingForward(plan.service) && plan.fallback.isNeeded
 }
 
 /** Secrets, configs and networks that only an earlier spec uses may have been removed. */

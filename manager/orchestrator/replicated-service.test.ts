@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { make } from '../../src/api/codec/codec.ts'
-import { isTerminal, stateOf } from '../../src/api/swarm/task-state.ts'
+import { isTaskServing, isTerminal, stateOf } from '../../src/api/swarm/task-state.ts'
 import { nodeDraft, serviceDraft, TaskWorld } from '../../test/support/task-world.ts'
 
 const slotsOf = (world: TaskWorld): number[] =>
@@ -143,7 +143,10 @@ test('draining a node replaces its tasks without the restart delay, once the old
   const nodeId = world.live()[0]?.nodeId ?? ''
   await world.setNode(nodeId, { availability: 'drain' })
   await world.settle()
-  assert.equal(world.live()[0]?.desiredState, 'ready')
+  assert.deepEqual(
+    world.live().map(task => task.desiredState),
+    ['running', 'ready'],
+  )
   await world.run()
   assert.equal(world.live()[0]?.desiredState, 'running')
   assert.notEqual(world.live()[0]?.nodeId, nodeId)
@@ -169,4 +172,26 @@ test('the reaper keeps five tasks of a slot, the live one included', async () =>
   await world.advance(6_000)
   assert.equal(world.tasks().length, 5)
   assert.equal(world.live().length, 1)
+})
+
+test('scaling down keeps the last healthy task until the slot with the oldest data serves', async () => {
+  const task = {
+    container: { image: 'a', mounts: [{ type: 'volume', source: 'data-{{.Task.Slot}}', target: '/d' }] },
+  } as const
+  const world = await TaskWorld.create([
+    nodeDraft('n1'),
+    serviceDraft({ replicated: { replicas: 2 }, task }, { hasStickyVolumes: true }),
+  ])
+  const serving = (): readonly number[] =>
+    world
+      .live()
+      .filter(isTaskServing)
+      .map(({ slot }) => slot)
+  await world.run()
+  await world.fail(world.live().find(({ slot }) => slot === 1))
+  await world.updateService(spec => ({ ...spec, replicated: { replicas: 1 } }))
+  await world.run()
+  assert.deepEqual(serving(), [2])
+  await world.advance(10_000)
+  assert.deepEqual(serving(), [1])
 })

@@ -1,9 +1,10 @@
 import { isMoving } from './move-task.ts'
 import { scaleSlots } from './scale.ts'
 import type { ServicePlan } from './service-plan.ts'
-import { clearSlot, slotFate, tendSlot } from './slot-restarts.ts'
+import { slotFate, tendSlot } from './slot-restarts.ts'
 import type { Slot } from './slots.ts'
-import { isScheduledRun, updateSlots } from './updater.ts'
+import { isScheduledRun } from './update-config.ts'
+import { updateSlots } from './updater.ts'
 
 /** Reconciles a replicated service: restarts failed tasks, clears dead slots, scales, then continues an update. */
 export function reconcileReplicated(plan: ServicePlan): void {
@@ -14,7 +15,7 @@ export function reconcileReplicated(plan: ServicePlan): void {
   const occupied: Slot[] = []
   for (const slot of plan.slots('number')) {
     if (slotFate(plan, slot) !== 'dead') occupied.push(slot)
-    else if (!plan.isFull) clearSlot(plan, slot.tasks)
+    else if (!plan.isFull) plan.gate.removeNow(slot.tasks)
   }
   const kept = scaleSlots(plan, occupied)
   const still = kept.some(isMoving) ? kept.filter(slot => !isMoving(slot)) : kept

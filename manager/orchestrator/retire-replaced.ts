@@ -1,23 +1,23 @@
 /** What happens to the old task of a slot that has a task of the new version too. */
 import { hasFailedUpdate } from '../../src/api/swarm/checked-update.ts'
 import type { Task } from '../../src/api/generated/objects.ts'
-import { isTaskHealthy, isTaskServing, occupiesSlot, stateOf } from '../../src/api/swarm/task-state.ts'
+import { isTaskHealthy, isTaskServing, occupiesSlot } from '../../src/api/swarm/task-state.ts'
 import type { UpdateSlot } from './failed-slots.ts'
 import { looksSound } from './fallback.ts'
 import { isLeaving } from './leave-node.ts'
 import type { ServicePlan } from './service-plan.ts'
-import { stopForSuccessors } from './spared-tasks.ts'
-import { configOf } from './update-config.ts'
 
 /**
- * Stops the old tasks whose slots have been taken over. The last one to fall back on goes on standby instead, and gets
- * its traffic back at the first sign of trouble. New tasks go on standby while their errors keep the update paused.
+ * Stops the old tasks whose slots have been taken over. Those that the gate keeps go on standby instead, and get
+ * their traffic back at the first sign of trouble.
+ * New tasks go on standby while their errors keep the update paused.
  */
 export function retireReplaced(plan: ServicePlan, split: readonly UpdateSlot[]): void {
   const erring = erringTasks(plan, split)
+  let isSound: boolean | undefined
   for (const each of split) {
-    const spare = each.clean.length === 0 ? undefined : retireInSlot(plan, each, split.length === 1)
-    const standby = spare !== undefined && looksSound(plan) ? spare : undefined
+    const spare = each.clean.length === 0 ? undefined : retireInSlot(plan, each)
+    const standby = spare !== undefined && (isSound ??= looksSound(plan)) ? spare : undefined
     for (const { id } of each.slot.live) {
       const [task, isIdle] = [plan.task(id), id === standby?.id || erring.has(id)]
       if (task !== undefined && occupiesSlot(task) && (task.standby === true) !== isIdle)
@@ -39,34 +39,21 @@ function erringTasks(plan: ServicePlan, split: readonly UpdateSlot[]): ReadonlyS
 }
 
 /**
- * Stops the old tasks of a slot once the new one runs; with stop-first, or without room for both, as soon as the new
- * one exists. Of two new tasks the running one stays, unless its node is being drained.
+ * Offers the old tasks of a slot to the gate. Of two new tasks the running one stays, unless it is leaving its node.
  * @returns an old task that has been replaced, but must not stop yet
  */
-function retireInSlot(plan: ServicePlan, { slot, clean, dirty }: UpdateSlot, isOnlySlot: boolean): Task | undefined {
+function retireInSlot(plan: ServicePlan, { slot, clean, dirty }: UpdateSlot): Task | undefined {
   const staying = clean.length === 1 ? clean : clean.filter(task => !isLeaving(plan, task, slot))
   const kept = staying.find(isTaskHealthy) ?? staying[0]
-  for (const task of staying) if (task !== kept) plan.desire(task, 'shutdown')
+  for (const task of staying) if (task !== kept) plan.gate.stopNow(task)
   if (hasFailedUpdate(plan.service) && dirty.some(task => plan.fallback.has(task))) {
     // The old task keeps its slot, so that a restart does not hand it to the failed version. A drain's successor has
     // that version only if the old one can no longer start. It stays, since the drain would make it again at once.
-    for (const task of clean) if (task.restart?.besideSinceMs === undefined) plan.desire(task, 'shutdown')
+    for (const task of clean) if (task.restart?.besideSinceMs === undefined) plan.gate.stopNow(task)
     return undefined
   }
-  const isReplaced = clean.some(task => isTaskServing(task) && occupiesSlot(task))
-  if (!isReplaced && configOf(plan.service).order !== 'stop-first' && !clean.some(hasNoPlaceBeside)) return undefined
-  let spare: Task | undefined
-  for (const task of dirty) {
-    if (plan.fallback.mayStop(task) || (isOnlySlot && !isReplaced)) stopForSuccessors(plan, task, clean)
-    else if (isReplaced) spare = task
-  }
-  return spare
-}
-
-/**
- * The scheduler found no room for the task until its predecessor stops: a host port is taken, or the maximum per node
- * is reached.
- */
-function hasNoPlaceBeside(task: Task): boolean {
-  return stateOf(task) === 'pending' && task.restart?.excludesPredecessor === true
+  const successor = clean.find(isTaskServing) ?? kept
+  if (successor === undefined || !occupiesSlot(plan.task(successor.id) ?? successor)) return undefined
+  const spared = dirty.filter(task => !plan.gate.stopFor(task, successor))
+  return isTaskServing(successor) ? spared.at(-1) : undefined
 }

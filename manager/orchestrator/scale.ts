@@ -7,8 +7,8 @@ import { newTask } from './new-task.ts'
 import { templateForNewSlot } from './replacement-template.ts'
 import type { ServicePlan } from './service-plan.ts'
 import { freeSlots, type SlotData } from './slot-data.ts'
-import { clearSlot } from './slot-restarts.ts'
 import type { Slot } from './slots.ts'
+import { followsStop } from './stop-gate.ts'
 import { configOf } from './update-config.ts'
 
 /**
@@ -22,13 +22,14 @@ export function scaleSlots(plan: ServicePlan, occupied: readonly Slot[]): readon
     fillSlots(plan, occupied, replicas - occupied.length)
     return plan.slots('number')
   }
+  plan.recount()
   const data = plan.slotData()
   const ranked = rankSlots(occupied, data)
   const kept = new Set(data === undefined ? keepFallback(plan, ranked, replicas) : ranked.slice(0, replicas))
-  for (const slot of ranked.filter(each => !kept.has(each))) {
-    if (plan.isFull) break
-    clearSlot(plan, slot.tasks)
-  }
+  plan.gate.removeSurplus(
+    ranked.filter(slot => !kept.has(slot)),
+    [...kept],
+  )
   return [...kept].sort((a, b) => a.number - b.number)
 }
 
@@ -38,7 +39,8 @@ export function scaleSlots(plan: ServicePlan, occupied: readonly Slot[]): readon
  * version has proved itself there, or has failed.
  */
 function keepFallback(plan: ServicePlan, ranked: readonly Slot[], replicas: number): readonly Slot[] {
-  const isFallback = (slot: Slot): boolean => slot.live.some(task => plan.fallback.has(task))
+  const isOutgoing = ({ live }: Slot): boolean => live.some(task => followsStop(task) && !plan.isDirty(task))
+  const isFallback = (slot: Slot): boolean => slot.live.some(task => plan.fallback.has(task)) && !isOutgoing(slot)
   const isUpdated = (slot: Slot): boolean => slot.live.some(task => !plan.isDirty(task))
   const hasOutdated = ranked.some(slot => slot.live.some(task => plan.isDirty(task)))
   const isDone = (slot: Slot): boolean => slot.live.some(task => !plan.isDirty(task) && isTaskHealthy(task))

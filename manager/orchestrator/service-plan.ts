@@ -1,16 +1,22 @@
+import { isMovingForward } from '../../src/api/swarm/checked-update.ts'
+import { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
 import { orReason } from '../../src/api/swarm/labels/label-values.ts'
-import type { Cluster, Node, Service, Task, TaskState } from '../../src/api/generated/objects.ts'
+import type { Cluster, Node, Outcome, Service, Task, TaskState } from '../../src/api/generated/objects.ts'
 import type { ServiceSpec } from '../../src/api/generated/specs.ts'
 import { compareTaskStates } from '../../src/api/swarm/task-state.ts'
 import { checkRollback } from '../control/check-spec.ts'
+import { isMigration, migrationsUsing } from '../start-order/condition.ts'
 import type { AdmissionHooks } from '../store/admission-hooks.ts'
 import type { StoreView, StoreWrite } from '../store/object-store.ts'
 import type { Decision } from '../store/reconciler.ts'
 import { StartOrder } from '../start-order/start-order.ts'
 import { withInheritedHostname } from '../store/replica-hostnames.ts'
+import { runningOutcome } from '../store/rollout.ts'
+import { respondersOf } from '../start-order/responders.ts'
 import { Fallback } from './fallback.ts'
 import { slotData, type SlotData } from './slot-data.ts'
 import { groupSlots, type Slot } from './slots.ts'
+import { StopGate } from './stop-gate.ts'
 import { isTaskDirty, type PlainSpecs } from './task-dirty.ts'
 import { volumeHold } from './volume-hold.ts'
 
@@ -41,6 +47,10 @@ export class ServicePlan {
   readonly #nodes = new Map<string, Node | undefined>()
   #service: Service
   #fallback: Fallback | undefined
+  #gate: StopGate | undefined
+  #migrations: readonly Task[] | undefined
+  #hasResponders: boolean | undefined
+  #isMigration: boolean | undefined
   #wakeAtMs = Infinity
 
   constructor(options: {
@@ -71,7 +81,7 @@ export class ServicePlan {
   get cluster(): Cluster | undefined {
     return this.#view.cluster()
   }
-  /** The old tasks that an update must not stop yet. Ask it before stopping a healthy task. */
+  /** The old tasks that an update must not stop yet. */
   get fallback(): Fallback {
     return (this.#fallback ??= new Fallback(this))
   }
@@ -81,6 +91,34 @@ export class ServicePlan {
    */
   get isFull(): boolean {
     return this.#writes.size >= WRITES_PER_DECISION_MAX
+  }
+
+  get gate(): StopGate {
+    return (this.#gate ??= new StopGate(this))
+  }
+
+  /** Has the gate and the fallback count the tasks anew, after a step that has replaced some. */
+  recount(): void {
+    this.#gate = this.#fallback = undefined
+  }
+
+  /** Whether another service waits for this one to complete. */
+  get isMigration(): boolean {
+    return (this.#isMigration ??= isMigration(this.#view, this.#service))
+  }
+
+  get isJudgedByResponses(): boolean {
+    if (!isMovingForward(this.#service)) return false
+    return (this.#hasResponders ??= respondersOf(this.#view, this.#service, new ServiceRoutes()).length > 0)
+  }
+
+  /** See migrationsUsing(). */
+  get migrations(): readonly Task[] {
+    return (this.#migrations ??= migrationsUsing(this.#view, this.#service.id))
+  }
+
+  newRollout(): Outcome {
+    return runningOutcome(this.#view, this.nowMs)
   }
 
   node(id: string): Node | undefined {
@@ -145,7 +183,7 @@ export class ServicePlan {
     else this.#writes.set(task.id, { action: 'remove', kind: 'task', id: task.id })
   }
 
-  /** Raises the desired state, which never goes back. */
+  /** Raises the desired state, which never goes back. Only the gate may stop a task. */
   desire(task: Task, desiredState: TaskState): void {
     const current = this.#tasks.get(task.id) ?? task
     if (compareTaskStates(current.desiredState, desiredState) < 0) this.update({ ...current, desiredState })
@@ -159,6 +197,12 @@ export class ServicePlan {
   /** Schedules another decision on this service at `atMs`; the earliest call counts. */
   wakeAt(atMs: number): void {
     this.#wakeAtMs = Math.min(this.#wakeAtMs, atMs)
+  }
+
+  /** Whether `atMs` has yet to come. If so, it schedules a decision for then. */
+  waitsUntil(atMs: number): boolean {
+    if (atMs > this.nowMs) this.wakeAt(atMs)
+    return atMs > this.nowMs
   }
 
   decision(): Decision {

@@ -1,5 +1,15 @@
+import { make } from '../../src/api/codec/codec.ts'
 import type { Node, Service, Task } from '../../src/api/generated/objects.ts'
-import { hasStopped, isAtLeast, isTerminal, serviceMode, stateOf } from '../../src/api/swarm/task-state.ts'
+import { restartPolicyOf } from '../../src/api/swarm/defaults.ts'
+import {
+  hasStopped,
+  isAtLeast,
+  isStarted,
+  isTerminal,
+  isUnplaced,
+  serviceMode,
+  stateOf,
+} from '../../src/api/swarm/task-state.ts'
 import { isCuttingOver } from '../../src/api/swarm/volume/volume-state.ts'
 import { assertNever } from '../../src/base/errors.ts'
 import { memoize } from '../../src/base/memoize.ts'
@@ -7,16 +17,17 @@ import type { AdmissionHooks } from '../store/admission-hooks.ts'
 import { concernsTasks } from '../store/node-changes.ts'
 import type { StoreChange, StoreView, StoreWrite } from '../store/object-store.ts'
 import type { Decision, Reconciler } from '../store/reconciler.ts'
-import { Dependents } from '../start-order/dependencies.ts'
+import { Dependents, findDependencies } from '../start-order/dependencies.ts'
 import { volumesOfTask } from '../store/volume-records.ts'
 import { reconcileGlobal } from './global-service.ts'
 import { reconcileGlobalJob } from './global-job.ts'
 import { isNodeLost } from './node-fitness.ts'
+import { recordRollout } from './record-rollout.ts'
 import { reconcileReplicated } from './replicated-service.ts'
 import { reconcileReplicatedJob } from './replicated-job.ts'
-import { endsSparing } from './spared-tasks.ts'
 import { followUpdates, markWaiting } from './start-in-order.ts'
 import { ServicePlan, WRITES_PER_DECISION_MAX } from './service-plan.ts'
+import { followsStop } from './stop-gate.ts'
 import { tasksOfMove } from './volume-hold.ts'
 
 /** Cached, because thousands of nodes change after an election. */
@@ -55,6 +66,8 @@ export class ServiceReconciler implements Reconciler {
       yield change.object.serviceId
     }
     if (change.kind === 'task') yield* servicesOfMove(view, change.object)
+    if (change.kind === 'task' && change.old !== undefined && isStarted(change.old) && !isStarted(change.object))
+      yield* servicesUsedBy(view, change.object)
     if (change.kind === 'node')
       yield* servicesOfNode(view, change.object, change.action === 'update' ? change.old : undefined)
     if (change.kind === 'volume')
@@ -91,6 +104,7 @@ export class ServiceReconciler implements Reconciler {
     followUpdates(plan)
     reconcile(plan)
     markWaiting(plan)
+    recordRollout(plan)
     return plan.decision()
   }
 }
@@ -117,6 +131,19 @@ function servicesOfMove(view: StoreView, task: Task): readonly string[] {
   return move === undefined ? [] : [task, ...tasksOfMove(view, task.nodeId, move)].flatMap(each => each.serviceId || [])
 }
 
+/** The services that may have stayed on their node for a job that has now ended. */
+function servicesUsedBy(
+  view: StoreView,
+  { serviceAnnotations: annotations, spec, jobIteration }: Task,
+): readonly string[] {
+  if (jobIteration === undefined && restartPolicyOf(spec?.restart).condition === 'any') return []
+  // The job may have been removed, so its task's copy of the labels is read.
+  const used = findDependencies(view, make('Service', { spec: { annotations } })).flatMap(
+    ({ target }) => target?.id ?? [],
+  )
+  return used.flatMap(id => [id, ...view.tasksOfService(id).flatMap(task => servicesOfMove(view, task))])
+}
+
 /** Removes the tasks of a removed service. */
 function retireTasks(tasks: readonly Task[]): Decision {
   const writes: StoreWrite[] = tasks
@@ -132,8 +159,8 @@ function retireTasks(tasks: readonly Task[]): Decision {
 
 /**
  * Whether a change of a task needs a decision. Most do not: steps towards running, and first tasks of a slot. These do:
- * a changed desired state, the end of a task, a lost node, and a new replacement or one that does not fit beside its
- * predecessor. After updates, and for replacements on other nodes, running and becoming unhealthy count too.
+ * a changed desired state, the end of a task, a lost node, and a replacement that is new, gets ready or finds no
+ * place. After updates, and for replacements, running and becoming unhealthy count too.
  */
 function concernsService(view: StoreView, task: Task, old: Task | undefined): boolean {
   if (old === undefined) return task.restart !== undefined
@@ -145,10 +172,13 @@ function concernsService(view: StoreView, task: Task, old: Task | undefined): bo
   if (task.status?.initializing !== old.status?.initializing) return true
   if (task.status?.fetched?.specVersion !== old.status?.fetched?.specVersion) return true
   if (task.waitsFor !== old.waitsFor && wasUpdated(view.get('service', task.serviceId))) return true
-  if (endsSparing(view, task, old)) return true
+  if (task.eviction?.reason !== old.eviction?.reason) return true
+  if (task.restart !== undefined && isUnplaced(task) !== isUnplaced(old)) return true
+  const getsReady = isOnNode(task) !== isOnNode(old) || (stateOf(task) === 'ready' && stateOf(old) !== 'ready')
+  if (getsReady && followsStop(task)) return true
   const turnsUnhealthy = task.status?.leaving === true && old.status?.leaving !== true
   if (stateOf(task) === 'running' && (stateOf(old) !== 'running' || turnsUnhealthy))
-    return isSuccessor(task) || wasUpdated(view.get('service', task.serviceId))
+    return task.restart !== undefined || wasUpdated(view.get('service', task.serviceId))
   return old.nodeId !== task.nodeId && isNodeLost(view.get('node', task.nodeId))
 }
 
@@ -166,14 +196,11 @@ function concernsOthers(task: Task, old: Task | undefined): boolean {
   )
 }
 
-/** Whether the task was created to run beside its predecessor. */
-function isSuccessor({ restart }: Task): boolean {
-  return restart?.besideSinceMs !== undefined || restart?.moveReason !== undefined
-}
-
-/** Whether tasks of two templates may run side by side, so that one that starts running can end another. */
+/** Whether tasks of two templates may run side by side, or a task that starts may end a failure. */
 function wasUpdated(service: Service | undefined): boolean {
-  return service?.updateStatus !== undefined || service?.previousSpec !== undefined
+  return (
+    service?.updateStatus !== undefined || service?.previousSpec !== undefined || service?.rollout?.state === 'failed'
+  )
 }
 
 /** Services with a task on the node, and global ones, which may need one there. */

@@ -1,8 +1,8 @@
-import { hasStopped, occupiesSlot } from '../../src/api/swarm/task-state.ts'
+import { isUnplaced, occupiesSlot } from '../../src/api/swarm/task-state.ts'
 import type { Task } from '../../src/api/generated/objects.ts'
 import { shouldRestart } from './restart-policy.ts'
 import { hasLastGoodSpec } from './fallback.ts'
-import { isLeaving, leaveNode } from './leave-node.ts'
+import { cancelLeaving, isLeaving, leaveNode } from './leave-node.ts'
 import { moveTask } from './move-task.ts'
 import { templateFor } from './replacement-template.ts'
 import { isHeldBack, needsRestart, releaseTask, restartTask } from './restart-task.ts'
@@ -16,25 +16,39 @@ export function tendSlot(plan: ServicePlan, slot: Slot): void {
   const staying = leaving.length === 0 ? slot.live : slot.live.filter(task => !leaving.includes(task))
   const created: Task[] = []
   for (const task of staying) {
-    if (!needsRestart(plan, task)) releaseTask(plan, task, slot)
-    else if (findSuccessor(plan, task, staying) !== undefined) plan.desire(task, 'shutdown')
+    if (!occupiesSlot(plan.task(task.id) ?? task)) continue
+    if (!needsRestart(plan, task)) {
+      cancelLeaving(plan, task, slot)
+      releaseTask(plan, task, slot)
+    } else if (isRelieved(plan, task, staying)) plan.gate.stopNow(task)
     else if (!isHeldBack(plan, task))
       created.push(...[restartTask(plan, task, slot)].filter(made => made !== undefined))
   }
-  for (const [at, task] of leaving.entries()) {
-    if (at > 0) plan.desire(task, 'shutdown')
-    else handOver(plan, task, [...staying, ...created])
+  const kept = leaving.find(task => plan.fallback.has(task)) ?? leaving.at(-1)
+  for (const task of leaving) {
+    if (task === kept) handOver(plan, task, slot, [...staying, ...created])
+    else plan.gate.stopNow(task)
   }
 }
 
-/** The last task to fall back on hands over to one of its own version. The update then tries its slot again. */
-function handOver(plan: ServicePlan, task: Task, others: readonly Task[]): void {
+/**
+ * A task hands over to one of its own version if it is the last to fall back on, or the new version has no place. The
+ * update then tries its slot again.
+ */
+function handOver(plan: ServicePlan, task: Task, slot: Slot, others: readonly Task[]): void {
   const template = templateFor(plan, task)
   const isOfTemplate = (other: Task): boolean =>
     other.specVersion === template.specVersion || hasLastGoodSpec(plan, other)
-  if (!plan.fallback.mayStop(task) && template !== plan.service)
-    for (const other of others) if (!isOfTemplate(other)) plan.desire(other, 'shutdown')
-  leaveNode(plan, task, findSuccessor(plan, task, others))
+  if ((!plan.fallback.mayStop(task) || others.some(isUnplaced)) && template !== plan.service)
+    for (const other of others) if (!isOfTemplate(other)) plan.gate.stopNow(other)
+  leaveNode(plan, task, slot, findSuccessor(plan, task, others))
+}
+
+/** Whether the task needs no restart. It does if its successor is of a new version that has no place. */
+function isRelieved(plan: ServicePlan, task: Task, others: readonly Task[]): boolean {
+  const successor = findSuccessor(plan, task, others)
+  if (successor === undefined) return false
+  return !isUnplaced(successor) || plan.isDirty(successor) || templateFor(plan, task) === plan.service
 }
 
 /**
@@ -61,12 +75,4 @@ export function slotFate(plan: ServicePlan, slot: Slot): 'live' | 'finished' | '
   const { state, startedAtMs = 0 } = plan.service.updateStatus ?? {}
   if (state === 'rollback-started' && (last?.meta?.createdAtMs ?? 0) < startedAtMs) return 'dead'
   return last !== undefined && !shouldRestart(last, slot.tasks, { isJob: false }) ? 'finished' : 'dead'
-}
-
-/** Deletes stopped tasks, and has the others stopped and deleted. The slot is free at once and keeps no history. */
-export function clearSlot(plan: ServicePlan, tasks: readonly Task[]): void {
-  for (const task of tasks) {
-    if (hasStopped(task)) plan.remove(task)
-    else plan.desire(task, 'remove')
-  }
 }

@@ -74,3 +74,28 @@ test('a field that one client omits and another sends empty replaces no task', (
   const limited = { task: { container: { image: 'a' }, resources: { limits: { pids: 5 } } } }
   assert.equal(isTaskDirty(service({ spec: limited }), old, node), true)
 })
+
+test('another order of mounts replaces no task', () => {
+  const mounting = (...targets: readonly string[]) => ({ container: { mounts: targets.map(target => ({ target })) } })
+  const wanted = service({ spec: { task: mounting('/a', '/z') } })
+  assert.deepEqual(
+    [
+      ['/z', '/a'],
+      ['/z', '/b'],
+    ].map(old => isTaskDirty(wanted, task({ spec: mounting(...old) }), node)),
+    [false, true],
+  )
+})
+
+test('new sources replace a task only if they are for a port in host mode', () => {
+  const spec = { ports: [{ publishedPort: 80, publishMode: 'host' }, { publishedPort: 81 }] } as const
+  const isDirty = (port: number): boolean => {
+    const annotations = { labels: { [`shoal.ports.${port}.allow`]: '10.0.0.0/8' } }
+    return isTaskDirty(
+      service({ spec: { annotations, endpoint: spec, task: {} } }),
+      task({ spec: {}, endpoint: { spec } }),
+      node,
+    )
+  }
+  assert.deepEqual([80, 81].map(isDirty), [true, false])
+})

@@ -1,9 +1,9 @@
+import { labelsForPorts } from '../../src/api/engine/port-sources.ts'
 import { nodeMeetsConstraints } from '../../src/api/swarm/constraint.ts'
 import { isRouted } from '../../src/api/swarm/http/read-http-routes.ts'
 import type { Node, Service, Task } from '../../src/api/generated/objects.ts'
 import type { EndpointSpec, RestartPolicy, TaskSpec } from '../../src/api/generated/specs.ts'
 import { plainTaskSpec } from '../../src/api/swarm/plain-task-spec.ts'
-import { portSourceLabels } from '../../src/api/engine/port-sources.ts'
 import { isAtLeast, isTerminal, stateOf } from '../../src/api/swarm/task-state.ts'
 import { isSameData } from '../../src/base/same-data.ts'
 
@@ -40,9 +40,10 @@ export function lacksIngress({ spec, endpoint }: Service, task: Task): boolean {
 
 /** The sources of ports in host mode are labels of the task's container. Those of the routing mesh change in place. */
 function hasOtherPortSources({ spec }: Service, task: Task): boolean {
-  return (
-    spec?.endpoint?.ports.some(({ publishMode }) => publishMode === 'host') === true &&
-    !isSameData(portSourceLabels(spec.annotations?.labels), portSourceLabels(task.serviceAnnotations?.labels))
+  const ports = spec?.endpoint?.ports.flatMap(port => (port.publishMode === 'host' ? port.publishedPort : [])) ?? []
+  return !isSameData(
+    labelsForPorts(spec?.annotations?.labels, ports),
+    labelsForPorts(task.serviceAnnotations?.labels, ports),
   )
 }
 

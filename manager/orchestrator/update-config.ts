@@ -9,3 +9,8 @@ export function configOf(service: Service): EffectiveUpdateConfig {
   const config = updateConfigOf(service.spec?.update)
   return service.unattendedSpecVersion === service.specVersion ? { ...config, failureAction: 'rollback' } : config
 }
+
+/** Whether the change is a scheduled run, which needs no rolling update and may end. */
+export function isScheduledRun({ schedule, specVersion }: Service): boolean {
+  return schedule !== undefined && schedule.runVersion !== 0 && schedule.runVersion === specVersion
+}

@@ -81,7 +81,7 @@ test('a doubt holds the update until it is over', async () => {
 
 test('failing responses get the failure action and ratio, and stay in the message', async () => {
   for (const [update, expected] of [
-    [{ failureAction: 'pause' }, 'aaab paused'],
+    [{ failureAction: 'pause' }, 'aaaa paused'],
     [{ failureAction: 'rollback' }, 'aaaa rollback-completed'],
     [{ failureAction: 'continue' }, 'aaab updating'],
     [{ maxFailureRatio: 0.25 }, 'bbbb completed'],
@@ -146,5 +146,5 @@ test('without a health check, the first new task has time for its first response
   await world.advance(2_000)
   assert.equal(fresh(), 1)
   await world.advance(2_000)
-  assert.equal(fresh(), 4)
+  assert.equal(fresh(), 3)
 })

@@ -1,8 +1,6 @@
 /** What holds an update beside the states of its tasks: their responses, and the pause that a label asks for. */
-import { checksResponses, isMovingForward } from '../../src/api/swarm/checked-update.ts'
+import { isMovingForward } from '../../src/api/swarm/checked-update.ts'
 import type { EffectiveUpdateConfig } from '../../src/api/swarm/defaults.ts'
-import { hasHttpIngress } from '../../src/api/swarm/http/ingress-settings.ts'
-import { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
 import type { FailingTask, Task } from '../../src/api/generated/objects.ts'
 import { updateLabelsOf } from '../../src/api/swarm/labels/update-labels.ts'
 import { dueToHttpErrors, plannedPause } from '../../src/api/swarm/update-messages.ts'
@@ -37,15 +35,11 @@ export function awaitedResponses(plan: ServicePlan, config: EffectiveUpdateConfi
 /** Without a health check all tasks would be replaced before the first response is counted. */
 export function firstLookMs(plan: ServicePlan): number {
   const [kind = 'NONE'] = plan.service.spec?.task?.container?.healthcheck?.test ?? []
-  return kind === 'NONE' && isJudged(plan) ? FIRST_LOOK_MS : 0
+  return kind === 'NONE' && plan.isJudgedByResponses ? FIRST_LOOK_MS : 0
 }
 
 function isChecked(plan: ServicePlan): boolean {
-  return plan.service.updateStatus?.responses !== undefined && isJudged(plan)
-}
-
-function isJudged({ service, cluster }: ServicePlan): boolean {
-  return hasHttpIngress(cluster) && checksResponses(service, new ServiceRoutes().served(service, cluster))
+  return plan.service.updateStatus?.responses !== undefined && plan.isJudgedByResponses
 }
 
 /** The number of slots that the update may still take before it pauses. */

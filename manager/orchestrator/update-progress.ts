@@ -1,6 +1,6 @@
 /** How an update ends without a failed task: it completes, or it misses its progress deadline. */
 import { hasUnfinishedUpdate } from '../../src/api/swarm/checked-update.ts'
-import type { EffectiveUpdateConfig } from '../../src/api/swarm/defaults.ts'
+import { NS_PER_MS, type EffectiveUpdateConfig } from '../../src/api/swarm/defaults.ts'
 import { haveSameTasks } from '../../src/api/swarm/last-good.ts'
 import type { Task } from '../../src/api/generated/objects.ts'
 import {
@@ -12,15 +12,13 @@ import {
   stateOf,
 } from '../../src/api/swarm/task-state.ts'
 import { updateLabelsOf } from '../../src/api/swarm/labels/update-labels.ts'
-import { dueToStall, httpErrorsIn, stallIn } from '../../src/api/swarm/update-messages.ts'
+import { dueToStall, httpErrorsIn, obstacleIn, stallIn } from '../../src/api/swarm/update-messages.ts'
 import { goDuration } from '../../src/base/duration.ts'
 import type { UpdateSlot } from './failed-slots.ts'
 import { hasProvedItself, reportsSinceMs } from './fallback.ts'
 import type { ServicePlan } from './service-plan.ts'
 import { configOf } from './update-config.ts'
 import { act, monitorMsOf } from './update-status.ts'
-
-const NS_PER_MS = 1e6
 
 /**
  * Completes an update that has replaced all slots, once each of them has run the new spec for the monitor period.
@@ -43,7 +41,8 @@ export function complete(
   }
   const isRollback = status.state === 'rollback-started'
   // These reasons for a rollback leave no failed task that could tell them.
-  const isUntold = isRollback && (httpErrorsIn(status.message) ?? stallIn(status.message)) !== undefined
+  const isUntold =
+    isRollback && (httpErrorsIn(status.message) ?? stallIn(status.message) ?? obstacleIn(status.message)) !== undefined
   const skipped = plan.tasks().filter(task => occupiesSlot(task) && plan.isDirty(task) && isPaused(plan, task)).length
   const message = [
     isRollback ? 'rollback completed' : 'update completed',
@@ -81,35 +80,49 @@ export function acceptWithoutUpdate(plan: ServicePlan, split: readonly UpdateSlo
 }
 
 /**
- * Fails a running update in which no new task was created or began to serve within the progress timeout. Waits that
- * the service asks for are added to it: the monitor period or delay, the start period of its health check, and the
- * grace period of old tasks. A task that is initialising its data has no deadline.
+ * Fails a running update in which no new task was created or began to serve within the progress timeout. A task that
+ * is initialising its data has no deadline.
  * @param own the tasks of this update
+ * @param awaited the other services that it waits for
  */
 export function enforceDeadline(
   plan: ServicePlan,
   split: readonly UpdateSlot[],
   own: readonly Task[],
-  config: EffectiveUpdateConfig,
+  awaited: string | undefined,
 ): void {
-  const { spec, updateStatus: status } = plan.service
-  const { progressTimeoutMs } = updateLabelsOf(spec?.annotations)
-  if (status === undefined || progressTimeoutMs === 0 || split.some(({ clean }) => clean.some(isInitializing))) return
+  const status = plan.service.updateStatus
+  if (status === undefined || split.some(({ clean }) => clean.some(isInitializing))) return
   const late = split.find(({ clean }) => clean.length > 0 && !clean.some(isTaskServing))
   const task = late?.clean.at(-1)
   const progressMs = own.reduce(
-    (ms, { meta, restart }) => Math.max(ms, meta?.createdAtMs || plan.nowMs, restart?.runningAtMs ?? 0),
+    (ms, { meta, restart }) =>
+      Math.max(ms, meta?.createdAtMs || plan.nowMs, restart?.notBeforeMs ?? 0, restart?.runningAtMs ?? 0),
     Math.max(status.startedAtMs, status.progressAtMs ?? 0, task === undefined ? 0 : reportsSinceMs(plan, task)),
   )
-  const startPeriodMs = (spec?.task?.container?.healthcheck?.startPeriodNs ?? 0) / NS_PER_MS
-  const graceMs =
-    Math.max(...[spec, plan.service.previousSpec].map(each => each?.task?.container?.stopGracePeriodNs ?? 0)) /
-    NS_PER_MS
-  const deadlineMs = progressMs + progressTimeoutMs + monitorMsOf(config) + startPeriodMs + graceMs
-  if (deadlineMs > plan.nowMs) return plan.wakeAt(deadlineMs)
+  const timeout = missedTimeout(plan, progressMs)
+  if (timeout === undefined) return
   const blocker = late && task && { taskId: task.id, state: describeBlocker(plan, late, task) }
-  const action = config.failureAction === 'rollback' ? 'rollback' : 'pause'
-  act(plan, action, dueToStall(goDuration(progressTimeoutMs * NS_PER_MS), blocker))
+  const because =
+    awaited === undefined ? dueToStall(timeout, blocker) : dueToStall(`${timeout} of waiting for ${awaited}`)
+  act(plan, configOf(plan.service).failureAction, because)
+}
+
+/**
+ * The progress timeout as text, if it has passed since `progressMs`. Waits that the service asks for are added to it:
+ * the monitor period or delay, the start period of its health check, and the grace period of old tasks.
+ * The rollouts of its dependencies count as progress.
+ */
+export function missedTimeout(plan: ServicePlan, progressMs: number): string | undefined {
+  const { spec, previousSpec } = plan.service
+  const { progressTimeoutMs } = updateLabelsOf(spec?.annotations)
+  const busyMs = plan.order?.busyUntilMs ?? 0
+  if (progressTimeoutMs === 0) return undefined
+  const startPeriodNs = spec?.task?.container?.healthcheck?.startPeriodNs ?? 0
+  const graceNs = Math.max(...[spec, previousSpec].map(each => each?.task?.container?.stopGracePeriodNs ?? 0))
+  const allowedMs = progressTimeoutMs + monitorMsOf(configOf(plan.service)) + (startPeriodNs + graceNs) / NS_PER_MS
+  const isEarly = plan.waitsUntil(Math.max(progressMs, busyMs) + allowedMs)
+  return isEarly ? undefined : goDuration(progressTimeoutMs * NS_PER_MS)
 }
 
 function describeBlocker(plan: ServicePlan, { slot }: UpdateSlot, task: Task): string {

@@ -1,10 +1,13 @@
+import type { FailureAction } from '../../src/api/generated/specs.ts'
 import type { EffectiveUpdateConfig } from '../../src/api/swarm/defaults.ts'
 import { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
 import { withLastGoodSpec } from '../../src/api/swarm/last-good.ts'
-import type { Service, Task, UpdateState, UpdateStatus } from '../../src/api/generated/objects.ts'
+import type { Outcome, Service, Task, UpdateState, UpdateStatus } from '../../src/api/generated/objects.ts'
 import { mayComplete } from '../../src/api/swarm/service-lifetime.ts'
 import { isComposeService } from '../../src/api/swarm/stack.ts'
-import { isEvicted, isTerminal, stateOf } from '../../src/api/swarm/task-state.ts'
+import { isTerminal, stateOf } from '../../src/api/swarm/task-state.ts'
+import { failureIn, isWaitForImage, stallIn } from '../../src/api/swarm/update-messages.ts'
+import { lacksRollout } from '../store/rollout.ts'
 import type { ServicePlan } from './service-plan.ts'
 
 const IN_PROGRESS = 'update in progress'
@@ -31,11 +34,15 @@ export function startUpdate(plan: ServicePlan, dirtySlots: number): void {
   }
 }
 
-/** Shows in the status what the update waits for, if anything. Its progress deadline starts again after a wait. */
+/** Shows in the status what the update waits for, if anything. Its progress deadline starts again after a pull. */
 export function noteWait(plan: ServicePlan, message = IN_PROGRESS): void {
   const status = plan.service.updateStatus
-  if (status?.state === 'updating' && status.message !== message)
-    setStatus(plan, { ...status, message, progressAtMs: plan.nowMs })
+  if (status?.state !== 'updating' || status.message === message) return
+  setStatus(plan, {
+    ...status,
+    message,
+    ...([status.message, message].some(isWaitForImage) && { progressAtMs: plan.nowMs }),
+  })
 }
 
 /** Like noteWait(), for a rollback that waits for other services. Its message keeps the cause of the rollback. */
@@ -44,17 +51,17 @@ export function noteRollbackWait(plan: ServicePlan, services: string | undefined
   if (status?.state !== 'rollback-started') return
   const [cause = ''] = status.message.split(ROLLBACK_WAITS)
   const message = services === undefined ? cause : `${cause}${ROLLBACK_WAITS}${services}`
-  if (status.message !== message) setStatus(plan, { ...status, message, progressAtMs: plan.nowMs })
+  if (status.message !== message) setStatus(plan, { ...status, message })
 }
 
 /**
  * Pauses or rolls back an update that has failed. A rollback is never rolled back, and without a good spec to return
  * to, or with one that an update would be refused for, the update is paused.
  */
-export function act(plan: ServicePlan, action: 'pause' | 'rollback', because: string): void {
+export function act(plan: ServicePlan, action: FailureAction, because: string): void {
   const isRollback = plan.service.updateStatus?.state === 'rollback-started'
   if (isRollback) setState(plan, 'rollback-paused', `rollback paused ${because}`)
-  else if (action === 'pause') setState(plan, 'paused', `update paused ${because}`)
+  else if (action !== 'rollback') setState(plan, 'paused', `update paused ${because}`)
   else rollBack(plan, because)
 }
 
@@ -67,6 +74,11 @@ function rollBack(plan: ServicePlan, because: string): void {
   const service: Service = {
     ...rest,
     previousSpecVersion: 0,
+    rollout: {
+      ...((lacksRollout(plan.service) ? undefined : rest.rollout) ?? plan.newRollout()),
+      ...explainUpdate(plan, `update rolled back ${because}`),
+      isRolledBack: true,
+    },
     updateStatus: {
       ...updateStatus,
       state: 'rollback-started',
@@ -78,6 +90,13 @@ function rollBack(plan: ServicePlan, because: string): void {
   }
   plan.updateService(new ServiceRoutes().withTimes(service, plan.service, plan.cluster, plan.nowMs))
   plan.wakeAt(plan.nowMs)
+}
+
+/** Adds the error of the blamed task to the message of a failed update, since the task may soon be deleted. */
+export function explainUpdate(plan: ServicePlan, message: string): Pick<Outcome, 'reason' | 'taskId'> {
+  const taskId = (failureIn(message) ?? stallIn(message))?.taskId ?? ''
+  const error = plan.task(taskId)?.status?.err
+  return { reason: error ? `${message}: ${error}` : message, taskId }
 }
 
 function setState(plan: ServicePlan, state: UpdateState, message: string): void {
@@ -102,8 +121,7 @@ export function failedTask(plan: ServicePlan, task: Task, monitorMs: number): bo
   const state = stateOf(task)
   if (state === 'complete' && runsOnce(plan, task)) return false
   const isOver = isTerminal(state) || task.status?.leaving === true
-  if (!isOver || task.desiredState === 'remove' || state === 'shutdown' || state === 'orphaned' || isEvicted(task))
-    return false
+  if (!isOver || task.desiredState === 'remove' || state === 'shutdown' || state === 'orphaned') return false
   const runningAtMs = task.restart?.runningAtMs ?? 0
   return runningAtMs === 0 || (task.status?.appliedAtMs ?? 0) - runningAtMs <= monitorMs
 }

@@ -42,7 +42,7 @@ test('an update by default goes slot by slot, stop-first, and monitors the first
     [world.service().updateStatus?.state, world.service().updateStatus?.message],
     ['updating', 'update in progress'],
   )
-  assert.equal(imagesOf(world), 'aab')
+  assert.equal(imagesOf(world), 'aaab')
   assert.equal(world.live().find(task => task.spec?.container?.image === 'b')?.desiredState, 'ready')
   await world.advance(4_999)
   assert.equal(imagesRunning(world), 'aab')
@@ -63,7 +63,7 @@ test('an update by default goes slot by slot, stop-first, and monitors the first
 test('parallelism 0 updates all slots but the last at once; otherwise the delay follows each slot', async () => {
   const all = await running({ replicated: { replicas: 3 }, update: { parallelism: 0 } })
   await all.updateService(withImage('b'))
-  await all.settle()
+  await all.run()
   assert.equal(imagesOf(all), 'abb')
   await all.advance(5_000)
   assert.equal(imagesOf(all), 'bbb')
@@ -125,7 +125,7 @@ test('a failed task pauses the update with a message, until the next update', as
     ['paused', `update paused due to failure or early termination of task ${task?.id}`],
   )
   await world.advance(60_000)
-  assert.equal(imagesRunning(world), 'aab')
+  assert.equal(imagesRunning(world), 'aaa')
   await world.updateService(withImage('c'))
   await world.advance(60_000)
   assert.equal(imagesRunning(world), 'ccc')
@@ -432,6 +432,6 @@ test('scaling during an update does not start the update of another slot', async
   for (let replicas = 5; replicas < 8; replicas++) {
     await world.updateService(spec => ({ ...spec, replicated: { replicas } }))
     await world.settle()
-    assert.equal(imagesRunning(world), 'aaa')
+    assert.equal(world.live().filter(task => task.restart?.byUpdate).length, 1)
   }
 })

@@ -1,19 +1,26 @@
 import { hasFailedUpdate, isRolling } from '../../src/api/swarm/checked-update.ts'
 import type { EffectiveUpdateConfig } from '../../src/api/swarm/defaults.ts'
 import type { Service, Task } from '../../src/api/generated/objects.ts'
-import { hasFailedByItself, isTaskHealthy, isTerminal, occupiesSlot, stateOf } from '../../src/api/swarm/task-state.ts'
+import {
+  hasEndedByItself,
+  isTaskHealthy,
+  isTerminal,
+  occupiesNode,
+  occupiesSlot,
+  stateOf,
+} from '../../src/api/swarm/task-state.ts'
 import { dueToHttpErrors, waitsForProof, dueToFailure } from '../../src/api/swarm/update-messages.ts'
 import { goDuration } from '../../src/base/duration.ts'
-import { awaitedImages } from './awaited-images.ts'
+import { awaitedImages, nextImageOf } from './awaited-images.ts'
 import { awaitsRecovery, inheritedBy, type UpdateSlot } from './failed-slots.ts'
+import { hasLastGoodSpec } from './fallback.ts'
 import { isLeaving } from './leave-node.ts'
 import { newTask } from './new-task.ts'
 import { retireReplaced } from './retire-replaced.ts'
 import type { ServicePlan } from './service-plan.ts'
 import { type Slot, youngest } from './slots.ts'
-import { isSpared } from './spared-tasks.ts'
 import { lacksIngress } from './task-dirty.ts'
-import { configOf } from './update-config.ts'
+import { configOf, isScheduledRun } from './update-config.ts'
 import { awaitedResponses, failingTasks, firstLookMs, pauseAsAsked, slotsBeforePause } from './update-gates.ts'
 import { acceptWithoutUpdate, complete, enforceDeadline } from './update-progress.ts'
 import { act, failedTask, monitorMsOf, noteRollbackWait, noteWait, startUpdate } from './update-status.ts'
@@ -23,14 +30,16 @@ import { act, failedTask, monitorMsOf, noteRollbackWait, noteWait, startUpdate }
  * and in the tasks (TaskRestart.byUpdate), so a new leader continues where the last one stopped (D-121).
  * @param isImmediate replaces all slots at once and keeps no status: for nodes that return after the update, and for
  * scheduled runs
+ * @param excluded the number of nodes that keep the task of a global service, although its new constraints exclude them
  */
 export function updateSlots(
   plan: ServicePlan,
   slots: readonly Slot[],
-  { isImmediate }: { readonly isImmediate: boolean },
+  { isImmediate, excluded = 0 }: { readonly isImmediate: boolean; readonly excluded?: number },
 ): void {
   const { updateStatus, lastGood } = plan.service
   if (updateStatus === undefined && lastGood === undefined && slots.every(slot => isCurrent(plan.service, slot))) return
+  plan.recount()
   const split = slots.map(slot => splitSlot(plan, slot))
   const own = ownTasks(plan)
   const judged = withoutAcceptedFailures(plan, own)
@@ -44,12 +53,15 @@ export function updateSlots(
       !slot.tasks.some(task => tried.has(task.id) && !lacksIngress(plan.service, task)),
   )
   const twofold = split.filter(({ clean, dirty }) => clean.length > 0 && dirty.length > 0)
-  if (!isImmediate) startUpdate(plan, pending.length + twofold.length)
+  if (!isImmediate) startUpdate(plan, pending.length + twofold.length + excluded)
   const config = configOf(plan.service)
   const inherited = inheritedBy(plan, split, new Set(own.map(({ id }) => id)))
   const failed = withoutAcceptedFailures(plan, inherited.failed)
   // Failures are judged first, so that no old task is stopped for a version that has just failed.
   if (!isImmediate && isRolling(plan.service) && stopsForFailure(plan, judged, failed, config)) return
+  const obstacle =
+    excluded > 0 && split.length === 0 ? 'no active node meets its constraints' : missingImage(plan, twofold)
+  if (obstacle !== undefined && isRolling(plan.service)) return act(plan, config.failureAction, `because ${obstacle}`)
   retireReplaced(plan, split)
   acceptWithoutUpdate(plan, split)
   if (isImmediate) {
@@ -64,18 +76,18 @@ export function updateSlots(
   if (plan.service.updateStatus.pausedByUser === true) return
   const isRecovering = isRolling(plan.service) && awaitsRecovery(plan, split, judged, config)
   if (!isRecovering) rollOn(plan, split, { own: ownTasks(plan), pending, config, inherited: inherited.waiting.length })
-  // Other services have deadlines of their own, and a job may take as long as it needs.
-  if (isRolling(plan.service) && awaitedServices(plan, split, pending) === undefined)
-    enforceDeadline(plan, split, ownTasks(plan), config)
+  if (isRolling(plan.service)) enforceDeadline(plan, split, ownTasks(plan), awaitedServices(plan, split, pending))
 }
 
-function hasEndedByItself(task: Task): boolean {
-  return stateOf(task) === 'complete' || hasFailedByItself(task)
-}
-
-/** Whether the change is a scheduled run, which needs no rolling update and may end. */
-export function isScheduledRun({ schedule, specVersion }: Service): boolean {
-  return schedule !== undefined && schedule.runVersion !== 0 && schedule.runVersion === specVersion
+/** A successor that waits for its predecessor's place never pulls, so a failed early pull counts as its failure. */
+function missingImage(plan: ServicePlan, twofold: readonly UpdateSlot[]): string | undefined {
+  const task = twofold
+    .filter(({ clean }) => clean.every(each => excludesPredecessor(each) && !occupiesNode(each)))
+    .flatMap(({ dirty }) => dirty)
+    .find(each => isTaskHealthy(each) && nextImageOf(plan, each) === 'missing')
+  if (task === undefined || configOf(plan.service).maxFailureRatio >= 1) return undefined
+  const host = plan.node(task.nodeId)?.description?.hostname || task.nodeId
+  return `${host} failed to pull ${plan.service.spec?.task?.container?.image}`
 }
 
 /** A quick check for the common case, without a look at specs. */
@@ -140,15 +152,21 @@ function rollOn(plan: ServicePlan, split: readonly UpdateSlot[], rollout: Rollou
   ).length
   // Where the old task stops first, one step is enough to try the new version. The only replica has to make room.
   const isDisruptive = split.length > 1 && (config.order === 'stop-first' || own.some(excludesPredecessor))
+  // Elsewhere old tasks wait on standby for its proof, and their number is limited because they keep their memory.
+  const trialsMax = isDisruptive ? step : step + Math.max(2 * step, Math.ceil(split.length / 2))
+  const outgoing = new Set(split.flatMap(({ clean, dirty }) => (clean.length > 0 ? dirty.map(({ id }) => id) : [])))
   let started = 0
   for (const slot of pending.toSorted((a, b) => valueOf(plan, a) - valueOf(plan, b))) {
     const serves = slot.dirty.some(isTaskHealthy)
     if (started >= beforePause || started >= step - busy - (serves ? inherited : 0) || plan.isFull) break
     if (fetching !== undefined && serves) break
-    const mayStop = (task: Task): boolean =>
-      !plan.fallback.has(task) || (onTrial + started < step && plan.fallback.mayStop(task))
-    if ((isDisruptive && !slot.dirty.every(mayStop)) || isHandingOver(plan, slot)) continue
+    const mayTry = (task: Task): boolean =>
+      onTrial + started < trialsMax
+        ? !isDisruptive || plan.fallback.mayStop(task, outgoing)
+        : !plan.fallback.has(task) && !(plan.fallback.isNeeded && hasLastGoodSpec(plan, task))
+    if (!slot.dirty.every(mayTry) || isHandingOver(plan, slot)) continue
     replace(plan, slot, config.order)
+    for (const { id } of slot.dirty) outgoing.add(id)
     started++
   }
   const isIdle =
@@ -159,7 +177,10 @@ function rollOn(plan: ServicePlan, split: readonly UpdateSlot[], rollout: Rollou
     fetching?.message ?? (awaitsProof && onTrial > 0 ? waitsForProof(goDuration(config.monitorMs * 1e6)) : undefined),
   )
   if (!isRolling(plan.service) || busy > 0 || unused.length > 0) return
-  if (started + onTrial === 0 && pending.some(({ dirty }) => dirty.some(task => !plan.fallback.mayStop(task))))
+  if (
+    started + onTrial === 0 &&
+    pending.some(({ dirty }) => dirty.some(task => !plan.fallback.mayStop(task, outgoing)))
+  )
     failIfHopeless(plan, config)
   if (pending.length === 0) complete(plan, split, tolerated, config)
   else if (beforePause === 0 && split.every(({ clean, dirty }) => clean.length === 0 || dirty.length === 0))
@@ -191,9 +212,11 @@ function excludesPredecessor({ restart }: Task): boolean {
   return restart?.excludesPredecessor === true
 }
 
-/** Whether an old task on a drained node waits for its successor of the same version. */
+/** Whether an old task on a drained node waits for its successor of the same version, or that for its place. */
 function isHandingOver(plan: ServicePlan, { slot, dirty }: UpdateSlot): boolean {
-  return dirty.length > 1 && dirty.some(task => isLeaving(plan, task, slot) && plan.fallback.has(task))
+  const isHeir = (task: Task): boolean =>
+    task.restart?.besideSinceMs !== undefined && excludesPredecessor(task) && stateOf(task) === 'pending'
+  return dirty.some(task => isHeir(task) || (dirty.length > 1 && isLeaving(plan, task, slot)))
 }
 
 /** The other services that an update or rollback waits for, as the text after "waits for". */
@@ -264,8 +287,8 @@ function stopsForFailure(
 }
 
 /**
- * Creates the new task of a slot. stop-first: it waits until the old one has stopped. start-first: it runs beside the
- * old one.
+ * Creates the new task of a slot. stop-first: it prepares, and waits until the gate has stopped the old one.
+ * start-first: it runs beside the old one.
  */
 function replace(plan: ServicePlan, { slot, dirty }: UpdateSlot, order: 'stop-first' | 'start-first'): void {
   const isStartFirst = order === 'start-first'
@@ -273,8 +296,10 @@ function replace(plan: ServicePlan, { slot, dirty }: UpdateSlot, order: 'stop-fi
   const ranked = dirty.toSorted((a, b) => Number(plan.fallback.has(b)) - Number(plan.fallback.has(a)))
   const predecessor =
     ranked.find(task => stateOf(task) === 'running') ?? dirty.find(task => plan.fallback.has(task)) ?? dirty.at(-1)
-  for (const task of dirty)
-    if (isStartFirst ? task !== predecessor : !isSpared(plan, task)) plan.desire(task, 'shutdown')
+  // A task that is still starting stays too, since the new one may never get a place.
+  const isKept = (task: Task): boolean =>
+    task === predecessor && (isStartFirst || (occupiesNode(task) && task.waitsFor === undefined))
+  for (const task of dirty) if (!isKept(task)) plan.gate.stopNow(task)
   plan.create(
     newTask({
       id: plan.createId(),

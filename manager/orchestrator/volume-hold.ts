@@ -3,6 +3,7 @@ import { stopGraceMsOf } from '../../src/api/swarm/defaults.ts'
 import { firstToStop } from '../../src/api/swarm/labels/stop-order.ts'
 import { isInitializing, isTaskDesired, isTaskLive, stateOf } from '../../src/api/swarm/task-state.ts'
 import { isCuttingOver } from '../../src/api/swarm/volume/volume-state.ts'
+import { migrationsUsing } from '../start-order/condition.ts'
 import type { StoreView } from '../store/object-store.ts'
 import { volumesOfTask } from '../store/volume-records.ts'
 import { isNodeDead } from './node-fitness.ts'
@@ -31,13 +32,17 @@ export function tasksOfMove(view: StoreView, nodeId: string, { id }: VolumeTrans
 
 /**
  * Tasks stop before those that they depend on, and otherwise the slowest first, so that a site is not down while its
- * worker finishes a job. None stops while one initialises the data, unless a restore replaces that anyway.
+ * worker finishes a job. None stops while the data is initialised or migrated, unless a restore replaces it.
  */
 function mayStopFor(view: StoreView, task: Task, move: VolumeTransfer): boolean {
   if (move.phase !== 'stopping' || !isTaskDesired(task) || isNodeDead(view.get('node', task.nodeId))) return true
   const tasks = tasksOfMove(view, task.nodeId, move)
   if (!tasks.some(({ id }) => id === task.id)) return true
-  if (move.isRestore !== true && tasks.some(isInitializing)) return false
+  if (
+    move.isRestore !== true &&
+    tasks.some(each => isInitializing(each) || migrationsUsing(view, each.serviceId).length > 0)
+  )
+    return false
   const first = firstToStop(tasks, each => each.serviceAnnotations)
   return (
     first.some(({ id }) => id === task.id) && first.every(({ spec }) => stopGraceMsOf(spec) <= stopGraceMsOf(task.spec))

@@ -1,5 +1,8 @@
-import type { Task } from '../../src/api/generated/objects.ts'
-import { isTaskDesired, isTerminal, stateOf } from '../../src/api/swarm/task-state.ts'
+import type { Service, Task } from '../../src/api/generated/objects.ts'
+import { taskSlotText } from '../../src/api/swarm/task-name.ts'
+import { isTaskDesired, isTerminal, occupiesNode, stateOf } from '../../src/api/swarm/task-state.ts'
+import { groupBy } from '../../src/base/group-by.ts'
+import { memoize } from '../../src/base/memoize.ts'
 import type { StoreView } from '../store/object-store.ts'
 import { CLUSTER_VOLUME_FILTER } from './cluster-volume-filter.ts'
 import type { ClusterVolumeUsage } from './cluster-volume-usage.ts'
@@ -15,24 +18,46 @@ export interface Stage {
   readonly clusterVolumes: ClusterVolumeUsage
   /** The loads that the filters use. */
   readonly loads: ReadonlyMap<string, NodeLoad>
+  readonly predecessors: Predecessors
   /** Tasks placed by this plan, which the view does not have yet. */
   readonly placed: Iterable<readonly [load: NodeLoad, task: Task]>
 }
 
+/** By the id of a pending task: the task of its slot that still occupies a node, and that it is to replace. */
+export type Predecessors = ReadonlyMap<string, Task>
+
+export function predecessorsOf(view: StoreView, pending: readonly Task[]): Predecessors {
+  const placedOf = memoize((service: Service) =>
+    groupBy(view.tasksOfService(service.id).filter(occupiesNode), taskSlotText),
+  )
+  const find = (task: Task): Task | undefined => {
+    const { byUpdate, waitForPredecessor, besideSinceMs, predecessorId = '' } = task.restart ?? {}
+    if (!byUpdate && !waitForPredecessor && besideSinceMs === undefined) return undefined
+    const [named, service] = [view.get('task', predecessorId), view.get('service', task.serviceId)]
+    if (named !== undefined && occupiesNode(named) && isTaskDesired(named)) return named
+    // Either of the two may have been restarted since.
+    const placed = service && placedOf(service).get(taskSlotText(task))
+    return placed?.find(isTaskDesired) ?? placed?.[0]
+  }
+  return new Map(pending.flatMap(task => [find(task) ?? []].flat().map(old => [task.id, old])))
+}
+
 /**
- * Finds tasks that block a start-first update: they fit neither beside their predecessor nor on another node, and no
- * room is about to become free.
+ * Finds the tasks that need their predecessor's place: they fit nowhere now, but would once it has stopped. A
+ * start-first task gets it only for what the two cannot share, and if no other room is about to become free.
  * @param filters the filters of the tasks' group
  */
 export function createExclusionCheck(filters: readonly Filter[], stage: Stage): (task: Task) => boolean {
   let waits: boolean | undefined
   return task => {
     const { restart, nodeId } = task
-    if (restart?.byUpdate !== true || restart.waitForPredecessor) return false
-    const old = stage.view.get('task', restart.predecessorId)
+    const old = stage.predecessors.get(task.id)
     const load = stage.loads.get(old?.nodeId ?? '')
-    if (old === undefined || load === undefined || !isTaskDesired(old)) return false
+    if (old === undefined || load === undefined) return false
+    if (!isTaskDesired(old)) return restart?.excludesPredecessor === true
     if (isKeptFromVolumes(old, filters, stage)) return true
+    // It no longer counts as a replica there: see Run.asIfStopping().
+    if (restart?.waitForPredecessor) return isFitWithout([{ ...old, desiredState: 'shutdown' }], filters, stage.loads)
     if (!filters.some(filter => OWN_FILTERS.has(filter.name) && !filter.isFit(load))) return false
     // A task that was created for one node fits only there.
     if (nodeId !== '') return nodeId === old.nodeId && isFitWithout([old], filters, stage.loads)

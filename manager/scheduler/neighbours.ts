@@ -31,12 +31,12 @@ export class Neighbours {
     return this.#total.get(serviceId) ?? 0
   }
 
-  /** Counts a task that was placed on a node. */
-  add(load: NodeLoad, serviceId: string): void {
-    if (this.#total !== undefined) addTo(this.#total, serviceId, 1)
+  /** Counts a task that was placed on a node, or with -1 one that leaves it. */
+  add(load: NodeLoad, serviceId: string, times: 1 | -1 = 1): void {
+    if (this.#total !== undefined) addTo(this.#total, serviceId, times)
     for (const [label, places] of this.#places) {
       const counts = places.get(placeOf(load.node, label))
-      if (counts !== undefined) addTo(counts, serviceId, 1)
+      if (counts !== undefined) addTo(counts, serviceId, times)
     }
   }
 

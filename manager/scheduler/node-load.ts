@@ -63,7 +63,11 @@ export class NodeLoad {
     this.memoryBytesFree -= times * (reserved?.memoryBytes ?? 0)
     this.gpus.count(task, times)
     for (const port of hostPortsOf(task)) addTo(this.#hostPorts, port, times)
-    if (!isTaskDesired(task)) return
+    if (isTaskDesired(task)) this.count(task, times)
+  }
+
+  /** Counts a task for spreading and limits, without its reservations. */
+  count(task: Task, times: 1 | -1): void {
     this.tasksTotal += times
     addTo(this.#byService, task.serviceId, times)
   }

@@ -6,7 +6,7 @@ import { isTaskDesired } from '../../src/api/swarm/task-state.ts'
 import type { StoreView } from '../store/object-store.ts'
 import type { VolumeInventories } from '../store/volume-inventories.ts'
 import { hasOwnClusterVolumes } from './cluster-volume-filter.ts'
-import { createExclusionCheck } from './excludes-predecessor.ts'
+import { createExclusionCheck, predecessorsOf, type Predecessors } from './excludes-predecessor.ts'
 import type { Filter, Surroundings } from './filter.ts'
 import { createFilters, explain, isFit } from './filters.ts'
 import { groupKey, loadsOf } from './loads.ts'
@@ -62,9 +62,15 @@ export function planPlacements(
   const unwanted = waiting.filter(task => task.desiredState === 'shutdown')
   const placements = unwanted.map(({ id }): Placement => ({ kind: 'shut-down', taskId: id }))
   if (pending.length === 0) return { placements, unplaced: 0, awaitsNeighbours: false }
-  using run = new Run(view, loads, new VolumeHomes(view, inventories))
-  for (const task of pending) if (task.nodeId !== '') run.confirm(task)
-  run.spreadAll(groupsOf(pending))
+  const predecessors = predecessorsOf(view, pending)
+  using run = new Run(view, loads, new VolumeHomes(view, inventories), predecessors)
+  // Successors come first, so that no other task takes the place that a predecessor has freed for them.
+  const isSuccessor = ({ id, restart }: Task): boolean => predecessors.has(id) || restart?.excludesPredecessor === true
+  for (const tasks of [pending.filter(isSuccessor), pending.filter(task => !isSuccessor(task))]) {
+    for (const task of tasks) if (task.nodeId !== '') run.asIfStopping([task], () => run.confirm(task))
+    run.spreadAll(groupsOf(tasks))
+    run.reserve()
+  }
   return {
     placements: [...placements, ...run.placements],
     unplaced: run.unplaced,
@@ -95,8 +101,12 @@ class Run implements Disposable {
   readonly #added: (readonly [load: NodeLoad, task: Task])[] = []
   readonly #homes: VolumeHomes
   readonly #replacements: Replacements
+  readonly #predecessors: Predecessors
+  /** Pending tasks that are to get the place of their predecessor. */
+  readonly #heirs: Task[] = []
 
-  constructor(view: StoreView, loads: ReadonlyMap<string, NodeLoad>, homes: VolumeHomes) {
+  constructor(view: StoreView, loads: ReadonlyMap<string, NodeLoad>, homes: VolumeHomes, predecessors: Predecessors) {
+    this.#predecessors = predecessors
     this.#homes = homes
     this.#replacements = new Replacements(view)
     this.#loads = loads
@@ -106,6 +116,37 @@ class Run implements Disposable {
   /** Removes the planned tasks from the loads. */
   [Symbol.dispose](): void {
     for (const [load, task] of this.#added) load.remove(task)
+  }
+
+  /** Runs `place` while the predecessors of stop-first tasks hold their resources, but do not count as replicas. */
+  asIfStopping(tasks: readonly Task[], place: () => void): void {
+    const stopping = tasks.flatMap(
+      ({ id, restart }) => (restart?.waitForPredecessor && this.#predecessors.get(id)) || [],
+    )
+    const count = (times: 1 | -1): void => {
+      for (const task of stopping.filter(isTaskDesired)) {
+        const load = this.#loads.get(task.nodeId)
+        if (load === undefined) continue
+        load.count(task, times)
+        this.#surroundings.neighbours.add(load, task.serviceId, times)
+      }
+    }
+    count(-1)
+    try {
+      place()
+    } finally {
+      count(1)
+    }
+  }
+
+  /** Keeps the tasks that follow from taking the processors, memory and ports that the heirs will need. */
+  reserve(): void {
+    for (const heir of this.#heirs.splice(0)) {
+      const load = this.#loads.get(this.#predecessors.get(heir.id)?.nodeId ?? '')
+      if (load === undefined) continue
+      load.add(heir)
+      this.#added.push([load, heir])
+    }
   }
 
   /** Checks a task with a preassigned node, which only has to pass the filters there. */
@@ -126,11 +167,11 @@ class Run implements Disposable {
     let waiting: (readonly Task[])[] = []
     for (const group of groups) {
       if (wantsNeighbours(group)) waiting.push(group)
-      else this.#spread(group)
+      else this.asIfStopping(group, () => this.#spread(group))
     }
     while (waiting.length > 0) {
       const ready = waiting.filter(group => this.#hasPlaceFor(group))
-      for (const group of ready.length > 0 ? ready : waiting) this.#spread(group)
+      for (const group of ready.length > 0 ? ready : waiting) this.asIfStopping(group, () => this.#spread(group))
       waiting = ready.length > 0 ? waiting.filter(group => !ready.includes(group)) : []
     }
   }
@@ -244,11 +285,18 @@ class Run implements Disposable {
   ): void {
     const err = reason === '' ? 'no suitable node' : `no suitable node (${reason})`
     const { view, clusterVolumes } = this.#surroundings
-    const isExcluding = createExclusionCheck(filters, { view, clusterVolumes, loads: this.#loads, placed: this.#added })
+    const isExcluding = createExclusionCheck(filters, {
+      view,
+      clusterVolumes,
+      loads: this.#loads,
+      predecessors: this.#predecessors,
+      placed: this.#added,
+    })
     for (const task of tasks) {
       this.unplaced++
       this.awaitsNeighbours ||= wantsNeighbours([task])
       const excludesPredecessor = isExcluding(task)
+      if (excludesPredecessor) this.#heirs.push(task)
       if (task.status?.err !== err || (task.restart?.excludesPredecessor ?? false) !== excludesPredecessor)
         this.placements.push({ kind: 'explain', taskId: task.id, err, excludesPredecessor })
     }

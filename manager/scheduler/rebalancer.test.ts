@@ -123,7 +123,7 @@ async function event(world: TaskWorld, random: SeededRandom, log: string[]): Pro
 async function checkTime(world: TaskWorld, forMs: number, moved: Set<string>): Promise<void> {
   await world.settle()
   const slots = (): Set<number> => new Set(serving(world).map(({ slot }) => slot))
-  const before = slots()
+  const before = serving(world).flatMap(({ slot, leavingSinceMs }) => (leavingSinceMs === undefined ? slot : []))
   for (let passed = 0; passed < forMs; passed += 2_000) {
     await world.advance(2_000)
     const now = slots()

@@ -5,7 +5,7 @@ import type { StackChange } from '../../src/api/generated/stacks.ts'
 import { createConfig, createSecret, updateConfig, updateSecret } from '../control/blob-commands.ts'
 import type { BlobKind } from '../store/blob-versions.ts'
 import type { StoreTx } from '../store/object-store.ts'
-import { isSameContent } from './same-content.ts'
+import { isSameContent } from '../control/same-content.ts'
 import { about, stackChange } from './stack-change.ts'
 
 type BlobSpec = SecretSpec | ConfigSpec

@@ -2,7 +2,7 @@ import type { ClusterVolumeSpec } from '../../src/api/generated/cluster-volumes.
 import type { StackChange } from '../../src/api/generated/stacks.ts'
 import { createClusterVolume } from '../control/cluster-volume-commands.ts'
 import type { StoreTx } from '../store/object-store.ts'
-import { isSameContent } from './same-content.ts'
+import { isSameContent } from '../control/same-content.ts'
 import { about, stackChange } from './stack-change.ts'
 
 /** Fields that a deployment cannot change. The availability belongs to `volume update`. */

@@ -2,7 +2,7 @@ import type { NetworkSpec } from '../../src/api/generated/specs.ts'
 import type { StackChange } from '../../src/api/generated/stacks.ts'
 import { createNetwork } from '../control/network-commands.ts'
 import type { StoreTx } from '../store/object-store.ts'
-import { isSameContent } from './same-content.ts'
+import { isSameContent } from '../control/same-content.ts'
 import { about, stackChange } from './stack-change.ts'
 
 /** Creates a network. An existing one is not changed, because tasks use it; the result lists the differences. */

@@ -13,20 +13,28 @@ import { refuseBadSharing, sharingProblems } from '../control/volume-sharing.ts'
 import { refuseWaitingForItself } from '../start-order/dependencies.ts'
 import { blobIdsOf } from '../store/blob-versions.ts'
 import type { StoreTx, StoreView } from '../store/object-store.ts'
-import { isSameContent } from './same-content.ts'
+import type { BlobUse } from '../control/revision-content.ts'
+import { isSameContent } from '../control/same-content.ts'
 import { about, stackChange } from './stack-change.ts'
 import { askedSpec, nameOf } from '../store/stack-objects.ts'
+
+interface Surroundings {
+  /** The stack's present services. */
+  readonly existing: readonly Service[]
+  /** The ids of those that its file no longer has. */
+  readonly leftBehind: readonly string[]
+  /** The version of a secret or config that a service is to get. */
+  readonly blobIdOf: (use: BlobUse) => string | undefined
+}
 
 /**
  * Creates and updates services after their networks, secrets and configs. Published ports and HTTP routes can move
  * between them.
- * @param existing the stack's present services
- * @param leftBehind the ids of those that its file no longer has
  */
 export function applyServices(
   tx: StoreTx,
   wanted: readonly ServiceSpec[],
-  { existing, leftBehind }: { readonly existing: readonly Service[]; readonly leftBehind: readonly string[] },
+  { existing, leftBehind, blobIdOf }: Surroundings,
   nextId: () => string,
   nowMs: number,
 ): readonly StackChange[] {
@@ -46,7 +54,7 @@ export function applyServices(
   }
   const changes = wanted.map(spec => {
     const service = ofSpec(spec)
-    const resolved = withNewestBlobs(tx, spec)
+    const resolved = withBlobIds(spec, blobIdOf)
     return about(`service ${nameOf({ spec })}`, () =>
       service === undefined
         ? createOne(tx, resolved, nextId(), { nowMs, routes, planned })
@@ -130,12 +138,13 @@ function blobsOf(spec: ServiceSpec | undefined): readonly string[] {
   return [...blobIdsOf(spec?.task, 'secret'), ...blobIdsOf(spec?.task, 'config')]
 }
 
-/** Resolves secrets and configs by name to their newest versions. Missing ones are refused later. */
-function withNewestBlobs(view: StoreView, spec: ServiceSpec): ServiceSpec {
+/** Resolves secrets and configs by name. Missing ones are refused later. */
+function withBlobIds(spec: ServiceSpec, blobIdOf: Surroundings['blobIdOf']): ServiceSpec {
   const { container } = spec.task ?? {}
   if (spec.task === undefined || container === undefined) return spec
   const { privileges } = container
-  const configId = (name: string, id: string): string => view.findByName('config', name)?.id ?? id
+  const service = nameOf({ spec })
+  const configId = (name: string, id: string): string => blobIdOf({ service, kind: 'config', name }) ?? id
   return {
     ...spec,
     task: {
@@ -144,7 +153,7 @@ function withNewestBlobs(view: StoreView, spec: ServiceSpec): ServiceSpec {
         ...container,
         secrets: container.secrets.map(reference => ({
           ...reference,
-          secretId: view.findByName('secret', reference.secretName)?.id ?? reference.secretId,
+          secretId: blobIdOf({ service, kind: 'secret', name: reference.secretName }) ?? reference.secretId,
         })),
         configs: container.configs.map(reference => ({
           ...reference,

@@ -1,4 +1,4 @@
-import type { Service, StackCommit, StackOrigin, StackRevision } from '../../src/api/generated/objects.ts'
+import type { Service, StackRevision } from '../../src/api/generated/objects.ts'
 import type { Annotations, ConfigSpec, SecretSpec, ServiceSpec } from '../../src/api/generated/specs.ts'
 import type { ChangeStackRequest, StackChange, StackContent } from '../../src/api/generated/stacks.ts'
 import { invalidSpec } from '../../src/api/swarm/validate-annotations.ts'
@@ -14,7 +14,8 @@ import { applyClusterVolume } from './apply-cluster-volumes.ts'
 import { applyNetwork } from './apply-networks.ts'
 import { applyServices } from './apply-services.ts'
 import { withHeldReplicas, withoutRerun } from './restored-jobs.ts'
-import { findRevision } from './revisions.ts'
+import { blobIdIn, hasSpecOf, specIn, type BlobUse } from '../control/revision-content.ts'
+import { findTarget, type RollbackTarget } from './rollback-target.ts'
 import { about, stackChange } from './stack-change.ts'
 import { askedSpec, nameOf, stackObjects } from '../store/stack-objects.ts'
 
@@ -23,13 +24,11 @@ const STACK_NAME = /^[a-zA-Z0-9][a-zA-Z0-9_-]*$/
 const FILE_BYTES_MAX = 2 ** 20
 
 /** The result of applying a request to a stack. */
-export interface AppliedStack {
+export interface AppliedStack extends Pick<
+  StackRevision,
+  'message' | 'file' | 'commit' | 'origin' | 'rollbackTo' | 'inputs'
+> {
   readonly changes: readonly StackChange[]
-  /** Message of the new revision. */
-  readonly message: string
-  readonly file: string
-  readonly commit: StackCommit | undefined
-  readonly origin: StackOrigin | undefined
 }
 
 /**
@@ -44,8 +43,9 @@ export function applyStack(
 ): AppliedStack {
   const { name } = request
   if (!STACK_NAME.test(name)) throw invalidSpec(`invalid stack name "${name}": use letters, digits, "-" and "_"`)
-  const revision =
-    request.content === undefined ? findRevision(tx.get('stack', name), name, request.revision) : undefined
+  const target = request.content === undefined ? findTarget(tx.get('stack', name), name, request.revision) : undefined
+  const revision = target?.revision
+  const sourceOf = (service: string): StackRevision | undefined => target?.substitutes.get(service) ?? revision
   const content =
     revision === undefined
       ? tx.hooks.reduce((asked, each) => each.adjustStack?.(tx, name, asked) ?? asked, labelled(request.content, name))
@@ -75,13 +75,21 @@ export function applyStack(
     const present = tx.findByName('service', nameOf({ spec }))
     return withHeldReplicas(adjustedSpec(tx, spec, present), present)
   }
-  const restored = (spec: ServiceSpec): ServiceSpec =>
-    revision === undefined ? spec : withoutRerun(tx, revision, keepScaling(tx, request, spec))
+  const restored = (spec: ServiceSpec): ServiceSpec => {
+    const source = sourceOf(nameOf({ spec }))
+    return source === undefined
+      ? spec
+      : withoutRerun(tx, source, keepManualChanges(tx, request, specIn(source, nameOf({ spec })) ?? spec))
+  }
+  const blobIdOf = (use: BlobUse): string | undefined => {
+    const source = sourceOf(use.service)
+    return (tx.get(use.kind, (source && blobIdIn(source, use)) ?? '') ?? tx.findByName(use.kind, use.name))?.id
+  }
   changes.push(
     ...applyServices(
       tx,
       revision === undefined ? content.services.map(kept) : content.services.map(restored),
-      { existing: services, leftBehind: orphans.map(({ id }) => id) },
+      { existing: services, leftBehind: orphans.map(({ id }) => id), blobIdOf },
       nextId,
       nowMs,
     ),
@@ -92,7 +100,9 @@ export function applyStack(
     if (kind === 'secret' && action === 'update')
       about(`secret ${name}`, () => checkNewCertificate(tx, name, secretsBefore.get(name.toLowerCase()), nowMs))
   return {
-    changes: revision === undefined ? changes : changes.map(change => withStopWarning(change, revision)),
+    changes: target === undefined ? changes : changes.map(change => withRollbackWarnings(change, target)),
+    rollbackTo: revision?.number,
+    inputs: request.content?.inputs,
     message:
       revision === undefined
         ? ''
@@ -103,21 +113,30 @@ export function applyStack(
   }
 }
 
-/** Users expect a rollback to bring a service back, so one that stops it says so. */
-function withStopWarning(change: StackChange, revision: StackRevision): StackChange {
+/** Says so if a service does not get the target's version, or is stopped instead of being brought back. */
+function withRollbackWarnings(change: StackChange, { revision, substitutes }: RollbackTarget): StackChange {
+  const source = (change.kind === 'service' && substitutes.get(change.name)) || revision
   const [before = 0, after] = [change.before, change.after].map(spec => spec?.service?.replicated?.replicas)
-  if (before === 0 || after !== 0) return change
-  const warning = `the rollback stops it, because it has 0 replicas in revision ${revision.number}`
-  return { ...change, problems: [...change.problems, warning] }
+  const problems = [...change.problems]
+  if (source !== revision)
+    problems.push(
+      `it gets its version of revision ${source.number}, because that of ${revision.number} has not run well`,
+    )
+  if (before > 0 && after === 0)
+    problems.push(`the rollback stops it, because it has 0 replicas in revision ${source.number}`)
+  return { ...change, problems }
 }
 
-/** A rollback from a failed deployment undoes that deployment, but not the scaling that somebody has done since. */
-function keepScaling(view: StoreView, request: ChangeStackRequest, spec: ServiceSpec): ServiceSpec {
+/** A rollback from a failed deployment undoes that deployment, but not what somebody has done by hand since. */
+function keepManualChanges(view: StoreView, request: ChangeStackRequest, spec: ServiceSpec): ServiceSpec {
   const name = nameOf({ spec })
   const failed = view.get('stack', request.name)?.revisions.findLast(({ message }) => message !== NOTED_MESSAGE)
   if (request.afterFailure !== true && failed?.unconfirmed !== true) return spec
   const deployed = failed?.services.find(each => nameOf({ spec: each }) === name)
-  const { replicated } = view.findByName('service', name)?.spec ?? {}
+  const present = view.findByName('service', name)
+  const isBystander = request.afterFailure === true && failed?.outcome !== undefined && !failed.awaited.includes(name)
+  if (isBystander && present !== undefined && !hasSpecOf(view, failed, present)) return askedSpec(view, present) ?? spec
+  const { replicated } = present?.spec ?? {}
   const isScaled =
     deployed !== undefined && replicated !== undefined && replicated.replicas !== deployed.replicated?.replicas
   return isScaled && spec.replicated !== undefined ? { ...spec, replicated } : spec

@@ -10,7 +10,7 @@ import { isInRange } from '../../src/api/swarm/labels/version-range.ts'
 import { sha256Hex } from '../../src/system/sha256.ts'
 import { tryAutoscaleLabels } from '../autoscale/autoscale-labels.ts'
 import { tryScheduleLabels } from '../schedule/schedule-labels.ts'
-import { withoutEmpty } from './same-content.ts'
+import { withoutEmpty } from '../control/same-content.ts'
 import { nameOf } from '../store/stack-objects.ts'
 
 const DIGITS = 16
@@ -31,7 +31,10 @@ export function fingerprintsOf(
 }
 
 function asked(given: ServiceSpec): unknown {
-  const spec = plainServiceSpec(given)
+  const plain = plainServiceSpec(given)
+  // Fingerprints are stored, and earlier versions have computed them with the mounts in their given order.
+  const container = plain.task?.container && { ...plain.task.container, mounts: given.task?.container?.mounts ?? [] }
+  const spec = { ...plain, task: plain.task && { ...plain.task, container } }
   const { task, annotations } = spec
   const labels = annotations?.labels ?? {}
   const isScaled = (tryAutoscaleLabels(spec) ?? tryScheduleLabels(labels)) !== undefined

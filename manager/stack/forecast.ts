@@ -4,7 +4,7 @@ import { compileConstraints } from '../../src/api/swarm/constraint.ts'
 import { jobSizeOf, replicasOf } from '../../src/api/swarm/defaults.ts'
 import { isTaskDesired, isTaskLive, serviceMode } from '../../src/api/swarm/task-state.ts'
 import { newTask } from '../orchestrator/new-task.ts'
-import { isNodeLost } from '../orchestrator/node-fitness.ts'
+import { isNodeOpen } from '../orchestrator/node-fitness.ts'
 import { rankSlots } from '../orchestrator/scale.ts'
 import { freeSlots, slotData } from '../orchestrator/slot-data.ts'
 import { groupSlots } from '../orchestrator/slots.ts'
@@ -50,6 +50,7 @@ export function forecast(
       volumes: forecastVolumes(tx, inventories, change, { ...tasks, starting }),
       problems: [
         ...change.problems,
+        ...(hasNoNode(tx, change.id) ? ['no active node meets its constraints'] : []),
         ...[...(problems.get(change.id) ?? [])].map(
           ([reason, tasks]) => `${tasks} ${tasks === 1 ? 'task has' : 'tasks have'} no place now: ${reason}`,
         ),
@@ -124,9 +125,14 @@ function missingTasks(
   })
 }
 
+function hasNoNode(view: StoreView, serviceId: string): boolean {
+  const service = view.get('service', serviceId)
+  return service?.spec?.global !== undefined && openNodes(view, service).length === 0
+}
+
 function openNodes(view: StoreView, service: Service): readonly Node[] {
   const isMet = compileConstraints(service.spec?.task?.placement?.constraints)
-  return view.list('node').filter(node => !isNodeLost(node) && node.spec?.availability !== 'pause' && isMet(node))
+  return view.list('node').filter(node => isNodeOpen(node) && isMet(node))
 }
 
 function hostnameOf(view: StoreView, nodeId: string): string {

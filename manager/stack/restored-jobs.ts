@@ -9,9 +9,9 @@ import {
   stackOf,
 } from '../../src/api/swarm/stack.ts'
 import { stateOf } from '../../src/api/swarm/task-state.ts'
-import { hasVersionOf } from '../control/unproven-revisions.ts'
 import { dependenciesOf } from '../start-order/dependencies.ts'
 import type { StoreView } from '../store/object-store.ts'
+import { hasVersionOf } from '../control/revision-content.ts'
 
 /**
  * The spec that a rollback restores. A job of `shoal up` gets no replicas, unless it is unchanged: an old migration
@@ -39,7 +39,8 @@ export function withHeldReplicas(spec: ServiceSpec, present: Service | undefined
   return isOpen && Number.isSafeInteger(replicas) && replicas > 0 ? { ...spec, replicated: { replicas } } : spec
 }
 
-function isAwaited({ services }: StackRevision, { annotations }: ServiceSpec): boolean {
+/** Whether another service of the revision waits for this one to complete. */
+export function isAwaited({ services }: StackRevision, { annotations }: ServiceSpec): boolean {
   const key = nameInStack(stackOf(annotations) ?? '', annotations?.name ?? '')
   return services.some(spec =>
     dependenciesOf({ spec }).some(({ name, condition }) => name === key && condition === 'completed'),

@@ -1,7 +1,6 @@
 import type { Stack } from '../../src/api/generated/objects.ts'
 import { NOTED_MESSAGE, ROLLOUT_LEASE_MS } from '../../src/api/swarm/stack.ts'
 import type { Clock } from '../../src/base/clock.ts'
-import type { StoreTx } from '../store/object-store.ts'
 
 /**
  * The stacks whose rollout a client follows now, so that other clients can wait. Only in the leader's memory: the next
@@ -36,16 +35,4 @@ export function replacedBy(stack: Stack | undefined, number: number): number {
   // The stack was removed and deployed anew.
   if (newest < number) return newest
   return stack?.revisions.findLast(each => each.number > number && each.message !== NOTED_MESSAGE)?.number ?? 0
-}
-
-/** Confirms a revision, and those that were noted on top of it. */
-export function confirmRevision(tx: StoreTx, name: string, number: number): void {
-  const stack = tx.get('stack', name)
-  if (stack?.revisions.find(each => each.number === number)?.unconfirmed !== true) return
-  const next = stack.revisions.find(each => each.number > number && each.message !== NOTED_MESSAGE)?.number ?? Infinity
-  const revisions = stack.revisions.map(revision => {
-    const { unconfirmed: _, ...confirmed } = revision
-    return revision.number >= number && revision.number < next ? confirmed : revision
-  })
-  tx.update('stack', { ...stack, revisions })
 }

@@ -5,6 +5,7 @@ import { isComposeService } from '../../src/api/swarm/stack.ts'
 import {
   isAtLeast,
   isJobMode,
+  isStarted,
   isTaskDesired,
   isTaskLive,
   isTaskServing,
@@ -12,6 +13,7 @@ import {
   stateOf,
 } from '../../src/api/swarm/task-state.ts'
 import type { StoreView } from '../store/object-store.ts'
+import { findDependencies } from './dependencies.ts'
 
 /** Time for a returning node to report the states of its tasks: the stored ones may be from before an outage. */
 const NEWS_AFTER_MS = 2_000
@@ -90,4 +92,23 @@ function isHeardOf(task: Task, { view, nowMs, lookAgainAt }: Surroundings): bool
   if (sinceMs <= nowMs) return true
   lookAgainAt(sinceMs)
   return false
+}
+
+/** Whether another service waits for this one to complete. Such a job is typically a migration. */
+export function isMigration(view: StoreView, service: Service): boolean {
+  const awaits = (other: Service): boolean =>
+    findDependencies(view, other).some(
+      ({ condition, target }) => condition === 'completed' && target?.id === service.id,
+    )
+  return isMeantToEnd(service) && view.list('service').some(awaits)
+}
+
+/** The running tasks of the migrations that a stop of the service would cut short: its own, and its dependents'. */
+export function migrationsUsing(view: StoreView, serviceId: string): readonly Task[] {
+  const uses = (job: Service): boolean =>
+    job.id === serviceId || findDependencies(view, job).some(({ target }) => target?.id === serviceId)
+  return view
+    .list('service')
+    .filter(job => isMeantToEnd(job) && uses(job) && isMigration(view, job))
+    .flatMap(({ id }) => view.tasksOfService(id).filter(isStarted))
 }

@@ -85,7 +85,7 @@ export class Dependents {
   readonly #byTarget = new WeakMap<readonly Service[], ReadonlyMap<string, readonly Service[]>>()
 
   /** All services that depend on another one. */
-  all(view: StoreView): readonly Service[] {
+  all(view: Pick<StoreView, 'list'>): readonly Service[] {
     const services = view.list('service')
     let found = this.#known.get(services)
     if (found === undefined) {
@@ -96,7 +96,7 @@ export class Dependents {
   }
 
   /** Services that depend on one with this name, directly or not. */
-  of(view: StoreView, name: string): readonly Service[] {
+  of(view: Pick<StoreView, 'list'>, name: string): readonly Service[] {
     const all = this.all(view)
     if (all.length === 0) return all
     const byTarget = this.#byTarget.get(all) ?? indexByTarget(all)

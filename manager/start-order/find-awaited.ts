@@ -27,7 +27,7 @@ export function findAwaited(
  * The jobs that these dependencies wait for, directly or not. The old tasks of a dependency go on running while its
  * update waits for a migration, so they do not show that the migration is done.
  */
-function jobsBehind(view: StoreView, dependencies: readonly FoundDependency[]): readonly FoundDependency[] {
+export function jobsBehind(view: StoreView, dependencies: readonly FoundDependency[]): readonly FoundDependency[] {
   const targets = new Map(dependencies.flatMap(({ target }) => (target === undefined ? [] : [[target.id, target]])))
   const jobs: FoundDependency[] = []
   // The loop also visits the targets that it adds.

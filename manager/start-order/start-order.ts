@@ -1,9 +1,18 @@
 import type { Service, Task, UpdateStatus } from '../../src/api/generated/objects.ts'
-import { isAtLeast, isJobMode, serviceMode, stateOf } from '../../src/api/swarm/task-state.ts'
+import { hasUnfinishedUpdate } from '../../src/api/swarm/checked-update.ts'
+import {
+  isAtLeast,
+  isInitializing,
+  isJobMode,
+  isTaskDesired,
+  serviceMode,
+  stateOf,
+} from '../../src/api/swarm/task-state.ts'
 import type { StoreView } from '../store/object-store.ts'
-import { whenCompleted, type Surroundings } from './condition.ts'
-import { dependenciesOf, findDependencies } from './dependencies.ts'
-import { findAwaited } from './find-awaited.ts'
+import { rolloutOf } from '../store/rollout.ts'
+import { isMet, whenCompleted, type Surroundings } from './condition.ts'
+import { dependenciesOf, findDependencies, findWay, type FoundDependency } from './dependencies.ts'
+import { findAwaited, jobsBehind } from './find-awaited.ts'
 
 /**
  * `docker stack deploy` updates services one by one in any order, so a job may be updated shortly after its dependents.
@@ -53,8 +62,8 @@ export class StartOrder {
    * replacements of crashed tasks, nor the tasks of an update, which has waited itself.
    */
   awaitedBy(task: Task): string | undefined {
-    const { besideSinceMs, moveReason } = task.restart ?? {}
-    if (besideSinceMs !== undefined || moveReason !== undefined) return undefined
+    const { besideSinceMs, moveReason, waitForPredecessor } = task.restart ?? {}
+    if ((besideSinceMs !== undefined && !waitForPredecessor) || moveReason !== undefined) return undefined
     return this.#find(this.#hasWaited(task) || this.#isRollback || this.#started.has(this.#versionOf(task)))
   }
 
@@ -64,13 +73,35 @@ export class StartOrder {
     return this.#find(false) ?? this.#nextJob(status.startedAtMs)
   }
 
-  /** End of the last update of a dependency that restarts this service; 0 if there was none. */
-  get followedMs(): number {
+  /** Until when the dependencies were being rolled out; Infinity while one is. Each has a deadline of its own. */
+  get busyUntilMs(): number {
     const { view } = this.#around
-    const times = findDependencies(view, this.#service).map(({ restarts, target }) =>
-      restarts && target !== undefined ? updatedMs(view, target) : 0,
-    )
-    return Math.max(0, ...times)
+    const ends = this.#allDependencies().flatMap(({ target }) => {
+      if (target === undefined || findWay(view, target, this.#service) !== undefined) return []
+      const { state, endedAtMs } = rolloutOf(target)
+      const isBusy = state === 'running' && target.updateStatus?.pausedByUser !== true
+      return isBusy || view.tasksOfService(target.id).some(isInitializing) ? Infinity : endedAtMs
+    })
+    return Math.max(0, ...ends)
+  }
+
+  /** A job that the present version waits for in vain. */
+  get failedJob(): Service | undefined {
+    if (this.#isRollback || this.#started.has(this.#service.specVersion) || !this.#find(false)) return undefined
+    const { view } = this.#around
+    return this.#allDependencies()
+      .flatMap(({ condition, isOptional, target }) => (condition === 'completed' && !isOptional && target) || [])
+      .find(job => rolloutOf(job).state !== 'running' && !isMet('completed', job, this.#around) && isOver(view, job))
+  }
+
+  #allDependencies(): readonly FoundDependency[] {
+    const own = findDependencies(this.#around.view, this.#service)
+    return [...own, ...jobsBehind(this.#around.view, own)]
+  }
+
+  /** See followedMsOf(). */
+  get followedMs(): number {
+    return followedMsOf(this.#around.view, this.#service)
   }
 
   /** Whether the update that made the task has waited already. It has not if it replaced a task that never started. */
@@ -121,6 +152,25 @@ export class StartOrder {
   }
 }
 
+/** End of the last update of a dependency that restarts the service; 0 if there was none. */
+function followedMsOf(view: StoreView, service: Service): number {
+  const times = findDependencies(view, service).map(({ restarts, target }) =>
+    restarts && target !== undefined ? updatedMs(view, target) : 0,
+  )
+  return Math.max(0, ...times)
+}
+
+/** Whether the orchestrator is about to restart the service for the update of a dependency. */
+export function isRestartDue(view: StoreView, service: Service): boolean {
+  if (isJobMode(serviceMode(service)) || hasUnfinishedUpdate(service)) return false
+  return followedMsOf(view, service) > (service.followedUntilMs ?? 0)
+}
+
+function isOver(view: StoreView, job: Service): boolean {
+  const tasks = view.tasksOfService(job.id)
+  return tasks.length > 0 && !tasks.some(isTaskDesired)
+}
+
 function wasOnNode(task: Task): boolean {
   const state = stateOf(task)
   return (
@@ -132,6 +182,6 @@ function wasOnNode(task: Task): boolean {
 function updatedMs(view: StoreView, service: Service): number {
   const { updateStatus, jobStatus } = service
   if (jobStatus !== undefined) return jobStatus.iteration === 0 ? 0 : whenCompleted(service, view)
-  const isOver = updateStatus?.state === 'completed' || updateStatus?.state === 'rollback-completed'
-  return isOver && updateStatus.dirtySlotsTotal > 0 ? updateStatus.allReplacedAtMs : 0
+  const isDone = updateStatus?.state === 'completed' || updateStatus?.state === 'rollback-completed'
+  return isDone && updateStatus.dirtySlotsTotal > 0 ? updateStatus.allReplacedAtMs : 0
 }

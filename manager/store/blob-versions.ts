@@ -49,5 +49,8 @@ export function isBlobNeeded(view: StoreView, kind: BlobKind, id: string): boole
 
 /** Ids in all revisions of the stack. */
 export function blobIdsOfStack({ revisions }: Stack, kind: BlobKind): readonly string[] {
-  return revisions.flatMap(revision => (kind === 'secret' ? revision.secrets : revision.configs).map(({ id }) => id))
+  return revisions.flatMap(({ secrets, configs, blobVersions }) => [
+    ...(kind === 'secret' ? secrets : configs).map(({ id }) => id),
+    ...Object.entries(blobVersions).flatMap(([key, id]) => (key.split(' ')[1] === kind ? id : [])),
+  ])
 }

@@ -8,6 +8,7 @@ import { isTaskDesired } from '../../src/api/swarm/task-state.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import type { StoreTx, StoreView } from './object-store.ts'
 import { isMeant, tryParse, versionsOf } from './pushed-versions.ts'
+import { stackObjects } from './stack-objects.ts'
 
 /** Limit for all versions together: each change of the catalog rewrites it, at some 250 bytes a version. */
 export const IMAGES_MAX = 1_000
@@ -23,6 +24,23 @@ export function imagesOf(view: StoreView): readonly PushedImage[] {
 /** The version with the reference's digest; without one, the newest version of its tag. */
 export function resolveImage(view: StoreView, reference: string): PushedImage | undefined {
   return versionsOf(view, reference)[0]
+}
+
+/**
+ * Like resolveImage(), but a stack's build takes over its tag only while that stack runs it. Builds themselves need the
+ * newest version, since one image of a deployment may be built from another.
+ */
+export function deployedImage(view: StoreView, reference: string): PushedImage | undefined {
+  const newest = resolveImage(view, reference)
+  if (newest?.owner === undefined || reference.includes('@')) return newest
+  const running = stackObjects(view, newest.owner.stack).services.flatMap(({ spec }) => imagesOfTask(spec?.task))
+  const versions = imagesOf(view).filter(
+    ({ repository, tag }) => repository === newest.repository && tag === newest.tag,
+  )
+  return (
+    [newest, ...versions.toReversed()].find(({ digest }) => running.some(image => image.endsWith(`@${digest}`))) ??
+    newest
+  )
 }
 
 /**

@@ -1,8 +1,10 @@
-import type { StoreChange, StoreView, StoreWrite } from './object-store.ts'
+import type { StoreChange, StoreTx, StoreView, StoreWrite } from './object-store.ts'
 
 /** The writes of a decision. `wakeAtMs` (wall clock): decide on this key again then, even if nothing changes. */
 export interface Decision {
   readonly writes: readonly StoreWrite[]
+  /** Runs after the writes, for a change that needs the checks of a user's request. */
+  readonly change?: (tx: StoreTx) => void
   readonly wakeAtMs?: number
 }
 

@@ -1,9 +1,10 @@
 import type { Service, Stack, Task } from '../../src/api/generated/objects.ts'
 import { canReturnToLastGood } from '../../src/api/swarm/last-good.ts'
 import { AFTER_FAILURE, stackOf } from '../../src/api/swarm/stack.ts'
-import { troubleId } from '../../src/api/swarm/trouble/new-trouble.ts'
-import { httpErrorsIn, stallIn, failureIn } from '../../src/api/swarm/update-messages.ts'
+import { sentence, troubleId } from '../../src/api/swarm/trouble/new-trouble.ts'
+import { failureIn, httpErrorsIn, obstacleIn, stallIn } from '../../src/api/swarm/update-messages.ts'
 import { groupBy } from '../../src/base/group-by.ts'
+import type { StoreView } from '../store/object-store.ts'
 import { endedMs, hasFailed } from './crash-history.ts'
 import { EVENT_MS, MINUTE_MS, SECOND_MS, serviceSubject, unchanged, type Finding, type Scene } from './finding.ts'
 import { countReplicas } from './replica-count.ts'
@@ -27,7 +28,11 @@ export function updateFindings(
   const { view, nowMs } = scene
   const stacks = view.list('stack').flatMap(stack => stackRollback(scene, stack, summaries, lastFailure))
   const rolledBack = new Map(
-    summaries.flatMap(summary => (isRolledBack(summary.service, nowMs) ? [[summary.service, summary] as const] : [])),
+    summaries.flatMap(summary =>
+      isRolledBack(summary.service, nowMs) && !isRedeployed(view, summary.service)
+        ? [[summary.service, summary] as const]
+        : [],
+    ),
   )
   const rollbacks = [...groupBy(rolledBack.keys(), ({ spec, id }) => stackOf(spec?.annotations) ?? id)].flatMap(
     ([name, all]) => {
@@ -74,6 +79,12 @@ function isRolledBack({ updateStatus: status, previousSpec }: Service, nowMs: nu
   )
 }
 
+/** Whether the service's stack was deployed again after its rollback, although that did not change the service. */
+function isRedeployed(view: StoreView, service: Service): boolean {
+  const last = view.get('stack', stackOf(service.spec?.annotations) ?? '')?.revisions.at(-1)
+  return (last?.repeatedAtMs ?? 0) > startedMs(service)
+}
+
 /** Explains a failed update from the task named in its status, else the crash history, else the remaining tasks. */
 function whyFailed({ view }: Scene, service: Service, lastFailure: LastFailure): Explanation & { taskId?: string } {
   const { name } = serviceSubject(service)
@@ -93,6 +104,8 @@ function whyFailed({ view }: Scene, service: Service, lastFailure: LastFailure):
       remedy: `See why in "shoal ingress logs --status 5xx ${name}" and "shoal service logs ${name}".`,
       taskId: errors.taskId,
     }
+  const obstacle = obstacleIn(message)
+  if (obstacle !== undefined) return { cause: sentence(obstacle), remedy: 'Its old tasks were left running.' }
   const named = view.get('task', failureIn(message)?.taskId ?? '')
   const task =
     (named !== undefined && hasFailed(named) ? named : undefined) ??
@@ -169,6 +182,7 @@ function stackRollback(
 ): readonly Finding[] {
   const [failed, revision] = [revisions.at(-2), revisions.at(-1)]
   if (revision?.message.endsWith(AFTER_FAILURE) !== true || scene.nowMs > revision.createdAtMs + EVENT_MS) return []
+  if (revision.repeatedAtMs !== undefined) return []
   const key = `${name}@${revision.number}`
   const known = unchanged(scene, troubleId('rolled-back', key))
   if (known.length > 0) return known.map(each => ({ ...each, holdMs: 0, cause: withoutEffects(each.cause) }))
@@ -176,6 +190,7 @@ function stackRollback(
     .filter(({ service }) => stackOf(service.spec?.annotations) === name)
     .flatMap(({ service }) => lastFailure(service.id, failed?.createdAtMs ?? 0) ?? [])
   const why = task && explainFailure(scene.view, task, NEW_TASK)
+  const who = failed?.outcome?.service ? `Service ${failed.outcome.service}` : 'A service'
   return [
     {
       kind: 'rolled-back',
@@ -186,8 +201,8 @@ function stackRollback(
       isEvent: true,
       taskId: task?.id,
       title: `The deployment of stack ${name} has failed and was rolled back`,
-      cause: why ? `Service ${task.serviceAnnotations?.name} did not start. ${why.cause}` : 'A service did not start.',
-      remedy: `${why?.remedy ?? 'The output of the deployment says which.'} Then deploy a correction.`,
+      cause: why ? `Service ${task.serviceAnnotations?.name} did not start. ${why.cause}` : `${who} did not start.`,
+      remedy: `${why?.remedy ?? `See why in "shoal stack history ${name}".`} Then deploy a correction.`,
     },
   ]
 }

@@ -9,6 +9,10 @@ import { groupBy } from '../../src/base/group-by.ts'
 const SUSPICION_TTL_S = 10
 /** Error rate at which the old version counts as failing too. */
 const OLD_VERSION_ERROR_RATE = 0.2
+/** A proxy's errors do not tell a backend that fails from one that does not listen yet, so they may last longer. */
+const INDIRECT_WARM_UP_MS = 30_000
+/** Error rates above which a new task is suspected. A proxy's responses include those that old tasks have served. */
+const ERROR_RATE_MAX = { direct: 0.5, indirect: 0.25 }
 
 /** State of a new task that is suspected of failing: since when its responses have mostly been errors of one kind. */
 export interface Suspicion {
@@ -26,6 +30,8 @@ export interface AnalysisInput {
   readonly responses: ReadonlyMap<string, readonly ResponseSecond[]>
   /** The suspected tasks of the previous analysis, by task id. */
   readonly suspicions: ReadonlyMap<string, Suspicion>
+  /** The responses are those of a proxy in front of the service. */
+  readonly isIndirect?: boolean
   readonly nowMs: number
 }
 
@@ -43,20 +49,22 @@ export function analyzeUpdate(input: AnalysisInput): {
   const stored = service.updateStatus?.responses
   const isOldFailing = isOldVersionFailing(input) ?? stored?.isOldFailing ?? false
   const suspicions = new Map<string, Suspicion>()
+  const rateMax = ERROR_RATE_MAX[input.isIndirect ? 'indirect' : 'direct']
   const failing: FailingTask[] = []
   for (const task of isOldFailing ? [] : fresh.filter(serves)) {
     const seconds = responses.get(task.annotations?.name ?? '') ?? []
     const { total, errors, refused } = sumOf(seconds)
     const lastErrorS = seconds.find(second => second.errors > 0)?.ageS ?? Infinity
-    if (errors * 2 <= total || lastErrorS >= SUSPICION_TTL_S) continue
+    if (errors <= total * rateMax || lastErrorS >= SUSPICION_TTL_S) continue
     const [known, isRefusing] = [input.suspicions.get(task.id), refused * 2 > errors]
     const suspicion = known?.isRefusing === isRefusing ? known : { sinceMs: nowMs, isRefusing }
     suspicions.set(task.id, suspicion)
-    const endMs = suspicion.sinceMs + (isRefusing ? Math.max(warmUpMs, listenTimeoutMs) : warmUpMs)
+    const startMs = isRefusing ? listenTimeoutMs : input.isIndirect ? Math.min(listenTimeoutMs, INDIRECT_WARM_UP_MS) : 0
+    const endMs = suspicion.sinceMs + Math.max(warmUpMs, startMs)
     // Keep the counts of the first verdict. Otherwise every report would cause a Raft write.
     const earlier = stored?.failing.find(({ taskId }) => taskId === task.id)
     if (earlier !== undefined) failing.push(earlier)
-    else if (total >= RESPONSES_MIN && failsAfter(seconds, (nowMs - endMs) / 1000))
+    else if (total >= RESPONSES_MIN && failsAfter(seconds, (nowMs - endMs) / 1000, rateMax))
       failing.push({ taskId: task.id, total, errors })
   }
   return {
@@ -65,10 +73,10 @@ export function analyzeUpdate(input: AnalysisInput): {
   }
 }
 
-/** Whether the responses of the last `spanS` seconds are mostly errors. */
-function failsAfter(seconds: readonly ResponseSecond[], spanS: number): boolean {
+/** Whether the responses of the last `spanS` seconds have too many errors. */
+function failsAfter(seconds: readonly ResponseSecond[], spanS: number, rateMax: number): boolean {
   const { total, errors } = sumOf(seconds.filter(({ ageS }) => ageS <= spanS))
-  return errors * 2 > total
+  return errors > total * rateMax
 }
 
 /**

@@ -1,8 +1,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { ResponseVerdict, Service, Task } from '../../src/api/generated/objects.ts'
 import type { TaskResponses, ResponseSecond } from '../../src/api/generated/updates.ts'
-import { checksResponses } from '../../src/api/swarm/checked-update.ts'
-import { hasHttpIngress, isIngressNode } from '../../src/api/swarm/http/ingress-settings.ts'
+import { isIngressNode } from '../../src/api/swarm/http/ingress-settings.ts'
 import { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
 import { recentSeconds, REPORTED_TASKS_MAX, RESPONSES_KEPT_S } from '../../src/api/swarm/recent-responses.ts'
 import { hasFailedByItself, isTaskDesired } from '../../src/api/swarm/task-state.ts'
@@ -13,6 +12,7 @@ import type { FeatureParts, LeaderService } from '../feature/feature.ts'
 import { isTaskDirty } from '../orchestrator/task-dirty.ts'
 import type { StoreTx, StoreView } from '../store/object-store.ts'
 import { analyzeUpdate, type Suspicion, type AnalysisInput } from './analyze-update.ts'
+import { respondersOf } from '../start-order/responders.ts'
 
 const POLL_INTERVAL_MS = 250
 /** Time for the nodes to find a new leader, and to report to it. */
@@ -71,9 +71,12 @@ export class ErrorRateAnalyzer implements LeaderService {
     const view = store.view()
     const services = this.#monitoredServices(view)
     if (services.length === 0) this.#cache.clear()
-    const responses = this.#cache.read(clock.monotonicMs())
+    const reported = this.#cache.read(clock.monotonicMs())
     const analyzed = services.map(service => {
       const suspicions = this.#suspicions.get(service.id) ?? new Map<string, Suspicion>()
+      const fronts = respondersOf(view, service, this.#routes).filter(({ id }) => id !== service.id)
+      const isIndirect = fronts.length > 0
+      const responses = isIndirect ? attributed(view, service, fronts, reported, clock.nowMs()) : reported
       return {
         service,
         ...analyzeUpdate({
@@ -81,6 +84,7 @@ export class ErrorRateAnalyzer implements LeaderService {
           ...versionsOf(view, service, responses),
           responses,
           suspicions,
+          isIndirect,
           nowMs: clock.nowMs(),
         }),
       }
@@ -97,13 +101,7 @@ export class ErrorRateAnalyzer implements LeaderService {
   }
 
   #monitoredServices(view: StoreView): readonly Service[] {
-    const cluster = view.cluster()
-    if (!hasHttpIngress(cluster)) return []
-    return view
-      .list('service')
-      .filter(
-        each => each.updateStatus?.state === 'updating' && checksResponses(each, this.#routes.served(each, cluster)),
-      )
+    return view.list('service').filter(each => respondersOf(view, each, this.#routes).length > 0)
   }
 
   #suspectAll(tx: StoreTx): void {
@@ -128,6 +126,30 @@ export class ErrorRateAnalyzer implements LeaderService {
       .update(change, this.#group.signal)
       .catch((err: unknown) => this.#deps.logger.debug('cannot store the verdict on an update', { err }))
   }
+}
+
+/**
+ * Counts the responses of the services in front of an updated one as those of its tasks: from before the update for
+ * the old tasks, and since their start for the new ones.
+ */
+function attributed(
+  view: StoreView,
+  service: Service,
+  fronts: readonly Service[],
+  reported: AnalysisInput['responses'],
+  nowMs: number,
+): AnalysisInput['responses'] {
+  const nameOf = ({ annotations }: Task): string => annotations?.name ?? ''
+  const seconds = recentSeconds(
+    fronts.flatMap(({ id }) => view.tasksOfService(id)).flatMap(task => reported.get(nameOf(task)) ?? []),
+  )
+  const ageOf = (atMs = 0): number => (nowMs - atMs) / 1000
+  const before = seconds.filter(({ ageS }) => ageS > ageOf(service.updateStatus?.startedAtMs) + 1)
+  const ownOf = (task: Task): readonly ResponseSecond[] =>
+    task.specVersion === service.specVersion
+      ? seconds.filter(({ ageS }) => ageS + 1 < ageOf(task.status?.appliedAtMs))
+      : before
+  return new Map(view.tasksOfService(service.id).map(task => [nameOf(task), ownOf(task)]))
 }
 
 /**

@@ -1,10 +1,10 @@
 /** The drain of `machine rm`: what it checks first, and how it is undone. */
 import type { StickyVolumeJson } from '../api/engine/sticky-volume-json.ts'
-import type { Node, Service, Task } from '../api/engine/swarm-json.ts'
+import type { Node } from '../api/engine/swarm-json.ts'
 import type { ApiClient } from '../client/api-client.ts'
-import { canMove } from './can-move.ts'
 import { changeNode, nameOfNode } from './cluster.ts'
 import { machineProblem, onAll, type MachineParts } from './machine-parts.ts'
+import { findStranded } from './stranded-services.ts'
 
 type DrainParts = MachineParts & { readonly isForced: boolean }
 
@@ -18,10 +18,9 @@ export async function checkDrain(
   volumes: readonly StickyVolumeJson[],
   parts: DrainParts,
 ): Promise<void> {
-  const ids = nodes.map(({ ID = '' }) => ID)
   await onAll(nodes, async node => {
     const name = nameOfNode(node)
-    const stranded = await findStranded(manager, node, ids)
+    const stranded = await findStranded(manager, node.ID ?? '', nodes)
     const problems = volumes
       .filter(({ NodeID, Services }) => NodeID === node.ID && Services.length > 0)
       .flatMap(volume => {
@@ -32,18 +31,6 @@ export async function checkDrain(
     if (problems.length > 0 && !parts.isForced) refuseStrandedData(name, problems, parts)
     if (stranded.length > 0) parts.report(name, 'outage', `no other node can run ${stranded.join(', ')}`)
   })
-}
-
-/** Names of the services with a task on the node that has nowhere to go. Tasks of global services never move. */
-async function findStranded(manager: ApiClient, { ID = '' }: Node, drainedIds: readonly string[]): Promise<string[]> {
-  const filters = JSON.stringify({ node: [ID], 'desired-state': ['running'] })
-  const tasks = await manager.get<Task[]>('/tasks', { filters })
-  const names: string[] = []
-  for (const { ID: serviceId, Spec } of await manager.get<Service[]>('/services')) {
-    const task = Spec?.Mode?.Replicated ? tasks.find(({ ServiceID }) => ServiceID === serviceId) : undefined
-    if (task !== undefined && !(await canMove(manager, task, drainedIds))) names.push(Spec?.Name ?? '')
-  }
-  return names
 }
 
 /** Why the managers cannot move a volume off its node; undefined if they know of no obstacle. */

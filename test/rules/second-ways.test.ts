@@ -9,6 +9,7 @@ const ROOT = join(import.meta.dirname, '../../..')
 const EXAMPLES: Readonly<Record<string, string>> = {
   'parse a duration': String.raw`/(\d+)(ms|s|m|h)/g`,
   'print a duration': "return 'About an hour'",
+  'stop a task': "plan.desire(task, 'shutdown')",
   'parse a size': String.raw`/^(\d+)([bkmg]?)$/i`,
   poll: 'while (!isReady())\n  await this.#clock.sleep(POLL_MS, signal)',
   'delay a retry': 'Math.min(MAX_MS, FIRST_MS * 2 ** (attempt - 1))',

@@ -16,6 +16,17 @@ const MESSAGE = String.raw`(messageOf\(\w+\)|String\((error|cause)\)|[\w.?]*\b(m
 export const JOBS: readonly Job[] = [
   { job: 'parse a duration', home: 'src/base/duration.ts', sign: /[(|:]ms\||\|ms\)|\[smhd?\]/ },
   { job: 'print a duration', home: 'src/base/duration.ts', sign: /\}µs`|'About an hour'/ },
+  {
+    job: 'stop a task',
+    home: 'manager/orchestrator/stop-gate.ts',
+    sign: /\.desire\(.*'(shutdown|remove)'|(update\(|object:).*desiredState: '(shutdown|remove)'/,
+    exceptions: {
+      'manager/orchestrator/resume-tasks.ts': 'drops replacements that do not serve, when a lost node returns',
+      'manager/orchestrator/service-reconciler.ts': 'the service was removed',
+      'manager/stack/forecast-nodes.ts': 'a rehearsal',
+      'src/features/previews/manager/admission.ts': 'the preview was removed',
+    },
+  },
   { job: 'parse a size', home: 'src/base/human-size.ts', sign: /\[b?kmg[a-z]*\]/i },
   {
     job: 'poll',

@@ -1,5 +1,10 @@
 import { encode, make } from '../../src/api/codec/codec.ts'
-import type { ExplainPlacementResponse, ServiceStatus, StoreEvent } from '../../src/api/generated/control.ts'
+import type {
+  ExplainPlacementResponse,
+  ForecastNodesResponse,
+  ServiceStatus,
+  StoreEvent,
+} from '../../src/api/generated/control.ts'
 import type { ChangeStackResponse, StackChange } from '../../src/api/generated/stacks.ts'
 import type { SubscribeLogsMessage } from '../../src/api/generated/logs.ts'
 import { ShoalError } from '../../src/base/errors.ts'
@@ -158,6 +163,10 @@ export class FakeControl implements ControlBackend {
     for (const spec of call.content?.services ?? []) await this.create('service', spec)
     return { ...(await this.planStack(call)), revision: 1 }
   }
+  async forecastNodes(): Promise<ForecastNodesResponse> {
+    return { stranded: [] }
+  }
+
   async reportRollout(): Promise<{ readonly replacedBy: number }> {
     this.#check()
     return { replacedBy: 0 }

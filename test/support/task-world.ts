@@ -5,7 +5,7 @@ import type { Service, StoreObject, Task, TaskState } from '../../src/api/genera
 import type { NodeAvailability, ServiceSpec } from '../../src/api/generated/specs.ts'
 import { compareTaskStates, isTaskDesired, isTerminal, occupiesSlot, stateOf } from '../../src/api/swarm/task-state.ts'
 import { replaceSpec } from '../../manager/control/replace-spec.ts'
-import type { StoreCommit, StoreWrite } from '../../manager/store/object-store.ts'
+import type { StoreCommit } from '../../manager/store/object-store.ts'
 import type { Decision, Reconciler } from '../../manager/store/reconciler.ts'
 import type { ReplicatedStore } from '../../manager/store/replicated-store.ts'
 import { createTestStore } from '../../manager/store/test-store.ts'
@@ -230,7 +230,7 @@ export class TaskWorld {
     const decision = this.#decisionOf(tagged)
     this.#alarms.delete(tagged)
     if (decision.wakeAtMs !== undefined) this.#alarms.set(tagged, decision.wakeAtMs)
-    await this.#apply(decision.writes)
+    await this.#apply(decision)
   }
 
   #decisionOf(tagged: string): Decision {
@@ -249,13 +249,14 @@ export class TaskWorld {
     }
   }
 
-  async #apply(writes: readonly StoreWrite[]): Promise<void> {
+  async #apply({ writes, change }: Decision): Promise<void> {
     await this.store.update(tx => {
       for (const write of writes) {
         if (write.action === 'remove') tx.remove(write.kind, write.id)
         else if (write.action === 'create') tx.create(write.kind, write.object)
         else tx.update(write.kind, write.object)
       }
+      change?.(tx)
     })
   }
 }

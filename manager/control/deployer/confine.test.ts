@@ -12,6 +12,7 @@ import {
   serviceSpec,
 } from '../../../test/support/deployer-world.ts'
 import { TOKEN } from '../../../src/features/access/manager/records.ts'
+import { passRollouts } from '../../../test/support/pass-rollouts.ts'
 
 const DATA = Buffer.from('x')
 const SHARED = { 'shoal.shared-with': 'blog, shop*' }
@@ -108,6 +109,7 @@ test('what leaves the stack is refused on every route, though an admin may deplo
     await refuses(() => update({ spec: { service: spec } }))
     await refuses(() => deploy({ services: [spec] }))
     await deploy({ services: [spec] }, {})
+    await passRollouts(store)
     await deploy(plain)
     await refuses(() => update({ rollback: true }))
     await refuses(() => deploy(undefined))

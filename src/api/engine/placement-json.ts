@@ -1,3 +1,4 @@
+import type { Node } from './swarm-json.ts'
 /** Shoal extension: body of GET /shoal/tasks/{id}/placement. */
 export interface TaskPlacement {
   readonly TaskID: string
@@ -17,5 +18,22 @@ export interface NodePlacement {
     /** Nanocpus, bytes or a count; only for resources. */
     readonly Wanted?: number
     readonly Free?: number
+  }[]
+}
+
+/** Shoal extension: body of POST /shoal/nodes/plan, with the specs that nodes are to get. */
+export interface NodesPlanRequest {
+  readonly Nodes: readonly Pick<Node, 'ID' | 'Spec'>[]
+}
+
+export interface NodesPlan {
+  /** The services with tasks that would have to leave those nodes, and fit on no other. */
+  readonly Stranded: readonly {
+    readonly Name: string
+    /** One for each such task. */
+    readonly NodeIDs: readonly string[]
+    /** The number of its other tasks. */
+    readonly Remaining: number
+    readonly Reason: string
   }[]
 }

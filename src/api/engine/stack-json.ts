@@ -1,6 +1,6 @@
 /** Shoal extension: bodies of the routes under /shoal/stacks. */
 import type { NetworkCreateRequest, VolumeCreateOptions } from './engine-json.ts'
-import type { Config, ConfigSpec, Secret, SecretSpec, ServiceSpec } from './swarm-json.ts'
+import type { Config, ConfigSpec, RolloutOutcome, Secret, SecretSpec, ServiceSpec } from './swarm-json.ts'
 
 /**
  * The complete content of a stack. Objects have their full names ("shop_db") and the label
@@ -53,6 +53,8 @@ export interface StackCommit {
   readonly ID: string
   /** The first line of its message. */
   readonly Subject: string
+  /** In a request of git sync: the Compose files, and digests of all that the stack is made from. */
+  readonly Inputs?: { readonly Files?: readonly string[]; readonly Digests?: readonly string[] }
 }
 
 /** Body of POST /shoal/stacks/{name}/plan and /deploy. */
@@ -63,11 +65,13 @@ export interface StackDeployRequest extends StackRequest {
   readonly RegistryAuth?: Readonly<Record<string, string>> | null
   /** `StackPlan.ID`: refuse the deployment if the plan has changed. Only for /deploy. */
   readonly PlanID?: string
-  /** The client follows the rollout and reports to /rollout. Until it has succeeded, the revision is unconfirmed. */
+  /** The client follows the rollout and reports to /rollout. Other clients wait meanwhile. */
   readonly Watched?: boolean
+  /** What the leader does if the revision fails. With `rollback-or-remove`, a failed first one removes the stack. */
+  readonly OnFailure?: 'rollback' | 'rollback-or-remove'
 }
 
-/** Body of POST /shoal/stacks/{name}/rollout. `watching` is repeated; `succeeded` confirms the revision. */
+/** Body of POST /shoal/stacks/{name}/rollout. `watching` is repeated; the other states end the watch. */
 export interface RolloutReport {
   readonly Revision: number
   readonly State: 'watching' | 'succeeded' | 'left'
@@ -175,9 +179,16 @@ export interface StackRevision {
   readonly File: string
   readonly Commit?: StackCommit
   readonly Origin?: StackOrigin
-  /** Its client has not seen its services run: it has failed, is under way, or was left. */
+  readonly Outcome?: RolloutOutcome
+  /** Present until the leader has carried it out, or cannot. */
+  readonly OnFailure?: StackDeployRequest['OnFailure']
+  /** What its rollback waits for, or why there was none. */
+  readonly RollbackNote?: string
+  /** The revision that it restores. */
+  readonly RollbackTo?: number
+  /** A client has watched it, and it has not succeeded. */
   readonly Unconfirmed?: boolean
-  /** It was replaced before its updates had run well, so rollbacks skip it. */
+  /** It has failed or was superseded. */
   readonly Unapproved?: boolean
   readonly Networks: readonly NetworkCreateRequest[]
   /** Without data. The ids are those of the versions that this revision's services use. */

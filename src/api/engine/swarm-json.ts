@@ -356,6 +356,8 @@ export interface Service {
     readonly CompletedAt?: string
     readonly Message?: string
   }
+  /** Shoal extension, in lists with `status` and `rollout`. */
+  readonly Rollout?: RolloutOutcome
   readonly ServiceStatus?: {
     readonly RunningTasks?: number
     readonly DesiredTasks?: number
@@ -471,4 +473,15 @@ export interface SwarmJoinRequest {
   readonly RemoteAddrs?: readonly string[] | null
   readonly JoinToken?: string
   readonly Availability?: string
+}
+
+/** How a revision or the rollout of a service has ended. Absent while a manager runs version 0.3.0 or earlier. */
+export interface RolloutOutcome {
+  readonly State: 'running' | 'succeeded' | 'failed' | 'superseded'
+  readonly StartedAt: string
+  readonly EndedAt?: string
+  readonly Reason?: string
+  /** The service that has failed, and the task whose logs explain why. */
+  readonly Service?: string
+  readonly TaskID?: string
 }

@@ -169,6 +169,23 @@ export interface ExplainPlacementResponse {
   readonly staleMs: number
 }
 
+/** What would happen if nodes got these specs, by their ids. Nothing is changed. */
+export interface ForecastNodesRequest {
+  readonly specs: Readonly<Record<string, NodeSpec>>
+}
+
+/** node_ids: one for each task that would have nowhere to go. remaining: the service's other tasks. */
+export interface StrandedService {
+  readonly name: string
+  readonly nodeIds: readonly string[]
+  readonly remaining: number
+  readonly reason: string
+}
+
+export interface ForecastNodesResponse {
+  readonly stranded: readonly StrandedService[]
+}
+
 /**
  * Watches changes from now on, or from a version that any manager has sent: in order, each once. A version that is too
  * old, or from another cluster, fails with `lagged`: list the objects, and watch from now on.

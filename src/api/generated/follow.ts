@@ -231,6 +231,10 @@ export interface ReportHeadResponse {
   readonly missingImage: string
   readonly files: readonly string[]
   readonly digests: readonly string[]
+  /** that an unfinished sync has made from the inputs with these digests */
+  readonly openRevision?: number
+  /** that revision has been running for long, so a newer commit need not wait for it */
+  readonly isStuck?: boolean
 }
 
 export interface ReportSyncRequest {

@@ -36,10 +36,14 @@ export interface ListImagesResponse {
   readonly nodes: readonly BuildNode[]
 }
 
-/** stack: set for a deployer's build, which may not use the images of other stacks. */
+/**
+ * stack: set for a deployer's build, which may not use the images of other stacks.
+ * is_for_deployment: a tag then names what its stack runs, and not a build that was never deployed or was rolled back.
+ */
 export interface ResolveImageRequest {
   readonly reference: string
   readonly stack?: string
+  readonly isForDeployment?: boolean
 }
 
 /** image: absent if none was pushed under that name. */

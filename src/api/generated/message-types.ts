@@ -188,6 +188,8 @@ import type {
   ExplainPlacementRequest,
   ExplainPlacementResponse,
   FollowRowsRequest,
+  ForecastNodesRequest,
+  ForecastNodesResponse,
   GetObjectRequest,
   GetObjectResponse,
   ListObjectsRequest,
@@ -211,6 +213,7 @@ import type {
   StopManagerRequest,
   StopManagerResponse,
   StoreEvent,
+  StrandedService,
   StringList,
   UnlockKeyState,
   UpdateObjectRequest,
@@ -377,7 +380,9 @@ import type {
   ContainerStatus,
   DiskPressure,
   Endpoint,
+  Eviction,
   FailingTask,
+  FailurePolicy,
   FetchReport,
   HttpCertificate,
   ImageCatalog,
@@ -398,6 +403,7 @@ import type {
   NodeLinks,
   NodeStatus,
   OneOff,
+  Outcome,
   Plugin,
   PushedImage,
   RemovedNode,
@@ -418,6 +424,7 @@ import type {
   StackRevision,
   StackSpec,
   StoreObject,
+  SyncInputs,
   Task,
   TaskMove,
   TaskRestart,
@@ -747,10 +754,12 @@ export interface MessageTypes {
   readonly EndpointSpec: EndpointSpec
   readonly EvaluateRequest: EvaluateRequest
   readonly EvaluateResponse: EvaluateResponse
+  readonly Eviction: Eviction
   readonly ExplainPlacementRequest: ExplainPlacementRequest
   readonly ExplainPlacementResponse: ExplainPlacementResponse
   readonly ExternalCa: ExternalCa
   readonly FailingTask: FailingTask
+  readonly FailurePolicy: FailurePolicy
   readonly FetchReport: FetchReport
   readonly FilePacket: FilePacket
   readonly FileRange: FileRange
@@ -777,6 +786,8 @@ export interface MessageTypes {
   readonly FollowSource: FollowSource
   readonly FollowStatus: FollowStatus
   readonly FollowedStack: FollowedStack
+  readonly ForecastNodesRequest: ForecastNodesRequest
+  readonly ForecastNodesResponse: ForecastNodesResponse
   readonly FrontendPingRequest: FrontendPingRequest
   readonly FrontendPongResponse: FrontendPongResponse
   readonly FrontendSolveRequest: FrontendSolveRequest
@@ -910,6 +921,7 @@ export interface MessageTypes {
   readonly OperationMetadata: OperationMetadata
   readonly OrderSyncRequest: OrderSyncRequest
   readonly OutageNote: OutageNote
+  readonly Outcome: Outcome
   readonly Placement: Placement
   readonly PlacementLack: PlacementLack
   readonly PlacementPreference: PlacementPreference
@@ -1049,6 +1061,7 @@ export interface MessageTypes {
   readonly StoreAction: StoreAction
   readonly StoreEvent: StoreEvent
   readonly StoreObject: StoreObject
+  readonly StrandedService: StrandedService
   readonly StreamedAnswer: StreamedAnswer
   readonly StreamedAnswers: StreamedAnswers
   readonly StreamedCall: StreamedCall
@@ -1064,6 +1077,7 @@ export interface MessageTypes {
   readonly SurveyResponse: SurveyResponse
   readonly SurveyedManager: SurveyedManager
   readonly SyncDeployment: SyncDeployment
+  readonly SyncInputs: SyncInputs
   readonly SyncOrder: SyncOrder
   readonly SyncResult: SyncResult
   readonly SyncRun: SyncRun

@@ -114,6 +114,8 @@ import type {
   ExplainPlacementRequest,
   ExplainPlacementResponse,
   FollowRowsRequest,
+  ForecastNodesRequest,
+  ForecastNodesResponse,
   GetObjectRequest,
   GetObjectResponse,
   ListObjectsRequest,
@@ -417,6 +419,12 @@ export const CONTROL_RPC = {
     'server-stream',
     'WatchRequest',
     'WatchMessage',
+  ),
+  forecastNodes: rpcMethod<ForecastNodesRequest, ForecastNodesResponse>(
+    'shoal.v1.Control/ForecastNodes',
+    'unary',
+    'ForecastNodesRequest',
+    'ForecastNodesResponse',
   ),
   explainPlacement: rpcMethod<ExplainPlacementRequest, ExplainPlacementResponse>(
     'shoal.v1.Control/ExplainPlacement',

@@ -283,8 +283,29 @@ export interface Service {
   readonly lastGood?: LastGood
   /** the previous spec was replaced before it had run well */
   readonly previousSpecFailed?: boolean
+  /** of its creation or its last change; absent: that was before version 0.4.0 */
+  readonly rollout?: Outcome
   /** default of shoal.volume.follow; absent: created before version 0.1.0 */
   readonly hasStickyVolumes?: boolean
+}
+
+export type OutcomeState = 'running' | 'succeeded' | 'failed' | 'superseded'
+
+/** How the rollout of a service or the revision of a stack has ended. The leader writes the end once. */
+export interface Outcome {
+  readonly state: OutcomeState
+  readonly startedAtMs: number
+  readonly endedAtMs: number
+  /** why it has failed or was superseded */
+  readonly reason: string
+  /** the task whose logs explain the failure */
+  readonly taskId: string
+  /** of a revision: the name of the service that has failed */
+  readonly service: string
+  /** the service's failure action has undone the change, or is undoing it */
+  readonly isRolledBack: boolean
+  /** an older manager may lead and never end it, so clients are not shown it */
+  readonly isProvisional: boolean
 }
 
 /** The last spec of a service that ran well. Without a spec, none has. */
@@ -382,11 +403,11 @@ export interface TaskRestart {
   readonly updateStartedAtMs: number
   /** when a rolling update saw it running: its failures are monitored from here */
   readonly runningAtMs: number
-  /** On a drained node: since when the slot's old task runs beside this one; absent: it does not */
+  /** The leaving_since_ms of the task that this one relieves; absent: it relieves none */
   readonly besideSinceMs?: number
   /** why a healthy task was moved; absent: it was not */
   readonly moveReason?: string
-  /** No node has room for it beside the predecessor, which must stop first */
+  /** No node has room for it beside the predecessor, whose place is reserved for it */
   readonly excludesPredecessor?: boolean
 }
 
@@ -427,6 +448,16 @@ export interface Task {
   readonly standby?: boolean
   /** of a replica with data whose spec has none */
   readonly hostname?: string
+  /** absent: its node suits it */
+  readonly eviction?: Eviction
+  /** since when a drain or an eviction waits for it to stop */
+  readonly leavingSinceMs?: number
+}
+
+/** Why a task has to leave its node. is_urgent: it does not wait for a successor. */
+export interface Eviction {
+  readonly reason: string
+  readonly isUrgent: boolean
 }
 
 /**
@@ -575,13 +606,47 @@ export interface StackRevision {
   readonly secrets: readonly StackBlob[]
   readonly configs: readonly StackBlob[]
   readonly services: readonly ServiceSpec[]
-  /** its client has not seen its services run */
+  /** for version 0.3.0 and earlier: a client has watched it, and it has not succeeded */
   readonly unconfirmed?: boolean
-  /** it was replaced before its updates had run well, so rollbacks skip it */
+  /** for version 0.3.0 and earlier: it has failed or was superseded */
   readonly unapproved?: boolean
   /** that it was made from, as its client says */
   readonly commit?: StackCommit
   readonly origin?: StackOrigin
+  /** absent: recorded before version 0.4.0 */
+  readonly outcome?: Outcome
+  /** the names of the services whose rollouts decide its outcome */
+  readonly awaited: readonly string[]
+  /** By name, the services whose version has not run well. true: it was tried. false: it has had no task. */
+  readonly unproven: Readonly<Record<string, boolean>>
+  /** By "SERVICE KIND NAME": the id of a secret or config, where a service uses another version than the revision. */
+  readonly blobVersions: Readonly<Record<string, string>>
+  /** until the leader has carried it out, or cannot */
+  readonly onFailure?: FailurePolicy
+  /** what the rollback from it waits for, or why there was none */
+  readonly rollbackNote?: string
+  /** the revision that it restores */
+  readonly rollbackTo?: number
+  /** when a client deployed it again, after an automatic rollback */
+  readonly repeatedAtMs?: number
+  readonly inputs?: SyncInputs
+}
+
+/**
+ * What git sync has made a revision from, so that another sync can finish it: Compose files, and digests of all inputs.
+ */
+export interface SyncInputs {
+  readonly files: readonly string[]
+  readonly digests: readonly string[]
+}
+
+/**
+ * The leader rolls a failed revision back. removes_new_stack: or removes the stack, if that was its first.
+ * deployer_stacks: the scope of the deployer whose limits the rollback keeps; empty: an admin has deployed it.
+ */
+export interface FailurePolicy {
+  readonly removesNewStack: boolean
+  readonly deployerStacks: readonly string[]
 }
 
 export interface StackSpec {

@@ -3365,6 +3365,45 @@ export const SCHEMA = {
         }
        }
       },
+      "ForecastNodesRequest": {
+       "fields": {
+        "specs": {
+         "keyType": "string",
+         "type": "NodeSpec",
+         "id": 1
+        }
+       }
+      },
+      "StrandedService": {
+       "fields": {
+        "name": {
+         "type": "string",
+         "id": 1
+        },
+        "nodeIds": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 2
+        },
+        "remaining": {
+         "type": "uint64",
+         "id": 3
+        },
+        "reason": {
+         "type": "string",
+         "id": 4
+        }
+       }
+      },
+      "ForecastNodesResponse": {
+       "fields": {
+        "stranded": {
+         "rule": "repeated",
+         "type": "StrandedService",
+         "id": 1
+        }
+       }
+      },
       "WatchRequest": {
        "oneofs": {
         "_resumeFrom": {
@@ -5741,6 +5780,18 @@ export const SCHEMA = {
        }
       },
       "ReportHeadResponse": {
+       "oneofs": {
+        "_openRevision": {
+         "oneof": [
+          "openRevision"
+         ]
+        },
+        "_isStuck": {
+         "oneof": [
+          "isStuck"
+         ]
+        }
+       },
        "fields": {
         "run": {
          "type": "SyncRun",
@@ -5759,6 +5810,20 @@ export const SCHEMA = {
          "rule": "repeated",
          "type": "string",
          "id": 4
+        },
+        "openRevision": {
+         "type": "uint64",
+         "id": 5,
+         "options": {
+          "proto3_optional": true
+         }
+        },
+        "isStuck": {
+         "type": "bool",
+         "id": 6,
+         "options": {
+          "proto3_optional": true
+         }
         }
        }
       },
@@ -6041,6 +6106,11 @@ export const SCHEMA = {
          "oneof": [
           "stack"
          ]
+        },
+        "_isForDeployment": {
+         "oneof": [
+          "isForDeployment"
+         ]
         }
        },
        "fields": {
@@ -6051,6 +6121,13 @@ export const SCHEMA = {
         "stack": {
          "type": "string",
          "id": 2,
+         "options": {
+          "proto3_optional": true
+         }
+        },
+        "isForDeployment": {
+         "type": "bool",
+         "id": 3,
          "options": {
           "proto3_optional": true
          }
@@ -7295,12 +7372,60 @@ export const SCHEMA = {
           "proto3_optional": true
          }
         },
+        "rollout": {
+         "type": "Outcome",
+         "id": 18
+        },
         "hasStickyVolumes": {
          "type": "bool",
          "id": 120,
          "options": {
           "proto3_optional": true
          }
+        }
+       }
+      },
+      "OutcomeState": {
+       "values": {
+        "running": 0,
+        "succeeded": 1,
+        "failed": 2,
+        "superseded": 3
+       }
+      },
+      "Outcome": {
+       "fields": {
+        "state": {
+         "type": "OutcomeState",
+         "id": 1
+        },
+        "startedAtMs": {
+         "type": "int64",
+         "id": 2
+        },
+        "endedAtMs": {
+         "type": "int64",
+         "id": 3
+        },
+        "reason": {
+         "type": "string",
+         "id": 4
+        },
+        "taskId": {
+         "type": "string",
+         "id": 5
+        },
+        "service": {
+         "type": "string",
+         "id": 6
+        },
+        "isRolledBack": {
+         "type": "bool",
+         "id": 7
+        },
+        "isProvisional": {
+         "type": "bool",
+         "id": 8
         }
        }
       },
@@ -7594,6 +7719,11 @@ export const SCHEMA = {
          "oneof": [
           "hostname"
          ]
+        },
+        "_leavingSinceMs": {
+         "oneof": [
+          "leavingSinceMs"
+         ]
         }
        },
        "fields": {
@@ -7710,6 +7840,29 @@ export const SCHEMA = {
          "options": {
           "proto3_optional": true
          }
+        },
+        "eviction": {
+         "type": "Eviction",
+         "id": 22
+        },
+        "leavingSinceMs": {
+         "type": "int64",
+         "id": 23,
+         "options": {
+          "proto3_optional": true
+         }
+        }
+       }
+      },
+      "Eviction": {
+       "fields": {
+        "reason": {
+         "type": "string",
+         "id": 1
+        },
+        "isUrgent": {
+         "type": "bool",
+         "id": 2
         }
        }
       },
@@ -8091,6 +8244,21 @@ export const SCHEMA = {
          "oneof": [
           "unapproved"
          ]
+        },
+        "_rollbackNote": {
+         "oneof": [
+          "rollbackNote"
+         ]
+        },
+        "_rollbackTo": {
+         "oneof": [
+          "rollbackTo"
+         ]
+        },
+        "_repeatedAtMs": {
+         "oneof": [
+          "repeatedAtMs"
+         ]
         }
        },
        "fields": {
@@ -8155,6 +8323,81 @@ export const SCHEMA = {
         "origin": {
          "type": "StackOrigin",
          "id": 13
+        },
+        "outcome": {
+         "type": "Outcome",
+         "id": 14
+        },
+        "awaited": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 15
+        },
+        "unproven": {
+         "keyType": "string",
+         "type": "bool",
+         "id": 16
+        },
+        "blobVersions": {
+         "keyType": "string",
+         "type": "string",
+         "id": 17
+        },
+        "onFailure": {
+         "type": "FailurePolicy",
+         "id": 18
+        },
+        "rollbackNote": {
+         "type": "string",
+         "id": 19,
+         "options": {
+          "proto3_optional": true
+         }
+        },
+        "rollbackTo": {
+         "type": "uint64",
+         "id": 20,
+         "options": {
+          "proto3_optional": true
+         }
+        },
+        "repeatedAtMs": {
+         "type": "int64",
+         "id": 21,
+         "options": {
+          "proto3_optional": true
+         }
+        },
+        "inputs": {
+         "type": "SyncInputs",
+         "id": 22
+        }
+       }
+      },
+      "SyncInputs": {
+       "fields": {
+        "files": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 1
+        },
+        "digests": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 2
+        }
+       }
+      },
+      "FailurePolicy": {
+       "fields": {
+        "removesNewStack": {
+         "type": "bool",
+         "id": 1
+        },
+        "deployerStacks": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 2
         }
        }
       },
@@ -11304,6 +11547,10 @@ export const SCHEMA = {
          "type": "string",
          "id": 8
         },
+        "inputs": {
+         "type": "SyncInputs",
+         "id": 9
+        },
         "clusterVolumes": {
          "rule": "repeated",
          "type": "ClusterVolumeSpec",
@@ -11359,6 +11606,10 @@ export const SCHEMA = {
          "options": {
           "proto3_optional": true
          }
+        },
+        "onFailure": {
+         "type": "FailurePolicy",
+         "id": 9
         },
         "watched": {
          "type": "bool",

@@ -2,7 +2,7 @@
 import type { ClusterVolumeSpec } from './cluster-volumes.ts'
 import type { ConfigSpec, NetworkSpec, SecretSpec, ServiceSpec } from './specs.ts'
 import type { Deployer, ObjectKind, ObjectSpec } from './control.ts'
-import type { StackCommit, StackOrigin } from './objects.ts'
+import type { FailurePolicy, StackCommit, StackOrigin, SyncInputs } from './objects.ts'
 
 /** The complete content of a stack. Services refer to networks, secrets and configs by name. */
 export interface StackContent {
@@ -15,6 +15,7 @@ export interface StackContent {
   readonly origin?: StackOrigin
   /** names of the file's other services, which a prune keeps */
   readonly skippedServices: readonly string[]
+  readonly inputs?: SyncInputs
   /** created if they are missing; never changed or removed */
   readonly clusterVolumes: readonly ClusterVolumeSpec[]
 }
@@ -34,6 +35,8 @@ export interface ChangeStackRequest {
   readonly requestId: string
   /** a rollback because the last deployment has failed */
   readonly afterFailure?: boolean
+  /** absent: a failed deployment stays as it is */
+  readonly onFailure?: FailurePolicy
   /** the client follows the rollout, and reports on it */
   readonly watched?: boolean
   readonly deployer?: Deployer

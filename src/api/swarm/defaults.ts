@@ -41,6 +41,8 @@ export const PREDECESSOR_STOP_LIMIT_MS = 60_000
 /** Longest wait of a task on a drained node for its successor: to be placed, and to be healthy. */
 export const DRAIN_PLACE_LIMIT_MS = 60_000
 export const DRAIN_HEALTH_LIMIT_MS = 300_000
+/** Longest wait of a drain for a migration to finish, or for a server to initialise its data. */
+export const DRAIN_FINISH_LIMIT_MS = 3_600_000
 
 /** A complete restart policy. attemptsMax 0: no limit. windowMs 0: the whole history counts. */
 export interface EffectiveRestartPolicy {

@@ -3,8 +3,10 @@
  * that, because any further change, even scaling, overwrites it with the version that is failing.
  */
 import { isSameData } from '../../base/same-data.ts'
+import { parseReference } from '../engine/image-reference.ts'
 import { isRouted } from './http/read-http-routes.ts'
 import type { LastGood, Service } from '../generated/objects.ts'
+import { orReason } from './labels/label-values.ts'
 import { plainTaskSpec } from './plain-task-spec.ts'
 import type { ServiceSpec } from '../generated/specs.ts'
 
@@ -28,8 +30,19 @@ export function withLastGoodSpec(service: Service): Service | undefined {
   const lastGood = lastGoodOf(service)
   if (lastGood?.spec === undefined || !canReturnToLastGood(service)) return undefined
   const { replicated } = service.spec ?? {}
-  const spec = { ...lastGood.spec, ...(replicated && { replicated }) }
+  const spec = { ...withNewestLogin(lastGood.spec, service.spec), ...(replicated && { replicated }) }
   return { ...service, spec, specVersion: lastGood.specVersion, lastGood }
+}
+
+/** An earlier spec with the present login, if that is for the same registry. Its own token may have expired. */
+export function withNewestLogin(earlier: ServiceSpec, present: ServiceSpec | undefined): ServiceSpec {
+  const { task } = earlier
+  const { image = '', registryAuth = '' } = present?.task?.container ?? {}
+  if (task?.container === undefined || registryAuth === '') return earlier
+  const [old, current] = [task.container.image, image].map(each =>
+    orReason(() => parseReference(each).repository.split('/')[0]),
+  )
+  return old === current ? { ...earlier, task: { ...task, container: { ...task.container, registryAuth } } } : earlier
 }
 
 /** The specs that the service runs or can be rolled back to. What they refer to must not be cleaned up. */

@@ -26,6 +26,8 @@ function plainContainer(spec: NonNullable<TaskSpec['container']>): NonNullable<T
   return {
     ...rest,
     image,
+    // The engine mounts by the depth of the target, so the order in the spec means nothing.
+    mounts: spec.mounts.toSorted((a, b) => (a.target < b.target ? -1 : a.target > b.target ? 1 : 0)),
     ...part({ privileges }),
     ...part({ dnsConfig }),
     ...part({ healthcheck }),

@@ -29,6 +29,9 @@ export const AFTER_FAILURE = ' after a failure'
 /** The message of a revision with what other clients, or the managers themselves, have changed. */
 export const NOTED_MESSAGE = 'noted by the managers'
 
+/** The client in the revisions of image updates. */
+export const IMAGE_UPDATES = 'image-updates'
+
 /** How long a client counts as watching a rollout after its last report. */
 export const ROLLOUT_LEASE_MS = 6_000
 

@@ -103,17 +103,25 @@ export function isOutOfMemory(task: Pick<Task, 'status'>): boolean {
   return OUT_OF_MEMORY_ERROR.test(task.status?.err ?? '')
 }
 
-/** The message of a task that was rejected because its node no longer suits it. */
-export const EVICTED = 'task rejected by constraint enforcer'
-
-/** True when the task has ended because its node has changed, which says nothing about its version. */
-export function isEvicted(task: Pick<Task, 'status'>): boolean {
-  return task.status?.message === EVICTED
-}
-
 /** True when the task has crashed or could not start, which counts against its version. */
 export function hasFailedByItself(task: Pick<Task, 'status'>): boolean {
-  return (stateOf(task) === 'failed' || stateOf(task) === 'rejected') && !isEvicted(task)
+  return stateOf(task) === 'failed' || stateOf(task) === 'rejected'
+}
+
+/** True when the task has ended, and nobody has stopped it. */
+export function hasEndedByItself(task: Pick<Task, 'status'>): boolean {
+  return stateOf(task) === 'complete' || hasFailedByItself(task)
+}
+
+/** True when the task's program runs, healthy or not, and is meant to go on. */
+export function isStarted(task: Pick<Task, 'status' | 'desiredState'>): boolean {
+  return (stateOf(task) === 'starting' || stateOf(task) === 'running') && isTaskDesired(task)
+}
+
+/** True when the task was refused a node or an address, and no place is reserved for it. */
+export function isUnplaced(task: Task): boolean {
+  const isRefused = isAtMost(stateOf(task), 'pending') && Boolean(task.status?.err) && task.waitsFor === undefined
+  return isRefused && task.restart?.excludesPredecessor !== true
 }
 
 export type ServiceMode = 'replicated' | 'global' | 'replicated-job' | 'global-job'

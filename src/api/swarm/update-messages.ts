@@ -52,6 +52,11 @@ export function stallIn(message: string): { readonly reason: string; readonly ta
   return reason === undefined ? undefined : { reason, taskId }
 }
 
+/** Why an update has failed before any task did, as a clause. */
+export function obstacleIn(message: string): string | undefined {
+  return /(?:paused|rolled back) because ([^;]*)/.exec(message)?.[1]
+}
+
 export function dueToFailure(task: { readonly id: string }): string {
   return `due to failure or early termination of task ${task.id}`
 }

@@ -25,8 +25,10 @@ export async function waitForConvergence(
   const failures = new FailureWatch()
   let ended: ReadonlySet<string> | undefined
   let stableSinceMs: number | undefined
+  let wasRunning = false
   for (;;) {
     const [service, tasks] = await readService(context, serviceId)
+    wasRunning ||= service.Rollout?.State === 'running'
     ended ??= endedBefore([service], tasks)
     const current = progressOf(
       service,
@@ -49,8 +51,11 @@ export async function waitForConvergence(
     if (isDone) {
       stableSinceMs ??= nowMs
       const leftMs = monitorMs(service) - (nowMs - stableSinceMs)
-      if (leftMs <= 0) break
-      progress.show(`${count}; verifying for ${Math.ceil(leftMs / 1000)} more seconds that tasks are stable`)
+      // Docker and older managers store no outcome, and an unchanged service has only an old one.
+      if (wasRunning ? service.Rollout?.State === 'succeeded' : leftMs <= 0) break
+      progress.show(
+        `${count}; verifying for ${Math.max(1, Math.ceil(leftMs / 1000))} more seconds that tasks are stable`,
+      )
     } else {
       stableSinceMs = undefined
       progress.show(`${count}${note === '' ? '' : ` (${note})`}`)
@@ -64,7 +69,7 @@ export async function waitForConvergence(
 async function readService(context: CliContext, id: string): Promise<readonly [Service, readonly Task[]]> {
   const api = context.api()
   const byId = JSON.stringify({ id: [id] })
-  const services = await api.get<readonly Service[]>('/services', { filters: byId, status: true })
+  const services = await api.get<readonly Service[]>('/services', { filters: byId, status: true, rollout: true })
   const service = services.find(({ ID }) => ID === id)
   if (service === undefined)
     throw new ShoalError('not-found', 'no-such-object', `service ${id} was removed while waiting for its tasks`)

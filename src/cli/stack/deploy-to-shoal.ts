@@ -9,6 +9,8 @@ import type {
 import { print, printError, type CliContext } from '../cli-context.ts'
 import { encodeCredentials } from '../registry/credential-store.ts'
 import { storedCredentials } from '../registry/pull-image.ts'
+import { awaitDeployment, type AwaitOptions } from './await-deployment.ts'
+import { CLIENT_HEADERS } from './read-revisions.ts'
 import { pathOf, stackServices } from './stack-services.ts'
 import { watchStack } from './watch-stack.ts'
 
@@ -25,8 +27,6 @@ export interface DeployOptions {
   readonly planId?: string | undefined
 }
 
-/** Identifies this client, which `stack history` shows for each revision. */
-const HEADERS = { 'user-agent': 'shoal' }
 const VERBS: Readonly<Record<StackChange['Action'], string>> = {
   create: 'Creating',
   update: 'Updating',
@@ -46,17 +46,12 @@ export async function deployRequest(
 ): Promise<void> {
   const isWatched = options.wait || options.rollbackOnFailure
   const before = isWatched ? await stackServices(context, name) : []
-  const deployed = await sendRequest(context, name, request, options)
+  const onFailure = options.rollbackOnFailure ? 'rollback-or-remove' : undefined
+  const deployed = await sendRequest(context, name, request, { ...options, onFailure })
   printChanges(context, deployed)
   if (!isWatched) return
-  try {
-    await watchStack(context, name, { services: serviceNames(deployed), before }, options)
-  } catch (error) {
-    if (context.signal.aborted || !deployed.HasChanges) throw error
-    if (options.rollbackOnFailure) await rollBackOrRemove(context, deployed, options)
-    else context.stderr.write(`${rollbackHint(deployed)}\n`)
-    throw error
-  }
+  const deployment = { stack: name, revision: deployed.Revision, services: serviceNames(deployed), before }
+  await awaitDeployment(context, { ...deployment, isRestart: !deployed.HasChanges }, { ...options, onFailure })
 }
 
 /** Sends a deploy request without waiting. @param options.isWatched the caller will report the rollout's state */
@@ -64,10 +59,15 @@ export async function sendRequest(
   context: CliContext,
   name: string,
   request: StackRequest,
-  options: Pick<DeployOptions, 'prune' | 'withRegistryAuth' | 'planId'> & { readonly isWatched?: true },
+  options: Pick<DeployOptions, 'prune' | 'withRegistryAuth' | 'planId'> &
+    Pick<AwaitOptions, 'onFailure'> & { readonly isWatched?: true },
 ): Promise<StackDeployed> {
-  const body = { ...(await deployBody(context, request, options)), ...(options.isWatched && { Watched: true }) }
-  return context.api().json<StackDeployed>('POST', pathOf(name, 'deploy'), { body, headers: HEADERS })
+  const body = {
+    ...(await deployBody(context, request, options)),
+    Watched: options.isWatched,
+    OnFailure: options.onFailure,
+  }
+  return context.api().json<StackDeployed>('POST', pathOf(name, 'deploy'), { body, headers: CLIENT_HEADERS })
 }
 
 /** The changes that a deployment would make. */
@@ -86,18 +86,17 @@ export async function rollbackStack(
   context: CliContext,
   name: string,
   revision: number | undefined,
-  options: Pick<DeployOptions, 'wait' | 'quiet' | 'planId'> & { readonly isAfterFailure?: true },
+  options: Pick<DeployOptions, 'wait' | 'quiet'>,
 ): Promise<void> {
-  const body = {
-    ...(revision !== undefined && { Revision: revision }),
-    ...(options.isAfterFailure && { AfterFailure: true }),
-    ...(options.planId !== undefined && { PlanID: options.planId }),
-  }
+  const body = { Revision: revision }
   const before = options.wait ? await stackServices(context, name) : []
-  const deployed = await context.api().json<StackDeployed>('POST', pathOf(name, 'rollback'), { body, headers: HEADERS })
+  const deployed = await context
+    .api()
+    .json<StackDeployed>('POST', pathOf(name, 'rollback'), { body, headers: CLIENT_HEADERS })
   printChanges(context, deployed)
-  if (revision === undefined && deployed.HasChanges) await printRollbackTarget(context, deployed)
-  if (options.wait) await watchStack(context, name, { services: serviceNames(deployed), before }, options)
+  if (revision === undefined) await printRollbackTarget(context, deployed)
+  if (options.wait)
+    await watchStack(context, name, { services: serviceNames(deployed), before, revision: deployed.Revision }, options)
 }
 
 /** Prints which revision the managers chose to roll back to. The new revision's message names it. */
@@ -130,30 +129,4 @@ async function deployBody(
     if (credentials !== undefined) auths[Name] = encodeCredentials(credentials)
   }
   return { ...request, Prune: prune, RegistryAuth: auths, ...(planId === undefined ? {} : { PlanID: planId }) }
-}
-
-function rollbackHint({ Name, Revision }: StackDeployed): string {
-  const command = Revision > 1 ? `rollback ${Name}` : `rm ${Name}`
-  return `The stack was not rolled back. Fix its file and deploy again, or roll back: shoal stack ${command}`
-}
-
-/** Rolls back to the previous revision; removes the stack if there was none. */
-async function rollBackOrRemove(
-  context: CliContext,
-  { Name, Revision }: StackDeployed,
-  options: DeployOptions,
-): Promise<void> {
-  const say = (text: string): void => printError(context, text)
-  if (Revision === 0) {
-    say('Cannot roll back: some managers are too old to keep revisions of stacks; update them')
-  } else if (Revision === 1) {
-    say(`Removing the stack ${Name}, which was not there before`)
-    await context.api().delete(pathOf(Name))
-  } else {
-    const { Revisions } = await context.api().get<Stack>(pathOf(Name))
-    const target = Revisions.find(each => each.Number < Revision && each.Unapproved !== true)?.Number ?? Revision - 1
-    say(`Rolling the stack ${Name} back to revision ${target}`)
-    await rollbackStack(context, Name, target, { wait: true, quiet: options.quiet, isAfterFailure: true })
-    say(`The stack ${Name} was rolled back to revision ${target}, because this deployment failed:`)
-  }
 }

@@ -11,7 +11,7 @@ export function ofStack(name: string): string {
 
 /** Services with the stack's label. */
 export async function stackServices(context: CliContext, stack: string): Promise<readonly Service[]> {
-  return context.api().get<readonly Service[]>('/services', { status: true, filters: ofStack(stack) })
+  return context.api().get<readonly Service[]>('/services', { status: true, rollout: true, filters: ofStack(stack) })
 }
 
 /** @throws ShoalError `no-such-stack` */

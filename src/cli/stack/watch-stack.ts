@@ -1,16 +1,15 @@
 /** Waits for the services and jobs of a stack, shows their progress, and explains failures. */
-import type { ContainerInspectResponse } from '../../api/engine/engine-json.ts'
-import type { Service, Task } from '../../api/engine/swarm-json.ts'
+import type { RolloutOutcome, Service, Task } from '../../api/engine/swarm-json.ts'
 import { readDependsOnLabel } from '../../api/swarm/labels/depends-on.ts'
 import { orReason } from '../../api/swarm/labels/label-values.ts'
+import { updateLabelsOf } from '../../api/swarm/labels/update-labels.ts'
 import { COMPOSE_SERVICE_LABEL, STACK_LABEL } from '../../api/swarm/stack.ts'
 import { WARNING_PREFIX } from '../../api/swarm/task-state.ts'
 import { isWaitForProof } from '../../api/swarm/update-messages.ts'
 import { poll } from '../../base/async/poll.ts'
+import { humanDuration } from '../../base/duration.ts'
 import { ShoalError } from '../../base/errors.ts'
-import { hasText } from '../../client/error-text.ts'
 import { printError, type CliContext } from '../cli-context.ts'
-import { readLogFrames } from '../output/framed-stream.ts'
 import { LiveLines } from '../output/live-lines.ts'
 import { FailureWatch, withCause } from '../service/failure-watch.ts'
 import {
@@ -21,21 +20,16 @@ import {
   pauseAdvice,
   progressOf,
   unreplacedEnd,
-  type ServiceFailure,
   type ServiceProgress,
 } from '../service/service-progress.ts'
+import { readOutcome, type RevisionState } from './read-revisions.ts'
 import { ofStack, stackServices } from './stack-services.ts'
+import { startFailure, type StartFailure } from './start-failure.ts'
 
 const POLL_MS = 300
 /** An unchanged service with a failure this recent may be in a crash loop. */
 const RECENT_FAILURE_MS = 60_000
 const DEFAULT_MONITOR_MS = 5_000
-/** Give up after this long without any progress, which is more than a slow image pull needs. */
-const PROGRESS_DEADLINE_MS = 600_000
-
-const LOG_LINES_MAX = 10
-/** Time limit, so that an unreachable node does not delay the error message. */
-const LOG_TIMEOUT_MS = 5_000
 
 const JOB_POLL_MS = 500
 
@@ -47,6 +41,14 @@ export interface Deployment {
   readonly before: readonly Service[]
   /** Other services of the stack are not waited for. */
   readonly isPartial?: boolean
+  /** Its revision, whose stored outcome decides. 0 or absent: it has none. */
+  readonly revision?: number
+  /** It has made no revision of its own, since it only restarts tasks. */
+  readonly isRestart?: boolean
+  /** An earlier command has made the revision. */
+  readonly isTakenOver?: boolean
+  /** Once the revision has succeeded, the services that it has not changed do not matter. */
+  readonly awaitsRevisionOnly?: boolean
 }
 
 export interface Watched {
@@ -55,9 +57,10 @@ export interface Watched {
 }
 
 /**
- * Waits until all services of a stack run or are paused on request, then monitors the new ones for one monitor period;
- * shows the progress of each.
- * @throws ShoalError `stack-failed` with the reason and the last log lines, as soon as a service has failed
+ * Waits until all services of a stack run or are paused on request, and shows the progress of each. The outcomes that
+ * the leader stores decide. A service without a new one is judged by its tasks: it is unchanged, or the managers are
+ * Docker's or too old.
+ * @throws StartFailure; ShoalError `stack-changed`, `still-initializing`
  */
 export async function watchStack(
   context: CliContext,
@@ -69,17 +72,30 @@ export async function watchStack(
   const lines = new LiveLines(context, options.quiet)
   let ended: ReadonlySet<string> | undefined
   const failures = new FailureWatch()
-  const reached = new Set<string>()
-  let lastProgressMs = clock.monotonicMs()
+  const stall = new StallWatch(clock.monotonicMs())
   let stableMs: number | undefined
+  let revision: RevisionState | undefined
   for (;;) {
+    if (deployment.revision) revision = await readOutcome(context, stack, deployment.revision, revision?.createdAt)
+    const { outcome, isOutdated = false } = revision ?? {}
     const [found, tasks] = await Promise.all([stackServices(context, stack), tasksOf(context, stack)])
+    // A revision that was taken over may await other services than the request has.
+    const isWhole = deployment.isPartial !== true
     const services = found.filter(
-      ({ Spec }) => deployment.isPartial !== true || deployment.services.includes(Spec?.Name ?? ''),
+      ({ Spec, Rollout }) =>
+        isWhole ||
+        deployment.services.includes(Spec?.Name ?? '') ||
+        (deployment.isTakenOver && Rollout?.State === 'running'),
     )
     ended ??= endedBefore(services, tasks)
     const all = progressOfAll(deployment, services, tasks, ended)
     const nowMs = clock.monotonicMs()
+    const withJobs = withFailedJobs(all, found, tasks)
+    if (outcome?.State === 'failed') throw await storedFailure(context, outcome, withJobs, found, deployment)
+    const isOver = outcome?.State === 'succeeded' && (isOutdated || deployment.awaitsRevisionOnly === true)
+    const isOpen = (name: string): boolean =>
+      outcome?.State === 'running' ||
+      found.some(({ Spec, Rollout }) => Spec?.Name === name && Rollout?.State === 'running')
     const isDone = all.every(isDoneOrPaused)
     const unproven = services.filter(
       service => !isKnownStable(service, deployment, { tasks, all, nowMs: clock.nowMs() }),
@@ -87,35 +103,58 @@ export async function watchStack(
     const leftMs = isDone ? (stableMs ??= nowMs) + monitorMs(unproven) - nowMs : Infinity
     if (!isDone) stableMs = undefined
     lines.show(all.map(service => progressLine(service, leftMs)))
-    for (const progress of withFailedJobs(all, found, tasks)) {
-      const failure = failures.check(progress, nowMs)
+    if (isOver) return { paused: [] }
+    for (const progress of withJobs.filter(({ name }) => !isOpen(name))) {
       const service = services.find(({ Spec }) => Spec?.Name === progress.name)
+      const rollout = service && newRolloutOf(service, deployment)
+      if (rollout?.State === 'failed')
+        throw await storedFailure(context, { ...rollout, Service: progress.name }, withJobs, found, deployment)
+      const failure = failures.check(progress, nowMs)
       if (failure === undefined) continue
-      // The caller does not roll back an update that was paused before this deployment, so tell the user how to.
-      const isOld = deployment.before.some(
-        ({ ID, Version }) => ID === service?.ID && Version?.Index === service?.Version?.Index,
-      )
-      const advice = isOld && service !== undefined ? pauseAdvice(service) : ''
+      const advice = oldPauseAdvice(service, deployment)
       throw await startFailure(context, progress.name, await withCause(context, service, failure), advice)
     }
-    if (leftMs <= 0) {
+    if (leftMs <= 0 && (all.some(({ isHeld }) => isHeld) || !all.some(({ name }) => isOpen(name)))) {
       printTaskWarnings(context, services, tasks)
       return reportPausedUpdates(context, stack, services, all)
     }
-    // Only a task state that is new for its slot counts as progress, so that restarts and scheduled runs cannot extend
-    // the deadline.
-    const { size } = reached
-    for (const { ServiceID, Slot, NodeID, Status } of tasks)
-      reached.add(`${ServiceID} ${Slot || NodeID} ${Status?.State}`)
     const isBusy = all.some(({ note }) => isWaitForProof(note)) || runningJobs(found, tasks).length > 0
-    if (reached.size > size || isBusy) lastProgressMs = nowMs
+    const stalledMs = stall.check(tasks, isBusy, nowMs)
     const late = all.find(service => !isDoneOrPaused(service))
-    if (late !== undefined && nowMs - lastProgressMs > PROGRESS_DEADLINE_MS + stopGraceMs(deployment.before)) {
-      const reason = `nothing has changed for ${PROGRESS_DEADLINE_MS / 60_000} minutes; ${late.note}`
-      throw stillInitializing(services, tasks) ?? (await startFailure(context, late.name, { reason }))
+    if (late !== undefined && stalledMs > patienceMs([...services, ...deployment.before])) {
+      const reason = `nothing has changed for ${humanDuration(stalledMs).toLowerCase()}; ${late.note}`
+      const error =
+        stillInitializing(services, tasks) ??
+        (isOpen(late.name) ? undefined : await startFailure(context, late.name, { reason }))
+      if (error !== undefined) throw error
     }
     await clock.sleep(POLL_MS, context.signal)
   }
+}
+
+/** Only a task state that is new for its slot counts as progress, so that restarts and scheduled runs do not. */
+class StallWatch {
+  readonly #reached = new Set<string>()
+  #progressMs: number
+
+  constructor(nowMs: number) {
+    this.#progressMs = nowMs
+  }
+
+  /** @returns the time since the last progress */
+  check(tasks: readonly Task[], isBusy: boolean, nowMs: number): number {
+    const { size } = this.#reached
+    for (const { ServiceID, Slot, NodeID, Status } of tasks)
+      this.#reached.add(`${ServiceID} ${Slot || NodeID} ${Status?.State}`)
+    if (this.#reached.size > size || isBusy) this.#progressMs = nowMs
+    return nowMs - this.#progressMs
+  }
+}
+
+/** Deploying again does not end the pause of a failed update, so the user is told what does. */
+function oldPauseAdvice(service: Service | undefined, { before }: Deployment): string {
+  const old = before.find(({ ID }) => ID === service?.ID)
+  return old !== undefined && old.UpdateStatus?.StartedAt === service?.UpdateStatus?.StartedAt ? pauseAdvice(old) : ''
 }
 
 /** A long import or recovery is no failure: the command stops waiting, and the cluster goes on. */
@@ -130,9 +169,42 @@ function stillInitializing(services: readonly Service[], tasks: readonly Task[])
   return new ShoalError('deadline-exceeded', 'still-initializing', message)
 }
 
-/** The longest time that an old task may take to stop, during which its successor shows no progress. */
-function stopGraceMs(services: readonly Service[]): number {
-  return Math.max(0, ...services.map(({ Spec }) => (Spec?.TaskTemplate?.ContainerSpec?.StopGracePeriod ?? 0) / 1e6))
+/** How long the slowest service may show no progress: its progress timeout, and the waits that it asks for. */
+function patienceMs(services: readonly Service[]): number {
+  const times = services.map(({ Spec }) => {
+    const { Healthcheck, StopGracePeriod } = Spec?.TaskTemplate?.ContainerSpec ?? {}
+    const waitsNs = [Healthcheck?.StartPeriod, StopGracePeriod, Spec?.UpdateConfig?.Delay, Spec?.UpdateConfig?.Monitor]
+    const { progressTimeoutMs } = updateLabelsOf({ name: '', labels: Spec?.Labels ?? {} })
+    return waitsNs.reduce<number>((ms, ns) => ms + (ns ?? 0) / 1e6, progressTimeoutMs || Infinity)
+  })
+  return Math.max(0, ...times)
+}
+
+/** The service's rollout, if it has ended since the deployment. */
+function newRolloutOf({ ID, Rollout }: Service, { before }: Pick<Deployment, 'before'>): RolloutOutcome | undefined {
+  const old = before.find(each => each.ID === ID)?.Rollout
+  return Rollout?.EndedAt === undefined || Rollout.EndedAt === old?.EndedAt ? undefined : Rollout
+}
+
+/** Explains a failure that the leader has stored. While the failed tasks are there, they give a remedy too. */
+async function storedFailure(
+  context: CliContext,
+  { Service: name = '', Reason: reason = '', TaskID: taskId }: RolloutOutcome,
+  all: readonly ServiceProgress[],
+  services: readonly Service[],
+  deployment: Deployment,
+): Promise<StartFailure> {
+  const isBlamed = (each: ServiceProgress): boolean =>
+    each.name === name || (taskId !== undefined && each.failure?.taskId === taskId)
+  const seen = all.find(each => each.failure !== undefined && isBlamed(each))
+  const service = services.find(({ Spec }) => Spec?.Name === seen?.name)
+  if (seen?.failure === undefined || service === undefined) return startFailure(context, name, { reason, taskId })
+  return startFailure(
+    context,
+    seen.name,
+    { taskId, ...(await withCause(context, service, seen.failure)) },
+    oldPauseAdvice(service, deployment),
+  )
 }
 
 function isDoneOrPaused({ isDone, isHeld }: ServiceProgress): boolean {
@@ -142,11 +214,12 @@ function isDoneOrPaused({ isDone, isHeld }: ServiceProgress): boolean {
 /** Whether a service can skip the monitor period: the managers have monitored its update, or it is unchanged. */
 function isKnownStable(
   service: Service,
-  { before }: Deployment,
+  deployment: Deployment,
   now: { readonly tasks: readonly Task[]; readonly all: readonly ServiceProgress[]; readonly nowMs: number },
 ): boolean {
   const { ID, Spec, UpdateStatus: status, Version } = service
-  const old = before.find(each => each.ID === ID)
+  const old = deployment.before.find(each => each.ID === ID)
+  if (newRolloutOf(service, deployment)?.State === 'succeeded') return true
   if (Spec?.Mode?.ReplicatedJob != null || Spec?.Mode?.GlobalJob != null) return true
   if (now.all.some(({ name, isHeld }) => name === Spec?.Name && isHeld === true)) return true
   const hasJustFailed = (task: Task): boolean =>
@@ -192,7 +265,10 @@ function progressOfAll(
   const present = services.map(service => {
     const updateStatus = before.find(({ ID }) => ID === service.ID)?.UpdateStatus
     const own = tasks.filter(task => task.ServiceID === service.ID)
-    return progressOf(service, own, { ended, updateStatus, isAwaited: awaited.has(service.Spec?.Name ?? '') })
+    const progress = progressOf(service, own, { ended, updateStatus, isAwaited: awaited.has(service.Spec?.Name ?? '') })
+    // It may have succeeded with failures that its settings tolerate.
+    const hasSucceeded = newRolloutOf(service, { before })?.State === 'succeeded'
+    return hasSucceeded ? { ...progress, isDone: true, failure: undefined } : progress
   })
   const all = [...present, ...asked.filter(name => !names.has(name)).map(removedProgress)]
   return all.sort((one, other) => (one.name < other.name ? -1 : 1))
@@ -238,65 +314,6 @@ function progressLine({ name, done, wanted, note, isDone, isHeld }: ServiceProgr
   return leftMs > 0 && leftMs < Infinity
     ? `${count}, monitored for ${Math.round(leftMs / 1000)} more seconds`
     : `${count}, done`
-}
-
-async function startFailure(
-  context: CliContext,
-  service: string,
-  { reason, taskId }: Pick<ServiceFailure, 'reason' | 'taskId'>,
-  advice = '',
-): Promise<ShoalError> {
-  const log = taskId === undefined ? [] : await lastLogLines(context, taskId)
-  const isUnhealthy = taskId !== undefined && hasText(reason, 'unhealthy')
-  const health = isUnhealthy ? await lastHealthLines(context, taskId) : []
-  const silence = isUnhealthy && health.length === 0 ? '\nIts health check failed, and printed nothing.' : ''
-  const lines = silence + section('Its health check printed', health) + section('Last log lines', log)
-  return new ShoalError(
-    'failed-precondition',
-    'stack-failed',
-    `service ${service} failed to start: ${reason}${lines}\n` +
-      `All its tasks: shoal service ps --no-trunc ${service}${advice}`,
-  )
-}
-
-function section(title: string, lines: readonly string[]): string {
-  return lines.length === 0 ? '' : `\n${title}:\n${lines.map(line => `  ${line}`).join('\n')}`
-}
-
-/** The last log lines of a task; none if they cannot be read. */
-async function lastLogLines(context: CliContext, taskId: string): Promise<readonly string[]> {
-  const limit = new AbortController()
-  const timer = context.clock.after(LOG_TIMEOUT_MS, () => limit.abort())
-  const lines: string[] = []
-  try {
-    const stream = await context.api().stream('GET', `/tasks/${taskId}/logs`, {
-      query: { stdout: true, stderr: true, tail: LOG_LINES_MAX },
-      signal: AbortSignal.any([context.signal, limit.signal]),
-    })
-    for await (const { data } of readLogFrames(stream)) lines.push(...data.toString('utf8').trimEnd().split(/\r?\n/))
-  } catch (error) {
-    context.signal.throwIfAborted()
-    if (!(error instanceof ShoalError) && !limit.signal.aborted) throw error
-  } finally {
-    timer.cancel()
-  }
-  return lines.slice(-LOG_LINES_MAX)
-}
-
-/** What the last health check of a task has printed; none if its container cannot be read. */
-async function lastHealthLines(context: CliContext, taskId: string): Promise<readonly string[]> {
-  const signal = AbortSignal.any([context.signal, AbortSignal.timeout(LOG_TIMEOUT_MS)])
-  try {
-    const { Status } = await context.api().json<Task>('GET', `/tasks/${taskId}`, { signal })
-    const path = `/containers/${Status?.ContainerStatus?.ContainerID ?? taskId}/json`
-    const { State } = await context.api().json<ContainerInspectResponse>('GET', path, { signal })
-    const lines = (State?.Health?.Log?.at(-1)?.Output ?? '').split(/\r?\n/)
-    return lines.filter(line => line !== '').slice(-LOG_LINES_MAX)
-  } catch (error) {
-    context.signal.throwIfAborted()
-    if (!(error instanceof ShoalError) && !signal.aborted) throw error
-    return []
-  }
 }
 
 /** The full names of a stack's jobs: services that others depend on with `service_completed_successfully`. */

@@ -356,7 +356,7 @@ export function unsetVariableRisks({ Services }: StackRequest, running: readonly
 }
 
 /** The services whose tasks a plan would stop while they are initialising their data. */
-export async function interruptedServices(
+async function interruptedServices(
   context: CliContext,
   plan: StackPlan,
   running: readonly Service[],

@@ -1,5 +1,5 @@
 /** Reads a stack's revisions, and keeps concurrent deployments from overwriting each other. */
-import type { Stack, StackPlan, StackRequest } from '../../api/engine/stack-json.ts'
+import type { StackPlan, StackRequest } from '../../api/engine/stack-json.ts'
 import type { Service } from '../../api/engine/swarm-json.ts'
 import { AFTER_FAILURE, NOTED_MESSAGE } from '../../api/swarm/stack.ts'
 import { poll } from '../../base/async/poll.ts'
@@ -7,14 +7,13 @@ import { ShoalError } from '../../base/errors.ts'
 import { hasRemoteCode } from '../../client/api-client.ts'
 import { printError, type CliContext } from '../cli-context.ts'
 import { planRequest } from '../stack/deploy-to-shoal.ts'
-import { pathOf, stackServices } from '../stack/stack-services.ts'
+import { readRevisions, type Revision } from '../stack/read-revisions.ts'
+import { stackServices } from '../stack/stack-services.ts'
 import { awaitJobs, jobsAmong } from '../stack/watch-stack.ts'
 
 const POLL_MS = 500
 /** Maximum number of plans per deployment. Background changes, such as autoscaling, can invalidate a plan. */
 const PLAN_ATTEMPTS_MAX = 5
-
-export type Revision = Stack['Revisions'][number]
 
 /** A snapshot of a stack's revisions and services. Both lists are empty for a new stack. */
 export interface StackState {
@@ -28,26 +27,11 @@ export async function readState(context: CliContext, stack: string): Promise<Sta
   return { revisions, services }
 }
 
-export async function readRevisions(context: CliContext, stack: string): Promise<readonly Revision[]> {
-  try {
-    return (await context.api().get<Stack>(pathOf(stack))).Revisions
-  } catch (error) {
-    if (error instanceof ShoalError && error.kind === 'not-found') return []
-    throw error
-  }
-}
-
-/** The last deployed revision, if no client has confirmed that its services started. */
-export function unconfirmedRevision({ revisions }: StackState): Revision | undefined {
-  if (revisions[0]?.Unconfirmed !== true) return undefined
-  return revisions.find(({ Message }) => Message !== NOTED_MESSAGE) ?? revisions.at(-1)
-}
-
-/** The revision to roll back to after a failure. Skips revisions that were never confirmed or approved. */
-export function rollbackTarget(revisions: readonly Revision[], failed: number): Revision | undefined {
-  return revisions.find(
-    revision => revision.Number < failed && revision.Unconfirmed !== true && revision.Unapproved !== true,
-  )
+/** The newest revision, unless it is known to have succeeded, or the service that failed has undone it. */
+export function unfinishedRevision({ revisions: [last], services }: StackState): Revision | undefined {
+  if (last?.Outcome === undefined) return last?.Unconfirmed ? last : undefined
+  const failed = services.find(({ Spec }) => Spec?.Name === last.Outcome?.Service)
+  return last.Outcome.State === 'succeeded' || failed?.UpdateStatus?.State === 'rollback_completed' ? undefined : last
 }
 
 /**
@@ -108,7 +92,7 @@ export async function planWhenIdle(
   let [hasPrinted, hasWaited] = [false, false]
   const attempt = async (): Promise<PlanAndState | undefined> => {
     const plan = await planRequest(context, stack, request, options)
-    const isAsBefore = plan.Revision === start.revisions[0]?.Number && unconfirmedRevision(start) === undefined
+    const isAsBefore = plan.Revision === start.revisions[0]?.Number && unfinishedRevision(start) === undefined
     const state = isAsBefore && !plan.HasChanges ? start : await readState(context, stack)
     if (plan.HasChanges) assertNoConcurrentDeploy(stack, start, state)
     // The plan is stale if another deployment landed between planning and reading the state.

@@ -9,10 +9,11 @@ import type { Service } from '../../api/engine/swarm-json.ts'
 import { AFTER_FAILURE, NOTED_MESSAGE } from '../../api/swarm/stack.ts'
 import { loadStack } from '../../compose/load/load-stack.ts'
 import { KnownMachines } from '../../machine/known-machines.ts'
+import type { Revision } from '../stack/read-revisions.ts'
 import { hasOwnCluster, onlyCluster } from './connection.ts'
 import { schemeOf, withHostNames } from './ingress.ts'
 import { findSource } from './source.ts'
-import { rollbackTarget, assertNoConcurrentDeploy, type Revision } from './stack-state.ts'
+import { assertNoConcurrentDeploy } from './stack-state.ts'
 import { stateText } from './up.ts'
 
 const root = mkdtempSync(join(tmpdir(), 'shoal-up-'))
@@ -128,12 +129,6 @@ test('--host finds its service unless that would be a guess, and is remembered u
 const revision = (number: number, more: Partial<Revision> = {}): Revision => ({
   ...{ Number: number, CreatedAt: `time ${number}`, Client: '', Message: '', File: '' },
   ...more,
-})
-
-test('a rollback skips revisions that never ran', () => {
-  const revisions = [revision(3, { Unconfirmed: true }), revision(2, { Unconfirmed: true }), revision(1)]
-  assert.equal(rollbackTarget(revisions, 3)?.Number, 1)
-  assert.equal(rollbackTarget(revisions.slice(0, 2), 3), undefined)
 })
 
 test("others' deployments and updates overtake a command; scaling and a rollback after a failure do not", () => {

@@ -67,7 +67,7 @@ export const UP_FLAGS = {
   'acme-directory': HTTP_FLAGS['acme-directory'],
   build: toggle('Accepted as by Compose: what has changed is always built', { isHidden: true, initial: true }),
   'compose-file': texts('The same as --file', { short: 'c', isHidden: true }),
-  detach: toggle('Exit once the cluster has the deployment: no waiting, and no rollback', { short: 'd' }),
+  detach: toggle('Exit once the cluster has the deployment, which it rolls back if it fails', { short: 'd' }),
   'dry-run': toggle('Build and show the plan, but deploy nothing (exit status 2 if there are changes)'),
   file: texts('Compose file, or a Dockerfile; several Compose files are merged in order', {
     short: 'f',
@@ -112,8 +112,11 @@ export interface Checkout {
   readonly commit: StackCommit
   /** The variables for interpolating the Compose files, used instead of the process environment. */
   readonly variables: CliContext['environment']
-  /** Validates the project before the builds, and returns a check for the built request. Both throw to abort. */
-  readonly check: (project: Project) => Promise<(built: StackRequest) => void>
+  /**
+   * Validates the project before the builds, and returns a check for the built request, which in turn returns the
+   * commit's inputs. Both throw to abort.
+   */
+  readonly check: (project: Project) => Promise<(built: StackRequest) => StackCommit['Inputs']>
 }
 
 export const UP = command({
@@ -145,7 +148,8 @@ export const UP = command({
       if (given.signal.aborted)
         printError(
           given,
-          '\nInterrupted. The cluster goes on with what it has received; run the command again to finish.',
+          '\nInterrupted. The cluster goes on with what it has received' +
+            `${flags['no-rollback'] ? '' : ', and rolls it back if it fails'}. Run the command again to follow it.`,
         )
       throw isOutage(error) ? connectionLost(error) : error
     }
@@ -191,7 +195,7 @@ export async function up(cluster: Cluster, source: Source, flags: UpOptions, che
       flags['force-recreate'] &&
       (flags.services.length === 0 || flags.services.some(name => clusterKey(stack, name) === key)),
   })
-  checkBuilt?.(made)
+  const Inputs = checkBuilt?.(made)
   const fullName = (name: string): string => `${stack}_${clusterKey(stack, name)}`
   // A preview drops a service by giving it a profile.
   const inactive = omitted.flatMap(({ kind, name }) => (kind === 'service' && !isPreview ? name : []))
@@ -212,7 +216,7 @@ export async function up(cluster: Cluster, source: Source, flags: UpOptions, che
   const request = {
     ...withPauseAfter({ ...made, Services }, flags['pause-after']),
     ...(unselected.length > 0 && { SkippedServices: unselected }),
-    ...(checkout && { Commit: checkout.commit }),
+    ...(checkout && { Commit: { ...checkout.commit, Inputs } }),
     ...(origin && { Origin: origin }),
   }
   const outcome = await rollOut(context, project, request, start, {

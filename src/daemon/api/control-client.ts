@@ -170,6 +170,8 @@ export function createControlBackend(parts: ControlBackendParts, deployer?: Depl
         staleness.note(signal, answer.staleMs)
         return answer
       }),
+    forecastNodes: async (request, signal) =>
+      call(async client => client.unary(CONTROL_RPC.forecastNodes, request, options(signal))),
     serviceStatuses,
     planStack: async (request, signal) =>
       call(async client => client.unary(STACKS_RPC.plan, { ...request, requestId: '', ...sender }, options(signal))),

@@ -52,6 +52,7 @@ export function deployerControl(control: ControlBackend, scope: StackScope): Con
     serviceStatuses: control.serviceStatuses.bind(control),
     subscribeLogs: control.subscribeLogs.bind(control),
     explainPlacement: refuse,
+    forecastNodes: refuse,
     watch: refuse,
     asDeployer: refuse,
   }

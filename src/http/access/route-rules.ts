@@ -79,6 +79,7 @@ export const ROUTE_RULES: Readonly<Record<string, RouteRule>> = {
   'GET /tasks/{id}': scoped(viewer(views.TASK)),
   'GET /tasks/{id}/logs': scoped(SWARM_LOGS),
   'GET /shoal/tasks/{id}/placement': VIEWER,
+  'POST /shoal/nodes/plan': ADMIN,
   'GET /shoal/tasks/{id}/terminal': admin('task terminal'),
 
   'GET /nodes': scoped(viewer(views.NODE)),

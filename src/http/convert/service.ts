@@ -1,6 +1,6 @@
-import type { Service as ServiceJson } from '../../api/engine/swarm-json.ts'
+import type { RolloutOutcome, Service as ServiceJson } from '../../api/engine/swarm-json.ts'
 import type { ServiceStatus } from '../../api/generated/control.ts'
-import type { Endpoint, JobStatus, Service, UpdateState, UpdateStatus } from '../../api/generated/objects.ts'
+import type { Endpoint, JobStatus, Outcome, Service, UpdateState, UpdateStatus } from '../../api/generated/objects.ts'
 import { make } from '../../api/codec/codec.ts'
 import { restartPolicyOf } from '../../api/swarm/defaults.ts'
 import { isJobMode, serviceMode } from '../../api/swarm/task-state.ts'
@@ -23,6 +23,7 @@ const UPDATE_STATES: Readonly<Record<Exclude<UpdateState, 'none'>, NonNullable<U
 export interface ServiceView {
   readonly withDefaults?: boolean
   readonly status?: ServiceStatus
+  readonly withRollout?: boolean
 }
 
 export function serviceToJson(service: Service, view: ServiceView = {}): ServiceJson {
@@ -44,7 +45,15 @@ export function serviceToJson(service: Service, view: ServiceView = {}): Service
             CompletedTasks: view.status.completedTasks,
           },
     JobStatus: jobStatusToJson(service.jobStatus),
+    ...(view.withRollout === true && { Rollout: outcomeToJson(service.rollout) }),
   }
+}
+
+export function outcomeToJson(outcome: Outcome | undefined): RolloutOutcome | undefined {
+  if (outcome === undefined || outcome.isProvisional) return undefined
+  const { state, startedAtMs, endedAtMs, reason, service, taskId } = outcome
+  const end = { EndedAt: timeText(endedAtMs), Reason: some(reason), Service: some(service), TaskID: some(taskId) }
+  return { State: state, StartedAt: timeText(startedAtMs), ...(state !== 'running' && end) }
 }
 
 /** The update state in Docker's words; undefined without an update. */

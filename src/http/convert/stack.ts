@@ -14,7 +14,14 @@ import type {
 import { make } from '../../api/codec/codec.ts'
 import type { ObjectSpec } from '../../api/generated/control.ts'
 import { DECRYPTED_LABEL, isDecryptedField } from '../../api/swarm/labels/decrypted-label.ts'
-import type { Stack, StackBlob, StackCommit, StackOrigin, StackRevision } from '../../api/generated/objects.ts'
+import type {
+  Stack,
+  StackBlob,
+  StackCommit,
+  StackOrigin,
+  StackRevision,
+  SyncInputs,
+} from '../../api/generated/objects.ts'
 import type { NetworkSpec, ServiceSpec } from '../../api/generated/specs.ts'
 import type { ChangeStackResponse, StackChange, StackContent } from '../../api/generated/stacks.ts'
 import { ShoalError } from '../../base/errors.ts'
@@ -27,6 +34,7 @@ import { networkSpecFromJson, networkToJson } from './network.ts'
 import { configSpecFromJson, configToJson, secretSpecFromJson, secretToJson } from './secret.ts'
 import { serviceSpecFromJson, serviceSpecToJson } from './service-spec.ts'
 import type { ApiVersion } from '../server/api-version.ts'
+import { outcomeToJson } from './service.ts'
 
 const SUBJECT_LENGTH_MAX = 400
 const ORIGIN_LENGTH_MAX = 65_536
@@ -44,6 +52,7 @@ export function stackContentFromJson(json: StackDeployRequest, version: ApiVersi
     skippedServices: json.SkippedServices ?? [],
     file: json.File ?? '',
     ...(json.Commit !== undefined && { commit: commitFromJson(json.Commit) }),
+    ...(json.Commit?.Inputs && { inputs: inputsFromJson(json.Commit.Inputs) }),
     ...(json.Origin && { origin: originFromJson(json.Origin) }),
   }
 }
@@ -52,6 +61,11 @@ function commitFromJson({ ID = '', Subject = '' }: Partial<StackCommitJson>): St
   if (/^[0-9a-f]{7,64}$/.test(ID) && Subject.length <= SUBJECT_LENGTH_MAX) return { id: ID, subject: Subject }
   const message = `Commit needs an ID of hexadecimal digits, and a Subject of at most ${SUBJECT_LENGTH_MAX} characters`
   throw new ShoalError('invalid-argument', 'bad-parameter', message)
+}
+
+function inputsFromJson(json: NonNullable<StackCommitJson['Inputs']>): SyncInputs {
+  if (JSON.stringify(json).length <= ORIGIN_LENGTH_MAX) return { files: json.Files ?? [], digests: json.Digests ?? [] }
+  throw new ShoalError('invalid-argument', 'bad-parameter', `Inputs is longer than ${ORIGIN_LENGTH_MAX} characters`)
 }
 
 function originFromJson(json: Partial<StackOriginJson>): StackOrigin {
@@ -192,6 +206,10 @@ function revisionHeadToJson(revision: StackRevision): StackJson['Revisions'][num
     File: file,
     ...(commit !== undefined && { Commit: commitToJson(commit) }),
     ...(origin !== undefined && { Origin: originToJson(origin) }),
+    Outcome: outcomeToJson(revision.outcome),
+    OnFailure: revision.onFailure && (revision.onFailure.removesNewStack ? 'rollback-or-remove' : 'rollback'),
+    RollbackNote: revision.rollbackNote,
+    RollbackTo: revision.rollbackTo,
     ...(unconfirmed === true && { Unconfirmed: true }),
     ...(unapproved === true && { Unapproved: true }),
   }

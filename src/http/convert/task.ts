@@ -28,7 +28,12 @@ export function taskToJson(task: Task, networks: ReadonlyMap<string, Network>): 
     Slot: some(task.slot),
     NodeID: some(task.nodeId),
     AssignedGenericResources: genericToJson(task.genericResources),
-    Status: { ...statusToJson(task.status), Message: some(messageOf(task)), Err: some(errorOf(task)) },
+    Status: {
+      ...statusToJson(task.status),
+      Message: some(messageOf(task)),
+      Err: some(errorOf(task)),
+      ...evictionToJson(task),
+    },
     DesiredState: task.desiredState,
     NetworksAttachments: some(task.networks.map(attachment => attachmentToJson(attachment, networks))),
     Volumes: task.clusterVolumes?.mounts.map(mount => ({
@@ -40,8 +45,17 @@ export function taskToJson(task: Task, networks: ReadonlyMap<string, Network>): 
   }
 }
 
+/** Once an evicted task has stopped, it reads as in Docker. */
+function evictionToJson({ eviction, status }: Task): StatusJson {
+  if (eviction === undefined || status?.state !== 'shutdown') return {}
+  const Message = eviction.isUrgent ? 'task rejected' : 'task rejected by constraint enforcer'
+  return { State: 'rejected', Message, Err: eviction.reason }
+}
+
 /** The status message, with the reason of a move on both the old and the new task, and what its volumes lost. */
-function messageOf({ status, move, restart, volumes, standby, desiredState }: Task): string {
+function messageOf({ status, move, restart, volumes, standby, desiredState, leavingSinceMs }: Task): string {
+  if (leavingSinceMs !== undefined && isTaskDesired({ desiredState }) && isTaskLive({ status }))
+    return 'leaving its node: it runs until it has finished or a successor is ready'
   if (standby === true && desiredState === 'running') return 'on standby: the update gives it no traffic'
   const start = status?.state === 'starting' && status.initializing !== undefined ? startText(status) : status?.message
   return [start, move?.reason ?? restart?.moveReason, volumes?.note].filter(text => text).join('; ')

@@ -2,6 +2,7 @@ import { isDeepStrictEqual } from 'node:util'
 import type { EventMessage } from '../../api/engine/engine-json.ts'
 import type { StoreEvent } from '../../api/generated/control.ts'
 import type { Network, Node, Service } from '../../api/generated/objects.ts'
+import { isSameData } from '../../base/same-data.ts'
 import { updateStateText } from '../convert/service.ts'
 import { volumeEvent } from '../convert/sticky-volume.ts'
 
@@ -40,6 +41,7 @@ function subjectOf({ action, object = {}, oldObject: old = {} }: StoreEvent): Su
     const event = old.volume === undefined ? undefined : volumeEvent(object.volume, old.volume)
     return event && { type: 'volume', id: event.attributes['name'] ?? '', ...event }
   }
+  if (service !== undefined && old.service !== undefined && isOnlyJudged(service, old.service)) return undefined
   if (service !== undefined)
     return {
       type: 'service',
@@ -63,6 +65,13 @@ function subjectOf({ action, object = {}, oldObject: old = {} }: StoreEvent): Su
   if (config !== undefined)
     return { type: 'config', id: config.id, attributes: { name: config.spec?.annotations?.name ?? '' } }
   return undefined
+}
+
+/** Whether the leader has only stored a verdict, which Docker has no event for. */
+function isOnlyJudged(service: Service, old: Service): boolean {
+  const verdict = ({ rollout, lastGood }: Service): unknown => [rollout, lastGood]
+  const rest = (each: Service): unknown => ({ ...each, meta: undefined, rollout: undefined, lastGood: undefined })
+  return !isSameData(verdict(service), verdict(old)) && isSameData(rest(service), rest(old))
 }
 
 /** Ignores the position of the address allocator. */

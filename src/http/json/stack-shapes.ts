@@ -10,7 +10,7 @@ export const STACK_DEPLOY = object({
   Volumes: list(VOLUME_CREATE),
   Services: list(SERVICE_SPEC),
   File: 'string',
-  Commit: object({ ID: 'string', Subject: 'string' }),
+  Commit: object({ ID: 'string', Subject: 'string', Inputs: object({ Files: STRINGS, Digests: STRINGS }) }),
   Origin: object({
     Repository: 'string',
     Folder: 'string',
@@ -24,6 +24,7 @@ export const STACK_DEPLOY = object({
   RegistryAuth: STRING_MAP,
   PlanID: 'string',
   Watched: 'boolean',
+  OnFailure: 'string',
 })
 
 /** Body of POST /shoal/stacks/{name}/rollout. */

@@ -168,3 +168,6 @@ export const SWARM_JOIN = object({
 })
 export const INVITATION = object({ Name: 'string', Role: 'string', Seconds: 'integer' })
 export const SWARM_UNLOCK = object({ UnlockKey: 'string' })
+
+/** Body of POST /shoal/nodes/plan. */
+export const NODES_PLAN = object({ Nodes: list(object({ ID: 'string', Spec: NODE_SPEC })) })

@@ -1,6 +1,8 @@
 import type {
   Deployer,
   ExplainPlacementResponse,
+  ForecastNodesRequest,
+  ForecastNodesResponse,
   ServiceStatus,
   SigningCa,
   StoreEvent,
@@ -121,6 +123,7 @@ export interface ControlBackend {
   remove(kind: ControlKind, ref: string, options?: { readonly force?: boolean }, signal?: AbortSignal): Promise<void>
   /** @param ref of a task, as in get() */
   explainPlacement(ref: string, signal?: AbortSignal): Promise<ExplainPlacementResponse>
+  forecastNodes(request: ForecastNodesRequest, signal?: AbortSignal): Promise<ForecastNodesResponse>
   serviceStatuses(serviceIds: readonly string[], signal?: AbortSignal): Promise<readonly ServiceStatus[]>
   /** Plans a deployment: what deployStack() would change, and nodes for the new tasks. */
   planStack(request: StackCall, signal?: AbortSignal): Promise<ChangeStackResponse>

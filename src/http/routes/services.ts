@@ -56,6 +56,7 @@ async function list(backend: ServicesBackend, { query, version, signal }: ApiReq
   const byId = new Map(statuses.map(status => [status.serviceId, status]))
   return array(services, service =>
     serviceToJson(service, {
+      withRollout: query.flag('rollout'),
       status: byId.get(service.id) ?? { serviceId: service.id, runningTasks: 0, desiredTasks: 0, completedTasks: 0 },
     }),
   )

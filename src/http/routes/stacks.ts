@@ -7,7 +7,7 @@ import type {
   StackRollbackRequest,
   StackSummary,
 } from '../../api/engine/stack-json.ts'
-import type { Service, Stack } from '../../api/generated/objects.ts'
+import type { FailurePolicy, Service, Stack } from '../../api/generated/objects.ts'
 import { STACK_LABEL, stackOf } from '../../api/swarm/stack.ts'
 import { ShoalError } from '../../base/errors.ts'
 import { control } from '../convert/rpc-error.ts'
@@ -169,9 +169,16 @@ async function callOf(
     revision: 0,
     prune: body.Prune === true,
     planId: body.PlanID ?? '',
+    ...(body.OnFailure && { onFailure: failurePolicyOf(body.OnFailure) }),
     ...(body.Watched === true && { watched: true }),
     client: clientOf(request),
   }
+}
+
+function failurePolicyOf(word: string): FailurePolicy {
+  if (word === 'rollback' || word === 'rollback-or-remove')
+    return { removesNewStack: word !== 'rollback', deployerStacks: [] }
+  throw new ShoalError('invalid-argument', 'bad-parameter', 'OnFailure must be rollback or rollback-or-remove')
 }
 
 async function rollbackCall(request: ApiRequest): Promise<StackCall> {

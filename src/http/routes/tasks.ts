@@ -1,18 +1,21 @@
 import type { Filters } from '../../api/engine/filters.ts'
+import type { NodesPlan, NodesPlanRequest } from '../../api/engine/placement-json.ts'
 import type { Network, Task } from '../../api/generated/objects.ts'
 import { TASK_STATE_NUMBERS } from '../../api/swarm/task-state.ts'
 import { ShoalError } from '../../base/errors.ts'
 import { printableLine } from '../../base/text/printable.ts'
+import { nodeSpecFromJson } from '../convert/node.ts'
 import { placementToJson } from '../convert/placement.ts'
 import { parseFilters, withWords } from '../convert/filters.ts'
 import { control, lookup } from '../convert/rpc-error.ts'
 import { taskToJson } from '../convert/task.ts'
+import { NODES_PLAN } from '../json/swarm-shapes.ts'
 import { array, json } from '../server/reply.ts'
 import { route, type Route } from '../server/route.ts'
 import type { ControlBackend } from './control-backend.ts'
 import type { LoggedTasks } from './logged-tasks.ts'
 
-export type TasksBackend = Pick<ControlBackend, 'get' | 'list' | 'explainPlacement'>
+export type TasksBackend = Pick<ControlBackend, 'get' | 'list' | 'explainPlacement' | 'forecastNodes'>
 
 const TASK_STATES = Object.keys(TASK_STATE_NUMBERS)
 const FILTERS = ['id', 'label', 'name', 'node', 'service', 'desired-state', 'runtime', '_up-to-date']
@@ -42,6 +45,18 @@ export function taskRoutes(backend: TasksBackend, logged: LoggedTasks): readonly
         networksById(backend, signal),
       ])
       return json(taskToJson(withPrintableError(task), networks))
+    }),
+    route('POST', '/shoal/nodes/plan', async request => {
+      const { Nodes } = await request.json<Partial<NodesPlanRequest>>(NODES_PLAN)
+      const specs = Object.fromEntries((Nodes ?? []).map(({ ID = '', Spec }) => [ID, nodeSpecFromJson(Spec ?? {})]))
+      const { stranded } = await control(backend.forecastNodes({ specs }, request.signal))
+      const Stranded = stranded.map(each => ({
+        Name: each.name,
+        NodeIDs: each.nodeIds,
+        Remaining: each.remaining,
+        Reason: each.reason,
+      }))
+      return json({ Stranded } satisfies NodesPlan)
     }),
     route('GET', '/shoal/tasks/{id}/placement', async ({ params, signal }) =>
       json(placementToJson(await lookup(backend.explainPlacement(params.id ?? '', signal)))),

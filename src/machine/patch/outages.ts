@@ -2,7 +2,7 @@
 import type { StickyVolumeList } from '../../api/engine/sticky-volume-json.ts'
 import type { Node, Service, Swarm, Task } from '../../api/engine/swarm-json.ts'
 import { someNames } from '../../api/swarm/trouble/new-trouble.ts'
-import { canMove } from '../can-move.ts'
+import { findStranded } from '../stranded-services.ts'
 import type { ClusterLink } from './cluster-link.ts'
 
 export interface Outages {
@@ -22,16 +22,13 @@ export async function findOutages(link: ClusterLink, nodeId: string): Promise<Ou
   const services = new Map((await link.get<Service[]>('/services')).map(service => [service.ID, service]))
   const filters = JSON.stringify({ node: [nodeId], 'desired-state': ['running'] })
   const tasks = new Map((await link.get<Task[]>('/tasks', { filters })).map(task => [task.ServiceID, task]))
+  const drained = nodes.filter(({ ID }) => ID === nodeId)
+  const stranded = isAlone ? [] : await link.until('a manager to answer', api => findStranded(api, nodeId, drained))
   const [fixed, ending]: [string[], string[]] = [[], []]
   for (const [serviceId, task] of tasks) {
-    const { Name = '', Mode } = services.get(serviceId)?.Spec ?? {}
+    const { Name = '' } = services.get(serviceId)?.Spec ?? {}
     if (task.Spec?.RestartPolicy?.Condition === 'none') ending.push(Name)
-    // A global service is meant to lose the task of a node that is away.
-    else if (
-      Name !== '' &&
-      (isAlone || (!Mode?.Global && !(await link.until('a manager to answer', api => canMove(api, task, [nodeId])))))
-    )
-      fixed.push(Name)
+    else if (Name !== '' && (isAlone || stranded.includes(Name))) fixed.push(Name)
   }
   const notes = [
     ...(fixed.length > 0 ? [`tasks of ${someNames(fixed)} stop, since no other node can run them`] : []),

@@ -82,7 +82,10 @@ for (const profile of DIRECTED_CLUSTER_PROFILES) {
 test(`service updates complete while ${UPDATE_KILLS} leaders are killed in the middle of them`, async t => {
   const profile = 'leaders that die during updates'
   const killed = (): number => events['leader killed during an update'] ?? 0
-  for (let seed = DIRECTED_SEEDS + 1; killed() < UPDATE_KILLS; seed++) await run(seed, profile)
+  // Other profiles rarely roll back, so looking for rollbacks there would take minutes.
+  const lacksRollbacks = (): boolean => (events['update rolled back'] ?? 0) < (LEAST['update rolled back'] ?? 0)
+  for (let seed = DIRECTED_SEEDS + 1; killed() < UPDATE_KILLS || (lacksRollbacks() && seed <= MORE_SEEDS_MAX); seed++)
+    await run(seed, profile)
   t.diagnostic(
     `${killed()} killed, ${events['update completed']} completed, ${events['update rolled back']} rolled back`,
   )

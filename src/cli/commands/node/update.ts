@@ -1,9 +1,15 @@
-import type { NodeSpec } from '../../../api/engine/swarm-json.ts'
-import { print } from '../../cli-context.ts'
+import type { Node, NodeSpec } from '../../../api/engine/swarm-json.ts'
+import { someNames } from '../../../api/swarm/trouble/new-trouble.ts'
+import { ShoalError } from '../../../base/errors.ts'
+import { planNodes } from '../../../machine/stranded-services.ts'
+import { confirm } from '../../ask.ts'
+import { print, printError, type CliContext } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
 import { text, texts, toggle } from '../../command/flag.ts'
 import { badUsage } from '../../command/parse.ts'
 import { awaitDrain } from '../../../features/volumes/cli/await-moves.ts'
+import { isInteractive } from '../../up/check-plan.ts'
+import { awaitEmpty } from './await-empty.ts'
 import { readNode, updateNode } from './read-node.ts'
 
 export const NODE_UPDATE = command({
@@ -12,12 +18,13 @@ export const NODE_UPDATE = command({
   words: [1, 1],
   flags: {
     availability: text('Availability: active, pause or drain'),
-    detach: toggle('Exit immediately (default true); false waits until volumes have moved off a drained node', {
+    detach: toggle('Exit immediately (default true); false waits until tasks and volumes have left a drained node', {
       initial: true,
     }),
     'label-add': texts('Add or update a node label: KEY=VALUE'),
     'label-rm': texts('Remove a node label by its key'),
     role: text('Role of the node: worker or manager'),
+    yes: toggle('Change the node even if that stops a service, because no other node can run it', { short: 'y' }),
   },
   run: async (context, { words: [ref = ''], flags }) => {
     const node = await readNode(context, ref)
@@ -29,14 +36,38 @@ export const NODE_UPDATE = command({
     }
     for (const name of flags['label-rm'])
       if (!labels.delete(name)) throw badUsage(`node ${ref} has no label ${name} to remove`)
-    await updateNode(context, node, {
+    const spec = {
       ...node.Spec,
       ...(flags.availability === undefined ? {} : { Availability: flags.availability as NodeSpec['Availability'] }),
       ...(flags.role === undefined ? {} : { Role: flags.role as NodeSpec['Role'] }),
       Labels: Object.fromEntries(labels),
-    })
+    }
+    await confirmStops(context, { ID: node.ID, Spec: spec }, flags.yes)
+    await updateNode(context, node, spec)
     print(context, ref)
-    if (!flags.detach && (flags.availability ?? node.Spec?.Availability) === 'drain')
-      await awaitDrain(context, node.ID ?? '')
+    if (flags.detach || spec.Availability !== 'drain') return
+    await awaitDrain(context, node.ID ?? '')
+    await awaitEmpty(context, node.ID ?? '')
   },
 })
+
+/** Names the tasks that would have nowhere to go. @throws ShoalError `not-confirmed` if a service would stop */
+async function confirmStops(context: CliContext, node: Node, isAgreed: boolean): Promise<void> {
+  const { Stranded = [] } = (await planNodes(context.api(), [node])) ?? {}
+  for (const {
+    Name,
+    NodeIDs: { length },
+    Remaining,
+    Reason,
+  } of Stranded)
+    printError(context, `Warning: ${Name} would lose ${length} of ${length + Remaining} tasks: ${Reason}`)
+  const stopped = Stranded.filter(({ Remaining }) => Remaining === 0).map(({ Name }) => Name)
+  if (
+    stopped.length === 0 ||
+    isAgreed ||
+    (isInteractive(context) && (await confirm(context, 'Change the node anyway?')))
+  )
+    return
+  const message = `the node was not changed, because that would stop ${someNames(stopped)}; add --yes to go on`
+  throw new ShoalError('failed-precondition', 'not-confirmed', message)
+}

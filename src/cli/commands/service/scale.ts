@@ -1,3 +1,4 @@
+import { printError } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
 import { toggle } from '../../command/flag.ts'
 import { forEach } from '../../command/for-each.ts'
@@ -5,6 +6,7 @@ import { badUsage } from '../../command/parse.ts'
 import type { JsonObject } from '../../service/json-path.ts'
 import { getService, updateService, waitUnless } from '../../service/service-api.ts'
 import { changedMode } from '../../service/service-mode.ts'
+import { pauseAdvice } from '../../service/service-progress.ts'
 
 export const SERVICE_SCALE = command({
   usage: '[OPTIONS] SERVICE=REPLICAS [SERVICE=REPLICAS...]',
@@ -24,7 +26,9 @@ export const SERVICE_SCALE = command({
       const replicas = counts.get(ref)
       const mode = changedMode((service.Spec?.Mode ?? {}) as JsonObject, { replicas, maxConcurrent: undefined })
       await updateService(context, service, { ...service.Spec, Mode: mode })
-      scaled.push(service.ID ?? '')
+      const advice = pauseAdvice(service)
+      if (advice === '') scaled.push(service.ID ?? '')
+      else printError(context, `Not waiting for ${ref}, whose update has failed and is paused${advice}`)
       return `${ref} scaled to ${replicas}`
     })
     await all.finally(async () => {

@@ -1,3 +1,4 @@
+import { printableLine } from '../../../base/text/printable.ts'
 import { shortId } from '../../../features/git-sync/model/json.ts'
 import type { StackOrigin, StackRevision } from '../../../api/engine/stack-json.ts'
 import { humanDuration } from '../../../base/duration.ts'
@@ -18,13 +19,14 @@ export const STACK_HISTORY = command({
     const hasCommits = revisions.some(({ Commit, Origin }) => Commit !== undefined || Boolean(Origin?.Commit))
     const hasPeople = revisions.some(({ Origin }) => Origin?.Person)
     const rows = revisions.map(
-      ({ Number: number, CreatedAt, Client, Message, Services, Commit, Origin, Unapproved }) => ({
+      ({ Number: number, CreatedAt, Client, Message, Services, Commit, Origin, Outcome, Unapproved, Unconfirmed }) => ({
         Revision: String(number),
         CreatedSince: `${humanDuration(context.clock.nowMs() - Date.parse(CreatedAt))} ago`,
         CreatedAt,
         Client,
         Services: String(Services.length),
-        State: Unapproved === true ? 'failed' : '',
+        State: Outcome?.State ?? (Unapproved ? 'failed' : Unconfirmed ? 'unknown' : 'succeeded'),
+        Reason: printableLine([Outcome?.Service, Outcome?.Reason].filter(Boolean).join(': ')),
         Message: Message || (Commit?.Subject ?? ''),
         ...(hasCommits && {
           Commit: Commit === undefined ? commitOf(Origin) : shortId(Commit),
@@ -40,8 +42,9 @@ export const STACK_HISTORY = command({
       ['SERVICES', 'Services'],
       ...(hasCommits ? [['COMMIT', 'Commit'] as const] : []),
       ...(hasPeople ? [['BY', 'Person'] as const] : []),
-      ...(revisions.some(({ Unapproved }) => Unapproved) ? [['STATE', 'State'] as const] : []),
+      ['STATE', 'State'],
       ['MESSAGE', 'Message'],
+      ...(rows.some(({ Reason }) => Reason) ? [['REASON', 'Reason'] as const] : []),
     ] as const
     print(context, renderList({ columns, rows }, flags))
   },

@@ -130,7 +130,7 @@ export function createPushedImagesBackend(deps: PushedImagesDeps): PushedImagesB
     describe: async (reference, signal, scope) => {
       if (swarm.ownManager === undefined) return undefined
       try {
-        const { image } = await call(PUSHED_IMAGES_RPC.resolve, { reference }, signal)
+        const { image } = await call(PUSHED_IMAGES_RPC.resolve, { reference, isForDeployment: true }, signal)
         if (scope !== undefined && image?.owner !== undefined && !isInScope(scope, image.owner.stack))
           throw outOfScope(`the image ${reference} belongs to another stack`)
         return image === undefined ? undefined : toDistributionInspect(image)

@@ -10,11 +10,12 @@ import {
 } from '../../../../manager/feature/rpc.ts'
 import { followStore } from '../../../../manager/store/follow-store.ts'
 import {
+  deployedImage,
+  imagesOf,
   recordImage,
   removeImage,
   reportImages,
   resolveImage,
-  imagesOf,
 } from '../../../../manager/store/image-catalog.ts'
 import { checkImageUse } from '../../../../manager/store/image-use.ts'
 import type { StoreView } from '../../../../manager/store/object-store.ts'
@@ -45,9 +46,9 @@ export function clusterImages(read: ReadBlob | undefined): ManagerFeature {
       return [
         // This read must not be stale: managers delete the blobs of images that are not in the list.
         unaryRpc(list, MANAGER_READ, () => listImages(store.view(), managers())),
-        unaryRpc(resolve, { ...NODE_READ, withoutLeader: 'stale' }, ({ reference, stack }) => {
+        unaryRpc(resolve, { ...NODE_READ, withoutLeader: 'stale' }, ({ reference, stack, isForDeployment }) => {
           if (stack !== undefined) checkImageUse(store.view(), store.hooks, stack, reference)
-          const image = resolveImage(store.view(), reference)
+          const image = (isForDeployment ? deployedImage : resolveImage)(store.view(), reference)
           return image === undefined
             ? { managers: [] }
             : { image, managers: managersAsHolders(store.view(), managers()) }

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import {
+  deployedImage,
   imagesOf,
   recordImage,
   removeImage,
@@ -96,4 +97,14 @@ test('a mounted image cannot be removed, also if its service runs another pushed
     store.update(tx => removeImage(tx, 'app', false)),
     error => hasCode(error, 'pushed-image-in-use'),
   )
+})
+
+test('for deployments, a tag names the build that its stack runs, and not a later one', async () => {
+  const { store, spec, record } = await cluster()
+  const annotations = { name: 'web', labels: { 'com.docker.stack.namespace': 'shop' } }
+  await store.update(tx => tx.create('service', make('Service', { id: 'w', spec: { ...spec, annotations } })))
+  for (const version of [1, 2]) await record(version)
+  assert.equal(deployedImage(store.view(), 'app')?.digest, digest(1))
+  await record(3, {})
+  assert.equal(deployedImage(store.view(), 'app')?.digest, digest(3))
 })

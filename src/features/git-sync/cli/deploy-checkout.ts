@@ -2,6 +2,7 @@
 import { existsSync, realpathSync } from 'node:fs'
 import { dirname, join, relative } from 'node:path'
 import { Writable } from 'node:stream'
+import type { StackCommit } from '../../../api/engine/stack-json.ts'
 import type { SyncResult } from '../../../api/generated/follow.ts'
 import { someNames } from '../../../api/swarm/trouble/new-trouble.ts'
 import { ShoalError } from '../../../base/errors.ts'
@@ -26,6 +27,7 @@ import {
   explainFailure,
   missingImageFailure,
   successfulSyncResult,
+  unchangedResult,
   UNSET_IN_ENV_FILE_WARNING,
   UNSET_VARIABLE_WARNING,
 } from './sync-result.ts'
@@ -71,8 +73,8 @@ export const DEPLOY_CHECKOUT = command({
       setExitCode: () => undefined,
     })
     const resolved: ResolvedInputs = { files: [], digests: [] }
-    const result = await deployCommit(context, deployment, resolved).catch((thrown: unknown) => {
-      if (thrown instanceof UnchangedCommitError) return { isUnchanged: true }
+    const result = await deployCommit(context, deployment, resolved).catch(async (thrown: unknown) => {
+      if (thrown instanceof UnchangedCommitError) return unchangedResult(context, deployment)
       const error = isOutage(thrown) ? connectionLost(thrown) : thrown
       printError(context, explainFileError(error))
       if (error instanceof ShoalError && error.code in HINTS_BY_ERROR_CODE)
@@ -104,9 +106,10 @@ async function deployCommit(
   const [flags, sops] = [upOptionsOf(deployment), sopsFilesOf(context)]
   const source = await sops.run(() => chdirAndFindComposeSource(deployment, sops))
   resolved.files.push(...relativePaths(source))
-  const compare = (digest: string): void => {
+  const compare = (digest: string): StackCommit['Inputs'] => {
     resolved.digests.push(digest)
     if (deployment.digests.includes(digest)) throw new UnchangedCommitError()
+    return { Files: resolved.files, Digests: resolved.digests }
   }
   const outcome = await up({ ...cluster, title: 'this cluster' }, source, flags, {
     commit: { ID: commit.id, Subject: commit.subject },

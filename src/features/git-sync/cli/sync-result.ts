@@ -1,6 +1,10 @@
 import type { SyncResult } from '../../../api/generated/follow.ts'
 import { sentence, someNames } from '../../../api/swarm/trouble/new-trouble.ts'
-import { messageOf, ShoalError } from '../../../base/errors.ts'
+import { hasCode, messageOf, ShoalError } from '../../../base/errors.ts'
+import type { CliContext } from '../../../cli/cli-context.ts'
+import { awaitDeployment, DeploymentFailed } from '../../../cli/stack/await-deployment.ts'
+import { readRevisions } from '../../../cli/stack/read-revisions.ts'
+import { StartFailure } from '../../../cli/stack/start-failure.ts'
 import { Unconfirmed, type Risk } from '../../../cli/up/check-plan.ts'
 import type { Outcome } from '../../../cli/up/roll-out.ts'
 import { ANY_COMPOSE_FILE, type DeployRequest } from '../model/deploy-request.ts'
@@ -38,12 +42,12 @@ export function explainFailure(error: unknown): Failure {
       outcome: 'unconfirmed',
       reason: [...new Set(error.risks.map(({ kind }) => RISK_EXPLANATIONS[kind]))].join(' '),
     }
+  if (error instanceof DeploymentFailed) return rolloutFailure(error.failure, error.rolledBackTo)
+  if (error instanceof StartFailure) return rolloutFailure(error, undefined)
   const code = error instanceof ShoalError ? error.code : ''
   const text = messageOf(error)
   const cause = error instanceof Error && error.cause !== undefined ? messageOf(error.cause) : ''
   switch (code) {
-    case 'stack-failed':
-      return rolloutFailure(text, (cause || text).split('\n')[0] ?? '')
     case 'build-failed':
       if (/a deployer/.test(cause) && !RUN_STEP_FAILED_PATTERN.test(cause)) return NOT_ALLOWED
       return TRANSIENT_ERROR_PATTERN.test(cause) && !RUN_STEP_FAILED_PATTERN.test(cause)
@@ -90,14 +94,10 @@ export function missingImageFailure(image: string): Failure {
   return { reason: `The image ${image} cannot be pulled.`, retry: 'always', missingImage: image }
 }
 
-function rolloutFailure(text: string, cause: string): Failure {
-  const service = /^service [\w-]+(?= )/.exec(cause)?.[0]
-  const image = NO_IMAGE.exec(cause)?.[1]
-  const target = /was rolled back to revision (\d+)/.exec(text)?.[1]
+function rolloutFailure(failure: StartFailure, target: number | undefined): Failure {
+  const image = NO_IMAGE.exec(failure.reason)?.[1]
   const what =
-    image === undefined
-      ? { reason: `${service ? `The ${service}` : 'A service'} did not start.` }
-      : missingImageFailure(image)
+    image === undefined ? { reason: `The service ${failure.service} did not start.` } : missingImageFailure(image)
   if (target === undefined) return { ...what, hasTouched: true }
   const reason = `${what.reason} The stack was rolled back to revision ${target}.`
   return { ...what, outcome: 'rolled-back', reason, hasTouched: true }
@@ -130,4 +130,21 @@ export function successfulSyncResult(
   if (hasChanges && isDryRun) return { outcome: 'planned' }
   const reason = orphans.length === 0 ? '' : `No longer in the files, and left running: ${someNames(orphans)}.`
   return { outcome: 'synced', revision, reason }
+}
+
+/** The result for a commit with the inputs of the last deployment. If that sync never finished, this one does. */
+export async function unchangedResult(
+  context: CliContext,
+  { stack, openRevision: revision }: Pick<DeployRequest, 'stack' | 'openRevision'>,
+): Promise<Partial<SyncResult>> {
+  if (revision === undefined) return { isUnchanged: true }
+  const deployment = { stack, revision, services: [], before: [], awaitsRevisionOnly: true }
+  try {
+    await awaitDeployment(context, deployment, { quiet: true, onFailure: undefined })
+  } catch (error) {
+    // Whatever has replaced the deployment shows as drift from its revision, unless the stack was removed.
+    const revisions = hasCode(error, 'stack-changed') ? await readRevisions(context, stack).catch(() => []) : []
+    if (!revisions.some(each => each.Number === revision && each.Commit !== undefined)) return explainFailure(error)
+  }
+  return { outcome: 'synced', revision }
 }

@@ -1,5 +1,5 @@
 import { fingerprintsOf } from '../../../../manager/stack/fingerprints.ts'
-import { currentContent } from '../../../../manager/stack/revisions.ts'
+import { currentContent } from '../../../../manager/control/revision-content.ts'
 import type { StoreChange, StoreView } from '../../../../manager/store/object-store.ts'
 import type { Decision, Reconciler } from '../../../../manager/store/reconciler.ts'
 import type { FollowedStack } from '../../../api/generated/follow.ts'

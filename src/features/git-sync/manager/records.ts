@@ -1,4 +1,4 @@
-import { isSameContent } from '../../../../manager/stack/same-content.ts'
+import { isSameContent } from '../../../../manager/control/same-content.ts'
 import type { StoreTx, StoreView } from '../../../../manager/store/object-store.ts'
 import { resourceKind } from '../../../../manager/store/resource-kind.ts'
 import { make } from '../../../api/codec/codec.ts'

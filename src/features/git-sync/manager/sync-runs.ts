@@ -2,7 +2,7 @@
  * Decides when a commit is deployed or retried, and records the results. A poll that finds no change writes nothing.
  */
 import { fingerprintsOf } from '../../../../manager/stack/fingerprints.ts'
-import { currentContent } from '../../../../manager/stack/revisions.ts'
+import { currentContent } from '../../../../manager/control/revision-content.ts'
 import type { StoreTx, StoreView } from '../../../../manager/store/object-store.ts'
 import { make } from '../../../api/codec/codec.ts'
 import type {
@@ -23,6 +23,8 @@ import { withDrift } from './drift.ts'
 import { FOLLOWED_STACK } from './records.ts'
 
 const RETRY_BACKOFF = { baseMs: 10_000, maxMs: 15 * 60_000 }
+/** How long a newer commit waits for the rollout of the last one, which it may be meant to fix. */
+const ROLLOUT_WAIT_MS = 30_000
 const RETRIES_MAX: Readonly<Record<SyncResult['retry'], number>> = { never: 0, twice: 2, always: Infinity }
 
 export function recordHeadAndPlanRun(tx: StoreTx, request: ReportHeadRequest, nowMs: number): ReportHeadResponse {
@@ -43,7 +45,25 @@ export function recordHeadAndPlanRun(tx: StoreTx, request: ReportHeadRequest, no
     FOLLOWED_STACK.put(tx, name, { ...followed, ...answer, ...begun, ...outage })
   if (run === undefined) return make('ReportHeadResponse', {})
   const missingImage = run.failures > 0 ? (followed.result?.missingImage ?? '') : ''
-  return { run, missingImage, files: followed.files, digests: skippableInputDigests(tx, name, followed, run) }
+  const known = { run, missingImage, files: followed.files }
+  const open = unreportedRevision(tx, name, followed)
+  if (open === undefined) return { ...known, digests: skippableInputDigests(followed, run) }
+  const isStuck = open.commit?.id === followed.run?.commit?.id && nowMs - open.createdAtMs >= ROLLOUT_WAIT_MS
+  const inputs = run.generation === followed.run?.generation ? open.inputs : undefined
+  const mayTakeOver = run.order === undefined && open.outcome?.isProvisional === false
+  const digests = (mayTakeOver && inputs?.digests) || []
+  return { ...known, files: inputs?.files ?? known.files, digests, isStuck, openRevision: open.number }
+}
+
+/** The revision of a sync that has recorded no result: it is under way, has lost its leader, or was overtaken. */
+function unreportedRevision(
+  view: StoreView,
+  name: string,
+  { lastDeployment }: FollowedStack,
+): StackRevision | undefined {
+  const isUnreported = ({ commit, message, createdAtMs }: StackRevision): boolean =>
+    commit !== undefined && message === '' && createdAtMs > (lastDeployment?.endedAtMs ?? 0)
+  return view.get('stack', name)?.revisions.findLast(isUnreported)
 }
 
 export function recordSyncResult(tx: StoreTx, { name, generation, result }: ReportSyncRequest, nowMs: number): void {
@@ -64,20 +84,10 @@ function beginRun(followed: FollowedStack, run: SyncRun): Partial<FollowedStack>
 }
 
 /** The last deployment's digests, for skipping an unchanged commit. Empty if this run must deploy regardless. */
-function skippableInputDigests(
-  view: StoreView,
-  name: string,
-  followed: FollowedStack,
-  run: SyncRun,
-): readonly string[] {
-  const { run: last, result, endedAtMs = 0 } = followed.lastDeployment ?? {}
+function skippableInputDigests(followed: FollowedStack, run: SyncRun): readonly string[] {
+  const { run: last, result } = followed.lastDeployment ?? {}
   const isRetry = run.beganAtMs === last?.beganAtMs
-  if (run.order !== undefined || run.generation !== last?.generation || isRetry) return []
-  // An interrupted run for a later commit may have created a revision without recording a result.
-  const isReplaced = view
-    .get('stack', name)
-    ?.revisions.some(({ commit, message, createdAtMs }) => commit && message === '' && createdAtMs > endedAtMs)
-  return isReplaced === true ? [] : (result?.digests ?? [])
+  return run.order !== undefined || run.generation !== last?.generation || isRetry ? [] : (result?.digests ?? [])
 }
 
 /** Records an unchanged commit. It inherits the last deployment's state, including failure, retries and rollback. */

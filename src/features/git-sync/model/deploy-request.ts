@@ -20,6 +20,8 @@ export interface DeployRequest {
   readonly files: readonly string[]
   /** Input digests of the last deployment. A commit that matches one changes nothing and is skipped. */
   readonly digests: readonly string[]
+  /** The revision of that deployment, if its sync never finished. A matching commit then takes over its outcome. */
+  readonly openRevision?: number
   /** Paths of submodules and Git LFS files, relative to the repository root. */
   readonly unfetched: readonly string[]
 }

@@ -13,6 +13,7 @@ import { abortable } from '../../../base/async/abort.ts'
 import { Alarm } from '../../../base/async/alarm.ts'
 import { delayAfter } from '../../../base/async/backoff.ts'
 import type { Limiter } from '../../../base/async/limiter.ts'
+import { poll } from '../../../base/async/poll.ts'
 import { TaskGroup } from '../../../base/async/task-group.ts'
 import type { Clock } from '../../../base/clock.ts'
 import { hasCode, messageOf } from '../../../base/errors.ts'
@@ -26,6 +27,8 @@ import type { GitDeps } from './git.ts'
 /** Minimum time between two polls, however many webhooks arrive. */
 const POLL_GAP_MIN_MS = 500
 const RETRY_BASE_MS = 2_000
+/** How often the branch is read during a deployment. */
+const OVERTAKE_POLL_MS = 20_000
 
 export interface GitSyncerDeps {
   readonly manager: RpcClient
@@ -51,7 +54,7 @@ export function createGitSyncer(job: FollowJob, folder: string, deps: GitSyncerD
 
 /**
  * Keeps one stack in sync with its branch, until the stack's settings (their generation) change. Deploys one commit at
- * a time and queues none: the next poll takes the newest.
+ * a time and queues none: the next poll takes the newest, which overtakes a rollout that is stuck.
  */
 export class GitSyncer implements AsyncDisposable {
   readonly generation: number
@@ -147,10 +150,14 @@ export class GitSyncer implements AsyncDisposable {
     if (commit === undefined) return false
     const due = await report({ head: commit, begins: true })
     if (due.run === undefined) return true
-    const result = await abortable(
-      deployments.run(() => this.#deploy(commit, due, signal)),
-      signal,
+    const isOvertaken = async (until: AbortSignal): Promise<boolean> => {
+      const { id } = await fetches.run(() => this.#checkout.findHead(this.#followed, until))
+      return id !== commit.id && (await report({ head: { id, subject: '' }, order: 0 })).isStuck === true
+    }
+    const result = await this.#unless(isOvertaken, signal, until =>
+      deployments.run(() => this.#deploy(commit, due, until)),
     )
+    if (result === undefined) return this.#poll(signal)
     logger.info('a commit was handled', {
       stack: this.#name,
       commit: commit.id,
@@ -158,6 +165,32 @@ export class GitSyncer implements AsyncDisposable {
     })
     await manager.unary(FOLLOWS_RPC.reportSync, { ...about, result }, { signal })
     return true
+  }
+
+  /** Runs a deployment, and leaves its rollout to the leader once it is overtaken. @returns undefined in that case */
+  async #unless(
+    isOvertaken: (signal: AbortSignal) => Promise<boolean>,
+    signal: AbortSignal,
+    deploy: (signal: AbortSignal) => Promise<SyncResult>,
+  ): Promise<SyncResult | undefined> {
+    const { clock } = this.#deps
+    const end = new AbortController()
+    const until = AbortSignal.any([signal, end.signal])
+    const watch = async (): Promise<void> => {
+      await clock.sleep(OVERTAKE_POLL_MS, until)
+      await poll(() => isOvertaken(until).catch(() => false), { clock, intervalMs: OVERTAKE_POLL_MS, signal: until })
+      end.abort()
+    }
+    const watching = watch().catch(() => undefined)
+    try {
+      return await abortable(deploy(until), signal)
+    } catch (error) {
+      if (signal.aborted || !end.signal.aborted) throw error
+      return undefined
+    } finally {
+      end.abort()
+      await abortable(watching, signal)
+    }
   }
 
   async #deploy(commit: StackCommit, { run, ...known }: ReportHeadResponse, signal: AbortSignal): Promise<SyncResult> {

@@ -1,8 +1,10 @@
 import { updateService } from '../../../../manager/control/service-commands.ts'
 import type { FeatureParts } from '../../../../manager/feature/feature.ts'
 import { parseSchedule } from '../../../../manager/schedule/cron-schedule.ts'
-import { IMAGE_UPDATES, NOTED, noteRevision } from '../../../../manager/stack/revisions.ts'
-import { isSameContent } from '../../../../manager/stack/same-content.ts'
+import { replacedRevision } from '../../../../manager/control/revision-outcome.ts'
+import { addRevision, noteOthers, REPLACED } from '../../../../manager/stack/revisions.ts'
+import { isSameContent } from '../../../../manager/control/same-content.ts'
+import { nameOf } from '../../../../manager/store/stack-objects.ts'
 import { imagesOf } from '../../../../manager/store/image-catalog.ts'
 import type { StoreTx, StoreView } from '../../../../manager/store/object-store.ts'
 import { make } from '../../../api/codec/codec.ts'
@@ -10,7 +12,7 @@ import type { ImageWatch, RegistryTopic, SeenImage } from '../../../api/generate
 import type { Service } from '../../../api/generated/objects.ts'
 import { normalizeArchitecture } from '../../../api/swarm/architecture.ts'
 import { WINDOW_LABEL, withImage, type ImagePolicy } from '../../../api/swarm/labels/image-policy.ts'
-import { stackOf } from '../../../api/swarm/stack.ts'
+import { IMAGE_UPDATES, stackOf } from '../../../api/swarm/stack.ts'
 import { safeError } from '../../../api/swarm/trouble/new-trouble.ts'
 import { invalidSpec } from '../../../api/swarm/validate-annotations.ts'
 import { ShoalError } from '../../../base/errors.ts'
@@ -21,8 +23,6 @@ import type { RegistryCache } from './registry-lookups.ts'
 /** Maximum age of the tag lookup on which an update is based, because the image may have been withdrawn since. */
 const LOOKUP_AGE_MAX_MS = 60_000
 const CLUSTER_IMAGE_PROBLEM = 'The image was built in the cluster or pushed to it, so it is not taken from a registry.'
-/** How long an unconfirmed stack revision blocks image updates. After this, `shoal up` no longer rolls it back. */
-const UNCONFIRMED_REVISION_WAIT_MS = 3_600_000
 const MINUTE_MS = 60_000
 const CRON_SCHEDULE_PATTERN = /^(?:(?:CRON_TZ|TZ)=\S*\s+)?(?:@[a-z]+|\S+(?:\s+\S+){4})$/
 
@@ -159,12 +159,12 @@ export function nextUpdateOf(
     return { atMs: Infinity, waitsFor: `the service's ${state.endsWith('paused') ? 'paused' : 'running'} update` }
   const eligibleMs = Math.min(...watch.offered.map(({ sinceMs }) => sinceMs)) + policy.minAgeMs
   const last = view.get('stack', stackOf(service.spec?.annotations) ?? '')?.revisions.at(-1)
-  const settledMs = last?.unconfirmed === true ? last.createdAtMs + UNCONFIRMED_REVISION_WAIT_MS : 0
-  const atMs = windowOpensMs(policy.window, Math.max(nowMs, eligibleMs, settledMs))
+  if ((last?.outcome?.state === 'running' && last.client !== IMAGE_UPDATES) || last?.onFailure !== undefined)
+    return { atMs: Infinity, waitsFor: `the deployment of revision ${last.number}` }
+  const atMs = windowOpensMs(policy.window, Math.max(nowMs, eligibleMs))
   const waits = [
     [nowMs, ''],
     [eligibleMs, 'the minimum age'],
-    [settledMs, `revision ${last?.number}, which "shoal up" did not see run; running it without --detach confirms it`],
   ] as const
   return { atMs, waitsFor: waits.find(([untilMs]) => untilMs >= atMs)?.[1] ?? 'the update window' }
 }
@@ -175,14 +175,15 @@ function applyUpdate(tx: StoreTx, service: Service, watch: ImageWatch, candidate
   if (spec === undefined) return
   const [image, stack] = [pinnedReferenceOf(watch, candidate), stackOf(spec.annotations)]
   const { file = '', commit } = tx.get('stack', stack ?? '')?.revisions.at(-1) ?? {}
-  if (stack !== undefined) noteRevision(tx, stack, { client: '', ...NOTED }, nowMs)
+  if (stack !== undefined) noteOthers(tx, stack, 'count', nowMs)
+  const last = replacedRevision(tx, stack ?? '', REPLACED, nowMs)
   const request = { kind: 'service', id, version: meta?.version, spec: { service: withImage(spec, image) } } as const
   updateService(tx, make('UpdateObjectRequest', request), nowMs)
   const updated = tx.get('service', id)
   if (updated !== undefined) tx.update('service', { ...updated, unattendedSpecVersion: updated.specVersion })
   const message = `image update: ${spec.annotations?.name} to ${shortReference(watch, candidate)}`
   if (stack !== undefined)
-    noteRevision(tx, stack, { client: IMAGE_UPDATES, message, file, ...(commit && { commit }) }, nowMs)
+    addRevision(tx, stack, { client: IMAGE_UPDATES, message, file, commit, awaited: [nameOf(service)] }, last, nowMs)
   const offered = watch.offered.slice(0, watch.offered.indexOf(candidate))
   IMAGE_WATCH.put(tx, id, {
     ...watch,

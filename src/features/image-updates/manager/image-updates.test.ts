@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import test from 'node:test'
 import { StackService } from '../../../../manager/stack/stack-service.ts'
 import { createTestStore } from '../../../../manager/store/test-store.ts'
+import { passRollouts } from '../../../../test/support/pass-rollouts.ts'
 import { make } from '../../../api/codec/codec.ts'
 import { CAPABILITY } from '../../../api/swarm/capability.ts'
 import { imageOf } from '../../../api/swarm/labels/image-policy.ts'
@@ -56,7 +57,10 @@ async function createWorld() {
     return started
   }
   let watcher = lead()
-  const change = async (request: object) => stacks.deploy(make('ChangeStackRequest', { name: 's', ...request }), signal)
+  const change = async (request: object) =>
+    stacks
+      .deploy(make('ChangeStackRequest', { name: 's', ...request }), signal)
+      .finally(() => passRollouts(store, clock.nowMs()))
   return {
     ...{ store, registry, asked },
     /** @param label the value of `shoal.update`, then its settings by their last word */
@@ -182,7 +186,8 @@ test('after an image update has rolled back by itself, a rollback undoes the dep
     const service = tx.findByName('service', 's_0')
     assert.ok(service?.previousSpec)
     const updateStatus = make('UpdateStatus', { state: 'rollback-completed' })
-    tx.update('service', { ...service, spec: service.previousSpec, updateStatus })
+    const rollout = make('Outcome', { state: 'failed', isRolledBack: true })
+    tx.update('service', { ...service, spec: service.previousSpec, updateStatus, rollout })
   }, signal)
   for (const range of ['^1', '~1.4']) {
     await world.rollBack()

@@ -80,7 +80,8 @@ test("a new task waits for its predecessor and a removed service, but not for an
   for (const id of ['shop_web', 'shop_worker'])
     await world.change('service', id, ({ spec }) => ({
       specVersion: 9,
-      spec: { ...spec, task: { ...spec?.task, forceUpdate: 1 } },
+      // The nodes are slow, so the old tasks must not wait for their successors.
+      spec: { ...spec, update: { maxFailureRatio: 1 }, task: { ...spec?.task, forceUpdate: 1 } },
     }))
   await world.run(2_000)
   const beside = tasksBeside(world.store.view(), taskOf(world, 'web').id).filter(task => !isTaskDesired(task))

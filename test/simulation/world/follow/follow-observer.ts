@@ -69,8 +69,6 @@ export class FollowObserver implements Observer {
         if (revision.number > known) this.#onRevision(name, followed, revision)
       if (old?.run?.isRunning !== true) continue
       if (followed.run?.isRunning === false) this.#onResult(view, name, followed)
-      // A deployment that lost its leader or its options, and was never finished, leaves no knowledge of its files.
-      else if (followed.run?.beganAtMs !== old.run.beganAtMs) this.#deployed.delete(name)
     }
   }
 

@@ -9,6 +9,7 @@ import {
   explainFailure,
   missingImageFailure,
   successfulSyncResult,
+  unchangedResult,
 } from '../../../../src/features/git-sync/cli/sync-result.ts'
 import { describeImage } from '../../../../src/cli/registry/describe-image.ts'
 import { connectionLost, isOutage } from '../../../../src/cli/up/connection.ts'
@@ -18,6 +19,7 @@ import { GitSyncer, type SyncPrograms } from '../../../../src/features/git-sync/
 import type { Head } from '../../../../src/features/git-sync/node/resolve-ref.ts'
 import { deployerControl } from '../../../../src/http/access/deployer-control.ts'
 import { commitToJson } from '../../../../src/http/convert/stack.ts'
+import { sha256Hex } from '../../../../src/system/sha256.ts'
 import type { Daemon } from '../host.ts'
 import { contentKeyOf, type Repository } from './repository.ts'
 import { commandContext, up } from './up.ts'
@@ -82,19 +84,24 @@ async function deploy(parts: Parts, order: Omit<DeployRequest, 'tree'>, signal: 
     if (folder === undefined) throw new ShoalError('not-found', 'nothing-to-deploy', 'the commit has no such folder')
     checkSameSourceFiles(order, [folder.source], folder.source === 'Dockerfile')
     resolved.files.push(folder.source)
+    const digest = sha256Hex(contentKeyOf(folder))
     const check = (): void => {
-      resolved.digests.push(contentKeyOf(folder))
-      if (order.digests.includes(contentKeyOf(folder))) throw new Unchanged()
+      resolved.digests.push(digest)
+      if (order.digests.includes(digest)) throw new Unchanged()
     }
     const flags = { prune: source.prunes, isAgreed: source.isAgreed, isDryRun: source.isPlanOnly }
     return successfulSyncResult(
-      await up(world, context, folder.file, { ...flags, commit: commitToJson(commit), check }),
+      await up(world, context, folder.file, {
+        ...flags,
+        commit: { ...commitToJson(commit), Inputs: { Files: resolved.files, Digests: [digest] } },
+        check,
+      }),
       flags.isDryRun,
     )
   }
-  const result = await attempt().catch((error: unknown): Partial<SyncResult> => {
+  const result = await attempt().catch(async (error: unknown): Promise<Partial<SyncResult>> => {
     signal.throwIfAborted()
-    if (error instanceof Unchanged) return { isUnchanged: true }
+    if (error instanceof Unchanged) return unchangedResult(context, order)
     if (!(error instanceof ShoalError)) world.violate('NoCrash', `shoal up has crashed: ${String(error)}`)
     world.log(`  ${commit.subject} of ${stack}: ${String(error).split('\n')[0]}`)
     return explainFailure(isOutage(error) ? connectionLost(error) : error)

@@ -1,26 +1,22 @@
 import type { StoreView } from '../../../../manager/store/object-store.ts'
 import type { Task } from '../../../../src/api/generated/objects.ts'
-import { isEvicted, isTaskLive, isTaskServing, occupiesSlot } from '../../../../src/api/swarm/task-state.ts'
-import { ShoalError } from '../../../../src/base/errors.ts'
+import { isTaskLive, isTaskServing, occupiesSlot } from '../../../../src/api/swarm/task-state.ts'
 import { isGoodImage } from '../behaviour.ts'
 import type { Container, ContainerEvent } from '../container.ts'
-import type { Commit, Observer, TaskHooks } from '../feature.ts'
-import type { Daemon } from '../host.ts'
+import { isExcused } from '../excuses.ts'
+import type { Commit, Observer } from '../feature.ts'
 import { nameOf, taskImageOf } from '../services.ts'
 import type { World } from '../world.ts'
 
 /** Checks that addresses, ports and host names have one owner, and that the balancers name the tasks that serve. */
 export class NetworkObserver implements Observer {
   readonly #world: World
-  /** The ids of the tasks that no longer fit their nodes. */
-  readonly #evicted = new Set<string>()
 
   constructor(world: World) {
     this.#world = world
   }
 
   onCommit({ view, changes }: Commit): void {
-    for (const { kind, object } of changes) if (kind === 'task' && isEvicted(object)) this.#evicted.add(object.id)
     if (!changes.some(({ kind }) => kind === 'service' || kind === 'node')) return
     const owners = new Map<string, string>()
     for (const [what, owner] of claimsIn(view)) {
@@ -29,26 +25,10 @@ export class NetworkObserver implements Observer {
     }
   }
 
-  /**
-   * A task that no longer meets its constraints counts as ended while its container still stops, as in Docker. A new
-   * task that wants its host port meanwhile fails to bind it.
-   */
-  onDaemon({ host }: Daemon): TaskHooks {
-    const admit = async (_task: Task, container: Container): Promise<void> => {
-      const isTaken = [...host.containers.values()].some(
-        other =>
-          other.isRunning &&
-          this.#evicted.has(other.task.id) &&
-          claimsOf(other).some(claim => claim.startsWith('port') && claimsOf(container).includes(claim)),
-      )
-      if (isTaken) throw new ShoalError('unknown', 'task-exited', 'port is already allocated')
-    }
-    return { admit }
-  }
-
   onContainer(container: Container, event: ContainerEvent): void {
     if (event === 'started') this.#checkAddresses(container)
-    if (event !== 'stopping' || container.servedMs === undefined || !this.#world.hasRecovered) return
+    if (event !== 'stopping' || container.servedMs === undefined) return
+    if (isExcused({ "A disconnected node's load balancers are not updated": !this.#world.hasRecovered })) return
     const host = this.#world.hosts.find(({ daemon }) =>
       daemon?.executor.tables.some(({ endpoints }) =>
         endpoints.some(({ taskId, ready }) => ready && taskId === container.task.id),
@@ -80,9 +60,9 @@ export class NetworkObserver implements Observer {
     const own = claimsOf(container)
     for (const other of this.#world.containers) {
       const shared = other !== container && other.isRunning && claimsOf(other).find(claim => own.includes(claim))
-      // The cluster cannot stop a container on a node that it does not reach.
-      const isReached = view.get('node', other.host.name)?.status?.state === 'ready' && this.#world.hasRecovered
-      if (typeof shared === 'string' && isReached && !this.#evicted.has(other.task.id))
+      if (typeof shared !== 'string') continue
+      const isCutOff = view.get('node', other.host.name)?.status?.state !== 'ready' || !this.#world.hasRecovered
+      if (!isExcused({ 'The cluster cannot stop a container on a node that it does not reach': isCutOff }))
         this.#violate(shared, other.name, container.name)
     }
     for (const service of view.list('service'))

@@ -1,10 +1,16 @@
 import type { StoreView } from '../../../../manager/store/object-store.ts'
+import { stackObjects } from '../../../../manager/store/stack-objects.ts'
 import { isRolling } from '../../../../src/api/swarm/checked-update.ts'
-import { readDependsOnLabel } from '../../../../src/api/swarm/labels/depends-on.ts'
 import type { Secret, Service, Task } from '../../../../src/api/generated/objects.ts'
-import { stackOf } from '../../../../src/api/swarm/stack.ts'
-import { hasStopped, isTaskServing, occupiesSlot, stateOf } from '../../../../src/api/swarm/task-state.ts'
+import {
+  hasStopped,
+  isTaskHealthy,
+  isTaskServing,
+  occupiesSlot,
+  stateOf,
+} from '../../../../src/api/swarm/task-state.ts'
 import { isGoodImage } from '../behaviour.ts'
+import { isExcused } from '../excuses.ts'
 import type { Commit, Observer } from '../feature.ts'
 import {
   alwaysRestarts,
@@ -57,6 +63,11 @@ export class ConvergenceObserver implements Observer {
       const open = openWork(view, service)
       if (open !== undefined) return `${nameOf(service)} ${open}: ${describeTasks(view, service)}`
     }
+    for (const { id, revisions } of view.list('stack')) {
+      const { outcome, onFailure } = revisions.at(-1) ?? {}
+      const isPaused = stackObjects(view, id).services.some(({ updateStatus }) => updateStatus?.pausedByUser)
+      if (outcome?.state === 'running' ? !isPaused : onFailure !== undefined) return `the revision of ${id} is open`
+    }
     const stray = this.#world.containers.find(({ isRunning, task, image }) => {
       const known = view.get('task', task.id)
       return isRunning && isGoodImage(image) && (known === undefined || known.desiredState === 'shutdown')
@@ -107,10 +118,9 @@ export class ConvergenceObserver implements Observer {
 /** What the cluster still owes a service. Bad versions, and tasks that say why they wait, are owed nothing. */
 function openWork(view: StoreView, service: Service): string | undefined {
   const { updateStatus, spec } = service
-  const waits =
-    /waits for (shop|blog|project)\S*_/.test(updateStatus?.message ?? '') ||
-    view.tasksOfService(service.id).some(task => occupiesSlot(task) && task.waitsFor !== undefined)
-  if (isRolling(service) && !waits && !dependsOnBadVersion(view, service)) return 'is being updated'
+  if (isRolling(service)) return 'is being updated'
+  const isPaused = isExcused({ 'waits indefinitely while it is paused on request': updateStatus?.pausedByUser })
+  if (service.rollout?.state === 'running' && !isPaused) return 'has a rollout without an outcome'
   const isHeld = (task: Task): boolean => task.desiredState === 'ready' && stateOf(task) === 'ready'
   const tasks = view
     .tasksOfService(service.id)
@@ -122,15 +132,10 @@ function openWork(view: StoreView, service: Service): string | undefined {
   if (tasks.some(task => taskImageOf(task) !== imageOf(spec) || task.standby === true)) return 'has outdated tasks'
   // A restart policy may leave slots empty.
   if (!view.tasksOfService(service.id).every(isRestarted)) return undefined
+  const isKept = tasks.filter(isTaskHealthy).length === 1 && tasks.length === wantedReplicas(view, service) + 1
+  if (isExcused({ 'Scaling down keeps the last healthy task until another one serves': isKept && tasks.length > 1 }))
+    return undefined
   return tasks.length === wantedReplicas(view, service) ? undefined : 'has the wrong number of tasks'
-}
-
-/** A crash loop starts now and then, so an update that waits for it says so only in between. */
-function dependsOnBadVersion(view: StoreView, { spec }: Service): boolean {
-  return readDependsOnLabel(spec?.annotations?.labels ?? {}).some(({ name }) => {
-    const other = view.findByName('service', `${stackOf(spec?.annotations)}_${name}`)
-    return other !== undefined && !isGoodImage(imageOf(other.spec))
-  })
 }
 
 /** Rebalancing tries a move again after each cool-down, while the old task keeps its slot. */
@@ -153,7 +158,7 @@ function mayWait(view: StoreView, service: Service, task: Task): boolean {
     resources?.reservations !== undefined ||
     /platform|plugin|GPU|encryption|other services|not allow/.test(task.status?.err ?? '') ||
     task.endpoint?.ports.some(({ publishMode }) => publishMode === 'host') === true
-  return isLimited && (task.status?.err ?? '') !== ''
+  return isExcused({ 'gets its replicas or says why not': isLimited && (task.status?.err ?? '') !== '' })
 }
 
 function isOrdered(secret: Secret): boolean {

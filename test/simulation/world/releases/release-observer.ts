@@ -1,8 +1,8 @@
 import type { StoreView } from '../../../../manager/store/object-store.ts'
 import type { Service } from '../../../../src/api/generated/objects.ts'
+import { stackOf } from '../../../../src/api/swarm/stack.ts'
 import { Limiter } from '../../../../src/base/async/limiter.ts'
 import { isSameData } from '../../../../src/base/same-data.ts'
-import { stackOf } from '../../../../src/api/swarm/stack.ts'
 import { cannotServe, isGoodImage } from '../behaviour.ts'
 import type { Commit, Observer } from '../feature.ts'
 import { fitsNowhere, healthyContainers, imageOf, isServer, nameOf, rolloutOf, wantedReplicas } from '../services.ts'
@@ -49,11 +49,16 @@ export class ReleaseObserver implements Observer {
   }
 
   onCommit({ before, view, changes }: Commit): void {
-    for (const [name, history] of this.#stacks) if (!history.isJudged) this.#judge(before, name, history)
+    this.judgeAll(before)
     const touched = changes.flatMap(({ kind, object }) =>
       kind === 'stack' ? object.id : kind === 'service' ? (stackOf(object.spec?.annotations) ?? []) : [],
     )
     for (const name of new Set(touched)) this.#onChange(name, before, view)
+  }
+
+  /** A quiet cluster has no commits, so a step that is about to disturb it calls this first. */
+  judgeAll(view: StoreView): void {
+    for (const [name, history] of this.#stacks) if (!history.isJudged) this.#judge(view, name, history)
   }
 
   atRest(): void {

@@ -15,7 +15,7 @@ export class StackObserver implements Observer {
   /** The images of each deployment under way that the cluster has never had, and whether it has got all or some. */
   readonly #deployments = new Set<Deployment>()
   readonly #knownImages = new Set<string>()
-  /** The images that each service has had, and the data of secrets and configs that any service has had. */
+  /** The images that each service has had, and the data of secrets and configs that it has had with each. */
   readonly #parts = new Set<string>()
 
   constructor(world: World) {
@@ -33,7 +33,8 @@ export class StackObserver implements Observer {
       // A later request may undo it within one commit. The answer to a repeated request lists no changes.
       const isListed = ({ name }: ServiceFile): boolean =>
         changes.some(change => change.name === `${file.name}_${name}`)
-      if (!deployment.isApplied && changes.length > 0 && !file.services.every(isListed))
+      const isOvertaken = (!deployment.isAlone || !this.#world.hasRecovered) && file.services.every(isListed)
+      if (!deployment.isApplied && changes.length > 0 && !isOvertaken)
         this.#world.violate('DeploysWhole', `the stack ${file.name} has at no moment been as its deployed file says`)
     } catch (error) {
       const applied = fresh.find(image => this.#knownImages.has(image))
@@ -90,7 +91,8 @@ function partsOf(view: StoreView, service: Service): readonly string[] {
     ...configs.map(({ configId }) => view.get('config', configId)),
   ]
   const data = blobs.flatMap(blob =>
-    blob ? `${blobNameOf(blob)} with ${Buffer.from(blob.spec?.data ?? []).toString()}` : [],
+    blob ? `${blobNameOf(blob)}=${Buffer.from(blob.spec?.data ?? []).toString()}` : [],
   )
-  return [`${nameOf(service)} with ${imageOf(service.spec)}`, ...data]
+  const version = `${nameOf(service)} with ${imageOf(service.spec)}`
+  return [version, ...data.map(each => `${version} and ${each}`)]
 }

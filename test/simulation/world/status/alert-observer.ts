@@ -1,13 +1,26 @@
+import { findDependencies } from '../../../../manager/start-order/dependencies.ts'
+import type { StoreView } from '../../../../manager/store/object-store.ts'
 import { make } from '../../../../src/api/codec/codec.ts'
 import { ALERTS_RPC } from '../../../../src/api/generated/methods.ts'
 import type { AlertMessage } from '../../../../src/api/generated/alerts.ts'
 import type { Service, Task } from '../../../../src/api/generated/objects.ts'
+import { stackOf } from '../../../../src/api/swarm/stack.ts'
 import { isTaskDesired, isTaskLive, stateOf } from '../../../../src/api/swarm/task-state.ts'
 import type { Trouble } from '../../../../src/api/generated/troubles.ts'
+import { FOLLOWED_STACK } from '../../../../src/features/git-sync/manager/records.ts'
 import type { ManagerIo } from '../../../../src/features/manager.ts'
 import { behaviourOf, isGoodImage } from '../behaviour.ts'
 import type { Commit, Observer } from '../feature.ts'
-import { alwaysRestarts, describeTasks, isServer, nameOf, taskImageOf } from '../services.ts'
+import {
+  alwaysRestarts,
+  describeTasks,
+  imageOf,
+  isServer,
+  nameOf,
+  nodesFor,
+  taskImageOf,
+  wantedReplicas,
+} from '../services.ts'
 import type { World } from '../world.ts'
 import { isAbout } from './status-observer.ts'
 
@@ -62,11 +75,12 @@ export class AlertObserver implements Observer {
     await this.#world.call(ALERTS_RPC.putChannel, channel)
   }
 
-  onCommit({ changes }: Commit): void {
+  onCommit({ view, changes }: Commit): void {
     for (const { kind, action, object } of changes) {
       // A rollback or a removal by hand fails the sync that is waiting for the service.
-      if (kind === 'service' && (action === 'remove' || object.updateStatus?.state === 'rollback-started'))
-        this.#hadCause = true
+      const isUndone = kind === 'service' && (action === 'remove' || object.updateStatus?.state === 'rollback-started')
+      if (isUndone && FOLLOWED_STACK.get(view, stackOf(object.spec?.annotations) ?? '')) this.#hadCause = true
+      if (kind === 'service' && action !== 'remove' && !isRoutineChange(view, object)) this.#hadCause = true
       if (kind === 'task' && !isRoutine(object)) this.#hadCause = true
     }
   }
@@ -121,6 +135,17 @@ export class AlertObserver implements Observer {
   #violate(message: string): void {
     this.#world.violate('AlertsOnce', message)
   }
+}
+
+/** Not routine: a version that cannot run, starts slowly, or has no node, and a wait for another service. */
+function isRoutineChange(view: StoreView, service: Service): boolean {
+  const image = imageOf(service.spec)
+  const isPlain = isGoodImage(image) && !/^(slow|lingering)/.test(image) && nodesFor(view, service).length > 0
+  return (
+    !isServer(service) ||
+    (isPlain &&
+      findDependencies(view, service).every(({ target }) => target !== undefined && wantedReplicas(view, target) > 0))
+  )
 }
 
 function isRoutine(task: Task): boolean {

@@ -7,13 +7,16 @@ import type { Trouble } from '../../../../src/api/generated/troubles.ts'
 import { behaviourOf, isGoodImage } from '../behaviour.ts'
 import { ignoreFailure } from '../commands.ts'
 import type { Container, ContainerEvent } from '../container.ts'
+import { isExcused } from '../excuses.ts'
 import type { Commit, Observer } from '../feature.ts'
 import {
   describeTasks,
   healthyContainers,
   imageOf,
+  isOnPausedNode,
   isServer,
   nameOf,
+  rolloutOf,
   taskImageOf,
   wantedReplicas,
 } from '../services.ts'
@@ -104,8 +107,10 @@ export class StatusObserver implements Observer {
   }
 
   #checkCompleted(view: StoreView, service: Service): void {
-    const tasks = view.tasksOfService(service.id).filter(occupiesSlot)
-    if (!isServer(service) || /tolerated|paused nodes/.test(service.updateStatus?.message ?? '')) return
+    if (!isServer(service)) return
+    const isSkipped = (task: Task): boolean =>
+      isExcused({ 'paused nodes of a global service': isOnPausedNode(view, task) })
+    const tasks = view.tasksOfService(service.id).filter(task => occupiesSlot(task) && !isSkipped(task))
     const image = imageOf(service.spec)
     // The task of a slot may have been killed or moved since it proved the version.
     const hasServed = (slot: number, nodeId: string): boolean =>
@@ -116,7 +121,12 @@ export class StatusObserver implements Observer {
           servedMs !== undefined &&
           (slot === 0 ? task.nodeId === nodeId : task.slot === slot),
       )
-    if (tasks.some(task => taskImageOf(task) !== image || !hasServed(task.slot, task.nodeId)))
+    const behind = tasks.filter(task => taskImageOf(task) !== image || !hasServed(task.slot, task.nodeId))
+    const tolerates = rolloutOf(service).maxFailureRatio > 0 || service.updateStatus?.failuresAcceptedAtMs !== undefined
+    if (
+      behind.length > 0 &&
+      !isExcused({ 'failures that its settings or a resume tolerate': tolerates && behind.length < tasks.length })
+    )
       this.#violate(view, service, `says "${service.updateStatus?.message}" before all replicas run ${image}`)
   }
 

@@ -15,6 +15,8 @@ export class VerdictObserver implements Observer {
   readonly #firstImages = new Map<string, string>()
   /** "service id/image": the versions that have followed a good one, and whose update has not completed. */
   readonly #unproven = new Set<string>()
+  /** Likewise: the versions that have had a task. */
+  readonly #tried = new Set<string>()
 
   constructor(world: World) {
     this.#world = world
@@ -22,6 +24,7 @@ export class VerdictObserver implements Observer {
 
   onCommit({ view, changes }: Commit): void {
     for (const change of changes) {
+      if (change.kind === 'task') this.#tried.add(`${change.object.serviceId}/${taskImageOf(change.object)}`)
       if (change.kind !== 'service' || change.action === 'remove') continue
       const [service, status, old] = [change.object, change.object.updateStatus, change.old?.updateStatus]
       if (status?.state !== old?.state || status?.message !== old?.message)
@@ -42,9 +45,10 @@ export class VerdictObserver implements Observer {
     if (old === undefined) this.#firstImages.set(service.id, image)
     else if (!this.#lastGood.has(service.id)) this.#judgeFirstImage(service)
     const isStackRollback = old !== undefined && service.restoredSpecVersion !== old.restoredSpecVersion
-    // A revision without replicas has run as well as it can.
-    const hasReplicas = service.spec?.replicated?.replicas !== 0
-    if (isStackRollback && hasReplicas && this.#unproven.has(`${service.id}/${image}`))
+    // A version without replicas starts nothing, unless the rollback has stopped the service for it.
+    const matters = [service, old].some(each => each?.spec?.replicated?.replicas !== 0)
+    const wasTried = this.#tried.has(`${service.id}/${image}`)
+    if (isStackRollback && matters && wasTried && this.#unproven.has(`${service.id}/${image}`))
       this.#world.violate(
         'DeploysWhole',
         `the rollback of its stack returns ${nameOf(service)} to ${image}, which failed`,

@@ -1,0 +1,138 @@
+/** How the revision of a stack ends. It follows from the stored rollouts of the services that it awaits. */
+import type { Outcome, Service, Stack, StackRevision } from '../../src/api/generated/objects.ts'
+import { replicasOf } from '../../src/api/swarm/defaults.ts'
+import { haveSameTasks, lastGoodOf } from '../../src/api/swarm/last-good.ts'
+import { stackOf } from '../../src/api/swarm/stack.ts'
+import { isJobMode, serviceMode } from '../../src/api/swarm/task-state.ts'
+import { isSameData } from '../../src/base/same-data.ts'
+import { isMigration } from '../start-order/condition.ts'
+import { isRestartDue } from '../start-order/start-order.ts'
+import type { StoreTx, StoreView } from '../store/object-store.ts'
+import { rolloutOf, runningOutcome } from '../store/rollout.ts'
+import { askedSpec, nameOf, stackObjects } from '../store/stack-objects.ts'
+import { hasRunWell } from './replace-spec.ts'
+import { hasVersionOf } from './revision-content.ts'
+
+type Verdict = Pick<Outcome, 'state'> & Partial<Pick<Outcome, 'reason' | 'service' | 'taskId'>>
+
+/** The state of a revision. Managers up to 0.3.0 end none, and only mark those that are not known to be good. */
+export function stateIn({ revisions }: Stack, revision: StackRevision): Outcome['state'] {
+  const { outcome, unapproved, unconfirmed } = revision
+  if (unapproved === true) return outcome?.state === 'superseded' ? 'superseded' : 'failed'
+  if (outcome?.state === 'succeeded') return 'succeeded'
+  if (revision === revisions.at(-1)) return outcome !== undefined || unconfirmed === true ? 'running' : 'succeeded'
+  return unconfirmed === true ? 'superseded' : 'succeeded'
+}
+
+/** @param hasPassed lets a rollout that still runs count as succeeded */
+export function judgeRevision(
+  view: StoreView,
+  name: string,
+  revision: StackRevision,
+  hasPassed: (service: Service) => boolean = () => false,
+): Verdict {
+  const { services } = stackObjects(view, name)
+  const removed = revision.awaited.find(each => !services.some(service => nameOf(service) === each))
+  if (removed !== undefined) return { state: 'superseded', reason: `the service ${removed} was removed` }
+  const awaited = services.filter(
+    service => revision.awaited.includes(nameOf(service)) || (service.followedUntilMs ?? 0) > revision.createdAtMs,
+  )
+  const [failed] = awaited
+    .filter(service => rolloutOf(service).state === 'failed')
+    .toSorted((a, b) => rolloutOf(a).endedAtMs - rolloutOf(b).endedAtMs)
+  if (failed !== undefined) return failureOf(failed)
+  const isRunning = awaited.some(service => rolloutOf(service).state === 'running' && !hasPassed(service))
+  return { state: isRunning || services.some(service => isRestartDue(view, service)) ? 'running' : 'succeeded' }
+}
+
+function failureOf(service: Service): Verdict {
+  const { reason, taskId } = rolloutOf(service)
+  return { state: 'failed', service: nameOf(service), reason, taskId }
+}
+
+/** The revision with its final outcome, and with the services whose versions have not run well by now. */
+export function ended(view: StoreView, revision: StackRevision, verdict: Verdict, nowMs: number): StackRevision {
+  const { unconfirmed, onFailure, ...rest } = revision
+  const unproven = revision.services.flatMap(spec => {
+    const service = view.findByName('service', nameOf({ spec }))
+    if (service === undefined)
+      return revision.awaited.includes(nameOf({ spec })) ? [[nameOf({ spec }), true] as const] : []
+    const mark = hasVersionOf(view, revision, service)
+      ? markOf(view, service, nowMs)
+      : service.rollout?.isRolledBack || undefined
+    return mark === undefined ? [] : [[nameOf(service), mark] as const]
+  })
+  return {
+    ...rest,
+    outcome: { ...(revision.outcome ?? runningOutcome(view, revision.createdAtMs)), ...verdict, endedAtMs: nowMs },
+    unproven: Object.fromEntries(unproven),
+    ...(verdict.state !== 'succeeded' && { unapproved: true, unconfirmed }),
+    ...(verdict.state === 'failed' && { onFailure }),
+  }
+}
+
+/** See StackRevision.unproven. Undefined if the service's version has run well, or a rollback has restored it. */
+function markOf(view: StoreView, service: Service, nowMs: number): boolean | undefined {
+  const isRestored = service.restoredSpecVersion === service.specVersion && rolloutOf(service).state !== 'failed'
+  if (isRestored || (hasRunWell(view, service, nowMs) && !isOpenMigration(view, service))) return undefined
+  return service.spec?.replicated === undefined || replicasOf(service.spec) > 0
+}
+
+/** A migration proves nothing by running for the monitor period. */
+function isOpenMigration(view: StoreView, service: Service): boolean {
+  return rolloutOf(service).state !== 'succeeded' && isMigration(view, service)
+}
+
+/** A version that had no task in its revision may be tried later, and one that was tried may still prove itself. */
+export function withLaterProofs(view: StoreView, revision: StackRevision): StackRevision {
+  const marks = Object.entries(revision.unproven).flatMap(([name, wasTried]) => {
+    const service = view.findByName('service', name)
+    if (service === undefined || !hasVersionOf(view, revision, service)) return [[name, wasTried] as const]
+    return lastGoodOf(service) === undefined && !isOpenMigration(view, service)
+      ? []
+      : [[name, wasTried || replicasOf(service.spec) > 0] as const]
+  })
+  const unproven = Object.fromEntries(marks)
+  return isSameData(unproven, revision.unproven) ? revision : { ...revision, unproven }
+}
+
+/**
+ * The stack's newest revision as it ends if something replaces it now, which also cancels its rollback. Call it before
+ * the change, since a service forgets its rollout then.
+ */
+export function replacedRevision(
+  view: StoreView,
+  name: string,
+  reason: string,
+  nowMs: number,
+): StackRevision | undefined {
+  const stack = view.get('stack', name)
+  const last = stack?.revisions.at(-1)
+  if (stack === undefined || last === undefined) return undefined
+  const { onFailure, ...revision } = last
+  if (stateIn(stack, last) !== 'running') return onFailure === undefined ? last : { ...revision, rollbackNote: reason }
+  const undone = last.awaited
+    .flatMap(each => view.findByName('service', each) ?? [])
+    .find(each => each.rollout?.isRolledBack)
+  const hasPassed = (service: Service): boolean =>
+    hasRunWell(view, service, nowMs) && !isJobMode(serviceMode(service)) && !isMigration(view, service)
+  const verdict = undone === undefined ? judgeRevision(view, name, last, hasPassed) : failureOf(undone)
+  return ended(view, revision, verdict.state === 'running' ? { state: 'superseded', reason } : verdict, nowMs)
+}
+
+/** Runs a user's change of one service. If it replaces a version that a revision awaits, that revision ends. */
+export function endingRevision<T>(tx: StoreTx, service: Service, nowMs: number, change: () => T): T {
+  const name = stackOf(service.spec?.annotations) ?? ''
+  const last = tx.get('stack', name)?.revisions.at(-1)
+  const isAwaited = last?.awaited.includes(nameOf(service)) === true
+  const replaced = isAwaited ? replacedRevision(tx, name, `${nameOf(service)} was changed by hand`, nowMs) : last
+  const result = change()
+  const [stack, next] = [tx.get('stack', name), tx.get('service', service.id)]
+  if (stack === undefined || replaced === undefined || replaced === last || next === undefined) return result
+  const isStopped = next.spec?.replicated?.replicas === 0 && service.spec?.replicated?.replicas !== 0
+  // A change of any kind erases the failure of an update that was rolled back.
+  const hidesFailure = service.rollout?.isRolledBack === true && next.rollout?.isRolledBack !== true
+  if (isStopped || hidesFailure || !haveSameTasks(askedSpec(tx, service), askedSpec(tx, next)))
+    tx.update('stack', { ...stack, revisions: stack.revisions.with(-1, replaced) })
+  return result
+}

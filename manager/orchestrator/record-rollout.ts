@@ -1,0 +1,164 @@
+/** Decides how the rollout of a service ends, and stores that. Revisions, clients and features only read it. */
+import type { Node, Outcome, Task } from '../../src/api/generated/objects.ts'
+import { hasFailedUpdate, isRolling } from '../../src/api/swarm/checked-update.ts'
+import { compileConstraints } from '../../src/api/swarm/constraint.ts'
+import { hasRuns } from '../../src/api/swarm/service-lifetime.ts'
+import { taskSlotText } from '../../src/api/swarm/task-name.ts'
+import {
+  hasEndedByItself,
+  hasFailedByItself,
+  isInitializing,
+  isJobMode,
+  isStarted,
+  isTaskDesired,
+  isTaskHealthy,
+  isTaskLive,
+  isUnplaced,
+  occupiesNode,
+  serviceMode,
+  stateOf,
+} from '../../src/api/swarm/task-state.ts'
+import { dueToHttpErrors } from '../../src/api/swarm/update-messages.ts'
+import { isMeantToEnd } from '../start-order/condition.ts'
+import { isReconnecting } from '../store/reconnecting-nodes.ts'
+import { lacksRollout, rolloutOf } from '../store/rollout.ts'
+import { nameOf } from '../store/stack-objects.ts'
+import { hasProvedItself } from './fallback.ts'
+import { isNodeDead, isNodeOpen } from './node-fitness.ts'
+import type { ServicePlan } from './service-plan.ts'
+import { configOf } from './update-config.ts'
+import { failingTasks } from './update-gates.ts'
+import { missedTimeout } from './update-progress.ts'
+import { explainUpdate } from './update-status.ts'
+
+/** Failed tasks after which a rollout has failed: with the default restart delay, some ten seconds. */
+const FAILURES_MAX = 3
+/** How long a task may lack a node, since others may be stopping. */
+const NO_PLACE_MS = 10_000
+/** A service's first tasks cause no decision when they start, so a running rollout looks again by itself. */
+const LOOK_AGAIN_MS = 5_000
+
+type Verdict = Pick<Outcome, 'state'> & Partial<Pick<Outcome, 'reason' | 'taskId'>>
+
+/** The last step of a decision. A failure is final, but a service that recovers gets another rollout that succeeds. */
+export function recordRollout(plan: ServicePlan): void {
+  if (plan.isFull) return
+  if (lacksRollout(plan.service)) plan.updateService({ ...plan.service, rollout: plan.newRollout() })
+  const { rollout, updateStatus } = plan.service
+  if (rollout === undefined || rollout.state === 'succeeded') return
+  const verdict = judge(plan, rollout)
+  if (rollout.state !== 'running' && verdict?.state !== 'succeeded') return
+  const attempt = rollout.state === 'running' ? rollout : plan.newRollout()
+  if (verdict !== undefined)
+    plan.updateService({ ...plan.service, rollout: { ...attempt, ...verdict, endedAtMs: plan.nowMs } })
+  else if (updateStatus?.pausedByUser !== true)
+    plan.wakeAt(plan.nowMs + Math.min(LOOK_AGAIN_MS, Math.max(500, configOf(plan.service).monitorMs)))
+}
+
+/** Undefined while the rollout goes on. */
+function judge(plan: ServicePlan, rollout: Outcome): Verdict | undefined {
+  const { service } = plan
+  if (rollout.isRolledBack) return isRolling(service) ? undefined : { state: 'failed' }
+  if (hasFailedUpdate(service)) return { state: 'failed', ...explainUpdate(plan, service.updateStatus?.message ?? '') }
+  if (service.updateStatus?.pausedByUser === true) return undefined
+  const mustComplete = (isJobMode(serviceMode(service)) || plan.isMigration) && service.schedule === undefined
+  // A completed update has monitored its tasks itself, within its failure ratio.
+  if (!mustComplete && !isRolling(service) && (service.updateStatus?.completedAtMs ?? 0) >= rollout.startedAtMs)
+    return { state: 'succeeded' }
+  const open = wantedSlots(plan).filter(tasks => !hasPassed(plan, tasks, mustComplete))
+  if (open.length === 0 && !isRolling(service)) return { state: 'succeeded' }
+  const failure = findFailure(plan, open, rollout) ?? findStall(plan, open.flat(), rollout, mustComplete)
+  return failure && { state: 'failed', ...failure }
+}
+
+/** For each slot that is to have a task: its tasks of the present version, oldest first. */
+function wantedSlots(plan: ServicePlan): readonly (readonly Task[])[] {
+  const { spec, jobStatus } = plan.service
+  const isByNode = serviceMode(plan.service).startsWith('global')
+  const isMet = compileConstraints(spec?.task?.placement?.constraints)
+  const isWanted = (node: Node | undefined): boolean => node !== undefined && isNodeOpen(node) && isMet(node)
+  const isCurrent = (task: Task): boolean =>
+    jobStatus === undefined ? !plan.isDirty(task) : task.jobIteration === jobStatus.iteration
+  return plan
+    .slots(isByNode ? 'node' : 'number')
+    .filter(({ nodeId }) => !isByNode || isWanted(plan.node(nodeId)))
+    .map(({ tasks }) => tasks.filter(isCurrent))
+}
+
+function hasPassed(plan: ServicePlan, tasks: readonly Task[], mustComplete: boolean): boolean {
+  const last = tasks.at(-1)
+  if (last !== undefined && stateOf(last) === 'complete' && isMeantToEnd(plan.service)) return true
+  if (mustComplete) return false
+  // The next run of a schedule may replace a task before its monitor period is over.
+  if (hasRuns(plan.service)) return tasks.some(isTaskHealthy)
+  return tasks.some(task => isTaskLive(task) && hasProvedItself(plan, task, configOf(plan.service).monitorMs))
+}
+
+type Failure = Omit<Verdict, 'state'>
+
+function findFailure(plan: ServicePlan, open: readonly (readonly Task[])[], rollout: Outcome): Failure | undefined {
+  const { service } = plan
+  const down = open.filter(tasks => tasks.length > 0 && !tasks.some(isTaskHealthy))
+  const abandoned = down.find(tasks => !tasks.some(isTaskDesired))?.at(-1)
+  const isOfRollout =
+    !isRolling(service) || (plan.isMigration && (abandoned?.meta?.createdAtMs ?? 0) >= rollout.startedAtMs)
+  if (abandoned !== undefined && isOfRollout) return blame(abandoned, `${endOf(abandoned)}; it is not restarted`)
+  if (!isRolling(service) || configOf(service).maxFailureRatio === 0) {
+    const ended = down.flat().filter(task => hasEndedByItself(task) && changedAtMs(task) >= rollout.startedAtMs)
+    const [last, erring] = [ended.at(-1), failingTasks(plan)[0]]
+    if (last !== undefined && ended.length >= FAILURES_MAX) return blame(last, endOf(last))
+    if (erring !== undefined) return explainUpdate(plan, `update waits ${dueToHttpErrors(erring)}`)
+  }
+  const live = down.flat().filter(task => isTaskDesired(task) && isTaskLive(task))
+  const unhealthy = live.find(({ status }) => status?.initializing === false)
+  if (unhealthy !== undefined) return blame(unhealthy, 'keeps failing its health check')
+  const isWaiting = open.some(tasks => tasks.length === 0) || live.some(task => task.waitsFor !== undefined)
+  const job = isWaiting ? plan.order?.failedJob : undefined
+  if (job !== undefined)
+    return { reason: `it waits for ${nameOf(job)}, which has failed`, taskId: rolloutOf(job).taskId }
+  const unplaced = live.find(task => isUnplaced(task) && stateOf(task) === 'pending')
+  if (unplaced === undefined || mayGetRoom(plan)) return undefined
+  const isEarly = plan.waitsUntil(Math.max(changedAtMs(unplaced), rollout.startedAtMs) + NO_PLACE_MS)
+  return isEarly ? undefined : blame(unplaced, `has ${unplaced.status?.err}`)
+}
+
+/** Whether a task of the service is about to stop or has just stopped, or a node has yet to report to a new leader. */
+function mayGetRoom(plan: ServicePlan): boolean {
+  const isRecent = (atMs = 0): boolean => plan.nowMs - atMs < NO_PLACE_MS
+  const makesRoom = (task: Task): boolean =>
+    occupiesNode(task)
+      ? (task.standby === true || !isTaskDesired(task)) && !isNodeDead(plan.node(task.nodeId))
+      : stateOf(task) === 'shutdown' && isRecent(changedAtMs(task))
+  return plan.tasks().some(makesRoom) || plan.nodes().some(node => isReconnecting(node) || isRecent(node.readySinceMs))
+}
+
+/** The progress deadline of a rollout without an update, which has one of its own. */
+function findStall(plan: ServicePlan, open: readonly Task[], rollout: Outcome, isJob: boolean): Failure | undefined {
+  const live = open.filter(task => isTaskDesired(task) && isTaskLive(task))
+  if (isRolling(plan.service) || live.some(isJob ? isStarted : isInitializing)) return undefined
+  // Restarts and scheduled runs are no progress.
+  const firstTasks = plan.tasks().filter(({ restart }) => restart === undefined && plan.service.schedule === undefined)
+  const progressMs = firstTasks.reduce((ms, task) => Math.max(ms, changedAtMs(task)), rollout.startedAtMs)
+  const timeout = missedTimeout(plan, progressMs)
+  if (timeout === undefined) return undefined
+  const [late] = live
+  const state = late && `: task ${slotNameOf(late)} ${late.status?.err || `is still ${stateOf(late)}`}`
+  return { reason: `no progress for ${timeout}${state ?? ''}`, taskId: late?.id ?? '' }
+}
+
+function blame(task: Task, predicate: string): Failure {
+  return { reason: `task ${slotNameOf(task)} ${predicate}`, taskId: task.id }
+}
+
+function slotNameOf(task: Task): string {
+  return `${task.serviceAnnotations?.name}.${taskSlotText(task)}`
+}
+
+function endOf(task: Task): string {
+  if (hasFailedByItself(task)) return `failed: ${task.status?.err}`
+  return stateOf(task) === 'complete' ? 'ended with status 0' : 'was stopped before it had finished'
+}
+
+function changedAtMs({ status }: Task): number {
+  return status?.appliedAtMs ?? 0
+}

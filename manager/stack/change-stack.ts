@@ -1,0 +1,108 @@
+/** A deployment or rollback as one transaction: it ends the stack's newest revision, and begins the next. */
+import type { StackRevision } from '../../src/api/generated/objects.ts'
+import type { ChangeStackRequest, StackChange } from '../../src/api/generated/stacks.ts'
+import { AFTER_FAILURE } from '../../src/api/swarm/stack.ts'
+import { confine } from '../control/deployer/confine.ts'
+import { contentInUse, isSameRevision } from '../control/revision-content.ts'
+import { ended, replacedRevision, stateIn } from '../control/revision-outcome.ts'
+import type { StoreTx, StoreView } from '../store/object-store.ts'
+import { managersWithout } from '../store/outdated-managers.ts'
+import { rolloutOf, runningOutcome } from '../store/rollout.ts'
+import { nameOf, stackObjects } from '../store/stack-objects.ts'
+import { applyStack, type AppliedStack } from './apply-stack.ts'
+import { refuseMissingBlobs } from './missing-blobs.ts'
+import { addRevision, isRollingOut, noteOthers, REPLACED, updateNewest } from './revisions.ts'
+
+export interface ChangedStack {
+  readonly changes: readonly StackChange[]
+  /** The number of the newest revision before the change. */
+  readonly base: number
+}
+
+/** @throws the errors of applyStack() and confine() */
+export function changeStack(
+  tx: StoreTx,
+  request: ChangeStackRequest,
+  nextId: () => string,
+  nowMs: number,
+): ChangedStack {
+  const { name, content, deployer } = request
+  if (content !== undefined) refuseMissingBlobs(tx, content)
+  if (request.afterFailure !== true) noteOthers(tx, name, content === undefined ? 'ignore' : 'count', nowMs)
+  const last = lastRevision(tx, request, nowMs)
+  // The target of a rollback depends on how the last revision has ended.
+  if (content === undefined && last !== undefined) updateNewest(tx, name, () => last)
+  const applied = confine(tx, { deployer, services: content?.services }, confined =>
+    applyStack(confined, request, nextId, nowMs),
+  )
+  recordChange(tx, request, applied, last, nowMs)
+  return { changes: applied.changes, base: last?.number ?? 0 }
+}
+
+/** Begins a revision, unless the stack is as before. An unchanged request takes over a revision that still runs. */
+function recordChange(
+  tx: StoreTx,
+  request: ChangeStackRequest,
+  { changes, ...note }: AppliedStack,
+  last: StackRevision | undefined,
+  nowMs: number,
+): void {
+  const { name, client } = request
+  const stack = tx.get('stack', name)
+  const stored = stack?.revisions.at(-1)
+  const isSame = stack !== undefined && stored !== undefined && isSameRevision(stored, contentInUse(tx, name))
+  const state = isSame ? stateIn(stack, stored) : undefined
+  const policy = policyOf(tx, request)
+  if (state !== 'running' && state !== 'succeeded') {
+    const awaited = awaitedServices(tx, changes, state === 'failed' && request.content !== undefined, nowMs)
+    addRevision(tx, name, { ...note, ...policy, client, awaited }, last, nowMs)
+  } else if (state === 'running' && stored?.rollbackTo === undefined && (request.watched || request.onFailure))
+    updateNewest(tx, name, revision => ({ ...revision, ...policy }))
+  if (!isSame || request.content === undefined || stored.repeatedAtMs !== undefined) return
+  if (
+    stored.message.endsWith(AFTER_FAILURE) ||
+    stackObjects(tx, name).services.some(each => each.rollout?.isRolledBack)
+  )
+    updateNewest(tx, name, revision => ({ ...revision, repeatedAtMs: nowMs }))
+}
+
+function policyOf(
+  view: StoreView,
+  { watched, onFailure, deployer }: ChangeStackRequest,
+): Pick<StackRevision, 'unconfirmed' | 'onFailure'> {
+  // An older manager that takes the lead would not roll back, so the client does.
+  const isKept = onFailure !== undefined && managersWithout(view, 'outcomes').length === 0
+  return {
+    unconfirmed: watched,
+    onFailure: isKept ? { ...onFailure, deployerStacks: deployer?.stacks ?? [] } : undefined,
+  }
+}
+
+/** The request's services that it has changed, or that are still on their way. A retry reopens failed ones. */
+function awaitedServices(
+  tx: StoreTx,
+  changes: readonly StackChange[],
+  isRetry: boolean,
+  nowMs: number,
+): readonly string[] {
+  return changes.flatMap(({ kind, id, action }) => {
+    const service = kind === 'service' ? tx.get('service', id) : undefined
+    if (service === undefined || service.rollout?.isRolledBack === true) return []
+    const isRetried = isRetry && rolloutOf(service).state === 'failed'
+    if (isRetried) tx.update('service', { ...service, rollout: runningOutcome(tx, nowMs) })
+    return isRetried || action !== 'none' || isRollingOut(service) ? nameOf(service) : []
+  })
+}
+
+/** Released clients judge a deployment themselves, and may do so before the leader. */
+function lastRevision(
+  tx: StoreTx,
+  { name, afterFailure }: ChangeStackRequest,
+  nowMs: number,
+): StackRevision | undefined {
+  const stored = tx.get('stack', name)?.revisions.at(-1)
+  if (afterFailure !== true || stored === undefined) return replacedRevision(tx, name, REPLACED, nowMs)
+  const { onFailure: _policy, rollbackNote: _note, ...revision } = stored
+  if ((revision.outcome?.state ?? 'running') !== 'running') return { ...revision, unapproved: true }
+  return ended(tx, revision, { state: 'failed', reason: 'its client has rolled it back' }, nowMs)
+}

@@ -1,0 +1,72 @@
+/** Where the rollback of a stack leads, for the leader and for every client. */
+import type { Stack, StackRevision } from '../../src/api/generated/objects.ts'
+import { IMAGE_UPDATES } from '../../src/api/swarm/stack.ts'
+import { ShoalError } from '../../src/base/errors.ts'
+import { isSameRevision, specIn } from '../control/revision-content.ts'
+import { stateIn } from '../control/revision-outcome.ts'
+import { nameOf } from '../store/stack-objects.ts'
+import { isAwaited } from './restored-jobs.ts'
+
+/** Whoever leaves a failed deployment in place for so long relies on the part of it that works. */
+const ACCEPTED_MS = 3_600_000
+
+export interface RollbackTarget {
+  readonly revision: StackRevision
+  /** By service name: the revision whose version it gets instead, because its version in `revision` has failed. */
+  readonly substitutes: ReadonlyMap<string, StackRevision>
+}
+
+/** The newest good revision before the latest deployment; undefined if there is none. */
+export function rollbackTarget(stack: Stack): RollbackTarget | undefined {
+  const { revisions } = stack
+  const hasFailed = (revision: StackRevision): boolean => stateIn(stack, revision) === 'failed'
+  // A failed image update undoes itself, so whoever rolls back then means the deployment before it.
+  const latest = revisions.findLast(each => each.client !== IMAGE_UPDATES || !hasFailed(each))
+  if (latest === undefined) return undefined
+  const revision = revisions.findLast(
+    each => each.number < latest.number && isGood(stack, each) && (hasFailed(latest) || !isSameRevision(each, latest)),
+  )
+  if (revision === undefined) return undefined
+  const substitutes = Object.entries(revision.unproven).flatMap(([name, wasTried]) => {
+    const hadRunWell = (each: StackRevision): boolean =>
+      specIn(each, name) !== undefined &&
+      each.unproven[name] !== true &&
+      (each.outcome !== undefined || isGood(stack, each))
+    const source = [latest, ...revisions.filter(each => each.number < revision.number)].findLast(hadRunWell)
+    return wasTried && source !== undefined ? [[name, source] as const] : []
+  })
+  return { revision, substitutes: new Map(substitutes) }
+}
+
+function isGood(stack: Stack, revision: StackRevision): boolean {
+  const state = stateIn(stack, revision)
+  // A change to one service may succeed beside others that are broken. Their code must not start without its migration.
+  const broken = revision.services.filter(spec => revision.unproven[nameOf({ spec })] === true)
+  if (broken.some(spec => broken.length === revision.services.length || isAwaited(revision, spec))) return false
+  // A rollback restores what has run well, and needs no new proof.
+  if (state !== 'failed') return state === 'succeeded' || (state === 'superseded' && revision.rollbackTo !== undefined)
+  const next = stack.revisions.find(({ number }) => number === revision.number + 1)
+  const wasKept =
+    next !== undefined && next.rollbackTo === undefined && next.createdAtMs - revision.createdAtMs >= ACCEPTED_MS
+  return wasKept && revision.awaited.some(name => !(name in revision.unproven))
+}
+
+/**
+ * @param number the revision that a user has named, which is restored as it is; 0: none
+ * @throws ShoalError `no-such-revision` (not-found) listing the existing ones
+ */
+export function findTarget(stack: Stack | undefined, name: string, number: number): RollbackTarget {
+  const revisions = stack?.revisions ?? []
+  const named = revisions.find(revision => revision.number === number)
+  const found = number === 0 ? stack && rollbackTarget(stack) : named && { revision: named, substitutes: new Map() }
+  if (found !== undefined) return found
+  throw new ShoalError('not-found', 'no-such-revision', `the stack ${name} ${whyNotFound(revisions, number)}`)
+}
+
+function whyNotFound(revisions: readonly StackRevision[], number: number): string {
+  if (revisions.length === 0) return 'does not exist, or has no revisions yet'
+  const kept = `kept: ${revisions.map(revision => revision.number).join(', ')}`
+  if (number !== 0) return `has no revision ${number}; ${kept}`
+  if (!revisions.slice(0, -1).some(({ unapproved }) => unapproved)) return `has no revision before the last; ${kept}`
+  return `has no earlier revision that ran well; to use one anyway, name its number; ${kept}`
+}

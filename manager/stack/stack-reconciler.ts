@@ -1,0 +1,184 @@
+import { make } from '../../src/api/codec/codec.ts'
+import type { Service, Stack, StackRevision, Task } from '../../src/api/generated/objects.ts'
+import { hasUnfinishedUpdate } from '../../src/api/swarm/checked-update.ts'
+import { orReason } from '../../src/api/swarm/labels/label-values.ts'
+import { haveSameTasks } from '../../src/api/swarm/last-good.ts'
+import { NOTED_MESSAGE, stackOf } from '../../src/api/swarm/stack.ts'
+import { isInitializing, isStarted, isTaskHealthy, stateOf } from '../../src/api/swarm/task-state.ts'
+import { isSameData } from '../../src/base/same-data.ts'
+import { contentInUse, hasVersionOf, isSameRevision } from '../control/revision-content.ts'
+import { ended, judgeRevision, stateIn, withLaterProofs } from '../control/revision-outcome.ts'
+import { isMigration } from '../start-order/condition.ts'
+import type { ObjectStore, StoreChange, StoreTx, StoreView } from '../store/object-store.ts'
+import type { Decision, Reconciler } from '../store/reconciler.ts'
+import { runningOutcome } from '../store/rollout.ts'
+import { nameOf, stackObjects } from '../store/stack-objects.ts'
+import { changeStack } from './change-stack.ts'
+import { removeStack } from './remove-stack.ts'
+import { addRevision, areStacksKept, noteOthers, unrecordedChanges } from './revisions.ts'
+import { rollbackTarget } from './rollback-target.ts'
+
+/**
+ * The stock CLI deploys with one call after another. Its deployment counts as complete after this time without changes.
+ */
+const SETTLE_MS = 5_000
+/** Time for a watching client to read the logs of the failed task, which the rollback may remove. */
+const ROLLBACK_DELAY_MS = 1_500
+const WAIT_POLL_MS = 1_000
+
+const NOTHING: Decision = { writes: [] }
+
+interface Parts {
+  readonly store: Pick<ObjectStore, 'rehearse'>
+  readonly createId: () => string
+}
+
+/**
+ * Ends the revisions of stacks, rolls failed ones back, adds revisions for other clients, and deletes stacks without
+ * objects. Key: a stack's name.
+ */
+export class StackReconciler implements Reconciler {
+  readonly name = 'stacks'
+  readonly #parts: Parts
+
+  constructor(parts: Parts) {
+    this.#parts = parts
+  }
+
+  decide(view: StoreView, name: string, nowMs: number): Decision {
+    const { services, networks, secrets, configs } = stackObjects(view, name)
+    const others = [...networks, ...secrets, ...configs]
+    const stack = view.get('stack', name)
+    if (services.length + others.length === 0)
+      return { writes: stack === undefined ? [] : [{ action: 'remove', kind: 'stack', id: name }] }
+    const last = stack?.revisions.at(-1)
+    const decision = stack && last && this.#follow(view, stack, last, nowMs)
+    if (decision !== undefined) return decision
+    const changed = unrecordedChanges(view, name, 'ignore')
+    if (changed === undefined) return (stack && last && recovery(view, stack, last, nowMs)) ?? NOTHING
+    const times = [
+      ...services.map(({ rollout, meta }) => rollout?.startedAtMs ?? meta?.updatedAtMs ?? 0),
+      ...[...secrets, ...configs].map(({ meta }) => meta?.updatedAtMs ?? 0),
+      ...networks.map(({ meta }) => meta?.createdAtMs ?? 0),
+    ]
+    const settledMs = Math.max(...times) + SETTLE_MS
+    if (nowMs < settledMs) return { writes: [], wakeAtMs: settledMs }
+    return { writes: [], change: tx => noteOthers(tx, name, 'ignore', nowMs) }
+  }
+
+  *keys(view: StoreView): Iterable<string> {
+    const names = new Set(view.list('stack').map(({ id }) => id))
+    for (const { spec } of view.list('service')) names.add(stackOf(spec?.annotations) ?? '')
+    names.delete('')
+    yield* names
+  }
+
+  *keysOf(change: StoreChange): Iterable<string> {
+    if (change.kind === 'stack' && change.action !== 'remove') yield change.object.id
+    if (change.kind !== 'service' && change.kind !== 'network' && change.kind !== 'secret' && change.kind !== 'config')
+      return
+    if (change.kind === 'service' && change.action === 'update' && !hasRelevantChange(change.object, change.old)) return
+    if (change.kind === 'network' && change.action === 'update' && isSameData(change.object.spec, change.old?.spec))
+      return
+    const names = [change.object, change.old].map(object => stackOf(object?.spec?.annotations))
+    for (const name of new Set(names)) if (name !== undefined) yield name
+  }
+
+  /** Takes the newest revision to its end. @returns undefined if other changes may be recorded now */
+  #follow(view: StoreView, stack: Stack, last: StackRevision, nowMs: number): Decision | undefined {
+    const revisions = stack.revisions.map(revision => withLaterProofs(view, revision))
+    if (revisions.some((revision, at) => revision !== stack.revisions[at])) return write({ ...stack, revisions })
+    const adopted = adopt(view, stack, last, nowMs)
+    if (adopted !== undefined) return adopted
+    if (stateIn(stack, last) !== 'running') return last.onFailure && this.#undo(view, stack, last, nowMs)
+    const verdict = judgeRevision(view, stack.id, last)
+    if (verdict.state !== 'running') return withNewest(stack, ended(view, last, verdict, nowMs))
+    // Scaling during a deployment must not take the deployment's place, or its rollback would be lost.
+    return last.message === NOTED_MESSAGE && last.onFailure === undefined ? undefined : NOTHING
+  }
+
+  /** Carries out the failure policy of a failed revision, or notes why not. */
+  #undo(view: StoreView, stack: Stack, failed: StackRevision, nowMs: number): Decision {
+    const { onFailure: { removesNewStack = false, deployerStacks = [] } = {}, ...left } = failed
+    const giveUp = (rollbackNote?: string): Decision => withNewest(stack, { ...left, rollbackNote })
+    const removes = removesNewStack && failed.number === 1
+    if (!removes && rollbackTarget(stack) === undefined) return giveUp()
+    // `docker stack rm` removes one service after another, and a rollback would bring them back.
+    const removed = failed.services.map(spec => nameOf({ spec })).find(name => !view.findByName('service', name))
+    if (removed !== undefined) return giveUp(`the service ${removed} was removed`)
+    const dueMs = (failed.outcome?.endedAtMs ?? 0) + ROLLBACK_DELAY_MS
+    if (nowMs < dueMs) return { writes: [], wakeAtMs: dueMs }
+    const deployer = deployerStacks.length === 0 ? undefined : { stacks: deployerStacks }
+    const request = make('ChangeStackRequest', { name: stack.id, client: failed.client, afterFailure: true, deployer })
+    const change = (tx: StoreTx): void =>
+      void (removes ? removeStack(tx, stack.id) : changeStack(tx, request, this.#parts.createId, nowMs))
+    const rehearsal = orReason(() =>
+      this.#parts.store.rehearse(tx => {
+        change(tx)
+        return { awaited: awaitedWork(view, tx, stack.id) }
+      }),
+    )
+    if (typeof rehearsal === 'string') return giveUp(rehearsal)
+    if (rehearsal.awaited === undefined) return { writes: [], change }
+    const isNews = rehearsal.awaited !== failed.rollbackNote
+    return isNews
+      ? withNewest(stack, { ...failed, rollbackNote: rehearsal.awaited })
+      : { writes: [], wakeAtMs: nowMs + WAIT_POLL_MS }
+  }
+}
+
+/** The work that a rollback would cut short, as text that follows "waiting for". */
+function awaitedWork(view: StoreView, after: StoreView, name: string): string | undefined {
+  for (const service of stackObjects(view, name).services) {
+    const tasks = view.tasksOfService(service.id)
+    if (tasks.some(isStarted) && isMigration(view, service)) return `the job ${nameOf(service)} to end`
+    if (tasks.some(isInitializing) && !haveSameTasks(service.spec, after.get('service', service.id)?.spec))
+      return `${nameOf(service)} to finish initialising`
+  }
+  return undefined
+}
+
+/** Judges a revision afresh that an older manager has left open. Its own client rolls it back, if any does. */
+function adopt(view: StoreView, stack: Stack, last: StackRevision, nowMs: number): Decision | undefined {
+  if (last.outcome !== undefined || last.unapproved === true) return undefined
+  const services = stackObjects(view, stack.id).services.filter(service => hasVersionOf(view, last, service))
+  if (last.unconfirmed !== true && !services.some(hasUnfinishedUpdate)) return undefined
+  const works = (task: Task): boolean => isTaskHealthy(task) || stateOf(task) === 'complete'
+  const down = services.filter(({ id, rollout }) => rollout === undefined && !view.tasksOfService(id).some(works))
+  const rollout = runningOutcome(view, nowMs)
+  const { writes } = withNewest(stack, { ...last, outcome: rollout, awaited: services.map(nameOf) })
+  return {
+    writes: [
+      ...writes,
+      ...down.map(each => ({ action: 'update', kind: 'service', object: { ...each, rollout } }) as const),
+    ],
+  }
+}
+
+/** A revision stays failed. If its services start after all, as after a resume, another one records that. */
+function recovery(view: StoreView, stack: Stack, last: StackRevision, nowMs: number): Decision | undefined {
+  const { id: name } = stack
+  if (last.outcome === undefined || ['running', 'succeeded'].includes(last.outcome.state) || !areStacksKept(view))
+    return undefined
+  if (judgeRevision(view, name, last).state !== 'succeeded' || !isSameRevision(last, contentInUse(view, name)))
+    return undefined
+  const note = { client: '', message: NOTED_MESSAGE, file: last.file, commit: last.commit, awaited: last.awaited }
+  return { writes: [], change: tx => addRevision(tx, name, note, last, nowMs) }
+}
+
+function withNewest(stack: Stack, revision: StackRevision): Decision {
+  return write({ ...stack, revisions: stack.revisions.with(-1, revision) })
+}
+
+function write(object: Stack): Decision {
+  return { writes: [{ action: 'update', kind: 'stack', object }] }
+}
+
+/** The progress of an update and allocated addresses do not count. */
+function hasRelevantChange(service: Service, old: Service | undefined): boolean {
+  const facts = (each: Service | undefined): unknown => [
+    ...[each?.specVersion, each?.spec?.replicated, each?.updateStatus?.state],
+    ...[each?.rollout, each?.followedUntilMs, each?.lastGood === undefined],
+  ]
+  return !isSameData(facts(service), facts(old))
+}

@@ -1,0 +1,142 @@
+import type { StackDeployed, StackDeployRequest, StackPlan } from '../../api/engine/stack-json.ts'
+import { AFTER_FAILURE } from '../../api/swarm/stack.ts'
+import { poll } from '../../base/async/poll.ts'
+import { hasCode, messageOf, ShoalError } from '../../base/errors.ts'
+import { hasRemoteCode } from '../../client/api-client.ts'
+import { printError, type CliContext } from '../cli-context.ts'
+import { connectionLost, reconnecting } from '../up/connection.ts'
+import { CLIENT_HEADERS, readOutcome, readRevisions, type Revision } from './read-revisions.ts'
+import { pathOf, stackServices } from './stack-services.ts'
+import { StartFailure } from './start-failure.ts'
+import { awaitJobs, tasksOf, watchStack, type Deployment, type Watched } from './watch-stack.ts'
+/** Waits for the outcome of a deployment, and for the rollback that the leader makes if it has failed. */
+
+const POLL_MS = 300
+
+export interface AwaitOptions {
+  readonly quiet: boolean
+  /** What the request has asked the leader to do. */
+  readonly onFailure: StackDeployRequest['OnFailure']
+}
+
+export type StackDeployment = Deployment & { readonly stack: string; readonly revision: number }
+
+/** A failed deployment, after any rollback. Its cause has been printed. */
+export class DeploymentFailed extends ShoalError {
+  readonly failure: StartFailure
+  readonly rolledBackTo: number | undefined
+
+  constructor(stack: string, failure: StartFailure, { text, rolledBackTo }: Aftermath) {
+    super('failed-precondition', 'stack-failed', `The deployment of ${stack} ${text}`, { cause: failure })
+    this.failure = failure
+    this.rolledBackTo = rolledBackTo
+  }
+}
+
+interface Aftermath {
+  readonly text: string
+  readonly rolledBackTo?: number
+}
+
+/** @throws DeploymentFailed; ShoalError `stack-changed` if something replaces the deployment, `connection-lost` */
+export async function awaitDeployment(
+  context: CliContext,
+  deployment: StackDeployment,
+  options: AwaitOptions,
+): Promise<Watched> {
+  try {
+    return await reconnecting(context, async () => watchStack(context, deployment.stack, deployment, options))
+  } catch (error) {
+    if (hasRemoteCode(error, 'not-signed-in')) throw connectionLost(error)
+    if (!(error instanceof StartFailure)) throw error
+    printError(context, error.message)
+    const aftermath = await reconnecting(context, async () => awaitAftermath(context, deployment, options))
+    throw new DeploymentFailed(deployment.stack, error, aftermath)
+  }
+}
+
+async function awaitAftermath(
+  context: CliContext,
+  deployment: StackDeployment,
+  options: AwaitOptions,
+): Promise<Aftermath> {
+  const { stack, revision } = deployment
+  if (revision === 0) return left('some managers are too old to keep revisions of stacks')
+  const revisions = await awaitLeader(context, deployment)
+  const [own, next] = [revision, revision + 1].map(number => revisions.find(each => each.Number === number))
+  if (own === undefined) return { text: 'has failed, and the stack was removed.' }
+  if (own.Outcome === undefined ? deployment.isRestart : own.Outcome.State === 'succeeded')
+    return { text: 'is not rolled back, because it did not change the version of that service.' }
+  if (next?.RollbackTo !== undefined && next.Message.endsWith(AFTER_FAILURE))
+    return awaitRollback(context, { stack, revision: next.Number }, next.RollbackTo, options)
+  if (own.RollbackNote !== undefined) return left(own.RollbackNote)
+  const good = revisions.find(each => each.Number < revision && !each.Unconfirmed && !each.Unapproved)?.Number
+  const isOwnJob = own.Outcome === undefined && options.onFailure !== undefined
+  if (isOwnJob && good !== undefined) return rollBackForOlderManagers(context, deployment, good, options)
+  if (isOwnJob && options.onFailure === 'rollback-or-remove' && revisions[0]?.Number === 1) {
+    await context.api().delete(pathOf(stack))
+    return { text: 'has failed, and the stack was removed.' }
+  }
+  if (good !== undefined)
+    return { text: `has failed, and was not rolled back. To go back: shoal stack rollback ${stack}` }
+  return {
+    text:
+      'has failed, and there is no earlier version that ran. Its services and their data are kept: fix the cause and ' +
+      `deploy again, or remove them with: shoal stack rm ${stack}`,
+  }
+}
+
+function left(reason: string): Aftermath {
+  return { text: `has failed, and was not rolled back: ${reason}` }
+}
+
+/** The stack's revisions, once the leader has carried out the failure policy or has given up. */
+async function awaitLeader(context: CliContext, { stack, revision }: StackDeployment): Promise<readonly Revision[]> {
+  let said: string | undefined
+  const read = async (): Promise<readonly Revision[] | undefined> => {
+    const revisions = await readRevisions(context, stack)
+    const { OnFailure, RollbackNote: awaited } = revisions.find(each => each.Number === revision) ?? {}
+    if (OnFailure === undefined) return revisions
+    if (awaited !== undefined && awaited !== said) printError(context, `Waiting for ${awaited}, before the rollback`)
+    said = awaited
+    return undefined
+  }
+  return (await poll(read, { clock: context.clock, signal: context.signal, intervalMs: POLL_MS })) ?? []
+}
+
+async function awaitRollback(
+  context: CliContext,
+  { stack, revision }: Pick<StackDeployment, 'stack' | 'revision'>,
+  target: number,
+  options: AwaitOptions,
+): Promise<Aftermath> {
+  printError(context, `Rolling the stack ${stack} back to revision ${target}`)
+  const before = await stackServices(context, stack)
+  try {
+    await watchStack(context, stack, { services: [], before, revision, awaitsRevisionOnly: true }, options)
+  } catch (error) {
+    if (!(error instanceof StartFailure) && !hasCode(error, 'stack-changed')) throw error
+    return { text: `has failed, and the rollback to revision ${target} did not finish: ${messageOf(error)}` }
+  }
+  return { text: `has failed, and was rolled back to revision ${target}.`, rolledBackTo: target }
+}
+
+/** While a manager runs version 0.3.0 or earlier, the leader rolls no stack back. */
+async function rollBackForOlderManagers(
+  context: CliContext,
+  { stack, revision }: StackDeployment,
+  target: number,
+  options: AwaitOptions,
+): Promise<Aftermath> {
+  await awaitJobs(context, stack)
+  if ((await tasksOf(context, stack)).some(({ Status }) => Status?.Initializing))
+    return left(`a server is initialising its data. To go back anyway: shoal stack rollback ${stack} ${target}`)
+  const [path, body] = [pathOf(stack, 'rollback'), { Revision: target, AfterFailure: true }]
+  // The plan's ID guards against a deployment after the check for one.
+  const plan = await context.api().post<StackPlan>(path, body, { plan: true })
+  await readOutcome(context, stack, revision)
+  const made = await context
+    .api()
+    .json<StackDeployed>('POST', path, { body: { ...body, PlanID: plan.ID }, headers: CLIENT_HEADERS })
+  return awaitRollback(context, { stack, revision: made.Revision }, target, options)
+}

@@ -1,0 +1,52 @@
+import type { Stack } from '../../api/engine/stack-json.ts'
+import type { RolloutOutcome } from '../../api/engine/swarm-json.ts'
+import { NOTED_MESSAGE } from '../../api/swarm/stack.ts'
+import { ShoalError } from '../../base/errors.ts'
+import type { CliContext } from '../cli-context.ts'
+import { pathOf } from './stack-services.ts'
+
+export type Revision = Stack['Revisions'][number]
+
+/** Identifies this client, which `stack history` shows for each revision. */
+export const CLIENT_HEADERS = { 'user-agent': 'shoal' }
+
+/** Newest first; none for a new stack. */
+export async function readRevisions(context: CliContext, stack: string): Promise<readonly Revision[]> {
+  try {
+    return (await context.api().get<Stack>(pathOf(stack))).Revisions
+  } catch (error) {
+    if (error instanceof ShoalError && error.kind === 'not-found') return []
+    throw error
+  }
+}
+
+export interface RevisionState {
+  /** Undefined while some managers are too old to store it. */
+  readonly outcome: RolloutOutcome | undefined
+  readonly createdAt: string
+  /** A client has deployed a newer revision. */
+  readonly isOutdated: boolean
+}
+
+/**
+ * @param createdAt from an earlier call, which tells the revision from that of a stack that was deployed anew
+ * @throws ShoalError `stack-changed` if the revision was replaced before it had ended
+ */
+export async function readOutcome(
+  context: CliContext,
+  stack: string,
+  number: number,
+  createdAt?: string,
+): Promise<RevisionState> {
+  const revisions = await readRevisions(context, stack)
+  const own = revisions.find(each => each.Number === number && each.CreatedAt === (createdAt ?? each.CreatedAt))
+  const newer = revisions.find(each => each.Number > number && each.Message !== NOTED_MESSAGE)
+  const outcome = own?.Outcome
+  if (own !== undefined && (outcome === undefined ? newer === undefined : outcome.State !== 'superseded'))
+    return { outcome, createdAt: own.CreatedAt, isOutdated: newer !== undefined }
+  const what =
+    newer === undefined
+      ? `this deployment (revision ${number}) has ended, because ${outcome?.Reason ?? 'its stack was removed'}`
+      : `revision ${newer.Number} of the stack ${stack} has replaced this deployment (revision ${number})`
+  throw new ShoalError('conflict', 'stack-changed', `${what}; see shoal stack history ${stack}`)
+}
