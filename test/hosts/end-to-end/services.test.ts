@@ -570,7 +570,7 @@ test('stack deploy fails when a service is rolled back or removed meanwhile, and
       undefined,
   )
   await lab.ok(1, 'service', 'rm', 'watched_web')
-  assert.match(await removed, /^1 [^]*watched_web .* it was removed meanwhile/)
+  assert.match(await removed, /^1 [^]*the service watched_web was removed/)
   await lab.ok(1, 'stack', 'rm', 'watched')
 })
 

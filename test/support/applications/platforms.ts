@@ -24,10 +24,8 @@ export interface Platform {
   reboot(host: number): Promise<void>
 }
 
-/** A manager with the HTTP ingress and two workers. The manager gets no tasks, so clients can always reach it. */
-export async function startCluster(name: string, images: readonly ImageName[]): Promise<Platform> {
-  const lab = await Lab.up(name, 3, { images: false })
-  const platform: Platform = {
+export function clusterPlatform(lab: Lab): Platform {
+  return {
     lab,
     isShoal: true,
     program: resolve('deploy/bin/shoal'),
@@ -39,6 +37,12 @@ export async function startCluster(name: string, images: readonly ImageName[]): 
       await lab.start(host)
     },
   }
+}
+
+/** A manager with the HTTP ingress and two workers. The manager gets no tasks, so clients can always reach it. */
+export async function startCluster(name: string, images: readonly ImageName[]): Promise<Platform> {
+  const lab = await Lab.up(name, 3, { images: false })
+  const platform = clusterPlatform(lab)
   return prepared(platform, async () => {
     await loadImages(platform, [1, 2, 3], images)
     await lab.form(3, 1)
@@ -74,7 +78,11 @@ export async function startCompose(name: string, images: readonly ImageName[]): 
   })
 }
 
-async function loadImages(platform: Platform, hosts: readonly number[], images: readonly ImageName[]): Promise<void> {
+export async function loadImages(
+  platform: Platform,
+  hosts: readonly number[],
+  images: readonly ImageName[],
+): Promise<void> {
   for (const image of images) {
     const archive = await imageArchive(image)
     await Promise.all(hosts.map(async host => platform.docker(host, 'load', '-i', archive)))

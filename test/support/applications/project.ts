@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict'
+import { spawn, type ChildProcess } from 'node:child_process'
 import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { run } from '../lab.ts'
@@ -81,12 +82,14 @@ export class Project {
 
   /** Runs `shoal` or `docker` in the folder, on a computer beside the hosts. */
   async run(...args: readonly string[]): Promise<Ended> {
-    const { lab, program } = this.platform
-    const settings = [`PATH=${process.env['PATH']}`, `HOME=${lab.folder}`, `DOCKER_HOST=unix://${lab.socket(1)}`]
-    const command = ['netns', 'exec', `${lab.name}-lan`, 'env', '-iC', this.#folder, ...settings, program, ...args]
-    const { status, stdout, stderr } = await run('ip', command, { timeoutMs: COMMAND_MS })
+    const { status, stdout, stderr } = await run('ip', this.#command(args), { timeoutMs: COMMAND_MS })
     if (process.env['DRAFT']) console.log(`$ ${args.join(' ')}\n${stdout}${stderr}`)
     return { status, said: stdout + stderr }
+  }
+
+  /** Starts a command that the caller kills. */
+  start(...args: readonly string[]): ChildProcess {
+    return spawn('ip', this.#command(args), { stdio: 'ignore', timeout: COMMAND_MS })
   }
 
   /** Returns what the command printed, which has to succeed. */
@@ -163,6 +166,12 @@ export class Project {
   /** Repeats `attempt` until it does not throw. */
   async waitFor(what: string, attempt: () => Promise<unknown>): Promise<void> {
     await eventually(what, WAIT_MS, async () => attempt().then(() => true), POLL_MS)
+  }
+
+  #command(args: readonly string[]): readonly string[] {
+    const { lab, program } = this.platform
+    const settings = [`PATH=${process.env['PATH']}`, `HOME=${lab.folder}`, `DOCKER_HOST=unix://${lab.socket(1)}`]
+    return ['netns', 'exec', `${lab.name}-lan`, 'env', '-iC', this.#folder, ...settings, program, ...args]
   }
 
   #read(file: string): string {

@@ -112,7 +112,8 @@ export const TEST_FOLDERS: readonly TestFolder[] = [
   }),
   row('long/applications', {
     covers: 'deploy/examples src/cli/up src/cli/commands/compose src/compose/project src/api/swarm/volume agent/exec',
-    tests: 'database:50 single-replica:150 shop:300 chat:150 wordpress:300 rabbitmq:330 under-compose:480',
+    tests: `database:50 lost-client:130 single-replica:150 shop:300 chat:150 wordpress:300 rabbitmq:330
+      under-compose:480`,
   }),
   row('long/builds', {
     covers: 'agent/build agent/dockerfile agent/engine/step agent/trees src/cli/build',
@@ -206,8 +207,8 @@ export const TEST_FOLDERS: readonly TestFolder[] = [
   }),
   row('long/services', {
     covers: 'manager manager/troubles agent/* agent/exec src/cli/service src/daemon/troubles src/daemon/metrics',
-    tests: `early-pulls:65 placement:20 start-order:30 automation:40 safer-updates:170 guarantees:180 chaos:200
-      gpus:50 troubles:320 bad-versions:400`,
+    tests: `early-pulls:65 successors:60 placement:20 start-order:30 automation:40 safer-updates:170 guarantees:180
+      chaos:200 gpus:50 troubles:320 bad-versions:400`,
     related: 'long/compatibility/differential-services long/compatibility/differential-cluster',
   }),
   row('long/simulation', {
@@ -218,7 +219,8 @@ export const TEST_FOLDERS: readonly TestFolder[] = [
     covers: 'proto src/api manager/store manager/feature src/features/*',
     tests: `either-leader:60 one-host:60 mixed-cluster:120 rolling:150 team-access:25 log-search:30 pushed-images:30
       build-cache:40 ingress-log:40 volumes:40 compose-meaning:45 shared-layers:50 previews:55 cluster-data:60
-      networks:60 http-ingress:65 working-cluster:180 volume-history:185 host-resources:60 services-with-data:60`,
+      networks:60 http-ingress:65 working-cluster:180 volume-history:185 host-resources:60 rollouts:170
+      services-with-data:60`,
   }),
   row('machines', {
     covers: 'deploy src/machine src/cli/commands/machine',

@@ -246,23 +246,23 @@ test('constraints that let a service leave the node of its host path need consen
   assert.match(await sh(1, 'cd host && shoal up -d'), /host_db may leave node h1[^]*add --yes/)
 })
 
-test('a drain that stops a migration fails the deployment, and the next one runs it again', async () => {
+test('a drain lets a migration finish', async () => {
   const common = 'image: busybox, pull_policy: never, init: true, stop_grace_period: 1s'
   save({
     'drain/compose.yaml': `
       services:
         migrate:
-          { ${common}, command: "sh -c 'test -e /db/ran || { touch /db/ran; sleep 999; }'",
+          { ${common}, command: "sh -c 'touch /db/ran; sleep 10; touch /db/done'",
             volumes: ["${folder}/ran:/db"], deploy: { placement: { constraints: [node.hostname==h2] } } }
         web: { ${common}, command: sleep 999, depends_on: { migrate: { condition: service_completed_successfully } } }`,
     'ran/.keep': '',
   })
   const running = "shoal compose -p drain ps --format '{{.State}}' migrate | grep -q running && test -e ran/ran"
   const [said] = await Promise.all([
-    sh(1, 'cd drain && shoal up -q'),
-    sh(0, `until ${running}; do sleep 0.3; done; shoal node update --detach --availability drain h2`),
+    sh(0, 'cd drain && shoal up -q'),
+    sh(0, `until ${running}; do sleep 0.3; done; shoal node update -y --detach=false --availability drain h2`),
   ])
-  assert.match(said, /drain_migrate.*was stopped before it had finished/)
+  assert.match(said, /drain is up/)
+  await sh(0, 'test -e ran/done')
   await lab.ok(1, 'node', 'update', '--availability', 'active', 'h2')
-  assert.match(await sh(0, 'cd drain && shoal up -q'), /starts again[^]*drain is up/)
 })

@@ -33,7 +33,7 @@ test('stack deploy ends a crash loop with the last log lines, and removes a stac
   assert.equal(status, 1)
   assert.match(stderr, /service shop_web failed to start: task shop_web\.1 failed .*exit \(3\)/)
   assert.match(stderr, /no database/)
-  assert.match(stderr, /Removing the stack shop, which was not there before/)
+  assert.match(stderr, /has failed, and the stack was removed/)
   assert.equal(await namesOf('service'), '')
 })
 

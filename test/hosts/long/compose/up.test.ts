@@ -145,7 +145,7 @@ test('a job that has failed for a cause outside the folder is run again by the n
   const gated = developer.folder('gated', { 'compose.yaml': `services: { check: ${job} }\nvolumes: { gate: {} }` })
   assert.match(await gated.shoal(1, 'up'), /no earlier version that ran/)
   await lab.ok(1, 'run', '--rm', '-v', 'gated_gate:/data', 'busybox', 'touch', '/data/ready')
-  assert.match(await gated.shoal(0, 'up'), /Finishing revision 1[^]*gated is up \(revision 1\)/)
+  assert.match(await gated.shoal(0, 'up'), /Trying revision 1 again[^]*gated is up \(revision 2\)/)
 })
 
 test('a lone Dockerfile gets the port of EXPOSE, then a host name under HTTPS, which it keeps', async t => {

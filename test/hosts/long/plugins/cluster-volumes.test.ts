@@ -156,7 +156,7 @@ describe('cluster volumes', () => {
         '--mount type=cluster,src=simple,dst=/data busybox sleep 600',
     )
     await csi.tasksAre('simple', /^h1 Running\nh1 Running$/)
-    await csi.ok('service update --detach --constraint-add node.hostname==h2 simple')
+    await csi.ok('service update --detach --update-max-failure-ratio 1 --constraint-add node.hostname==h2 simple')
     await csi.tasksAre('simple', /volume simple needs the CSI plugin plain, which is missing on 1 node/)
     await csi.ok('service rm simple')
     assert.match(await shoal('volume create -d plain --topology-required zone=a zoned'), /knows no topologies/)

@@ -264,6 +264,10 @@ for (const [round, [what, interfere]] of Object.entries(INTERFERENCES).entries()
     for (const { cell, service } of rows) {
       const isPaused = table.actionOf(cell) === 'pause'
       assert.ok((table.fewest.get(cell.key) ?? 0) > 0, `${cell.key} has always had a good task`)
+      const isNearlyWhole = async (): Promise<true | undefined> =>
+        (await table.observe()).some(row => row.cell === cell && countGood(row.versions) >= replicasOf(service) - 1) ||
+        undefined
+      await eventually(`${cell.key} lacks at most one replica`, 60_000, isNearlyWhole)
       assert.deepEqual(
         [cell.key, stateOf(service), versionIn(service.Spec?.TaskTemplate) === 'good', replicasOf(service)],
         [

@@ -148,7 +148,9 @@ test('a drain moves services that share volumes together, and stops one that is 
   await cluster.create('pinned', ['pinned'], '--constraint', `node.hostname==h${from}`)
   await Promise.all([cluster.hostOf('two', from), cluster.hostOf('pinned', from)])
   for (const name of ['left', 'right']) writeFileSync(join(cluster.dataOf(from, name), 'file'), name)
-  const said = await cluster.refusal('node', 'update', '--availability', 'drain', '--detach=false', `h${from}`)
+  const drain = ['node', 'update', '--availability', 'drain', '--detach=false', `h${from}`]
+  assert.match(await cluster.refusal(...drain), /that would stop pinned;/)
+  const said = await cluster.refusal(...drain, '--yes')
   assert.match(said, /not empty: data of volume pinned .* cannot be moved: no other node can take it/)
   await Promise.all([cluster.hostOf('one', other(from)), cluster.hostOf('two', other(from))])
   for (const name of ['left', 'right']) assert.equal(read(other(from), name, 'file'), name)

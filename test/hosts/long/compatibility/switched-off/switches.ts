@@ -30,8 +30,8 @@ export const SWITCHES: readonly Switch[] = [
   off('A failed task is replaced', 'manager/orchestrator/restart-policy', 'shouldRestart', NEVER),
   off(
     'A global service runs on each host',
-    'manager/orchestrator/global-service',
-    'isOpen',
+    'manager/orchestrator/node-fitness',
+    'isNodeOpen',
     '(real, node) => node.description?.hostname !== "h3" && real(node)',
   ),
   off('An update replaces the tasks', 'manager/orchestrator/task-dirty', 'isTaskDirty', NEVER),
