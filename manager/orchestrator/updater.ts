@@ -1,5 +1,5 @@
 import { hasFailedUpdate, isRolling } from '../../src/api/swarm/checked-update.ts'
-import type { EffectiveUpdateConfig } from '../../src/api/swarm/defaults.ts'
+import { DEFAULT_UPDATE_MONITOR_MS, type EffectiveUpdateConfig } from '../../src/api/swarm/defaults.ts'
 import type { Service, Task } from '../../src/api/generated/objects.ts'
 import {
   hasEndedByItself,
@@ -152,8 +152,7 @@ function rollOn(plan: ServicePlan, split: readonly UpdateSlot[], rollout: Rollou
   ).length
   // Where the old task stops first, one step is enough to try the new version. The only replica has to make room.
   const isDisruptive = split.length > 1 && (config.order === 'stop-first' || own.some(excludesPredecessor))
-  // Elsewhere old tasks wait on standby for its proof, and their number is limited because they keep their memory.
-  const trialsMax = isDisruptive ? step : step + Math.max(2 * step, Math.ceil(split.length / 2))
+  const trialsMax = isDisruptive ? step : step + standbyMax(config, split.length)
   const outgoing = new Set(split.flatMap(({ clean, dirty }) => (clean.length > 0 ? dirty.map(({ id }) => id) : [])))
   let started = 0
   for (const slot of pending.toSorted((a, b) => valueOf(plan, a) - valueOf(plan, b))) {
@@ -185,6 +184,14 @@ function rollOn(plan: ServicePlan, split: readonly UpdateSlot[], rollout: Rollou
   if (pending.length === 0) complete(plan, split, tolerated, config)
   else if (beforePause === 0 && split.every(({ clean, dirty }) => clean.length === 0 || dirty.length === 0))
     pauseAsAsked(plan, { own, slots: split.length, left: pending.length }, config)
+}
+
+/**
+ * How many old tasks may wait on standby until the new version has proved itself. They keep their memory, so their
+ * number is limited, except with the default monitor period, which is shorter than a task may take to stop anyway.
+ */
+function standbyMax({ monitorMs, parallelism }: EffectiveUpdateConfig, slots: number): number {
+  return monitorMs <= DEFAULT_UPDATE_MONITOR_MS ? slots : Math.max(2 * parallelism, Math.ceil(slots / 2))
 }
 
 /**
