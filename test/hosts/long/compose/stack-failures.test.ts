@@ -31,7 +31,7 @@ test('stack deploy ends a crash loop with the last log lines, and removes a stac
   const crash = `  web: { image: busybox, command: sh -c "echo no database; exit 3", ${QUICK} }\n`
   const { status, stderr } = await deploy(crash, '--rollback-on-failure')
   assert.equal(status, 1)
-  assert.match(stderr, /service shop_web failed to start: task shop_web\.1 failed .*exit \(3\)/)
+  assert.match(stderr, /service shop_web failed to start: task shop_web\.1 failed\b.*exit \(3\)/)
   assert.match(stderr, /no database/)
   assert.match(stderr, /has failed, and the stack was removed/)
   assert.equal(await namesOf('service'), '')

@@ -29,6 +29,12 @@ const mounting = (...names: readonly string[]): ServiceModel => ({
 const LAYOUTS = {
   shared: { migrate: {}, web: { ...mounting('media'), scale: 2 }, worker: {} },
   tied: { migrate: mounting('static'), web: mounting('media'), worker: mounting('static', 'media') },
+  // The first volume must not go to the node that the scheduler prefers.
+  constrained: {
+    migrate: mounting('static'),
+    web: { ...mounting('media'), deploy: { placement: { constraints: ['node.hostname!=h1'] } } },
+    worker: mounting('static', 'media'),
+  },
 }
 
 const UP = 'up of a Compose project'
@@ -125,7 +131,7 @@ function drawEdition(draft: Draft): Edition {
   const { dice } = draft
   const last = lastEdition(draft)
   return {
-    volumes: last === undefined ? dice.pick(['shared', 'tied', undefined] as const) : last.volumes,
+    volumes: last === undefined ? dice.pick(['shared', 'tied', 'constrained', undefined] as const) : last.volumes,
     version: draft.next(),
     migration: dice.pick(['exits-2s', 'exits-2s', 'exits-20s', 'crashes-2s'] as const),
     web: dice.chance(0.2) ? 'crashes-2s' : 'app',

@@ -1,5 +1,6 @@
 import { make } from '../../../../src/api/codec/codec.ts'
 import { messageOf, ShoalError } from '../../../../src/base/errors.ts'
+import { isExcused } from '../excuses.ts'
 import type { Observer } from '../feature.ts'
 import type { Host } from '../host.ts'
 import type { World } from '../world.ts'
@@ -44,7 +45,7 @@ export class DurabilityObserver implements Observer {
     const expected = [...this.#acknowledged]
     const { signal } = new AbortController()
     const configs = await this.#world.control(host).list('config', {}, signal)
-    if (this.#world.staleness.ofMs(signal) > 0) return
+    if (isExcused({ 'A manager without a leader serves stale reads': this.#world.staleness.ofMs(signal) > 0 })) return
     const missing = expected.find(name => configs.every(({ spec }) => spec?.annotations?.name !== name))
     if (missing !== undefined) this.#world.violate('AcknowledgedLasts', `${host.name} does not list ${missing}`)
   }

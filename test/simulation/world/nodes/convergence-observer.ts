@@ -15,6 +15,7 @@ import type { Commit, Observer } from '../feature.ts'
 import {
   alwaysRestarts,
   describeTasks,
+  healthyContainers,
   imageOf,
   isOnPausedNode,
   isServer,
@@ -42,11 +43,11 @@ export class ConvergenceObserver implements Observer {
 
   onCommit({ changes }: Commit): void {
     const what = changes.map(({ kind, action }) => `${action} ${kind}`).join()
-    // A volume outlives its services, and so does the schedule of its backups.
     const isSchedule = changes.every(
       ({ kind, object, old }) => kind === 'volume' && object.backups?.nextAtMs !== old?.backups?.nextAtMs,
     )
-    if (!isSchedule) this.#lastWrite = { atMs: this.#world.nowMs, what }
+    if (!isExcused({ 'Volumes and their backup schedules stay': isSchedule }))
+      this.#lastWrite = { atMs: this.#world.nowMs, what }
     this.#writtenAtMs.push(this.#world.nowMs)
     if (this.#world.nowMs - (this.#writtenAtMs.at(-COMMITS_MAX) ?? -Infinity) < QUIET_MS)
       this.#world.violate('Converges', `the cluster writes without a pause: ${what}`)
@@ -65,8 +66,14 @@ export class ConvergenceObserver implements Observer {
     }
     for (const { id, revisions } of view.list('stack')) {
       const { outcome, onFailure } = revisions.at(-1) ?? {}
-      const isPaused = stackObjects(view, id).services.some(({ updateStatus }) => updateStatus?.pausedByUser)
-      if (outcome?.state === 'running' ? !isPaused : onFailure !== undefined) return `the revision of ${id} is open`
+      const { services } = stackObjects(view, id)
+      const isEndless = (job: Service): boolean =>
+        job.jobStatus !== undefined && isGoodImage(imageOf(job.spec)) && healthyContainers(this.#world, job).length > 0
+      const mayRun = isExcused({
+        'while it is paused on request': services.some(({ updateStatus }) => updateStatus?.pausedByUser),
+        'while its migration or job runs': services.some(isEndless),
+      })
+      if (outcome?.state === 'running' ? !mayRun : onFailure !== undefined) return `the revision of ${id} is open`
     }
     const stray = this.#world.containers.find(({ isRunning, task, image }) => {
       const known = view.get('task', task.id)
@@ -92,7 +99,6 @@ export class ConvergenceObserver implements Observer {
   leftover(): string | undefined {
     const { view, hosts, nowMs } = this.#world
     for (const kind of ['service', 'task', 'secret', 'config', 'stack'] as const) {
-      // Ordered certificates and their account stay, for a service that comes back.
       const left = view.list(kind).find(object => !(kind === 'secret' && isOrdered(object as Secret)))
       if (left !== undefined) return `the store has a ${kind}: ${JSON.stringify(left)}`
     }
@@ -162,5 +168,8 @@ function mayWait(view: StoreView, service: Service, task: Task): boolean {
 }
 
 function isOrdered(secret: Secret): boolean {
-  return secret.certificate !== undefined || nameOf(secret) === 'shoal.acme-account'
+  return isExcused({
+    'Ordered certificates stay for a service that returns':
+      secret.certificate !== undefined || nameOf(secret) === 'shoal.acme-account',
+  })
 }

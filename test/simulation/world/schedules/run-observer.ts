@@ -1,6 +1,7 @@
 import { jobSizeOf } from '../../../../src/api/swarm/defaults.ts'
 import type { Service } from '../../../../src/api/generated/objects.ts'
 import { isTaskDesired, isTaskLive, stateOf } from '../../../../src/api/swarm/task-state.ts'
+import { isExcused } from '../excuses.ts'
 import type { Commit, Observer } from '../feature.ts'
 import { behaviourOf } from '../behaviour.ts'
 import { describeTasks, imageOf, nameOf } from '../services.ts'
@@ -26,8 +27,8 @@ export class RunObserver implements Observer {
       if (change.kind !== 'task' || stateOf(change.object) !== 'complete') continue
       const { id, serviceId, jobIteration, desiredState } = change.object
       const service = view.get('service', serviceId)
-      // A task that was given up with its node may complete all the same, and does not count.
-      if (service?.spec?.replicatedJob === undefined || desiredState !== 'complete') continue
+      if (service?.spec?.replicatedJob === undefined) continue
+      if (isExcused({ 'A job whose node is lost restarts elsewhere': desiredState !== 'complete' })) continue
       if (jobIteration !== service.jobStatus?.iteration) continue
       const key = `${serviceId}/${jobIteration}`
       const tasks = (this.#completed.get(key) ?? new Set()).add(id)
@@ -60,7 +61,10 @@ export class RunObserver implements Observer {
     for (const service of this.#world.view.list('service')) {
       const { schedule, spec } = service
       if (spec?.annotations?.labels['swarm.cronjob.enable'] === undefined) continue
-      if (nowMs - (schedule?.lastRunMs ?? 0) > MINUTE_MS + 1000 && schedule?.message.startsWith('skipped') !== true)
+      if (
+        nowMs - (schedule?.lastRunMs ?? 0) > MINUTE_MS + 1000 &&
+        !isExcused({ 'A run is also [skipped]': schedule?.message.startsWith('skipped') })
+      )
         this.#world.violate('RunsOnce', `${nameOf(service)} has missed its run of this minute: ${schedule?.message}`)
     }
   }

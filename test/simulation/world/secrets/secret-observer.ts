@@ -4,6 +4,7 @@ import type { StoreView } from '../../../../manager/store/object-store.ts'
 import type { Secret } from '../../../../src/api/generated/objects.ts'
 import type { TaskSpec } from '../../../../src/api/generated/specs.ts'
 import { hasStopped, isTaskDesired } from '../../../../src/api/swarm/task-state.ts'
+import { isExcused } from '../excuses.ts'
 import type { Commit, Observer } from '../feature.ts'
 import type { Host } from '../host.ts'
 import { nameOf } from '../services.ts'
@@ -45,9 +46,11 @@ export class SecretObserver implements Observer {
   }
 }
 
-/** The nodes of the HTTP ingress get the certificates and passwords of all routes. */
 function isOfIngress(secret: Secret): boolean {
-  return secret.certificate !== undefined || /_(tls|users)\b/.test(nameOf(secret))
+  return isExcused({
+    'HTTP ingress nodes receive the certificates and password files of all routes':
+      secret.certificate !== undefined || /_(tls|users)\b/.test(nameOf(secret)),
+  })
 }
 
 /** A plugin's value for one task has the task's id after that of its secret. */
@@ -57,8 +60,10 @@ function storedId(id: string): string {
 
 function* usersOf(view: StoreView, kind: BlobKind, blob: Blob): Iterable<string> {
   const uses = (spec: TaskSpec | undefined): boolean => blobIdsOf(spec, kind).includes(blob.id)
-  // A person who removes the newest version takes the earlier ones along, and gives up what still uses them.
-  const isCleanup = view.findByName(kind, blob.earlierVersionOf) !== undefined
+  const isCleanup = !isExcused({
+    'Removing a secret by name removes its earlier versions':
+      view.findByName(kind, blob.earlierVersionOf) === undefined,
+  })
   for (const service of view.list('service')) {
     if (uses(service.spec?.task)) yield nameOf(service)
     if (isCleanup && uses(service.lastGood?.spec?.task)) yield `the rollback of ${nameOf(service)}`

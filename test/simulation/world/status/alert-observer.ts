@@ -10,6 +10,7 @@ import type { Trouble } from '../../../../src/api/generated/troubles.ts'
 import { FOLLOWED_STACK } from '../../../../src/features/git-sync/manager/records.ts'
 import type { ManagerIo } from '../../../../src/features/manager.ts'
 import { behaviourOf, isGoodImage } from '../behaviour.ts'
+import { isExcused } from '../excuses.ts'
 import type { Commit, Observer } from '../feature.ts'
 import {
   alwaysRestarts,
@@ -42,6 +43,8 @@ export class AlertObserver implements Observer {
   #outages = 0
   /** Whether anything has happened that is more than routine. */
   #hadCause = false
+  /** The services that were given a version which may raise an alert about them, or about those that wait for them. */
+  readonly #suspects = new Map<string, Service>()
 
   constructor(world: World, downForMs: (service: Service) => number) {
     this.#world = world
@@ -80,7 +83,8 @@ export class AlertObserver implements Observer {
       // A rollback or a removal by hand fails the sync that is waiting for the service.
       const isUndone = kind === 'service' && (action === 'remove' || object.updateStatus?.state === 'rollback-started')
       if (isUndone && FOLLOWED_STACK.get(view, stackOf(object.spec?.annotations) ?? '')) this.#hadCause = true
-      if (kind === 'service' && action !== 'remove' && !isRoutineChange(view, object)) this.#hadCause = true
+      if (kind === 'service' && action !== 'remove' && !isRoutineChange(view, object))
+        this.#suspects.set(object.id, object)
       if (kind === 'task' && !isRoutine(object)) this.#hadCause = true
     }
   }
@@ -89,47 +93,56 @@ export class AlertObserver implements Observer {
     const { view } = this.#world
     for (const service of view.list('service').filter(isServer)) {
       const isTold = [...this.#open.values()].some(trouble => isAbout(trouble, service))
-      // A task that is starting gets five minutes.
       const isStarting = view
         .tasksOfService(service.id)
         .some(task => isTaskDesired(task) && isTaskLive(task) && stateOf(task) === 'starting')
-      if (this.#downForMs(service) > ALERTED_MS && !isTold && !isStarting)
+      if (
+        this.#downForMs(service) > ALERTED_MS &&
+        !isTold &&
+        !isExcused({ 'A task that is starting gets five minutes': isStarting })
+      )
         this.#violate(`${nameOf(service)} is below its replicas, and no alert is open: ${describeTasks(view, service)}`)
     }
   }
 
-  /** The end of a trouble that has come back is told after ten minutes or more, so only the others must have ended. */
   leftover(): string | undefined {
     const isFirst = ({ id }: Trouble): boolean =>
-      !this.#flapping.has(id) && this.told.filter(each => each.id === id).length === 1
+      !isExcused({
+        'A problem that keeps coming back is resolved after ten minutes or more':
+          this.#flapping.has(id) || this.told.filter(each => each.id === id).length !== 1,
+      })
     const open = [...this.#open.values()].find(trouble => trouble.subject?.type === 'service' && isFirst(trouble))
     return open && `the alert "${open.title}" is not resolved`
   }
 
   #receive({ id, news }: AlertMessage): undefined {
-    // After a crash a message may come twice, with the same id.
-    if (this.#messageIds.has(id)) return
+    if (isExcused({ 'a message may arrive twice with the same ID': this.#messageIds.has(id) })) return
     this.#messageIds.add(id)
     for (const { change, trouble, isFlapping } of news) {
       if (trouble === undefined) continue
       this.#world.log(`  alert, ${change}: ${trouble.title}`)
       this.#world.count(`alert: ${change} ${trouble.kind}`)
-      if (!this.#hadCause && this.#world.isCalm()) this.#violate(`routine work has sent "${trouble.title}"`)
-      // Managers without a leader write by themselves, and each side of a partition may.
-      if (change === 'firing' && this.#open.has(trouble.id) && trouble.kind !== 'quorum-lost' && !this.#hadOutage())
+      if (!this.#hasCause(trouble) && this.#world.isCalm()) this.#violate(`routine work has sent "${trouble.title}"`)
+      const mayRepeat = isExcused({
+        'Both sides of a partition may report the lost quorum': trouble.kind === 'quorum-lost',
+        "A channel that was down gets only each problem's latest state": this.#world.mentions('channel outage'),
+      })
+      if (change === 'firing' && this.#open.has(trouble.id) && !mayRepeat)
         this.#violate(`"${trouble.title}" is sent twice`)
       if (change === 'resolved' && !this.#open.has(trouble.id) && this.#world.isCalm())
         this.#violate(`"${trouble.title}" is resolved, but was not open`)
       if (change === 'resolved') this.#open.delete(trouble.id)
-      else if (!trouble.isEvent) this.#open.set(trouble.id, trouble)
+      else if (!isExcused({ 'One-time events, such as a rollback, send no resolution': trouble.isEvent }))
+        this.#open.set(trouble.id, trouble)
       if (change === 'firing') this.told.push(trouble)
       if (isFlapping) this.#flapping.add(trouble.id)
     }
   }
 
-  /** A channel that is behind gets only the newest news of a trouble. */
-  #hadOutage(): boolean {
-    return this.#world.mentions('channel outage')
+  #hasCause(trouble: Trouble): boolean {
+    const explains = (service: Service): boolean =>
+      isAbout(trouble, service) || trouble.subject?.id === stackOf(service.spec?.annotations)
+    return this.#hadCause || [...this.#suspects.values()].some(explains)
   }
 
   #violate(message: string): void {

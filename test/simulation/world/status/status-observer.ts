@@ -158,7 +158,10 @@ function mayBeShort(view: StoreView, service: Service): boolean {
     .tasksOfService(service.id)
     .some(each => behaviourOf(taskImageOf(each)).kind === 'exits' && (each.spec?.restart?.condition ?? 'any') !== 'any')
   const waits = view.tasksOfService(service.id).some(each => each.waitsFor !== undefined && occupiesSlot(each))
-  return (hasExited && (!looksLikeServer || isAwaited)) || waits
+  return isExcused({
+    'nor is a service that has run to completion': hasExited && (!looksLikeServer || isAwaited),
+    'one that waits for another service half an hour': waits,
+  })
 }
 
 function titlesOf(troubles: readonly Trouble[]): string {

@@ -2,6 +2,7 @@ import type { StoreView } from '../../../../manager/store/object-store.ts'
 import type { Service } from '../../../../src/api/generated/objects.ts'
 import { isTaskHealthy } from '../../../../src/api/swarm/task-state.ts'
 import { cannotServe, isGoodImage } from '../behaviour.ts'
+import { isExcused } from '../excuses.ts'
 import type { Commit, Observer } from '../feature.ts'
 import { imageOf, nameOf, rolloutOf, taskImageOf } from '../services.ts'
 import { REPORT_MS, type World } from '../world.ts'
@@ -45,10 +46,12 @@ export class VerdictObserver implements Observer {
     if (old === undefined) this.#firstImages.set(service.id, image)
     else if (!this.#lastGood.has(service.id)) this.#judgeFirstImage(service)
     const isStackRollback = old !== undefined && service.restoredSpecVersion !== old.restoredSpecVersion
-    // A version without replicas starts nothing, unless the rollback has stopped the service for it.
-    const matters = [service, old].some(each => each?.spec?.replicated?.replicas !== 0)
-    const wasTried = this.#tried.has(`${service.id}/${image}`)
-    if (isStackRollback && matters && wasTried && this.#unproven.has(`${service.id}/${image}`))
+    const staysStopped = isExcused({
+      'A service without replicas may return to a version that never ran well':
+        service.spec?.replicated?.replicas === 0 &&
+        (old?.spec?.replicated?.replicas === 0 || !this.#tried.has(`${service.id}/${image}`)),
+    })
+    if (isStackRollback && !staysStopped && this.#unproven.has(`${service.id}/${image}`))
       this.#world.violate(
         'DeploysWhole',
         `the rollback of its stack returns ${nameOf(service)} to ${image}, which failed`,

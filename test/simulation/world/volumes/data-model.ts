@@ -2,6 +2,7 @@ import { nodeMeetsConstraints } from '../../../../src/api/swarm/constraint.ts'
 import type { Service, Task } from '../../../../src/api/generated/objects.ts'
 import { isTaskDesired, occupiesSlot } from '../../../../src/api/swarm/task-state.ts'
 import type { Container } from '../container.ts'
+import { isExcused } from '../excuses.ts'
 import type { Commit } from '../feature.ts'
 import { describeTasks, nameOf } from '../services.ts'
 import type { World } from '../world.ts'
@@ -99,7 +100,9 @@ export class DataModel {
   /** A volume has arrived on the node of a replica that no longer runs, whose own data is then set aside. */
   displace(name: string, lineage: Lineage): void {
     const { primary, slots } = this.#expected(name)
-    for (const [key, own] of slots) if (own === lineage && own !== primary) slots.delete(key)
+    for (const [key, own] of slots)
+      if (isExcused({ 'sets aside the volume of a replica that was scaled away': own === lineage && own !== primary }))
+        slots.delete(key)
   }
 
   /** Checks that scaling has kept the replica with the primary volumes; if several replicas have one, the oldest. */
@@ -160,12 +163,16 @@ export class DataModel {
     // Of the replicas' volumes with one name, a further service gets one that is in use, or that its constraints allow.
     const { view } = this.#world
     const record = view.volumesNamed(name).find(({ nodeId }) => nodeId === task.nodeId)
-    if (found !== undefined && record?.users.some(({ service }) => service !== task.serviceAnnotations?.name))
+    const isShared = record?.users.some(({ service }) => service !== task.serviceAnnotations?.name)
+    if (found !== undefined && isExcused({ 'Services that name the same volume share its data': isShared }))
       return undefined
     const home = view.get('node', view.volumesNamed(name).find(({ isSecondary }) => isSecondary !== true)?.nodeId ?? '')
     if (found !== undefined && home !== undefined && !nodeMeetsConstraints(task.spec?.placement?.constraints, home))
       return undefined
-    return this.#mayHaveOwn.get(task.id)?.includes(name) ? undefined : `although there is ${primary.title}`
+    const mayHaveOwn = isExcused({
+      'An additional replica may get [its own empty volume]': this.#mayHaveOwn.get(task.id)?.includes(name),
+    })
+    return mayHaveOwn ? undefined : `although there is ${primary.title}`
   }
 
   #whyOlder(name: string, found: Content): string | undefined {
@@ -175,7 +182,7 @@ export class DataModel {
 
   #mayContinueFromCopy(name: string, lineage: Lineage | undefined): boolean {
     const permits = lineage === undefined ? [] : this.permits.of(lineage).filter(({ allows }) => allows === 'older')
-    if (permits.length === 0) return false
+    if (!isExcused({ 'Continuing from a copy loses later writes': permits.length > 0 })) return false
     this.#world.count('volume: a container continues from a copy')
     if (permits.every(({ isAutomatic }) => isAutomatic)) this.failedOver.add(name)
     return true

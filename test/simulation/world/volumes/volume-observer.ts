@@ -3,6 +3,7 @@ import type { Volume } from '../../../../src/api/generated/objects.ts'
 import { settingsOf, volumeName } from '../../../../src/api/swarm/volume/volume-labels.ts'
 import { SimRepository } from '../backups/sim-repository.ts'
 import type { Container, ContainerEvent } from '../container.ts'
+import { isExcused } from '../excuses.ts'
 import type { Commit, Observer, TaskHooks } from '../feature.ts'
 import type { Daemon, Host } from '../host.ts'
 import { ALERTS } from '../status/feature.ts'
@@ -113,7 +114,11 @@ export class VolumeObserver implements Observer {
   }
 
   #checkWriters(container: Container, name: string, found: Content): void {
-    const isForced = this.model.permits.of(found.lineage).some(permit => permit.isForced === true)
+    const isForced = isExcused({
+      'A disconnected node keeps writing': this.model.permits
+        .of(found.lineage)
+        .some(permit => permit.isForced === true),
+    })
     for (const [other, contents] of this.#writers) {
       const isSplit = contents.some(each => each !== found && each.lineage === found.lineage && each.isNewest)
       const why = contents.includes(found)
