@@ -18,7 +18,7 @@ import { withoutKeys } from '../../../api/swarm/volume/transfer-keys.ts'
 import { FOLLOW_LABEL, settingsOf, volumeName } from '../../../api/swarm/volume/volume-labels.ts'
 import { isClosed, newestCopy, timeText, volumeState } from '../../../api/swarm/volume/volume-state.ts'
 import type { NodeInventories } from './node-inventories.ts'
-import { prospectiveTasksOf, unboundTaskOn } from './volume-group.ts'
+import { prospectiveTasksOf, unboundTaskOn } from '../../../../manager/store/volume-group.ts'
 
 interface ListContext {
   readonly nowMs: number

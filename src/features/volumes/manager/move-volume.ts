@@ -13,7 +13,7 @@ import { chooseCopy, failoverWrites, whyMayStillBeWritten } from './failover.ts'
 import { findNode, findOrRegisterVolume } from './find-volume.ts'
 import { whyCannotSend } from './reconcile-transfers.ts'
 import { beginMove, failMove, newTransfer, type NewTransferDeps } from './transfers.ts'
-import { groupOf, isOrphanedSecondary, sameNameVolumeOn, unboundTaskOn, type VolumeGroup } from './volume-group.ts'
+import { groupOf, isOrphanedSecondary, sameNameVolumeOn, unboundTaskOn, type VolumeGroup } from '../../../../manager/store/volume-group.ts'
 
 export interface VolumeRequestContext extends NewTransferDeps {
   readonly inventories: VolumeInventories

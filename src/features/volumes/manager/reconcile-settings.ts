@@ -20,7 +20,7 @@ import {
   storedVolumeSettings,
   volumeName,
 } from '../../../api/swarm/volume/volume-labels.ts'
-import { liveTasksOf, prospectiveTaskOfSlot, type VolumeGroup } from './volume-group.ts'
+import { liveTasksOf, prospectiveTaskOfSlot, type VolumeGroup } from '../../../../manager/store/volume-group.ts'
 
 /**
  * Applies label changes to tasks already on the node: binds a task whose volumes became sticky, and releases a task

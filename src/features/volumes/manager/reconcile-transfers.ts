@@ -7,7 +7,7 @@ import { settingsOf } from '../../../api/swarm/volume/volume-labels.ts'
 import { copiesOfWholeGroup } from './failover.ts'
 import { isUnavailable } from './needed-data.ts'
 import { beginMove, failCopy, failMove, newTransfer, retryAtMs } from './transfers.ts'
-import { liveTasksOf, prospectiveTasksOf, type VolumeGroup } from './volume-group.ts'
+import { liveTasksOf, prospectiveTasksOf, type VolumeGroup } from '../../../../manager/store/volume-group.ts'
 import type { VolumeReconcilePlan } from './volume-plan.ts'
 
 /** Maximum time that a move may keep tasks stopped. The service is down during the final sync, which might hang. */

@@ -15,7 +15,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, describe, test } from 'node:test'
 import { findBackups, findSnapshots } from '../../../../src/features/volumes/node/backup/backup-tags.ts'
-import { Restic, type ResticDeps } from '../../../../src/features/volumes/node/backup/restic.ts'
+import { Restic, type ResticDeps } from '../../../../src/daemon/restic/restic.ts'
 import { restoreBackup } from '../../../../src/features/volumes/node/backup/repository.ts'
 import {
   saveBackup,

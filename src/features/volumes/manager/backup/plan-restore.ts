@@ -11,7 +11,7 @@ import { TargetSelector } from '../choose-target.ts'
 import { fencedAtMs } from '../failover.ts'
 import { findNode, lookUpVolume } from '../find-volume.ts'
 import type { VolumeRequestContext } from '../move-volume.ts'
-import { groupOf, liveTasksOf } from '../volume-group.ts'
+import { groupOf, liveTasksOf } from '../../../../../manager/store/volume-group.ts'
 
 interface RestoreTarget {
   /**

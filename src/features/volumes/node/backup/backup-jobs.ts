@@ -17,7 +17,7 @@ import { sha256Hex } from '../../../../system/sha256.ts'
 import type { FindJobs, VolumeRecordWaiter, TakeSnapshot, StagingFolders, VolumeJob } from '../job-runner.ts'
 import { containersMounting, type VolumeHost, type MountingContainer } from '../volume-host.ts'
 import type { OpenRepository } from './repository.ts'
-import { resticFailedError } from './restic-errors.ts'
+import { resticFailedError } from '../../../../daemon/restic/restic-errors.ts'
 import type { BackupSource } from './save-backup.ts'
 
 /** Maximum number of backups in a listing, so that it fits into one RPC message. The newest are returned. */

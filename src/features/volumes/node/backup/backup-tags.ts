@@ -1,6 +1,6 @@
 import type { Backup } from '../../../../api/generated/backups.ts'
 import type { ReplicaHostname } from '../../../../api/generated/objects.ts'
-import type { Restic } from './restic.ts'
+import type { Restic } from '../../../../daemon/restic/restic.ts'
 
 /**
  * Tag of a valid backup. restic also saves snapshots with missing files, so a backup counts only once this tag has

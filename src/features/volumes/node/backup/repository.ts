@@ -6,7 +6,7 @@ import { parseBackupSettings } from '../../../../api/swarm/volume/backup-setting
 import { ShoalError } from '../../../../base/errors.ts'
 import type { VolumeHost } from '../volume-host.ts'
 import { findBackups } from './backup-tags.ts'
-import { Restic, RESTIC_TIMEOUTS, SPARSE_LIST_FILE_NAME } from './restic.ts'
+import { Restic, RESTIC_TIMEOUTS, SPARSE_LIST_FILE_NAME } from '../../../../daemon/restic/restic.ts'
 import { saveBackup, type SaveBackupRequest, type SavedBackup } from './save-backup.ts'
 import { punchHoles, type SparseFileKernel } from './sparse-files.ts'
 

@@ -10,8 +10,8 @@ import {
   leftoverSnapshots,
   tagsOf,
 } from './backup-tags.ts'
-import { resticFailedError } from './restic-errors.ts'
-import { SPARSE_LIST_FILE_NAME, type Restic } from './restic.ts'
+import { resticFailedError } from '../../../../daemon/restic/restic-errors.ts'
+import { SPARSE_LIST_FILE_NAME, type Restic } from '../../../../daemon/restic/restic.ts'
 import { scanSparseFiles } from './sparse-files.ts'
 
 const LOCK_RETRY_MS = 3_000

@@ -1,7 +1,7 @@
 import { constants } from 'node:fs'
 import { lstat, open, realpath } from 'node:fs/promises'
 import type { Kernel, KernelProcesses } from '../../../../../agent/kernel/kernel.ts'
-import { resticFailedError } from './restic-errors.ts'
+import { resticFailedError } from '../../../../daemon/restic/restic-errors.ts'
 
 /** Maximum size of the list of sparse files. Files that do not fit in the list are restored without holes. */
 const LIST_BYTES_MAX = 8 * 2 ** 20

@@ -1,6 +1,6 @@
-import { howToInstall } from '../../../../../agent/kernel/host-programs.ts'
-import type { BackupSettings } from '../../../../api/swarm/volume/backup-settings.ts'
-import { ShoalError } from '../../../../base/errors.ts'
+import { howToInstall } from '../../../agent/kernel/host-programs.ts'
+import type { BackupSettings } from '../../api/swarm/volume/backup-settings.ts'
+import { ShoalError } from '../../base/errors.ts'
 
 const DETAIL_LENGTH_MAX = 400
 const DISK_FULL = anyOfPatterns(

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { parseBackupSettings } from '../../../../api/swarm/volume/backup-settings.ts'
+import { parseBackupSettings } from '../../api/swarm/volume/backup-settings.ts'
 import { resticError } from './restic-errors.ts'
 
 // The error of restic 0.17.3 is in https://github.com/NethServer/dev/issues/7598

@@ -1,10 +1,10 @@
-import type { StoreView } from '../../../../manager/store/object-store.ts'
-import { activeSlots, isPrimary, volumesOfTask } from '../../../../manager/store/volume-records.ts'
-import { make } from '../../../api/codec/codec.ts'
-import type { Service, Task, Volume } from '../../../api/generated/objects.ts'
-import { networksOf } from '../../../api/swarm/defaults.ts'
-import { isTaskDesired, isTaskLive } from '../../../api/swarm/task-state.ts'
-import { volumeName } from '../../../api/swarm/volume/volume-labels.ts'
+import type { StoreView } from './object-store.ts'
+import { activeSlots, isPrimary, volumesOfTask } from './volume-records.ts'
+import { make } from '../../src/api/codec/codec.ts'
+import type { Service, Task, Volume } from '../../src/api/generated/objects.ts'
+import { networksOf } from '../../src/api/swarm/defaults.ts'
+import { isTaskDesired, isTaskLive } from '../../src/api/swarm/task-state.ts'
+import { volumeName } from '../../src/api/swarm/volume/volume-labels.ts'
 
 /** Volumes on one node that are moved and copied together, because tasks mount several of them. Never empty. */
 export type VolumeGroup = readonly [Volume, ...Volume[]]

@@ -1,10 +1,10 @@
 import { readFileSync } from 'node:fs'
 import { mkdir } from 'node:fs/promises'
 import { Readable } from 'node:stream'
-import { whyTooOld } from '../../../../../agent/kernel/host-programs.ts'
-import type { KernelProcesses } from '../../../../../agent/kernel/kernel.ts'
-import type { BackupSettings } from '../../../../api/swarm/volume/backup-settings.ts'
-import type { Clock, Timer } from '../../../../base/clock.ts'
+import { whyTooOld } from '../../../agent/kernel/host-programs.ts'
+import type { KernelProcesses } from '../../../agent/kernel/kernel.ts'
+import type { BackupSettings } from '../../api/swarm/volume/backup-settings.ts'
+import type { Clock, Timer } from '../../base/clock.ts'
 import { TEXT as PREPARE_SCRIPT } from './prepare-stage.sh.js'
 import {
   isPermanentFailure,
