@@ -5,6 +5,7 @@
 import type { ContainerInspectResponse } from '../../src/api/engine/engine-json.ts'
 import type { Task } from '../../src/api/generated/objects.ts'
 import { updateLabelsOf } from '../../src/api/swarm/labels/update-labels.ts'
+import { THROWAWAY_LABEL } from '../../src/api/swarm/stack.ts'
 import { isStatefulReplica } from '../../src/api/swarm/volume/data-mounts.ts'
 import type { Clock } from '../../src/base/clock.ts'
 import { serverIn } from '../engine/container/database-guard.ts'
@@ -45,11 +46,11 @@ function isDatabaseWithPort(task: Task, container: ContainerInspectResponse): bo
 
 /**
  * Waits until the container is ready or has ended. A failing health check ends the wait only in an update, which has a
- * version to return to, and only once the server is no longer at work.
+ * version to return to, or on a throwaway copy, and only once the server is no longer at work.
  */
 export async function awaitInitialization(start: Initialization, signal: AbortSignal): Promise<Verdict> {
   const { task, clock } = start
-  const isUpdate = task.restart?.byUpdate === true
+  const mayFail = task.restart?.byUpdate === true || THROWAWAY_LABEL in (task.serviceAnnotations?.labels ?? {})
   const beganMs = clock.monotonicMs()
   const listenLimitMs = task.restart === undefined ? Infinity : updateLabelsOf(task.serviceAnnotations).listenTimeoutMs
   let [sampledMs, busyMs] = [beganMs, beganMs]
@@ -71,8 +72,8 @@ export async function awaitInitialization(start: Initialization, signal: AbortSi
     sampledMs = nowMs
     if (hasWorked(before, sample, listens)) busyMs = nowMs
     // An import may wait for something else. The usual images open their port only after it.
-    const isInitializing = nowMs - busyMs < IDLE_MS || (!listens && (!isUpdate || serverIn(container) !== undefined))
-    if (!isInitializing && verdict === 'unhealthy' && isUpdate) return verdict
+    const isInitializing = nowMs - busyMs < IDLE_MS || (!listens && (!mayFail || serverIn(container) !== undefined))
+    if (!isInitializing && verdict === 'unhealthy' && mayFail) return verdict
     await start.report(isInitializing || (verdict === 'unhealthy' ? false : undefined), container)
   }
 }

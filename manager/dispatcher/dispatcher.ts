@@ -36,6 +36,7 @@ import { writeTaskStatuses } from './apply-task-statuses.ts'
 import { streamAssignments } from './assignment-stream.ts'
 import { BalancerWaits } from './balancer-waits.ts'
 import { concernsNode, shareTask } from './changed-tasks.ts'
+import { CloneGuard } from './clone-guard.ts'
 import { IncrementalTables } from './incremental-tables.ts'
 import { markDisconnected, markReconnected } from './mark-disconnected.ts'
 import { markDown } from './mark-down.ts'
@@ -114,6 +115,7 @@ export class Dispatcher implements AsyncDisposable {
   readonly #httpSecrets = new HttpSecrets()
   readonly #unknownNodes: UnknownNodes
   readonly #overload: Overload
+  readonly #clones: CloneGuard
   readonly #registrations: RegistrationPacer
   readonly #messageRounds: StoreRounds
   readonly #completeRounds: StoreRounds
@@ -143,6 +145,7 @@ export class Dispatcher implements AsyncDisposable {
       wake: nodeId => this.#sessions.get(nodeId)?.wake('assignments'),
     })
     this.#overload = new Overload(clock, () => this.#sessions.size)
+    this.#clones = new CloneGuard(components)
     this.#registrations = new RegistrationPacer(components)
     this.#messageRounds = new StoreRounds(components, MESSAGES_PER_ROUND_MAX)
     this.#completeRounds = new StoreRounds(components, TASKS_PER_ROUND_MAX)
@@ -286,10 +289,16 @@ export class Dispatcher implements AsyncDisposable {
     if (this.#registrations.isNeeded) await this.#queue(nodeId, context.signal)
     const known = this.#sessions.get(nodeId)
     const isResumed = known !== undefined && known.id === request.sessionId
-    if (!isResumed) this.#limiter.admit(nodeId, clock.monotonicMs())
     const facts = { description: request.description, addr: addressOf(context, this.#deps.localAddress) }
-    const session = isResumed ? known : new NodeSession(nodeId, createId(random))
     const periodMs = heartbeatPeriodMsOf(store.view().cluster())
+    const applicant = { addr: facts.addr, hostname: request.description?.hostname ?? '' }
+    const verdict = isResumed ? 'same' : this.#clones.judge(nodeId, applicant, known, periodMs)
+    if (verdict === 'clone') await this.#clones.refuse(nodeId, applicant, context.signal)
+    if (verdict === 'undecided')
+      throw new ShoalError('unavailable', 'node-connected', 'this node is still connected from another address')
+    if (!isResumed) this.#limiter.admit(nodeId, clock.monotonicMs())
+    const session = isResumed ? known : new NodeSession(nodeId, createId(random))
+    session.heardAtMs = clock.monotonicMs()
     // Before the write, which can wait long for a quorum: if the old session expired meanwhile, the node would be
     // declared down right after its registration.
     if (!isResumed) known?.end(new ShoalError('cancelled', 'stream-superseded', 'the node registered again'))
@@ -334,6 +343,7 @@ export class Dispatcher implements AsyncDisposable {
         'session-invalid',
         'session invalid: the node has registered again since',
       )
+    session.heardAtMs = this.#deps.clock.monotonicMs()
     this.#expectBeat(session, heartbeatPeriodMsOf(this.#deps.store.view().cluster()))
     return session
   }

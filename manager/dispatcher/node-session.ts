@@ -13,6 +13,7 @@ interface OpenStream {
   /** Ids of tasks, or EVERYTHING. */
   readonly changed: WorkQueue<string>
   readonly abort: AbortController
+  readonly caller: AbortSignal
 }
 
 /**
@@ -30,6 +31,8 @@ export class NodeSession {
   takesNetworkChanges = false
   /** Time of the last heartbeat since the agent registered. */
   beatAtMs: number | undefined
+  /** Time of the agent's last call of any kind. */
+  heardAtMs = 0
   /** The leadership has ended: the session stream sends `disconnect` and closes. */
   isDisconnecting = false
   readonly #streams = new Map<SessionStream, OpenStream>()
@@ -40,6 +43,11 @@ export class NodeSession {
   constructor(nodeId: string, id: string) {
     this.nodeId = nodeId
     this.id = id
+  }
+
+  /** Whether the agent still has its session stream open. */
+  get isConnected(): boolean {
+    return this.#streams.get('session')?.caller.aborted === false
   }
 
   /**
@@ -53,7 +61,7 @@ export class NodeSession {
     this.#streams
       .get(kind)
       ?.abort.abort(new ShoalError('cancelled', 'stream-superseded', `the agent opened another ${kind} stream`))
-    const stream = { changed: new WorkQueue<string>(), abort: new AbortController() }
+    const stream = { changed: new WorkQueue<string>(), abort: new AbortController(), caller }
     this.#streams.set(kind, stream)
     return { changed: stream.changed, signal: AbortSignal.any([stream.abort.signal, this.#end.signal, caller]) }
   }

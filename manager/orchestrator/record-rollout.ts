@@ -19,6 +19,7 @@ import {
   stateOf,
 } from '../../src/api/swarm/task-state.ts'
 import { dueToHttpErrors } from '../../src/api/swarm/update-messages.ts'
+import { unavailableVolumeIn } from '../../src/api/swarm/volume/volume-state.ts'
 import { isMeantToEnd } from '../start-order/condition.ts'
 import { isReconnecting } from '../store/reconnecting-nodes.ts'
 import { lacksRollout, rolloutOf } from '../store/rollout.ts'
@@ -116,7 +117,10 @@ function findFailure(plan: ServicePlan, open: readonly (readonly Task[])[], roll
   const job = isWaiting ? plan.order?.failedJob : undefined
   if (job !== undefined)
     return { reason: `it waits for ${nameOf(job)}, which has failed`, taskId: rolloutOf(job).taskId }
-  const unplaced = live.find(task => isUnplaced(task) && stateOf(task) === 'pending')
+  const unplaced = live.find(
+    task =>
+      isUnplaced(task) && stateOf(task) === 'pending' && !unavailableVolumeIn(task.status?.err ?? '').isInTransfer,
+  )
   if (unplaced === undefined || mayGetRoom(plan)) return undefined
   const isEarly = plan.waitsUntil(Math.max(changedAtMs(unplaced), rollout.startedAtMs) + NO_PLACE_MS)
   return isEarly ? undefined : blame(unplaced, `has ${unplaced.status?.err}`)

@@ -146,5 +146,5 @@ test('without a health check, the first new task has time for its first response
   await world.advance(2_000)
   assert.equal(fresh(), 1)
   await world.advance(2_000)
-  assert.equal(fresh(), 3)
+  assert.equal(fresh(), 4)
 })

@@ -5,7 +5,7 @@ import { volumeName } from '../../src/api/swarm/volume/volume-labels.ts'
 import { volumeState, whyUnavailable } from '../../src/api/swarm/volume/volume-state.ts'
 import type { StoreView } from '../store/object-store.ts'
 import type { VolumeInventories } from '../store/volume-inventories.ts'
-import { hostOfVolume } from '../store/volume-records.ts'
+import { hostOfVolume, withReachableCopies } from '../store/volume-records.ts'
 import { useCommand } from './choose-data.ts'
 
 const OFFERS_MAX = 2
@@ -38,7 +38,7 @@ export function unheardCopyHolder(view: StoreView, inventories: VolumeInventorie
 export function whyClosed(view: StoreView, inventories: VolumeInventories, volume: Volume): string | undefined {
   const name = volumeName(volume)
   const node = view.get('node', volume.nodeId)
-  const why = whyUnavailable(volume, node, view.volumesNamed(name).length > 1)
+  const why = whyUnavailable(withReachableCopies(view, volume), node, view.volumesNamed(name).length > 1)
   if (why !== undefined)
     return ['away', 'lost'].includes(volumeState(volume, node))
       ? [why, ...offers(view, inventories, volume)].join('; ')

@@ -1,4 +1,4 @@
-import { restartPolicyOf } from '../../src/api/swarm/defaults.ts'
+import { replicasOf, restartPolicyOf } from '../../src/api/swarm/defaults.ts'
 import type { Service, StackRevision } from '../../src/api/generated/objects.ts'
 import type { ServiceSpec } from '../../src/api/generated/specs.ts'
 import {
@@ -18,7 +18,7 @@ import { hasVersionOf } from '../control/revision-content.ts'
  * must not run on a newer schema. The next deployment gives them back.
  */
 export function withoutRerun(view: StoreView, revision: StackRevision, spec: ServiceSpec): ServiceSpec {
-  const { name = '', labels } = spec.annotations ?? {}
+  const { name = '' } = spec.annotations ?? {}
   const present = view.findByName('service', name)
   const replicas = spec.replicated?.replicas ?? 0
   const isOfCompose = [spec, present?.spec].some(each => isComposeService(each?.annotations))
@@ -26,9 +26,15 @@ export function withoutRerun(view: StoreView, revision: StackRevision, spec: Ser
   const isHeld = present?.spec?.annotations?.labels[HELD_REPLICAS_LABEL] !== undefined
   if (present !== undefined && !isHeld && hasVersionOf(view, revision, present)) return spec
   if (!isHeld && !isAwaited(revision, spec) && !hadFinished(view, revision, present)) return spec
+  return heldJob(spec)
+}
+
+/** A job of `shoal up` that does not run until its next deployment. */
+export function heldJob(spec: ServiceSpec): ServiceSpec {
+  const { name = '', labels } = spec.annotations ?? {}
   // A revision of an earlier version lacks the first label, without which others would wait for the job.
   const key = nameInStack(stackOf(spec.annotations) ?? '', name)
-  const held = { [COMPOSE_SERVICE_LABEL]: key, ...labels, [HELD_REPLICAS_LABEL]: String(replicas) }
+  const held = { [COMPOSE_SERVICE_LABEL]: key, ...labels, [HELD_REPLICAS_LABEL]: String(replicasOf(spec)) }
   return { ...spec, annotations: { name, labels: held }, replicated: { replicas: 0 } }
 }
 

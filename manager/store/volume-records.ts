@@ -62,3 +62,19 @@ export function hostOfVolume(view: Pick<StoreView, 'get'>, volume: Pick<Volume, 
 export function backupSecretName(view: StoreView, label: string, stack: string | undefined): string {
   return label !== '' && stack && view.findByName('secret', `${stack}_${label}`) ? `${stack}_${label}` : label
 }
+
+/** Whether this cluster is that incarnation, or was restored from it. */
+export function descendsFrom(view: StoreView, incarnation = 0): boolean {
+  return incarnation === 0 || view.cluster()?.incarnations.includes(incarnation) === true
+}
+
+/** Whether a node is down, removed, or has not been seen since the cluster was restored. */
+export function isNodeAway(node: Node | undefined): boolean {
+  const state = node?.status?.state ?? 'down'
+  return state === 'down' || (node?.hasUnknownVolumes === true && state !== 'ready')
+}
+
+/** For advice: a copy on a lost node is no way out. */
+export function withReachableCopies(view: StoreView, volume: Volume): Volume {
+  return { ...volume, copies: volume.copies.filter(({ nodeId }) => !isNodeAway(view.get('node', nodeId))) }
+}

@@ -8,6 +8,7 @@ import { timeText, volumeState, whyUnavailable } from '../../src/api/swarm/volum
 import { humanDuration } from '../../src/base/duration.ts'
 import { binarySize } from '../../src/base/human-size.ts'
 import type { SetAside, VolumeInventories } from '../store/volume-inventories.ts'
+import { withReachableCopies } from '../store/volume-records.ts'
 import { EVENT_MS, HOUR_MS, nodeSubject, SECOND_MS, type Finding, type Scene } from './finding.ts'
 import { isUsed, volumeSubject } from './volume-findings.ts'
 
@@ -33,7 +34,11 @@ export function dataFindings(
       ...expiringDataFindings(scene, volume, failover, kept),
     ]
   })
-  return [...ofVolumes, ...[...reports].flatMap(([nodeId, report]) => deletedDataFindings(scene, nodeId, report))]
+  return [
+    ...ofVolumes,
+    ...scene.view.list('volume').flatMap(volume => conflictFindings(scene, volume)),
+    ...[...reports].flatMap(([nodeId, report]) => deletedDataFindings(scene, nodeId, report)),
+  ]
 }
 
 /**
@@ -127,7 +132,7 @@ function lostVolumeFindings({ view }: Scene, volume: Volume): readonly Finding[]
   const node = view.get('node', volume.nodeId)
   if (volumeState(volume, node) !== 'lost' || !isUsed(view, volume)) return []
   const subject = volumeSubject(volume)
-  const why = whyUnavailable(volume, node, view.volumesNamed(subject.name).length > 1) ?? ''
+  const why = whyUnavailable(withReachableCopies(view, volume), node, view.volumesNamed(subject.name).length > 1) ?? ''
   return [
     {
       kind: 'volume-lost',
@@ -140,6 +145,27 @@ function lostVolumeFindings({ view }: Scene, volume: Volume): readonly Finding[]
       // The alert may be sent before these services have a trouble that this one explains.
       cause: `Used by ${someNames(volume.users.map(({ service }) => service))}: ${safeError(why)}`,
       remedy: `See "shoal volume status ${subject.name}". Bring the data back, or continue from a copy or a backup.`,
+    },
+  ]
+}
+
+function conflictFindings({ nowMs }: Scene, volume: Volume): readonly Finding[] {
+  const { conflict } = volume.history ?? {}
+  if (conflict === undefined || nowMs > conflict.atMs + EVENT_MS) return []
+  const subject = volumeSubject(volume)
+  return [
+    {
+      kind: 'volume-conflict',
+      key: `${volume.id}@${conflict.epoch}`,
+      subject,
+      sinceMs: conflict.atMs,
+      holdMs: 0,
+      isEvent: true,
+      title: `Node ${conflict.hostname} has joined with other data of volume ${subject.name}`,
+      cause:
+        `That data was written on the other side of a cluster restore. ` +
+        `Services keep the data on ${volume.hostname}.`,
+      remedy: `"shoal volume status ${subject.name}" lists the other data. Copy what you need within a week.`,
     },
   ]
 }

@@ -22,6 +22,8 @@ export interface Finding extends TroubleDraft {
   readonly graceMs?: number
   /** How long the problem stays listed after it was last detected, like `keep_firing_for` in Prometheus. */
   readonly holdMs?: number
+  /** Whether the grace period keeps running through gaps that are shorter than the hold time. */
+  readonly mayFlap?: boolean
   /** Ids of the problems that could be the cause. The first that exists is listed instead of this problem. */
   readonly causedBy?: readonly string[]
   /** Whether the problem is probably over. It then stays listed, but raises no new alert. */
@@ -44,6 +46,8 @@ export interface Scene {
 export interface ProblemHooks {
   /** The feature's own problems, for `shoal status`, the dashboard and alerts. */
   findProblems?(scene: Scene): readonly Finding[]
+  /** Says which data has no backup. That is no trouble, so it sends no alert. */
+  protectionNote?(view: StoreView): string | undefined
   /** Rewrites or drops the problems that the core and all features have found. */
   adjustProblems?(scene: Scene, findings: readonly Finding[], routes: ServiceRoutes): readonly Finding[]
 }

@@ -33,6 +33,8 @@ export function nodeFindings(
   return [
     ...nodes.flatMap(node => (node.status?.state === 'down' ? nodeDownFinding(scene, node, managers) : [])),
     ...managers.flatMap(manager => unreachableManagerFindings(scene, manager, managers)),
+    ...nodes.flatMap(node => cloneFindings(scene, node)),
+    ...unseenFindings(scene, nodes),
     ...nodes.flatMap(patchFindings),
     ...singleManager(scene, managers),
     ...up.flatMap(node => diskFindings(node, reports.get(node.id)?.disk)),
@@ -56,7 +58,8 @@ function nodeDownFinding({ view }: Scene, node: Node, managers: readonly Manager
   const tasks = view.tasksOfNode(node.id).filter(task => stateOf(task) === 'running').length
   const isMissed = managers.some(({ nodeId, isReachable }) => nodeId === node.id && !isReachable)
   const graceMs = isInMaintenance(node) ? MAINTENANCE_GRACE_MS : 15 * SECOND_MS
-  const remove = `${node.role === 'manager' ? `"shoal node demote ${name}", then ` : ''}"shoal node rm ${name}"`
+  const ref = view.list('node').some(other => other.id !== node.id && nodeName(other) === name) ? node.id : name
+  const remove = `${node.role === 'manager' ? `"shoal node demote ${ref}", then ` : ''}"shoal node rm ${ref}"`
   const volumes = view.list('volume').filter(({ nodeId, hasData }) => nodeId === node.id && hasData)
   const rescue =
     volumes.length === 0 ? '' : 'restore its volumes from copies or backups (see "shoal volume status"), then '
@@ -100,13 +103,54 @@ function unreachableManagerFindings(
       key: node.id,
       subject: nodeSubject(node),
       graceMs,
+      // A manager that keeps crashing answers for a few seconds after each start.
+      mayFlap: true,
+      holdMs: 20 * SECOND_MS,
       tellAfterMs: Math.max(graceMs, MINUTE_MS),
       isCritical: failureTolerance(managers) <= 0,
       causedBy: [troubleId('node-down', node.id), ...(isFull(node) ? [troubleId('disk-full', node.id)] : [])],
       title: `Manager ${name} is unreachable`,
       figure: quorumFigure(managers),
       cause: `Its daemon runs, but its manager does not answer the leader. ${quorumText(managers)}`,
-      remedy: `Run "shoal status" on ${name}, and check that the other managers reach its port 2377.`,
+      remedy:
+        `Run "shoal status" on ${name}, and check that the other managers reach its port 2377. ` +
+        'If its disk was reset to a snapshot, demote it and promote it again.',
+    },
+  ]
+}
+
+function cloneFindings({ nowMs }: Scene, node: Node): readonly Finding[] {
+  const { clone, status } = node
+  if (clone === undefined || nowMs > clone.atMs + 2 * MINUTE_MS) return []
+  return [
+    {
+      kind: 'node-cloned',
+      key: node.id,
+      subject: nodeSubject(node),
+      title: `A second host claims to be node ${nodeName(node)}`,
+      cause:
+        `The node is at ${status?.addr}. ` +
+        `The host ${clone.hostname} at ${clone.addr} has a copy of its disk, and is refused.`,
+      remedy: `Run "shoal swarm leave --force" on ${clone.addr}. It can then join as a new node.`,
+    },
+  ]
+}
+
+/** The tasks of these nodes still count as running, so nothing else would show that they are missing. */
+function unseenFindings({ view }: Scene, nodes: readonly Node[]): readonly Finding[] {
+  const unseen = nodes.filter(node => node.expectedUntilMs > 0 && node.status?.state === 'unknown')
+  if (unseen.length === 0) return []
+  return [
+    {
+      kind: 'restore-incomplete',
+      key: 'nodes',
+      subject: { type: 'cluster', id: view.cluster()?.id ?? '', name: '' },
+      holdMs: 0,
+      tellAfterMs: MAINTENANCE_GRACE_MS,
+      title: 'Some nodes have not been seen since the restore',
+      cause: `The tasks of ${someNames(unseen.map(nodeName))} count as running, but may not be.`,
+      remedy:
+        'Join them again. If they are lost: "shoal volume restore --force VOLUME", then "shoal node rm --force NODE".',
     },
   ]
 }

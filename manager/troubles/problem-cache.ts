@@ -76,7 +76,7 @@ export class ProblemCache implements TroubleSource {
         isCritical: true,
         tellAfterMs: MINUTE_MS,
         title: 'The cluster has no leader',
-        cause: `${reason} Containers keep running, but nothing is restarted, moved or changed.`,
+        cause: `${reason} Running containers are not stopped, but nothing is started, moved or changed.`,
         remedy:
           'Start the missing managers, or repair the network between them. If they are lost for good, ' +
           'run "shoal swarm recover" on one that is left: it names the manager with the newest log.',

@@ -85,8 +85,10 @@ export class ProblemDetector {
   count(view: StoreView, managers: readonly ManagerReachability[], leaderId: string): ClusterCounts {
     const [nodes, summaries, leader] = [view.list('node'), this.#summariesOf(view), view.get('node', leaderId)]
     const note = openPortsNote(view.cluster(), nodes)
+    const [backupNote] = this.#features.flatMap(feature => feature.protectionNote?.(view) ?? [])
     return {
       ...(note !== undefined && { note }),
+      ...(backupNote !== undefined && { backupNote }),
       nodes: nodes.length,
       readyNodes: nodes.filter(({ status }) => status?.state === 'ready').length,
       managers: managers.length,

@@ -68,7 +68,8 @@ export class ProblemTracker {
     const found = new Map(findings.map(finding => [troubleId(finding.kind, finding.key), finding]))
     this.#found = found
     const held = [...this.#entries].filter(
-      ([id, { isOpen, keptUntilMs }]) => isOpen && !found.has(id) && nowMs < keptUntilMs,
+      ([id, { isOpen, keptUntilMs, finding }]) =>
+        (isOpen || finding?.mayFlap === true) && !found.has(id) && nowMs < keptUntilMs,
     )
     // Causes come first, so a symptom sees the present state of its causes.
     const next = [...found].map(([id, finding]) => {

@@ -89,7 +89,7 @@ export const GROUPS: Readonly<Record<string, string>> = {
 const SECTIONS: Table['sections'] = {
   '': [
     ['Deploy and operate:', ['up', 'machine', 'status', 'service', 'stack', 'dashboard']],
-    ['Manage the cluster:', ['alert', 'ingress', 'secret', 'volume', 'node', 'swarm']],
+    ['Manage the cluster:', ['alert', 'backup', 'ingress', 'secret', 'volume', 'node', 'swarm']],
     ['Containers and images:', ['run', 'ps', 'logs', 'exec', 'stop', 'build', 'images']],
   ],
   container: [

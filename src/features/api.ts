@@ -1,6 +1,7 @@
 import { alertsApi } from './alerts/api.ts'
 import { accessApi } from './access/api/feature.ts'
 import type { DaemonFeature } from '../daemon/feature.ts'
+import { clusterBackupsApi } from './cluster-backups/api.ts'
 import { imageUpdatesApi } from './image-updates/api.ts'
 import { ingressApi } from './ingress/api/feature.ts'
 import { previewsApi } from './previews/api.ts'
@@ -20,6 +21,7 @@ export const API_FEATURES: readonly DaemonFeature[] = [
   warningOfDowngrade(alertsApi),
   warningOfDowngrade(gitSyncApi),
   warningOfDowngrade(previewsApi),
+  warningOfDowngrade(clusterBackupsApi),
   ingressApi,
   imageUpdatesApi,
   logRetentionApi,

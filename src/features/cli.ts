@@ -1,6 +1,7 @@
 import type { Entry } from '../cli/command/command.ts'
 import { ACCESS_ENTRIES } from './access/cli/entries.ts'
 import { ALERT_ENTRIES } from './alerts/cli/entries.ts'
+import { BACKUP_ENTRIES } from './cluster-backups/cli/entries.ts'
 import { GIT_SYNC_ENTRIES } from './git-sync/cli/entries.ts'
 import { IMAGE_UPDATE_ENTRIES } from './image-updates/cli/entries.ts'
 import { INGRESS_ENTRIES } from './ingress/cli/entries.ts'
@@ -13,6 +14,7 @@ import { VOLUME_DATA_ENTRIES } from './volumes/cli/entries.ts'
 export const FEATURE_COMMAND_ENTRIES: readonly Entry[] = [
   ...ACCESS_ENTRIES,
   ...ALERT_ENTRIES,
+  ...BACKUP_ENTRIES,
   ...GIT_SYNC_ENTRIES,
   ...IMAGE_UPDATE_ENTRIES,
   ...INGRESS_ENTRIES,
@@ -26,6 +28,7 @@ export const FEATURE_COMMAND_ENTRIES: readonly Entry[] = [
 export const FEATURE_GROUP_SUMMARIES: Readonly<Record<string, string>> = {
   ingress: 'Inspect the HTTP ingress: host names, certificates and logs',
   alert: 'Send alerts to chat, e-mail or webhooks',
+  backup: 'Back up the whole cluster, test the backups, and restore them',
   token: 'Manage tokens for CI jobs and other programs',
   trust: 'Let CI jobs deploy with their OIDC tokens, without a stored secret',
   sso: 'Set up single sign-on to the dashboard',

@@ -5,6 +5,7 @@ import { ACCESS } from './access/manager/feature.ts'
 import { lazySender } from './alerts/channels/lazy-sender.ts'
 import { alerts } from './alerts/manager/feature.ts'
 import type { SendAlert } from './alerts/manager/delivery.ts'
+import { clusterBackups } from './cluster-backups/manager/feature.ts'
 import type { ReadBlob } from './cluster-images/manager/blob-server.ts'
 import { DISK_CLEANUP } from './disk-cleanup/manager.ts'
 import type { ManagerFeature } from '../../manager/feature/feature.ts'
@@ -33,6 +34,7 @@ export function managerFeatures(io: ManagerIo = {}): readonly ManagerFeature[] {
   return [
     ACCESS,
     alerts(io.network === undefined ? io.sendAlert : lazySender(io.network, io.network.clock)),
+    clusterBackups(),
     DISK_CLEANUP,
     GIT_SYNC,
     ingress(io.certificateAuthority),

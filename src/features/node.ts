@@ -1,5 +1,6 @@
 import type { NodeFeature } from '../daemon/node-feature.ts'
 import { ACCESS_NODE } from './access/node/feature.ts'
+import { CLUSTER_BACKUPS_NODE } from './cluster-backups/node/feature.ts'
 import { CLUSTER_IMAGES_NODE } from './cluster-images/node/feature.ts'
 import { IMAGE_UPDATES_NODE } from './image-updates/node/feature.ts'
 import { GIT_SYNC_NODE } from './git-sync/node/feature.ts'
@@ -12,6 +13,7 @@ import { VOLUMES_NODE } from './volumes/node/volume-file-routes.ts'
 /** The features that work on each node. */
 export const NODE_FEATURES: readonly NodeFeature[] = [
   ACCESS_NODE,
+  CLUSTER_BACKUPS_NODE,
   CLUSTER_IMAGES_NODE,
   GIT_SYNC_NODE,
   IMAGE_UPDATES_NODE,

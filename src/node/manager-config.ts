@@ -30,6 +30,7 @@ export interface ClusterRestore {
   readonly file: string
   readonly passphrase: string
   readonly workerGraceMs: number
+  readonly isTrial?: boolean | undefined
   readonly availability: NodeAvailability
 }
 

@@ -32,6 +32,7 @@ const SERVICE_LABELS = [
   STACK_LABELS,
   VOLUME_LABELS,
   'shoal\\.(affinity|reaches|depends-on|rebalance|preview|decrypted|takes-routes-from|shared-with|up\\.host)',
+  'shoal\\.backup\\.(check|test)',
   'shoal\\.(http|update|cronjob)(\\..*)?',
   'swarm\\.cronjob\\..*',
   // Not `prometheus`, which the leader would fetch from its host's network.

@@ -53,6 +53,8 @@ export interface StickyVolumeJson {
   readonly Source?: string
   /** After a move or restore, until its node has put the data in place. Tasks wait for that. */
   readonly Installing?: boolean
+  /** It has moved, and its tasks do not run yet. */
+  readonly Restarting?: boolean
   /** What a user should know or do. */
   readonly Problem?: string
 }

@@ -29,6 +29,8 @@ export interface ClusterCountsJson {
   readonly Leader: string
   /** Advice about the cluster's settings, which is no trouble. */
   readonly Note?: string
+  /** Which data has no backup. */
+  readonly BackupNote?: string
 }
 
 export interface TroublesJson {

@@ -19,6 +19,8 @@ export interface Backup {
   readonly bytes: number
   readonly hasHoles: boolean
   readonly hostnames: readonly ReplicaHostname[]
+  /** absent: its cluster was never restored */
+  readonly incarnation?: number
 }
 
 /** An error from a node, with the fields of ShoalError. */
@@ -45,6 +47,7 @@ export interface ClaimBackupResponse {
   readonly services: readonly string[]
   readonly images: readonly string[]
   readonly expectsRepository: boolean
+  readonly incarnation?: number
 }
 
 /** Exactly one of progress, result and error is set. */

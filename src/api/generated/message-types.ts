@@ -160,6 +160,28 @@ import type {
 } from './ca.ts'
 import type { CallFailure, StreamedAnswer, StreamedAnswers, StreamedCall, StreamedCalls } from './calls.ts'
 import type {
+  BackupEntries,
+  BackupEntry,
+  BackupLines,
+  BackupManifest,
+  BackupOrder,
+  BackupOverview,
+  BackupOverviewRequest,
+  BackupPlan,
+  BackupResults,
+  BackupRun,
+  BackupRunRef,
+  EnableBackupsRequest,
+  ListBackupsRequest,
+  RepositoryAnswer,
+  RepositoryCall,
+  RepositoryCalls,
+  SavedImage,
+  SavedVolume,
+  StackProtection,
+  TestVolumes,
+} from './cluster-backups.ts'
+import type {
   ClusterMount,
   ClusterMounts,
   ClusterVolumeFailure,
@@ -398,6 +420,7 @@ import type {
   NetworkState,
   NextImages,
   Node,
+  NodeClone,
   NodeDescription,
   NodeEncryption,
   NodeLinks,
@@ -436,9 +459,11 @@ import type {
   VirtualIp,
   Volume,
   VolumeBackups,
+  VolumeConflict,
   VolumeCopy,
   VolumeFailover,
   VolumeFailure,
+  VolumeHistory,
   VolumeHook,
   VolumeSpec,
   VolumeTransfer,
@@ -614,9 +639,20 @@ export interface MessageTypes {
   readonly AwaitBalancersRequest: AwaitBalancersRequest
   readonly AwaitBalancersResponse: AwaitBalancersResponse
   readonly Backup: Backup
+  readonly BackupEntries: BackupEntries
+  readonly BackupEntry: BackupEntry
   readonly BackupError: BackupError
   readonly BackupJob: BackupJob
+  readonly BackupLines: BackupLines
+  readonly BackupManifest: BackupManifest
+  readonly BackupOrder: BackupOrder
+  readonly BackupOverview: BackupOverview
+  readonly BackupOverviewRequest: BackupOverviewRequest
+  readonly BackupPlan: BackupPlan
   readonly BackupResult: BackupResult
+  readonly BackupResults: BackupResults
+  readonly BackupRun: BackupRun
+  readonly BackupRunRef: BackupRunRef
   readonly BackupSearch: BackupSearch
   readonly BackupStatus: BackupStatus
   readonly BackupStatusRequest: BackupStatusRequest
@@ -747,6 +783,7 @@ export interface MessageTypes {
   readonly Driver: Driver
   readonly DropPushedImagesRequest: DropPushedImagesRequest
   readonly DropPushedImagesResponse: DropPushedImagesResponse
+  readonly EnableBackupsRequest: EnableBackupsRequest
   readonly EncryptionPeer: EncryptionPeer
   readonly EndOutageRequest: EndOutageRequest
   readonly EndOutageResponse: EndOutageResponse
@@ -839,6 +876,7 @@ export interface MessageTypes {
   readonly LeaveRaftResponse: LeaveRaftResponse
   readonly ListAlertsRequest: ListAlertsRequest
   readonly ListAlertsResponse: ListAlertsResponse
+  readonly ListBackupsRequest: ListBackupsRequest
   readonly ListBuildWorkersRequest: ListBuildWorkersRequest
   readonly ListBuildWorkersResponse: ListBuildWorkersResponse
   readonly ListFollowsResponse: ListFollowsResponse
@@ -903,6 +941,7 @@ export interface MessageTypes {
   readonly NewVolumes: NewVolumes
   readonly NextImages: NextImages
   readonly Node: Node
+  readonly NodeClone: NodeClone
   readonly NodeDescription: NodeDescription
   readonly NodeEncryption: NodeEncryption
   readonly NodeKey: NodeKey
@@ -998,6 +1037,9 @@ export interface MessageTypes {
   readonly ReportTransferResponse: ReportTransferResponse
   readonly ReportVolumeRequest: ReportVolumeRequest
   readonly ReportVolumeResponse: ReportVolumeResponse
+  readonly RepositoryAnswer: RepositoryAnswer
+  readonly RepositoryCall: RepositoryCall
+  readonly RepositoryCalls: RepositoryCalls
   readonly RepositoryRef: RepositoryRef
   readonly ReservePreviewRequest: ReservePreviewRequest
   readonly ResolveImageRequest: ResolveImageRequest
@@ -1019,6 +1061,8 @@ export interface MessageTypes {
   readonly RouteTimes: RouteTimes
   readonly RowsMessage: RowsMessage
   readonly SaveStateRequest: SaveStateRequest
+  readonly SavedImage: SavedImage
+  readonly SavedVolume: SavedVolume
   readonly ScheduleStatus: ScheduleStatus
   readonly Secret: Secret
   readonly SecretReference: SecretReference
@@ -1049,6 +1093,7 @@ export interface MessageTypes {
   readonly StackContent: StackContent
   readonly StackOrigin: StackOrigin
   readonly StackPlacement: StackPlacement
+  readonly StackProtection: StackProtection
   readonly StackRevision: StackRevision
   readonly StackSpec: StackSpec
   readonly StartBackupRequest: StartBackupRequest
@@ -1093,6 +1138,7 @@ export interface MessageTypes {
   readonly TaskUsage: TaskUsage
   readonly TaskUsages: TaskUsages
   readonly TaskVolumes: TaskVolumes
+  readonly TestVolumes: TestVolumes
   readonly ThrottleDevice: ThrottleDevice
   readonly TlsInfo: TlsInfo
   readonly TmpfsOptions: TmpfsOptions
@@ -1128,9 +1174,11 @@ export interface MessageTypes {
   readonly VolumeAssignment: VolumeAssignment
   readonly VolumeBackups: VolumeBackups
   readonly VolumeClaim: VolumeClaim
+  readonly VolumeConflict: VolumeConflict
   readonly VolumeCopy: VolumeCopy
   readonly VolumeFailover: VolumeFailover
   readonly VolumeFailure: VolumeFailure
+  readonly VolumeHistory: VolumeHistory
   readonly VolumeHook: VolumeHook
   readonly VolumeInventory: VolumeInventory
   readonly VolumeOptions: VolumeOptions

@@ -81,6 +81,20 @@ import type {
   UpdateTaskStatusResponse,
 } from './dispatcher.ts'
 import type {
+  BackupEntries,
+  BackupLines,
+  BackupOrder,
+  BackupOverview,
+  BackupOverviewRequest,
+  BackupRun,
+  BackupRunRef,
+  EnableBackupsRequest,
+  ListBackupsRequest,
+  RepositoryAnswer,
+  RepositoryCalls,
+  TestVolumes,
+} from './cluster-backups.ts'
+import type {
   BlobChunk,
   FindNodeAddressesRequest,
   FindNodeAddressesResponse,
@@ -359,6 +373,59 @@ export const CA_RPC = {
     'unary',
     'WithdrawRequest',
     'WithdrawResponse',
+  ),
+}
+
+export const CLUSTER_BACKUPS_RPC = {
+  enable: rpcMethod<EnableBackupsRequest, BackupLines>(
+    'shoal.v1.ClusterBackups/Enable',
+    'server-stream',
+    'EnableBackupsRequest',
+    'BackupLines',
+  ),
+  list: rpcMethod<ListBackupsRequest, BackupEntries>(
+    'shoal.v1.ClusterBackups/List',
+    'server-stream',
+    'ListBackupsRequest',
+    'BackupEntries',
+  ),
+  planRestore: rpcMethod<BackupOrder, BackupLines>(
+    'shoal.v1.ClusterBackups/PlanRestore',
+    'server-stream',
+    'BackupOrder',
+    'BackupLines',
+  ),
+  disable: rpcMethod<BackupOverviewRequest, BackupLines>(
+    'shoal.v1.ClusterBackups/Disable',
+    'unary',
+    'BackupOverviewRequest',
+    'BackupLines',
+  ),
+  overview: rpcMethod<BackupOverviewRequest, BackupOverview>(
+    'shoal.v1.ClusterBackups/Overview',
+    'unary',
+    'BackupOverviewRequest',
+    'BackupOverview',
+  ),
+  start: rpcMethod<BackupOrder, BackupRunRef>('shoal.v1.ClusterBackups/Start', 'unary', 'BackupOrder', 'BackupRunRef'),
+  getRun: rpcMethod<BackupRunRef, BackupRun>('shoal.v1.ClusterBackups/GetRun', 'unary', 'BackupRunRef', 'BackupRun'),
+  findLeftovers: rpcMethod<TestVolumes, TestVolumes>(
+    'shoal.v1.ClusterBackups/FindLeftovers',
+    'unary',
+    'TestVolumes',
+    'TestVolumes',
+  ),
+  watchCalls: rpcMethod<BackupOverviewRequest, RepositoryCalls>(
+    'shoal.v1.ClusterBackups/WatchCalls',
+    'server-stream',
+    'BackupOverviewRequest',
+    'RepositoryCalls',
+  ),
+  answer: rpcMethod<RepositoryAnswer, BackupLines>(
+    'shoal.v1.ClusterBackups/Answer',
+    'unary',
+    'RepositoryAnswer',
+    'BackupLines',
   ),
 }
 

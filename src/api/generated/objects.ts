@@ -167,6 +167,14 @@ export interface Node {
   readonly certificate?: IssuedCertificate
   /** it has not reported its volumes since the cluster was restored */
   readonly hasUnknownVolumes?: boolean
+  readonly clone?: NodeClone
+}
+
+/** A second host that has asked to register as a connected node. at_ms: about when it last did. */
+export interface NodeClone {
+  readonly addr: string
+  readonly hostname: string
+  readonly atMs: number
 }
 
 export type UpdateState =
@@ -775,11 +783,11 @@ export interface Volume {
   /** how this epoch began, and what was lost with it */
   readonly origin: string
   readonly epochAtMs: number
-  /** from the stop of its tasks to the commit of the last move */
+  /** from the stop of its tasks for the last move until they ran again */
   readonly pauseMs: number
   /** why its node cannot find the data; absent: it can */
   readonly missing?: string
-  /** when the present move began to stop the tasks */
+  /** when a move began to stop the tasks; 0 once they run again */
   readonly stoppedAtMs: number
   /** its node is drained: why the data cannot leave it */
   readonly stuck?: string
@@ -794,7 +802,25 @@ export interface Volume {
   /** the last one; absent: none */
   readonly failover?: VolumeFailover
   readonly hostnames: readonly ReplicaHostname[]
+  /** the newest checkpoint that its node has reported for this epoch */
+  readonly checkpointMs?: number
+  /** absent: it has met no other incarnation of its cluster */
+  readonly history?: VolumeHistory
   readonly backups?: VolumeBackups
+}
+
+/** shared_epoch: the last epoch that all incarnations agree on. next_epoch_min: where this one's epochs begin. */
+export interface VolumeHistory {
+  readonly sharedEpoch: number
+  readonly nextEpochMin: number
+  readonly conflict?: VolumeConflict
+}
+
+/** A node has turned up with data that another incarnation has written. */
+export interface VolumeConflict {
+  readonly atMs: number
+  readonly hostname: string
+  readonly epoch: number
 }
 
 /**
@@ -807,11 +833,22 @@ export interface RestoreOrder {
   readonly names: Readonly<Record<string, string>>
   /** from the backup */
   readonly hostnames: readonly ReplicaHostname[]
+  /** the download does not start the cutover, which waits for other volumes */
+  readonly isHeld?: boolean
+  /** the download of a held restore is complete */
+  readonly isStaged?: boolean
+  /** if the backup is gone, the newest one of the volume with this id will do */
+  readonly ofVolume?: string
+  /** it must leave a tenth of the disk free */
+  readonly isTest?: boolean
+  /** by volume id: the labels for a local volume that does not exist yet */
+  readonly annotations: Readonly<Record<string, Annotations>>
 }
 
 /**
  * Volumes that are backed up together carry the same job. secret: as in RestoreOrder. keep: as its label.
  * may_init: create the repository even if the last backup was stored at its place.
+ * pool: retention counts only the backups of one pool; absent for the main one.
  */
 export interface BackupJob {
   readonly id: string
@@ -819,6 +856,7 @@ export interface BackupJob {
   readonly keep: string
   readonly mayInit: boolean
   readonly isScheduled: boolean
+  readonly pool?: string
 }
 
 /** A complete backup. id: of restic's snapshot. at_ms: the instant that it shows. warning: why retention failed. */
@@ -831,6 +869,12 @@ export interface BackupResult {
   readonly bytes: number
   readonly addedBytes: number
   readonly warning: string
+  /** for how long its containers were frozen */
+  readonly pauseMs?: number
+  /** the repository is a folder on the file system of the volume */
+  readonly isOnSameDisk?: boolean
+  /** by volume name */
+  readonly volumeBytes: Readonly<Record<string, number>>
 }
 
 /** failure: of the last job, whose id is its transfer_id. next_at_ms: next time of `schedule`; 0: none. */
@@ -950,6 +994,8 @@ export interface Cluster {
   readonly managersLostAtMs?: number
   /** what a manager needs to read the log; absent: the stored kinds tell */
   readonly managerCapability?: number
+  /** one number for each restore that this state has been through, oldest first */
+  readonly incarnations: readonly number[]
   /** its ports are closed to other hosts unless a label says otherwise */
   readonly beganClosed?: boolean
 }

@@ -541,6 +541,13 @@ export const SCHEMA = {
        }
       },
       "Backup": {
+       "oneofs": {
+        "_incarnation": {
+         "oneof": [
+          "incarnation"
+         ]
+        }
+       },
        "fields": {
         "id": {
          "type": "string",
@@ -594,6 +601,13 @@ export const SCHEMA = {
          "rule": "repeated",
          "type": "ReplicaHostname",
          "id": 12
+        },
+        "incarnation": {
+         "type": "uint64",
+         "id": 13,
+         "options": {
+          "proto3_optional": true
+         }
         }
        }
       },
@@ -622,6 +636,13 @@ export const SCHEMA = {
        }
       },
       "ClaimBackupResponse": {
+       "oneofs": {
+        "_incarnation": {
+         "oneof": [
+          "incarnation"
+         ]
+        }
+       },
        "fields": {
         "isBusy": {
          "type": "bool",
@@ -652,6 +673,13 @@ export const SCHEMA = {
         "expectsRepository": {
          "type": "bool",
          "id": 7
+        },
+        "incarnation": {
+         "type": "uint64",
+         "id": 8,
+         "options": {
+          "proto3_optional": true
+         }
         }
        }
       },
@@ -2563,6 +2591,526 @@ export const SCHEMA = {
          "rule": "repeated",
          "type": "StreamedAnswer",
          "id": 1
+        }
+       }
+      },
+      "BackupReason": {
+       "values": {
+        "manual": 0,
+        "scheduled": 1,
+        "deployment": 2,
+        "restore": 3
+       }
+      },
+      "BackupEntry": {
+       "fields": {
+        "id": {
+         "type": "string",
+         "id": 1
+        },
+        "atMs": {
+         "type": "int64",
+         "id": 2
+        },
+        "series": {
+         "type": "string",
+         "id": 3
+        },
+        "reason": {
+         "type": "BackupReason",
+         "id": 4
+        },
+        "isWhole": {
+         "type": "bool",
+         "id": 5
+        },
+        "stacks": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 6
+        },
+        "snapshots": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 7
+        },
+        "bytes": {
+         "type": "uint64",
+         "id": 8
+        },
+        "failures": {
+         "type": "uint32",
+         "id": 9
+        }
+       }
+      },
+      "SavedVolume": {
+       "fields": {
+        "id": {
+         "type": "string",
+         "id": 1
+        },
+        "stack": {
+         "type": "string",
+         "id": 2
+        },
+        "secret": {
+         "type": "string",
+         "id": 3
+        },
+        "snapshot": {
+         "type": "string",
+         "id": 4
+        },
+        "atMs": {
+         "type": "int64",
+         "id": 5
+        },
+        "bytes": {
+         "type": "uint64",
+         "id": 6
+        },
+        "pauseMs": {
+         "type": "int64",
+         "id": 7
+        },
+        "error": {
+         "type": "string",
+         "id": 8
+        }
+       }
+      },
+      "SavedImage": {
+       "fields": {
+        "digest": {
+         "type": "string",
+         "id": 1
+        },
+        "blobs": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 2
+        }
+       }
+      },
+      "BackupManifest": {
+       "fields": {
+        "format": {
+         "type": "uint32",
+         "id": 1
+        },
+        "objects": {
+         "rule": "repeated",
+         "type": "StoreObject",
+         "id": 2
+        },
+        "volumes": {
+         "rule": "repeated",
+         "type": "SavedVolume",
+         "id": 3
+        },
+        "images": {
+         "rule": "repeated",
+         "type": "SavedImage",
+         "id": 4
+        }
+       }
+      },
+      "BackupPlan": {
+       "fields": {
+        "key": {
+         "type": "string",
+         "id": 1
+        },
+        "repository": {
+         "type": "string",
+         "id": 2
+        },
+        "schedule": {
+         "type": "string",
+         "id": 3
+        },
+        "keep": {
+         "type": "string",
+         "id": 4
+        },
+        "testSchedule": {
+         "type": "string",
+         "id": 5
+        },
+        "nextAtMs": {
+         "type": "int64",
+         "id": 6
+        },
+        "nextTestAtMs": {
+         "type": "int64",
+         "id": 7
+        },
+        "failure": {
+         "type": "VolumeFailure",
+         "id": 8
+        },
+        "testFailure": {
+         "type": "VolumeFailure",
+         "id": 9
+        },
+        "tests": {
+         "type": "uint32",
+         "id": 10
+        },
+        "isOnSameDisk": {
+         "type": "bool",
+         "id": 11
+        },
+        "testsFailSinceMs": {
+         "type": "int64",
+         "id": 12
+        }
+       }
+      },
+      "BackupResults": {
+       "fields": {
+        "stack": {
+         "type": "string",
+         "id": 1
+        },
+        "atMs": {
+         "type": "int64",
+         "id": 2
+        },
+        "bytes": {
+         "type": "uint64",
+         "id": 3
+        },
+        "pauseMs": {
+         "type": "int64",
+         "id": 4
+        },
+        "sizes": {
+         "keyType": "string",
+         "type": "uint64",
+         "id": 5
+        },
+        "testAtMs": {
+         "type": "int64",
+         "id": 6
+        },
+        "testError": {
+         "type": "string",
+         "id": 7
+        },
+        "testedId": {
+         "type": "string",
+         "id": 8
+        },
+        "skipped": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 9
+        }
+       }
+      },
+      "BackupAction": {
+       "values": {
+        "backup": 0,
+        "test": 1,
+        "restore": 2
+       }
+      },
+      "BackupOrder": {
+       "fields": {
+        "action": {
+         "type": "BackupAction",
+         "id": 1
+        },
+        "reason": {
+         "type": "BackupReason",
+         "id": 2
+        },
+        "stack": {
+         "type": "string",
+         "id": 3
+        },
+        "backupId": {
+         "type": "string",
+         "id": 4
+        },
+        "settings": {
+         "type": "string",
+         "id": 5
+        },
+        "isTrial": {
+         "type": "bool",
+         "id": 6
+        },
+        "acceptsSizes": {
+         "type": "bool",
+         "id": 7
+        }
+       }
+      },
+      "BackupRun": {
+       "fields": {
+        "id": {
+         "type": "string",
+         "id": 1
+        },
+        "order": {
+         "type": "BackupOrder",
+         "id": 2
+        },
+        "startedAtMs": {
+         "type": "int64",
+         "id": 3
+        },
+        "endedAtMs": {
+         "type": "int64",
+         "id": 4
+        },
+        "error": {
+         "type": "string",
+         "id": 5
+        },
+        "lines": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 6
+        },
+        "savedId": {
+         "type": "string",
+         "id": 7
+        },
+        "restored": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 8
+        },
+        "progress": {
+         "type": "string",
+         "id": 9
+        }
+       }
+      },
+      "EnableBackupsRequest": {
+       "fields": {
+        "settings": {
+         "type": "string",
+         "id": 1
+        },
+        "schedule": {
+         "type": "string",
+         "id": 2
+        },
+        "keep": {
+         "type": "string",
+         "id": 3
+        },
+        "testSchedule": {
+         "type": "string",
+         "id": 4
+        },
+        "dryRun": {
+         "type": "bool",
+         "id": 5
+        }
+       }
+      },
+      "BackupLines": {
+       "fields": {
+        "lines": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 1
+        },
+        "backupId": {
+         "type": "string",
+         "id": 2
+        },
+        "replacesData": {
+         "type": "bool",
+         "id": 3
+        }
+       }
+      },
+      "BackupRunRef": {
+       "fields": {
+        "id": {
+         "type": "string",
+         "id": 1
+        }
+       }
+      },
+      "BackupOverviewRequest": {
+       "fields": {}
+      },
+      "StackProtection": {
+       "fields": {
+        "results": {
+         "type": "BackupResults",
+         "id": 1
+        },
+        "volumes": {
+         "type": "uint32",
+         "id": 2
+        },
+        "leftOut": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 3
+        }
+       }
+      },
+      "BackupOverview": {
+       "fields": {
+        "plan": {
+         "type": "BackupPlan",
+         "id": 1
+        },
+        "stacks": {
+         "rule": "repeated",
+         "type": "StackProtection",
+         "id": 2
+        },
+        "running": {
+         "type": "BackupRun",
+         "id": 3
+        }
+       }
+      },
+      "ListBackupsRequest": {
+       "fields": {
+        "settings": {
+         "type": "string",
+         "id": 1
+        }
+       }
+      },
+      "BackupEntries": {
+       "fields": {
+        "entries": {
+         "rule": "repeated",
+         "type": "BackupEntry",
+         "id": 1
+        }
+       }
+      },
+      "TestVolumes": {
+       "fields": {
+        "names": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 1
+        }
+       }
+      },
+      "RepositoryVerb": {
+       "values": {
+        "list": 0,
+        "prepare": 1,
+        "save": 2,
+        "load": 3,
+        "fetch": 4,
+        "expire": 5,
+        "forget": 6,
+        "check": 7,
+        "probe": 8
+       }
+      },
+      "RepositoryCall": {
+       "fields": {
+        "id": {
+         "type": "string",
+         "id": 1
+        },
+        "verb": {
+         "type": "RepositoryVerb",
+         "id": 2
+        },
+        "settings": {
+         "type": "string",
+         "id": 3
+        },
+        "key": {
+         "type": "string",
+         "id": 4
+        },
+        "entry": {
+         "type": "BackupEntry",
+         "id": 5
+        },
+        "manifest": {
+         "type": "BackupManifest",
+         "id": 6
+        },
+        "images": {
+         "rule": "repeated",
+         "type": "SavedImage",
+         "id": 7
+        },
+        "keep": {
+         "type": "string",
+         "id": 8
+        },
+        "ids": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 9
+        },
+        "share": {
+         "type": "string",
+         "id": 10
+        },
+        "image": {
+         "type": "string",
+         "id": 11
+        },
+        "registryAuth": {
+         "type": "string",
+         "id": 12
+        }
+       }
+      },
+      "RepositoryCalls": {
+       "fields": {
+        "calls": {
+         "rule": "repeated",
+         "type": "RepositoryCall",
+         "id": 1
+        }
+       }
+      },
+      "RepositoryAnswer": {
+       "fields": {
+        "id": {
+         "type": "string",
+         "id": 1
+        },
+        "error": {
+         "type": "string",
+         "id": 2
+        },
+        "entries": {
+         "rule": "repeated",
+         "type": "BackupEntry",
+         "id": 3
+        },
+        "manifest": {
+         "type": "BackupManifest",
+         "id": 4
+        },
+        "ids": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 5
+        },
+        "missingImages": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 6
+        },
+        "isOnSameDisk": {
+         "type": "bool",
+         "id": 7
         }
        }
       },
@@ -7006,6 +7554,26 @@ export const SCHEMA = {
          "options": {
           "proto3_optional": true
          }
+        },
+        "clone": {
+         "type": "NodeClone",
+         "id": 14
+        }
+       }
+      },
+      "NodeClone": {
+       "fields": {
+        "addr": {
+         "type": "string",
+         "id": 1
+        },
+        "hostname": {
+         "type": "string",
+         "id": 2
+        },
+        "atMs": {
+         "type": "int64",
+         "id": 3
         }
        }
       },
@@ -8689,6 +9257,11 @@ export const SCHEMA = {
          "oneof": [
           "firstEpoch"
          ]
+        },
+        "_checkpointMs": {
+         "oneof": [
+          "checkpointMs"
+         ]
         }
        },
        "fields": {
@@ -8817,13 +9390,78 @@ export const SCHEMA = {
          "type": "ReplicaHostname",
          "id": 26
         },
+        "checkpointMs": {
+         "type": "int64",
+         "id": 27,
+         "options": {
+          "proto3_optional": true
+         }
+        },
+        "history": {
+         "type": "VolumeHistory",
+         "id": 28
+        },
         "backups": {
          "type": "VolumeBackups",
          "id": 150
         }
        }
       },
+      "VolumeHistory": {
+       "fields": {
+        "sharedEpoch": {
+         "type": "uint64",
+         "id": 1
+        },
+        "nextEpochMin": {
+         "type": "uint64",
+         "id": 2
+        },
+        "conflict": {
+         "type": "VolumeConflict",
+         "id": 3
+        }
+       }
+      },
+      "VolumeConflict": {
+       "fields": {
+        "atMs": {
+         "type": "int64",
+         "id": 1
+        },
+        "hostname": {
+         "type": "string",
+         "id": 2
+        },
+        "epoch": {
+         "type": "uint64",
+         "id": 3
+        }
+       }
+      },
       "RestoreOrder": {
+       "oneofs": {
+        "_isHeld": {
+         "oneof": [
+          "isHeld"
+         ]
+        },
+        "_isStaged": {
+         "oneof": [
+          "isStaged"
+         ]
+        },
+        "_ofVolume": {
+         "oneof": [
+          "ofVolume"
+         ]
+        },
+        "_isTest": {
+         "oneof": [
+          "isTest"
+         ]
+        }
+       },
        "fields": {
         "secret": {
          "type": "string",
@@ -8842,10 +9480,50 @@ export const SCHEMA = {
          "rule": "repeated",
          "type": "ReplicaHostname",
          "id": 4
+        },
+        "isHeld": {
+         "type": "bool",
+         "id": 5,
+         "options": {
+          "proto3_optional": true
+         }
+        },
+        "isStaged": {
+         "type": "bool",
+         "id": 6,
+         "options": {
+          "proto3_optional": true
+         }
+        },
+        "ofVolume": {
+         "type": "string",
+         "id": 7,
+         "options": {
+          "proto3_optional": true
+         }
+        },
+        "isTest": {
+         "type": "bool",
+         "id": 8,
+         "options": {
+          "proto3_optional": true
+         }
+        },
+        "annotations": {
+         "keyType": "string",
+         "type": "Annotations",
+         "id": 9
         }
        }
       },
       "BackupJob": {
+       "oneofs": {
+        "_pool": {
+         "oneof": [
+          "pool"
+         ]
+        }
+       },
        "fields": {
         "id": {
          "type": "string",
@@ -8866,10 +9544,29 @@ export const SCHEMA = {
         "isScheduled": {
          "type": "bool",
          "id": 5
+        },
+        "pool": {
+         "type": "string",
+         "id": 6,
+         "options": {
+          "proto3_optional": true
+         }
         }
        }
       },
       "BackupResult": {
+       "oneofs": {
+        "_pauseMs": {
+         "oneof": [
+          "pauseMs"
+         ]
+        },
+        "_isOnSameDisk": {
+         "oneof": [
+          "isOnSameDisk"
+         ]
+        }
+       },
        "fields": {
         "jobId": {
          "type": "string",
@@ -8902,6 +9599,25 @@ export const SCHEMA = {
         "warning": {
          "type": "string",
          "id": 8
+        },
+        "pauseMs": {
+         "type": "int64",
+         "id": 9,
+         "options": {
+          "proto3_optional": true
+         }
+        },
+        "isOnSameDisk": {
+         "type": "bool",
+         "id": 10,
+         "options": {
+          "proto3_optional": true
+         }
+        },
+        "volumeBytes": {
+         "keyType": "string",
+         "type": "uint64",
+         "id": 11
         }
        }
       },
@@ -9211,6 +9927,11 @@ export const SCHEMA = {
          "options": {
           "proto3_optional": true
          }
+        },
+        "incarnations": {
+         "rule": "repeated",
+         "type": "uint64",
+         "id": 131
         },
         "beganClosed": {
          "type": "bool",
@@ -11848,7 +12569,11 @@ export const SCHEMA = {
         "database-shared": 28,
         "repository-unreachable": 30,
         "sync-failed": 31,
-        "stack-drifted": 32
+        "stack-drifted": 32,
+        "node-cloned": 33,
+        "volume-conflict": 34,
+        "restore-incomplete": 35,
+        "backup-test-failed": 36
        }
       },
       "TroubleSeverity": {
@@ -12030,6 +12755,11 @@ export const SCHEMA = {
          "oneof": [
           "note"
          ]
+        },
+        "_backupNote": {
+         "oneof": [
+          "backupNote"
+         ]
         }
        },
        "fields": {
@@ -12064,6 +12794,13 @@ export const SCHEMA = {
         "note": {
          "type": "string",
          "id": 8,
+         "options": {
+          "proto3_optional": true
+         }
+        },
+        "backupNote": {
+         "type": "string",
+         "id": 9,
          "options": {
           "proto3_optional": true
          }
@@ -12176,6 +12913,11 @@ export const SCHEMA = {
          "keyType": "string",
          "type": "uint64",
          "id": 5
+        },
+        "checkpoints": {
+         "keyType": "string",
+         "type": "int64",
+         "id": 6
         }
        }
       },

@@ -33,6 +33,10 @@ export type TroubleKind =
   | 'repository-unreachable'
   | 'sync-failed'
   | 'stack-drifted'
+  | 'node-cloned'
+  | 'volume-conflict'
+  | 'restore-incomplete'
+  | 'backup-test-failed'
 
 /** critical: users are affected, or one more failure stops the cluster. */
 export type TroubleSeverity = 'warning' | 'critical'
@@ -132,6 +136,8 @@ export interface ClusterCounts {
   readonly leader: string
   /** advice about the cluster's settings, which is no trouble */
   readonly note?: string
+  /** which data has no backup */
+  readonly backupNote?: string
 }
 
 export interface ListTroublesResponse {

@@ -23,6 +23,8 @@ export interface WatchVolumesRequest {
   readonly removed: readonly string[]
   readonly missing: Readonly<Record<string, string>>
   readonly held: Readonly<Record<string, number>>
+  /** by id: the checkpoint in the data's owner mark */
+  readonly checkpoints: Readonly<Record<string, number>>
 }
 
 /** volumes: all that the node owns, holds, has a copy of, or receives. arrivals: by the id of a move to the node. */

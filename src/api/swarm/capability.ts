@@ -29,6 +29,7 @@ const CAPABILITIES = [
   { number: 5, version: '0.2.0', adds: ['early-pulls'] },
   { number: 6, version: '0.3.0', adds: ['closed-ports', 'early-names', 'gpus'] },
   { number: 7, version: '0.4.0', adds: ['outcomes'] },
+  { number: 8, version: '0.4.0', adds: ['cluster-backups'] },
 ] as const
 
 export type Ability = (typeof CAPABILITIES)[number]['adds'][number]

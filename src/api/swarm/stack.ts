@@ -15,6 +15,9 @@ export const COMPOSE_SERVICE_LABEL = 'compose.service'
 /** The replicas that a rollback has taken from a job of `shoal up`, and that the next deployment gives back. */
 export const HELD_REPLICAS_LABEL = 'compose.held-replicas'
 
+/** Marks a service that runs on a throwaway copy of its data, so that a failing health check may end it. */
+export const THROWAWAY_LABEL = 'compose.throwaway'
+
 /** Marks a volume that stands for a folder of a Compose project, such as `./data`. `compose down -v` keeps it. */
 export const DATA_FOLDER_LABEL = 'compose.data-folder'
 

@@ -6,6 +6,7 @@ import type {
   StackPlan,
   StackRequest,
 } from '../../api/engine/stack-json.ts'
+import { announceBackup, backUpStack, withRestoreHint } from '../../features/cluster-backups/cli/before-deployment.ts'
 import { print, printError, type CliContext } from '../cli-context.ts'
 import { encodeCredentials } from '../registry/credential-store.ts'
 import { storedCredentials } from '../registry/pull-image.ts'
@@ -23,6 +24,7 @@ export interface DeployOptions {
   readonly quiet: boolean
   /** Roll back to the previous revision if a service fails to start. Implies waiting. */
   readonly rollbackOnFailure: boolean
+  readonly skipsBackup?: boolean
   /** Refuse a deployment whose changes differ from this plan. */
   readonly planId?: string | undefined
 }
@@ -44,6 +46,10 @@ export async function deployRequest(
   request: StackRequest,
   options: DeployOptions,
 ): Promise<void> {
+  const backsUp =
+    !options.skipsBackup &&
+    (await announceBackup(context, name, request, () => planRequest(context, name, request, options)))
+  const backupId = backsUp ? await backUpStack(context, name) : undefined
   const isWatched = options.wait || options.rollbackOnFailure
   const before = isWatched ? await stackServices(context, name) : []
   const onFailure = options.rollbackOnFailure ? 'rollback-or-remove' : undefined
@@ -51,7 +57,11 @@ export async function deployRequest(
   printChanges(context, deployed)
   if (!isWatched) return
   const deployment = { stack: name, revision: deployed.Revision, services: serviceNames(deployed), before }
-  await awaitDeployment(context, { ...deployment, isRestart: !deployed.HasChanges }, { ...options, onFailure })
+  await awaitDeployment(context, { ...deployment, isRestart: !deployed.HasChanges }, { ...options, onFailure }).catch(
+    (error: unknown) => {
+      throw withRestoreHint(error, name, backupId)
+    },
+  )
 }
 
 /** Sends a deploy request without waiting. @param options.isWatched the caller will report the rollout's state */

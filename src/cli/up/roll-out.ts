@@ -4,6 +4,7 @@ import { AFTER_FAILURE, IMAGE_UPDATES, ROLLOUT_LEASE_MS } from '../../api/swarm/
 import { poll } from '../../base/async/poll.ts'
 import { ShoalError } from '../../base/errors.ts'
 import type { Project } from '../../compose/project/adapt-project.ts'
+import { announceBackup, backUpStack, withRestoreHint } from '../../features/cluster-backups/cli/before-deployment.ts'
 import { print, printError, type CliContext } from '../cli-context.ts'
 import { awaitDeployment, type StackDeployment } from '../stack/await-deployment.ts'
 import { planRequest, sendRequest } from '../stack/deploy-to-shoal.ts'
@@ -55,6 +56,7 @@ export interface RollOutOptions {
   /** A followed stack is deployed, so nobody reads warnings. */
   readonly isUnattended?: boolean
   readonly ignoresOrphans?: boolean
+  readonly skipsBackup?: boolean
 }
 export interface Outcome extends Watched {
   readonly hasChanges: boolean
@@ -69,6 +71,8 @@ export interface Outcome extends Watched {
 interface DeployResult extends PlanAndState {
   /** The rollout to follow; absent if nothing was deployed and no earlier rollout is unfinished. */
   readonly rollout?: StackDeployment
+  /** The backup that was made before it. */
+  readonly backupId?: string
 }
 
 /**
@@ -84,7 +88,7 @@ export async function rollOut(
   options: RollOutOptions,
 ): Promise<Outcome> {
   const { stack } = project
-  const { plan, state, rollout } = await reconnecting(context, async () =>
+  const { plan, state, rollout, backupId } = await reconnecting(context, async () =>
     retryOutdatedPlan(async () => planAndDeploy(context, project, request, start, options)),
   )
   const outcome = {
@@ -96,7 +100,12 @@ export async function rollOut(
     paused: [],
   }
   if (options.isDryRun || !options.wait) return outcome
-  if (rollout !== undefined) return { ...outcome, ...(await followRollout(context, rollout, options)) }
+  if (rollout !== undefined) {
+    const watched = await followRollout(context, rollout, options).catch((error: unknown) => {
+      throw withRestoreHint(error, stack, backupId)
+    })
+    return { ...outcome, ...watched }
+  }
   // Do not wait for orphans: services that are no longer in the file.
   const deployment = { services: serviceNames(request), before: state.services, isPartial: true }
   return { ...outcome, ...(await reconnecting(context, async () => watchStack(context, stack, deployment, options))) }
@@ -128,6 +137,7 @@ async function planAndDeploy(
   }
   print(context, showPlan(withoutFilled(plan.Changes, fills), { request, running, showsValues: options.showsValues }))
   print(context, `Plan: ${countChanges(plan.Changes)}`)
+  const backsUp = !options.skipsBackup && (await announceBackup(context, stack, request, async () => plan))
   const origin = state.revisions[0]?.Origin
   await confirmRisks(
     context,
@@ -143,6 +153,7 @@ async function planAndDeploy(
     options.isAgreed || options.isDryRun,
   )
   if (options.isDryRun) return { plan, state }
+  const backupId = backsUp ? await backUpStack(context, stack) : undefined
   await fillVolumes(context, stack, fills, planAgain)
   const { Revision: revision } = await sendRequest(context, stack, request, {
     ...options,
@@ -153,6 +164,7 @@ async function planAndDeploy(
   return {
     plan,
     state,
+    backupId,
     rollout: {
       ...base,
       revision,

@@ -79,6 +79,7 @@ export const UP_FLAGS = {
   }),
   'no-cache': toggle('Build without the cache'),
   'no-deps': toggle('Deploy only the named services, and not those that they depend on'),
+  'no-backup': toggle('Do not back the stack up before a migration, or a new image of a database'),
   'no-rollback': toggle('Do not roll back a failed deployment'),
   'project-name': text("Name of the stack (default: the file's name:, or the folder's name)", {
     short: 'p',
@@ -234,6 +235,7 @@ export async function up(cluster: Cluster, source: Source, flags: UpOptions, che
     mayDowngrade: flags.pull,
     isDryRun: flags['dry-run'],
     wait: !flags.detach,
+    skipsBackup: flags['no-backup'],
     rollback: !flags['no-rollback'],
   }).catch((error: unknown) => {
     throw toComposeError(withPortConflictHint(error, stack), stack, project.model)

@@ -183,8 +183,8 @@ async function main(config: ManagerConfig, orders: ManagerOrders): Promise<void>
   end(stop.kind === 'failed' ? 1 : EXIT_REMOVED)
 }
 
-function restoredState({ file, passphrase, workerGraceMs, availability }: ClusterRestore): RestoredState {
-  return { records: () => openBackup(createReadStream(file), passphrase), workerGraceMs, availability }
+function restoredState({ file, passphrase, ...options }: ClusterRestore): RestoredState {
+  return { records: () => openBackup(createReadStream(file), passphrase), ...options }
 }
 
 /** Stored beside the configuration, where the daemon reads it. */

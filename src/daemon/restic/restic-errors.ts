@@ -17,6 +17,10 @@ const CONNECTION_ERROR_PATTERN = anyOfPatterns(
   'dial tcp|no route to host|network is unreachable|no such host|could not resolve',
   'ssh command exited|unable to start the sftp session|not responding',
 )
+const DAMAGED = anyOfPatterns(
+  'ciphertext verification failed|repository contains errors',
+  'pack id does not match|invalid data returned',
+)
 /** Matches a missing repository. "does not exist" alone is too broad: AWS also says that of an unknown access key. */
 const NO_REPOSITORY_PATTERN =
   /unable to open config file.*(?:no such file or directory|(?:file|key|bucket) does not exist)/i
@@ -78,6 +82,8 @@ export function resticError(lines: readonly string[], settings: BackupSettings):
       `another restic uses ${where} (${find(/repository is already locked/)}); if it has died, its lock expires ` +
         'after 30 minutes, or with `restic unlock --remove-all`',
     )
+  if (find(DAMAGED) !== undefined)
+    return resticFailedError(`${where} is damaged (${find(DAMAGED)}); \`restic check --read-data\` shows how far`)
   if ((find(NO_REPOSITORY_PATTERN) ?? find(NO_BUCKET)) !== undefined)
     return new ShoalError('not-found', 'no-backup-repository', `there is no repository at ${settings.repository}`)
   if (find(ACCESS_DENIED) !== undefined)

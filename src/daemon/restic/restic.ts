@@ -1,10 +1,11 @@
 import { readFileSync } from 'node:fs'
-import { mkdir } from 'node:fs/promises'
+import { mkdir, stat } from 'node:fs/promises'
 import { Readable } from 'node:stream'
 import { whyTooOld } from '../../../agent/kernel/host-programs.ts'
 import type { KernelProcesses } from '../../../agent/kernel/kernel.ts'
 import type { BackupSettings } from '../../api/swarm/volume/backup-settings.ts'
 import type { Clock, Timer } from '../../base/clock.ts'
+import { hasCode } from '../../base/errors.ts'
 import { TEXT as PREPARE_SCRIPT } from './prepare-stage.sh.js'
 import {
   isPermanentFailure,
@@ -14,6 +15,8 @@ import {
   unreachableError,
 } from './restic-errors.ts'
 
+const LOCK_RETRY_MS = 3_000
+export const LOCKED_ERROR_CODE = 'backup-repository-locked'
 const SIGINT = 2
 const SIGKILL = 9
 /** Time for restic to remove its lock after SIGINT. */
@@ -33,8 +36,10 @@ interface ResticTimeouts {
   readonly stallMs: number
   /** Longest wait for the lock of another restic. */
   readonly lockMs: number
+  /** Replaces `retryMs` and `stallMs` in a restore, which may have taken hours and cannot be resumed. */
+  readonly restoreMs?: number
 }
-export const RESTIC_TIMEOUTS: ResticTimeouts = { retryMs: 20_000, stallMs: 60_000, lockMs: 60_000 }
+export const RESTIC_TIMEOUTS: ResticTimeouts = { retryMs: 20_000, stallMs: 60_000, lockMs: 60_000, restoreMs: 600_000 }
 
 export interface ResticDeps {
   readonly processes: Pick<KernelProcesses, 'run' | 'kill'>
@@ -69,13 +74,16 @@ export class Restic {
     signal: AbortSignal,
     options: ResticRunOptions = {},
   ): Promise<{ readonly code: number; readonly stdout: Buffer }> {
-    const { processes, clock, folders, program, limits } = this.host
+    const { processes, clock, folders, program } = this.host
+    const { restoreMs } = this.host.limits
+    const isPatient = args[0] === 'restore' && restoreMs !== undefined
+    const limits = { ...this.host.limits, ...(isPatient && { retryMs: restoreMs, stallMs: restoreMs }) }
     const refusal = await (this.#whyTooOld ??= whyTooOld(processes, 'restic', program))
     if (refusal !== undefined) throw resticFailedError(refusal)
     for (const folder of [folders.stage, folders.cache]) await mkdir(folder, { recursive: true, mode: 0o700 })
     signal.throwIfAborted()
     const { argv, env, input } = resticCommand(program, folders, this.settings, args, options)
-    const watchdog = new ResticWatchdog(this.host, this.settings)
+    const watchdog = new ResticWatchdog({ ...this.host, limits }, this.settings)
     const errors: string[] = []
     const output: Uint8Array[] = []
     const firstFailures = new Map<string, number>()
@@ -114,6 +122,51 @@ export class Restic {
       watchdog.end()
     }
   }
+}
+
+/** Repeats `work` while the repository is locked. `restic unlock` removes only the locks of dead processes. */
+export async function retryWhileLocked<T>(
+  restic: Restic,
+  work: (attempt: number) => Promise<T>,
+  signal: AbortSignal,
+): Promise<T> {
+  const { clock, limits } = restic.host
+  const endMs = clock.monotonicMs() + limits.lockMs
+  for (let attempt = 0; ; attempt++) {
+    try {
+      return await work(attempt)
+    } catch (error) {
+      if (!hasCode(error, LOCKED_ERROR_CODE) || (attempt > 0 && clock.monotonicMs() >= endMs)) throw error
+    }
+    if (attempt > 0) await clock.sleep(LOCK_RETRY_MS, signal)
+    await restic.run(['unlock', '-q'], signal)
+  }
+}
+
+/**
+ * Runs `restic restore` with a shared lock, which keeps a prune from deleting the packs that it reads. A repository
+ * that
+ * is read-only or full takes no lock, and neither may the lock of a lost host delay a recovery.
+ */
+export async function restoreSnapshot(
+  restic: Restic,
+  args: readonly string[],
+  volumes: ReadonlyMap<string, string>,
+  signal: AbortSignal,
+): Promise<void> {
+  const run = (...more: string[]): Promise<unknown> =>
+    restic.run(['restore', '-q', '--target', '.', ...more, ...args], signal, { volumes, isWritable: true })
+  await retryWhileLocked(restic, () => run(), signal).catch((error: unknown) => {
+    if (!['backup-repository-refused', 'backup-repository-full', LOCKED_ERROR_CODE].some(code => hasCode(error, code)))
+      throw error
+    return run('--no-lock')
+  })
+}
+
+/** Whether the repository is a folder on the file system of this host's data, and so would be lost with it. */
+export async function isOnSameDisk({ settings, host }: Restic): Promise<boolean> {
+  if (settings.place.kind !== 'folder') return false
+  return (await stat(settings.repository.replace(/^local:/, ''))).dev === (await stat(host.folders.cache)).dev
 }
 
 /** Stops a restic process on request, or when it shows no I/O and no CPU activity. */
@@ -167,8 +220,8 @@ class ResticWatchdog {
 /** Bytes that a process has read from files and sockets, and its processor time; see proc(5). */
 function readProcessUsage(pid: number): { readonly bytes: number; readonly ticks: number } | undefined {
   try {
-    const stat = readFileSync(`/proc/${pid}/stat`, 'utf8')
-    const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ')
+    const line = readFileSync(`/proc/${pid}/stat`, 'utf8')
+    const fields = line.slice(line.lastIndexOf(')') + 2).split(' ')
     const bytes = Number(/^rchar: (\d+)/.exec(readFileSync(`/proc/${pid}/io`, 'utf8'))?.[1])
     return { bytes, ticks: Number(fields[11]) + Number(fields[12]) }
   } catch {

@@ -97,5 +97,6 @@ function countsToJson(counts: ClusterCounts): ClusterCountsJson {
     RunningTasks: counts.runningTasks,
     Leader: counts.leader,
     ...(counts.note !== undefined && { Note: counts.note }),
+    ...(counts.backupNote !== undefined && { BackupNote: counts.backupNote }),
   }
 }

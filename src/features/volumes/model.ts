@@ -75,6 +75,8 @@ export interface BackupStatusJson {
     readonly Size: number
     readonly Added: number
     readonly Warning: string
+    /** For how long its containers were frozen. */
+    readonly PauseMs?: number
   }
   readonly Failure?: JobFailureJson
   /** The restore in progress. Phase: copying while the backup is read, then stopping and finishing. */
@@ -83,4 +85,17 @@ export interface BackupStatusJson {
   readonly DataJobID: string
   /** The failure of the last restore or move. */
   readonly RestoreFailure?: JobFailureJson
+}
+
+/** A shorter pause is not worth a note. */
+const PAUSE_NOTED_MS = 1_500
+
+/** Tells the user about a long pause for a backup, and how to end it. */
+export function pauseNote(volume: string, pauseMs = 0): string | undefined {
+  if (pauseMs < PAUSE_NOTED_MS) return undefined
+  return (
+    `Note: the containers of ${volume} were paused for ${(pauseMs / 1000).toFixed(1)} s. ` +
+    `On a node with XFS or btrfs, ` +
+    `the pause does not depend on size: shoal volume move ${volume} --to NODE`
+  )
 }

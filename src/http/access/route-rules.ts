@@ -122,6 +122,7 @@ export const ROUTE_RULES: Readonly<Record<string, RouteRule>> = {
   'POST /shoal/swarm/backup': admin('swarm backup'),
   'POST /shoal/swarm/announce': admin('swarm announce'),
   'POST /shoal/swarm/restore': admin('swarm restore'),
+  'POST /shoal/swarm/trial-restore': admin('swarm restore'),
 
   'GET /containers/json': list(views.LISTED_CONTAINER),
   'GET /containers/{id}/json': scoped(viewer(views.CONTAINER)),

@@ -4,6 +4,7 @@ import { dataEpoch } from '../../api/swarm/volume/data-epoch.ts'
 import { epochName } from '../../api/swarm/volume/set-aside-names.ts'
 import { volumeName } from '../../api/swarm/volume/volume-labels.ts'
 import type { ListVolumesResponse, TransferProgress, VolumeStatus } from '../../api/generated/volumes.ts'
+import { isRestarting } from '../../api/swarm/volume/volume-state.ts'
 
 type Attributes = Readonly<Record<string, string>>
 
@@ -86,6 +87,7 @@ function volumeToJson(volume: Volume, status: VolumeStatus, hostnames: Attribute
     }),
     ...(stuck !== undefined && { Stuck: stuck }),
     ...(status.installing === true && { Installing: true }),
+    ...(isRestarting(volume) && { Restarting: true }),
     ...(status.problem !== '' && { Problem: status.problem }),
   }
 }

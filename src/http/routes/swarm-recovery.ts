@@ -18,6 +18,7 @@ export interface RestoreRequest {
   readonly dataPathAddress: string
   /** How long to wait for workers before their tasks are replaced. */
   readonly workerGraceMs: number
+  readonly isTrial?: boolean | undefined
 }
 
 /** This host's new address ('' if unchanged), and possible addresses of managers. */
@@ -62,19 +63,26 @@ export function swarmRecoveryRoutes(backend: RecoveryBackend): readonly Route[] 
       })
       return json(answers.map(({ addr, nodeId, error }) => ({ Addr: addr, NodeID: nodeId, Error: error })))
     }),
-    route('POST', '/shoal/swarm/restore', async request => {
-      const { query } = request
-      const { nodeId, summary } = await backend.restore({
-        backup: request.body,
-        passphrase: passphraseOf(request),
-        listenAddress: query.text('listenAddr'),
-        advertiseAddress: query.text('advertiseAddr'),
-        dataPathAddress: query.text('dataPathAddr'),
-        workerGraceMs: graceOf(query.text('workerGraceSeconds')),
-      })
-      return json({ NodeID: nodeId, Summary: summary })
-    }),
+    route('POST', '/shoal/swarm/restore', restoreHandler(backend, false)),
+    // A route of its own, since an older daemon would ignore a parameter and restore for real.
+    route('POST', '/shoal/swarm/trial-restore', restoreHandler(backend, true)),
   ]
+}
+
+function restoreHandler(backend: RecoveryBackend, isTrial: boolean): Route['handler'] {
+  return async request => {
+    const { query } = request
+    const { nodeId, summary } = await backend.restore({
+      backup: request.body,
+      passphrase: passphraseOf(request),
+      listenAddress: query.text('listenAddr'),
+      advertiseAddress: query.text('advertiseAddr'),
+      dataPathAddress: query.text('dataPathAddr'),
+      workerGraceMs: graceOf(query.text('workerGraceSeconds')),
+      isTrial,
+    })
+    return json({ NodeID: nodeId, Summary: summary })
+  }
 }
 
 function passphraseOf(request: ApiRequest): string {

@@ -32,7 +32,7 @@ export async function receiveBackup(
   file: string,
   { clock, random }: { readonly clock: Clock; readonly random: Random },
 ): Promise<ReceivedBackup> {
-  const { passphrase, workerGraceMs } = request
+  const { passphrase, workerGraceMs, isTrial } = request
   const listenAddress = resolveAddress(request.listenAddress || '0.0.0.0:2377')
   const advertiseAddress =
     request.advertiseAddress === ''
@@ -57,7 +57,7 @@ export async function receiveBackup(
       isFounding: true,
     },
     credentials,
-    restore: { file, passphrase, workerGraceMs, availability: 'active' },
+    restore: { file, passphrase, workerGraceMs, isTrial, availability: 'active' },
     unlockKey: cluster.spec?.autoLockManagers === true ? cluster.unlockKey : '',
     summary,
   }

@@ -9,4 +9,5 @@ export interface RestoreRequest {
   readonly dataPathAddress: string
   /** How long to wait for workers before their tasks are replaced. */
   readonly workerGraceMs: number
+  readonly isTrial?: boolean | undefined
 }

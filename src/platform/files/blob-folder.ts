@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto'
 import { createReadStream } from 'node:fs'
-import { mkdir, open, readdir, rename, rm, stat, statfs } from 'node:fs/promises'
+import { link, mkdir, open, readdir, rename, rm, stat, statfs } from 'node:fs/promises'
 import { join } from 'node:path'
 import { hasCode, ShoalError } from '../../base/errors.ts'
 import { createSha256 } from '../../system/sha256.ts'
@@ -76,6 +76,12 @@ export class BlobFolder {
       await rm(part, { force: true })
       this.#writing.delete(name)
     }
+  }
+
+  /** Hard-links a blob into a folder on the same file system, unless it is there. */
+  async linkInto(digest: string, folder: string): Promise<void> {
+    const other = new BlobFolder(folder)
+    if ((await other.sizeOf(digest)) === undefined) await link(this.#pathOf(digest), other.#pathOf(digest))
   }
 
   /** The size of the whole file system. */

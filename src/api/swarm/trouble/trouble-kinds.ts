@@ -4,6 +4,7 @@ import type { TroubleKind } from '../../generated/troubles.ts'
 export const TROUBLE_KINDS: readonly TroubleKind[] = [
   'quorum-lost',
   'node-down',
+  'node-cloned',
   'manager-unreachable',
   'single-manager',
   'disk-full',
@@ -28,8 +29,11 @@ export const TROUBLE_KINDS: readonly TroubleKind[] = [
   'volume-failover',
   'data-expiring',
   'volume-lost',
+  'volume-conflict',
   'database-shared',
   'copy-failed',
   'backup-failed',
+  'backup-test-failed',
+  'restore-incomplete',
   'channel-failing',
 ]

@@ -19,12 +19,17 @@ export interface BackupSettings {
 const SETTINGS_BYTES_MAX = 64 * 1024
 export const S3_VARIABLES = ['AWS_ACCESS_KEY_ID', 'AWS_SECRET_ACCESS_KEY', 'AWS_SESSION_TOKEN', 'AWS_DEFAULT_REGION']
 const PASSED_ON = [...S3_VARIABLES, 'RESTIC_COMPRESSION', 'RESTIC_PACK_SIZE', 'HTTPS_PROXY', 'HTTP_PROXY']
+/** The secret with the repository of the cluster's backups. It also serves volumes whose labels name none. */
+export const CLUSTER_BACKUP_SECRET = 'shoal.backups'
+/** Seals the cluster's state inside the repository. Workers never get it. */
+export const STATE_KEY_VARIABLE = 'SHOAL_STATE_KEY'
 const KNOWN = [
   'RESTIC_REPOSITORY',
   'RESTIC_PASSWORD',
   'SSH_PRIVATE_KEY',
   'SSH_KNOWN_HOSTS',
   'CA_CERTIFICATE',
+  STATE_KEY_VARIABLE,
   ...PASSED_ON,
 ]
 /** restic's variables that name a file or a program, which another node would not have. */
@@ -96,6 +101,13 @@ export function parseBackupSettings(text: string): BackupSettings {
     caCertificate: variables['CA_CERTIFICATE']?.trim() ?? '',
     environment: Object.fromEntries(Object.entries(variables).filter(([name]) => PASSED_ON.includes(name))),
   }
+}
+
+/** Validates settings, and removes the key of the state. @throws ShoalError `bad-backup-settings` */
+export function settingsForNodes(text: string): string {
+  parseBackupSettings(text)
+  const { [STATE_KEY_VARIABLE]: key, ...others } = parseVariables(text)
+  return key === undefined ? text : formatVariables(others)
 }
 
 function unknownName(name: string): string {

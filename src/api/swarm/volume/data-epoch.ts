@@ -2,3 +2,24 @@
 export function dataEpoch({ epoch }: { readonly epoch: number }): number {
   return Math.max(epoch, 1)
 }
+
+/** An epoch is an incarnation times this, plus a counter. So no two histories of a volume use the same epoch. */
+const EPOCHS_PER_INCARNATION = 1_000_000
+const INCARNATIONS_SINCE_MS = Date.UTC(2026, 0)
+
+/**
+ * The number of a cluster that is restored now. It is a time, because restores of one backup know nothing of each
+ * other.
+ */
+export function newIncarnation(earlier: readonly number[], nowMs: number): number {
+  return Math.max(Math.floor((nowMs - INCARNATIONS_SINCE_MS) / 1000), Math.max(0, ...earlier) + 1)
+}
+
+export function firstEpochOf(incarnation: number): number {
+  return incarnation * EPOCHS_PER_INCARNATION + 1
+}
+
+/** The incarnation that began the epoch; 0 for a cluster that was never restored. */
+export function incarnationOf(epoch: number): number {
+  return Math.floor(epoch / EPOCHS_PER_INCARNATION)
+}

@@ -92,6 +92,11 @@ export function settingsOf(volume: Volume): VolumeSettings {
   return storedVolumeSettings(volume.spec?.annotations?.labels ?? {})
 }
 
+/** Whether a label sets the volume's `freezeMs`. */
+export function hasFreezeLabel(volume: Volume): boolean {
+  return FREEZE in (volume.spec?.annotations?.labels ?? {})
+}
+
 export function volumeName(volume: Volume): string {
   return volume.spec?.annotations?.name ?? ''
 }

@@ -68,3 +68,13 @@ export function unavailableVolumeIn(error: string): { readonly isInTransfer: boo
     hostname: /is on node (\S+), which/.exec(error)?.[1],
   }
 }
+
+/** Whether a move has committed, and its tasks have yet to run again. */
+export function isRestarting({ stoppedAtMs, epochAtMs, move }: Volume): boolean {
+  return move === undefined && stoppedAtMs > 0 && stoppedAtMs <= epochAtMs
+}
+
+/** The checkpoint that the volume's mark must have reached. A leader of 0.3.0 keeps that of an earlier epoch. */
+export function requiredCheckpointMs({ checkpointMs = 0, epochAtMs }: Volume): number {
+  return checkpointMs > epochAtMs ? checkpointMs : 0
+}

@@ -31,6 +31,7 @@ export const STACK_DEPLOY = command({
     ...FILE_FLAGS,
     ...DETACH_FLAG,
     build: toggle('Build images in the cluster, and send the files of relative mounts that have :ro'),
+    'no-backup': toggle('Do not back the stack up before a migration, or a new image of a database'),
     plan: text("Deploy only if the changes are those of this plan: a file from 'stack plan --out', or a plan ID", {
       value: 'file|id',
     }),
@@ -47,6 +48,7 @@ export const STACK_DEPLOY = command({
       quiet: flags.quiet,
       wait: isWaiting(context, input),
       withRegistryAuth: flags['with-registry-auth'],
+      skipsBackup: flags['no-backup'],
       rollbackOnFailure: flags['rollback-on-failure'],
     }
     if (flags.plan !== undefined) {

@@ -38,7 +38,7 @@ function describeStatus({ Role, Cluster, Troubles, Omitted, Incomplete }: Troubl
   const isChecking = Incomplete === true && Cluster?.Leader !== ''
   return [
     Cluster === undefined ? HOSTS[Role] : describeCluster(Cluster),
-    ...(Cluster?.Note === undefined ? [] : [`Note: ${printableLine(Cluster.Note)}`]),
+    ...[Cluster?.Note, Cluster?.BackupNote].flatMap(note => (note === undefined ? [] : `Note: ${printableLine(note)}`)),
     ...Troubles.map(trouble => describeTrouble(trouble, nowMs)),
     ...(Omitted > 0 ? [`And ${counted(Omitted, 'more trouble')}.`] : []),
     ...(isChecking ? [CHECKING] : Troubles.length === 0 ? [none] : []),

@@ -27,6 +27,7 @@ export function ClusterView(): VNode {
   const isUnknown = isStale || troubles.error !== undefined
   const checked = troubles.value?.Incomplete ? 'No problems found so far' : 'Nothing needs attention'
   const calm = isUnknown ? 'The present state is unknown' : troubles.value ? checked : 'Cluster'
+  const backupNote = troubles.value?.Cluster?.BackupNote
   const outage = outageHeadline(problems)
   const title = problems.length === 0 ? calm : `${counted(problems.length, 'thing needs', 'things need')} attention`
   const text =
@@ -45,6 +46,7 @@ export function ClusterView(): VNode {
         ))}
       />
       <More count={troubles.value?.Omitted ?? 0} />
+      {backupNote && <p class="dim">{backupNote}</p>}
       <div class="columns">
         <div>
           <NodeMap />

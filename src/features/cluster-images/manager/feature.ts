@@ -19,6 +19,7 @@ import {
 } from '../../../../manager/store/image-catalog.ts'
 import { checkImageUse } from '../../../../manager/store/image-use.ts'
 import type { StoreView } from '../../../../manager/store/object-store.ts'
+import type { Finding, Scene } from '../../../../manager/troubles/finding.ts'
 import { BUILDER_LABEL } from '../../../api/engine/pushed-image-json.ts'
 import type { WeightedPeer } from '../../../api/generated/dispatcher.ts'
 import type { ImageHolder, ImagesChanged, ListImagesResponse } from '../../../api/generated/images.ts'
@@ -26,6 +27,8 @@ import { PUSHED_IMAGES_RPC } from '../../../api/generated/methods.ts'
 import type { Node } from '../../../api/generated/objects.ts'
 import { normalizeArchitecture } from '../../../api/swarm/architecture.ts'
 import { supports } from '../../../api/swarm/capability.ts'
+import { imagesOfTask } from '../../../api/swarm/task-images.ts'
+import { someNames } from '../../../api/swarm/trouble/new-trouble.ts'
 import { Channel } from '../../../base/async/channel.ts'
 import { TaskGroup } from '../../../base/async/task-group.ts'
 import { ShoalError } from '../../../base/errors.ts'
@@ -39,6 +42,7 @@ export function clusterImages(read: ReadBlob | undefined): ManagerFeature {
   return {
     name: 'cluster-images',
     lead: () => ({ reconcilers: [STACK_IMAGE_GC] }),
+    findProblems: lostImageFindings,
     rpcs: deps => {
       const { store, clock, managers } = deps
       const { list, resolve, record, remove, report, watch, readBlob } = PUSHED_IMAGES_RPC
@@ -81,6 +85,31 @@ export function clusterImages(read: ReadBlob | undefined): ManagerFeature {
       ]
     },
   }
+}
+
+/** Images that services use, and that were only on the managers from before a restore. */
+function lostImageFindings({ view }: Scene): readonly Finding[] {
+  const { id = '', incarnations = [] } = view.cluster() ?? {}
+  if (incarnations.length === 0) return []
+  const users = view
+    .list('service')
+    .filter(({ spec }) =>
+      imagesOfTask(spec?.task).some(reference =>
+        resolveImage(view, reference)?.holders.every(holder => view.get('node', holder)?.role !== 'manager'),
+      ),
+    )
+  if (users.length === 0) return []
+  return [
+    {
+      kind: 'restore-incomplete',
+      key: 'images',
+      subject: { type: 'cluster', id, name: '' },
+      holdMs: 0,
+      title: 'Pushed images were lost with the old managers',
+      cause: `No manager has the images of ${someNames(users.map(({ spec }) => spec?.annotations?.name ?? ''))}.`,
+      remedy: 'Make them again: "shoal up", "shoal stack sync STACK" for a followed stack, or "shoal machine push".',
+    },
+  ]
 }
 
 export function listImages(view: StoreView, managers: readonly WeightedPeer[]): ListImagesResponse {

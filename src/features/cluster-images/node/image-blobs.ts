@@ -86,6 +86,16 @@ export class ImageBlobs {
     return [...missing]
   }
 
+  /** Hard-links an image's blobs into a folder, out of reach of sweep(). @returns them; none if any is missing */
+  async linkInto(digest: string, folder: string): Promise<readonly string[]> {
+    return this.#catalogLock.run(async () => {
+      if ((await this.missingBlobs(digest)).length > 0) return []
+      const blobs = [digest, ...(await this.#referencedBlobs(digest)).parts.map(part => part.digest)]
+      for (const blob of blobs) await this.folder.linkInto(blob, folder)
+      return blobs
+    })
+  }
+
   /** The total disk usage of these images, counting shared blobs once. */
   async bytesOf(images: readonly PushedImage[]): Promise<number> {
     const sizes = new Map<string, number>()

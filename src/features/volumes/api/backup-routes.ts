@@ -168,6 +168,7 @@ function backupStatusJson({ volume, progress, problem }: BackupStatus): readonly
           Size: last.bytes,
           Added: last.addedBytes,
           Warning: last.warning,
+          PauseMs: last.pauseMs,
         },
       }),
       ...(failure && { Failure: failureJson(failure) }),

@@ -11,6 +11,7 @@ const LOG_INTERVAL_MS = 5_000
 const OUTAGE_TIMEOUT_MS = 60_000
 /** How long to wait for a node to put data in place. That is quick, unless a container still uses the old data. */
 const INSTALL_TIMEOUT_MS = 60_000
+const RESTART_TIMEOUT_MS = 30_000
 
 /** Polls the selected volumes and prints their progress until `isOver`. @returns the final state of the volumes */
 async function showProgressUntil(
@@ -60,6 +61,16 @@ export async function awaitDataInPlace(
     context.stderr.write(`Warning: node ${Node} has not yet put the data of ${Name} in place; tasks wait for it\n`)
 }
 
+/** Waits a while for the tasks of moved volumes, since their pause ends only when they run again. */
+async function awaitRestart(context: CliContext, ids: readonly string[]): Promise<readonly StickyVolumeJson[]> {
+  const endMs = context.clock.monotonicMs() + RESTART_TIMEOUT_MS
+  return showProgressUntil(
+    context,
+    matchesAnyId(ids),
+    volumes => !volumes.some(({ Restarting }) => Restarting) || context.clock.monotonicMs() > endMs,
+  )
+}
+
 /** Waits for the move of these volumes to finish. @throws ShoalError `volume-transfer-failed` */
 export async function awaitMove(context: CliContext, begun: readonly StickyVolumeJson[]): Promise<void> {
   const moveId = begun[0]?.Move?.ID
@@ -70,7 +81,7 @@ export async function awaitMove(context: CliContext, begun: readonly StickyVolum
   const stayed = ended.find(({ ID, Epoch }) => Epoch === begun.find(each => each.ID === ID)?.Epoch)
   if (stayed === undefined) {
     await awaitDataInPlace(context, matchesAnyId(ids))
-    return print(context, ended.map(moveResultText).join('\n'))
+    return print(context, (await awaitRestart(context, ids)).map(moveResultText).join('\n'))
   }
   const why = stayed.MoveFailure?.Message ?? 'the move was ended'
   throw transferError(`volume ${stayed.Name} stays as it was on node ${stayed.Node}: ${why}`)
@@ -103,7 +114,7 @@ export async function awaitDrain(context: CliContext, nodeId: string): Promise<v
   await awaitDataInPlace(context, matchesAnyId(ids))
   print(
     context,
-    ended
+    (await awaitRestart(context, ids))
       .filter(({ NodeID }) => NodeID !== nodeId)
       .map(moveResultText)
       .join('\n'),
@@ -121,9 +132,10 @@ function matchesAnyId(ids: readonly string[]): (volume: StickyVolumeJson) => boo
   return ({ ID }) => ids.includes(ID)
 }
 
-export function moveResultText({ Name, Node, Origin }: StickyVolumeJson): string {
+export function moveResultText({ Name, Node, Origin, Restarting }: StickyVolumeJson): string {
   const pause = Origin?.PauseMs ? `; its tasks were stopped for ${(Origin.PauseMs / 1000).toFixed(1)} s` : ''
-  return `${Name} is on node ${Node}${Origin === undefined ? '' : `: ${Origin.Message}`}${pause}`
+  const end = Restarting ? '; its tasks are still starting' : pause
+  return `${Name} is on node ${Node}${Origin === undefined ? '' : `: ${Origin.Message}`}${end}`
 }
 
 function transferError(message: string): ShoalError {

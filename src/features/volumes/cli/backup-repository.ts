@@ -1,6 +1,4 @@
-import type { Readable } from 'node:stream'
 import {
-  decodeSettings,
   formatVariables,
   parseBackupSettings,
   parseVariables,
@@ -10,10 +8,8 @@ import { askHidden } from '../../../cli/ask.ts'
 import type { CliContext } from '../../../cli/cli-context.ts'
 import { text, type FlagValues } from '../../../cli/command/flag.ts'
 import { badUsage } from '../../../cli/command/parse.ts'
-import { openFile } from '../../../cli/files.ts'
+import { readSettingsFile } from '../../../cli/swarm/read-settings.ts'
 import type { RepositorySelectorJson } from '../model.ts'
-
-const SETTINGS_FILE_BYTES_MAX = 128 * 1024
 
 export const REPOSITORY_FLAGS = {
   from: text('Node of the volume, if several nodes have one of that name'),
@@ -39,9 +35,10 @@ export async function resolveRepositorySettings(
   }
   if (secret !== undefined) throw badUsage('--secret excludes --settings and --repository')
   if (settings === '-' && passphraseFile === '-') throw badUsage('only one file can come from standard input')
-  const variables = { ...(settings === undefined ? {} : parseVariables(await readText(context, settings))) }
+  const variables = { ...(settings === undefined ? {} : parseVariables(await readSettingsFile(context, settings))) }
   if (repository !== undefined) variables['RESTIC_REPOSITORY'] = repository
-  if (passphraseFile !== undefined) variables['RESTIC_PASSWORD'] = (await readText(context, passphraseFile)).trim()
+  if (passphraseFile !== undefined)
+    variables['RESTIC_PASSWORD'] = (await readSettingsFile(context, passphraseFile)).trim()
   const needsKeys = variables['RESTIC_REPOSITORY']?.startsWith('s3:') === true && !('AWS_ACCESS_KEY_ID' in variables)
   for (const name of ['RESTIC_PASSWORD', ...(needsKeys ? S3_VARIABLES : [])]) {
     const value = context.environment[name] ?? ''
@@ -61,14 +58,4 @@ async function askPassphrase(context: CliContext, asksTwice: boolean): Promise<s
   if (asksTwice && (await askHidden(prompt, 'Passphrase again: ')) !== passphrase)
     throw badUsage('the passphrases differ')
   return passphrase
-}
-
-async function readText(context: CliContext, path: string): Promise<string> {
-  const stream: Readable = path === '-' ? context.stdin : await openFile(path)
-  let bytes = Buffer.alloc(0)
-  for await (const chunk of stream) {
-    bytes = Buffer.concat([bytes, Buffer.from(chunk as Buffer)])
-    if (bytes.length > SETTINGS_FILE_BYTES_MAX) throw badUsage(`${path} is too large for settings or a passphrase`)
-  }
-  return decodeSettings(bytes)
 }

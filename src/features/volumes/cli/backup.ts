@@ -4,7 +4,7 @@ import { command } from '../../../cli/command/command.ts'
 import { text, toggle } from '../../../cli/command/flag.ts'
 import { badUsage } from '../../../cli/command/parse.ts'
 import { LiveLines } from '../../../cli/output/live-lines.ts'
-import type { BackupStatusJson, StartBackupJson } from '../model.ts'
+import { pauseNote, type BackupStatusJson, type StartBackupJson } from '../model.ts'
 import { resolveRepositorySettings, REPOSITORY_FLAGS } from './backup-repository.ts'
 import { jobFailedError, pollBackupStatusUntil, shortBackupId } from './backup-status.ts'
 
@@ -48,6 +48,8 @@ export const VOLUME_BACKUP = command({
     const line = `Saved ${names} from node ${done[0]?.Node} to ${Repository} as backup ${shortBackupId(ID)} (${sizes})`
     print(context, flags.quiet ? shortBackupId(ID) : line)
     if (Warning !== '') printError(context, `WARNING: ${Warning}`)
+    const note = pauseNote(name, done[0]?.Last?.PauseMs)
+    if (note !== undefined) printError(context, note)
   },
 })
 

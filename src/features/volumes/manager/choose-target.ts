@@ -11,7 +11,12 @@ import type { Node, Task } from '../../../api/generated/objects.ts'
 import { supports, versionNeeded } from '../../../api/swarm/capability.ts'
 import { zoneOf } from '../../../api/swarm/labels/node-zone.ts'
 import { volumeName } from '../../../api/swarm/volume/volume-labels.ts'
-import { isOrphanedSecondary, prospectiveTasksOf, sameNameVolumeOn, type VolumeGroup } from '../../../../manager/store/volume-group.ts'
+import {
+  isOrphanedSecondary,
+  prospectiveTasksOf,
+  sameNameVolumeOn,
+  type VolumeGroup,
+} from '../../../../manager/store/volume-group.ts'
 
 /**
  * Scheduler filters for capacity. Ignored when placing a standby copy: capacity may be free by the time of a failover.

@@ -1,6 +1,7 @@
+import { withState } from '../../../../manager/dispatcher/node-registration.ts'
 import { hostOf } from '../../../../manager/scheduler/found-data.ts'
-import type { StoreView, StoreWrite } from '../../../../manager/store/object-store.ts'
-import { isSameUser, userOf } from '../../../../manager/store/volume-records.ts'
+import type { StoreTx, StoreView, StoreWrite } from '../../../../manager/store/object-store.ts'
+import { isNodeAway, isSameUser, userOf } from '../../../../manager/store/volume-records.ts'
 import type { Node, Task, Volume, VolumeCopy } from '../../../api/generated/objects.ts'
 import { isAtLeast, isTaskDesired, stateOf } from '../../../api/swarm/task-state.ts'
 import { dataEpoch } from '../../../api/swarm/volume/data-epoch.ts'
@@ -40,7 +41,7 @@ export function whyMayStillBeWritten(
   const writers = liveTasksOf(view, volumes).filter(task => isAtLeast(stateOf(task), 'assigned'))
   const writer = writers.find(isTaskDesired) ?? writers[0]
   if (node === undefined || writer === undefined) return undefined
-  if (node.status?.state !== 'down') {
+  if (!isNodeAway(node)) {
     const remedy = isTaskDesired(writer) ? 'scale it to 0 first' : 'its task is stopping, so try again in a moment'
     return `service ${writer.serviceAnnotations?.name ?? ''} uses it on node ${hostOf(node)}; ${remedy}`
   }
@@ -110,4 +111,12 @@ export function failoverWrites(
 
 function taskNoteWrite(task: Task, note: string): StoreWrite {
   return { action: 'update', kind: 'task', object: { ...task, volumes: { ids: task.volumes?.ids ?? [], note } } }
+}
+
+/** Ends the wait for a node that has not been seen since a restore, once a user has taken a volume from it. */
+export function giveUpNode(tx: StoreTx, nodeId: string, nowMs: number): void {
+  const node = tx.get('node', nodeId)
+  if (node === undefined || node.status?.state === 'down' || !isNodeAway(node)) return
+  const status = { addr: '', ...node.status, state: 'down', message: 'given up after a restore' } as const
+  tx.update('node', { ...withState(node, status, nowMs), expectedUntilMs: 0 })
 }

@@ -28,7 +28,13 @@ export const VOLUMES: ManagerFeature<VolumeLeaderServices> = {
   name: 'volumes',
   adjustSpec: (spec, current) => withAdoptedPlacement(spec, current?.spec),
   findProblems: sharedDatabaseFindings,
-  rpcs: (_deps, work) => [...volumeRpcs(() => work().volumes), ...backupRpcs(() => work().backups)],
+  rpcs: (_deps, work) => [
+    ...volumeRpcs(
+      () => work().volumes,
+      () => work().backups,
+    ),
+    ...backupRpcs(() => work().backups),
+  ],
   lead: deps => {
     const volumes = new VolumeService(deps)
     const backups = new BackupService(deps, () => volumes.context())
@@ -42,7 +48,7 @@ export const VOLUMES: ManagerFeature<VolumeLeaderServices> = {
   },
 }
 
-function volumeRpcs(volumes: () => VolumeService): readonly Rpc[] {
+function volumeRpcs(volumes: () => VolumeService, backups: () => BackupService): readonly Rpc[] {
   const { list, move, use } = STICKY_VOLUMES_RPC
   const { report, findNeeded, judgeCopy, watch, acquire, renewLease, tunnel } = VOLUME_NODE_RPC
   return [
@@ -57,7 +63,10 @@ function volumeRpcs(volumes: () => VolumeService): readonly Rpc[] {
     // delete the copies that its stale records omit.
     unaryRpc(findNeeded, NODE_READ, ({ names }) => ({ names: volumes().findNeeded(names) })),
     unaryRpc(judgeCopy, NODE_READ, (request, caller) => volumes().judgeCopy(request, caller)),
-    unaryRpc(acquire, NODE_READ, (request, caller) => volumes().acquire(request, caller)),
+    unaryRpc(acquire, NODE_READ, (request, caller) => {
+      backups().newVolumes.require(request.taskId)
+      return volumes().acquire(request, caller)
+    }),
     unaryRpc(renewLease, NODE_READ, (request, caller) => volumes().renewLease(request, caller)),
     rpc(watch, NODE_READ, (requests, caller) => volumes().watch(requests, caller)),
     rpc(tunnel, NODE_READ, (requests, caller) => volumes().tunnel(requests, caller)),

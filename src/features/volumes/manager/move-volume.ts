@@ -9,11 +9,17 @@ import { volumeName } from '../../../api/swarm/volume/volume-labels.ts'
 import { whyUnavailable } from '../../../api/swarm/volume/volume-state.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import { TargetSelector } from './choose-target.ts'
-import { chooseCopy, failoverWrites, whyMayStillBeWritten } from './failover.ts'
+import { chooseCopy, failoverWrites, giveUpNode, whyMayStillBeWritten } from './failover.ts'
 import { findNode, findOrRegisterVolume } from './find-volume.ts'
 import { whyCannotSend } from './reconcile-transfers.ts'
 import { beginMove, failMove, newTransfer, type NewTransferDeps } from './transfers.ts'
-import { groupOf, isOrphanedSecondary, sameNameVolumeOn, unboundTaskOn, type VolumeGroup } from '../../../../manager/store/volume-group.ts'
+import {
+  groupOf,
+  isOrphanedSecondary,
+  sameNameVolumeOn,
+  unboundTaskOn,
+  type VolumeGroup,
+} from '../../../../manager/store/volume-group.ts'
 
 export interface VolumeRequestContext extends NewTransferDeps {
   readonly inventories: VolumeInventories
@@ -112,6 +118,7 @@ function replaceDataWithCopyOrEmpty(operation: MoveOperation): void {
 function checkNoWriter(operation: MoveOperation, volumes: VolumeGroup): void {
   const why = whyMayStillBeWritten(operation.tx, volumes, { ...operation, force: operation.request.force })
   if (why !== undefined) throw notMovableError(operation, why)
+  if (operation.request.force) giveUpNode(operation.tx, volumes[0].nodeId, operation.nowMs)
 }
 
 function chooseTargetNode(operation: MoveOperation): Node {

@@ -3,16 +3,16 @@ import { hostOf } from '../../../../manager/scheduler/found-data.ts'
 import { applyWrites } from '../../../../manager/store/apply-writes.ts'
 import type { StoreTx, StoreView } from '../../../../manager/store/object-store.ts'
 import type { VolumeInventories } from '../../../../manager/store/volume-inventories.ts'
-import { volumesOfTask } from '../../../../manager/store/volume-records.ts'
+import { descendsFrom, volumesOfTask } from '../../../../manager/store/volume-records.ts'
 import type { Node, Task, Volume } from '../../../api/generated/objects.ts'
 import type { AcquireVolumesRequest, RenewLeaseRequest, WatchVolumesRequest } from '../../../api/generated/volumes.ts'
 import { replicasOf } from '../../../api/swarm/defaults.ts'
 import { originOf } from '../../../api/swarm/one-off.ts'
 import { isTaskDesired, isTaskLive } from '../../../api/swarm/task-state.ts'
-import { dataEpoch } from '../../../api/swarm/volume/data-epoch.ts'
+import { dataEpoch, firstEpochOf, incarnationOf } from '../../../api/swarm/volume/data-epoch.ts'
 import { isNamedBy } from '../../../api/swarm/volume/sticky-mounts.ts'
 import { settingsOf, volumeName } from '../../../api/swarm/volume/volume-labels.ts'
-import { isClosed } from '../../../api/swarm/volume/volume-state.ts'
+import { isClosed, requiredCheckpointMs } from '../../../api/swarm/volume/volume-state.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import { sameNameVolumeOn, volumesOfNode } from '../../../../manager/store/volume-group.ts'
 
@@ -40,6 +40,8 @@ export function acquireVolumes(
   for (const volume of volumesOfTask(tx, binding.task)) {
     if (volume.nodeId !== nodeId || isClosed(volume))
       throw volumeNotReadyError(`volume ${volumeName(volume)} is being moved`)
+    if (!volume.hasData && volume.missing !== undefined && volume.source === undefined)
+      throw new ShoalError('failed-precondition', 'volume-elsewhere', `volume ${volumeName(volume)}: ${volume.missing}`)
     if (starts && (!volume.hasData || volume.epoch === 0))
       tx.update('volume', { ...volume, hasData: true, epoch: dataEpoch(volume) })
   }
@@ -82,7 +84,7 @@ export function renewLeases(tx: StoreTx, nodeId: string, { leases }: RenewLeaseR
 
 /** Updates the volume records from a node's report of removed, missing and present data. */
 export function applyDiskReport(tx: StoreTx, nodeId: string, report: WatchVolumesRequest, nowMs: number): void {
-  const { removed, missing, held } = report
+  const { removed, missing, held, checkpoints } = report
   const node = tx.get('node', nodeId)
   if (node === undefined) return
   const { hasUnknownVolumes, ...reported } = node
@@ -90,15 +92,44 @@ export function applyDiskReport(tx: StoreTx, nodeId: string, report: WatchVolume
   for (const volume of volumesOfNode(tx, nodeId)) {
     const { missing: was, source, ...healthy } = volume
     const why = missing[volume.id]
-    const isHeld = why === undefined && held[volume.id] === dataEpoch(volume)
+    const knownMs = volume.checkpointMs ?? 0
+    // Older nodes report no checkpoints.
+    const checkpointMs = checkpoints[volume.id] ?? knownMs
+    const isHeld =
+      why === undefined && held[volume.id] === dataEpoch(volume) && checkpointMs >= requiredCheckpointMs(volume)
     if (removed.includes(volume.id)) tx.remove('volume', volume.id)
     else if (why !== undefined && why !== was) tx.update('volume', { ...volume, missing: why })
+    else if (isHeld && checkpointMs > knownMs) tx.update('volume', { ...healthy, checkpointMs })
     else if (isHeld && (was ?? source) !== undefined) tx.update('volume', healthy)
   }
   for (const [id, epoch] of Object.entries(held)) {
     const volume = tx.get('volume', id)
-    const reclaimed = volume && reassignToDataNode(tx, volume, { nodeId, epoch }, nowMs)
-    if (reclaimed !== undefined) tx.update('volume', reclaimed)
+    const corrected =
+      volume &&
+      (reassignToDataNode(tx, volume, { nodeId, epoch }, nowMs) ?? withConflict(tx, volume, node, epoch, nowMs))
+    if (corrected !== undefined) tx.update('volume', corrected)
+  }
+}
+
+/** Whether the epoch continues the recorded one. One from another restore of the same backup does not. */
+function isLaterEpoch(view: StoreView, volume: Volume, epoch: number): boolean {
+  const incarnation = incarnationOf(epoch)
+  return epoch > dataEpoch(volume) && (incarnation === incarnationOf(volume.epoch) || descendsFrom(view, incarnation))
+}
+
+/** Notes data that another incarnation of the cluster has written. Undefined if it is no news. */
+function withConflict(view: StoreView, volume: Volume, node: Node, epoch: number, nowMs: number): Volume | undefined {
+  const { sharedEpoch = dataEpoch(volume), nextEpochMin = 0, conflict } = volume.history ?? {}
+  const isOwn = epoch <= sharedEpoch || incarnationOf(epoch) === incarnationOf(volume.epoch)
+  if (isOwn || isLaterEpoch(view, volume, epoch) || conflict?.epoch === epoch) return undefined
+  return {
+    ...volume,
+    history: {
+      sharedEpoch: epoch > volume.epoch ? dataEpoch(volume) : sharedEpoch,
+      // The node sets that data aside only for a higher epoch.
+      nextEpochMin: Math.max(nextEpochMin, firstEpochOf(incarnationOf(epoch) + 1)),
+      conflict: { atMs: nowMs, hostname: hostOf(node), epoch },
+    },
   }
 }
 
@@ -118,7 +149,7 @@ export function reassignToDataNode(
 ): Volume | undefined {
   const node = view.get('node', nodeId)
   if (node === undefined) return undefined
-  const isNewer = epoch > dataEpoch(volume)
+  const isNewer = isLaterEpoch(view, volume, epoch)
   const hasRejoined =
     epoch === dataEpoch(volume) && volume.move === undefined && isRejoinedHost(node, view.get('node', volume.nodeId))
   if (!(hasRejoined || isNewer) || sameNameVolumeOn(view, volume, nodeId) !== undefined) return undefined
@@ -131,7 +162,13 @@ export function reassignToDataNode(
     epoch,
     hasData: true,
     copies: volume.copies.filter(copy => copy.nodeId !== nodeId),
-    ...(isNewer && { origin, epochAtMs: nowMs, pauseMs: 0 }),
+    ...(isNewer && {
+      origin,
+      epochAtMs: nowMs,
+      pauseMs: 0,
+      checkpointMs: undefined,
+      history: volume.history && { ...volume.history, sharedEpoch: epoch },
+    }),
   }
 }
 

@@ -1,9 +1,12 @@
 import { unheardCopyHolder } from '../../../../manager/scheduler/found-data.ts'
 import type { VolumeInventories } from '../../../../manager/store/volume-inventories.ts'
+import { isNodeAway } from '../../../../manager/store/volume-records.ts'
 import type { Node, Volume, VolumeCopy, VolumeTransfer } from '../../../api/generated/objects.ts'
 import { supports, versionNeeded } from '../../../api/swarm/capability.ts'
 import { isOneOff } from '../../../api/swarm/one-off.ts'
+import { isTaskDesired, isTaskLive, stateOf } from '../../../api/swarm/task-state.ts'
 import { settingsOf } from '../../../api/swarm/volume/volume-labels.ts'
+import { isRestarting } from '../../../api/swarm/volume/volume-state.ts'
 import { copiesOfWholeGroup } from './failover.ts'
 import { isUnavailable } from './needed-data.ts'
 import { beginMove, failCopy, failMove, newTransfer, retryAtMs } from './transfers.ts'
@@ -12,6 +15,8 @@ import type { VolumeReconcilePlan } from './volume-plan.ts'
 
 /** Maximum time that a move may keep tasks stopped. The service is down during the final sync, which might hang. */
 const DOWNTIME_MAX_MS = 15 * 60_000
+/** A task that takes longer to start after a move has a problem of its own. */
+const RESTART_WAIT_MS = 5 * 60_000
 const MOVE_BACKOFF_MAX_MS = 5 * 60_000
 /** Retry interval while no node is eligible to receive a drained node's volumes. */
 const NO_MOVE_TARGET_RETRY_MS = 10_000
@@ -23,9 +28,23 @@ export function reconcileMove(plan: VolumeReconcilePlan, group: VolumeGroup, mov
   if (why !== undefined) return plan.update(moving, volume => failMove(volume, why, plan.nowMs))
   if (move.phase !== 'stopping') return
   // Only a restore gets here with the old node down or removed, and then the user has chosen to abandon that node.
-  const isDownOrRemoved = plan.node === undefined || plan.node.status?.state === 'down'
+  const isDownOrRemoved = isNodeAway(plan.node)
   if (isDownOrRemoved || liveTasksOf(plan.view, moving).length === 0)
     plan.update(moving, volume => ({ ...volume, move: { ...move, phase: 'finishing' } }))
+}
+
+/** Adds the restart of the tasks to the pause of a move that has committed. @returns whether it planned a write */
+export function reconcilePause(plan: VolumeReconcilePlan, group: VolumeGroup): boolean {
+  const { view, nowMs } = plan
+  const moved = group.filter(isRestarting)
+  if (moved[0] === undefined) return false
+  const tasks = prospectiveTasksOf(view, moved).flatMap(({ serviceId, slot }) =>
+    view.tasksOfService(serviceId).filter(task => task.slot === slot && isTaskDesired(task) && isTaskLive(task)),
+  )
+  if (tasks.some(task => stateOf(task) !== 'running') && plan.waitsUntil(moved[0].epochAtMs + RESTART_WAIT_MS))
+    return false
+  plan.update(moved, volume => ({ ...volume, pauseMs: nowMs - volume.stoppedAtMs, stoppedAtMs: 0 }))
+  return true
 }
 
 function whyAbortMove(plan: VolumeReconcilePlan, group: VolumeGroup, move: VolumeTransfer): string | undefined {

@@ -61,21 +61,23 @@ export function beginEpoch(volume: Volume, { node, treeId, origin, keepsCopies, 
     stuck: _stuck,
     leaseMs: _leaseMs,
     source: _source,
+    checkpointMs: _checkpointMs,
     ...rest
   } = volume
+  // dataEpoch() counts epoch 0 as 1, because a node assigns epoch 1 to data that has no owner mark yet.
+  const epoch = Math.max(dataEpoch(volume) + 1, volume.history?.nextEpochMin ?? 0)
   return {
     ...rest,
     nodeId: node.id,
     hostname: hostOf(node),
-    // dataEpoch() counts epoch 0 as 1, because a node assigns epoch 1 to data that has no owner mark yet.
-    epoch: dataEpoch(volume) + 1,
-    ...(!keepsCopies && { firstEpoch: dataEpoch(volume) + 1 }),
+    epoch,
+    ...(!keepsCopies && { firstEpoch: epoch }),
     hasData: treeId !== '',
     treeId,
     origin,
     epochAtMs: nowMs,
     pauseMs: move === undefined ? 0 : nowMs - volume.stoppedAtMs,
-    stoppedAtMs: 0,
+    stoppedAtMs: move === undefined || move.isRestore === true ? 0 : volume.stoppedAtMs,
     copies: keepsCopies ? volume.copies.filter(({ nodeId }) => nodeId !== node.id) : [],
   }
 }
@@ -153,16 +155,29 @@ function afterMoveReport(volume: Volume, { transfer, report, nowMs, view, isSour
   if (step === 'failed') return failMove(volume, error.slice(0, FAILURE_MESSAGE_LENGTH_MAX), nowMs)
   if (step === 'ready' && isSource && transfer.endpoint === undefined)
     return { ...volume, move: { ...transfer, endpoint } }
+  const { restore } = transfer
   if (step === 'synced' && isTarget && transfer.phase === 'copying')
-    return { ...volume, stoppedAtMs: nowMs, move: { ...transfer, phase: 'stopping' as const } }
+    return restore?.isHeld === true
+      ? { ...volume, move: { ...transfer, restore: { ...restore, isStaged: true } } }
+      : { ...volume, stoppedAtMs: nowMs, move: { ...transfer, phase: 'stopping' as const } }
   const node = view.get('node', transfer.toNodeId)
   if (step !== 'complete' || !isTarget || transfer.phase !== 'finishing' || node === undefined) return undefined
+  if (restore !== undefined && !(volume.id in restore.names)) return takenAlong(volume, node, nowMs)
   const isRestore = transfer.isRestore === true
   const displaced = sameNameVolumeOn(view, volume, node.id) ? ", setting aside a removed replica's data" : ''
   const origin = isRestore ? 'restored from a backup' : `moved from node ${volume.hostname}${displaced}`
   // Backups of earlier versions have no host names.
   const hostnames = transfer.restore?.hostnames.length ? transfer.restore.hostnames : volume.hostnames
   return beginEpoch({ ...volume, hostnames }, { node, treeId: transfer.id, origin, keepsCopies: !isRestore, nowMs })
+}
+
+/**
+ * A volume follows a restore of its service's other volumes without its data. It waits if it has a backup of its own.
+ */
+function takenAlong(volume: Volume, node: Node, nowMs: number): Volume {
+  const origin = `started empty on request; the data on node ${volume.hostname} was given up`
+  const empty = beginEpoch(volume, { node, treeId: '', origin, keepsCopies: false, nowMs })
+  return volume.backups?.last === undefined ? empty : { ...empty, missing: 'it has not been restored yet' }
 }
 
 function afterCopyReport(volume: Volume, { transfer, report, nowMs, isSource, isTarget }: ReportContext) {

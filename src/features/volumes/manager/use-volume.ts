@@ -6,7 +6,7 @@ import type { UseVolumeRequest } from '../../../api/generated/volumes.ts'
 import { isNamedBy } from '../../../api/swarm/volume/sticky-mounts.ts'
 import { isVolumeName } from '../../../api/swarm/volume/volume-labels.ts'
 import { ShoalError } from '../../../base/errors.ts'
-import { whyMayStillBeWritten } from './failover.ts'
+import { giveUpNode, whyMayStillBeWritten } from './failover.ts'
 import { findNode } from './find-volume.ts'
 import type { VolumeRequestContext } from './move-volume.ts'
 import { beginEpoch } from './transfers.ts'
@@ -31,6 +31,7 @@ export function switchVolumeData(tx: StoreTx, request: UseVolumeRequest, context
   for (const volume of replaced) {
     const writer = whyMayStillBeWritten(tx, [volume], { ...context, force: request.force })
     if (writer !== undefined) throw notUsableError(name, writer)
+    if (request.force) giveUpNode(tx, volume.nodeId, context.nowMs)
   }
   for (const other of all.filter(volume => volume !== primary)) {
     if (other === local) tx.remove('volume', other.id)

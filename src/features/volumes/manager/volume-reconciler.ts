@@ -13,7 +13,7 @@ import { chooseCopy, fencedAtMs, failoverWrites } from './failover.ts'
 import type { NodeInventories } from './node-inventories.ts'
 import { reassignToDataNode } from './node-requests.ts'
 import { reconcileTaskBindings, withCurrentUsersAndSettings } from './reconcile-settings.ts'
-import { reconcileCopies, reconcileDrain, reconcileMove } from './reconcile-transfers.ts'
+import { reconcileCopies, reconcileDrain, reconcileMove, reconcilePause } from './reconcile-transfers.ts'
 import {
   groupsOf,
   liveTasksOf,
@@ -103,6 +103,7 @@ export class VolumeReconciler implements Reconciler {
     if (corrected.length > 0) return plan.update(corrected, volume => volume)
     const move = group.find(volume => volume.move !== undefined)?.move
     if (move !== undefined) return reconcileMove(plan, group, move)
+    if (reconcilePause(plan, group)) return
     // Drop volumes that no task ever started with, so that a task is not pinned to a node that rejects it.
     const unused = group.filter(
       volume =>

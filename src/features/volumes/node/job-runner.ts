@@ -1,4 +1,5 @@
 import type { Volume } from '../../../api/generated/objects.ts'
+import type { Annotations } from '../../../api/generated/specs.ts'
 import { abortable } from '../../../base/async/abort.ts'
 import { createLatch } from '../../../base/async/latch.ts'
 import { TaskGroup } from '../../../base/async/task-group.ts'
@@ -99,6 +100,8 @@ interface VolumeSnapshot extends AsyncDisposable {
   /** Snapshot folders, by volume id. */
   readonly paths: ReadonlyMap<string, string>
   readonly atMs: number
+  /** For how long containers were frozen. */
+  readonly pauseMs: number
 }
 
 /** Runs the hooks of volumes that this node owns, and takes their snapshot while their containers are frozen. */
@@ -109,5 +112,5 @@ export interface StagingFolders {
   /** Creates the tree's folder if it is missing, and returns its path. */
   open(volumeId: string, treeId: string): Promise<string>
   /** Flushes the tree to disk and marks it as complete: only then can it become a volume's data. */
-  complete(volumeId: string, treeId: string): Promise<void>
+  complete(volumeId: string, treeId: string, metadata?: Pick<Annotations, 'labels'>): Promise<void>
 }

@@ -6,6 +6,7 @@ import type { VolumeInventory } from '../../../api/generated/volumes.ts'
 import type { Labels } from '../../../api/swarm/labels/label-values.ts'
 import { dataEpoch } from '../../../api/swarm/volume/data-epoch.ts'
 import { volumeName } from '../../../api/swarm/volume/volume-labels.ts'
+import { requiredCheckpointMs, timeText } from '../../../api/swarm/volume/volume-state.ts'
 import { messageOf } from '../../../base/errors.ts'
 import type { OwnerMark, OwnerMarks } from './owner-marks.ts'
 import {
@@ -57,7 +58,7 @@ export class LocalVolumeReconciler {
         : missingDataState(`a volume ${name} with a driver or options is in its place`)
     const isOwn = mark?.id === volume.id && mark.isRetired !== true
     if (isOwn && mark.epoch > epoch) return { kind: 'waits', why: 'its record is outdated' }
-    if (isOwn && mark.epoch === epoch) return this.#finishInstall(volume, mark)
+    if (isOwn && mark.epoch === epoch) return this.#confirm(volume, mark)
     // Report any error as missing data, so that it reaches the user who is waiting in `volume use`.
     if (volume.source !== undefined)
       return this.#adopt(volume, volume.source).catch((error: unknown) => missingDataState(messageOf(error)))
@@ -82,6 +83,25 @@ export class LocalVolumeReconciler {
     }
     await this.#marks.set(name, next)
     return this.#finishInstall(volume, next)
+  }
+
+  /** Checks that the data is as new as the leader knows it, and advances its checkpoint. */
+  async #confirm(volume: Volume, mark: OwnerMark): Promise<DataState> {
+    const name = volumeName(volume)
+    const [ownMs, knownMs] = [mark.checkpointMs ?? 0, requiredCheckpointMs(volume)]
+    if (ownMs < knownMs)
+      return missingDataState(
+        `its disk has gone back to before ${timeText(knownMs)}, as after a reset to a snapshot ` +
+          `(\`shoal volume use ${name} --node ${this.#host.hostname}\` accepts the older data)`,
+      )
+    const state = await this.#finishInstall(volume, mark)
+    const [installed, checkpointMs] = [this.#marks.get(name), checkpointOf(volume)]
+    // A full disk must not keep the data from being used or saved.
+    if (state.kind === 'ready' && installed !== undefined && checkpointMs > ownMs)
+      await this.#marks
+        .set(name, { ...installed, checkpointMs })
+        .catch((err: unknown) => this.#host.logger.warn('cannot advance the mark of a volume', { name, err }))
+    return state
   }
 
   /** Adopts the data of the local volume `source`, which a user selected with `volume use`. */
@@ -116,7 +136,12 @@ export class LocalVolumeReconciler {
     const mark = this.#marks.get(name)
     const hasOwnDisk = dedicatedMountOf(this.#host, name) !== undefined
     if (mark !== undefined && (mark.isBlank === true || hasOwnDisk !== (mark.hasOwnDisk ?? false)))
-      await this.#marks.set(name, { id: mark.id, epoch: mark.epoch, ...(hasOwnDisk && { hasOwnDisk }) })
+      await this.#marks.set(name, {
+        id: mark.id,
+        epoch: mark.epoch,
+        checkpointMs: mark.checkpointMs,
+        ...(hasOwnDisk && { hasOwnDisk }),
+      })
   }
 
   /**
@@ -186,6 +211,11 @@ export class LocalVolumeReconciler {
     const command = `shoal volume use ${name} --node ${this.#host.hostname}`
     return `the volume of that name ${whose}; \`${command}\` accepts it as it is`
   }
+}
+
+/** A copy counts from its start too, since the node may be gone by the time that it is complete. */
+function checkpointOf({ copying, copies, backups }: Volume): number {
+  return Math.max(copying?.startedAtMs ?? 0, backups?.last?.atMs ?? 0, ...copies.map(({ atMs }) => atMs))
 }
 
 function missingDataState(why: string): DataState {

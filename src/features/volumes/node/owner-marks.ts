@@ -11,6 +11,8 @@ export interface OwnerMark {
   /** Id of the volume's record in the cluster store. */
   readonly id: string
   readonly epoch: number
+  /** Advances with each copy and backup. The leader stores it too, which exposes a disk that has gone back in time. */
+  readonly checkpointMs?: number
   /** The volume holds nothing of value: no task has started with it yet, or its data was set aside. */
   readonly isBlank?: boolean
   /** A dedicated disk was mounted at the volume's data folder when a task last started. */

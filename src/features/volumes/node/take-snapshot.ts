@@ -5,6 +5,9 @@ import { requireRsync } from './transfer/rsync.ts'
 import type { TransferDeps } from './transfer/transfer-jobs.ts'
 import { TreeReceiver } from './transfer/tree-receiver.ts'
 
+/** Longest freeze for a backup if no label limits it. A long pause once a day is better than no backup. */
+const BACKUP_FREEZE_MS = 5 * 60_000
+
 /**
  * Returns a function that snapshots local volumes: by reflink if the file system supports it, or else by rsync to the
  * same disk. If freezing is disabled, the snapshot is the live folders, and the `after` hook runs on disposal.
@@ -18,7 +21,7 @@ export function snapshotTaker({
     for (const volume of volumes) await check(volume)
     const treeId = createId(host.random)
     const ids = volumes.map(({ id }) => id)
-    const source = new LocalSource({ host, trees, volumes, purpose: 'copy', signal })
+    const source = new LocalSource({ host, trees, volumes, purpose: 'copy', freezeDefaultMs: BACKUP_FREEZE_MS, signal })
     const held = trees.hold(treeId, ids)
     const dispose = async (): Promise<void> => {
       await source[Symbol.asyncDispose]()
@@ -27,6 +30,7 @@ export function snapshotTaker({
     const snapshot = (folderOf: (id: string) => string, ageMs: number) => ({
       paths: new Map(ids.map(id => [id, folderOf(id)])),
       atMs: Math.round(host.clock.nowMs() - ageMs),
+      pauseMs: source.pauseMs,
       [Symbol.asyncDispose]: dispose,
     })
     try {

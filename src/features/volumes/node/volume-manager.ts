@@ -273,6 +273,7 @@ export class VolumeManager implements AsyncDisposable {
       held: Object.fromEntries(
         this.#marks.entries().map(([, { id, epoch, isRetired }]) => [id, isRetired ? 0 : epoch]),
       ),
+      checkpoints: Object.fromEntries(this.#marks.entries().map(([, { id, checkpointMs = 0 }]) => [id, checkpointMs])),
     }
   }
 

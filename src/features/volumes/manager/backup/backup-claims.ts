@@ -79,6 +79,7 @@ export class BackupRepositoryClaims {
     return make('ClaimBackupResponse', {
       settings,
       clusterId: view.list('cluster')[0]?.id ?? '',
+      incarnation: view.cluster()?.incarnations.at(-1),
       services: [...new Set(tasks.flatMap(task => task.serviceAnnotations?.name ?? []))],
       images: [...new Set(tasks.flatMap(task => task.spec?.container?.image ?? []))],
       expectsRepository: last?.repository === repository && (!isFolder || last.nodeId === nodeId),

@@ -5,9 +5,18 @@ import { make } from '../../../../api/codec/codec.ts'
 import type { CancelBackupRequest, RepositoryRef, StartBackupRequest } from '../../../../api/generated/backups.ts'
 import type { BackupJob, BackupResult, Node, Volume, VolumeBackups } from '../../../../api/generated/objects.ts'
 import { supports, versionNeeded } from '../../../../api/swarm/capability.ts'
-import { BACKUP_LABEL, KEEP_SYNTAX, keepOptions } from '../../../../api/swarm/volume/backup-labels.ts'
+import {
+  BACKUP_LABEL,
+  KEEP_SYNTAX,
+  keepOptions,
+  type BackupPolicy,
+} from '../../../../api/swarm/volume/backup-labels.ts'
 import { badSettings } from '../../../../api/swarm/volume/backup-repository.ts'
-import { decodeSettings, parseBackupSettings } from '../../../../api/swarm/volume/backup-settings.ts'
+import {
+  CLUSTER_BACKUP_SECRET,
+  decodeSettings,
+  settingsForNodes,
+} from '../../../../api/swarm/volume/backup-settings.ts'
 import { settingsOf } from '../../../../api/swarm/volume/volume-labels.ts'
 import { delayAfter } from '../../../../base/async/backoff.ts'
 import { ShoalError } from '../../../../base/errors.ts'
@@ -32,8 +41,22 @@ export function startBackup(tx: StoreTx, id: string, request: StartBackupRequest
   if (peers.some(({ backups }) => backups?.job !== undefined))
     throw backupRefusedError(`volume ${name} is being backed up; wait, or end that with --cancel`)
   // The retention policy in the volume's labels applies only to the repository named in those labels.
-  const keep = request.keep || (secret === repositorySecretNameOf(tx, volume) ? settingsOf(volume).backup.keep : '')
-  for (const peer of peers) tx.update('volume', withBackupJob(peer, { id, secret, keep, mayInit, isScheduled: false }))
+  const policy = secret === repositorySecretNameOf(tx, volume) ? settingsOf(volume).backup : undefined
+  const job = {
+    id,
+    secret,
+    mayInit,
+    isScheduled: false,
+    ...(request.keep === '' ? manualRetention(policy) : { keep: request.keep }),
+  }
+  for (const peer of peers) tx.update('volume', withBackupJob(peer, job))
+}
+
+/** A backup by hand often follows an accident, so it displaces neither a scheduled one nor one of the last day. */
+function manualRetention(policy: BackupPolicy | undefined): Pick<BackupJob, 'keep' | 'pool'> {
+  if (policy === undefined || policy.keep === '') return { keep: '' }
+  // Of two `within` rules, restic takes the last.
+  return { keep: `within=1d,${policy.keep}`, ...(policy.schedule !== '' && { pool: 'manual' }) }
 }
 
 export function cancelBackup(tx: StoreTx, { name, from }: CancelBackupRequest, context: VolumeRequestContext): void {
@@ -118,8 +141,7 @@ export function readRepositorySecret(view: StoreView, name: string): string {
   if (spec.driver !== undefined || spec.templating !== undefined)
     throw badSettings(`secret ${name} has a driver or a template; backups need a plain one`)
   const text = decodeSettings(spec.data)
-  parseBackupSettings(text)
-  return text
+  return settingsForNodes(text)
 }
 
 /**
@@ -129,10 +151,12 @@ export function readRepositorySecret(view: StoreView, name: string): string {
 export function resolveRepository(view: StoreView, ref: RepositoryRef | undefined, volume?: Volume): RepositoryRef {
   if (ref !== undefined && ref.settings !== '') {
     if (ref.secret !== '') throw badSettings('give either a secret or settings')
-    parseBackupSettings(ref.settings)
-    return ref
+    return { ...ref, settings: settingsForNodes(ref.settings) }
   }
-  const secret = ref?.secret || (volume === undefined ? '' : repositorySecretNameOf(view, volume))
+  const secret =
+    ref?.secret ||
+    (volume === undefined ? '' : repositorySecretNameOf(view, volume)) ||
+    (view.findByName('secret', CLUSTER_BACKUP_SECRET) ? CLUSTER_BACKUP_SECRET : '')
   if (secret === '')
     throw badSettings(
       `no repository is named; use --settings, --secret or --repository, or the service's label ${BACKUP_LABEL}`,

@@ -4,7 +4,12 @@ import type { Decision, Reconciler } from '../../../../../manager/store/reconcil
 import type { Volume } from '../../../../api/generated/objects.ts'
 import { orReason } from '../../../../api/swarm/labels/label-values.ts'
 import { settingsOf } from '../../../../api/swarm/volume/volume-labels.ts'
-import { groupsOf, prospectiveTasksOf, volumesOfNode, type VolumeGroup } from '../../../../../manager/store/volume-group.ts'
+import {
+  groupsOf,
+  prospectiveTasksOf,
+  volumesOfNode,
+  type VolumeGroup,
+} from '../../../../../manager/store/volume-group.ts'
 import { VolumeReconcilePlan } from '../volume-plan.ts'
 import {
   backupStateOf,

@@ -128,6 +128,44 @@ test('a restore creates the missing volumes of its backup, and leaves no volume 
   await world.setNode('n1', { state: 'down' })
   await assert.rejects(
     restore(service, { name: 'db' }, 'n2', [{ id: 'b', volumes: ['db', 'wal'] }]),
-    /tmp .* would stay/,
+    /tmp .* is not in the backup/,
+  )
+})
+
+test('a backup by hand is counted apart from the scheduled ones, and keeps those of the last day', async () => {
+  const { world, service, of } = await cluster()
+  const kept = make('StoreObject', volume('kept', 'n1', 'web', { ...LABELS, 'shoal.volume.backup.keep': 'daily=7' }))
+  await world.store.update(tx => kept.volume && tx.create('volume', kept.volume))
+  await service.backUp(make('StartBackupRequest', { name: 'kept' }), from('n1'))
+  assert.deepEqual([of('kept').job?.pool, of('kept').job?.keep], ['manual', 'within=1d,daily=7'])
+})
+
+test("a trial's newer backup is not restored unasked", async () => {
+  const backup = { volumes: ['db'], volumeIds: ['db'] }
+  const found = [
+    { ...backup, id: 'real', atMs: 1 },
+    { ...backup, id: 'trial', atMs: 2, incarnation: 7 },
+  ]
+  const plan = await restore((await cluster()).service, { name: 'db', dryRun: true }, 'n1', found)
+  assert.deepEqual([plan.backup?.id, plan.warnings.length], ['real', 1])
+})
+
+test('--force gives up a node that was not seen since a restore, and takes the other volumes along', async () => {
+  const { world, service } = await cluster()
+  await world.store.update(tx => {
+    const node = tx.get('node', 'n1')
+    if (node?.status)
+      tx.update('node', { ...node, hasUnknownVolumes: true, status: { ...node.status, state: 'unknown' } })
+  })
+  const found = [{ id: 'b', volumes: ['db', 'wal'] }]
+  await assert.rejects(
+    restore(service, { name: 'db' }, 'n2', found),
+    /tmp of its service is not in the backup; --force/,
+  )
+  const { warnings } = await restore(service, { name: 'db', force: true }, 'n2', found)
+  const view = world.store.view()
+  assert.deepEqual(
+    [warnings, view.get('node', 'n1')?.status?.state, view.get('volume', 'tmp')?.move?.toNodeId],
+    [['volume tmp of the same service has no backup, and starts empty'], 'down', 'n2'],
   )
 })

@@ -2,6 +2,7 @@ import { hostOf } from '../../../../../manager/scheduler/found-data.ts'
 import { findObject } from '../../../../../manager/store/find-object.ts'
 import { followStore } from '../../../../../manager/store/follow-store.ts'
 import type { StoreView } from '../../../../../manager/store/object-store.ts'
+import { isNodeAway } from '../../../../../manager/store/volume-records.ts'
 import type {
   AnswerSearchRequest,
   Backup,
@@ -28,6 +29,7 @@ import { TaskGroup } from '../../../../base/async/task-group.ts'
 import type { Clock } from '../../../../base/clock.ts'
 import { ERROR_KINDS, ShoalError } from '../../../../base/errors.ts'
 import type { RpcContext } from '../../../../base/rpc.ts'
+import { giveUpNode } from '../failover.ts'
 import { lookUpVolume } from '../find-volume.ts'
 import type { VolumeRequestContext } from '../move-volume.ts'
 import { beginMove, newTransfer } from '../transfers.ts'
@@ -43,7 +45,15 @@ import {
   startBackup,
 } from './backup-jobs.ts'
 import { BackupReconciler } from './backup-reconciler.ts'
-import { chooseBackup, chooseRestoreTarget, restoreWarnings, volumesToRestore } from './plan-restore.ts'
+import { NewVolumeCheck } from './new-volume-check.ts'
+import {
+  chooseBackup,
+  chooseRestoreTarget,
+  restoreWarnings,
+  takenAlongWarning,
+  volumesTakenAlong,
+  volumesToRestore,
+} from './plan-restore.ts'
 
 type Caller = Pick<RpcContext, 'identity' | 'signal'>
 
@@ -55,6 +65,7 @@ export class BackupService implements AsyncDisposable {
   readonly #context: () => VolumeRequestContext
   readonly #group: TaskGroup
   readonly #claims = new BackupRepositoryClaims()
+  readonly newVolumes: NewVolumeCheck
 
   constructor(deps: VolumeServiceDeps, context: () => VolumeRequestContext) {
     this.#deps = deps
@@ -62,6 +73,7 @@ export class BackupService implements AsyncDisposable {
     this.#group = new TaskGroup(deps.logger)
     this.reconciler = new BackupReconciler(context().createId)
     this.searches = new BackupSearches(deps.clock)
+    this.newVolumes = new NewVolumeCheck(deps, this.#group, (...args) => this.searches.search(...args))
   }
 
   start(): void {
@@ -106,7 +118,7 @@ export class BackupService implements AsyncDisposable {
     const volume = request.name === '' ? undefined : lookUpVolume(view, request.name, request.from, context)
     const { settings } = resolveRepository(view, request.repository, volume)
     const owner = view.get('node', volume?.nodeId ?? '')
-    const isOwnerUp = owner !== undefined && owner.status?.state !== 'down'
+    const isOwnerUp = owner !== undefined && !isNodeAway(owner)
     const node = findObject(view, 'node', request.node || (isOwnerUp ? owner.id : nodeIdOf(caller)))
     const search = { id: context.createId(), settings, volume: request.name, backupId: '' }
     return { backups: await this.searches.search(node, search, this.signalOf(caller)) }
@@ -126,24 +138,33 @@ export class BackupService implements AsyncDisposable {
     const plan = (view: StoreView) => {
       const target = chooseRestoreTarget(view, { ...request, node: first.node.id }, '', context)
       const volumes = volumesToRestore(view, request, target, backup, context)
-      const replaced = volumes.filter(({ hasData }) => hasData).map(volumeName)
+      const others = volumesTakenAlong(view, request, target, volumes)
+      const replaced = [...volumes, ...others].filter(({ hasData }) => hasData).map(volumeName)
       return {
         volumes,
-        answer: { backup, hostname: hostOf(target.node), names: volumes.map(volumeName), replaced, warnings },
+        others,
+        answer: {
+          backup,
+          hostname: hostOf(target.node),
+          names: volumes.map(volumeName),
+          replaced,
+          warnings: [...warnings, ...others.map(takenAlongWarning)],
+        },
       }
     }
     if (request.dryRun) return { ...plan(store.view()).answer, jobId: '' }
     const transfer = newTransfer(context, first.node.id)
     return this.#claims.withSettings(transfer.id, settings, () =>
       store.update(tx => {
-        const { volumes, answer } = plan(tx)
+        const { volumes, others, answer } = plan(tx)
+        if (request.force) giveUpNode(tx, first.volume?.nodeId ?? '', context.nowMs)
         const names = Object.fromEntries(volumes.map((each, at) => [each.id, at === 0 ? source : volumeName(each)]))
         const move = {
           ...transfer,
           isRestore: true,
-          restore: { secret, backupId: backup.id, names, hostnames: backup.hostnames },
+          restore: { secret, backupId: backup.id, names, hostnames: backup.hostnames, annotations: {} },
         }
-        for (const volume of volumes)
+        for (const volume of [...volumes, ...others])
           if (tx.get('volume', volume.id) === undefined) tx.create('volume', beginMove(volume, move))
           else tx.update('volume', beginMove(volume, move))
         return { ...answer, jobId: move.id }
@@ -221,7 +242,7 @@ class BackupSearches {
   async search(node: Node, search: BackupSearch, signal: AbortSignal): Promise<readonly Backup[]> {
     const refused = (why: string): ShoalError =>
       new ShoalError('failed-precondition', 'backup-refused', `node ${hostOf(node)} cannot read the repository: ${why}`)
-    if (node.status?.state === 'down') throw refused('it is down; name another one with --node')
+    if (isNodeAway(node)) throw refused('it is down; name another one with --node')
     if (!supports(node, 'sticky-volumes')) throw refused(`it needs ${versionNeeded('sticky-volumes')} for backups`)
     if (this.#pending.size >= PENDING_SEARCHES_MAX) throw refused('too many listings are under way; try again')
     let settle = (_: AnswerSearchRequest | undefined): void => {}

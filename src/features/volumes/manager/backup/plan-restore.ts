@@ -1,7 +1,7 @@
 import { hostOf } from '../../../../../manager/scheduler/found-data.ts'
 import { findObject } from '../../../../../manager/store/find-object.ts'
 import type { StoreView } from '../../../../../manager/store/object-store.ts'
-import { areVolumesKept, newVolume } from '../../../../../manager/store/volume-records.ts'
+import { areVolumesKept, descendsFrom, isNodeAway, newVolume } from '../../../../../manager/store/volume-records.ts'
 import type { Backup, RestoreRequest } from '../../../../api/generated/backups.ts'
 import type { Node, Volume } from '../../../../api/generated/objects.ts'
 import { isVolumeName, volumeName } from '../../../../api/swarm/volume/volume-labels.ts'
@@ -47,7 +47,7 @@ export function chooseRestoreTarget(
   if (group.some(({ move }) => move !== undefined))
     throw restoreRefusedError(name, `it is being moved or restored; \`shoal volume move ${name} --cancel\` ends that`)
   const own = view.get('node', volume.nodeId)
-  if (own !== undefined && own.status?.state !== 'down') {
+  if (own !== undefined && !isNodeAway(own)) {
     if (requested !== undefined && requested.id !== own.id)
       throw restoreRefusedError(
         name,
@@ -82,7 +82,10 @@ export function chooseBackup(
   volume: Volume | undefined,
 ): Backup {
   const name = request.source || request.name
-  const own = found.filter(({ volumeIds }) => volume !== undefined && volumeIds.includes(volume.id))
+  // The cluster that this one was restored from may still make backups, and so may a trial that was restored from it.
+  const own = found
+    .filter(({ volumeIds, incarnation }) => volumeIds.includes(volume?.id ?? '') && descendsFrom(view, incarnation))
+    .sort((a, b) => (a.incarnation ?? 0) - (b.incarnation ?? 0))
   const newest = own.at(-1) ?? found.at(-1)
   if (newest === undefined)
     throw new ShoalError(
@@ -100,6 +103,8 @@ export function chooseBackup(
   if (request.backupId !== '' && found.length > 1) throw ambiguous(`several backups begin with ${request.backupId}`)
   if (own.length === 0 && found.some(({ series }) => series !== newest.series))
     throw ambiguous(`the backups of ${name} are from different clusters, nodes or services`)
+  if (own.length === 0 && request.backupId === '' && newest.volumeIds.includes(volume?.id ?? ''))
+    throw ambiguous(`the only backups of ${name} were made by another restore of this cluster`)
   const owner = view.volumesNamed(request.name).find(({ id }) => newest.volumeIds.includes(id))
   if (own.length === 0 && request.backupId === '' && request.source === '' && owner !== undefined)
     throw ambiguous(`the only backups of ${name} are of another volume of that name, on node ${owner.hostname}`)
@@ -110,6 +115,9 @@ export function chooseBackup(
  * Warns about backups of an earlier volume with the same name: the current volume may have started empty by mistake.
  */
 export function restoreWarnings(view: StoreView, found: readonly Backup[], chosen: Backup): readonly string[] {
+  const rival = found.findLast(each => each.clusterId === chosen.clusterId && each.incarnation !== chosen.incarnation)
+  if (rival !== undefined && rival.atMs > chosen.atMs)
+    return [`another instance of this cluster, such as a trial, has made the newer backup ${rival.id.slice(0, 8)}`]
   const earlier = found.findLast(
     ({ series, volumeIds }) => series !== chosen.series && !volumeIds.some(id => view.get('volume', id)),
   )
@@ -152,15 +160,31 @@ export function volumesToRestore(
       `its backup also has volume ${name}, which is in use elsewhere; --only leaves that alone`,
     )
   })
-  const volumes = [volume ?? create(request.name), ...companions]
-  const left = group.find(({ id, nodeId }) => nodeId !== node.id && !volumes.some(each => each.id === id))
-  if (left !== undefined)
-    throw restoreRefusedError(
-      request.name,
-      `volume ${volumeName(left)} of its service would stay on node ${left.hostname}; ` +
-        `\`shoal volume move ${request.name} --empty\` starts all of them anew, then restore`,
-    )
-  return volumes
+  return [volume ?? create(request.name), ...companions]
+}
+
+/**
+ * The service's other volumes, which must leave their lost node too, but are not in the backup.
+ * @throws ShoalError `restore-refused` without --force
+ */
+export function volumesTakenAlong(
+  view: StoreView,
+  request: RestoreRequest,
+  { volume, node }: RestoreTarget,
+  restored: readonly Volume[],
+): readonly Volume[] {
+  const group = volume === undefined ? [] : groupOf(view, volume)
+  const left = group.filter(({ id, nodeId }) => nodeId !== node.id && !restored.some(each => each.id === id))
+  if (left[0] === undefined || request.force) return left
+  throw restoreRefusedError(
+    request.name,
+    `volume ${volumeName(left[0])} of its service is not in the backup; --force goes on without its data`,
+  )
+}
+
+export function takenAlongWarning(volume: Volume): string {
+  const fate = volume.backups?.last === undefined ? 'has no backup, and starts empty' : 'waits until you restore it too'
+  return `volume ${volumeName(volume)} of the same service ${fate}`
 }
 
 function restoreRefusedError(name: string, why: string): ShoalError {

@@ -1,6 +1,7 @@
 import { make } from '../../../../api/codec/codec.ts'
 import type {
   AnswerSearchRequest,
+  Backup,
   BackupSearch,
   ClaimBackupResponse,
   ReportBackupRequest,
@@ -131,18 +132,33 @@ async function backUp(
     return {
       volumes: new Map(volumes.map(volume => [volumeName(volume), snapshot.paths.get(volume.id) ?? ''])),
       atMs: snapshot.atMs,
+      pauseMs: snapshot.pauseMs,
       [Symbol.asyncDispose]: async () => snapshot[Symbol.asyncDispose](),
     }
   }
   let outcome: Partial<ReportBackupRequest>
   try {
-    const { settings, clusterId, services, images, expectsRepository } = await acquireRepository(deps, job.id, signal)
+    const { settings, clusterId, incarnation, services, images, expectsRepository } = await acquireRepository(
+      deps,
+      job.id,
+      signal,
+    )
     onProgress(0, 0)
     const repository = deps.open(settings)
     const volumeIds = volumes.map(({ id }) => id).sort()
-    const series = sha256Hex(volumeIds.join()).slice(0, 12)
+    const hash = sha256Hex([...volumeIds, incarnation ?? []].flat().join()).slice(0, 12)
+    const series = job.pool === undefined ? hash : `${hash}/${job.pool}`
     const hostnames = volumes.flatMap(volume => volume.hostnames)
-    const labels = { hostname: volumes[0]?.hostname ?? '', clusterId, series, volumeIds, services, images, hostnames }
+    const labels = {
+      hostname: volumes[0]?.hostname ?? '',
+      clusterId,
+      incarnation,
+      series,
+      volumeIds,
+      services,
+      images,
+      hostnames,
+    }
     const saved = await repository.save({ labels, keep: job.keep, expectsRepository, takeSource, onProgress }, signal)
     outcome = { result: make('BackupResult', { ...saved, repository: repository.address }) }
   } catch (error) {
@@ -168,7 +184,7 @@ async function runRestoreJob(
     )
   try {
     // If the job starts in a later phase, the daemon has restarted and the backup is already fully downloaded.
-    if (move.phase === 'copying') {
+    if (move.phase === 'copying' && move.restore?.isStaged !== true) {
       checkNoMountingContainer((await deps.writersOf(names)).filter(({ service }) => service === ''))
       await restoreIntoStagingFolders(deps, move, signal)
       await report('synced')
@@ -201,16 +217,20 @@ async function restoreIntoStagingFolders(
   move: VolumeTransfer,
   signal: AbortSignal,
 ): Promise<void> {
-  const { backupId = '', names = {} } = move.restore ?? {}
+  const { backupId = '', names = {}, ofVolume, isTest } = move.restore ?? {}
   const { settings } = await acquireRepository(deps, move.id, signal)
   const repository = deps.open(settings)
-  const [backup] = await repository.find({ volume: '', backupId }, signal)
+  const newestOf = async (id: string): Promise<Backup | undefined> =>
+    (await repository.find({ volume: '', backupId: '' }, signal)).findLast(({ volumeIds }) => volumeIds.includes(id))
+  const [named] = await repository.find({ volume: '', backupId }, signal)
+  const backup = named ?? (ofVolume === undefined ? undefined : await newestOf(ofVolume))
   if (backup === undefined || !Object.values(names).every(name => backup.volumes.includes(name)))
     throw new ShoalError('not-found', 'no-such-backup', `the repository no longer has backup ${backupId.slice(0, 8)}`)
   const folders = new Map<string, string>()
   for (const [id, name] of Object.entries(names)) folders.set(name, await deps.trees.open(id, move.id))
-  await repository.restore(backup, folders, signal)
-  for (const id of Object.keys(names)) await deps.trees.complete(id, move.id)
+  await repository.restore(backup, folders, signal, isTest)
+  for (const id of Object.keys(names))
+    await deps.trees.complete(id, move.id, { labels: move.restore?.annotations[id]?.labels ?? {} })
 }
 
 /** Polls the leader until the job may use its repository, and returns the repository settings. */

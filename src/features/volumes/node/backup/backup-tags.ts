@@ -31,6 +31,7 @@ export function tagsOf(backup: Omit<Backup, 'id' | 'atMs' | 'hostname'>): readon
     'shoal',
     `cluster=${backup.clusterId}`,
     `series=${backup.series}`,
+    ...(backup.incarnation === undefined ? [] : [`incarnation=${backup.incarnation}`]),
     ...backup.volumes.map(name => `volume=${name}`),
     ...backup.volumeIds.map(id => `volume-id=${id}`),
     ...backup.services.map(name => `service=${name}`),
@@ -44,12 +45,15 @@ export function tagsOf(backup: Omit<Backup, 'id' | 'atMs' | 'hostname'>): readon
 function snapshotToBackup({ id, time, hostname = '', tags = [] }: ResticSnapshot): Backup {
   const values = (key: string): string[] =>
     tags.filter(tag => tag.startsWith(`${key}=`)).map(tag => tag.slice(key.length + 1))
+  const incarnation = Number(values('incarnation')[0])
   return {
     id,
     atMs: Date.parse(time),
     hostname,
     clusterId: values('cluster')[0] ?? '',
-    series: values('series')[0] ?? '',
+    // The tag ends with the backup's retention pool, if it has one.
+    series: values('series')[0]?.split('/')[0] ?? '',
+    ...(Number.isSafeInteger(incarnation) && { incarnation }),
     volumes: values('volume').filter(name => VOLUME_NAME_PATTERN.test(name)),
     volumeIds: values('volume-id'),
     services: values('service'),

@@ -6,9 +6,12 @@ import { parseBackupSettings } from '../../../../api/swarm/volume/backup-setting
 import { ShoalError } from '../../../../base/errors.ts'
 import type { VolumeHost } from '../volume-host.ts'
 import { findBackups } from './backup-tags.ts'
-import { Restic, RESTIC_TIMEOUTS, SPARSE_LIST_FILE_NAME } from '../../../../daemon/restic/restic.ts'
+import { Restic, RESTIC_TIMEOUTS, restoreSnapshot, SPARSE_LIST_FILE_NAME } from '../../../../daemon/restic/restic.ts'
 import { saveBackup, type SaveBackupRequest, type SavedBackup } from './save-backup.ts'
 import { punchHoles, type SparseFileKernel } from './sparse-files.ts'
+
+/** The share of the disk that the test of a backup must leave to the real services. */
+const TEST_SPARE_SHARE = 0.1
 
 /** A repository of volume backups. */
 interface Repository {
@@ -17,7 +20,7 @@ interface Repository {
   /** Lists the matching backups, oldest first. An empty filter matches all. */
   find(search: Pick<BackupSearch, 'volume' | 'backupId'>, signal: AbortSignal): Promise<readonly Backup[]>
   /** Restores a backup. @param folders target folders, by the volume's name in the backup */
-  restore(backup: Backup, folders: ReadonlyMap<string, string>, signal: AbortSignal): Promise<void>
+  restore(backup: Backup, folders: ReadonlyMap<string, string>, signal: AbortSignal, isTest?: boolean): Promise<void>
 }
 
 /** Opens a repository from the text of its settings file. @throws ShoalError `bad-backup-settings` */
@@ -32,13 +35,16 @@ export function createResticRepositoryOpener({ kernel, clock, runFolder, volumes
       address: restic.settings.repository,
       save: (request, signal) => saveBackup(restic, request, signal),
       find: (search, signal) => findBackups(restic, search, signal),
-      restore: (backup, volumes, signal) => restoreBackup(restic, kernel, backup, volumes, signal),
+      restore: async (backup, volumes, signal, isTest) => {
+        if (isTest === true) await checkFreeSpace(backup, volumesFolder, TEST_SPARE_SHARE)
+        await restoreBackup(restic, kernel, backup, volumes, signal)
+      },
     }
   }
 }
 
 /**
- * Replaces the content of folders with volumes of a backup. Takes no lock, so read access to the repository suffices.
+ * Replaces the content of folders with volumes of a backup. Read access to the repository suffices.
  * @param volumes folders by the volume's name in the backup
  */
 export async function restoreBackup(
@@ -55,12 +61,13 @@ export async function restoreBackup(
   if (!writesHoles && volumes.size === backup.volumes.length)
     await checkFreeSpace(backup, [...volumes.values()][0] ?? '')
   const args = [
-    ...['restore', '-q', '--no-lock', backup.id, '--target', '.', ...(writesHoles ? ['--sparse'] : [])],
+    backup.id,
+    ...(writesHoles ? ['--sparse'] : []),
     // SELinux labels belong to the host, whose kernel refuses to remove them.
     ...(help.includes('--exclude-xattr') ? ['--exclude-xattr', 'security.selinux'] : []),
     ...[...volumes.keys()].flatMap(name => ['--include', `/${name}`]),
   ]
-  await restic.run(args, signal, { volumes, isWritable: true })
+  await restoreSnapshot(restic, args, volumes, signal)
   if (!backup.hasHoles || writesHoles) return
   const { stdout } = await restic.run(['dump', '-q', '--no-lock', backup.id, `/${SPARSE_LIST_FILE_NAME}`], signal)
   await punchHoles(kernel, volumes, stdout, signal)
@@ -73,14 +80,16 @@ async function emptyFolder(folder: string): Promise<void> {
 }
 
 /** Throws if the backup does not fit on the disk. Filling the disk would also break the services that use it. */
-async function checkFreeSpace({ bytes, hasHoles }: Backup, folder: string): Promise<void> {
-  const { bavail, bsize } = await statfs(folder)
-  if (bytes <= bavail * bsize) return
+async function checkFreeSpace({ bytes, hasHoles }: Backup, folder: string, spareShare = 0): Promise<void> {
+  const { bavail, bfree, blocks, bsize } = await statfs(folder)
+  const neededBytes = bytes + spareShare * (blocks - bfree + bavail) * bsize
+  if (neededBytes <= bavail * bsize) return
   const mib = (count: number): string => `${Math.ceil(count / 2 ** 20)} MiB`
   throw new ShoalError(
     'resource-exhausted',
     'backup-no-room',
-    `the backup needs ${mib(bytes)} beside the present data, and the node has ${mib(bavail * bsize)} free; make room` +
+    `the backup needs ${mib(neededBytes)} beside the present data, ` +
+      `and the node has ${mib(bavail * bsize)} free; make room` +
       (hasHoles ? ', or install restic 0.15 or newer, which needs none for the holes of sparse files' : ''),
   )
 }

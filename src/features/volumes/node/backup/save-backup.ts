@@ -1,4 +1,5 @@
 import type { Backup } from '../../../../api/generated/backups.ts'
+import type { BackupResult } from '../../../../api/generated/objects.ts'
 import { keepOptions } from '../../../../api/swarm/volume/backup-labels.ts'
 import { hasCode, messageOf, ShoalError } from '../../../../base/errors.ts'
 import {
@@ -11,21 +12,28 @@ import {
   tagsOf,
 } from './backup-tags.ts'
 import { resticFailedError } from '../../../../daemon/restic/restic-errors.ts'
-import { SPARSE_LIST_FILE_NAME, type Restic } from '../../../../daemon/restic/restic.ts'
+import {
+  isOnSameDisk,
+  LOCKED_ERROR_CODE,
+  retryWhileLocked,
+  SPARSE_LIST_FILE_NAME,
+  type Restic,
+} from '../../../../daemon/restic/restic.ts'
 import { scanSparseFiles } from './sparse-files.ts'
-
-const LOCK_RETRY_MS = 3_000
-const LOCKED_ERROR_CODE = 'backup-repository-locked'
 
 /** A point-in-time snapshot of the volumes to back up. Disposal releases the snapshot. */
 export interface BackupSource extends AsyncDisposable {
   /** Folders by the name of their volume. */
   readonly volumes: ReadonlyMap<string, string>
   readonly atMs: number
+  readonly pauseMs?: number
 }
 
 export interface SaveBackupRequest {
-  readonly labels: Pick<Backup, 'hostname' | 'clusterId' | 'series' | 'volumeIds' | 'services' | 'images' | 'hostnames'>
+  readonly labels: Pick<
+    Backup,
+    'hostname' | 'clusterId' | 'incarnation' | 'series' | 'volumeIds' | 'services' | 'images' | 'hostnames'
+  >
   readonly keep: string
   readonly expectsRepository: boolean
   /** Takes the snapshot. Called only once the repository is open, so that containers are not frozen needlessly. */
@@ -33,7 +41,7 @@ export interface SaveBackupRequest {
   readonly onProgress: (bytes: number, totalBytes: number) => void
 }
 
-export interface SavedBackup {
+export interface SavedBackup extends Partial<Pick<BackupResult, 'pauseMs' | 'isOnSameDisk' | 'volumeBytes'>> {
   readonly id: string
   readonly atMs: number
   readonly bytes: number
@@ -111,8 +119,8 @@ async function saveSnapshot(
   signal: AbortSignal,
 ): Promise<Omit<SavedBackup, 'warning'>> {
   await using source = await takeSource()
-  const { volumes, atMs } = source
-  const { bytes, sparseList } = await scanSparseFiles(restic.host.processes, volumes, signal)
+  const { volumes, atMs, pauseMs } = source
+  const { bytes, volumeBytes, sparseList } = await scanSparseFiles(restic.host.processes, volumes, signal)
   const hasHoles = sparseList.length > 0
   const names = [...volumes.keys()]
   const args = [
@@ -134,7 +142,15 @@ async function saveSnapshot(
   const { code } = await retryWhileLocked(restic, () => restic.run(args, signal, options), signal)
   if (code !== 0) throw incompleteBackupError(unread.count, unread.first.replace(`${restic.host.folders.stage}/`, ''))
   if (summary?.snapshot_id === undefined) throw resticFailedError('restic did not report a snapshot')
-  return { id: summary.snapshot_id, atMs, bytes, addedBytes: summary.data_added ?? 0 }
+  return {
+    id: summary.snapshot_id,
+    atMs,
+    pauseMs,
+    bytes,
+    volumeBytes,
+    addedBytes: summary.data_added ?? 0,
+    isOnSameDisk: await isOnSameDisk(restic),
+  }
 }
 
 /**
@@ -151,6 +167,8 @@ async function tagComplete(restic: Restic, ids: readonly string[], signal: Abort
         await restic.run([...args, ...options], signal)
         return true
       } catch (error) {
+        // A key that may not delete fails only after the tagged snapshot is saved. The caller looks for that one.
+        if (hasCode(error, 'backup-repository-refused')) return true
         // No `--no-lock` on the first attempt: the lock may be a dead process's, and would not prevent a prune.
         if (attempt === 0 || !hasCode(error, LOCKED_ERROR_CODE) || messageOf(error).includes('locked exclusively'))
           throw error
@@ -195,25 +213,6 @@ async function cleanUpAfter(error: unknown, restic: Restic, series: string, sign
     }
   } catch {
     signal.throwIfAborted()
-  }
-}
-
-/** Repeats `work` while the repository is locked. `restic unlock` removes only the locks of dead processes. */
-async function retryWhileLocked<T>(
-  restic: Restic,
-  work: (attempt: number) => Promise<T>,
-  signal: AbortSignal,
-): Promise<T> {
-  const { clock, limits } = restic.host
-  const endMs = clock.monotonicMs() + limits.lockMs
-  for (let attempt = 0; ; attempt++) {
-    try {
-      return await work(attempt)
-    } catch (error) {
-      if (!hasCode(error, LOCKED_ERROR_CODE) || (attempt > 0 && clock.monotonicMs() >= endMs)) throw error
-    }
-    if (attempt > 0) await clock.sleep(LOCK_RETRY_MS, signal)
-    await restic.run(['unlock', '-q'], signal)
   }
 }
 

@@ -21,11 +21,13 @@ export async function scanSparseFiles(
   processes: Pick<KernelProcesses, 'run'>,
   volumes: ReadonlyMap<string, string>,
   signal: AbortSignal,
-): Promise<{ readonly bytes: number; readonly sparseList: Buffer }> {
+): Promise<{ readonly bytes: number; readonly volumeBytes: Record<string, number>; readonly sparseList: Buffer }> {
   let bytes = 0
+  const volumeBytes: Record<string, number> = {}
   // File names are bytes, which latin1 keeps.
   let list = ''
   for (const [name, folder] of volumes) {
+    const before = bytes
     let rest = ''
     const onStdout = (chunk: Uint8Array): void => {
       const entries = (rest + Buffer.from(chunk).toString('latin1')).split('\0')
@@ -40,8 +42,9 @@ export async function scanSparseFiles(
     // Errors from find are ignored, since restic reports unreadable files itself.
     const argv = ['find', folder, '-xdev', '-type', 'f', '-printf', '%s %b %n /%P\\0']
     await processes.run(argv, { onStdout, onStderr: () => undefined, signal })
+    volumeBytes[name] = Math.round(bytes - before)
   }
-  return { bytes: Math.round(bytes), sparseList: Buffer.from(list, 'latin1') }
+  return { bytes: Math.round(bytes), volumeBytes, sparseList: Buffer.from(list, 'latin1') }
 }
 
 /** Turns the zeros of the listed files into holes again, which restic before 0.15 cannot do. */

@@ -3,7 +3,7 @@ import { rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Duplex } from 'node:stream'
 import type { Volume } from '../../../../api/generated/objects.ts'
-import { settingsOf, volumeName } from '../../../../api/swarm/volume/volume-labels.ts'
+import { hasFreezeLabel, settingsOf, volumeName } from '../../../../api/swarm/volume/volume-labels.ts'
 import { poll } from '../../../../base/async/poll.ts'
 import { ShoalError } from '../../../../base/errors.ts'
 import { createId } from '../../../../base/ids.ts'
@@ -32,11 +32,15 @@ export interface LocalSourceOptions {
   readonly volumes: readonly Volume[]
   /** For a move the containers are stopped; for a copy they are frozen. */
   readonly purpose: 'move' | 'copy'
+  /** Replaces the default of the label shoal.volume.freeze. */
+  readonly freezeDefaultMs?: number
   readonly signal: AbortSignal
 }
 
 /** Serves this node's volumes for one transfer. Disposal thaws the containers, runs the `after` hooks and cleans up. */
 export class LocalSource implements TransferSource, AsyncDisposable {
+  /** For how long the containers were frozen. */
+  pauseMs = 0
   readonly #options: LocalSourceOptions
   readonly #id: string
   readonly #folder: string
@@ -63,7 +67,9 @@ export class LocalSource implements TransferSource, AsyncDisposable {
 
   /** Maximum time that containers may be frozen; 0 if the data is copied without freezing them. */
   get freezeMs(): number {
-    return Math.max(...this.#options.volumes.map(volume => settingsOf(volume).freezeMs))
+    const { volumes, freezeDefaultMs } = this.#options
+    if (freezeDefaultMs !== undefined && !volumes.some(hasFreezeLabel)) return freezeDefaultMs
+    return Math.max(...volumes.map(volume => settingsOf(volume).freezeMs))
   }
 
   /** The folder with the volume's data: its clone once there is one. */
@@ -176,12 +182,13 @@ export class LocalSource implements TransferSource, AsyncDisposable {
     const hold = this.#hold
     if (hold === undefined) throw transferFailedError('the data was not held')
     const wasFrozen = hold.freeze?.end() ?? true
+    if (hold.freeze !== undefined) this.pauseMs = Math.round(host.clock.monotonicMs() - hold.atMs)
     const started = (await this.#writers()).find(({ id }) => !hold.writers.includes(id))
     await this.#hooks.after()
     if (!wasFrozen)
       throw transferFailedError(
         `the last changes were not copied within the freeze of ${this.freezeMs / 1000} s on node ${host.hostname}; ` +
-          'the label shoal.volume.freeze allows a longer one',
+          'the label shoal.volume.freeze allows a longer one, and on XFS or btrfs it does not depend on size',
       )
     if (started !== undefined && (purpose === 'move' || this.freezeMs > 0))
       throw transferFailedError(`container ${started.name} started during the last pass`)

@@ -27,6 +27,8 @@ export interface FileScanQuery {
 
 /** The sending side of a volume transfer, driven by the receiver. Implemented by LocalSource and RemoteSource. */
 export interface TransferSource {
+  /** The folder with a volume's data, if the source is on this host. */
+  folderOf?(volumeId: string): string
   /** Returns the size, file counts and labels of each volume, by volume id. */
   describe(): Promise<Readonly<Record<string, VolumeStats>>>
   /**

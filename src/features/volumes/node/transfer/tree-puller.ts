@@ -4,6 +4,7 @@ import { dirname } from 'node:path'
 import { removeTree } from '../../../../../agent/disk/remove-tree.ts'
 import { createId } from '../../../../base/ids.ts'
 import type { VolumeHost } from '../volume-host.ts'
+import { mirrorFile } from './mirror-file.ts'
 import { pullWithRsync } from './rsync.ts'
 import {
   LARGE_FILE_BYTES,
@@ -40,7 +41,7 @@ export interface IncrementalBase {
 
 interface TreePullerOptions {
   readonly host: Pick<VolumeHost, 'kernel' | 'monitorPath' | 'random' | 'clock'>
-  readonly source: Pick<TransferSource, 'survey' | 'rsync'>
+  readonly source: Pick<TransferSource, 'survey' | 'rsync' | 'folderOf'>
   readonly volumeId: string
   readonly facts: Omit<VolumeStats, 'labels'>
   /** The folder to fill, which nothing else writes to. */
@@ -78,7 +79,7 @@ export class TreePuller {
   async changes(sinceMs: number, isLive: boolean): Promise<void> {
     await using lists = await this.#survey(queryForChangesSince(sinceMs))
     await this.#breakHardLinks(lists.changed)
-    await this.#rsyncList(lists.changed, this.#byContent, isLive)
+    await this.#copyFiles(lists.changed, this.#byContent, isLive)
     await this.#syncFolders(lists, isLive)
   }
 
@@ -89,9 +90,33 @@ export class TreePuller {
     if (facts.largeFiles === 0) return this.#rsync(sparse, true)
     const large = async (): Promise<void> => {
       await using lists = await this.#survey(queryWithoutCtimes(SURVEY_RECORD_KINDS.large))
-      await this.#rsyncList(lists.large, sparse, true)
+      await this.#copyFiles(lists.large, sparse, true)
     }
-    await settleAllThenRethrow(this.#rsync([...sparse, SMALL_FILES_FLAG], true), large())
+    const small = this.#rsync([...sparse, SMALL_FILES_FLAG], true)
+    // mirrorFile() needs the folders.
+    if (this.#isLocal) await small
+    await settleAllThenRethrow(small, large())
+  }
+
+  get #isLocal(): boolean {
+    return this.#options.source.folderOf !== undefined && this.#options.basis === undefined
+  }
+
+  /** Copies the listed files. On one host, large ones are compared directly, and rsync only sets their attributes. */
+  async #copyFiles(files: PathList, options: readonly string[], isLive: boolean): Promise<void> {
+    const { source, volumeId, into, signal } = this.#options
+    if (!this.#isLocal) return this.#rsyncList(files, options, isLive)
+    const from = source.folderOf?.(volumeId) ?? ''
+    await using mirrored = new PathList(`${into}.mirrored`)
+    await using others = new PathList(`${into}.others`)
+    for await (const names of files.read()) {
+      const done = new Set<string>()
+      for (const name of names) if (await mirrorFile(from, into, name, signal)) done.add(name)
+      await mirrored.add([...done])
+      await others.add(names.filter(name => !done.has(name)))
+    }
+    await this.#rsyncList(others, options, isLive)
+    await this.#rsyncList(mirrored, ['--size-only', '--inplace'], isLive)
   }
 
   async #copyIncrementally({ folder, sinceMs, spareSinceMs }: IncrementalBase): Promise<void> {
@@ -130,7 +155,12 @@ export class TreePuller {
     await removeConflictingPaths(into, hardLinked, Infinity)
     // Add all hard-linked files, since rsync preserves a hard link only between paths that it sees in the same run.
     for await (const paths of hardLinked.read()) await list.add(paths)
-    await this.#rsyncList(list, ['--delete', '--sparse'], isLive)
+    // A large file that is being written always differs, and the next pass mirrors it faster.
+    await this.#rsyncList(
+      list,
+      ['--delete', '--sparse', ...(isLive && this.#isLocal ? [SMALL_FILES_FLAG] : [])],
+      isLive,
+    )
   }
 
   async #link(basis: string): Promise<void> {

@@ -1,0 +1,40 @@
+/** What a trial restore leaves out, so that it does nothing in the name of the real cluster. */
+import type { Resource } from '../../generated/objects.ts'
+import type { Annotations, ServiceSpec } from '../../generated/specs.ts'
+
+/** Schedules, image updates, scheduled backups and certificate orders. */
+const AUTOMATION_LABEL =
+  /^(?:swarm\.cronjob\.|shoal\.(?:cronjob\.|update$|update\.(?:every|window|min-age)|volume\.backup\.|http\.acme-))/
+/** The stored kinds that only grant access or remember something. Any other may send, fetch or delete. */
+const PASSIVE_TYPES = ['token', 'trust', 'sign-on', 'removed-services']
+
+export function isKeptInTrial({ type }: Resource): boolean {
+  return PASSIVE_TYPES.includes(type)
+}
+
+export function withoutAutomationLabels<T extends { readonly annotations?: Annotations }>(spec: T): T {
+  const { name = '', labels = {} } = spec.annotations ?? {}
+  return { ...spec, annotations: { name, labels: without(labels, AUTOMATION_LABEL) } }
+}
+
+export function withoutAutomation(spec: ServiceSpec): ServiceSpec {
+  return withoutLabels(spec, AUTOMATION_LABEL)
+}
+
+/** Removes the matching labels from a service and from its mounts. */
+export function withoutLabels(spec: ServiceSpec, pattern: RegExp): ServiceSpec {
+  const { task, annotations: { name = '', labels = {} } = {} } = spec
+  const container = task?.container && {
+    ...task.container,
+    mounts: task.container.mounts.map(mount =>
+      mount.volume === undefined
+        ? mount
+        : { ...mount, volume: { ...mount.volume, labels: without(mount.volume.labels, pattern) } },
+    ),
+  }
+  return { ...spec, annotations: { name, labels: without(labels, pattern) }, task: task && { ...task, container } }
+}
+
+function without(labels: Annotations['labels'], pattern: RegExp): Annotations['labels'] {
+  return Object.fromEntries(Object.entries(labels).filter(([key]) => !pattern.test(key)))
+}

@@ -1,0 +1,228 @@
+import { make } from '../../api/codec/codec.ts'
+import type {
+  BackupAction,
+  BackupEntry,
+  BackupLines,
+  BackupOrder,
+  BackupOverview,
+  BackupRun,
+  StackProtection,
+} from '../../api/generated/cluster-backups.ts'
+import { CLUSTER_BACKUPS_RPC } from '../../api/generated/methods.ts'
+import { versionNeeded } from '../../api/swarm/capability.ts'
+import { checkInScope, isInScope } from '../../api/swarm/stack-scope.ts'
+import { safeError } from '../../api/swarm/trouble/new-trouble.ts'
+import { hasCode, ShoalError } from '../../base/errors.ts'
+import { onlyAnswer } from '../../base/rpc.ts'
+import { managerCaller, type CallManager } from '../../daemon/api/call-manager.ts'
+import type { FeatureApi, FeatureParts } from '../../daemon/feature.ts'
+import { admin, ADMIN, ruledRoute, scoped, type RuledRoute } from '../../http/access/route-rules.ts'
+import { object } from '../../http/json/shape.ts'
+import type { ApiRequest } from '../../http/server/api-request.ts'
+import { scopeOf } from '../../http/server/caller.ts'
+import { empty, json } from '../../http/server/reply.ts'
+import {
+  SAME_DISK_WARNING,
+  type BackupEntryJson,
+  type BackupLinesJson,
+  type BackupOrderJson,
+  type BackupOverviewJson,
+  type BackupRunJson,
+  type EnableBackupsJson,
+  type StackProtectionJson,
+} from './model.ts'
+
+/** Longer than restic may take to give up on a repository that does not answer. */
+const REPOSITORY_TIMEOUT_MS = 300_000
+const ENABLE_BODY = object({
+  Settings: 'string',
+  Schedule: 'string',
+  Keep: 'string',
+  TestSchedule: 'string',
+  DryRun: 'boolean',
+})
+const ORDER_BODY = object({
+  Stack: 'string',
+  Backup: 'string',
+  Settings: 'string',
+  BeforeDeployment: 'boolean',
+  Trial: 'boolean',
+  AcceptSizes: 'boolean',
+})
+
+/** API routes for the cluster's backups. A deployer may only have its own stack saved before a deployment. */
+export function clusterBackupsApi({ swarm }: Pick<FeatureParts, 'swarm'>): FeatureApi {
+  const message = `backups of the cluster need ${versionNeeded('cluster-backups')} on all managers`
+  const outdated = (): Error => new ShoalError('not-implemented', 'managers-outdated', message)
+  const callSlowly: CallManager = async (method, request, signal) => {
+    await swarm.untilManagerAnswers()
+    return onlyAnswer(swarm.manager(), method, request, { signal, timeoutMs: REPOSITORY_TIMEOUT_MS }).catch(
+      (error: unknown) => {
+        throw hasCode(error, 'no-such-method') ? outdated() : error
+      },
+    )
+  }
+  return { routes: [...repositoryRoutes(callSlowly), ...runRoutes(managerCaller(swarm, outdated))] }
+}
+
+function repositoryRoutes(call: CallManager): readonly RuledRoute[] {
+  return [
+    ruledRoute('PUT', '/shoal/cluster-backups', admin('backup enable'), async request => {
+      const {
+        Settings: settings,
+        Schedule: schedule,
+        Keep: keep,
+        TestSchedule: testSchedule,
+        DryRun: dryRun,
+      } = await request.json<EnableBackupsJson>(ENABLE_BODY)
+      return json(
+        linesJson(
+          await call(
+            CLUSTER_BACKUPS_RPC.enable,
+            make('EnableBackupsRequest', { settings, schedule, keep, testSchedule, dryRun }),
+            request.signal,
+          ),
+        ),
+      )
+    }),
+    ruledRoute('POST', '/shoal/cluster-backups/search', ADMIN, async request => {
+      const { settings } = await orderOf(request, 'restore')
+      return json((await call(CLUSTER_BACKUPS_RPC.list, { settings }, request.signal)).entries.map(entryJson))
+    }),
+    ruledRoute('POST', '/shoal/cluster-backups/plan', ADMIN, async request =>
+      json(linesJson(await call(CLUSTER_BACKUPS_RPC.planRestore, await orderOf(request, 'restore'), request.signal))),
+    ),
+  ]
+}
+
+function runRoutes(call: CallManager): readonly RuledRoute[] {
+  const start =
+    (action: BackupAction): RuledRoute['handler'] =>
+    async request => {
+      const order = await orderOf(request, action)
+      checkDeployer(request, order)
+      return json({ ID: (await call(CLUSTER_BACKUPS_RPC.start, order, request.signal)).id }, 202)
+    }
+  return [
+    ruledRoute('GET', '/shoal/cluster-backups', scoped(ADMIN), async request =>
+      json(overviewJson(await call(CLUSTER_BACKUPS_RPC.overview, {}, request.signal), scopeOf(request))),
+    ),
+    ruledRoute('DELETE', '/shoal/cluster-backups', admin('backup disable'), async ({ signal }) => {
+      await call(CLUSTER_BACKUPS_RPC.disable, {}, signal)
+      return empty(204)
+    }),
+    ruledRoute('POST', '/shoal/cluster-backups/create', scoped(admin('backup create')), start('backup')),
+    ruledRoute('POST', '/shoal/cluster-backups/test', admin('backup test'), start('test')),
+    ruledRoute('POST', '/shoal/cluster-backups/restore', admin('backup restore'), start('restore')),
+    ruledRoute('GET', '/shoal/cluster-backups/runs/{id}', scoped(ADMIN), async request => {
+      const run = await call(CLUSTER_BACKUPS_RPC.getRun, { id: request.params.id ?? '' }, request.signal)
+      checkDeployer(request, run.order ?? make('BackupOrder', {}))
+      return json(runJson(scopeOf(request) === undefined ? run : { ...run, error: run.error && safeError(run.error) }))
+    }),
+  ]
+}
+
+function checkDeployer(request: ApiRequest, { stack, reason }: BackupOrder): void {
+  const scope = scopeOf(request)
+  if (scope === undefined) return
+  if (stack === '' || reason !== 'deployment')
+    throw new ShoalError(
+      'permission-denied',
+      'backup-not-permitted',
+      'a deployer gets a backup only before a deployment: ask an admin',
+    )
+  checkInScope(scope, stack)
+}
+
+async function orderOf(request: ApiRequest, action: BackupAction): Promise<BackupOrder> {
+  const body = await request.json<BackupOrderJson>(ORDER_BODY)
+  return make('BackupOrder', {
+    action,
+    stack: body.Stack,
+    ...(action === 'backup' && body.BeforeDeployment === true && { reason: 'deployment' }),
+    ...(action === 'test' && { acceptsSizes: body.AcceptSizes }),
+    ...(action === 'restore' && {
+      backupId: body.Backup === 'latest' ? '' : body.Backup,
+      settings: body.Settings,
+      isTrial: body.Trial,
+    }),
+  })
+}
+
+/** @param scope the stacks of a deployer, who learns nothing about the others or about the repository */
+function overviewJson(
+  { plan, stacks, running }: BackupOverview,
+  scope: readonly string[] | undefined,
+): BackupOverviewJson {
+  const all = stacks.map(protectionJson).sort((a, b) => a.Stack.localeCompare(b.Stack))
+  const Plan = plan && {
+    Repository: plan.repository,
+    Schedule: plan.schedule,
+    Keep: plan.keep,
+    Next: isoTime(plan.nextAtMs),
+    TestSchedule: plan.testSchedule,
+    NextTest: isoTime(plan.nextTestAtMs),
+    Problems: [
+      plan.failure?.message ?? [],
+      plan.testFailure?.message ?? [],
+      plan.isOnSameDisk ? SAME_DISK_WARNING : [],
+    ].flat(),
+  }
+  if (scope === undefined) return { Plan, Stacks: all, Running: running && runJson(running) }
+  const own = all.filter(({ Stack }) => Stack !== '' && isInScope(scope, Stack))
+  return {
+    Plan: Plan && { ...Plan, Repository: '', Problems: [] },
+    Stacks: own.map(each => ({ ...each, TestError: each.TestError && safeError(each.TestError) })),
+  }
+}
+
+function protectionJson({
+  results = make('BackupResults', {}),
+  volumes,
+  leftOut,
+}: StackProtection): StackProtectionJson {
+  return {
+    Stack: results.stack,
+    Volumes: volumes,
+    Last: isoTime(results.atMs),
+    Size: results.bytes,
+    PauseMs: results.pauseMs,
+    LastTest: isoTime(results.testAtMs),
+    TestError: results.testError,
+    Untested: results.skipped,
+    LeftOut: leftOut,
+  }
+}
+
+function runJson({ id, order, endedAtMs, progress, lines, savedId, error }: BackupRun): BackupRunJson {
+  return {
+    ID: id,
+    Action: order?.action ?? 'backup',
+    Ended: endedAtMs > 0,
+    Progress: progress,
+    Lines: lines,
+    Saved: savedId,
+    Error: error,
+  }
+}
+
+function entryJson({ id, atMs, series, reason, isWhole, stacks, bytes, failures }: BackupEntry): BackupEntryJson {
+  return {
+    ID: id,
+    Time: isoTime(atMs),
+    Cluster: series,
+    Reason: reason,
+    Whole: isWhole,
+    Stacks: stacks,
+    Size: bytes,
+    Failures: failures,
+  }
+}
+
+function linesJson({ lines, backupId, replacesData }: BackupLines): BackupLinesJson {
+  return { Lines: lines, Backup: backupId, ReplacesData: replacesData }
+}
+
+function isoTime(ms: number): string {
+  return ms === 0 ? '' : new Date(ms).toISOString()
+}

@@ -1,0 +1,101 @@
+import type { FeatureParts } from '../../../../manager/feature/feature.ts'
+import type { StoreTx, StoreView } from '../../../../manager/store/object-store.ts'
+import { make } from '../../../api/codec/codec.ts'
+import type { BackupOrder, BackupRun } from '../../../api/generated/cluster-backups.ts'
+import { poll } from '../../../base/async/poll.ts'
+import { messageOf, ShoalError } from '../../../base/errors.ts'
+import { createId } from '../../../base/ids.ts'
+import { RUN } from './records.ts'
+import { RepositoryLink, type BackupRepository } from './repository-link.ts'
+
+const POLL_MS = 250
+const LINES_MAX = 800
+export const LINE_LENGTH_MAX = 1_000
+
+/** What the steps of one backup, test or restore share. All of it fails once the run is interrupted. */
+export class RunContext {
+  readonly id: string
+  readonly order: BackupOrder
+  /** What the run is doing, for the clients that follow it. */
+  progress = 'Starting'
+  readonly #parts: FeatureParts
+  readonly #link: RepositoryLink
+  readonly #signal: AbortSignal
+
+  constructor(parts: FeatureParts, link: RepositoryLink, run: BackupRun, signal: AbortSignal) {
+    this.id = run.id
+    this.order = run.order ?? make('BackupOrder', {})
+    this.#parts = parts
+    this.#link = link
+    this.#signal = signal
+  }
+
+  get view(): StoreView {
+    return this.#parts.store.view()
+  }
+
+  get nowMs(): number {
+    return this.#parts.clock.nowMs()
+  }
+
+  get managerId(): string {
+    return this.#parts.nodeId
+  }
+
+  get stored(): BackupRun {
+    return RUN.get(this.view, this.id)?.value ?? make('BackupRun', {})
+  }
+
+  /** @param file see RepositoryLink.open() */
+  repository(file = ''): BackupRepository {
+    return this.#link.open(this.view, file, this.#signal)
+  }
+
+  createId(): string {
+    return createId(this.#parts.random)
+  }
+
+  /** Runs a transaction. If the store repeats it, `nextId` repeats its ids. */
+  update<T>(change: (tx: StoreTx, nextId: () => string) => T): Promise<T> {
+    const ids: string[] = []
+    return this.#parts.store.update(tx => {
+      this.#signal.throwIfAborted()
+      let at = 0
+      return change(tx, () => (ids[at++] ??= this.createId()))
+    }, this.#signal)
+  }
+
+  /** Changes the run's record. */
+  note(tx: StoreTx, change: (run: BackupRun) => Partial<BackupRun>): void {
+    const run = RUN.get(tx, this.id)?.value
+    if (run !== undefined) RUN.put(tx, this.id, { ...run, ...change(run) })
+  }
+
+  /** Adds lines for the user. A resumed run does not repeat them. */
+  async tell(...lines: readonly string[]): Promise<void> {
+    const added = lines.map(line => line.slice(0, LINE_LENGTH_MAX))
+    if (added.length > 0)
+      await this.update(tx =>
+        this.note(tx, run => ({ lines: [...new Set([...run.lines, ...added])].slice(0, LINES_MAX) })),
+      )
+  }
+
+  /** Waits for a state of the store. @returns false on a timeout */
+  async until(isReached: (view: StoreView) => boolean, timeoutMs = Infinity): Promise<boolean> {
+    const options = { clock: this.#parts.clock, intervalMs: POLL_MS, timeoutMs, signal: this.#signal }
+    return (await poll(() => isReached(this.view), options)) === true
+  }
+
+  /** Runs a step whose failure must not end the run. @returns the error's message; empty if it has succeeded */
+  async attempt(step: () => Promise<unknown>): Promise<string> {
+    try {
+      await step()
+      return ''
+    } catch (error) {
+      this.#signal.throwIfAborted()
+      // The run is resumed after an election.
+      if (error instanceof ShoalError && error.kind === 'unavailable') throw error
+      return messageOf(error).slice(0, LINE_LENGTH_MAX)
+    }
+  }
+}

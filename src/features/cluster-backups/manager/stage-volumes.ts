@@ -1,0 +1,179 @@
+/** Downloads volumes beside the present data, so that all of a stack's volumes can switch in one transaction. */
+import { hostOf } from '../../../../manager/scheduler/found-data.ts'
+import type { StoreTx, StoreView } from '../../../../manager/store/object-store.ts'
+import { nameOf } from '../../../../manager/store/stack-objects.ts'
+import {
+  compareClaims,
+  isNodeAway,
+  isPrimary,
+  isSameUser,
+  newVolume,
+} from '../../../../manager/store/volume-records.ts'
+import { make } from '../../../api/codec/codec.ts'
+import type { Node, Volume, VolumeTransfer } from '../../../api/generated/objects.ts'
+import { supports, versionNeeded } from '../../../api/swarm/capability.ts'
+import { nodeMeetsConstraints } from '../../../api/swarm/constraint.ts'
+import { decodeSettings } from '../../../api/swarm/volume/backup-settings.ts'
+import { volumeName } from '../../../api/swarm/volume/volume-labels.ts'
+import { groupBy } from '../../../base/group-by.ts'
+import type { OpenBackup } from './manifest.ts'
+import { NodeMap } from './node-map.ts'
+import { backupError, putSettingsSecret } from './records.ts'
+import { RunContext } from './run-context.ts'
+import type { StackCopy, VolumeCopyOrder } from './stack-copy.ts'
+
+/** The prefix of the secrets that give the nodes a repository for the time of a run. */
+const RESTORE_SECRET = 'shoal.restore-'
+
+/** The record that gets a saved volume, and the node that downloads it. */
+export interface VolumeTarget extends VolumeCopyOrder {
+  readonly id: string
+  readonly nodeId: string
+}
+
+/**
+ * Finds or creates the records for a copy's volumes. A new one counts as missing until it is restored, so no service
+ * starts empty. A further replica's volume is left out if every node has one of its name.
+ * @throws ShoalError `cluster-backup-failed` if a volume's node is down
+ */
+export function placeVolumes(
+  tx: StoreTx,
+  copy: StackCopy,
+  nodes: NodeMap,
+  nextId: () => string,
+): readonly VolumeTarget[] {
+  const targets: VolumeTarget[] = []
+  for (const order of copy.volumes.toSorted((a, b) => compareClaims(a.record, b.record))) {
+    const { record } = order
+    const name = volumeName(record)
+    const named = tx.volumesNamed(name)
+    const untaken = named.filter(volume => !targets.some(({ id }) => id === volume.id))
+    const present =
+      untaken.find(({ id }) => id === record.id) ??
+      untaken.find(volume =>
+        isPrimary(record) ? isPrimary(volume) : volume.users.some(a => record.users.some(b => isSameUser(a, b))),
+      )
+    const home = tx.get('node', present?.nodeId ?? '')
+    if (home !== undefined && isNodeAway(home))
+      throw backupError(
+        `volume ${name} is on node ${hostOf(home)}, which is down: start it, ` +
+          'or make sure that it is off and remove it with "shoal node rm"',
+      )
+    if (home !== undefined && !supports(home, 'cluster-backups'))
+      throw backupError(`node ${hostOf(home)} needs ${versionNeeded('cluster-backups')}`)
+    const node = home ?? chooseNode(tx, copy, record, nodes)
+    if (node === undefined) continue
+    const id = present?.id ?? nextId()
+    const { users, isSecondary } = record
+    if (present === undefined)
+      tx.create('volume', {
+        ...newVolume(id, name, node, false),
+        users,
+        isSecondary,
+        epoch: 1,
+        missing: 'its restore did not finish',
+      })
+    targets.push({ ...order, id, nodeId: node.id })
+  }
+  return targets
+}
+
+/** Prefers the node of the service's other volumes, then one that its constraints allow. */
+function chooseNode(view: StoreView, copy: StackCopy, record: Volume, nodes: NodeMap): Node | undefined {
+  const taken = view.volumesNamed(volumeName(record)).map(({ nodeId }) => nodeId)
+  const free = nodes
+    .candidatesFor(record.nodeId)
+    .flatMap(({ id }) => (taken.includes(id) ? [] : (view.get('node', id) ?? [])))
+  const beside = view.list('volume').filter(({ users }) => users.some(a => record.users.some(b => isSameUser(a, b))))
+  const specs = copy.content.services.filter(spec => record.users.some(({ service }) => service === nameOf({ spec })))
+  return (
+    free.find(({ id }) => beside.some(({ nodeId }) => nodeId === id)) ??
+    free.find(node => specs.every(({ task }) => nodeMeetsConstraints(task?.placement?.constraints, node))) ??
+    free[0]
+  )
+}
+
+/** Has the nodes download the volumes. @throws ShoalError `cluster-backup-failed`; nothing is replaced then */
+export async function stageVolumes(
+  run: RunContext,
+  backup: OpenBackup,
+  targets: readonly VolumeTarget[],
+): Promise<void> {
+  const unsaved = targets.find(({ saved }) => saved.snapshot === '')
+  if (unsaved !== undefined) throw backupError(`the backup lacks volume ${unsaved.source}: ${unsaved.saved.error}`)
+  await run.update((tx, nextId) => {
+    for (const group of groupBy(targets, ({ saved, nodeId }) => `${nodeId} ${saved.snapshot}`).values())
+      beginDownload(tx, run, backup, group, nextId)
+  })
+  await run.until(view => targets.every(target => heldMoveOf(view, target).restore?.isStaged))
+}
+
+function beginDownload(
+  tx: StoreTx,
+  run: RunContext,
+  backup: OpenBackup,
+  group: readonly VolumeTarget[],
+  nextId: () => string,
+): void {
+  const [first] = group
+  if (first === undefined) return
+  const { saved, nodeId } = first
+  const held = tx.get('volume', first.id)?.move?.restore
+  // An earlier leader has begun it.
+  if (held?.isHeld === true && held.backupId === saved.snapshot) return
+  const id = nextId()
+  const own = tx.findByName('secret', saved.secret) ?? backup.saved.findByName('secret', saved.secret)
+  const settings =
+    saved.secret === '' ? backup.repository.settings : decodeSettings(own?.spec?.data ?? new Uint8Array())
+  putSettingsSecret(tx, RESTORE_SECRET + id, settings, nextId())
+  const restore = {
+    secret: RESTORE_SECRET + id,
+    backupId: saved.snapshot,
+    names: Object.fromEntries(group.map(target => [target.id, target.source])),
+    hostnames: group.flatMap(({ record }) => record.hostnames),
+    annotations: Object.fromEntries(group.map(target => [target.id, { name: '', labels: target.labels }])),
+    isHeld: true,
+    isTest: run.order.action === 'test',
+    // The volume's own retention may have removed the snapshot since.
+    ofVolume: saved.secret !== '' && run.order.stack === '' ? saved.id : undefined,
+  }
+  const move = make('VolumeTransfer', { id, toNodeId: nodeId, startedAtMs: run.nowMs, isRestore: true, restore })
+  for (const volume of group.flatMap(target => tx.get('volume', target.id) ?? [])) {
+    if (volume.move !== undefined)
+      throw backupError(`volume ${volumeName(volume)} is being moved or restored; try again afterwards`)
+    tx.update('volume', { ...volume, move, copying: undefined, moveFailure: undefined })
+  }
+}
+
+function heldMoveOf(view: StoreView, target: VolumeTarget): VolumeTransfer {
+  const volume = view.get('volume', target.id)
+  if (volume?.move?.restore?.isHeld !== true) throw restoreFailure(target, volume)
+  return volume.move
+}
+
+/** Starts the cutover of staged volumes: their tasks stop, and the nodes set the present data aside. */
+export function releaseVolumes(tx: StoreTx, targets: readonly VolumeTarget[], nowMs: number): void {
+  for (const target of targets) {
+    const [move, volume] = [heldMoveOf(tx, target), tx.get('volume', target.id)]
+    if (volume !== undefined)
+      tx.update('volume', { ...volume, stoppedAtMs: nowMs, move: { ...move, phase: 'stopping' } })
+  }
+}
+
+export async function awaitCutover(run: RunContext, targets: readonly VolumeTarget[]): Promise<void> {
+  await run.until(view => targets.every(({ id }) => view.get('volume', id)?.move?.isRestore !== true))
+  const failed = targets.find(({ id }) => run.view.get('volume', id)?.moveFailure !== undefined)
+  if (failed !== undefined) throw restoreFailure(failed, run.view.get('volume', failed.id))
+}
+
+function restoreFailure({ source }: VolumeTarget, volume: Volume | undefined): Error {
+  return backupError(`volume ${source} was not restored: ${volume?.moveFailure?.message ?? 'it was removed'}`)
+}
+
+/** Drops the downloads that were not released, and the secrets of all. */
+export function dropDownloads(tx: StoreTx): void {
+  for (const volume of tx.list('volume'))
+    if (volume.move?.restore?.isHeld === true && volume.move.phase === 'copying')
+      tx.update('volume', { ...volume, move: undefined })
+  for (const secret of tx.list('secret')) if (nameOf(secret).startsWith(RESTORE_SECRET)) tx.remove('secret', secret.id)
+}

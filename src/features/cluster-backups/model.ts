@@ -1,0 +1,111 @@
+/** Names and JSON types of the cluster's backups. Times are RFC 3339. */
+
+export const BACKUPS_PATH = '/shoal/cluster-backups'
+/** A shell command that must succeed in the service's container when a test has started it from a backup. */
+export const CHECK_LABEL = 'shoal.backup.check'
+/** With `false`, tests skip the service. */
+export const TEST_LABEL = 'shoal.backup.test'
+/** The retention pool of the volume snapshots that manifests refer to. */
+export const SNAPSHOT_POOL = 'cluster'
+
+/** Whatever has such a name is deleted after a test, so it must be one that no person would choose. */
+const TEST_STACK = /^shoal-test-0x[a-z\d]{10}(?=_|$)/
+
+export function testStackName(randomId: string): string {
+  return `shoal-test-0x${randomId.slice(0, 10)}`
+}
+
+/** The stack of a test, if the name is that stack's or one of its objects'. */
+export function testStackOf(name: string): string | undefined {
+  return TEST_STACK.exec(name)?.[0]
+}
+
+/** The services outside all stacks are treated as one stack, whose name is empty. */
+export function stackTitle(stack: string): string {
+  return stack || '(no stack)'
+}
+
+export function shortId(backupId: string): string {
+  return backupId.slice(0, 8)
+}
+
+export function restoreCommand(stack: string, backupId: string): string {
+  return `shoal backup restore --stack ${stack} --backup ${shortId(backupId)}`
+}
+
+export interface EnableBackupsJson {
+  /** The text of a settings file, with SHOAL_STATE_KEY. */
+  readonly Settings?: string
+  readonly Schedule?: string
+  readonly Keep?: string
+  /** `never` turns scheduled tests off. */
+  readonly TestSchedule?: string
+  readonly DryRun?: boolean
+}
+
+export interface BackupOrderJson {
+  readonly Stack?: string
+  readonly Backup?: string
+  readonly Settings?: string
+  readonly BeforeDeployment?: boolean
+  readonly Trial?: boolean
+  readonly AcceptSizes?: boolean
+}
+
+export interface BackupLinesJson {
+  readonly Lines: readonly string[]
+  readonly Backup: string
+  readonly ReplacesData: boolean
+}
+
+export interface BackupRunJson {
+  readonly ID: string
+  readonly Action: 'backup' | 'test' | 'restore'
+  readonly Ended: boolean
+  readonly Progress: string
+  readonly Lines: readonly string[]
+  /** The backup that it has made. */
+  readonly Saved: string
+  readonly Error: string
+}
+
+export interface BackupEntryJson {
+  readonly ID: string
+  readonly Time: string
+  readonly Cluster: string
+  readonly Reason: string
+  readonly Whole: boolean
+  readonly Stacks: readonly string[]
+  readonly Size: number
+  readonly Failures: number
+}
+
+export interface StackProtectionJson {
+  readonly Stack: string
+  readonly Volumes: number
+  /** The time of the oldest data in its last backup; empty if a volume has none. */
+  readonly Last: string
+  readonly Size: number
+  readonly PauseMs: number
+  readonly LastTest: string
+  readonly TestError: string
+  readonly Untested: readonly string[]
+  readonly LeftOut: readonly string[]
+}
+
+export interface BackupOverviewJson {
+  /** Absent while backups are off. */
+  readonly Plan?: {
+    readonly Repository: string
+    readonly Schedule: string
+    readonly Keep: string
+    readonly Next: string
+    readonly TestSchedule: string
+    readonly NextTest: string
+    readonly Problems: readonly string[]
+  }
+  readonly Stacks: readonly StackProtectionJson[]
+  readonly Running?: BackupRunJson
+}
+
+export const SAME_DISK_WARNING = "the repository is a folder on a node's own disk, and is lost with that node"
