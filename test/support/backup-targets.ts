@@ -7,7 +7,7 @@ import { join } from 'node:path'
 import type { Variables } from '../../src/api/swarm/volume/backup-settings.ts'
 import { missingPackages } from './conda-packages.ts'
 import { unpackDebianPackages } from './debian-suite.ts'
-import { run } from './lab.ts'
+import { Lab, run } from './lab.ts'
 import { eventually } from './until.ts'
 
 /** rclone as an S3 server, from conda-forge: Debian builds it without that command, and has no other such server. */
@@ -146,6 +146,27 @@ export async function startS3Server(home: string, root: string): Promise<BackupS
     AWS_SECRET_ACCESS_KEY: 'test-secret',
     CA_CERTIFICATE: readFileSync(certificate, 'utf8'),
   }))
+}
+
+/** The same server beside the hosts of a lab, over plain HTTP. */
+export async function startLabS3(lab: Lab): Promise<Disposable & { readonly root: string; readonly settings: string }> {
+  assert.equal(await missingPackages(BACKUP_TOOLS, 'rclone', ['rclone']), false)
+  const [root, address] = [join(lab.folder, 's3'), '10.99.0.254:9000']
+  mkdirSync(root)
+  const argv = [
+    ...['netns', 'exec', `${lab.name}-lan`, 'timeout', '1800', join(BACKUP_TOOLS, 'bin/rclone'), 'serve', 's3', root],
+    ...['--config', '/dev/null', '--addr', address, '--auth-key', 'test-id,test-secret'],
+  ]
+  const child = spawn('ip', argv, { stdio: 'ignore' })
+  await eventually(
+    'the S3 server answers',
+    30_000,
+    async () => (await lab.lab('client', 'curl', '-s', address)).status === 0 || undefined,
+  )
+  const settings =
+    `RESTIC_REPOSITORY=s3:http://${address}/backups\nRESTIC_PASSWORD=passphrase\n` +
+    `AWS_ACCESS_KEY_ID=test-id\nAWS_SECRET_ACCESS_KEY=test-secret\n`
+  return { root, settings, [Symbol.dispose]: () => void child.kill() }
 }
 
 async function serve(

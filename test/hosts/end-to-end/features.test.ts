@@ -8,6 +8,7 @@ import { listener, WebReceiver } from '../../support/channel-servers.ts'
 import { shoalOk } from '../../support/dashboard-lab.ts'
 import { dispose } from '../../support/dispose.ts'
 import { GitServer, labCertificate } from '../../support/git-server.ts'
+import { LabProject, SLEEPER } from '../../support/lab-project.ts'
 import { CURL, Lab, run } from '../../support/lab.ts'
 import { ProjectFolder } from '../../support/project-folder.ts'
 import { SmallDisk } from '../../support/small-disk.ts'
@@ -193,6 +194,22 @@ test('a stack that follows a git branch gets each new commit', async () => {
   repository.push('second', { 'compose.yaml': composeFile('two') })
   await waitForOutput('site_app', 'echo $VERSION', 'two')
   await shoal('stack', 'unfollow', '-f', 'site')
+})
+
+test('a backup of the cluster brings a removed stack back with its data', async () => {
+  const app = new LabProject(lab, 'saved')
+  app.save({
+    services: { db: { ...SLEEPER, volumes: ['data:/d'], deploy: { update_config: { monitor: '100ms' } } } },
+    volumes: { data: {} },
+  })
+  app.save(`RESTIC_REPOSITORY=${lab.folder}/repository\nRESTIC_PASSWORD=x\n`, 'backups.env')
+  await app.run('up')
+  await app.run('exec saved_db.1 touch /d/rows')
+  await app.run('backup enable backups.env')
+  await app.run('exec saved_db.1 rm /d/rows')
+  await app.run('stack rm saved')
+  await app.run('backup restore --stack saved --yes')
+  assert.equal(await app.run('exec saved_db.1 ls /d'), 'rows')
 })
 
 test("a filling disk loses the image of a removed service, and keeps the user's own", async () => {

@@ -18,6 +18,8 @@ export interface WorldFeature<Watcher extends Observer = Observer> {
   readonly share: number
   /** In place of a share: each n-th seed has it. The stories of the other seeds then do not depend on it. */
   readonly inEveryNthSeed?: number
+  /** Its seeds have three managers, a worker, and no other features than these. */
+  readonly onlyWith?: readonly string[]
   /** Its seeds mostly have three managers, and others mostly one, which takes half the time. */
   readonly wantsManagers?: true
   /** The features of the manager that it exercises. */

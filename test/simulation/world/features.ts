@@ -4,6 +4,7 @@ import { BACKUPS } from './backups/feature.ts'
 import { CERTIFICATES } from './certificates/feature.ts'
 import { CLUSTER_VOLUMES } from './cluster-volumes/feature.ts'
 import { COMPOSE } from './compose/feature.ts'
+import { DISASTERS } from './disasters/feature.ts'
 import { FAULTS } from './faults/feature.ts'
 import type { WorldFeature } from './feature.ts'
 import { FOLLOW } from './follow/feature.ts'
@@ -51,6 +52,7 @@ export const WORLD_FEATURES: readonly WorldFeature[] = [
   FOLLOW,
   COMPOSE,
   RELEASES,
+  DISASTERS,
   DEPLOYERS,
   PREVIEWS,
   PUSHED_IMAGES,

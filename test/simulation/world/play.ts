@@ -63,10 +63,12 @@ async function play(world: World, features: readonly WorldFeature[]): Promise<vo
     running.add(step)
     void take(world, step, features).then(() => running.delete(step))
   }
-  await settle(world, () => [...running].map(({ kind }) => `${kind} has not ended`)[0], {
-    quietMs: 0,
-    maxMs: SETTLE_MS_MAX,
-  })
+  // Some commands queue behind each other, so each has its own time.
+  for (const step of running)
+    await settle(world, () => (running.has(step) ? `${step.kind} has not ended` : undefined), {
+      quietMs: 0,
+      maxMs: SETTLE_MS_MAX,
+    })
   world.log('faults and commands have ended')
   const ask = (question: 'pending' | 'leftover') => (): string | undefined =>
     observers.map(observer => observer[question]?.()).find(answer => answer !== undefined)

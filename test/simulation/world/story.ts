@@ -93,12 +93,17 @@ export class Draft {
 
 export function drawStory(seed: number, all: readonly WorldFeature[]): Story {
   const dice = new Dice(new SeededRandom(Math.imul(seed, STORY_SALT)))
-  const features = all.filter(({ share, inEveryNthSeed: nth }) =>
+  const drawn = all.filter(({ share, inEveryNthSeed: nth }) =>
     nth === undefined ? dice.chance(share) : seed % nth === 0,
   )
-  const hosts = dice.chance(features.some(({ wantsManagers }) => wantsManagers) ? 0.7 : 0.14)
-    ? { managers: 3, workers: dice.between(0, 1) }
-    : { managers: 1, workers: dice.between(0, 3) }
+  const sole = drawn.find(({ onlyWith }) => onlyWith !== undefined)
+  const features = drawn.filter(each => each === sole || (sole?.onlyWith?.includes(each.name) ?? true))
+  const hosts =
+    sole !== undefined
+      ? { managers: 3, workers: 1 }
+      : dice.chance(features.some(({ wantsManagers }) => wantsManagers) ? 0.7 : 0.14)
+        ? { managers: 3, workers: dice.between(0, 1) }
+        : { managers: 1, workers: dice.between(0, 3) }
   const draft = new Draft(dice, hostNames(hosts), features)
   const [deploy, ...others] = features.flatMap(({ actions = [] }) => actions)
   assert(deploy !== undefined)

@@ -16,10 +16,11 @@ export interface Answer {
   readonly body: string
 }
 
-/** A client of a web application, which it reaches through a port of a lab's first host. It repeats no request. */
+/** A client of a web application, which it reaches through a port of one of a lab's hosts. It repeats no request. */
 export class Site {
   /** Sent with each request. A login adds to them. */
   readonly headers: Record<string, string> = {}
+  host = 1
   readonly #origin: string
   readonly #agent = new Agent({ keepAlive: true, timeout: IDLE_MS })
   #requests = 0
@@ -27,7 +28,7 @@ export class Site {
   constructor(lab: string, domain: string, port: number) {
     this.#origin = `http://${domain}:${port}`
     this.#agent.createConnection = (): Socket =>
-      new Socket({ fd: sockets.connect(`/run/netns/${lab}-lan`, '10.99.0.1', port) })
+      new Socket({ fd: sockets.connect(`/run/netns/${lab}-lan`, `10.99.0.${this.host}`, port) })
   }
 
   async get(path: string): Promise<Answer> {

@@ -52,6 +52,10 @@ export const TEST_FOLDERS: readonly TestFolder[] = [
     tests: 'alert-channels:210 alert-simulation:320 alert-night:410',
     related: 'upgrade/working-cluster',
   }),
+  row('long/cluster-backups', {
+    covers: 'src/features/cluster-backups src/daemon/restic',
+    tests: 'several-stacks:30 failed-migration:150 backup-tests:400 total-loss:450',
+  }),
   row('long/cluster-images', {
     covers: 'src/features/cluster-images src/machine/push',
     tests: 'pushed-images:60 cluster-builds:100 deployer-builds:120',
@@ -105,7 +109,7 @@ export const TEST_FOLDERS: readonly TestFolder[] = [
     tests: 'down:70',
   }),
   row('long/volumes', {
-    covers: 'src/features/volumes agent/engine/volume src/cli/commands/volume',
+    covers: 'src/features/volumes src/daemon/restic agent/engine/volume src/cli/commands/volume',
     tests: `volume-moves:100 volume-guards:60 volume-backups:150 volume-history:170 volume-orders:170
       volume-failures:260 backup-repositories:200`,
     related: 'upgrade/volumes upgrade/cluster-data upgrade/volume-history',
@@ -176,14 +180,14 @@ export const TEST_FOLDERS: readonly TestFolder[] = [
   row('long/managers', {
     covers: `manager/* manager/raft manager/raft-ts manager/store src/ca src/node src/daemon/manager
       src/daemon/recovery src/platform/storage src/platform/rpc`,
-    tests: `managers:120 manager-chaos:150 root-rotation:40 damaged-log:40 failed-joins:60 large-state:45
+    tests: `managers:70 manager-chaos:150 root-rotation:40 damaged-log:40 failed-joins:60 large-state:45
       late-join:15 manager-disk-full:60 managers-updates:120 member-addresses:90 restore-autolocked:25
       after-election:35 sites:110 slow-hosts:400`,
     related: 'upgrade/rolling',
   }),
   row('long/manual', {
     covers: 'src/cli',
-    tests: `https:15 site:350 tutorial:120 deploy:25 volume-backups:90 troubleshooting:60 updates:55 volumes:35
+    tests: `https:15 site:350 tutorial:120 deploy:25 backups:150 troubleshooting:60 updates:55 volumes:35
       access:25 alerts:15 backup-and-recovery:35 builds:25 certificates:10 ci:20 dashboard:10 disks:10 git:20 gpus:10
       image-updates:10 laptops:40 logs:30 monitoring:10 moving-from-compose:40 networks:20 nodes:35 one-off-tasks:15
       previews:20 secrets:20 services-and-stacks:35 shared-storage:15`,

@@ -4,7 +4,7 @@ import { volumeName } from '../../../../src/api/swarm/volume/volume-labels.ts'
 import { ShoalError } from '../../../../src/base/errors.ts'
 import type { Daemon } from '../host.ts'
 import { ALERTS } from '../status/feature.ts'
-import type { Content } from '../volumes/content.ts'
+import { Content } from '../volumes/content.ts'
 import type { DataModel } from '../volumes/data-model.ts'
 import { dataFolder, type MemoryDisk } from '../volumes/memory-disk.ts'
 import type { World } from '../world.ts'
@@ -15,10 +15,14 @@ const CALL_MS_MAX = 4_000
 export class SimRepository {
   /** A person has declared that a node with a volume is off. */
   isForced = false
+  /** How often the cluster's state has been restored. */
+  restores = 0
   readonly #world: World
   readonly #model: DataModel
   /** With its contents by the name of their volume. */
   readonly #backups = new Map<Backup, ReadonlyMap<string, Content | undefined>>()
+  /** By backup: the value of `restores` when it was made. */
+  readonly #makers = new Map<Backup, number>()
   #outages = 0
 
   constructor(world: World, model: DataModel) {
@@ -40,14 +44,14 @@ export class SimRepository {
     }
     return () => ({
       address: '/backups',
-      save: async ({ labels, onProgress }, signal) => {
+      save: async ({ labels, keep, onProgress }, signal) => {
         await reach(signal)
         const volumes = labels.volumeIds.flatMap(id => this.#world.view.get('volume', id) ?? []).map(volumeName)
         const contents = new Map(volumes.map(name => [name, disk.contentIn(dataFolder(name))?.copy()]))
         const backup = {
           ...labels,
           volumes,
-          id: String(this.#backups.size).padStart(8, '0') + this.#world.dice.between(1, 1e9),
+          id: String(this.#makers.size).padStart(8, '0') + this.#world.dice.between(1, 1e9),
           atMs: clock.nowMs(),
           bytes: 1,
           hasHoles: false,
@@ -55,7 +59,9 @@ export class SimRepository {
         write()
         onProgress(1, 1)
         await reach(signal)
+        if (keep === 'last=1') this.#prune(labels.series)
         this.#backups.set(backup, contents)
+        this.#makers.set(backup, this.restores)
         this.#world.count('volume: a backup is saved')
         return { ...backup, addedBytes: 1, warning: '' }
       },
@@ -65,12 +71,31 @@ export class SimRepository {
           ({ id, volumes }) => id.startsWith(backupId) && (volume === '' || volumes.includes(volume)),
         )
       },
-      restore: async (backup, folders, signal) => {
+      restore: async (backup, folders, signal, isTest) => {
         await reach(signal)
-        for (const [name, folder] of folders)
-          this.#restore(disk, name, folder, this.#backups.get(backup)?.get(name)?.copy())
+        for (const [name, folder] of folders) {
+          // The copy of a test has a history of its own.
+          if (isTest) this.#restore(disk, '', folder, new Content({ title: `a test of ${name}`, branch: 0, newest: 0 }))
+          else this.#restore(disk, name, folder, this.#backups.get(backup)?.get(name)?.copy())
+        }
       },
     })
+  }
+
+  /** What a snapshot has of a volume. */
+  contentOf(id: string, name: string): Content | undefined {
+    return [...this.#backups].find(([backup]) => backup.id === id)?.[1].get(name)
+  }
+
+  #prune(series: string): void {
+    for (const backup of [...this.#backups.keys()].filter(each => each.series === series)) {
+      this.#backups.delete(backup)
+      if (this.#makers.get(backup) !== this.restores)
+        this.#world.violate(
+          'BackupsRestore',
+          `a restored cluster prunes the original's backup of ${backup.volumes.join()}`,
+        )
+    }
   }
 
   #restore(disk: MemoryDisk, name: string, folder: string, chosen: Content | undefined): void {

@@ -2,6 +2,7 @@ import type { Task } from '../../../../src/api/generated/objects.ts'
 import { removedServicesOf } from '../../../../src/features/removed-services/manager.ts'
 import { HOST_LABEL } from '../../../../src/features/removed-services/model.ts'
 import type { Container, ContainerEvent } from '../container.ts'
+import { isExcused } from '../excuses.ts'
 import type { Commit, Observer } from '../feature.ts'
 import { taskImageOf } from '../services.ts'
 import { mountsOf, volumeMounts } from '../volumes/mounts.ts'
@@ -53,7 +54,13 @@ export class ComposeObserver implements Observer {
     const { view } = this.#world
     const needed = volumeMounts(view.findByName('service', `${STACK}_worker`)?.spec?.task)
     const nodes = new Set(needed.flatMap(({ source }) => view.volumesNamed(source)).map(({ nodeId }) => nodeId))
-    if (nodes.size > 1) this.#world.violate('Converges', `the worker's volumes are on ${[...nodes].join(' and ')}`)
+    // Volumes that were made without the worker were not tied yet.
+    const sinceMs = view.findByName('service', `${STACK}_worker`)?.meta?.createdAtMs ?? 0
+    const wereTied = needed
+      .flatMap(({ source }) => view.volumesNamed(source))
+      .some(({ meta }) => (meta?.createdAtMs ?? 0) >= sinceMs)
+    if (nodes.size > 1 && !isExcused({ 'gets its replicas or says why not': !wereTied }))
+      this.#world.violate('Converges', `the worker's volumes are on ${[...nodes].join(' and ')}`)
   }
 
   onCommit({ view, changes }: Commit): void {

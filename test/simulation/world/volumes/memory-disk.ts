@@ -54,6 +54,17 @@ export class MemoryDisk {
     this.#unflushed = []
   }
 
+  /** As a provider's snapshot of the disk. @returns a function that resets the disk to it */
+  snapshot(): () => void {
+    const entries: Entries = new Map(
+      [...this.#entries].map(([path, entry]) => [path, entry instanceof Content ? entry.copy() : entry]),
+    )
+    return () => {
+      this.#entries = entries
+      this.flush()
+    }
+  }
+
   cutPower(): void {
     this.#entries = this.#dice.pick([this.#entries, ...this.#unflushed])
     this.flush()

@@ -36,7 +36,11 @@ export class Permits {
   }
 
   isChosen(content: Content): boolean {
-    return [...this.#permits].some(({ chosen }) => chosen === content)
+    // The chosen data may move to another node before its first container starts.
+    return [...this.#permits].some(
+      ({ chosen }) =>
+        chosen?.lineage === content.lineage && chosen.branch === content.branch && chosen.count === content.count,
+    )
   }
 
   /** The lineage continues with a container that was admitted at that time, so the earlier permits are used up. */

@@ -21,7 +21,7 @@ secrets: { db-password: { file: ./db-password } }
 configs: { schema: { content: create table votes (id serial primary key); } }
 `
 
-testPage('volume-backups', { hosts: 3, managers: 0 }, async reader => {
+testPage('backups', { hosts: 3, managers: 0 }, async reader => {
   const { lab } = reader
   async function saveContext(name: string, host: number): Promise<void> {
     const id = await lab.ok(host, 'info', '--format', '{{.Swarm.Cluster.ID}}')
@@ -38,7 +38,7 @@ testPage('volume-backups', { hosts: 3, managers: 0 }, async reader => {
   return {
     standIns: { 's3:https://s3.example.com/backups/shop': join(lab.folder, 'backups') },
     failing: ['volume status'],
-    repeated: ['shoal exec'],
+    repeated: ['exec shop_db'],
     before: {
       'volume status': async () => {
         await reader.ok('shoal service update --detach --constraint-add node.hostname==gannet shop_db')
