@@ -93,6 +93,8 @@ export class StopObserver implements Observer {
   #isExcused(view: StoreView, service: Service, task: Task, successors: readonly Task[]): boolean {
     const displacedMs = this.#world.nowMs + REPORT_MS - (this.#displacedAtMs.get(task.id) ?? Infinity)
     const isPlaced = successors.some(other => isAtLeast(stateOf(other), 'assigned'))
+    // A running update fills the slot in the commit that empties it.
+    const hadNoSuccessor = successors.every(other => other.restart?.byUpdate === true && stateOf(other) === 'new')
     const isResumed = service.updateStatus?.failuresAcceptedAtMs !== undefined
     const isVolumeGone = (id: string): boolean => {
       const volume = view.get('clustervolume', id)
@@ -110,7 +112,7 @@ export class StopObserver implements Observer {
       'after one minute if its successor has no node': displacedMs >= NO_PLACE_MS && !isPlaced,
       'after five minutes at the latest': displacedMs >= DRAIN_MS,
       'at once if it is global or its restart policy allows no successor':
-        displacedMs > 0 && (task.slot === 0 || (successors.length === 0 && !alwaysRestarts(task))),
+        displacedMs > 0 && (task.slot === 0 || (hadNoSuccessor && !alwaysRestarts(task))),
     })
   }
 
