@@ -6,6 +6,7 @@ import type { UpdateSlot } from './failed-slots.ts'
 import { looksSound } from './fallback.ts'
 import { isLeaving } from './leave-node.ts'
 import type { ServicePlan } from './service-plan.ts'
+import { followsStop } from './stop-gate.ts'
 
 /**
  * Stops the old tasks whose slots have been taken over. Those that the gate keeps go on standby instead, and get
@@ -16,6 +17,7 @@ export function retireReplaced(plan: ServicePlan, split: readonly UpdateSlot[]):
   const erring = erringTasks(plan, split)
   let isSound: boolean | undefined
   for (const each of split) {
+    if (each.clean.length === 0) settleSuperseded(plan, each)
     const spare = each.clean.length === 0 ? undefined : retireInSlot(plan, each)
     const standby = spare !== undefined && (isSound ??= looksSound(plan)) ? spare : undefined
     for (const { id } of each.slot.live) {
@@ -23,6 +25,19 @@ export function retireReplaced(plan: ServicePlan, split: readonly UpdateSlot[]):
       if (task !== undefined && occupiesSlot(task) && (task.standby === true) !== isIdle)
         plan.update({ ...task, standby: isIdle || undefined })
     }
+  }
+}
+
+/**
+ * Ends the wait of a task that an earlier update prepared, since the current one may never reach its slot. It is
+ * dropped, unless it brings back the version to fall back on.
+ */
+function settleSuperseded(plan: ServicePlan, { dirty }: UpdateSlot): void {
+  for (const task of dirty) {
+    const predecessor = dirty.find(({ id }) => id === task.restart?.predecessorId)
+    if (predecessor === undefined || task.restart?.byUpdate !== true || !followsStop(task)) continue
+    if (plan.fallback.has(task) && !plan.fallback.has(predecessor)) plan.gate.stopFor(predecessor, task)
+    else plan.gate.stopNow(task)
   }
 }
 

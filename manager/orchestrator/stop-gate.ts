@@ -102,10 +102,7 @@ export class StopGate {
     if (occupiesNode(successor))
       return isAtLeast(stateOf(successor), 'ready') || this.#count().nodesWithVersion.has(versionOnNode(successor))
     // A full subnet has an address for the successor only once the task has ended.
-    const needsAddress =
-      stateOf(successor) === 'new' &&
-      Boolean(successor.status?.err) &&
-      isSameData(successor.spec?.networks, task.spec?.networks)
+    const needsAddress = lacksAddress(successor) && isSameData(successor.spec?.networks, task.spec?.networks)
     const inheritsPlace = needsAddress || (excludesPredecessor && stateOf(successor) === 'pending')
     return inheritsPlace && (plan.isDirty(successor) || nextImageOf(plan, task) === 'present')
   }
@@ -162,4 +159,8 @@ function versionOnNode({ specVersion, nodeId }: Task): string {
 /** Whether the task starts only after its predecessor has stopped: by the update order, or for lack of room. */
 export function followsStop({ restart }: Task): boolean {
   return restart?.waitForPredecessor === true || restart?.excludesPredecessor === true
+}
+
+export function lacksAddress(task: Task): boolean {
+  return stateOf(task) === 'new' && Boolean(task.status?.err)
 }

@@ -19,6 +19,7 @@ import { newTask } from './new-task.ts'
 import { retireReplaced } from './retire-replaced.ts'
 import type { ServicePlan } from './service-plan.ts'
 import { type Slot, youngest } from './slots.ts'
+import { lacksAddress } from './stop-gate.ts'
 import { lacksIngress } from './task-dirty.ts'
 import { configOf, isScheduledRun } from './update-config.ts'
 import { awaitedResponses, failingTasks, firstLookMs, pauseAsAsked, slotsBeforePause } from './update-gates.ts'
@@ -222,7 +223,8 @@ function excludesPredecessor({ restart }: Task): boolean {
 /** Whether an old task on a drained node waits for its successor of the same version, or that for its place. */
 function isHandingOver(plan: ServicePlan, { slot, dirty }: UpdateSlot): boolean {
   const isHeir = (task: Task): boolean =>
-    task.restart?.besideSinceMs !== undefined && excludesPredecessor(task) && stateOf(task) === 'pending'
+    task.restart?.besideSinceMs !== undefined &&
+    (lacksAddress(task) || (excludesPredecessor(task) && stateOf(task) === 'pending'))
   return dirty.some(task => isHeir(task) || (dirty.length > 1 && isLeaving(plan, task, slot)))
 }
 

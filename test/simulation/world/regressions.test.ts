@@ -17,12 +17,3 @@ for (const name of readdirSync(REGRESSIONS))
     const result = await pool.play({ story, wantsTimeline: true })
     assert.equal(result.violation, undefined, describeRun(story, result, 40))
   })
-
-/** Stories of faults that are not mended yet. One that passes belongs among the regressions. */
-const KNOWN = new URL('../known/', REGRESSIONS)
-
-for (const name of readdirSync(KNOWN))
-  test(`a known fault still keeps the cluster from converging: ${name}`, async () => {
-    const story = JSON.parse(readFileSync(new URL(name, KNOWN), 'utf8')) as Story
-    assert.equal((await pool.play({ story })).violation?.invariant, 'Converges')
-  })

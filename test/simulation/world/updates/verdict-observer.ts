@@ -18,6 +18,8 @@ export class VerdictObserver implements Observer {
   readonly #unproven = new Set<string>()
   /** Likewise: the versions that have had a task. */
   readonly #tried = new Set<string>()
+  /** The versions that a service has had without replicas. */
+  readonly #stopped = new Set<string>()
 
   constructor(world: World) {
     this.#world = world
@@ -31,6 +33,7 @@ export class VerdictObserver implements Observer {
       if (status?.state !== old?.state || status?.message !== old?.message)
         this.#world.log(`  ${nameOf(service)} (${imageOf(service.spec)}): ${status?.message ?? 'no update'}`)
       if (imageOf(service.spec) !== imageOf(change.old?.spec)) this.#onImage(service, change.old)
+      if (service.spec?.replicated?.replicas === 0) this.#stopped.add(`${service.id}/${imageOf(service.spec)}`)
       if (status === undefined || status.state === old?.state) continue
       this.#world.count(`update: ${status.state}`)
       if (status.state.endsWith('completed')) this.#onCompleted(view, service)
@@ -49,7 +52,9 @@ export class VerdictObserver implements Observer {
     const staysStopped = isExcused({
       'A service without replicas may return to a version that never ran well':
         service.spec?.replicated?.replicas === 0 &&
-        (old?.spec?.replicated?.replicas === 0 || !this.#tried.has(`${service.id}/${image}`)),
+        (old?.spec?.replicated?.replicas === 0 ||
+          this.#stopped.has(`${service.id}/${image}`) ||
+          !this.#tried.has(`${service.id}/${image}`)),
     })
     if (isStackRollback && !staysStopped && this.#unproven.has(`${service.id}/${image}`))
       this.#world.violate(

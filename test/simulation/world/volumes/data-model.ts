@@ -1,6 +1,6 @@
 import { nodeMeetsConstraints } from '../../../../src/api/swarm/constraint.ts'
 import type { Service, Task } from '../../../../src/api/generated/objects.ts'
-import { isTaskDesired, occupiesSlot } from '../../../../src/api/swarm/task-state.ts'
+import { isTaskDesired } from '../../../../src/api/swarm/task-state.ts'
 import type { Container } from '../container.ts'
 import { isExcused } from '../excuses.ts'
 import type { Commit } from '../feature.ts'
@@ -108,7 +108,8 @@ export class DataModel {
   /** Checks that scaling has kept the replica with the primary volumes; if several replicas have one, the oldest. */
   checkPrimary(service: Service): void {
     const { view } = this.#world
-    const tasks = view.tasksOfService(service.id).filter(occupiesSlot)
+    // A replica whose task has ended for good keeps its slot, and with it its data.
+    const tasks = view.tasksOfService(service.id).filter(({ desiredState }) => desiredState !== 'remove')
     if (tasks.length === 0 || new Set(tasks.map(slotOf)).size !== service.spec?.replicated?.replicas) return
     const sources = volumeMounts(service.spec.task).map(({ source }) => source)
     const records = sources
