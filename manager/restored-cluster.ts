@@ -3,6 +3,7 @@ import type { NodeAvailability } from '../src/api/generated/specs.ts'
 import { isKeptInTrial, withoutAutomation, withoutAutomationLabels } from '../src/api/swarm/labels/trial.ts'
 import { dataEpoch, firstEpochOf, newIncarnation } from '../src/api/swarm/volume/data-epoch.ts'
 import { noteLostManagers } from './bootstrap-cluster.ts'
+import { recallClusterVolumes } from './csi/restored-volumes.ts'
 import type { ObjectStore, StoreTx } from './store/object-store.ts'
 
 /** A saved state from which a manager starts a new cluster. */
@@ -31,6 +32,7 @@ export async function adoptRestoredState(
     noteLostManagers(tx, nowMs)
     beginIncarnation(tx, nowMs)
     if (options.isTrial === true) removeAutomation(tx)
+    recallClusterVolumes(tx, nowMs)
     for (const known of tx.list('node')) {
       // Its volumes may be newer than the backup.
       const node = { ...known, hasUnknownVolumes: true }

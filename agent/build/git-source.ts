@@ -1,6 +1,7 @@
 import { mkdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { ShoalError } from '../../src/base/errors.ts'
+import { proxyEnvironment } from '../../src/system/proxy-rules.ts'
 import type { GitAddress } from '../dockerfile/git-address.ts'
 import { withoutPassword, type Web } from './copy/download.ts'
 import type { GitAuthorization } from './git-authorization.ts'
@@ -133,7 +134,7 @@ class Git {
     ]
     const settings = ['core.hooksPath=/dev/null', 'advice.detachedHead=false', 'init.defaultBranch=master']
     const command = ['env', ...environment, 'git', ...settings.flatMap(setting => ['-c', setting]), ...args]
-    const how = { cwd: this.#folder, signal, env: proxyVariables(this.#options.proxies) }
+    const how = { cwd: this.#folder, signal, env: proxyEnvironment(this.#options.proxies) }
     const { code, stdout, stderr } = await (authorization === undefined
       ? processes.run(command, how)
       : processes.run(['sh', '-c', WITH_HEADER, 'sh', ...command], {
@@ -143,11 +144,6 @@ class Git {
     signal.throwIfAborted()
     return { code, stdout: stdout.toString().trim(), stderr: stderr.toString().trim() }
   }
-}
-
-/** As for the daemon's own requests, loopback needs no proxy. */
-function proxyVariables({ http = '', https = '', none = '' }: GitOptions['proxies'] = {}): Record<string, string> {
-  return { http_proxy: http, https_proxy: https || http, no_proxy: `localhost,127.0.0.0/8,::1,${none}` }
 }
 
 async function* lineOf(text: string): AsyncIterable<Uint8Array> {

@@ -51,7 +51,17 @@ export async function wireContainers(options: LocalEngineOptions, stores: Engine
     networks: none,
   }
   const keptLogs = await openKeptLogs(options, stores)
-  const logs = new ContainerLogs({ table, launcher, kernel, clock, random, logger, tasks, kept: keptLogs })
+  const logs = new ContainerLogs({
+    table,
+    launcher,
+    kernel,
+    clock,
+    random,
+    logger,
+    tasks,
+    kept: keptLogs,
+    proxies: options.registries?.().proxies,
+  })
   const roots = new ContainerRoots({ snapshotter, layers: images.layers, mapped })
   const namespaces = new ContainerNamespaces({
     table,

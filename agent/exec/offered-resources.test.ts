@@ -38,3 +38,14 @@ test('a malformed CDI file gets a warning, and does not hide the cards of other 
   for (const path of [folder.path, join(folder.path, 'a.yaml')])
     assert.match(deviceWarnings([], [path]).join(), /a\.yaml is ignored/)
 })
+
+test('a stale file in a folder of lower priority offers no card', () => {
+  using stale = new ProjectFolder({})
+  using fresh = new ProjectFolder({})
+  writeFakeGpus(stale.path, ['GPU-old-1', 'GPU-old-2'])
+  writeFakeGpus(fresh.path, ['GPU-new-1'])
+  assert.deepEqual(
+    offeredResources([], [stale.path, fresh.path]).map(({ named }) => named),
+    ['nvidia.com/gpu=GPU-new-1'],
+  )
+})

@@ -64,8 +64,13 @@ function findGpus(files: readonly CdiFile[]): readonly GenericResource[] {
   })
 }
 
-function deviceNodesByName(files: readonly CdiFile[]): Map<string, string> {
-  const devices = files.flatMap(({ spec }) => (spec?.kind === GPU_CDI_KIND ? (spec.devices ?? []) : []))
+/**
+ * Only the folder with the highest priority counts: a file in another may describe cards that the host no longer has.
+ */
+function deviceNodesByName(all: readonly CdiFile[]): Map<string, string> {
+  const files = all.filter(({ spec }) => spec?.kind === GPU_CDI_KIND)
+  const highest = Math.max(...files.map(({ priority }) => priority))
+  const devices = files.flatMap(({ spec, priority }) => (priority === highest ? (spec?.devices ?? []) : []))
   return new Map(
     devices.flatMap(({ name, containerEdits: edits }) =>
       typeof name === 'string' ? [[name, edits?.deviceNodes?.map(({ path }) => path).join() || name] as const] : [],

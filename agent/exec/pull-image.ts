@@ -47,6 +47,8 @@ export interface TaskImagesOptions {
   readonly pullPushed?: PullPushedImage
   /** Absent: no layers come from other nodes. */
   readonly detour?: (pull: TaskPull) => PullDetour
+  /** Copies an image from another node when its registry fails. @returns whether it did */
+  readonly copy?: (image: string) => Promise<boolean>
   /** Absent: nothing cleans this node's disk. */
   readonly cleaning?: Cleaning
   readonly clock: Clock
@@ -79,17 +81,19 @@ export class TaskImages {
   readonly #images: Images
   readonly #pullPushed: PullPushedImage | undefined
   readonly #detour: TaskImagesOptions['detour']
+  readonly #copy: TaskImagesOptions['copy']
   readonly #cleaning: Cleaning | undefined
   readonly #clock: Clock
   readonly #logger: Logger
   readonly #pulls = new Map<string, Pull>()
   #progressAtMs = -Infinity
-  /** Running pulls from managers, which report no progress. */
+  /** Running pulls from managers and other nodes, which report no progress. */
   #pushedPulls = 0
 
   constructor(options: TaskImagesOptions) {
     this.#pullPushed = options.pullPushed
     this.#detour = options.detour
+    this.#copy = options.copy
     this.#cleaning = options.cleaning
     this.#images = options.images
     this.#clock = options.clock
@@ -194,17 +198,17 @@ export class TaskImages {
     }
   }
 
-  async #pullFromManagers(image: string, isHere: boolean): Promise<boolean> {
+  async #pullInCluster(pull: Promise<boolean> | undefined): Promise<boolean> {
     this.#pushedPulls++
     try {
-      return (await this.#pullPushed?.(image, isHere)) ?? false
+      return (await pull) ?? false
     } finally {
       this.#pushedPulls--
     }
   }
 
   async #pull(image: string, registryAuth: string, isHere: boolean): Promise<void> {
-    if (await this.#pullFromManagers(image, isHere)) return
+    if (await this.#pullInCluster(this.#pullPushed?.(image, isHere))) return
     const silent = new AbortController()
     const timer = isHere
       ? this.#clock.after(PATIENCE_MS, () => {
@@ -235,6 +239,8 @@ export class TaskImages {
         timer?.cancel()
         if ('progress' in line) this.#progressAtMs = this.#clock.monotonicMs()
       }
+    } catch (error) {
+      if (isHere || !(await this.#pullInCluster(this.#copy?.(image)))) throw error
     } finally {
       timer?.cancel()
     }

@@ -342,14 +342,18 @@ export class ContainerAttachments implements AsyncDisposable {
     const needsGateway =
       joinings.every(({ network }) => !network.hasWayOut) &&
       joinings.some(({ network }) => network.driver === 'overlay' && !network.isInternal)
-    return needsGateway
-      ? [...joinings, { network: await this.#gatewayFor(joinings), settings: {}, isHidden: true }]
-      : joinings
+    return needsGateway ? [...joinings, await this.#gatewayFor(joinings)] : joinings
   }
 
-  async #gatewayFor(joinings: readonly Joining[]): Promise<AttachableNetwork> {
+  async #gatewayFor(joinings: readonly Joining[]): Promise<Joining> {
     const hasIpv6 = joinings.some(({ network }) => this.#parts.overlays.get(network.id)?.has(6) === true)
-    return await this.#parts.registry.gatewayBridge({ hasIpv6 })
+    const network = await this.#parts.registry.gatewayBridge({ hasIpv6 })
+    return {
+      network,
+      settings: {},
+      isHidden: true,
+      isIpv4Only: this.#parts.registry.byId(network.id)?.isIpv6ForProxy === true,
+    }
   }
 
   #resolve(ref: string): AttachableNetwork {

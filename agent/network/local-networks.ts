@@ -198,6 +198,17 @@ export class LocalNetworks implements Networks, ContainerNetworks, AsyncDisposab
     ])
   }
 
+  async repairHost(): Promise<void> {
+    await this.#changes.run(async () => {
+      await this.#parts.firewall.restoreForwarding()
+      await this.#parts.ingress.refresh()
+    })
+  }
+
+  hostProblem(): string | undefined {
+    return this.#parts.firewall.problem()
+  }
+
   encryption(): HostEncryption {
     return this.#parts.overlays.encryption()
   }

@@ -7,7 +7,7 @@ import type {
 import type { OverlayTable } from '../../src/api/engine/overlay.ts'
 import type { NetworkedContainer } from './container-networks.ts'
 import type { EndpointRecord, NetworkRecord, PublishedPort } from './network-records.ts'
-import { viewsOf } from './overlay/overlay-family.ts'
+import { subnetsIn, viewsOf } from './overlay/overlay-family.ts'
 import { isIngressPort } from './overlay/load-balancing-rules.ts'
 import { isOpenedOnly } from './bridge/port-publisher.ts'
 
@@ -53,7 +53,9 @@ export function overlayJson(table: OverlayTable, created: string, members: Membe
     IPAM: {
       Driver: 'default',
       Options: null,
-      Config: viewsOf(table).map(({ subnet, gateway }) => ({ Subnet: subnet, Gateway: gateway })),
+      Config: viewsOf(table).flatMap(view =>
+        subnetsIn(view).map((Subnet, at) => ({ Subnet, ...(at === 0 && { Gateway: view.gateway }) })),
+      ),
     },
     Internal: table.internal,
     Attachable: table.attachable,

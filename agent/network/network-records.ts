@@ -21,6 +21,8 @@ export interface NetworkRecord {
   /** Absent in older records: the network has IPv4 only. */
   readonly hasIpv4?: boolean
   readonly hasIpv6?: boolean
+  /** The gateway bridge has its IPv6 subnet only for the HTTP ingress, so containers get no address of it. */
+  readonly isIpv6ForProxy?: boolean
   /** Families with subnets from the user; absent in older records: unknown. */
   readonly hasOwnSubnets?: readonly (4 | 6)[]
   readonly options: Readonly<Record<string, string>>
@@ -136,4 +138,10 @@ export interface OverlayRecord {
   readonly table: OverlayTable
   /** The previous table: after a crash the kernel may have entries of both. */
   readonly previous?: OverlayTable
+}
+
+/** What a user of the gateway bridge needs of it. */
+export interface GatewayNeeds {
+  readonly hasIpv6?: boolean
+  readonly isForProxy?: boolean
 }

@@ -16,7 +16,7 @@ import type { HostFirewall } from './bridge/host-firewall.ts'
 import { hostSubnets, type HostSubnets } from './addresses/host-subnets.ts'
 import type { AddressPoolOption } from './addresses/ipam.ts'
 import type { SubnetSettings } from './addresses/network-pools.ts'
-import type { BridgeSettings, NetworkRecord } from './network-records.ts'
+import type { BridgeSettings, GatewayNeeds, NetworkRecord } from './network-records.ts'
 import { completeRequest, ipamOf, isPredefined, PREDEFINED } from './network-request.ts'
 import type { RecordFiles } from '../disk/record-files.ts'
 import { SharedLinkNetwork } from './bridge/shared-link-network.ts'
@@ -130,9 +130,9 @@ export class NetworkRegistry {
 
   /**
    * Bridge for external traffic of containers on overlays only, created on first use. It gets an IPv6 subnet when the
-   * first overlay with IPv6 needs it (D-940).
+   * first overlay with IPv6 needs it, or the HTTP ingress does (D-940).
    */
-  async gatewayBridge({ hasIpv6 = false }: { readonly hasIpv6?: boolean } = {}): Promise<BridgeNetwork> {
+  async gatewayBridge({ hasIpv6 = false, isForProxy = false }: GatewayNeeds = {}): Promise<BridgeNetwork> {
     const record =
       this.byName(GATEWAY_BRIDGE) ??
       (await this.#make(
@@ -154,7 +154,9 @@ export class NetworkRegistry {
         'invalid-network',
         `network ${GATEWAY_BRIDGE} is not a bridge; remove it, it is made again when needed`,
       )
-    if (hasIpv6 && this.#kernel.hasIpv6 && bridge.settings.ipv6 === undefined) await this.#addIpv6(record, bridge)
+    if (!hasIpv6 || !this.#kernel.hasIpv6) return bridge
+    if (bridge.settings.ipv6 === undefined) await this.#addIpv6({ ...record, isIpv6ForProxy: isForProxy }, bridge)
+    else if (record.isIpv6ForProxy === true && !isForProxy) this.#add({ ...record, isIpv6ForProxy: false })
     return bridge
   }
 

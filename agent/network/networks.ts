@@ -30,6 +30,10 @@ export interface Networks {
   pathMtu?(): number | undefined
   /** Warnings for `docker info` about problems that cut containers off. */
   warnings?(): readonly string[]
+  /** Restores host settings that other programs have changed. The kernel has no event for them, so call it often. */
+  repairHost?(): Promise<void>
+  /** Why this host passes no outside client on to containers. */
+  hostProblem?(): string | undefined
   /** Diagnoses connections between containers of this host and others. */
   examine?(request: NetworkExaminationRequest, signal: AbortSignal): Promise<NetworkExamination>
 }

@@ -20,6 +20,7 @@ export interface Joining {
   readonly network: AttachableNetwork
   readonly settings: EndpointSettings
   readonly isHidden: boolean
+  readonly isIpv4Only?: boolean
 }
 
 /** A removal in progress. */
@@ -275,7 +276,10 @@ export class Sandboxes {
     }
   }
 
-  #newEndpoint({ network, settings, isHidden }: Joining, siblings: readonly EndpointRecord[]): EndpointRecord {
+  #newEndpoint(
+    { network, settings, isHidden, isIpv4Only }: Joining,
+    siblings: readonly EndpointRecord[],
+  ): EndpointRecord {
     const id = createHexId(this.#random)
     const driverOpts = settings.DriverOpts ?? {}
     const {
@@ -283,10 +287,12 @@ export class Sandboxes {
       IPv6Address: wantedAddress6 = '',
       LinkLocalIPs,
     } = settings.IPAMConfig ?? {}
-    const allocation = network.addresses.allocate(
+    const given = network.addresses.allocate(
       { address: wantedAddress, address6: wantedAddress6 },
       this.#fixedAddresses(),
     )
+    if (isIpv4Only === true) network.addresses.release({ address: given.address6 })
+    const allocation = isIpv4Only === true ? { ...given, address6: '', prefix6: 0, gateway6: '' } : given
     const link = driverOpts[LINK_NAME_OPTION] ?? freeLink(siblings, network.linkPrefix)
     if (siblings.some(sibling => sibling.link === link))
       throw new ShoalError(

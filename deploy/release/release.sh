@@ -114,7 +114,8 @@ publish() {
   write_repositories
   newest=$(printf '%s\n' v*/ | sort -V | tail -n 1)
   cp "$work/shoal.asc" "${newest}install.sh" .
-  rm -rf docs; mkdir docs; tar -C docs -xzf "${newest}manual.tar.gz"
+  rm -rf .unfinished; mkdir .unfinished; tar -C .unfinished -xzf "${newest}manual.tar.gz"
+  rm -rf docs; mv .unfinished docs
 }
 
 read_options "$@"

@@ -23,8 +23,7 @@ export class AddressSpace {
   #isFull = false
 
   /** @param network a network for which isAddressed() is true */
-  constructor(network: Network) {
-    const config = network.state?.ipam?.configs[0]
+  constructor(network: Network, config = network.state?.ipam?.configs[0]) {
     const subnet = parseIpv4Block(config?.subnet ?? '')
     assert(subnet !== undefined, `network ${network.id} has no subnet in force`)
     this.networkId = network.id
@@ -87,5 +86,39 @@ export class AddressSpace {
     if (address === undefined) return
     this.#used.delete(address)
     this.#isFull = false
+  }
+}
+
+/** The addresses of a network with added subnets. The newest is used first, since the others were nearly full. */
+export class JoinedSpace {
+  readonly #spaces: readonly AddressSpace[]
+  lastOffset: number
+
+  constructor(network: Network) {
+    this.#spaces = (network.state?.ipam?.configs ?? []).map(config => new AddressSpace(network, config))
+    this.lastOffset = network.state?.lastOffset ?? 0
+  }
+
+  get isFull(): boolean {
+    return this.#spaces.every(({ isFull }) => isFull)
+  }
+
+  take(): string | undefined {
+    const space = this.#spaces.findLast(({ isFull }) => !isFull)
+    const address = space?.take()
+    this.lastOffset = space?.lastOffset ?? this.lastOffset
+    return address
+  }
+
+  takeWanted(text: string): string | undefined {
+    return this.#spaces.flatMap(space => space.takeWanted(text) ?? [])[0]
+  }
+
+  reserve(cidr: string): void {
+    for (const space of this.#spaces) space.reserve(cidr)
+  }
+
+  release(cidr: string): void {
+    for (const space of this.#spaces) space.release(cidr)
   }
 }

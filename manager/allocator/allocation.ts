@@ -1,7 +1,7 @@
 import type { Network, NetworkAttachment, Node, Service, Task } from '../../src/api/generated/objects.ts'
 import { familyOf } from '../../src/base/ip-address.ts'
 import type { StoreView, StoreWrite } from '../store/object-store.ts'
-import { AddressSpace } from './address-space.ts'
+import { AddressSpace, JoinedSpace } from './address-space.ts'
 import { Ipv6Space } from './ipv6-space.ts'
 import { hasIpv4, hasIpv6 } from './network-roles.ts'
 
@@ -138,7 +138,7 @@ export class Allocation {
     if (known !== undefined) return known
     const network = this.#networks.get(networkId)
     const spaces = {
-      ipv4: hasIpv4(network) ? new AddressSpace(network) : undefined,
+      ipv4: hasIpv4(network) ? new JoinedSpace(network) : undefined,
       ipv6: hasIpv6(network) ? new Ipv6Space(network) : undefined,
     }
     const reserve = ({ address, address6 }: Partial<Addresses>): void => {

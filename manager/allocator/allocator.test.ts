@@ -299,7 +299,7 @@ test('a task on a node without an ingress address shows the reason, and a larger
     errorOf(store, 't1'),
     /^node n\d+ has no address for published ports: network ingress has no free address/,
   )
-  assert.match(errorOf(store, 't1'), /docker network create --ingress --subnet/)
+  assert.match(errorOf(store, 't1'), /--ingress-subnet-add/)
   await store.update(tx => {
     tx.remove('task', 't1')
     tx.remove('service', 'web')

@@ -1,5 +1,6 @@
 import type { Task } from '../../src/api/generated/objects.ts'
 import { isTaskLive, occupiesNode, stateOf } from '../../src/api/swarm/task-state.ts'
+import { isSameData } from '../../src/base/same-data.ts'
 import type { StoreChange, StoreView } from '../store/object-store.ts'
 import type { Decision, Reconciler } from '../store/reconciler.ts'
 import { Allocation } from './allocation.ts'
@@ -7,6 +8,7 @@ import { allocateEndpoints } from './allocate-endpoints.ts'
 import { allocateNetworks } from './allocate-networks.ts'
 import { allocateNodes } from './allocate-nodes.ts'
 import { allocateTasks } from './allocate-tasks.ts'
+import { encryptIngress } from './encrypt-ingress.ts'
 
 const KEY = 'cluster'
 
@@ -29,6 +31,7 @@ export class Allocator implements Reconciler {
   decide(view: StoreView, _key: string, nowMs: number): Decision {
     const allocation = new Allocation(view)
     allocateNetworks(allocation)
+    encryptIngress(allocation)
     allocateEndpoints(allocation)
     allocateNodes(allocation, nowMs)
     const hasMore = allocateTasks(allocation, nowMs)
@@ -47,6 +50,8 @@ function concernsAllocation(change: StoreChange): boolean {
     case 'node':
       return (
         change.action !== 'update' ||
+        change.object.description?.capability !== change.old?.description?.capability ||
+        !isSameData(change.object.description?.encryption, change.old?.description?.encryption) ||
         change.object.attachments.length === 0 ||
         change.object.attachments.length < (change.old?.attachments.length ?? 0)
       )

@@ -14,7 +14,7 @@ export function fullNetwork(network: Network, family: 'ipv4' | 'ipv6' = 'ipv4'):
   const name = nameOf(network)
   const remedy =
     network.spec?.ingress === true
-      ? 'make the network anew with "docker network create --ingress --subnet" and a larger subnet'
+      ? 'enlarge it with "shoal swarm update --ingress-subnet-add SUBNET"'
       : 'use a network with a larger subnet (docker network create -d overlay --subnet)'
   return (
     `network ${name} has no free address: all of ${range === '' ? subnet : `the range ${range}`} are in use; ` +

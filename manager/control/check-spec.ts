@@ -47,6 +47,11 @@ function checkLabelVersions(view: StoreView, spec: ServiceSpec, before: ServiceS
     [updateLabelNames(labels), 'update-labels', 'managers'],
     [Object.keys(portLabelsOf(spec)), 'closed-ports', 'nodes'],
     [EARLY_NAMES_LABEL in labels ? [EARLY_NAMES_LABEL] : [], 'early-names', 'nodes'],
+    [
+      Object.keys(labels).filter(name => /^shoal\.http\.(?:routes\.[^.]+\.)?verify$/.test(name)),
+      'verified-backends',
+      'nodes',
+    ],
   ]
   for (const [names, ability, of] of needs) {
     const label = names.find(name => !(name in known))

@@ -10,6 +10,7 @@ import type { StoreTx } from '../store/object-store.ts'
 import { checkDashboard } from './check-dashboard.ts'
 import { checkExposure, checkIngressPorts } from './check-http-routes.ts'
 import { findObject } from '../store/find-object.ts'
+import { growIngress } from './grow-ingress.ts'
 import type { RootPlan } from './plan-root.ts'
 
 /** Creates random secrets. Transactions can run twice, and each call returns a new value. */
@@ -35,7 +36,7 @@ export function updateCluster(
   const asked = request.spec?.cluster ?? cluster.spec
   if (asked === undefined) throw invalidSpec('the update has no cluster spec')
   validate(asked, cluster)
-  const spec = keepClosedPorts(cluster, keepExposure(cluster, asked))
+  const spec = keepClosedPorts(cluster, keepExposure(cluster, growIngress(tx, asked)))
   checkIngressPorts(tx, spec)
   checkExposure(tx, { ...cluster, spec })
   checkDashboard(tx, { ...cluster, spec })

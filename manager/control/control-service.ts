@@ -16,6 +16,7 @@ import type {
 } from '../../src/api/generated/control.ts'
 import type { ManagerStatus, StoreObject } from '../../src/api/generated/objects.ts'
 import { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
+import { stackOf } from '../../src/api/swarm/stack.ts'
 import { invalidSpec } from '../../src/api/swarm/validate-annotations.ts'
 import type { Cancellation } from '../../src/base/async/abort.ts'
 import type { Clock } from '../../src/base/clock.ts'
@@ -23,6 +24,7 @@ import { ShoalError } from '../../src/base/errors.ts'
 import { createId } from '../../src/base/ids.ts'
 import type { Random } from '../../src/base/random.ts'
 import type { SecurePost } from '../../src/base/secure-post.ts'
+import { keepingProtection } from './keep-protection.ts'
 import { endingRevision } from './revision-outcome.ts'
 import { adjustedSpec } from '../store/admission-hooks.ts'
 import type { ObjectKind, ObjectStore, StoreTx } from '../store/object-store.ts'
@@ -115,7 +117,9 @@ export class ControlService {
 
   #create(tx: StoreTx, id: string, spec: NonNullable<CreateObjectRequest['spec']>, nowMs: number): void {
     if (spec.service !== undefined) {
-      createService(tx, id, spec.service, nowMs, this.#routes)
+      const { service } = spec
+      const stack = stackOf(service.annotations)
+      keepingProtection(tx, this.#routes, () => createService(tx, id, service, nowMs, this.#routes), { stack })
       refuseWaitingForItself(tx, findObject(tx, 'service', id))
       refuseBadSharing(tx, id)
     } else if (spec.network !== undefined) createNetwork(tx, id, spec.network)
@@ -195,7 +199,11 @@ export class ControlService {
       }
     }
     const asked = { deployer: request.deployer, services: [request.spec?.service] }
-    const id = await store.update(tx => confine(tx, asked, change), signal)
+    // The last good spec is what ran just before a failed update, so returning to it is always possible.
+    const mayExpose = ['service', 'cluster'].includes(request.kind) && request.rollBackToLastGood !== true
+    const checked = (tx: StoreTx): string =>
+      keepingProtection(tx, this.#routes, () => change(tx), { isRollback: request.rollback })
+    const id = await store.update(tx => confine(tx, asked, mayExpose ? checked : change), signal)
     return { id, isChanged }
   }
 
@@ -206,7 +214,9 @@ export class ControlService {
     await store.update(tx => {
       if (tx.claim(request.requestId ?? '', 'removed') !== undefined) return
       checkTarget(tx, request.deployer, request.kind, ref)
-      removeOne(tx, request, () => removeNode(tx, { ref, force, nowMs }, membership))
+      keepingProtection(tx, this.#routes, () =>
+        removeOne(tx, request, () => removeNode(tx, { ref, force, nowMs }, membership)),
+      )
     }, signal)
     return {}
   }

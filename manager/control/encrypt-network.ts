@@ -1,7 +1,7 @@
 import { versionNeeded } from '../../src/api/swarm/capability.ts'
-import { ENCRYPTED_NETWORKS } from '../../src/api/swarm/defaults.ts'
 import type { NetworkSpec } from '../../src/api/generated/specs.ts'
 import { ShoalError } from '../../src/base/errors.ts'
+import { wantsEncryption } from '../store/ingress-encryption.ts'
 import type { StoreView } from '../store/object-store.ts'
 
 /** The driver option that enables encryption, whatever its value, as in Docker. */
@@ -10,8 +10,7 @@ const OPTION = 'encrypted'
 /** Adds encryption to a new overlay if the cluster's settings ask for it. */
 export function withEncryption(view: StoreView, spec: NetworkSpec): NetworkSpec {
   const { name = '', options = {} } = spec.driver ?? {}
-  const isWanted = view.cluster()?.spec?.annotations?.labels[ENCRYPTED_NETWORKS] === 'true'
-  if (!isWanted || (name !== '' && name !== 'overlay') || OPTION in options) return spec
+  if (!wantsEncryption(view) || (name !== '' && name !== 'overlay') || OPTION in options) return spec
   return { ...spec, driver: { name: 'overlay', options: { ...options, [OPTION]: '' } } }
 }
 

@@ -2,6 +2,7 @@ import { supports, withVersions } from '../../src/api/swarm/capability.ts'
 import { htpasswdLines, readHtpasswd, savedText, unusableLines } from '../../src/api/swarm/http/htpasswd.ts'
 import { hasHttpIngress } from '../../src/api/swarm/http/ingress-settings.ts'
 import { labelMistakes } from '../../src/api/swarm/http/label-mistakes.ts'
+import { protectionNotes } from '../../src/api/swarm/http/protection.ts'
 import { TAKES_ROUTES_FROM } from '../../src/api/swarm/http/route-conflicts.ts'
 import { userSecretsOf } from '../../src/api/swarm/http/route-parts.ts'
 import type { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
@@ -27,7 +28,9 @@ export function httpWarnings(
   const read = servedRoutes(view, spec, routes)
   const ofLabels = [
     ...exposureWarnings(view, spec.annotations?.labels ?? {}),
-    ...labelMistakes(spec).map(({ message, remedy }) => `${message}; ${remedy}`),
+    ...[...labelMistakes(spec), ...protectionNotes(service, view.cluster(), routes)].map(
+      ({ message, remedy }) => `${message}; ${remedy}`,
+    ),
   ]
   if (typeof read !== 'object') return ofLabels
   return [

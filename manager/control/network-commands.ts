@@ -154,7 +154,7 @@ function validateSubnets(view: StoreView, spec: NetworkSpec): void {
   }
 }
 
-function takenSubnets(view: StoreView): readonly IpSubnet[] {
+export function takenSubnets(view: StoreView): readonly IpSubnet[] {
   return view.list('network').flatMap(({ spec, state }) => {
     const configs = state === undefined ? spec?.ipam?.configs : [...(state.ipam?.configs ?? []), state.ipv6]
     return (configs ?? []).flatMap(config => subnetOf(config?.subnet ?? '') ?? [])
@@ -169,7 +169,7 @@ function subnetOf(cidr: string): IpSubnet | undefined {
   }
 }
 
-function ingressOf(view: StoreView): Network | undefined {
+export function ingressOf(view: StoreView): Network | undefined {
   return view.list('network').find(network => network.spec?.ingress === true)
 }
 

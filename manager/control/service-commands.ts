@@ -1,6 +1,8 @@
 import { isDeepStrictEqual } from 'node:util'
 import { make } from '../../src/api/codec/codec.ts'
 import type { UpdateObjectRequest } from '../../src/api/generated/control.ts'
+import { supports } from '../../src/api/swarm/capability.ts'
+import { lacksVerifyLabel } from '../../src/api/swarm/http/route-parts.ts'
 import { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
 import { withLastGoodSpec, withNewestLogin } from '../../src/api/swarm/last-good.ts'
 import type { Service } from '../../src/api/generated/objects.ts'
@@ -9,7 +11,7 @@ import { isJobMode, serviceMode } from '../../src/api/swarm/task-state.ts'
 import { isJobSpec, validateServiceSpec } from '../../src/api/swarm/validate-service-spec.ts'
 import { asksToFollow } from '../../src/api/swarm/volume/sticky-mounts.ts'
 import { ShoalError } from '../../src/base/errors.ts'
-import type { StoreTx } from '../store/object-store.ts'
+import type { StoreTx, StoreView } from '../store/object-store.ts'
 import { startScaling } from '../autoscale/scaled-service.ts'
 import { runIfForced, tendSchedule } from '../schedule/tend-schedule.ts'
 import { hasNewOrder } from '../start-order/dependencies.ts'
@@ -48,6 +50,7 @@ export function createService(
     id,
     spec: checked,
     hasStickyVolumes: true,
+    ...(startsVerifying(tx, routes, checked) && { verifiesTls: true }),
     rollout: runningOutcome(tx, nowMs),
     ...(isJobSpec(spec) ? { jobStatus: { iteration: 0, lastExecutionMs: nowMs } } : { lastGood: {} }),
   })
@@ -81,6 +84,7 @@ export function updateService(
     ...startScaling(runIfForced(tended, service, nowMs), service, nowMs),
     // Outlasts the label, which the next deployment of a stack file without it removes.
     ...(asksToFollow(changed) && { hasStickyVolumes: true }),
+    ...(!isRollback && startsVerifying(tx, routes, changed.spec, service.spec) && { verifiesTls: true }),
     ...(hasNewOrder(changed) && { followedUntilMs: nowMs }),
     meta: { createdAtMs: 0, updatedAtMs: 0, ...service.meta, version: request.version },
   }
@@ -88,6 +92,22 @@ export function updateService(
   const isNewRollout = isRollback || next.specVersion !== service.specVersion
   tx.update('service', isSame ? service : { ...next, ...(isNewRollout && { rollout: runningOutcome(tx, nowMs) }) })
   return !isSame
+}
+
+/**
+ * Routes from before verification keep working. So do new ones while an older node lacks the label that turns it off.
+ */
+function startsVerifying(
+  view: StoreView,
+  routes: ServiceRoutes,
+  spec: ServiceSpec | undefined,
+  before?: ServiceSpec,
+): boolean {
+  return (
+    routes.of({ spec }).some(lacksVerifyLabel) &&
+    !routes.of({ spec: before }).some(lacksVerifyLabel) &&
+    view.list('node').every(node => node.description === undefined || supports(node, 'verified-backends'))
+  )
 }
 
 function pauseUpdate(tx: StoreTx, service: Service, request: UpdateObjectRequest, nowMs: number): boolean {

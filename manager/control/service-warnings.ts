@@ -56,6 +56,9 @@ function warningsOf(view: StoreView, hooks: readonly AdmissionHooks[], service: 
         ),
     ),
     ...all.flatMap(([use]) => looseWarning(view, use)),
+    ...(spec?.task?.container?.host?.deviceRequests.some(({ options }) => 'share' in options) === true
+      ? ['the device option share has no effect; did you mean shared?']
+      : []),
     ...misplacedLabels(spec).map(misplacedText),
     ...hooks.flatMap(each => (spec && each.specWarnings?.(view, spec)) ?? []),
   ]

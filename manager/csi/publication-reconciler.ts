@@ -6,6 +6,7 @@ import { isTaskDesired } from '../../src/api/swarm/task-state.ts'
 import { clusterVolumeIdsOf, nodePluginOf, usersOf } from '../store/cluster-volume-users.ts'
 import type { StoreChange, StoreView, StoreWrite } from '../store/object-store.ts'
 import type { Decision, Reconciler } from '../store/reconciler.ts'
+import { confirmPublications } from './restored-volumes.ts'
 import { changedTasks } from './task-statuses.ts'
 
 /** An unused volume stays published this long, so that a restart or update on the same node does not detach it. */
@@ -14,8 +15,8 @@ const TASK_WRITES_MAX = 200
 
 /**
  * Decides to which nodes a cluster volume is published, and which task holds its claim. Guarantees, whatever the
- * scheduler assigns: a single-node volume has at most one publication, and a publication or claim that a node may have
- * seen ends only with the node's report or its removal from the cluster. Key: a volume's id.
+ * scheduler assigns: a single-node volume is usable on at most one node, and a publication or claim that a node may
+ * have seen ends only with the node's report or its removal from the cluster. Key: a volume's id.
  */
 export class PublicationReconciler implements Reconciler {
   readonly name = 'publications'
@@ -46,7 +47,7 @@ export class PublicationReconciler implements Reconciler {
   decide(view: StoreView, key: string, nowMs: number): Decision {
     const before = view.get('clustervolume', key)
     const users = usersOf(view, key)
-    const volume = before === undefined ? undefined : nextVolume(view, before, users, nowMs)
+    const volume = before && nextVolume(view, confirmPublications(view, before, users, nowMs), users, nowMs)
     const tasks = changedTasks(view, volume, users, nowMs)
     const writes = tasks
       .slice(0, TASK_WRITES_MAX)
@@ -55,6 +56,7 @@ export class PublicationReconciler implements Reconciler {
       writes.push({ action: 'update', kind: 'clustervolume', object: volume })
     const idle = (volume?.publications ?? []).filter(one => one.state === 'published' && one.idleSinceMs > 0)
     if (tasks.length > TASK_WRITES_MAX) return { writes, wakeAtMs: nowMs }
+    if (volume?.restoredAtMs !== undefined) return { writes, wakeAtMs: nowMs + LINGER_MS }
     return idle.length === 0
       ? { writes }
       : { writes, wakeAtMs: Math.min(...idle.map(one => one.idleSinceMs)) + LINGER_MS }
@@ -74,7 +76,7 @@ function nextVolume(view: StoreView, volume: ClusterVolume, users: readonly Task
     return one.idleSinceMs === 0 || one.state !== 'published' ? one : { ...one, idleSinceMs: 0 }
   })
   const isUsable = volume.info !== undefined && !volume.isRemoved && volume.spec?.availability !== 'drain'
-  const wanting = isUsable ? users.filter(isTaskDesired) : []
+  const wanting = isUsable && volume.restoredAtMs === undefined ? users.filter(isTaskDesired) : []
   let { lastPublication } = volume
   for (const nodeId of new Set(wanting.map(task => task.nodeId))) {
     const plugin = nodePluginOf(view.get('node', nodeId), volume)

@@ -49,6 +49,6 @@ function problemOf(view: StoreView, volume: ClusterVolume, nodeId: string): stri
     return `needs the plugin ${volume.spec?.driver?.name ?? ''}, which is not enabled on this node`
   const own = volume.publications.find(one => one.nodeId === nodeId)
   if (own !== undefined) return own.error === '' ? '' : `is not ready: ${own.error}`
-  const [other] = volume.publications
+  const other = volume.publications.find(({ state }) => state !== 'published') ?? volume.publications[0]
   return other === undefined ? '' : describeHolder(view, other)
 }

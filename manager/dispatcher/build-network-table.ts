@@ -67,8 +67,9 @@ export function buildSharedTable(
   const endpoints = isOverlay ? endpointsOf(view, network.id, tasks, known.endpoints) : []
   const members = view.nodesOnNetwork(network.id)
   for (const node of members) if (!known.nodes.has(node)) known.nodes.set(node, nodeOf(node, network.id))
-  const config = network.state?.ipam?.configs[0]
-  const options = network.state?.options ?? {}
+  const [config, ...added] = network.state?.ipam?.configs ?? []
+  const { options = {}, encryptionStep } = network.state ?? {}
+  const encrypted = 'encrypted' in options || encryptionStep !== undefined
   return {
     networkId: network.id,
     revision: view.version,
@@ -80,7 +81,9 @@ export function buildSharedTable(
     internal: network.spec?.internal ?? false,
     ingress: network.spec?.ingress ?? false,
     attachable: network.spec?.attachable ?? false,
-    encrypted: 'encrypted' in options,
+    encrypted,
+    ...(encryptionStep && { encryptionStep }),
+    ...(added.length > 0 && { addedSubnets: added.map(({ subnet }) => subnet).join() }),
     vxlanPort: view.cluster()?.dataPathPort || VXLAN_PORT_DEFAULT,
     endpoints,
     nodes: members.flatMap(node => known.nodes.get(node) ?? []),
@@ -93,7 +96,7 @@ export function buildSharedTable(
     ipv6Gateway: network.state?.ipv6?.gateway ?? '',
     labels: network.spec?.annotations?.labels ?? {},
     options,
-    ...(isOverlay && 'encrypted' in options
+    ...(isOverlay && encrypted
       ? { encryption: networkEncryption(view, node => attachmentOn(node, network.id) !== undefined, dataAddressOf) }
       : {}),
     ...(network.spec?.ingress === true ? httpPart(view) : {}),
@@ -266,6 +269,7 @@ function routingOf(
     ...(untilMs !== undefined && { holdUntilMs: untilMs }),
     httpLabels: Object.fromEntries(labels.filter(([name]) => /^(shoal\.http|traefik)\b/i.test(name))),
     routeTimes: times,
+    ...(service.verifiesTls === true && { verifiesTls: true }),
     ...(takesFrom !== undefined && { takesRoutesFrom: takesFrom }),
   }
 }

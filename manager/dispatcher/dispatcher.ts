@@ -285,7 +285,7 @@ export class Dispatcher implements AsyncDisposable {
     this.#checkLeads()
     const { store, clock, random } = this.#deps
     const nodeId = callerOf(context)
-    refuseUnsupported(request)
+    refuseUnsupported(request, () => store.view().list('network'))
     if (this.#registrations.isNeeded) await this.#queue(nodeId, context.signal)
     const known = this.#sessions.get(nodeId)
     const isResumed = known !== undefined && known.id === request.sessionId

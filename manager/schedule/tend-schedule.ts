@@ -1,6 +1,6 @@
 import { replicasOf } from '../../src/api/swarm/defaults.ts'
 import type { ScheduleStatus, Service } from '../../src/api/generated/objects.ts'
-import { missedRun } from '../../src/api/swarm/status-messages.ts'
+import { missedRun, overlappedRun } from '../../src/api/swarm/status-messages.ts'
 import { hasStopped, isJobMode, serviceMode } from '../../src/api/swarm/task-state.ts'
 import type { StoreView } from '../store/object-store.ts'
 import { tryScheduleLabels, type ScheduleSettings } from './schedule-labels.ts'
@@ -74,7 +74,7 @@ function runDue(
   if (nowMs - status.nextRunMs > settings.catchUpMs)
     return withStatus(service, { ...next, message: missedRun(dueText) })
   if (settings.skipsRunning && view.tasksOfService(service.id).some(task => !hasStopped(task)))
-    return withStatus(service, { ...next, message: `skipped the run of ${dueText}: the one before still ran` })
+    return withStatus(service, { ...next, message: overlappedRun(dueText) })
   // The restart of a server would end the pause, and carry the paused version to further replicas.
   if (
     service.updateStatus?.state.endsWith('paused') === true &&

@@ -28,7 +28,9 @@ export class GpuPool {
     const names = task.genericResources.flatMap(({ kind, named }) => (isGpuKind(kind) ? (named ?? []) : []))
     const assigned = this.#named([...names, ...demand.ids])
     // A task that version 0.2.0 has placed has no assignment, and uses the first cards.
-    for (const card of assigned.length > 0 ? assigned : this.#cards.slice(0, demand.count))
+    for (const card of assigned.length > 0 || task.genericResources.some(isGpu)
+      ? assigned
+      : this.#cards.slice(0, demand.count))
       card[demand.isShared ? 'sharingTasks' : 'exclusiveTasks'] += times
   }
 

@@ -8,12 +8,14 @@ import type {
   ReportRolloutResponse,
   StackChange,
 } from '../../src/api/generated/stacks.ts'
+import { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
 import { checkInScope } from '../../src/api/swarm/stack-scope.ts'
 import type { Cancellation } from '../../src/base/async/abort.ts'
 import type { Clock } from '../../src/base/clock.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import { createId } from '../../src/base/ids.ts'
 import type { Random } from '../../src/base/random.ts'
+import { keepingProtection } from '../control/keep-protection.ts'
 import type { ObjectStore, StoreTx } from '../store/object-store.ts'
 import { NO_INVENTORIES } from '../store/volume-inventories.ts'
 import { idsNeeded } from './apply-stack.ts'
@@ -30,6 +32,7 @@ export class StackService {
   readonly #clock: Clock
   readonly #random: Random
   readonly #leases: RolloutLeases
+  readonly #routes = new ServiceRoutes()
 
   constructor(parts: { readonly store: ObjectStore; readonly clock: Clock; readonly random: Random }) {
     this.#store = parts.store
@@ -44,7 +47,7 @@ export class StackService {
     const nowMs = this.#clock.nowMs()
     const ids = this.#newIds(request)
     return this.#store.rehearse(tx => {
-      const { changes, base: revision } = changeStack(tx, request, eachOnce(ids), nowMs)
+      const { changes, base: revision } = this.#change(tx, request, ids, nowMs)
       const planId = planIdOf(tx, request, changes)
       const watched = this.#leases.isHeld(request.name) ? { watched: true } : {}
       return { planId, revision, ...forecast(tx, changes, nowMs, inventories), ...watched }
@@ -66,7 +69,7 @@ export class StackService {
       // The repeat of a request that was answered before: its list of changes is no longer known.
       if (tx.claim(request.requestId, name) !== undefined)
         return { planId: '', revision: newestRevision(tx, name), changes: [] }
-      const { changes } = changeStack(tx, request, eachOnce(ids), nowMs)
+      const { changes } = this.#change(tx, request, ids, nowMs)
       const planId = planIdOf(tx, request, changes)
       if (request.planId !== '' && request.planId !== planId) throw outdated(request, planId)
       const revision = newestRevision(tx, name)
@@ -87,10 +90,23 @@ export class StackService {
     checkStack(request)
     const { name, requestId } = request
     const removed = await this.#store.update(
-      (tx): readonly StackChange[] => (tx.claim(requestId, name) === undefined ? removeStack(tx, name) : []),
+      (tx): readonly StackChange[] =>
+        tx.claim(requestId, name) === undefined ? keepingProtection(tx, this.#routes, () => removeStack(tx, name)) : [],
       signal,
     )
     return { removed }
+  }
+
+  #change(
+    tx: StoreTx,
+    request: ChangeStackRequest,
+    ids: readonly string[],
+    nowMs: number,
+  ): ReturnType<typeof changeStack> {
+    const change = (): ReturnType<typeof changeStack> => changeStack(tx, request, eachOnce(ids), nowMs)
+    // Older clients undo a failed deployment themselves, which returns to what was served just before.
+    if (request.afterFailure === true) return change()
+    return keepingProtection(tx, this.#routes, change, { isRollback: request.content === undefined })
   }
 
   /** Created outside the transaction, which can run twice. */

@@ -16,6 +16,7 @@ import type { NodeReportCache } from './node-report-cache.ts'
 import { replicaFindings } from './replica-findings.ts'
 import { responseFindings } from './response-findings.ts'
 import { routeFindings } from './route-findings.ts'
+import { siteFindings } from './site-findings.ts'
 import { taskFindings } from './task-findings.ts'
 import { summarizeServiceTasks, type ServiceTaskSummary } from './task-summary.ts'
 import { updateFindings } from './update-findings.ts'
@@ -74,6 +75,7 @@ export class ProblemDetector {
       ...summaries.flatMap(summary => taskFindings(scene, summary, this.#crashes.of(summary.service.id))),
       ...summaries.flatMap(summary => replicaFindings(scene, summary, this.#lastFailure(summary.service.id, 0))),
       ...routeFindings(scene, summaries, this.#routes),
+      ...siteFindings(scene, reports),
       ...responseFindings(scene, responses, this.#routes),
       ...this.#certificates.find(scene),
       ...volumeFindings(scene),

@@ -46,10 +46,14 @@ function explainError(view: StoreView, task: Task, which: string): Explanation {
       cause: `${who} ended at once with exit status 0.`,
       remedy: `Keep its program in the foreground, or make it a job if it is meant to end. ${logs}`,
     }
+  const hasLogin = stateOf(task) === 'rejected' && Boolean(task.spec?.container?.registryAuth)
+  const renew = ` If its registry login has expired, log in and run "shoal service update --with-registry-auth ${service}".`
   if (status === undefined)
     return {
       cause: `${who} ${stateOf(task) === 'rejected' ? 'could not start' : 'failed'}. ${safeError(error)}`,
-      remedy: `Correct what the error names; "shoal service ps --no-trunc ${service}" has all of it.`,
+      remedy:
+        `Correct what the error names; "shoal service ps --no-trunc ${service}" has all of it.` +
+        (hasLogin ? renew : ''),
     }
   if (isOutOfMemory(task)) return outOfMemory(task, service, `${who} was killed with exit status ${status}`)
   if (isUnhealthy)

@@ -3,13 +3,18 @@ import type { Task } from '../../src/api/generated/objects.ts'
 import { restartPolicyOf } from '../../src/api/swarm/defaults.ts'
 import { diskStateOf } from '../../src/api/swarm/node-disk.ts'
 import { hasRuns } from '../../src/api/swarm/service-lifetime.ts'
-import { awaitedServicesIn, isMissedRun, unmetRequirementsIn } from '../../src/api/swarm/status-messages.ts'
+import {
+  awaitedServicesIn,
+  isMissedRun,
+  isOverlappedRun,
+  unmetRequirementsIn,
+} from '../../src/api/swarm/status-messages.ts'
 import { occupiesSlot, stateOf } from '../../src/api/swarm/task-state.ts'
 import { counted, safeError, troubleId } from '../../src/api/swarm/trouble/new-trouble.ts'
 import { unavailableVolumeIn } from '../../src/api/swarm/volume/volume-state.ts'
 import { binarySize } from '../../src/base/human-size.ts'
 import { endedMs, isLooping, isRecovering, newest, type CrashSeries } from './crash-history.ts'
-import { MINUTE_MS, SECOND_MS, serviceSubject, unchanged, type Finding, type Scene } from './finding.ts'
+import { HOUR_MS, MINUTE_MS, SECOND_MS, serviceSubject, unchanged, type Finding, type Scene } from './finding.ts'
 import { nodeOutageIds } from './node-findings.ts'
 import { countReplicas } from './replica-count.ts'
 import { explainFailure } from './task-failure.ts'
@@ -36,7 +41,7 @@ export function taskFindings(
     summary.retried.has(slot) && isLooping(series, scene.nowMs) ? series : [],
   )
   const failures = hasRuns(summary.service)
-    ? failedRun(scene, summary, loops)
+    ? [...failedRun(scene, summary, loops), ...stuckRun(scene, summary)]
     : [...stoppedTaskFindings(scene, summary), ...crashLoop(scene, summary, loops)]
   return [...failures, ...pendingTaskFindings(scene, summary)]
 }
@@ -123,6 +128,28 @@ function failedRun(scene: Scene, summary: ServiceTaskSummary, loops: readonly Cr
   if (isMissedRun(message)) return [{ ...base, title: `${run} was missed`, cause: safeError(message), remedy: again }]
   const known = isActive ? unchanged(scene, troubleId('run-failed', service.id)) : []
   return known.length > 0 && hasSucceededBefore(service, scene.view.tasksOfService(service.id)) ? [] : known
+}
+
+/** Reports a run that has lasted a day, or an hour if it has cost the next run its turn. */
+function stuckRun({ view, nowMs }: Scene, { service, running }: ServiceTaskSummary): readonly Finding[] {
+  const isBlocking = isOverlappedRun(service.schedule?.message ?? '')
+  const limitMs = isBlocking ? HOUR_MS : 24 * HOUR_MS
+  const startedMs = ({ status }: Task): number => status?.appliedAtMs || nowMs
+  const task = (running === 0 ? [] : view.tasksOfService(service.id)).find(
+    each => occupiesSlot(each) && stateOf(each) === 'running' && nowMs >= startedMs(each) + limitMs,
+  )
+  if (task === undefined) return []
+  const subject = serviceSubject(service)
+  return [
+    {
+      ...{ kind: 'run-stuck', key: service.id, subject, taskId: task.id, sinceMs: startedMs(task) + limitMs },
+      title: `A run of ${subject.name} has not ended for over ${isBlocking ? 'an hour' : 'a day'}`,
+      cause: isBlocking ? 'Its next runs are skipped until it ends.' : 'It may hang.',
+      remedy:
+        `See "shoal service logs ${subject.name}". To replace it with a new run: ` +
+        `"shoal service update --force ${subject.name}".`,
+    },
+  ]
 }
 
 function pendingTaskFindings(scene: Scene, summary: ServiceTaskSummary): readonly Finding[] {

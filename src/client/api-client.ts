@@ -16,6 +16,8 @@ export const API_VERSION = '1.50'
  * connections.
  */
 const ADDRESS_TIMEOUT_MS = 5000
+/** How long an unused connection stays open, as with Node's default agent. */
+const IDLE_TIMEOUT_MS = 5000
 
 /** Skips Node's check whether the host is an IP address, whose pattern takes a tenth of a short command's time. */
 const NO_SERVER_NAME = { servername: '' }
@@ -168,7 +170,7 @@ export class ApiClient {
     const derived = this.#derived
     return (this.#found ??=
       derived === undefined
-        ? this.#find().then(transportTo)
+        ? this.#find().then(endpoint => answeringTransport(endpoint, this.#onWarning))
         : derived.origin.#transport().then(transport => ({ ...transport, prefix: derived.prefix })))
   }
 }
@@ -183,14 +185,57 @@ interface Transport {
   readonly agent?: http.Agent
   /** The version in paths, if it is not API_VERSION. */
   readonly prefix?: string
+  /** The host of the context, if another manager stands in for it. */
+  readonly insteadOf?: string
+}
+
+/** Requests that would harm the wrong host if another manager answered them. */
+const HOST_CHANGES = [
+  /^POST \/(swarm\/(leave|init|join)|\w+\/prune|containers\/[^/]+\/(stop|kill|restart|pause))$/,
+  /^DELETE \/(containers|volumes|plugins)\//,
+]
+
+/** The first manager of a chain that answers a ping. A request is never repeated, since it may have had its effect. */
+async function answeringTransport(first: Endpoint, warn?: (text: string) => void): Promise<Transport> {
+  if (first.kind !== 'ssh' || first.fallback === undefined) return transportTo(first)
+  let failure: unknown
+  for (let next: Endpoint | undefined = first; next?.kind === 'ssh'; next = next.fallback) {
+    const transport = await transportTo(next)
+    try {
+      await new Promise((resolve, reject) => {
+        openRequest(transport, 'GET', '/_ping', { isUnversioned: true }, {})
+          .on('error', reject)
+          .on('response', response => resolve(readAll(response)))
+          .end()
+      })
+    } catch (error) {
+      failure ??= error
+      continue
+    }
+    if (next === first) return transport
+    warn?.(`${first.host} does not answer, so this command uses the manager ${next.host}`)
+    return { ...transport, insteadOf: first.host }
+  }
+  throw failure
 }
 
 async function transportTo(endpoint: Endpoint): Promise<Transport> {
   if (endpoint.kind === 'npipe' && process.platform !== 'win32')
     throw new ShoalError('invalid-argument', 'bad-host', `${describeEndpoint(endpoint)}: only Windows has named pipes`)
   if (endpoint.kind === 'tcp') net.setDefaultAutoSelectFamilyAttemptTimeout(ADDRESS_TIMEOUT_MS)
-  if (endpoint.kind === 'tcp' && endpoint.tls !== undefined)
-    return { endpoint, request: (await import('node:https')).request }
+  if (endpoint.kind === 'tcp' && endpoint.tls !== undefined) {
+    const [{ request }, { agentFor }] = await Promise.all([import('node:https'), import('../system/outgoing-http.ts')])
+    const url = new URL(describeEndpoint(endpoint).replace(/^tcp:/, 'https:').replace(/%.*\]/, ']'))
+    return {
+      endpoint,
+      request,
+      agent: await agentFor(url, undefined, {
+        keepAlive: true,
+        timeout: IDLE_TIMEOUT_MS,
+        ...endpoint.tls,
+      }),
+    }
+  }
   if (endpoint.kind !== 'ssh') return { endpoint, request: http.request }
   const { SshConnection } = await import('./ssh-connection.ts')
   // Keep-alive: consecutive requests share one ssh login.
@@ -205,12 +250,18 @@ async function connectBySsh(endpoint: Extract<Endpoint, { readonly kind: 'ssh' }
 }
 
 function openRequest(
-  { endpoint, request: open, agent, prefix = `/v${API_VERSION}` }: Transport,
+  { endpoint, request: open, agent, insteadOf, prefix = `/v${API_VERSION}` }: Transport,
   method: string,
   path: string,
   request: ApiRequest,
   extra: Readonly<Record<string, string>>,
 ): http.ClientRequest {
+  if (insteadOf !== undefined && HOST_CHANGES.some(pattern => pattern.test(`${method} ${path}`)))
+    throw new ShoalError(
+      'unavailable',
+      'cannot-connect',
+      `this command changes one host, and ${insteadOf} does not answer; name another with --context MACHINE`,
+    )
   const query = new URLSearchParams(
     Object.entries(request.query ?? {}).flatMap(([key, value]) =>
       (value === undefined ? [] : Array.isArray(value) ? value : [value]).map(

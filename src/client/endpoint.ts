@@ -35,6 +35,8 @@ export type Endpoint =
       readonly isShoal?: boolean
       /** All arguments of ssh, instead of those that the other fields give. */
       readonly sshArguments?: readonly string[]
+      /** Another manager of the same cluster, for when this one does not answer. */
+      readonly fallback?: Endpoint | undefined
     }
 
 export const DEFAULT_HOST = 'unix:///run/shoal.sock'

@@ -4,7 +4,7 @@ import { messageOf, ShoalError } from '../base/errors.ts'
 import { configFolder, readClientConfig } from './config-folder.ts'
 import { ContextStore, DEFAULT_CONTEXT } from './context-store.ts'
 import { variable, type Environment } from './environment.ts'
-import { DEFAULT_HOST, parseHost, type Endpoint, type TlsMaterial } from './endpoint.ts'
+import { DEFAULT_HOST, describeEndpoint, parseHost, type Endpoint, type TlsMaterial } from './endpoint.ts'
 
 const TOKEN_VARIABLES = ['SHOAL_TOKEN', 'SHOAL_ID_TOKEN', 'ACTIONS_ID_TOKEN_REQUEST_URL']
 
@@ -79,7 +79,22 @@ export async function resolveEndpoint(surroundings: Surroundings): Promise<Endpo
   const endpoint = parseHost(Host, hasTls ? material(ca, cert, key, !SkipTLSVerify) : undefined)
   // A context of `shoal machine` means Shoal, also if Docker was installed on its host later.
   const isShoal = (Metadata['ShoalMachine'] ?? Metadata['ShoalCluster']) !== undefined
-  return withToken(Host, isShoal && endpoint.kind === 'ssh' ? { ...endpoint, isShoal } : endpoint)
+  return withToken(
+    Host,
+    isShoal && endpoint.kind === 'ssh' ? { ...endpoint, isShoal, ...otherManagers(store, name, endpoint) } : endpoint,
+  )
+}
+
+/** Chains the other managers that `shoal machine` knows of a cluster's context. */
+function otherManagers(store: ContextStore, cluster: string, first: Endpoint): { readonly fallback?: Endpoint } {
+  return store.list().reduceRight((chain, { Metadata, Endpoints }) => {
+    const { Cluster, Role } = (Metadata['ShoalMachine'] ?? {}) as { readonly Cluster?: string; readonly Role?: string }
+    if (Cluster !== cluster || Role !== 'manager') return chain
+    const endpoint = parseHost(Endpoints['docker']?.Host ?? '')
+    return describeEndpoint(endpoint) === describeEndpoint(first)
+      ? chain
+      : { fallback: { ...endpoint, isShoal: true, ...chain } }
+  }, {})
 }
 
 /** TLS files from flags and variables; undefined without TLS. */

@@ -22,9 +22,15 @@ export async function shareLogin(endpoint: Endpoint): Promise<{ readonly endpoin
     folder === undefined
       ? []
       : ['ControlMaster=auto', `ControlPath=${join(folder, 's')}`, `ControlPersist=${PERSIST_SECONDS}`]
+  const next = endpoint.fallback && (await shareLogin(endpoint.fallback))
   return {
-    endpoint: { ...endpoint, sshArguments: [...[...sharing, ...KEEPALIVE].flatMap(each => ['-o', each]), ...plain] },
+    endpoint: {
+      ...endpoint,
+      ...(next && { fallback: next.endpoint }),
+      sshArguments: [...[...sharing, ...KEEPALIVE].flatMap(each => ['-o', each]), ...plain],
+    },
     [Symbol.dispose]: () => {
+      next?.[Symbol.dispose]()
       if (folder !== undefined) rmSync(folder, { recursive: true, force: true })
     },
   }

@@ -7,6 +7,8 @@ import { shellQuote } from './shell-quote.ts'
 type SshEndpoint = Extract<Endpoint, { readonly kind: 'ssh' }>
 
 const CONNECT_SECONDS = 30
+/** The limit when another manager can be asked instead. */
+const FAILOVER_SECONDS = 5
 /** Limit for ssh's error output in messages. */
 const COMPLAINT_CHARACTERS_MAX = 2000
 
@@ -88,14 +90,14 @@ export class SshConnection extends Duplex {
 }
 
 /** Arguments for ssh that run `docker system dial-stdio` on the host, or shoal's where there is no docker. */
-export function sshArguments({ host, user, port, path, isShoal }: SshEndpoint): readonly string[] {
+export function sshArguments({ host, user, port, path, isShoal, fallback }: SshEndpoint): readonly string[] {
   const usual = isShoal === true ? ` --host ${DEFAULT_HOST}` : ''
   const at = path === undefined ? usual : ` --host ${shellQuote(`unix://${path}`)}`
   return [
     ...(user === undefined ? [] : ['-l', user]),
     ...(port === undefined ? [] : ['-p', String(port)]),
     '-o',
-    `ConnectTimeout=${CONNECT_SECONDS}`,
+    `ConnectTimeout=${fallback === undefined ? CONNECT_SECONDS : FAILOVER_SECONDS}`,
     '-T',
     '--',
     host,

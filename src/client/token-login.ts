@@ -1,5 +1,6 @@
 import { EXCHANGE_PATH, type ExchangedToken, type ExchangeRequest } from '../api/engine/access-json.ts'
 import { messageOf, ShoalError } from '../base/errors.ts'
+import { fetchOutside } from '../system/outgoing-http.ts'
 import { ApiClient } from './api-client.ts'
 import { describeEndpoint, type Endpoint, type TcpEndpoint } from './endpoint.ts'
 import { variable, type Environment } from './environment.ts'
@@ -56,7 +57,7 @@ async function githubToken(environment: Environment, audience: string): Promise<
     const url = new URL(address)
     url.searchParams.set('audience', variable(environment, 'SHOAL_AUDIENCE') ?? audience)
     const headers = { authorization: `Bearer ${environment['ACTIONS_ID_TOKEN_REQUEST_TOKEN']}` }
-    const response = await fetch(url, { headers })
+    const response = await fetchOutside(url, { headers })
     if (!response.ok) throw new Error(`status ${response.status}`)
     return ((await response.json()) as { readonly value: string }).value
   } catch (error) {

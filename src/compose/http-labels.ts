@@ -16,9 +16,9 @@ export function httpLabels(http: HttpModel = {}): readonly HttpLabel[] {
   return labelsBelow([], http)
 }
 
-/** The secret that `auth` or `tls` names, as `secret:NAME`. */
+/** The secret that `auth`, `tls` or `verify` names, as `secret:NAME`. */
 export function secretOf({ path, value }: HttpLabel): string | undefined {
-  return ['auth', 'tls'].includes(String(path.at(-1))) ? /^secret:(.+)$/.exec(value)?.[1] : undefined
+  return ['auth', 'tls', 'verify'].includes(String(path.at(-1))) ? /^secret:(.+)$/.exec(value)?.[1] : undefined
 }
 
 function labelsBelow(words: readonly string[], value: unknown): readonly HttpLabel[] {

@@ -18,6 +18,7 @@ export interface HttpSetModel {
   readonly 'websocket-timeout'?: string
   readonly retry?: string
   readonly 'server-name'?: string
+  readonly verify?: string
   readonly sticky?: string
   readonly weight?: string
   readonly auth?: string

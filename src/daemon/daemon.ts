@@ -15,6 +15,7 @@ import { listenOnHosts } from './listen.ts'
 import { createMember, type Member } from './member.ts'
 
 const TASK_LABEL = 'com.docker.swarm.task.id'
+const REPAIR_EVERY_MS = 10_000
 
 /** All components of a host except its manager and containers. Started in order, disposed in reverse. */
 export class Daemon implements AsyncDisposable {
@@ -77,6 +78,7 @@ export class Daemon implements AsyncDisposable {
     await engine.restore({ stopsRunning: !config.liveRestore })
     for (const warning of engine.staleBindWarnings()) logger.warn(warning)
     work.run('sample the load', signal => host.sampler.run(signal))
+    work.run('repair the network settings', signal => repairHost(host, signal))
     await member.diskPressureManager.resume()
     await swarm.restore()
     for (const feature of NODE_FEATURES)
@@ -90,8 +92,18 @@ export class Daemon implements AsyncDisposable {
   }
 }
 
+async function repairHost({ engine, clock, logger }: Host, signal: AbortSignal): Promise<void> {
+  for (;;) {
+    await clock.sleep(REPAIR_EVERY_MS, signal)
+    await engine.networks
+      .repairHost?.()
+      .catch((err: unknown) => logger.warn('failed to repair network settings', { err }))
+  }
+}
+
 async function goDown({ engine, logger }: Host, { swarm }: Member, shutdownTimeoutSeconds: number): Promise<void> {
   engine.goDown()
+  await swarm.divertTraffic().catch((err: unknown) => logger.error('failed to warn the load balancers', { err }))
   const tasksEnded = swarm.goDown().catch((err: unknown) => {
     logger.error('the tasks of this node did not end in order', { err })
   })

@@ -70,7 +70,7 @@ async function main(): Promise<void> {
       await daemon.goDown(live.current.shutdownTimeoutSeconds)
     } else logger.info('stopping; containers go on running', { signal })
     const { shutdownTimeoutSeconds } = live.current
-    if (shutdownTimeoutSeconds >= 0) setTimeout(() => process.exit(1), shutdownTimeoutSeconds * 1000).unref()
+    if (shutdownTimeoutSeconds >= 0) new SystemClock().after(shutdownTimeoutSeconds * 1000, () => process.exit(1))
     await daemon[Symbol.asyncDispose]()
     pidFile.release()
   }

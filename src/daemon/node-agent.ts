@@ -22,6 +22,7 @@ import type { Kernel } from '../../agent/kernel/kernel.ts'
 import { toHost } from '../../agent/kernel/id-mapping.ts'
 import { FULL_VERSION } from '../base/version.ts'
 import { createAgentIngress, type AgentIngress } from '../features/ingress/node/agent-ingress.ts'
+import { ImageCopies } from '../features/layer-sharing/node/image-copies.ts'
 import { NODE_FEATURES } from '../features/node.ts'
 import { hostLinks } from '../node/host-links.ts'
 import { MemoryFiles } from '../platform/files/memory-files.ts'
@@ -109,6 +110,7 @@ export async function createNodeAgent(parts: NodeAgentParts, options: NodeAgentO
     processes: parts.kernel.processes,
     execRoot: parts.config().execRoot,
     hasIngress: () => parts.ingress.isLoaded,
+    siteReport: () => ingress.siteReport(),
   })
   const agent: Agent = new Agent({
     ...{ nodeId, executor, nodeReporter, kv, dialer, tlsInfo, clock, random, logger },
@@ -117,7 +119,7 @@ export async function createNodeAgent(parts: NodeAgentParts, options: NodeAgentO
     managers: known.map(({ addr }) => addr),
     events: { onNode, onRootCa, onIssuer, onManagers },
   })
-  const services = NODE_FEATURES.flatMap(feature => feature.withAgent?.(deps) ?? [])
+  const services = [pulls.copies, ...NODE_FEATURES.flatMap(feature => feature.withAgent?.(deps) ?? [])]
   attachments.connect(agent)
   parts.builds.connect(pulls.puller)
   parts.onAgent?.(agent)
@@ -143,6 +145,7 @@ export async function createNodeAgent(parts: NodeAgentParts, options: NodeAgentO
       await agent.removeTasks()
       await csi.leave()
     },
+    divertTraffic: () => ingress.divertTraffic(),
     goDown: async () => {
       await agent.goDown()
       await csi.goDown()
@@ -169,7 +172,7 @@ async function createExecutor(deps: AgentDeps, options: NodeAgentOptions, ingres
     ownerOnHost: owner => (engine.idMapping === undefined ? owner : toHost(engine.idMapping, owner)),
   })
   const port = new NodePort(options.dataAddress)
-  const pulls = createImagePulls(deps, port)
+  const pulls = createImagePulls(deps, port, agent)
   const { images } = pulls
   const volumes = createVolumeManager({ ...deps, ...options, port, config: config(), agent, images })
   const csi = await createNodeCsi(deps, deps.dialer, () => agent().state.managerAddress)
@@ -188,14 +191,22 @@ async function createExecutor(deps: AgentDeps, options: NodeAgentOptions, ingres
 }
 
 /** Pulls the images of tasks: from the managers, from other nodes, or from their registry. */
-function createImagePulls(deps: AgentDeps, port: NodePort) {
+function createImagePulls(deps: AgentDeps, port: NodePort, agent: () => Agent) {
   const { engine, clock, logger } = deps
   const puller = new PushedImagePuller({ ...deps, blobs: deps.imageBlobs, pullFrom: engine.pullFrom })
+  const isOn = (): boolean => deps.config().swarmShareLayers
+  const copies = new ImageCopies({
+    ...deps,
+    port,
+    isOn,
+    store: engine.imageStore,
+    stream: (...call) => agent().stream(...call),
+  })
   const sharing = new LayerSharing({
     ...deps,
     port,
     files: { layers: engine.imageStore.layers, downloadPaths: engine.downloadPaths },
-    isOn: () => deps.config().swarmShareLayers,
+    isOn,
   })
   // As in dockerd: with this variable set, the agent pulls no images.
   const images =
@@ -205,6 +216,7 @@ function createImagePulls(deps: AgentDeps, port: NodePort) {
           images: engine.images,
           pullPushed: (image, isHere) => puller.pull(image, isHere),
           detour: pull => sharing.detour(pull),
+          copy: image => copies.copy(image),
           cleaning: {
             noteUse: id => engine.imageStore.marks.touch(id),
             makeRoom: () => deps.diskPressureManager.makeRoom(),
@@ -215,6 +227,7 @@ function createImagePulls(deps: AgentDeps, port: NodePort) {
   return {
     images,
     puller,
+    copies,
     async [Symbol.asyncDispose]() {
       puller[Symbol.dispose]()
       sharing[Symbol.dispose]()

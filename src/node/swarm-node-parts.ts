@@ -21,6 +21,7 @@ export interface NodeAgent extends AsyncDisposable {
   removeTasks(): Promise<void>
   /** Prepares for a shutdown of the machine: informs the managers and stops the tasks. */
   goDown(): Promise<void>
+  divertTraffic?(): Promise<void>
 }
 export interface NodeAgentOptions {
   readonly state: SwarmState

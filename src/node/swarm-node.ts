@@ -259,6 +259,11 @@ export class SwarmNode implements AsyncDisposable {
     })
   }
 
+  /** Resolves when outside load balancers have had time to stop using this node. */
+  async divertTraffic(): Promise<void> {
+    await this.#own.current?.agent.divertTraffic?.()
+  }
+
   /**
    * Prepares for a shutdown of the machine: resolves when this node's tasks have stopped. Disposal ends the manager.
    */

@@ -14,6 +14,7 @@ const MICROSECONDS: Readonly<Record<string, number>> = { us: 1, ms: 1_000, s: 1_
 interface Way {
   readonly name: string
   readonly port: number
+  readonly address?: string
   /** In the command line of the proxy, whose CPU time counts. */
   readonly proxy?: string
 }
@@ -25,6 +26,7 @@ const WAYS: readonly Way[] = [
   { name: 'published', port: 8081, proxy: '/proxy.cfg' },
   { name: 'traefik', port: 8083, proxy: '/routes.yml' },
   { name: 'ingress', port: 80, proxy: `${LAB}-lab/h1/exec/http-ingress/haproxy.cfg` },
+  { name: 'ingress6', port: 80, address: '[fd99::1]', proxy: `${LAB}-lab/h1/exec/http-ingress/haproxy.cfg` },
 ]
 const DEFAULTS = 'defaults\n mode http\n timeout connect 5s\n timeout client 30s\n timeout server 30s\n'
 const TASK = `${DEFAULTS}frontend f\n bind :8080\n http-request return status 200 content-type text/plain string ok\n`
@@ -47,6 +49,8 @@ export async function http(rounds: number): Promise<readonly Row[]> {
   if (missing !== false) throw new Error(`Traefik ${missing}`)
   await using lab = await Lab.up(LAB, 1)
   await lab.form(1, 1)
+  await lab.lab('exec', '1', ...'ip addr add fd99::1/64 dev eth0 nodad'.split(' '))
+  await lab.lab('client', ...'ip addr add fd99::2/64 dev br0 nodad'.split(' '))
   const turnedOn = await lab.shoal(1, 'swarm', 'update', '--http-ingress')
   if (turnedOn.status !== 0) throw new Error(turnedOn.stderr)
   await lab.ok(1, 'network', 'create', '-d', 'overlay', 'inner')
@@ -101,11 +105,11 @@ async function serve(
   await lab.ok(1, 'service', 'create', '-q', ...where, ...flags, ...mounts, ...environment, ...command)
 }
 
-async function measure(lab: Lab, { name, port, proxy }: Way): Promise<readonly Row[]> {
+async function measure(lab: Lab, { name, port, address = ADDRESS, proxy }: Way): Promise<readonly Row[]> {
   const beforeUs = cpuUs(proxy)
   const machineBeforeUs = machineCpuUs()
   const how = ['-t', '1', '-c', '32', '-d', `${SECONDS}s`, '--latency', '-H', 'Host: web.test']
-  const { stdout, stderr } = await lab.lab('client', 'wrk', ...how, `http://${ADDRESS}:${port}/`)
+  const { stdout, stderr } = await lab.lab('client', 'wrk', ...how, `http://${address}:${port}/`)
   const machineUs = machineCpuUs() - machineBeforeUs
   const usedUs = cpuUs(proxy) - beforeUs
   const requests = Number(/(\d+) requests in/.exec(stdout)?.[1])

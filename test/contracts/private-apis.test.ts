@@ -24,6 +24,7 @@ import { limitHeapGrowth } from '../../src/platform/processes/old-generation.ts'
 import { YoungGeneration } from '../../src/platform/processes/young-generation.ts'
 import { keepReading } from '../../src/platform/rpc/keep-reading.ts'
 import { ReadPace } from '../../src/platform/rpc/read-pace.ts'
+import { agentFor } from '../../src/system/outgoing-http.ts'
 import { listener, WebReceiver } from '../support/channel-servers.ts'
 import { until } from '../support/until.ts'
 
@@ -168,8 +169,7 @@ test("V8 has the flags and the spaces by which the heap's growth is limited", as
 test('acme-client uses our interceptors, and does not wait out a Retry-After', options, async () => {
   await using authority = new WebReceiver(await listener())
   authority.answer = (_request, response) => response.writeHead(429, { 'retry-after': '1' }).end()
-  const library = await loadAcmeLibrary('', new FakeClock())
-  library.axios.defaults.proxy = false
+  const library = await loadAcmeLibrary(url => agentFor(url, {}), new FakeClock())
   const accountKey = await library.crypto.createPrivateEcdsaKey()
   const client = new library.Client({ directoryUrl: `http://${authority.place}/`, accountKey })
   await assert.rejects(client.getTermsOfServiceUrl(), { reason: 'limit', retryAfterMs: 1000 })

@@ -138,6 +138,9 @@ export const SYSTEM_USERS: Readonly<Record<string, readonly string[]>> = {
     'agent',
     'src/api/calls',
   ],
+  'src/system/proxy-rules.ts': [...HOST_SIDE, 'agent/engine', 'agent/build'],
+  'src/system/system-roots.ts': [...HOST_SIDE, 'agent/engine'],
+  'src/system/outgoing-http.ts': [...HOST_SIDE, 'agent/engine'],
   'src/system/host-family.ts': [...HOST_SIDE, 'agent'],
   // The rest of the agent runs programs through KernelProcesses, which has a twin.
   'src/system/run-program.ts': [...HOST_SIDE, 'agent/kernel/linux'],
@@ -173,6 +176,7 @@ export const HOMES: readonly (readonly [specifier: RegExp, folders: readonly str
   [/^string-width$/, ['src/cli/output']],
   [/^@peculiar\/(asn1-schema|asn1-x509|asn1-csr|utils\/pem)$/, ['src/ca', 'src/platform/acme']],
   [/^dns-packet$/, ['agent/network']],
+  [/^https?-proxy-agent$/, ['src/system']],
   [/^tar-stream$/, ['src/system']],
   [/^undici$/, ['agent/engine/registry']],
   [/^@msgpack\/msgpack$/, ['agent/engine/log']],
@@ -217,6 +221,7 @@ export const HOMES: readonly (readonly [specifier: RegExp, folders: readonly str
   [
     /^node:(net|tls|http|https|http2|dgram|dns)$/,
     [
+      'src/system',
       'src/platform',
       'src/http/server',
       'src/client',

@@ -16,6 +16,7 @@ const EXAMPLES: Readonly<Record<string, string>> = {
   'wait or abort': "signal.addEventListener('abort', () => reject(signal.reason))",
   'run a program': "import { execFile } from 'node:child_process'",
   'replace a file': 'const fresh = `${path}.new`\nwriteFileSync(fresh, text)\nrenameSync(fresh, path)',
+  'fetch a URL': 'await fetch(url)',
   'compute a SHA-256': "createHash('sha256')",
   "find a node's zone": "labels['topology.kubernetes.io/zone']",
   'recognise an error for which hasRemoteCode() has no code': "messageOf(error).includes('no longer holds')",

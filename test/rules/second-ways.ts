@@ -27,6 +27,11 @@ export const JOBS: readonly Job[] = [
       'src/features/previews/manager/admission.ts': 'the preview was removed',
     },
   },
+  {
+    job: 'fetch a URL',
+    home: 'src/system/outgoing-http.ts',
+    sign: /await fetch\((url|target|address|new URL|['`])/,
+  },
   { job: 'parse a size', home: 'src/base/human-size.ts', sign: /\[b?kmg[a-z]*\]/i },
   {
     job: 'poll',

@@ -15,6 +15,8 @@ const AMBIENT_PARTS = [
 const AMBIENT = new RegExp(`^(${AMBIENT_PARTS.map(({ source }) => source).join('|')})$`)
 const AMBIENT_ALLOWED =
   /^(src\/platform|src\/node|src\/daemon|src\/cli|src\/dashboard\/page|agent\/kernel\/linux|test)\//
+/** These stand in for the runtime's own HTTP client, whose proxy and authorities are settings of the process. */
+const OUTGOING_HTTP = /^src\/system\/(outgoing-http|proxy-rules|system-roots)\.ts$/
 const FOLDERS = ['src', 'manager', 'agent', 'test', 'deploy', 'proto']
 const FEATURES = 'src/features/'
 /** Matches the names of a feature and of its side. */
@@ -138,7 +140,7 @@ function checkModuleState(tree: ts.SourceFile, report: Report): void {
 
 function checkBodies(tree: ts.SourceFile, path: string, report: Report): void {
   const visit = (node: ts.Node): void => {
-    if (!AMBIENT_ALLOWED.test(inCore(path))) {
+    if (!AMBIENT_ALLOWED.test(inCore(path)) && !OUTGOING_HTTP.test(path)) {
       if (ts.isPropertyAccessExpression(node) && AMBIENT.test(node.getText()))
         report(node, `${node.getText()}: take it as an injected interface`)
       if (ts.isCallExpression(node) && ts.isIdentifier(node.expression) && AMBIENT.test(node.expression.text))

@@ -73,7 +73,7 @@ export class ImageStore {
     const files = await readdir(this.#configs)
     for (const name of files) {
       // The origin is written before the image and removed after it, so one without an image is a leftover.
-      if (name.endsWith('.origin') && !files.includes(name.replace(/origin$/, 'json')))
+      if (/\.(origin|manifests)$/.test(name) && !files.includes(name.replace(/\w+$/, 'json')))
         await rm(join(this.#configs, name), { force: true })
       if (!name.endsWith('.json')) continue
       const path = join(this.#configs, name)
@@ -215,6 +215,20 @@ export class ImageStore {
     return readFile(join(this.#configs, `${id.slice(7)}.json`))
   }
 
+  /** The manifests that have led pulls to the image, as text. They prove to another host which digests it has. */
+  async manifests(id: string): Promise<readonly string[]> {
+    return readFile(join(this.#configs, `${id.slice(7)}.manifests`), 'utf8')
+      .then(text => JSON.parse(text) as readonly string[])
+      .catch(() => [])
+  }
+
+  async addManifests(id: string, texts: readonly string[]): Promise<void> {
+    await this.#writing.run(async () => {
+      const all = [...new Set([...(await this.manifests(id)), ...texts])]
+      await writeDurably(join(this.#configs, `${id.slice(7)}.manifests`), JSON.stringify(all), { sync: false })
+    })
+  }
+
   /** Assigns names to an image, all or none. An image that loses its last name stays. */
   async name(key: string, id: string, ...more: readonly string[]): Promise<void> {
     await this.#rename(names => new Map([...names, ...[key, ...more].map(each => [each, id] as const)]))
@@ -258,7 +272,7 @@ export class ImageStore {
 
   async #removeRecords(id: string): Promise<void> {
     await rm(join(this.#configs, `${id.slice(7)}.json`), { force: true })
-    await rm(join(this.#configs, `${id.slice(7)}.origin`), { force: true })
+    for (const kind of ['origin', 'manifests']) await rm(join(this.#configs, `${id.slice(7)}.${kind}`), { force: true })
     await this.marks.clear(id, { sync: false })
   }
 

@@ -1,7 +1,7 @@
 import { decodeMultiStream } from '@msgpack/msgpack'
 import type { Clock } from '../../../src/base/clock.ts'
 import { messageOf } from '../../../src/base/errors.ts'
-import { systemRoots } from '../registry/system-roots.ts'
+import { systemRoots } from '../../../src/system/system-roots.ts'
 import { sendFailed } from './datagram-sink.ts'
 import { formatFluentdEvent } from './fluentd-event.ts'
 import type { FluentdPlan } from './fluentd-options.ts'

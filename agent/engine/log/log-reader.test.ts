@@ -144,7 +144,8 @@ test('a missing log reads as empty', async () => {
 test('log times have nanoseconds', () => {
   assert.equal(parseTime('2024-01-02T03:04:05.000000006Z'), 1_704_164_645_000_000_006n)
   assert.equal(formatTime(1_704_164_645_000_000_006n), '2024-01-02T03:04:05.000000006Z')
-  assert.throws(() => parseTime('soon'), { code: 'invalid-time' })
+  for (const text of ['soon', 'foo 2030', '2030-02-30T00:00:00Z'])
+    assert.throws(() => parseTime(text), { code: 'invalid-time' })
 })
 
 test('a slow follower still reads files that were rotated away', async () => {

@@ -2,6 +2,7 @@ import { wholeCharactersEnd } from '../../../src/base/text/whole-characters.ts'
 import { Readable } from 'node:stream'
 import { ShoalError } from '../../../src/base/errors.ts'
 import type { LogOptions } from '../../../src/api/engine/engine-calls.ts'
+import { parseTimestampMs } from '../../../src/base/timestamp.ts'
 import { findBeginning } from './find-beginning.ts'
 import { FrameBuffer } from './frame-buffer.ts'
 import { TimeFormat } from './format-time.ts'
@@ -239,7 +240,8 @@ export function parseTime(text: string | undefined): bigint | undefined {
   const seconds = /^(\d+)(?:\.(\d{1,9}))?$/.exec(text)
   if (seconds !== null) return BigInt(seconds[1] ?? '0') * 1_000_000_000n + BigInt((seconds[2] ?? '').padEnd(9, '0'))
   const rfc = /^(.*?T\d{2}:\d{2}:\d{2})(?:\.(\d{1,9})\d*)?(Z|[+-]\d{2}:?\d{2})?$/.exec(text)
-  const wholeMs = Date.parse(rfc === null ? text : `${rfc[1]}${rfc[3] ?? 'Z'}`)
+  const wholeMs =
+    parseTimestampMs(rfc === null ? text : `${rfc[1]}${rfc[3]?.replace(/(\d\d):?(\d\d)/, '$1:$2') ?? 'Z'}`) ?? NaN
   if (Number.isNaN(wholeMs))
     throw new ShoalError(
       'invalid-argument',

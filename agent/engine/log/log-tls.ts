@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import type { ConnectionOptions } from 'node:tls'
 import { messageOf } from '../../../src/base/errors.ts'
-import { systemRoots } from '../registry/system-roots.ts'
+import { systemRoots } from '../../../src/system/system-roots.ts'
 import { invalidLogOption } from './invalid-log-option.ts'
 
 /** TLS to a log server. Files are on the host; empty for none. */

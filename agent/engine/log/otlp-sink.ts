@@ -1,5 +1,5 @@
-import { Agent, request, type IncomingMessage } from 'node:http'
-import { Agent as TlsAgent } from 'node:https'
+import { type Agent, request, type IncomingMessage } from 'node:http'
+import { request as secureRequest } from 'node:https'
 import { promisify } from 'node:util'
 import { gzip } from 'node:zlib'
 import {
@@ -13,6 +13,8 @@ import { messageOf } from '../../../src/base/errors.ts'
 import type { Logger } from '../../../src/base/logger.ts'
 import { retryAfterMsOf } from '../../../src/base/retry-after.ts'
 import { VERSION } from '../../../src/base/version.ts'
+import { agentFor } from '../../../src/system/outgoing-http.ts'
+import type { Proxies } from '../../../src/system/proxy-rules.ts'
 import { sendFailed } from './datagram-sink.ts'
 import { LogServerBusy, type BatchSink, type LogMessage } from './log-sink.ts'
 import { readOptionFile, tlsOptions } from './log-tls.ts'
@@ -28,6 +30,7 @@ export interface OtlpParts {
   readonly hostname: string
   /** The text of `headersSecret`. */
   readonly secret: string
+  readonly proxies?: Proxies | undefined
   readonly clock: Clock
   readonly logger: Logger
 }
@@ -42,9 +45,8 @@ interface Answer {
 /** Reads the plan's files, but connects only with the first lines. @throws `invalid-log-option` */
 export async function openOtlp(plan: OtlpPlan, parts: OtlpParts): Promise<BatchSink> {
   headersOf(plan, parts)
-  const agent = plan.url.startsWith('https:')
-    ? new TlsAgent({ keepAlive: true, ...(await tlsOptions(plan.tls)) })
-    : new Agent({ keepAlive: true })
+  const tls = plan.url.startsWith('https:') ? await tlsOptions(plan.tls) : {}
+  const agent = await agentFor(new URL(plan.url), parts.proxies ?? {}, { keepAlive: true, ...tls })
   const resource = { 'host.name': parts.hostname, ...plan.resource }
   return {
     async sendAll(messages, signal) {
@@ -88,7 +90,12 @@ async function post(
     'content-type': PROTOBUF,
     ...(plan.isCompressed ? { 'content-encoding': 'gzip' } : {}),
   }
-  const sent = request(plan.url, { method: 'POST', agent, headers, signal })
+  const sent = (plan.url.startsWith('https:') ? secureRequest : request)(plan.url, {
+    method: 'POST',
+    agent,
+    headers,
+    signal,
+  })
   const timer = parts.clock.after(plan.timeoutMs, () => sent.destroy(new Error('no answer within otlp-timeout')))
   try {
     const answer = await new Promise<IncomingMessage>((resolve, reject) => {

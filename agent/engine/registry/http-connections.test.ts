@@ -3,7 +3,7 @@ import { once } from 'node:events'
 import { createServer, type AddressInfo } from 'node:net'
 import { test } from 'node:test'
 import { connectFirst } from './connect-first.ts'
-import { proxyFor } from './proxy-rules.ts'
+import { proxyFor } from '../../../src/system/proxy-rules.ts'
 
 test('a connection uses the first address that answers', async () => {
   await using server = createServer(socket => socket.end('hello')).listen(0, '127.0.0.1')

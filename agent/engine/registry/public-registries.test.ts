@@ -90,7 +90,7 @@ test("additional certificate authorities are read from the distribution's bundle
   try {
     writeFileSync(join(folder, 'bundle.pem'), 'company')
     const paths = [join(folder, 'none'), join(folder, 'bundle.pem')]
-    assert.deepEqual((await registryTls('host', [], paths)).ca, ['company'])
+    assert.match((await registryTls('host', [], paths)).ca.join(), /^company$/m)
     assert.match((await registryTls('host', [], [])).ca.join(), /BEGIN CERTIFICATE/)
   } finally {
     rmSync(folder, { recursive: true, force: true })

@@ -77,7 +77,26 @@ async function fetchImage(
   reference: ImageReference,
   around: PullSurroundings,
 ): Promise<StoredImage> {
-  const manifest = await imageManifest(parseManifest(top.bytes, top.mediaType), around)
+  const texts = [top.bytes.toString()]
+  const manifest: PullSource['manifest'] = async (...request) => {
+    const fetched = await around.client.manifest(...request)
+    texts.push(fetched.bytes.toString())
+    return fetched
+  }
+  const image = await fetchContent(
+    await imageManifest(parseManifest(top.bytes, top.mediaType), { manifest }, around),
+    reference,
+    around,
+  )
+  await around.store.addManifests(image.id, texts)
+  return image
+}
+
+async function fetchContent(
+  manifest: ImageManifest,
+  reference: ImageReference,
+  around: PullSurroundings,
+): Promise<StoredImage> {
   const { store, client, signal } = around
   const known = store.find(manifest.config.digest)
   if (known !== undefined) {
@@ -110,7 +129,8 @@ function markOf({ isForTask }: PullSurroundings): 'task' | undefined {
 
 async function imageManifest(
   manifest: Manifest,
-  { client, platform, signal }: PullSurroundings,
+  client: Pick<PullSource, 'manifest'>,
+  { platform, signal }: PullSurroundings,
 ): Promise<ImageManifest> {
   const found = await platformManifest(manifest, platform, client, signal)
   if (found !== undefined) return found

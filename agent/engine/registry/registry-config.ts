@@ -1,3 +1,5 @@
+import type { Proxies } from '../../../src/system/proxy-rules.ts'
+
 /** Registry settings. Read for each pull or push, so that a reload of the daemon's configuration applies at once. */
 export interface RegistryConfig {
   /** Mirror URLs for Docker Hub. */
@@ -14,12 +16,7 @@ export interface RegistryConfig {
   readonly attemptsMax: number
   /** Folders with HOST[:PORT]/{*.crt,*.cert,*.key}. The first one with files for a host applies. */
   readonly certificateFolders: readonly string[]
-  /** Proxy URLs, and exceptions such as "10.0.0.0/8,.example.com". Loopback is always an exception. */
-  readonly proxies?: {
-    readonly http?: string | undefined
-    readonly https?: string | undefined
-    readonly none?: string | undefined
-  }
+  readonly proxies?: Proxies
 }
 
 export const DEFAULT_REGISTRY_CONFIG: RegistryConfig = {

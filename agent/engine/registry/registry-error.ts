@@ -1,5 +1,6 @@
 import { STATUS_CODES } from 'node:http'
 import { messageOf, ShoalError } from '../../../src/base/errors.ts'
+import { retryAfterMsOf } from '../../../src/base/retry-after.ts'
 
 /**
  * An error response of a registry, with its status and first error code, such as "MANIFEST_UNKNOWN". `message` has
@@ -45,8 +46,6 @@ export class CredentialsMissing extends Error {
 }
 
 const QUOTED_BODY_MAX = 500
-/** Numbers from here on in Retry-After are Unix times, not delays. */
-const UNIX_TIME_MIN = 1_000_000_000
 
 /** Creates the error for a status, body and headers. */
 export function refusalOf(
@@ -86,14 +85,9 @@ function busy(status: number, body: string, waitMs: number | undefined): Registr
   return new RegistryRefusal(status, errors[0]?.code ?? 'TOOMANYREQUESTS', `${reason}${advice}`, waitMs)
 }
 
-/** Parses Retry-After: seconds or a date. Some registries send a Unix time. */
+/** A date counts from the registry's clock, which may differ from ours. */
 function waitOf(headers: ReadonlyMap<string, string>): number | undefined {
-  const wanted = headers.get('retry-after') ?? ''
-  const seconds = wanted === '' ? NaN : Number(wanted)
-  if (seconds < UNIX_TIME_MIN) return seconds * 1000
-  // Relative to the registry's clock, which may differ from ours.
-  const waitMs = (seconds * 1000 || Date.parse(wanted)) - Date.parse(headers.get('date') ?? '')
-  return Number.isNaN(waitMs) ? undefined : Math.max(waitMs, 0)
+  return retryAfterMsOf(headers.get('retry-after'), Date.parse(headers.get('date') ?? ''))
 }
 
 function durationText(ms: number): string {

@@ -1,7 +1,7 @@
 import { readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { ShoalError } from '../../../src/base/errors.ts'
-import { systemRoots } from './system-roots.ts'
+import { systemRoots } from '../../../src/system/system-roots.ts'
 
 /** TLS settings for one registry; undefined fields use the defaults. */
 export interface RegistryTls {

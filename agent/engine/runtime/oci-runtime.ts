@@ -8,7 +8,7 @@ import { cpuWeightOf, type CpuWeight } from './cpu-weight.ts'
 /** An OCI runtime installed on this machine. */
 export interface OciRuntime {
   readonly name: 'crun' | 'runc'
-  /** Path of a sealed copy of the program, valid while this process lives (D-460). */
+  /** Path of a sealed copy of the program as it is installed now, valid while this process lives (D-460). */
   readonly path: string
   /** A mount that the runtime must not see (D-211). */
   readonly hiddenMount: string | undefined
@@ -69,9 +69,13 @@ export async function chooseRuntimes(
 }
 
 function describe(kernel: Kernel, name: OciRuntime['name'], version: string): OciRuntime {
+  // The first copy is made now, in case the package is removed later.
+  kernel.processes.sealProgram(name)
   return {
     name,
-    path: kernel.processes.sealProgram(name),
+    get path() {
+      return kernel.processes.sealProgram(name)
+    },
     hiddenMount: name === 'crun' ? kernel.cgroups.hybridMount : undefined,
     cachesSeccomp: name === 'crun',
     logFormat: name === 'crun' ? 'text' : 'json',

@@ -85,6 +85,8 @@ const NUD_PERMANENT = 0x80
 const NUD_STATIC = 0x40
 const NTF_SELF = 2
 const NTF_MASTER = 4
+/** The bridge does not move the entry to a port on which a frame of that MAC arrives. */
+const NTF_STICKY = 64
 
 export function linkRequest(operation: LinkOperation, lookups: Lookups): LinkRequest {
   switch (operation.kind) {
@@ -387,7 +389,7 @@ function neighbourParts(operation: Of<'add-neighbour' | 'delete-neighbour'>, loo
 function forwardingParts(operation: Of<'add-forwarding' | 'delete-forwarding'>, lookups: Lookups): Buffer[] {
   const index = lookups.index(operation.link)
   if (operation.host === undefined)
-    return [neighbourHeader(AF_BRIDGE, index, NUD_STATIC, NTF_MASTER), attribute(2, mac(operation.mac))]
+    return [neighbourHeader(AF_BRIDGE, index, NUD_STATIC, NTF_MASTER | NTF_STICKY), attribute(2, mac(operation.mac))]
   return [
     neighbourHeader(AF_BRIDGE, index, NUD_PERMANENT, NTF_SELF),
     attribute(2, mac(operation.mac)),

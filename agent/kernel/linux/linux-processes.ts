@@ -34,6 +34,7 @@ const ALL_SEALS = 0xf
 const NS_GET_USERNS = 0xb701
 
 export class LinuxProcesses implements KernelProcesses {
+  readonly #sealed = new Map<string, { readonly version: string; readonly copy: string }>()
   readonly #libc: Libc
 
   constructor(libc: Libc) {
@@ -46,6 +47,9 @@ export class LinuxProcesses implements KernelProcesses {
 
   sealProgram(name: string): string {
     const path = this.findProgram(name)
+    const stats = path === undefined ? undefined : statSync(path, { throwIfNoEntry: false })
+    const [known, version] = [this.#sealed.get(name), `${stats?.ino} ${stats?.ctimeMs}`]
+    if (known !== undefined && (stats === undefined || known.version === version)) return known.copy
     if (path === undefined)
       throw new ShoalError(
         'failed-precondition',
@@ -59,7 +63,10 @@ export class LinuxProcesses implements KernelProcesses {
     writeFileSync(fd, readFileSync(path))
     if (this.#libc.fcntl(fd, F_ADD_SEALS, ALL_SEALS) !== 0)
       throw errnoError('internal', 'spawn-failed', `cannot seal the copy of ${path}`, this.#libc.errno())
-    return `/proc/${process.pid}/fd/${fd}`
+    // An earlier copy stays open, since a start may be using it.
+    const copy = `/proc/${process.pid}/fd/${fd}`
+    this.#sealed.set(name, { version, copy })
+    return copy
   }
 
   preferShortTurns(pid: number): void {

@@ -38,7 +38,7 @@ export function accessRules(rules: HostRules, families: readonly Family[]): stri
       const cluster = clusterRules(rules.cluster, family)
       return [
         ...chain('published_sources', 'prerouting priority -110', ALWAYS, sourceRules(restrictedPorts(rules), family)),
-        ...chain('relay_sources', 'input priority 0', ALWAYS, relayRules(rules, family)),
+        ...chain('relay_sources', 'prerouting priority -110', ALWAYS, relayRules(rules, family)),
         ...chain(
           'cluster_sources',
           'input priority 0',
@@ -70,11 +70,22 @@ export function changeAccessRules(from: string, to: string): string {
   return gone.map(chain => `flush ${chain}\ndelete ${chain}\n`).join('') + to
 }
 
-/** Mesh ports that the daemon relays from IPv6 to IPv4 (D-941), unless they name their sources. */
-export function relayedPorts({ ingress }: Pick<HostRules, 'ingress'>): readonly IngressPort[] {
-  const hasIpv6 = ingress.some(({ address }) => familyOf(address) === 6)
-  const isOver6 = ({ hostIp }: IngressPort): boolean => hostIp === '' || (familyOf(hostIp) === 6 && hostIp !== '::1')
-  return hasIpv6 ? [] : ingress.filter(port => port.sources === undefined && isOver6(port))
+/**
+ * The ports whose IPv6 clients would bypass the user's rules in DOCKER-USER (D-941): the daemon relays them, or the
+ * rules are only for IPv4. Ports that name their sources stay open.
+ */
+export function bypassingPorts({ ingress, ports, userFamilies = [] }: HostRules): readonly string[] {
+  if (userFamilies.length === 0) return []
+  const isFiltered = ({ address, isIpv4Network }: IngressPort): boolean =>
+    familyOf(address) === 6 && (isIpv4Network !== true || userFamilies.includes(6))
+  const isOutside6 = (hostIp: string): boolean => hostIp.includes(':') && hostIp !== '::1'
+  const filtered = new Set(ingress.filter(isFiltered).map(({ port }) => port))
+  return [
+    ...ingress.filter(({ port, hostIp }) => !filtered.has(port) && (hostIp === '' || isOutside6(hostIp))),
+    ...ports
+      .filter(({ hostIp, containerIp }) => isOutside6(hostIp) && familyOf(containerIp) === 4)
+      .map(each => ({ ...each, port: each.hostPort })),
+  ].flatMap(({ protocol, port, sources }) => (sources === undefined ? `${protocol} . ${port}` : []))
 }
 
 /** A container's port is also restricted at its own address, where routes may lead. */
@@ -128,9 +139,8 @@ function clusterRules(
 }
 
 function relayRules(rules: HostRules, family: Family): readonly string[] {
-  if (family === 4 || rules.hasUserRules !== true) return []
-  const ports = relayedPorts(rules).map(({ protocol, port }) => `${protocol} . ${port}`)
-  return ports.length === 0 ? [] : [`meta l4proto . th dport ${setOf(ports)} drop`]
+  const ports = family === 4 ? [] : bypassingPorts(rules)
+  return ports.length === 0 ? [] : [`meta l4proto . th dport ${setOf(ports)} fib daddr type local drop`]
 }
 
 /** Condition for all other senders, with a final space. Empty if no source has this family. */

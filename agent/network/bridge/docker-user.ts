@@ -28,6 +28,11 @@ export class DockerUserChain {
     return this.#rules.length > 0
   }
 
+  /** The families in which the user had rules then. */
+  get families(): readonly Family[] {
+    return this.#families.filter(family => this.#rules.some(rule => `${rule.family} ${rule.table}` === tableOf(family)))
+  }
+
   /** Warnings for `docker info` about rules that have no effect. */
   warnings(bridges: readonly string[]): readonly string[] {
     const named = new Set(this.#rules.flatMap(interfacesOf))

@@ -17,6 +17,8 @@ export interface IngressPort {
   readonly sources?: readonly string[]
   /** The HTTP ingress answers it. */
   readonly isProxy?: boolean
+  /** The proxy's network has no IPv6, so the user may not expect such clients. */
+  readonly isIpv4Network?: boolean
 }
 
 /** A port that one container may reach on another, although their bridge has no icc. */
@@ -42,8 +44,8 @@ export interface HostRules {
   readonly links?: readonly LinkedPort[]
   /** Absent: open to all. */
   readonly cluster?: ClusterPorts | undefined
-  /** The user filters published ports in the chain DOCKER-USER, which relayed connections would not pass. */
-  readonly hasUserRules?: boolean
+  /** The families in which the user filters published ports with the chain DOCKER-USER. */
+  readonly userFamilies?: readonly Family[]
   /**
    * Families in which the host forwards only containers' packets, each with the bridges that no other engine uses
    * (D-805).

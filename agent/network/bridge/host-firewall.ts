@@ -3,7 +3,7 @@ import { hasCode, messageOf } from '../../../src/base/errors.ts'
 import type { Logger } from '../../../src/base/logger.ts'
 import type { NetworkKernel } from '../../kernel/network-kernel.ts'
 import type { NftChain } from '../../kernel/nft.ts'
-import { accessRules, changeAccessRules, relayedPorts } from './access-rules.ts'
+import { accessRules, bypassingPorts, changeAccessRules } from './access-rules.ts'
 import { DockerUserChain } from './docker-user.ts'
 import { KeyedRules } from './keyed-rules.ts'
 import type { HostForwarding } from './host-forwarding.ts'
@@ -95,6 +95,26 @@ export class HostFirewall implements Disposable {
     return this.#forwarding.isAllowed && this.#rules.bridgeNames().length > 0
   }
 
+  get mayForwardIpv6(): boolean {
+    return this.#forwarding.isAllowed && this.#families.includes(6)
+  }
+
+  /** Why the host passes no outside client on to containers; undefined if nothing is known. */
+  problem(): string | undefined {
+    if (this.#forwarding.isOff(4)) return 'IP forwarding is off: set net.ipv4.ip_forward=1'
+    return this.#others.warnings(this.#rules.bridgeNames())[0]?.replace(/^WARNING: /, '')
+  }
+
+  /** Turns forwarding on again after a reload of the sysctl files, but only for containers (D-805). */
+  async restoreForwarding(): Promise<void> {
+    if (!this.#isReady || !this.forwards || this.#blockedBy !== undefined) return
+    const families = this.#forwarded().filter(family => this.#forwarding.isOff(family))
+    if (families.length === 0) return
+    this.#logger.warn('another program has turned IP forwarding off; turning it on again', { families })
+    for (const family of families) this.#forwarding.prepare(family, this.#rules.bridgeNames(), true)
+    await this.#writeAndForward()
+  }
+
   /** Warnings for `docker info` about firewalls that drop containers' packets, or fail to. */
   warnings(): readonly string[] {
     const bridges = this.#rules.bridgeNames()
@@ -108,12 +128,11 @@ export class HostFirewall implements Disposable {
 
   /** Warnings for `docker info` about what is closed on purpose. They are no faults for the network doctor. */
   notes(): readonly string[] {
-    const isClosed = this.#userChain.hasRules && this.#families.includes(6)
-    if (!isClosed || relayedPorts(this.#rules.all()).length === 0) return []
+    if (!this.#families.includes(6) || bypassingPorts(this.#all()).length === 0) return []
     return [
-      "WARNING: services' ports do not answer other hosts over IPv6, because such connections would bypass the rules " +
-        'in DOCKER-USER. To open them, give the ingress network IPv6, or name their sources in the label ' +
-        'shoal.ports.allow.',
+      'WARNING: published ports do not answer other hosts over IPv6, because such connections would bypass the rules ' +
+        'in DOCKER-USER. To open them, give their network IPv6, or name their sources in the label ' +
+        'shoal.ports.allow. For the HTTP ingress, add your rules with ip6tables too.',
     ]
   }
 
@@ -311,7 +330,7 @@ export class HostFirewall implements Disposable {
 
   #all(): HostRules {
     const cluster = this.#cluster !== undefined && this.#hasDockerSwarm ? { ...this.#cluster, tcp: [] } : this.#cluster
-    return { ...this.#rules.all(), links: this.#links, cluster, hasUserRules: this.#userChain.hasRules }
+    return { ...this.#rules.all(), links: this.#links, cluster, userFamilies: this.#userChain.families }
   }
 
   /** dockerd changes its rules when it creates this bridge, so a check follows. */

@@ -39,6 +39,10 @@ export class HostForwarding {
     this.#records = options.files.load()
   }
 
+  isOff(family: 4 | 6): boolean {
+    return this.#kernel.netns.readSysctl(undefined, SWITCH[family]) === '0'
+  }
+
   /** `idleBridges` if the host must forward only containers' packets; otherwise undefined. */
   closedWith(family: 4 | 6): readonly string[] | undefined {
     return this.#isClosing && this.isAllowed ? this.#records.get(String(family))?.idleBridges : undefined
@@ -47,14 +51,16 @@ export class HostForwarding {
   /**
    * Call it before writing the rules, and turnOn() after.
    * @param ours names of our bridges
+   * @param wasOn forwarding was on until just now, so other engines may be using their bridges
    * @returns whether closedWith() has changed
    */
-  prepare(family: 4 | 6, ours: readonly string[]): boolean {
-    if (!this.isAllowed || this.#kernel.netns.readSysctl(undefined, SWITCH[family]) !== '0') return false
+  prepare(family: 4 | 6, ours: readonly string[], wasOn = false): boolean {
+    if (!this.isAllowed || !this.isOff(family)) return false
+    if (wasOn && this.#records.has(String(family))) return false
     const record = {
       idleBridges: this.#kernel.links
         .list(undefined)
-        .filter(({ kind, name }) => kind === 'bridge' && !ours.includes(name))
+        .filter(({ kind, name }) => kind === 'bridge' && !wasOn && !ours.includes(name))
         .map(({ name }) => name),
     }
     this.#files.write(String(family), record)

@@ -3,7 +3,7 @@ import type { OverlayTable } from '../../../src/api/engine/overlay.ts'
 import { withoutMask } from '../../../src/base/ip-address.ts'
 import { macOf } from '../addresses/mac-address.ts'
 import { addressesIn } from '../dns/all-addresses.ts'
-import { SANDBOX_TUNNEL } from '../overlay/load-balancing-rules.ts'
+import { SANDBOX_BRIDGE } from '../overlay/load-balancing-rules.ts'
 import type { LinkDifference } from './compare-links.ts'
 import type { RuleDifference } from './compare-rules.ts'
 
@@ -25,7 +25,7 @@ export function linkFaults(table: OverlayTable, differences: readonly LinkDiffer
   const broken = differences.flatMap(({ operation, found }): readonly string[] => {
     if (operation.kind === 'add-address') return [`its address ${operation.cidr} is ${found}`]
     if (operation.kind !== 'set-link' && operation.kind !== 'add-vxlan') return []
-    const what = operation.name === SANDBOX_TUNNEL ? 'tunnel to other nodes' : 'bridge of its containers'
+    const what = operation.name === SANDBOX_BRIDGE ? 'bridge of its containers' : 'tunnel to other nodes'
     return [`the ${what} (${operation.name}) is ${found}`]
   })
   // Forwarding entries disappear with their link.

@@ -37,6 +37,8 @@ export class EncryptedUnderlay implements AsyncDisposable {
   readonly #tables = new Map<string, OverlayTable>()
   /** Address of a peer -> key generation used for sending to it. */
   readonly #ways = new Map<string, number>()
+  /** Ids of the nodes with which this host has a session. */
+  readonly #reached = new Set<string>()
   #own: OwnKeys | undefined
   #timer: Timer | undefined
   #isDisposed = false
@@ -66,6 +68,10 @@ export class EncryptedUnderlay implements AsyncDisposable {
     if (problem !== undefined) return { keys: [], problem }
     const keys = this.#keys().keys.map(({ generation, publicKey, port }) => ({ generation, publicKey, port }))
     return { keys, problem: '' }
+  }
+
+  reachesAll({ nodes }: OverlayTable): boolean {
+    return nodes.every(({ nodeId }) => this.#reached.has(nodeId))
   }
 
   /**
@@ -178,6 +184,7 @@ export class EncryptedUnderlay implements AsyncDisposable {
     const nowMs = this.#clock.nowMs()
     const newest = newestOf(this.#keys()).generation
     let isSettled = true
+    this.#reached.clear()
     for (const peer of peers) {
       const ways = peer.keys.flatMap(({ generation, publicKey }) => {
         const there = handshakes.get(generation)
@@ -188,7 +195,8 @@ export class EncryptedUnderlay implements AsyncDisposable {
       if (now !== before) this.#devices.route(peer.address, address, now === undefined ? now : this.#keyOf(now))
       if (now === undefined) this.#ways.delete(peer.address)
       else this.#ways.set(peer.address, now)
-      if (now !== newest && ways.some(way => isOpen(way, nowMs))) isSettled = false
+      if (ways.some(way => isOpen(way, nowMs))) this.#reached.add(peer.nodeId)
+      if (now !== newest && this.#reached.has(peer.nodeId)) isSettled = false
     }
     const known = new Set(peers.map(peer => peer.address))
     for (const gone of [...this.#ways.keys()].filter(each => !known.has(each))) {

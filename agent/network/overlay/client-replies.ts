@@ -35,7 +35,9 @@ export class ClientReplies {
   /** Programs the differences. After a failure the next change repeats them. */
   async change(netns: string, paths: readonly ReplyPaths[]): Promise<void> {
     const known = this.#known.get(netns)
-    if (known === undefined || paths.some(each => sameFamily(known, each) === undefined))
+    const isKnown = ({ family, addedSubnets }: ReplyPaths): boolean | undefined =>
+      known?.some(each => each.family === family && each.addedSubnets === addedSubnets)
+    if (known === undefined || !paths.every(isKnown))
       return await this.open(netns, paths, { isAgain: true, previous: known })
     // Most tables change tasks of other hosts, which leaves the paths as they are.
     if (isDeepStrictEqual(known, paths)) return

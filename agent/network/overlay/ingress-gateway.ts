@@ -4,19 +4,14 @@ import { hasCode } from '../../../src/base/errors.ts'
 import type { Logger } from '../../../src/base/logger.ts'
 import type { NetworkKernel } from '../../kernel/network-kernel.ts'
 import type { BridgeNetwork } from '../bridge/bridge-network.ts'
+import { bringEndpointUp } from '../bridge/endpoint-links.ts'
 import type { HostFirewall } from '../bridge/host-firewall.ts'
-import {
-  familyOf,
-  formatIp,
-  formatIpSubnet,
-  parseIp,
-  parseIpSubnet,
-  withoutMask,
-} from '../../../src/base/ip-address.ts'
+import { familyOf, formatIp, parseIp, withoutMask } from '../../../src/base/ip-address.ts'
 import { macOf } from '../addresses/mac-address.ts'
 import type { Allocation } from '../addresses/network-pools.ts'
-import type { EndpointRecord } from '../network-records.ts'
+import type { EndpointRecord, GatewayNeeds } from '../network-records.ts'
 import type { IngressPort } from '../bridge/firewall-rules.ts'
+import { subnetOf } from './overlay-family.ts'
 import type { OverlayNetwork } from './overlay-network.ts'
 import { isBalanced, ownPorts, SANDBOX_GATEWAY } from './load-balancing-rules.ts'
 import type { PortPublisher } from '../bridge/port-publisher.ts'
@@ -34,7 +29,7 @@ export class IngressGateway {
   readonly #kernel: NetworkKernel
   readonly #firewall: HostFirewall
   readonly #publisher: PortPublisher
-  readonly #bridge: (needs: { readonly hasIpv6: boolean }) => Promise<BridgeNetwork>
+  readonly #bridge: (needs: GatewayNeeds) => Promise<BridgeNetwork>
   readonly #logger: Logger
   /** The connected ingress network. Its successor may arrive before its last container has stopped. */
   #network: OverlayNetwork | undefined
@@ -44,13 +39,14 @@ export class IngressGateway {
   #ports: readonly IngressPort[] = []
   /** The mesh takes a port away from a program of the host, as Docker's does, but not that of the SSH server. */
   #sparesSsh = false
+  #hasIpv6Failed = false
 
   /** @param options.bridge returns the host's gateway bridge, created on first use */
   constructor(options: {
     readonly kernel: NetworkKernel
     readonly firewall: HostFirewall
     readonly publisher: PortPublisher
-    readonly bridge: (needs: { readonly hasIpv6: boolean }) => Promise<BridgeNetwork>
+    readonly bridge: (needs: GatewayNeeds) => Promise<BridgeNetwork>
     readonly logger: Logger
   }) {
     this.#kernel = options.kernel
@@ -71,15 +67,32 @@ export class IngressGateway {
   /** Connects the sandbox to the host if necessary and publishes exactly the ports of its table. */
   async apply(network: OverlayNetwork): Promise<void> {
     if (this.#network !== undefined && this.#network.id !== network.id) await this.remove(this.#network)
-    if (this.#addresses.length === 0 || (network.has(6) && !hasFamily(this.#addresses, 6))) {
-      await this.#change([])
-      await this.#plug(network)
-    }
+    if (this.#addresses.length === 0) await this.#plug(network)
+    if (this.#lacksIpv6(network))
+      await this.#addIpv6(network).catch((err: unknown) => {
+        if (network.has(6)) throw err
+        this.#hasIpv6Failed = true
+        this.#logger.warn('failed to give the HTTP ingress an IPv6 address, so the daemon relays those clients', {
+          err,
+        })
+      })
     this.#network = network
     const addresses = this.#addresses.filter(address => network.has(familyOf(address)))
-    const wanted = meshPorts(network.table, addresses)
+    const wanted = meshPorts(network.table, addresses, this.#addresses)
     this.#sparesSsh = wanted.filter(isSsh).some(port => this.#sparesSsh || this.#isTaken(port))
     await this.#change(this.#sparesSsh ? wanted.filter(port => !isSsh(port)) : wanted)
+  }
+
+  /** Connects the HTTP ingress over IPv6 if the host has got its first such address since the last table. */
+  async refresh(): Promise<void> {
+    if (this.#network !== undefined && this.#lacksIpv6(this.#network)) await this.apply(this.#network)
+  }
+
+  #lacksIpv6(network: OverlayNetwork): boolean {
+    if (hasFamily(this.#addresses, 6)) return false
+    if (network.has(6)) return true
+    if (ownPorts(network.table).length === 0 || !this.#firewall.mayForwardIpv6 || this.#hasIpv6Failed) return false
+    return this.#kernel.links.ips(undefined).some(ip => familyOf(ip) === 6 && ip !== '::1')
   }
 
   /** Warnings for `docker info`. */
@@ -118,33 +131,47 @@ export class IngressGateway {
 
   /** After a restart an existing interface keeps its addresses, so that connections survive. */
   async #plug(network: OverlayNetwork): Promise<void> {
-    const hasIpv6 = network.has(6)
-    const bridge = await this.#bridge({ hasIpv6 })
+    const bridge = await this.#bridge({ hasIpv6: network.has(6) })
     const found = this.#kernel.links
       .addresses(network.sandboxPath)
       .flatMap(({ link, cidr }) => (link === SANDBOX_GATEWAY ? [withoutMask(cidr)] : []))
-    const isWhole = hasFamily(found, 4) && (!hasIpv6 || hasFamily(found, 6))
+    const isWhole = hasFamily(found, 4)
     if (isWhole) for (const address of found) bridge.addresses.claim({ address })
     else if (found.length > 0) await this.#kernel.links.remove(undefined, HOST_LINK)
-    this.#addresses = isWhole ? found : await this.#plugAnew(network, bridge)
     this.#bridgeId = bridge.id
-    const gateway6 = hasIpv6 ? bridge.settings.ipv6?.gateway : undefined
+    this.#useAddresses(network, bridge, isWhole ? found : [await this.#plugAnew(network, bridge)])
+  }
+
+  async #plugAnew(network: OverlayNetwork, bridge: BridgeNetwork): Promise<string> {
+    const { address, prefix, address6 } = bridge.addresses.allocate({ address: '', address6: '' })
+    bridge.addresses.release({ address: address6 })
+    await network.hideNear(`${address}/${prefix}`)
+    bridge.plug(network.sandboxPath, endpointOf(network, { address, prefix, address6: '', prefix6: 0 }))
+    return address
+  }
+
+  /** Adds the address to the existing interface, so that no connection is interrupted. */
+  async #addIpv6(network: OverlayNetwork): Promise<void> {
+    const bridge = await this.#bridge({ hasIpv6: true, isForProxy: !network.has(6) })
+    if (bridge.settings.ipv6 === undefined) return
+    const { address, address6, prefix6 } = bridge.addresses.allocate({ address: '', address6: '' })
+    bridge.addresses.release({ address })
+    await network.hideNear(`${address6}/${prefix6}`)
+    bringEndpointUp(
+      this.#kernel,
+      network.sandboxPath,
+      endpointOf(network, { address: '', prefix: 0, address6, prefix6 }),
+    )
+    this.#useAddresses(network, bridge, [...this.#addresses, address6])
+  }
+
+  #useAddresses(network: OverlayNetwork, bridge: BridgeNetwork, addresses: readonly string[]): void {
+    const gateway6 = hasFamily(addresses, 6) ? bridge.settings.ipv6?.gateway : undefined
     this.#kernel.links.apply(network.sandboxPath, [
       { kind: 'add-route', to: 'default', via: bridge.gateway },
       ...(gateway6 === undefined ? [] : [{ kind: 'add-route', to: 'default6', via: gateway6 } as const]),
     ])
-  }
-
-  async #plugAnew(network: OverlayNetwork, bridge: BridgeNetwork): Promise<readonly string[]> {
-    const given = bridge.addresses.allocate({ address: '', address6: '' })
-    const endpoint = endpointOf(network, network.has(6) ? given : { ...given, address6: '', prefix6: 0 })
-    if (!network.has(6)) bridge.addresses.release({ address: given.address6 })
-    const { address, prefix, address6 = '', prefix6 = 0 } = endpoint
-    for (const cidr of [`${address}/${prefix}`, `${address6}/${prefix6}`])
-      if (!cidr.startsWith('/') && network.has(familyOf(cidr)))
-        await network.hideNear(formatIpSubnet(parseIpSubnet(cidr)))
-    bridge.plug(network.sandboxPath, endpoint)
-    return [address, address6].filter(ip => ip !== '')
+    this.#addresses = addresses
   }
 
   async #change(wanted: readonly IngressPort[]): Promise<void> {
@@ -156,9 +183,12 @@ export class IngressGateway {
     // A port whose settings changed keeps its sockets and its connections.
     const changed = wanted.filter(port => before.has(key(port)) && !isDeepStrictEqual(before.get(key(port)), port))
     await this.#firewall.changeIngress({ add: [...add, ...changed], remove })
-    for (const { protocol, port, hostIp } of remove) this.#publisher.letGo(protocol, port, [hostIp])
-    for (const { protocol, port } of onePerPort(add)) {
-      const same = add.filter(each => each.protocol === protocol && each.port === port)
+    // The families of a port share its sockets.
+    for (const { protocol, port, hostIp } of withoutSockets(remove, wanted))
+      this.#publisher.letGo(protocol, port, [hostIp])
+    const unbound = withoutSockets(add, this.#ports)
+    for (const { protocol, port } of onePerPort(unbound)) {
+      const same = unbound.filter(each => each.protocol === protocol && each.port === port)
       const [addresses, hostIps] = [same.map(each => each.address), [...new Set(same.map(each => each.hostIp))]]
       const failure = this.#publisher.hold(protocol, port, addresses, hostIps)
       if (failure !== undefined)
@@ -168,13 +198,27 @@ export class IngressGateway {
   }
 }
 
-/** @param addresses of the sandbox, one for each family of the network */
-function meshPorts(table: OverlayTable, addresses: readonly string[]): readonly IngressPort[] {
+function withoutSockets(ports: readonly IngressPort[], others: readonly IngressPort[]): readonly IngressPort[] {
+  const socketOf = ({ protocol, port, hostIp }: IngressPort): string => `${protocol} ${port} ${hostIp}`
+  const sockets = new Set(others.map(socketOf))
+  return ports.filter(port => !sockets.has(socketOf(port)))
+}
+
+/**
+ * @param addresses of the sandbox, one for each family of the network
+ * @param proxyAddresses all of them: the proxy makes its own connections to tasks, so it serves either family
+ */
+function meshPorts(
+  table: OverlayTable,
+  addresses: readonly string[],
+  proxyAddresses: readonly string[],
+): readonly IngressPort[] {
   const own = ownPorts(table).map(port => ({
     protocol: 'tcp' as const,
     port: Number(port),
     hostIps: [],
     isProxy: true,
+    ...(subnetOf(table, 6) === '' && { isIpv4Network: true }),
   }))
   const published = table.services.flatMap(({ ports, hostIps = {}, portSources }) =>
     ports.filter(isBalanced).map(({ protocol, publishedPort: port }) => {
@@ -184,7 +228,7 @@ function meshPorts(table: OverlayTable, addresses: readonly string[]): readonly 
   )
   return onePerPort([...own, ...published]).flatMap(({ hostIps, ...port }) =>
     hostIps.length === 0
-      ? addresses.map(address => ({ ...port, address, hostIp: '' }))
+      ? ('isProxy' in port ? proxyAddresses : addresses).map(address => ({ ...port, address, hostIp: '' }))
       : hostIps.flatMap(text => {
           const ip = parseIp(text)
           const hostIp = ip === undefined ? '' : formatIp(ip)

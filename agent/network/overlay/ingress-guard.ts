@@ -2,7 +2,7 @@ import type { OverlayTable } from '../../../src/api/engine/overlay.ts'
 import { familyOf, withoutMask } from '../../../src/base/ip-address.ts'
 import { macOf } from '../addresses/mac-address.ts'
 import { addressesIn } from '../dns/all-addresses.ts'
-import { viewOf, type Family } from './overlay-family.ts'
+import { subnetSet, viewOf, type Family } from './overlay-family.ts'
 
 /**
  * Rules of the ingress sandbox: only hosts open connections on the ingress network, and tasks only answer them (D-269).
@@ -11,7 +11,8 @@ import { viewOf, type Family } from './overlay-family.ts'
  * @param view one family's view of the table
  * @param mac of this host's sandbox
  */
-export function ingressGuard({ subnet }: OverlayTable, mac: string): string {
+export function ingressGuard(view: OverlayTable, mac: string): string {
+  const { subnet } = view
   const ip = familyOf(subnet) === 4 ? 'ip' : 'ip6'
   return `  set host_macs {
     type ether_addr
@@ -27,7 +28,7 @@ export function ingressGuard({ subnet }: OverlayTable, mac: string): string {
     ct status dnat accept
     ether daddr @host_macs accept
     ether daddr @task_macs ether saddr @host_macs accept
-    iifname "gw0" ${ip} daddr ${subnet} drop
+    iifname "gw0" ${ip} daddr ${subnetSet(view)} drop
     iifname != "br0" accept
     ether daddr ${mac} ct state established,related accept
     ether daddr ${mac} ${ip} saddr @host_addresses fib daddr type local accept

@@ -4,7 +4,7 @@ import { backendsOf } from '../dns/all-addresses.ts'
 import { affinityRules, changeMemory } from './affinity-rules.ts'
 import { guardedSets, ingressGuard } from './ingress-guard.ts'
 import { changeIsolation, isolationChain } from './isolation-rules.ts'
-import { ownAddress, ownMac, subnetOf, viewOf, viewsOf, type Family } from './overlay-family.ts'
+import { ownAddress, ownMac, subnetOf, subnetSet, subnetsIn, viewOf, viewsOf, type Family } from './overlay-family.ts'
 import { groupedRoundRobin, lastResort, roundRobin, type Balancing } from './round-robin.ts'
 
 /** Interfaces in the sandbox. */
@@ -12,6 +12,8 @@ export const SANDBOX_BRIDGE = 'br0'
 export const SANDBOX_TUNNEL = 'vx0'
 /** Tunnel to hosts with IPv6 addresses. */
 export const SANDBOX_TUNNEL6 = 'vx6'
+/** Encrypted tunnel of a network that was created without encryption. */
+export const SANDBOX_LATE_TUNNEL = 'vxe'
 export const SANDBOX_GATEWAY = 'gw0'
 
 /** Mark of keepalives for closed connections: conntrack must not create entries for them. */
@@ -41,7 +43,7 @@ export function sandboxTable(table: OverlayTable, nearSources: readonly string[]
   return viewsOf(table)
     .map(view => {
       const near = nearSources.filter(subnet => familyOf(subnet) === familyOf(view.subnet))
-      return `${skeleton(view, mac)}${view.ingress ? [view.subnet, ...near].map(addNearSource).join('') : ''}`
+      return `${skeleton(view, mac)}${view.ingress ? [...subnetsIn(view), ...near].map(addNearSource).join('') : ''}`
     })
     .concat(changeRules(undefined, table))
     .join('')
@@ -137,8 +139,9 @@ export function addNearSource(subnet: string): string {
  * that only bridges them: such frames are not tracked there. MSS clamping is needed because containers announce the MTU
  * of another interface.
  */
-function meshChains({ subnet }: OverlayTable, mac: string): string {
-  const ip = familyOf(subnet) === 4 ? 'ip' : 'ip6'
+function meshChains(view: OverlayTable, mac: string): string {
+  const subnet = subnetSet(view)
+  const ip = familyOf(view.subnet) === 4 ? 'ip' : 'ip6'
   return `  chain bridged {
     type filter hook prerouting priority raw; policy accept
     iifname "${SANDBOX_BRIDGE}" ${ip} saddr != ${subnet} ether saddr != ${mac} notrack

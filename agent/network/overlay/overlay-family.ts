@@ -1,5 +1,5 @@
 import type { OverlayTable } from '../../../src/api/engine/overlay.ts'
-import { withoutMask } from '../../../src/base/ip-address.ts'
+import { parseIp, parseIpSubnet, subnetHas, withoutMask } from '../../../src/base/ip-address.ts'
 import { macOf } from '../addresses/mac-address.ts'
 
 export type Family = 4 | 6
@@ -20,6 +20,7 @@ export function viewOf(table: OverlayTable | undefined, family: Family): Overlay
   return {
     ...table,
     subnet: table.ipv6Subnet ?? '',
+    addedSubnets: '',
     gateway: table.ipv6Gateway ?? '',
     nodeAddress: table.nodeAddress6 ?? '',
     endpoints: table.endpoints.flatMap(({ address6 = '', ...rest }) =>
@@ -50,4 +51,20 @@ export function ownMac(table: OverlayTable): string {
   const { nodeAddress6 = '', ipv6Gateway = '' } = table
   const own = table.subnet === '' ? { ...table, nodeAddress: nodeAddress6, gateway: ipv6Gateway } : table
   return macOf(ownAddress(own))
+}
+
+/** All subnets of one family's view, in the order in which they were added. */
+export function subnetsIn({ subnet, addedSubnets }: Pick<OverlayTable, 'subnet' | 'addedSubnets'>): readonly string[] {
+  return addedSubnets ? [subnet, ...addedSubnets.split(',')] : [subnet]
+}
+
+/** The same as an operand of nftables. */
+export function subnetSet(view: Pick<OverlayTable, 'subnet' | 'addedSubnets'>): string {
+  return view.addedSubnets ? `{ ${subnetsIn(view).join(', ')} }` : view.subnet
+}
+
+/** The subnet that has the address, or else the first. */
+export function subnetWith(view: Pick<OverlayTable, 'subnet' | 'addedSubnets'>, address: string): string {
+  const ip = view.addedSubnets ? parseIp(withoutMask(address)) : undefined
+  return (ip && subnetsIn(view).find(subnet => subnetHas(parseIpSubnet(subnet), ip))) ?? view.subnet
 }

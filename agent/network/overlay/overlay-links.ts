@@ -2,8 +2,14 @@ import type { OverlayTable } from '../../../src/api/engine/overlay.ts'
 import type { LinkOperation } from '../../kernel/links.ts'
 import { bitsOf, familyOf, withoutMask } from '../../../src/base/ip-address.ts'
 import { macOf } from '../addresses/mac-address.ts'
-import { FAMILIES, ownAddress, subnetOf, viewsOf, type Family } from './overlay-family.ts'
-import { SANDBOX_BRIDGE, SANDBOX_TUNNEL, SANDBOX_TUNNEL6, virtualIps } from './load-balancing-rules.ts'
+import { FAMILIES, ownAddress, subnetOf, subnetsIn, subnetWith, viewsOf, type Family } from './overlay-family.ts'
+import {
+  SANDBOX_BRIDGE,
+  SANDBOX_LATE_TUNNEL,
+  SANDBOX_TUNNEL,
+  SANDBOX_TUNNEL6,
+  virtualIps,
+} from './load-balancing-rules.ts'
 
 /** IANA port of VXLAN, the default of a cluster. */
 const VXLAN_PORT = 4789
@@ -39,15 +45,44 @@ export function mtuOf(table: OverlayTable): number {
  */
 export function tunnelFamilies(table: OverlayTable): readonly Family[] {
   const { nodeDataAddress = '', nodes, endpoints } = table
-  if (table.encrypted) return [4]
+  if (table.encrypted && !isBeingEncrypted(table)) return [4]
   const isOver6 = ({ dataAddress }: { readonly dataAddress: string }): boolean => dataAddress.includes(':')
   return nodeDataAddress.includes(':') || nodes.some(isOver6) || endpoints.some(isOver6) ? FAMILIES : [4]
+}
+
+export function isBeingEncrypted({ encryptionStep }: OverlayTable): boolean {
+  return encryptionStep === 'receive' || encryptionStep === 'send'
+}
+
+export interface Tunnel {
+  readonly name: string
+  readonly family: Family
+  readonly isEncrypted: boolean
+}
+
+/** A VXLAN socket has one family and one namespace, so each kind of peer needs its own tunnel. */
+export function tunnelsOf(table: OverlayTable): readonly Tunnel[] {
+  const plain = tunnelFamilies(table).map(family => ({
+    name: family === 4 ? SANDBOX_TUNNEL : SANDBOX_TUNNEL6,
+    family,
+    isEncrypted: false,
+  }))
+  if (!table.encrypted) return plain
+  return [...(isBeingEncrypted(table) ? plain : []), { name: encryptedTunnel(table), family: 4, isEncrypted: true }]
+}
+
+function encryptedTunnel({ encryptionStep }: OverlayTable): string {
+  return encryptionStep === undefined ? SANDBOX_TUNNEL : SANDBOX_LATE_TUNNEL
 }
 
 /** Addresses of the sandbox's bridge and forwarding entries for remote endpoints. Pure. */
 export interface OverlayLinks {
   /** Bridge addresses with prefix length. */
   readonly addresses: readonly string[]
+  /** Subnets on the bridge in which it has no address. */
+  readonly routes: readonly string[]
+  /** The tunnel to hosts with IPv4 addresses. */
+  readonly tunnel: string
   /** Overlay address -> IP of its host. */
   readonly remotes: ReadonlyMap<string, string>
   /** IPv6 addresses of dual-stack endpoints. Their MACs derive from the IPv4 address. */
@@ -57,25 +92,28 @@ export interface OverlayLinks {
 /** @param hostAddresses this host's own IPs: endpoints there are reached without the tunnel */
 export function overlayLinks(table: OverlayTable, hostAddresses: ReadonlySet<string>): OverlayLinks {
   const own = viewsOf(table).map(ownAddress)
+  const sendsEncrypted = table.encrypted && table.encryptionStep !== 'receive'
+  const tunnel = sendsEncrypted ? encryptedTunnel(table) : SANDBOX_TUNNEL
   const remotes = new Map<string, string>()
   const twins = new Map<string, { readonly link: string; readonly mac: string }>()
   const encrypting = new Map((table.encryption?.peers ?? []).map(peer => [peer.nodeId, peer.address]))
   for (const { address, address6 = '', nodeId, dataAddress } of [...table.nodes, ...table.endpoints]) {
     const ip = address === '' ? address6 : withoutMask(address)
     const clear = hostAddresses.has(dataAddress) ? '' : dataAddress
-    const host = table.encrypted ? (encrypting.get(nodeId) ?? '') : clear
+    const host = sendsEncrypted ? (encrypting.get(nodeId) ?? '') : clear
     if (ip === '' || own.includes(ip) || host === '') continue
     remotes.set(ip, host)
-    if (address6 !== '' && address6 !== ip) twins.set(address6, { link: tunnelTo(host), mac: macOf(ip) })
+    if (address6 !== '' && address6 !== ip) twins.set(address6, { link: tunnelTo(host, tunnel), mac: macOf(ip) })
   }
-  return { addresses: viewsOf(table).flatMap(bridgeAddresses), remotes, twins }
+  const routes = subnetsIn(table).filter(subnet => subnet !== subnetWith(table, ownAddress(table)))
+  return { addresses: viewsOf(table).flatMap(bridgeAddresses), routes, tunnel, remotes, twins }
 }
 
 function bridgeAddresses(view: OverlayTable): readonly string[] {
-  const { gateway, subnet } = view
+  const { gateway } = view
   const own = ownAddress(view)
   const single = [...(gateway === own || gateway === '' ? [] : [gateway]), ...virtualIps(view)]
-  return [`${own}/${subnet.split('/')[1] ?? ''}`, ...single.map(ip => `${ip}/${bitsOf(familyOf(ip))}`)]
+  return [`${own}/${subnetWith(view, own).split('/')[1] ?? ''}`, ...single.map(ip => `${ip}/${bitsOf(familyOf(ip))}`)]
 }
 
 /**
@@ -89,13 +127,16 @@ export function changeLinks(from: OverlayLinks | undefined, to: OverlayLinks): L
   for (const cidr of before)
     if (!after.has(cidr)) operations.push({ kind: 'delete-address', link: SANDBOX_BRIDGE, cidr })
   for (const cidr of after) if (!before.has(cidr)) operations.push({ kind: 'add-address', link: SANDBOX_BRIDGE, cidr })
+  for (const subnet of to.routes)
+    if (from?.routes.includes(subnet) !== true) operations.push({ kind: 'add-route', to: subnet, link: SANDBOX_BRIDGE })
   for (const [ip, host] of from?.remotes ?? []) {
     const next = to.remotes.get(ip)
-    const link = tunnelTo(host)
-    if (next === undefined || tunnelTo(next) !== link) operations.push(...remote('delete', ip, host))
+    const link = tunnelTo(host, from?.tunnel)
+    if (next === undefined || tunnelTo(next, to.tunnel) !== link) operations.push(...remote('delete', ip, host, link))
     else if (next !== host) operations.push({ kind: 'delete-forwarding', link, mac: macOf(ip), host })
   }
-  for (const [ip, host] of to.remotes) if (from?.remotes.get(ip) !== host) operations.push(...remote('add', ip, host))
+  for (const [ip, host] of to.remotes)
+    if (from?.remotes.get(ip) !== host) operations.push(...remote('add', ip, host, tunnelTo(host, to.tunnel)))
   operations.push(...changeTwins(from?.twins, to.twins))
   return operations
 }
@@ -111,16 +152,16 @@ function changeTwins(from: OverlayLinks['twins'] | undefined, to: OverlayLinks['
   return operations
 }
 
-function tunnelTo(host: string): string {
-  return familyOf(host) === 4 ? SANDBOX_TUNNEL : SANDBOX_TUNNEL6
+function tunnelTo(host: string, tunnel4 = SANDBOX_TUNNEL): string {
+  return familyOf(host) === 4 ? tunnel4 : SANDBOX_TUNNEL6
 }
 
 /**
  * Entries for a remote endpoint: the tunnel answers ARP and neighbour solicitations for it, the bridge forwards its
  * frames to the tunnel, and the tunnel to the host.
  */
-function remote(verb: 'add' | 'delete', ip: string, host: string): LinkOperation[] {
-  const [mac, link] = [macOf(ip), tunnelTo(host)]
+function remote(verb: 'add' | 'delete', ip: string, host: string, link: string): LinkOperation[] {
+  const mac = macOf(ip)
   return [
     { kind: `${verb}-forwarding`, link, mac, host },
     { kind: `${verb}-forwarding`, link, mac },

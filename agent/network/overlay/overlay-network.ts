@@ -5,13 +5,29 @@ import type { LinkOperation } from '../../kernel/links.ts'
 import type { NetnsPath } from '../../kernel/netns.ts'
 import type { NetworkKernel } from '../../kernel/network-kernel.ts'
 import type { AttachableNetwork } from '../attachable-network.ts'
-import { formatIpSubnet, parseIp, parseIpSubnet, subnetHas, withoutMask } from '../../../src/base/ip-address.ts'
+import {
+  familyOf,
+  formatIpSubnet,
+  parseIp,
+  parseIpSubnet,
+  subnetHas,
+  withoutMask,
+} from '../../../src/base/ip-address.ts'
 import { bringEndpointUp, endpointOperations } from '../bridge/endpoint-links.ts'
 import type { AddressSource, Allocation, WantedAddresses } from '../addresses/network-pools.ts'
 import type { EndpointRecord } from '../network-records.ts'
 import { ForgottenConnections } from './forgotten-connections.ts'
-import { FAMILIES, ownMac, subnetOf } from './overlay-family.ts'
-import { changeLinks, fittingMtu, mtuOf, overlayLinks, tunnelFamilies, vxlanPortOf } from './overlay-links.ts'
+import { FAMILIES, ownMac, subnetOf, subnetWith } from './overlay-family.ts'
+import {
+  changeLinks,
+  fittingMtu,
+  mtuOf,
+  overlayLinks,
+  tunnelFamilies,
+  tunnelsOf,
+  vxlanPortOf,
+  type Tunnel,
+} from './overlay-links.ts'
 import {
   addNearSource,
   changeRules,
@@ -20,6 +36,7 @@ import {
   removedBackends,
   SANDBOX_BRIDGE,
   SANDBOX_GATEWAY,
+  SANDBOX_LATE_TUNNEL,
   SANDBOX_TUNNEL,
   SANDBOX_TUNNEL6,
   sandboxTable,
@@ -27,6 +44,7 @@ import {
 
 /** Idle time after which a UDP client may get another backend, as in Docker. */
 const UDP_IDLE_S = 300
+const TUNNELS = [SANDBOX_TUNNEL, SANDBOX_TUNNEL6, SANDBOX_LATE_TUNNEL]
 
 /** Bridged packets pass the IP rules, the bridge answers for virtual IPs, and ICMP redirects are off. */
 const SANDBOX_SYSCTLS = {
@@ -78,7 +96,7 @@ export class OverlayNetwork implements AttachableNetwork, AddressSource {
     options: {
       readonly sandboxPath: string
       readonly hostAddresses: ReadonlySet<string>
-      /** Network namespace of the tunnel's UDP socket. */
+      /** Network namespace of an encrypted tunnel's UDP socket. */
       readonly underlay: NetnsPath
     },
   ) {
@@ -98,13 +116,15 @@ export class OverlayNetwork implements AttachableNetwork, AddressSource {
     const wanted = overlayLinks(this.#table, this.#hostAddresses)
     this.#kernel.links.apply(this.sandboxPath, [...removals(old, wanted), ...changeLinks(undefined, wanted)])
     await this.#kernel.nft.run(this.sandboxPath, this.#rules(this.#table))
+    await this.#removeTunnels(this.#table)
     // The sysctl exists only after the first rule has enabled conntrack.
     this.#kernel.netns.writeSysctl(this.sandboxPath, 'netfilter/nf_conntrack_udp_timeout_stream', String(UDP_IDLE_S))
   }
 
   /** Masquerades clients in this subnet from now on, because containers may have addresses in it themselves. */
-  async hideNear(subnet: string): Promise<void> {
-    await this.#kernel.nft.run(this.sandboxPath, addNearSource(subnet))
+  async hideNear(cidr: string): Promise<void> {
+    if (this.has(familyOf(cidr)))
+      await this.#kernel.nft.run(this.sandboxPath, addNearSource(formatIpSubnet(parseIpSubnet(cidr))))
   }
 
   get addresses(): AddressSource {
@@ -129,9 +149,10 @@ export class OverlayNetwork implements AttachableNetwork, AddressSource {
   /** Programs the differences. Rules change after new addresses were added and before old ones are removed. */
   async change(next: OverlayTable, hostAddresses: ReadonlySet<string>): Promise<void> {
     const isResized = fittingMtu(next) !== fittingMtu(this.#table)
-    if (isResized || tunnelFamilies(next).length > tunnelFamilies(this.#table).length)
+    const isNewStep = next.encryptionStep !== this.#table.encryptionStep
+    if (isResized || isNewStep || tunnelFamilies(next).length > tunnelFamilies(this.#table).length)
       this.#addTunnels(next, new Set(this.#kernel.links.names(this.sandboxPath)))
-    const isWhole = this.#isDirty || isResized || ownAddresses(this.#table) !== ownAddresses(next)
+    const isWhole = this.#isDirty || isResized || isNewStep || ownAddresses(this.#table) !== ownAddresses(next)
     // Only changed entries are programmed, unless this host's own addresses changed (D-957).
     const isNear =
       !isWhole &&
@@ -152,6 +173,7 @@ export class OverlayNetwork implements AttachableNetwork, AddressSource {
     const rules = isWhole ? this.#rules(next) : changeRules(parts.from, parts.to, { from: this.#table, to: next })
     if (rules !== '') await this.#kernel.nft.run(this.sandboxPath, rules)
     this.#kernel.links.apply(this.sandboxPath, operations.filter(isRemoval))
+    if (isNewStep) await this.#removeTunnels(next)
     this.#forgetConnections(parts.from, parts.to, next)
     this.#table = next
     this.#hostAddresses = hostAddresses
@@ -164,10 +186,10 @@ export class OverlayNetwork implements AttachableNetwork, AddressSource {
     try {
       return {
         address: first,
-        prefix: this.#prefixOf(4),
+        prefix: this.#prefixOf(4, address),
         gateway: this.gateway,
         address6: this.#take(6, address6),
-        prefix6: this.#prefixOf(6),
+        prefix6: this.#prefixOf(6, address6),
         gateway6: this.gateway,
       }
     } catch (error) {
@@ -176,12 +198,16 @@ export class OverlayNetwork implements AttachableNetwork, AddressSource {
     }
   }
 
-  #prefixOf(family: 4 | 6): number {
-    return Number(subnetOf(this.#table, family).split('/')[1] ?? 0)
+  #subnetOf(family: 4 | 6, address: string): string {
+    return family === 4 ? subnetWith(this.#table, address) : subnetOf(this.#table, 6)
+  }
+
+  #prefixOf(family: 4 | 6, address: string): number {
+    return Number(this.#subnetOf(family, address).split('/')[1] ?? 0)
   }
 
   #take(family: 4 | 6, wanted: string): string {
-    const subnet = subnetOf(this.#table, family)
+    const subnet = this.#subnetOf(family, wanted)
     // Older managers allocate no IPv6 address.
     if (wanted === '' && (subnet === '' || (family === 6 && this.#table.subnet !== ''))) return ''
     if (wanted === '')
@@ -260,7 +286,7 @@ export class OverlayNetwork implements AttachableNetwork, AddressSource {
     return {
       sysctls: { ...SANDBOX_SYSCTLS, ...ipv6Sysctls(this.#table) },
       links: [
-        ...this.#tunnels(this.#table),
+        ...tunnelsOf(this.#table).map(tunnel => this.#addition(this.#table, tunnel)),
         ...this.#ports(this.#table),
         ...changeLinks(undefined, overlayLinks(this.#table, this.#hostAddresses)),
       ],
@@ -274,8 +300,7 @@ export class OverlayNetwork implements AttachableNetwork, AddressSource {
     // The devices first: the kernel destroys a namespace asynchronously, and until then its tunnel would block a new
     // one with the same id.
     if (this.#kernel.netns.exists(this.sandboxPath)) {
-      for (const name of [SANDBOX_TUNNEL, SANDBOX_TUNNEL6, SANDBOX_BRIDGE])
-        await this.#kernel.links.remove(this.sandboxPath, name)
+      for (const name of [...TUNNELS, SANDBOX_BRIDGE]) await this.#kernel.links.remove(this.sandboxPath, name)
     }
     this.#kernel.netns.remove(this.sandboxPath)
   }
@@ -314,29 +339,40 @@ export class OverlayNetwork implements AttachableNetwork, AddressSource {
 
   #addTunnels(table: OverlayTable, there: ReadonlySet<string>): void {
     const { links } = this.#kernel
-    for (const tunnel of this.#tunnels(table)) if (!there.has(tunnel.name)) links.apply(this.#underlay, [tunnel])
+    for (const tunnel of tunnelsOf(table))
+      if (!there.has(tunnel.name))
+        links.apply(tunnel.isEncrypted ? this.#underlay : undefined, [this.#addition(table, tunnel)])
     this.#enableIpv6(table)
     links.apply(this.sandboxPath, this.#ports(table))
   }
 
-  /** One tunnel for each family of host addresses, because a VXLAN socket has only one. */
-  #tunnels(table: OverlayTable): readonly Extract<LinkOperation, { readonly kind: 'add-vxlan' }>[] {
-    return tunnelFamilies(table).map(family => ({
+  /** Removes the tunnels that the table does not have: a plain one would still accept packets. */
+  async #removeTunnels(table: OverlayTable): Promise<void> {
+    const { links } = this.#kernel
+    const unused = (table.encrypted ? TUNNELS : [SANDBOX_LATE_TUNNEL]).filter(
+      name => !tunnelsOf(table).some(tunnel => tunnel.name === name),
+    )
+    for (const name of links.names(this.sandboxPath))
+      if (unused.includes(name)) await links.remove(this.sandboxPath, name)
+  }
+
+  #addition(table: OverlayTable, { name, family }: Tunnel): LinkOperation {
+    return {
       kind: 'add-vxlan',
-      name: family === 4 ? SANDBOX_TUNNEL : SANDBOX_TUNNEL6,
+      name,
       vni: table.vni,
       port: vxlanPortOf(table),
       mtu: mtuOf(table),
       into: this.sandboxPath,
       family,
-    }))
+    }
   }
 
   #ports(table: OverlayTable): readonly LinkOperation[] {
     const mtu = mtuOf(table)
     return [
       { kind: 'set-link', name: SANDBOX_BRIDGE, mac: ownMac(table), mtu, up: true },
-      ...this.#tunnels(table).map(
+      ...tunnelsOf(table).map(
         ({ name }) => ({ kind: 'set-link', name, master: SANDBOX_BRIDGE, mtu, up: true }) as const,
       ),
     ]
@@ -378,7 +414,7 @@ export class OverlayNetwork implements AttachableNetwork, AddressSource {
 /** The tunnel answers neighbour solicitations only with IPv6 enabled; it needs no address. */
 function ipv6Sysctls(table: OverlayTable): Readonly<Record<string, string>> {
   if (subnetOf(table, 6) === '') return {}
-  const tunnels = tunnelFamilies(table).map(family => (family === 4 ? SANDBOX_TUNNEL : SANDBOX_TUNNEL6))
+  const tunnels = tunnelsOf(table).map(({ name }) => name)
   return {
     'bridge/bridge-nf-call-ip6tables': '1',
     'ipv6/conf/all/forwarding': '1',
@@ -389,8 +425,14 @@ function ipv6Sysctls(table: OverlayTable): Readonly<Record<string, string>> {
   }
 }
 
-function ownAddresses({ nodeAddress, gateway, nodeAddress6 = '', ipv6Gateway = '' }: OverlayTable): string {
-  return [nodeAddress, gateway, nodeAddress6, ipv6Gateway].join(' ')
+function ownAddresses({
+  nodeAddress,
+  gateway,
+  nodeAddress6 = '',
+  ipv6Gateway = '',
+  addedSubnets,
+}: OverlayTable): string {
+  return [nodeAddress, gateway, nodeAddress6, ipv6Gateway, addedSubnets].join(' ')
 }
 
 function isSameSet(one: ReadonlySet<string>, other: ReadonlySet<string>): boolean {

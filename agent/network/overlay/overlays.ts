@@ -14,7 +14,7 @@ import type { OverlayRecord } from '../network-records.ts'
 import type { EncryptedUnderlay } from '../encryption/encrypted-underlay.ts'
 import { findTunnel } from './find-tunnel.ts'
 import { LostHosts } from './lost-hosts.ts'
-import { vxlanPortOf } from './overlay-links.ts'
+import { isBeingEncrypted, vxlanPortOf } from './overlay-links.ts'
 import { OverlayNetwork } from './overlay-network.ts'
 import { OverlayRecords } from './overlay-records.ts'
 import type { RecordFiles } from '../../disk/record-files.ts'
@@ -89,7 +89,11 @@ export class Overlays implements AsyncDisposable {
   }
   /** This host's public keys, for the other hosts. */
   encryption(): HostEncryption {
-    return this.#encryption.describe()
+    const table = this.named()
+      .map(network => network.table)
+      .find(isBeingEncrypted)
+    const completedStep = table !== undefined && this.#encryption.reachesAll(table) ? table.encryptionStep : undefined
+    return { ...this.#encryption.describe(), ...(completedStep && { completedStep }) }
   }
 
   /** MTU of the narrowest way to another host; undefined without such hosts. A route may be narrower than its link. */
@@ -202,6 +206,7 @@ export class Overlays implements AsyncDisposable {
       await this.#closePorts(table)
     if (table.encrypted) await this.#encryption.apply(table)
     await network.change(table, this.#hostAddresses(table))
+    if (!table.encrypted) await this.#encryption.remove(table.networkId)
     if (table.ingress) await this.#ingress.apply(network)
     this.#lostHosts.look(table)
   }
@@ -230,7 +235,7 @@ export class Overlays implements AsyncDisposable {
     const network = new OverlayNetwork(this.#kernel, table, {
       sandboxPath: join(this.#folder, `${SANDBOX_PREFIX}${table.networkId}`),
       hostAddresses: this.#hostAddresses(table),
-      underlay: table.encrypted ? this.#encryption.netns : undefined,
+      underlay: this.#encryption.netns,
     })
     try {
       await network.build(previous)
@@ -307,6 +312,6 @@ function isSameShape(one: OverlayTable, other: OverlayTable): boolean {
     one.subnet === other.subnet &&
     one.vni === other.vni &&
     one.vxlanPort === other.vxlanPort &&
-    one.encrypted === other.encrypted
+    (one.encrypted === other.encrypted || (one.encryptionStep ?? other.encryptionStep) !== undefined)
   )
 }

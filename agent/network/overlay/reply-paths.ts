@@ -3,7 +3,16 @@ import { parseIp, parseIpSubnet, withoutMask } from '../../../src/base/ip-addres
 import type { LinkOperation } from '../../kernel/links.ts'
 import { macOf } from '../addresses/mac-address.ts'
 import type { EndpointRecord } from '../network-records.ts'
-import { FAMILIES, ownAddress, ownMac, viewOf, type Family } from './overlay-family.ts'
+import {
+  FAMILIES,
+  ownAddress,
+  ownMac,
+  subnetSet,
+  subnetsIn,
+  subnetWith,
+  viewOf,
+  type Family,
+} from './overlay-family.ts'
 import { clientHidingPorts, isIngressPort } from './load-balancing-rules.ts'
 
 /**
@@ -28,6 +37,7 @@ export interface ReplyPaths {
   readonly link: string
   readonly address: string
   readonly subnet: string
+  readonly addedSubnets?: string | undefined
   /** This host's ingress address. */
   readonly own: string
   /** Ingress addresses of all hosts, including this one. */
@@ -57,7 +67,7 @@ export function replyPaths(
 export function hasSamePaths(one: OverlayTable, other: OverlayTable): boolean {
   const hasUdp = ({ services }: OverlayTable): boolean =>
     services.some(({ ports }) => ports.some(({ protocol }) => protocol === 'udp'))
-  const keys = ['networkId', 'nodes', 'nodeAddress', 'nodeAddress6', 'ipv6Subnet'] as const
+  const keys = ['networkId', 'nodes', 'nodeAddress', 'nodeAddress6', 'ipv6Subnet', 'addedSubnets'] as const
   return keys.every(key => one[key] === other[key]) && !hasUdp(one) && !hasUdp(other)
 }
 
@@ -68,6 +78,7 @@ function pathsOf(view: OverlayTable, known: Pick<ReplyPaths, 'family' | 'link' |
   return {
     ...known,
     subnet: view.subnet,
+    ...(view.addedSubnets && { addedSubnets: view.addedSubnets }),
     own,
     hosts: [...new Set([own, ...view.nodes.map(node => withoutMask(node.address))])]
       .filter(ip => parseIp(ip) !== undefined)
@@ -85,7 +96,8 @@ const UNKNOWN_HOST = 'a host we have not heard of yet: the client tries again'
 export function replyRules(paths: ReplyPaths, isAgain: boolean): string {
   const table = tableOf(paths)
   // Neighbour discovery uses link-local addresses.
-  const near = paths.family === 4 ? `ip saddr != ${paths.subnet}` : `ip6 saddr != { ${paths.subnet}, fe80::/10, :: }`
+  const near =
+    paths.family === 4 ? `ip saddr != ${subnetSet(paths)}` : `ip6 saddr != { ${paths.subnet}, fe80::/10, :: }`
   const foreign = `iifname "${paths.link}" ${near}`
   // Deleting a table blocks until the kernel has freed it, and a new namespace has none.
   return `${isAgain ? noReplyRules(paths) : ''}table ${table} {
@@ -165,13 +177,15 @@ function replyRoutes(paths: ReplyPaths | undefined): LinkOperation[] {
   if (paths === undefined) return []
   const { link, own, address } = paths
   const family = paths.family === 4 ? {} : { family: paths.family }
-  const operations = paths.hosts.flatMap((host): LinkOperation[] => {
-    const mark = markOf(paths.subnet, host)
+  const others = subnetsIn(paths).filter(subnet => subnet !== subnetWith(paths, address))
+  const viaHosts = paths.hosts.flatMap((host): LinkOperation[] => {
+    const mark = markOf(paths, host)
     return [
       { kind: 'add-route', to: 'default', via: host, link, table: mark },
       { kind: 'add-rule', priority: PRIORITY.marked, mark, table: mark, ...family },
     ]
   })
+  const operations = [...others.map((to): LinkOperation => ({ kind: 'add-route', to, link })), ...viaHosts]
   if (paths.udpPorts.length === 0) return operations
   return [
     ...operations,
@@ -192,14 +206,14 @@ function opposite(operation: LinkOperation): LinkOperation {
 }
 
 function hostElements(verb: 'add' | 'delete', paths: ReplyPaths, hosts: readonly string[]): string {
-  const { subnet, macs } = paths
+  const { macs } = paths
   const keyOf = (host: string): string => macs.get(host) ?? macOf(host)
   const element = (map: string, valueOf: (host: string) => string): string =>
     `${verb} element ${tableOf(paths)} ${map} { ` +
     `${hosts.map(host => `${keyOf(host)}${verb === 'add' ? ` : ${valueOf(host)}` : ''}`).join(', ')} }\n`
   return hosts.length === 0
     ? ''
-    : element('zones', host => String(numberOf(subnet, host))) + element('marks', host => String(markOf(subnet, host)))
+    : element('zones', host => String(numberOf(paths, host))) + element('marks', host => String(markOf(paths, host)))
 }
 
 function without(list: readonly string[], taken: readonly string[]): readonly string[] {
@@ -207,12 +221,17 @@ function without(list: readonly string[], taken: readonly string[]): readonly st
   return list.filter(each => !set.has(each))
 }
 
-/** Position of the address in the subnet, from 1. It is the same on every host and after a restart. */
-function numberOf(subnet: string, host: string): number {
-  return Number(((parseIp(host)?.value ?? 0n) - parseIpSubnet(subnet).base) % BigInt(NUMBERS)) + 1
+/** Position of the address in the subnets, from 1. It is the same on every host and after a restart. */
+function numberOf(paths: ReplyPaths, host: string): number {
+  const [all, subnet] = [subnetsIn(paths), subnetWith(paths, host)]
+  const before = all
+    .slice(0, all.indexOf(subnet))
+    .reduce((sum, each) => sum + 2 ** (32 - parseIpSubnet(each).prefix), 0)
+  return Number((BigInt(before) + (parseIp(host)?.value ?? 0n) - parseIpSubnet(subnet).base) % BigInt(NUMBERS)) + 1
 }
-function markOf(subnet: string, host: string): number {
-  return MARK_BASE + numberOf(subnet, host)
+
+function markOf(paths: ReplyPaths, host: string): number {
+  return MARK_BASE + numberOf(paths, host)
 }
 
 function udpTargets(service: OverlayService): number[] {

@@ -156,7 +156,9 @@ function imageFault(owner: Ownership, image: string, { spec, before, logins }: S
       usesRepository(other.spec, repository) &&
       !owner.mayUse(other),
   )
-  return isPrivate ? `${repository} is the private image of another service; ${owner.toShare}` : undefined
+  return isPrivate
+    ? `${repository} is the ${isLocal ? 'local' : 'private'} image of another service; ${owner.toShare}`
+    : undefined
 }
 
 function usesRepository(spec: ServiceSpec | undefined, repository: string): boolean {

@@ -32,6 +32,7 @@ const SERVICE_LABELS = [
   STACK_LABELS,
   VOLUME_LABELS,
   'shoal\\.(affinity|reaches|depends-on|rebalance|preview|decrypted|takes-routes-from|shared-with|up\\.host)',
+  'shoal\\.drops-protection',
   'shoal\\.backup\\.(check|test)',
   'shoal\\.(http|update|cronjob)(\\..*)?',
   'swarm\\.cronjob\\..*',

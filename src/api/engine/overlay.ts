@@ -48,11 +48,18 @@ export interface OverlayTable {
   readonly nodeAddress6?: string
   /** Address for traffic from other hosts; absent: an IPv4 address. */
   readonly nodeDataAddress?: string
+  /** Further IPv4 subnets on the same link, separated by commas. The list only grows. */
+  readonly addedSubnets?: string
+  /** Only for a network that was created without encryption. */
+  readonly encryptionStep?: TunnelStep
   /** Only for encrypted networks. */
   readonly encryption?: OverlayEncryption
   /** Only for the ingress network: this host answers ports 80 and 443 of the routing mesh itself. */
   readonly httpIngress?: object
 }
+
+/** How a network in use is encrypted: hosts also receive encrypted packets, then send them, then accept no others. */
+export type TunnelStep = 'receive' | 'send' | 'done'
 
 /** Peers of encrypted networks, and their keys. */
 export interface OverlayEncryption {
@@ -82,6 +89,8 @@ export interface HostEncryption {
   readonly keys: readonly TunnelKey[]
   /** Why the host cannot encrypt; else empty. */
   readonly problem: string
+  /** The step that the host has applied, once it has a session with all its peers. */
+  readonly completedStep?: TunnelStep
 }
 
 /** A container's address on the network. Its MAC is 02:42:<ip>, from the IPv4 address if there is one. */

@@ -12,6 +12,8 @@ export interface AccessToken {
   readonly stacks: readonly string[]
   readonly createdAtMs: number
   readonly expiresAtMs: number
+  /** the token or invitation that it was created with, and that one's creators */
+  readonly creatorIds: readonly string[]
 }
 
 /**
@@ -27,6 +29,7 @@ export interface Trust {
   readonly claims: Readonly<Record<string, string>>
   readonly stacks: readonly string[]
   readonly lifetimeMs: number
+  readonly creatorIds: readonly string[]
 }
 
 /**
@@ -63,4 +66,6 @@ export interface ChangeAccessRequest {
   readonly trust?: Trust
   readonly signOn?: SignOn
   readonly removedIds: readonly string[]
+  /** what was created with the removed tokens stays */
+  readonly keepsCreated?: boolean
 }

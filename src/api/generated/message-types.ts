@@ -505,7 +505,17 @@ import type {
 } from './recovery.ts'
 import type { ListenSummonsRequest, RelayPart, RelayTarget, SummonRequest, SummonResponse, Summons } from './relay.ts'
 import type { GetRemovedServicesRequest, RemovedServices } from './removed-services.ts'
-import type { BlobNeighbour, BlobOffer, FindBlobRequest, FindBlobResponse } from './shared-layers.ts'
+import type {
+  BlobNeighbour,
+  BlobOffer,
+  FindBlobRequest,
+  FindBlobResponse,
+  FindImageRequest,
+  FindImageResponse,
+  ImageOffer,
+  OfferImageResponse,
+  WatchImageRequests,
+} from './shared-layers.ts'
 import type { SnapshotHeader, SnapshotRecord } from './snapshot.ts'
 import type {
   Annotations,
@@ -577,6 +587,8 @@ import type {
   ListTroublesResponse,
   NodeReport,
   ResponseCount,
+  SiteFault,
+  SiteReport,
   Trouble,
   TroubleList,
   TroubleSubject,
@@ -805,6 +817,8 @@ export interface MessageTypes {
   readonly FindBackupsResponse: FindBackupsResponse
   readonly FindBlobRequest: FindBlobRequest
   readonly FindBlobResponse: FindBlobResponse
+  readonly FindImageRequest: FindImageRequest
+  readonly FindImageResponse: FindImageResponse
   readonly FindLeftoversRequest: FindLeftoversRequest
   readonly FindLeftoversResponse: FindLeftoversResponse
   readonly FindNeededRequest: FindNeededRequest
@@ -855,6 +869,7 @@ export interface MessageTypes {
   readonly ImageCatalog: ImageCatalog
   readonly ImageDeployer: ImageDeployer
   readonly ImageHolder: ImageHolder
+  readonly ImageOffer: ImageOffer
   readonly ImageOwner: ImageOwner
   readonly ImageUpdateStatus: ImageUpdateStatus
   readonly ImageWatch: ImageWatch
@@ -954,6 +969,7 @@ export interface MessageTypes {
   readonly NodeStatus: NodeStatus
   readonly ObjectCount: ObjectCount
   readonly ObjectSpec: ObjectSpec
+  readonly OfferImageResponse: OfferImageResponse
   readonly OneOff: OneOff
   readonly OneOffRequest: OneOffRequest
   readonly OneOffResponse: OneOffResponse
@@ -1077,6 +1093,8 @@ export interface MessageTypes {
   readonly SessionRequest: SessionRequest
   readonly SignOn: SignOn
   readonly SigningCa: SigningCa
+  readonly SiteFault: SiteFault
+  readonly SiteReport: SiteReport
   readonly SnapshotChunk: SnapshotChunk
   readonly SnapshotHeader: SnapshotHeader
   readonly SnapshotRecord: SnapshotRecord
@@ -1187,6 +1205,7 @@ export interface MessageTypes {
   readonly VolumeTransfer: VolumeTransfer
   readonly VolumeUser: VolumeUser
   readonly WatchFollowsRequest: WatchFollowsRequest
+  readonly WatchImageRequests: WatchImageRequests
   readonly WatchImagesRequest: WatchImagesRequest
   readonly WatchMessage: WatchMessage
   readonly WatchQuestionsRequest: WatchQuestionsRequest

@@ -163,7 +163,15 @@ import type {
   NeededImagesRequest,
   NeededImagesResponse,
 } from './disks.ts'
-import type { FindBlobRequest, FindBlobResponse } from './shared-layers.ts'
+import type {
+  FindBlobRequest,
+  FindBlobResponse,
+  FindImageRequest,
+  FindImageResponse,
+  ImageOffer,
+  OfferImageResponse,
+  WatchImageRequests,
+} from './shared-layers.ts'
 import type {
   FindLeftoversRequest,
   FindLeftoversResponse,
@@ -914,6 +922,24 @@ export const REMOVALS_RPC = {
 }
 
 export const SHARED_LAYERS_RPC = {
+  findImage: rpcMethod<FindImageRequest, FindImageResponse>(
+    'shoal.v1.SharedLayers/FindImage',
+    'unary',
+    'FindImageRequest',
+    'FindImageResponse',
+  ),
+  watchRequests: rpcMethod<WatchImageRequests, ImageOffer>(
+    'shoal.v1.SharedLayers/WatchRequests',
+    'server-stream',
+    'WatchImageRequests',
+    'ImageOffer',
+  ),
+  offerImage: rpcMethod<ImageOffer, OfferImageResponse>(
+    'shoal.v1.SharedLayers/OfferImage',
+    'unary',
+    'ImageOffer',
+    'OfferImageResponse',
+  ),
   find: rpcMethod<FindBlobRequest, FindBlobResponse>(
     'shoal.v1.SharedLayers/Find',
     'unary',

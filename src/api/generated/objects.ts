@@ -114,6 +114,8 @@ export interface DiskPressure {
 export interface NodeEncryption {
   readonly keys: readonly TunnelKey[]
   readonly problem: string
+  /** of the ingress network, once the node has a session with all its peers */
+  readonly completedStep?: EncryptionStep
 }
 
 /**
@@ -293,6 +295,8 @@ export interface Service {
   readonly previousSpecFailed?: boolean
   /** of its creation or its last change; absent: that was before version 0.4.0 */
   readonly rollout?: Outcome
+  /** default of shoal.http.verify; absent: it had such routes before version 0.4.0 */
+  readonly verifiesTls?: boolean
   /** default of shoal.volume.follow; absent: created before version 0.1.0 */
   readonly hasStickyVolumes?: boolean
 }
@@ -512,7 +516,12 @@ export interface NetworkState {
   /** The IPv6 subnet in use, and its last offset. Separate from ipam, whose subnets older managers read as IPv4. */
   readonly ipv6?: IpamConfig
   readonly lastOffset6?: number
+  /** the ingress network is being encrypted, or was after its creation */
+  readonly encryptionStep?: EncryptionStep
 }
+
+/** receive: nodes also accept encrypted packets. send: they send only those. done: they accept only those. */
+export type EncryptionStep = 'receive' | 'send' | 'done'
 
 export interface Network {
   readonly id: string
@@ -901,6 +910,8 @@ export interface ClusterVolume {
   readonly isRemoved: boolean
   /** of the last CreateVolume or DeleteVolume */
   readonly failure?: ClusterVolumeFailure
+  /** set until it is known where the volume is attached after a restore of the state */
+  readonly restoredAtMs?: number
 }
 
 export interface JoinTokens {

@@ -36,6 +36,11 @@ export const SCHEMA = {
         "expiresAtMs": {
          "type": "int64",
          "id": 7
+        },
+        "creatorIds": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 8
         }
        }
       },
@@ -70,6 +75,11 @@ export const SCHEMA = {
         "lifetimeMs": {
          "type": "int64",
          "id": 7
+        },
+        "creatorIds": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 8
         }
        }
       },
@@ -141,6 +151,13 @@ export const SCHEMA = {
        }
       },
       "ChangeAccessRequest": {
+       "oneofs": {
+        "_keepsCreated": {
+         "oneof": [
+          "keepsCreated"
+         ]
+        }
+       },
        "fields": {
         "token": {
          "type": "AccessToken",
@@ -158,6 +175,13 @@ export const SCHEMA = {
          "rule": "repeated",
          "type": "string",
          "id": 4
+        },
+        "keepsCreated": {
+         "type": "bool",
+         "id": 5,
+         "options": {
+          "proto3_optional": true
+         }
         }
        }
       },
@@ -5076,6 +5100,16 @@ export const SCHEMA = {
           "httpIngress"
          ]
         },
+        "_encryptionStep": {
+         "oneof": [
+          "encryptionStep"
+         ]
+        },
+        "_addedSubnets": {
+         "oneof": [
+          "addedSubnets"
+         ]
+        },
         "_linkMtu": {
          "oneof": [
           "linkMtu"
@@ -5220,6 +5254,20 @@ export const SCHEMA = {
           "proto3_optional": true
          }
         },
+        "encryptionStep": {
+         "type": "EncryptionStep",
+         "id": 41,
+         "options": {
+          "proto3_optional": true
+         }
+        },
+        "addedSubnets": {
+         "type": "string",
+         "id": 42,
+         "options": {
+          "proto3_optional": true
+         }
+        },
         "linkMtu": {
          "type": "uint32",
          "id": 70,
@@ -5328,6 +5376,10 @@ export const SCHEMA = {
         "headerBytes": {
          "type": "uint32",
          "id": 6
+        },
+        "shutdownDelayMs": {
+         "type": "uint32",
+         "id": 7
         }
        }
       },
@@ -5561,6 +5613,11 @@ export const SCHEMA = {
           "takesRoutesFrom"
          ]
         },
+        "_verifiesTls": {
+         "oneof": [
+          "verifiesTls"
+         ]
+        },
         "_countsResponses": {
          "oneof": [
           "countsResponses"
@@ -5663,6 +5720,13 @@ export const SCHEMA = {
         "takesRoutesFrom": {
          "type": "string",
          "id": 62,
+         "options": {
+          "proto3_optional": true
+         }
+        },
+        "verifiesTls": {
+         "type": "bool",
+         "id": 65,
          "options": {
           "proto3_optional": true
          }
@@ -7410,6 +7474,13 @@ export const SCHEMA = {
        }
       },
       "NodeEncryption": {
+       "oneofs": {
+        "_completedStep": {
+         "oneof": [
+          "completedStep"
+         ]
+        }
+       },
        "fields": {
         "keys": {
          "rule": "repeated",
@@ -7419,6 +7490,13 @@ export const SCHEMA = {
         "problem": {
          "type": "string",
          "id": 2
+        },
+        "completedStep": {
+         "type": "EncryptionStep",
+         "id": 3,
+         "options": {
+          "proto3_optional": true
+         }
         }
        }
       },
@@ -7847,6 +7925,11 @@ export const SCHEMA = {
           "previousSpecFailed"
          ]
         },
+        "_verifiesTls": {
+         "oneof": [
+          "verifiesTls"
+         ]
+        },
         "_hasStickyVolumes": {
          "oneof": [
           "hasStickyVolumes"
@@ -7943,6 +8026,13 @@ export const SCHEMA = {
         "rollout": {
          "type": "Outcome",
          "id": 18
+        },
+        "verifiesTls": {
+         "type": "bool",
+         "id": 121,
+         "options": {
+          "proto3_optional": true
+         }
         },
         "hasStickyVolumes": {
          "type": "bool",
@@ -8508,6 +8598,11 @@ export const SCHEMA = {
          "oneof": [
           "lastOffset6"
          ]
+        },
+        "_encryptionStep": {
+         "oneof": [
+          "encryptionStep"
+         ]
         }
        },
        "fields": {
@@ -8545,7 +8640,21 @@ export const SCHEMA = {
          "options": {
           "proto3_optional": true
          }
+        },
+        "encryptionStep": {
+         "type": "EncryptionStep",
+         "id": 40,
+         "options": {
+          "proto3_optional": true
+         }
         }
+       }
+      },
+      "EncryptionStep": {
+       "values": {
+        "receive": 0,
+        "send": 1,
+        "done": 2
        }
       },
       "Network": {
@@ -9646,6 +9755,13 @@ export const SCHEMA = {
        }
       },
       "ClusterVolume": {
+       "oneofs": {
+        "_restoredAtMs": {
+         "oneof": [
+          "restoredAtMs"
+         ]
+        }
+       },
        "fields": {
         "id": {
          "type": "string",
@@ -9683,6 +9799,13 @@ export const SCHEMA = {
         "failure": {
          "type": "ClusterVolumeFailure",
          "id": 9
+        },
+        "restoredAtMs": {
+         "type": "int64",
+         "id": 10,
+         "options": {
+          "proto3_optional": true
+         }
         }
        }
       },
@@ -10705,6 +10828,53 @@ export const SCHEMA = {
          "id": 1
         }
        }
+      },
+      "FindImageRequest": {
+       "fields": {
+        "image": {
+         "type": "string",
+         "id": 1
+        },
+        "triedNodeIds": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 2
+        }
+       }
+      },
+      "FindImageResponse": {
+       "fields": {
+        "holder": {
+         "type": "BlobNeighbour",
+         "id": 1
+        },
+        "isManager": {
+         "type": "bool",
+         "id": 2
+        }
+       }
+      },
+      "WatchImageRequests": {
+       "fields": {}
+      },
+      "ImageOffer": {
+       "fields": {
+        "id": {
+         "type": "string",
+         "id": 1
+        },
+        "image": {
+         "type": "string",
+         "id": 2
+        },
+        "offer": {
+         "type": "BlobOffer",
+         "id": 3
+        }
+       }
+      },
+      "OfferImageResponse": {
+       "fields": {}
       },
       "SnapshotHeader": {
        "fields": {
@@ -12573,7 +12743,10 @@ export const SCHEMA = {
         "node-cloned": 33,
         "volume-conflict": 34,
         "restore-incomplete": 35,
-        "backup-test-failed": 36
+        "backup-test-failed": 36,
+        "ingress-unencrypted": 37,
+        "credential-expiring": 38,
+        "run-stuck": 39
        }
       },
       "TroubleSeverity": {
@@ -12706,6 +12879,39 @@ export const SCHEMA = {
         "deleted": {
          "type": "DeletedData",
          "id": 4
+        },
+        "sites": {
+         "type": "SiteReport",
+         "id": 5
+        }
+       }
+      },
+      "SiteReport": {
+       "fields": {
+        "problem": {
+         "type": "string",
+         "id": 1
+        },
+        "faults": {
+         "rule": "repeated",
+         "type": "SiteFault",
+         "id": 2
+        }
+       }
+      },
+      "SiteFault": {
+       "fields": {
+        "serviceId": {
+         "type": "string",
+         "id": 1
+        },
+        "port": {
+         "type": "uint32",
+         "id": 2
+        },
+        "fault": {
+         "type": "string",
+         "id": 3
         }
        }
       },

@@ -33,3 +33,26 @@ export interface FindBlobRequest {
 export interface FindBlobResponse {
   readonly neighbour?: BlobNeighbour
 }
+
+/** A node whose registry fails asks for a whole image. tried_node_ids: holders that have not delivered it. */
+export interface FindImageRequest {
+  readonly image: string
+  readonly triedNodeIds: readonly string[]
+}
+
+/** holder: absent if no other node is left to ask; it has no offer if it lacks the image. */
+export interface FindImageResponse {
+  readonly holder?: BlobNeighbour
+  readonly isManager: boolean
+}
+
+export interface WatchImageRequests {}
+
+/** The leader asks a holder for an offer, and the holder returns the message with one. */
+export interface ImageOffer {
+  readonly id: string
+  readonly image: string
+  readonly offer?: BlobOffer
+}
+
+export interface OfferImageResponse {}

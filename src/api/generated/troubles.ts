@@ -37,6 +37,9 @@ export type TroubleKind =
   | 'volume-conflict'
   | 'restore-incomplete'
   | 'backup-test-failed'
+  | 'ingress-unencrypted'
+  | 'credential-expiring'
+  | 'run-stuck'
 
 /** critical: users are affected, or one more failure stops the cluster. */
 export type TroubleSeverity = 'warning' | 'critical'
@@ -104,6 +107,24 @@ export interface NodeReport {
   readonly disk?: DiskUsage
   /** absent: cleaning has deleted nothing irreplaceable lately */
   readonly deleted?: DeletedData
+  /** absent: visitors reach all sites through this node */
+  readonly sites?: SiteReport
+}
+
+/** problem: why visitors do not get through this node at all; empty: they do. */
+export interface SiteReport {
+  readonly problem: string
+  readonly faults: readonly SiteFault[]
+}
+
+/**
+ * fault: refuses, unreachable, untrusted (their certificate), or the protocol that the tasks speak instead of their
+ * route's.
+ */
+export interface SiteFault {
+  readonly serviceId: string
+  readonly port: number
+  readonly fault: string
 }
 
 export interface DiskUsage {

@@ -1,5 +1,5 @@
 import { ShoalError } from '../../base/errors.ts'
-import type { NodeDescription } from '../generated/objects.ts'
+import type { Network, NodeDescription } from '../generated/objects.ts'
 
 /**
  * What a node can do is one number, which only grows. A change that other nodes must know of before they rely on it
@@ -30,6 +30,7 @@ const CAPABILITIES = [
   { number: 6, version: '0.3.0', adds: ['closed-ports', 'early-names', 'gpus'] },
   { number: 7, version: '0.4.0', adds: ['outcomes'] },
   { number: 8, version: '0.4.0', adds: ['cluster-backups'] },
+  { number: 9, version: '0.4.0', adds: ['ingress-changes', 'verified-backends'] },
 ] as const
 
 export type Ability = (typeof CAPABILITIES)[number]['adds'][number]
@@ -74,10 +75,16 @@ export function supports(node: Described | undefined, ability: Ability): boolean
   return node !== undefined && capabilityOf(node) >= capabilityFor(ability)
 }
 
-/** @throws ShoalError `node-too-old` (failed-precondition) for a node below the oldest supported number */
-export function refuseUnsupported(node: Described): void {
-  if (node.description === undefined || capabilityOf(node) >= CAPABILITY_MIN) return
-  const message = `the managers admit nodes with ${versionNeeded(CAPABILITY_MIN)}: upgrade this node`
+/**
+ * @throws ShoalError `node-too-old` (failed-precondition) for a node below the oldest supported number, and for one
+ * that would reach only the first subnet of an enlarged ingress network
+ */
+export function refuseUnsupported(node: Described, networks: () => readonly Network[] = () => []): void {
+  if (node.description === undefined || capabilityOf(node) >= CAPABILITY) return
+  const isEnlarged = networks().some(({ state }) => (state?.ipam?.configs.length ?? 0) > 1)
+  const least = isEnlarged ? capabilityFor('ingress-changes') : CAPABILITY_MIN
+  if (capabilityOf(node) >= least) return
+  const message = `the managers admit nodes with ${versionNeeded(least)}: upgrade this node`
   throw new ShoalError('failed-precondition', 'node-too-old', message)
 }
 

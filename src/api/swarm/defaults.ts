@@ -134,3 +134,6 @@ export function networksOf(spec: ServiceSpec | undefined): readonly NetworkAttac
 export function stopGraceMsOf(spec: TaskSpec | undefined): number {
   return (spec?.container?.stopGracePeriodNs ?? 10e9) / 1e6
 }
+
+/** Label in an update of the cluster: a subnet to add to the ingress network. The cluster does not keep the label. */
+export const INGRESS_SUBNET_ADD = 'shoal.ingress-subnet-add'

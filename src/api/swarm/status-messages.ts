@@ -54,3 +54,13 @@ export function missedRun(dueText: string): string {
 export function isMissedRun(message: string): boolean {
   return message.startsWith('missed')
 }
+
+const OVERLAPPED = 'the one before still ran'
+
+export function overlappedRun(dueText: string): string {
+  return `skipped the run of ${dueText}: ${OVERLAPPED}`
+}
+
+export function isOverlappedRun(text: string): boolean {
+  return text.endsWith(OVERLAPPED)
+}

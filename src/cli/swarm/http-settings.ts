@@ -67,6 +67,9 @@ export const HTTP_FLAGS = {
   'http-drain-timeout': text('How long WebSockets and streams outlive a reload of the proxy (default 24d)', {
     value: 'duration',
   }),
+  'http-shutdown-delay': text('How long a node fails its health checks before its host shuts down (default 15s)', {
+    value: 'duration',
+  }),
   'http-header-size': text('Largest headers of a request or response, with the URL (default 64k)', { value: 'size' }),
 }
 
@@ -100,6 +103,7 @@ const PLAIN_LABELS = [
   ['http-client-timeout', LIMIT_LABELS.clientTimeoutMs],
   ['http-connect-timeout', LIMIT_LABELS.connectTimeoutMs],
   ['http-drain-timeout', LIMIT_LABELS.drainTimeoutMs],
+  ['http-shutdown-delay', LIMIT_LABELS.shutdownDelayMs],
   ['http-header-size', LIMIT_LABELS.headerBytes],
 ] as const
 

@@ -28,7 +28,7 @@ export function convertHttp(scope: Scope, name: string, service: ServiceModel): 
   throw faultAt(scope, ['services', name, ...(wrong?.path ?? [HTTP_KEY])], reason)
 }
 
-/** In `auth` and `tls`, `secret:NAME` means the file's secret of that name, and else the cluster's. */
+/** In `auth`, `tls` and `verify`, `secret:NAME` means the file's secret of that name, and else the cluster's. */
 function withSecretName(scope: Scope, label: HttpLabel): string {
   const key = secretOf(label)
   const { secrets } = scope.model

@@ -1,7 +1,11 @@
 import { DECRYPTED_LABEL } from '../../api/swarm/labels/decrypted-label.ts'
 import type { StackModel } from '../model.ts'
 
-/** The fields that keys of a file become. The others hold no text, or viewers see them anyway, as image and ports. */
+/** Keys that no plan shows, or whose values viewers see anyway. */
+const PUBLIC_KEYS = ['image', 'ports', 'replicas', 'build', 'env_file', 'name', 'file']
+/** What is hidden for a key that neither list has. */
+const WHOLE_TASK = 'TaskTemplate'
+/** The fields that keys of a file become. */
 const FIELDS: Readonly<Record<string, string>> = {
   environment: 'Env',
   command: 'Args',
@@ -13,6 +17,7 @@ const FIELDS: Readonly<Record<string, string>> = {
   volumes: 'Mounts',
   hostname: 'Hostname',
   user: 'User',
+  sysctls: 'Sysctls',
   working_dir: 'Dir',
   extra_hosts: 'Hosts',
   annotations: 'Annotations',
@@ -34,7 +39,8 @@ export function decryptedLabel(
     // A service's spec repeats the options of its volumes, such as the password of a share.
     if (kind === 'volumes' && mounted.includes(owner)) return 'Mounts'
     if (section === 'secrets' && key !== 'driver_opts') return []
-    return kind === section && owner === name ? (FIELDS[key === 'deploy' ? below : key] ?? []) : []
+    const field = key === 'deploy' ? below : key
+    return kind === section && owner === name && !PUBLIC_KEYS.includes(field) ? (FIELDS[field] ?? WHOLE_TASK) : []
   })
   if (section === 'configs' && model.configs[name]?.['x-sops'] === true) fields.push('Data')
   return fields.length === 0 ? {} : { [DECRYPTED_LABEL]: [...new Set(fields)].sort().join(',') }

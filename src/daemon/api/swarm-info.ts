@@ -105,7 +105,7 @@ export function meshWarnings(
     : [
         `WARNING: ${without.length} of ${nodes.length} nodes have no address on the ingress network, and published ` +
           `ports do not answer there: ${subnet} is too small for the nodes, published services and their tasks. ` +
-          'Make the network anew with a larger subnet (docker network create --ingress --subnet).',
+          'Enlarge it with "shoal swarm update --ingress-subnet-add SUBNET".',
       ]
 }
 

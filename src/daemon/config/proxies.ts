@@ -1,23 +1,16 @@
-import type { RegistryConfig } from '../../../agent/engine/registry/registry-config.ts'
+import { proxiesIn, type Proxies } from '../../system/proxy-rules.ts'
 import type { DaemonConfig } from './daemon-config.ts'
 
-type Proxies = NonNullable<RegistryConfig['proxies']>
-
 /**
- * Proxies for registries: from the configuration, else from the environment, as in dockerd. Without a member the
+ * The daemon's proxies: from the configuration, else from the environment, as in dockerd. Without a member the
  * connection is direct.
  */
 export function proxiesOf(
   { httpProxy, httpsProxy, noProxy }: Pick<DaemonConfig, 'httpProxy' | 'httpsProxy' | 'noProxy'>,
   env: Readonly<Record<string, string | undefined>>,
 ): Proxies {
-  const chosen = (configured: string, name: string): string | undefined =>
-    [configured, env[name], env[name.toLowerCase()]].find(text => text !== undefined && text !== '')
-  return {
-    http: chosen(httpProxy, 'HTTP_PROXY'),
-    https: chosen(httpsProxy, 'HTTPS_PROXY'),
-    none: chosen(noProxy, 'NO_PROXY'),
-  }
+  const { http, https, none } = proxiesIn(env)
+  return { http: httpProxy || http, https: httpsProxy || https, none: noProxy || none }
 }
 
 /** A proxy's URL without its credentials. */

@@ -3,8 +3,8 @@ import { rmSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Logger } from '../../base/logger.ts'
+import type { Proxies } from '../../system/proxy-rules.ts'
 import { replaceFileSync } from '../../system/replace-file.ts'
-import type { Proxies } from '../outbound/network.ts'
 
 const FILE = 'proxies.json'
 
@@ -15,7 +15,7 @@ export function writeProxies(execFolder: string, proxies: Proxies, logger: Logge
     else replaceFileSync(path, JSON.stringify(proxies), { sync: false })
   } catch (err) {
     // A daemon must start on a full disk.
-    logger.warn('cannot pass the proxies to the manager, which sends alerts', { err })
+    logger.warn('cannot pass the proxies to the manager, which sends alerts and orders certificates', { err })
   }
 }
 
@@ -25,8 +25,4 @@ export async function readProxies(execFolder: string): Promise<Proxies> {
     throw error
   })
   return JSON.parse(text) as Proxies
-}
-
-export function proxyEnvironment({ http, https, none }: Proxies): Readonly<Record<string, string | undefined>> {
-  return { http_proxy: http, https_proxy: https ?? http, no_proxy: none }
 }

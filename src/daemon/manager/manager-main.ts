@@ -4,7 +4,8 @@
  */
 import { createReadStream, existsSync, mkdirSync, readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { ROOT_BUNDLES, systemRoots } from '../../../agent/engine/registry/system-roots.ts'
+import type { Proxies } from '../../system/proxy-rules.ts'
+import { systemRoots } from '../../system/system-roots.ts'
 import { Manager } from '../../../manager/manager.ts'
 import type { RestoredState } from '../../../manager/restored-cluster.ts'
 import { warmCodecs } from '../../api/codec/warm-codecs.ts'
@@ -80,7 +81,7 @@ async function main(config: ManagerConfig, orders: ManagerOrders): Promise<void>
   const { kv, log } = secrets
   const blobs = new BlobFolder(join(dirname(config.stateFolder), BLOB_FOLDER))
   const secretPlugins = new SecretPlugins({ clock })
-  const roots = (): Promise<string> => systemRoots([process.env['SSL_CERT_FILE'] ?? '', ...ROOT_BUNDLES])
+  const proxies = (): Promise<Proxies> => readProxies(dirname(CONFIG_PATH))
   const manager = await Manager.start({
     clock,
     random,
@@ -97,11 +98,11 @@ async function main(config: ManagerConfig, orders: ManagerOrders): Promise<void>
     clusterId: config.clusterId,
     later: inNextTurn,
     post: createSecurePost(credentials),
-    queryMetric: queryPrometheus,
+    queryMetric: async (...query) => queryPrometheus(...query, await proxies()),
     callCsi,
     features: managerFeatures({
-      network: { roots, proxies: () => readProxies(dirname(CONFIG_PATH)), clock },
-      certificateAuthority: new AcmeAuthority(roots),
+      network: { roots: systemRoots, proxies, clock },
+      certificateAuthority: new AcmeAuthority(systemRoots, clock, proxies),
       readBlob: (digest, offset) => blobs.read(digest, offset),
     }),
     askSecretPlugin: (plugin, question) => secretPlugins.ask(plugin, question),

@@ -3,7 +3,7 @@
  */
 import { request, STATUS_CODES, type IncomingHttpHeaders, type IncomingMessage, type RequestOptions } from 'node:http'
 import type { Socket } from 'node:net'
-import { proxyFor } from '../../../agent/engine/registry/proxy-rules.ts'
+import { proxyFor } from '../../system/proxy-rules.ts'
 import { abortable } from '../../base/async/abort.ts'
 import { retryAfterMsOf } from '../../base/retry-after.ts'
 import { VERSION } from '../../base/version.ts'

@@ -2,12 +2,10 @@ import { isIP, type Socket } from 'node:net'
 import { connect as connectTls, createSecureContext, type SecureContext } from 'node:tls'
 import { connectFirst } from '../../../agent/engine/registry/connect-first.ts'
 import { NameLookup } from '../../../agent/engine/registry/name-lookup.ts'
-import type { RegistryConfig } from '../../../agent/engine/registry/registry-config.ts'
 import { abortable } from '../../base/async/abort.ts'
+import type { Proxies } from '../../system/proxy-rules.ts'
 
 const CONNECT_TIMEOUT_MS = 10_000
-
-export type Proxies = NonNullable<RegistryConfig['proxies']>
 
 /** Proxy and CA settings. Both are read for each attempt, so a change needs no restart of the manager. */
 export interface NetworkSettings {

@@ -6,6 +6,7 @@ import type { KernelProcesses } from '../../../agent/kernel/kernel.ts'
 import type { BackupSettings } from '../../api/swarm/volume/backup-settings.ts'
 import type { Clock, Timer } from '../../base/clock.ts'
 import { hasCode } from '../../base/errors.ts'
+import { proxyUnlessNear, type Proxies } from '../../system/proxy-rules.ts'
 import { TEXT as PREPARE_SCRIPT } from './prepare-stage.sh.js'
 import {
   isPermanentFailure,
@@ -46,6 +47,7 @@ export interface ResticDeps {
   readonly clock: Clock
   readonly folders: ResticFolders
   readonly program: string
+  readonly proxies?: Proxies
   readonly limits: ResticTimeouts
 }
 
@@ -81,8 +83,9 @@ export class Restic {
     const refusal = await (this.#whyTooOld ??= whyTooOld(processes, 'restic', program))
     if (refusal !== undefined) throw resticFailedError(refusal)
     for (const folder of [folders.stage, folders.cache]) await mkdir(folder, { recursive: true, mode: 0o700 })
-    signal.throwIfAborted()
     const { argv, env, input } = resticCommand(program, folders, this.settings, args, options)
+    const proxy = await this.#proxy()
+    signal.throwIfAborted()
     const watchdog = new ResticWatchdog({ ...this.host, limits }, this.settings)
     const errors: string[] = []
     const output: Uint8Array[] = []
@@ -108,7 +111,7 @@ export class Restic {
     signal.addEventListener('abort', onAbort)
     try {
       const { code } = await processes.run(argv, {
-        env,
+        env: { ...proxy, ...env },
         input: Readable.from([input]),
         onSpawn: pid => watchdog.start(pid),
         onStdout: options.onLine === undefined ? keepOutput : splitLines(options.onLine),
@@ -121,6 +124,15 @@ export class Restic {
       signal.removeEventListener('abort', onAbort)
       watchdog.end()
     }
+  }
+
+  /** The daemon's proxy for an S3 server. One in the repository's settings takes precedence. */
+  async #proxy(): Promise<Readonly<Record<string, string>>> {
+    const address = this.settings.repository.replace(/^s3:(?:\/\/)?/, '')
+    const url = address.includes('://') ? address : `https://${address}`
+    if (this.settings.place.kind !== 's3' || !URL.canParse(url)) return {}
+    const proxy = await proxyUnlessNear(new URL(url), this.host.proxies ?? {})
+    return proxy === undefined ? {} : { HTTP_PROXY: proxy, HTTPS_PROXY: proxy }
   }
 }
 

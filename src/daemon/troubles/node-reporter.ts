@@ -12,6 +12,7 @@ export interface NodeReporterParts {
   readonly processes: Pick<KernelProcesses, 'connect'>
   readonly execRoot: string
   readonly hasIngress: () => boolean
+  readonly siteReport: () => NodeReport['sites']
   /** Why the last scheduled backup of the cluster failed; empty if it did not. */
   readonly backupFailure: () => string
   readonly diskPressureManager: { readonly usage: NodeReport['disk']; readonly deleted: NodeReport['deleted'] }
@@ -34,9 +35,9 @@ export function startNodeReporter(parts: NodeReporterParts): NodeReporter & Asyn
     report: () => {
       const [responses, backupFailure] = [window.counts, parts.backupFailure()]
       const { usage: disk, deleted } = parts.diskPressureManager
-      if (responses.length === 0 && backupFailure === '' && disk === undefined && deleted === undefined)
-        return undefined
-      return { responses, backupFailure, ...(disk && { disk }), ...(deleted && { deleted }) }
+      const sites = parts.siteReport()
+      if (responses.length === 0 && backupFailure === '' && (disk ?? deleted ?? sites) === undefined) return undefined
+      return { responses, backupFailure, ...(disk && { disk }), ...(deleted && { deleted }), ...(sites && { sites }) }
     },
     watch: services => window.watch(services),
     [Symbol.asyncDispose]: () => group[Symbol.asyncDispose](),

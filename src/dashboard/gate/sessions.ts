@@ -8,6 +8,8 @@ export interface Visitor {
   readonly stacks?: StackScope | undefined
   /** A program with a token, not a person with the page. */
   readonly isToken?: boolean
+  /** Of the stored credentials that admit the visitor. */
+  readonly ids?: readonly string[] | undefined
   /** Calls `end` when the session expires or is revoked. @returns a function that cancels this */
   onEnd(end: () => void): () => void
 }

@@ -53,9 +53,9 @@ export class TeamSessions implements Sessions {
   find(key: string): Visitor | undefined {
     const grant = this.#grantOf(key)
     if (grant === undefined) return undefined
-    const { name, role, stacks } = grant
+    const { name, role, stacks, ids } = grant
     const isToken = key.startsWith(TOKEN_PREFIX) || role === 'deployer'
-    return { name, role, stacks, isToken, onEnd: end => this.#watch(key, end) }
+    return { name, role, stacks, ids, isToken, onEnd: end => this.#watch(key, end) }
   }
 
   nameOfToken(token: string): string | undefined {
@@ -99,8 +99,8 @@ export class TeamSessions implements Sessions {
 }
 
 function knownOf({ key, tokens, trusts, signOn }: AccessState): Known {
-  const grants = tokens.map(({ digest, name, role, stacks, expiresAtMs }) => {
-    const grant = { name, role: role as ApiRole, stacks, untilMs: expiresAtMs }
+  const grants = tokens.map(({ id, digest, name, role, stacks, expiresAtMs }) => {
+    const grant = { name, role: role as ApiRole, stacks, untilMs: expiresAtMs, ids: [id] }
     return [Buffer.from(digest).toString('hex'), grant] as const
   })
   return { key, ids: new Set([...tokens, ...trusts, signOn].flatMap(each => each?.id ?? [])), tokens: new Map(grants) }

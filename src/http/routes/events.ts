@@ -15,8 +15,6 @@ import type { Filters } from '../../api/engine/filters.ts'
 
 /** A reader with a longer backlog is disconnected. */
 const QUEUE_MAX = 1024
-/** The limit of setTimeout: an event stream ends after 24 days at the latest. */
-const TIMER_MS_MAX = 2 ** 31 - 1
 
 /** Implemented by the engine's EngineEvents. */
 export interface EventsBackend {
@@ -131,10 +129,7 @@ function merged(
   const stop = new AbortController()
   const onAbort = (): void => stop.abort(signal.reason)
   signal.addEventListener('abort', onAbort, { once: true })
-  const timer =
-    untilMs === undefined
-      ? undefined
-      : clock.after(Math.min(untilMs - clock.nowMs(), TIMER_MS_MAX), () => queue.close())
+  const timer = untilMs === undefined ? undefined : clock.after(untilMs - clock.nowMs(), () => queue.close())
   const queue = new Channel<EventMessage>(QUEUE_MAX, () => {
     timer?.cancel()
     signal.removeEventListener('abort', onAbort)

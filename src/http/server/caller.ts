@@ -10,6 +10,8 @@ export interface Caller {
   readonly role: ApiRole | undefined
   /** Of a deployer. */
   readonly stacks?: StackScope | undefined
+  /** Ids of the stored credentials that it has signed in with. */
+  readonly ids?: readonly string[] | undefined
   /** `socket`, `tcp` or `dashboard`. */
   readonly via: string
   /** Called only for the audit log and for shares of limits, while the connection is open. */

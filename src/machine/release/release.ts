@@ -1,6 +1,7 @@
 import { messageOf } from '../../base/errors.ts'
 import { VERSION } from '../../base/version.ts'
 import { variable } from '../../client/environment.ts'
+import { fetchFile } from '../../system/outgoing-http.ts'
 import { sha256Hex } from '../../system/sha256.ts'
 import { machineProblem, type MachineParts } from '../machine-parts.ts'
 import { RELEASE_SITE, type ReleaseSite } from './release-site.ts'
@@ -57,11 +58,10 @@ export class Release {
     return new Map([...lines].map(([, checksum = '', name = '']) => [name, checksum]))
   }
 
-  /** `fetch` gives up by itself after five minutes of silence. */
   async #get(name: string): Promise<Buffer> {
     const url = this.urlOf(name)
     try {
-      return await readFile(await fetch(url, { signal: this.#signal }))
+      return await readFile(await fetchFile(url, this.#signal))
     } catch (error) {
       this.#signal.throwIfAborted()
       throw machineProblem(

@@ -9,6 +9,8 @@ import {
 } from '../../base/certificate-authority.ts'
 import type { Clock } from '../../base/clock.ts'
 import { messageOf } from '../../base/errors.ts'
+import { agentFor } from '../../system/outgoing-http.ts'
+import { proxyUnlessNear, type Proxies } from '../../system/proxy-rules.ts'
 import { sha256 } from '../../system/sha256.ts'
 import { SystemClock } from '../clock/system-clock.ts'
 import { loadAcmeLibrary, type AcmeLibrary } from './acme-library.ts'
@@ -29,13 +31,19 @@ interface Directory {
 /** Orders certificates by ACME (RFC 8555) with HTTP-01, TLS-ALPN-01 (RFC 8737) or DNS-01 challenges. */
 export class AcmeAuthority implements CertificateAuthority {
   readonly #roots: () => Promise<string>
+  readonly #proxies: () => Promise<Proxies>
   readonly #clock: Clock
   #library: Promise<AcmeLibrary> | undefined
   /** Orders that start together share it, because a binding may be valid for one registration only. */
   #opening: { readonly account: string; readonly client: Promise<Acme.Client> } | undefined
 
   /** @param roots certificates that this machine trusts, in PEM: a company's authority may be among them */
-  constructor(roots: () => Promise<string>, clock: Clock = new SystemClock()) {
+  constructor(
+    roots: () => Promise<string>,
+    clock: Clock = new SystemClock(),
+    proxies = async (): Promise<Proxies> => ({}),
+  ) {
+    this.#proxies = proxies
     this.#roots = roots
     this.#clock = clock
   }
@@ -86,8 +94,13 @@ export class AcmeAuthority implements CertificateAuthority {
       throw new CertificateRefusal(`it has no profile ${profile}; it has ${profiles.join(', ') || 'none'}`, 'profile')
     const client = await this.#open(account)
     if (provider !== undefined) {
-      const roots = await this.#roots()
-      return orderByLego({ account, accountUrl: client.getAccountUrl(), provider, profile, request, roots }, signal)
+      const [roots, all, url] = [await this.#roots(), await this.#proxies(), new URL(account.directory)]
+      const proxies =
+        (await proxyUnlessNear(url, all)) === undefined ? { ...all, none: `${url.hostname},${all.none ?? ''}` } : all
+      return orderByLego(
+        { account, accountUrl: client.getAccountUrl(), provider, profile, request, roots, proxies },
+        signal,
+      )
     }
     const replacesId = renewalInfo === undefined || replaces === undefined ? undefined : certificateIdOf(replaces)
     return runOrder({ library: await this.#load(), client, clock: this.#clock, signal }, order, request, replacesId)
@@ -119,7 +132,10 @@ export class AcmeAuthority implements CertificateAuthority {
 
   /** Loaded with the first order: most managers never make one. */
   #load(): Promise<AcmeLibrary> {
-    return (this.#library ??= this.#roots().then(roots => loadAcmeLibrary(roots, this.#clock)))
+    return (this.#library ??= loadAcmeLibrary(
+      async url => agentFor(url, await this.#proxies(), { ca: await this.#roots() }),
+      this.#clock,
+    ))
   }
 }
 

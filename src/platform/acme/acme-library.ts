@@ -1,4 +1,4 @@
-import { Agent } from 'node:https'
+import type { Agent } from 'node:http'
 import type * as Acme from 'acme-client'
 import type { Clock } from '../../base/clock.ts'
 import { retryAfterMsOf } from '../../base/retry-after.ts'
@@ -12,17 +12,21 @@ export type AcmeLibrary = typeof Acme
 /**
  * Loads acme-client, whose settings are global. By default it sleeps through every Retry-After inside the request, for
  * days if need be, and reduces a problem document to its text.
- * @param roots trusted certificates in PEM
+ * @param agentOf called for each request, so that a new proxy or authority needs no restart
  */
-export async function loadAcmeLibrary(roots: string, clock: Clock): Promise<AcmeLibrary> {
+export async function loadAcmeLibrary(agentOf: (url: URL) => Promise<Agent>, clock: Clock): Promise<AcmeLibrary> {
   const library = (await import('acme-client')).default as unknown as AcmeLibrary
   const { defaults, interceptors } = library.axios
-  defaults.httpsAgent = new Agent({ ca: roots })
+  defaults.proxy = false
   defaults.timeout = REQUEST_TIMEOUT_MS
   defaults.maxContentLength = RESPONSE_BYTES_MAX
   // Its interceptors only repeat requests, and lose the error of one that gets no response.
   interceptors.request.clear()
   interceptors.response.clear()
+  interceptors.request.use(async request => {
+    const agent = await agentOf(new URL(request.url ?? ''))
+    return Object.assign(request, { httpAgent: agent, httpsAgent: agent })
+  })
   interceptors.response.use(
     response => {
       const { status, headers } = response

@@ -7,6 +7,7 @@ import { CertificateRefusal, type AcmeAccount, type DnsProvider } from '../../ba
 import { installRemedy } from '../../base/host-remedies.ts'
 import { isAtLeast } from '../../base/version-order.ts'
 import { hostFamily } from '../../system/host-family.ts'
+import { proxyEnvironment, type Proxies } from '../../system/proxy-rules.ts'
 import { isStartError, runProgram, STDERR_CHARACTERS_MAX } from '../../system/run-program.ts'
 import { refusalOf } from './acme-problem.ts'
 
@@ -15,8 +16,6 @@ const MEMORY_FOLDER = '/dev/shm'
 const TMPFS_MAGIC = 0x01021994
 /** Only names the account's folder: the account is registered already. */
 const USER = 'shoal'
-/** Of the manager's environment. */
-const INHERITED = ['PATH', 'HTTPS_PROXY', 'HTTP_PROXY', 'NO_PROXY', 'https_proxy', 'http_proxy', 'no_proxy']
 /** Shorter values are numbers and switches. */
 const CREDENTIAL_LENGTH_MIN = 6
 const HETZNER_REMEDY =
@@ -31,6 +30,7 @@ export interface LegoOrder {
   /** The certificate request in PEM: lego never sees the certificate's key. */
   readonly request: Buffer
   readonly roots: string
+  readonly proxies?: Proxies
 }
 
 /**
@@ -44,7 +44,7 @@ export async function orderByLego(order: LegoOrder, signal: AbortSignal): Promis
   const folder = await mkdtemp(join(MEMORY_FOLDER, `shoal-lego-${process.pid}-`))
   try {
     const { provider } = order
-    const options = { environment: environmentOf(folder, provider), signal }
+    const options = { environment: environmentOf(folder, provider, order.proxies), signal }
     // Debian's lego 4.9 calls its version "dev", which counts as the oldest.
     const { stdout: version } = await runProgram(['lego', '--version'], options)
     if (provider.name === 'hetzner' && !(isAtLeast(version, '4.27') && provider.variables['HETZNER_API_TOKEN']))
@@ -109,9 +109,14 @@ function lastJsonError(log: string): string | undefined {
   return quoted === undefined ? undefined : (JSON.parse(quoted) as string)
 }
 
-function environmentOf(folder: string, { variables }: DnsProvider): Readonly<Record<string, string | undefined>> {
+function environmentOf(
+  folder: string,
+  { variables }: DnsProvider,
+  proxies?: Proxies,
+): Readonly<Record<string, string | undefined>> {
   return {
-    ...Object.fromEntries(INHERITED.map(name => [name, process.env[name]])),
+    PATH: process.env['PATH'],
+    ...proxyEnvironment(proxies),
     HOME: folder,
     SSL_CERT_FILE: join(folder, 'roots.pem'),
     // It would follow a wildcard CNAME of the domain, and set the record at its target.

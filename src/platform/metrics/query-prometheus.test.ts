@@ -49,7 +49,7 @@ test('any other result than one number is an error with advice', async () => {
     [vector('NaN'), 200, /gives no number/],
     [{ status: 'error', error: 'parse error' }, 400, /refuses the query: parse error/],
     ['<html>', 200, /does not answer as Prometheus does: status 200/],
-    ['', 302, /cannot be reached/],
+    ['', 302, /status 302/],
     [{ status: 'success', data: 'x'.repeat(2_000_000) }, 200, /too large/],
   ] as const)
     await assert.rejects(ask(body, status), { code: 'metric-unavailable', message })

@@ -1,5 +1,6 @@
 import { messageOf, ShoalError } from '../../base/errors.ts'
-import type { QueryMetric } from '../../base/query-metric.ts'
+import { fetchOutside } from '../../system/outgoing-http.ts'
+import type { Proxies } from '../../system/proxy-rules.ts'
 
 const ANSWER_BYTES_MAX = 1_048_576
 const REASON_LENGTH_MAX = 200
@@ -16,7 +17,12 @@ interface Answer {
 }
 
 /** Queries the HTTP API of Prometheus. Does not follow redirects. Credentials come from the URL. */
-export const queryPrometheus: QueryMetric = async (url, query, signal) => {
+export async function queryPrometheus(
+  url: string,
+  query: string,
+  signal: AbortSignal,
+  proxies: Proxies = {},
+): Promise<number> {
   const target = new URL(`${url.replace(/\/+$/, '')}/api/v1/query`)
   const { username, password } = target
   target.username = target.password = ''
@@ -25,7 +31,7 @@ export const queryPrometheus: QueryMetric = async (url, query, signal) => {
   const headers: Record<string, string> = username === '' ? {} : { authorization: `Basic ${login}` }
   let response: Response
   try {
-    response = await fetch(target, { headers, signal, redirect: 'error' })
+    response = await fetchOutside(target, { headers, signal, proxies })
   } catch (error) {
     signal.throwIfAborted()
     const cause = error instanceof Error && error.cause !== undefined ? error.cause : error

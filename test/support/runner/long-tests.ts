@@ -44,7 +44,7 @@ const SECONDS_OFF = 30
 export const TEST_FOLDERS: readonly TestFolder[] = [
   row('long/access', {
     covers: 'src/features/access manager/control/deployer src/http/access src/dashboard/gate',
-    tests: 'team-access:25 deploy-tokens:90 oidc:30 dashboard-ingress:110',
+    tests: 'team-access:25 deploy-tokens:90 oidc:30 behind-a-proxy:90 dashboard-ingress:110',
     related: 'upgrade/team-access',
   }),
   row('long/alerts', {
@@ -76,7 +76,8 @@ export const TEST_FOLDERS: readonly TestFolder[] = [
   }),
   row('long/ingress', {
     covers: 'src/features/ingress agent/haproxy src/api/swarm/http src/platform/acme src/base/go-regexp agent/monitor',
-    tests: `http-routes:65 differential-traefik:45 http-certificates:100 http-probes:10 http-authority:20
+    tests: `http-routes:65 http-visitors:180 differential-traefik:45 http-certificates:100 http-probes:10
+      http-authority:20
       http-access-log:25 http-check:40 http-any-labels:45 http-applications:60 http-leftovers:60
       http-proxy-versions:200 http-proxy-updates:75 lego-versions:25 http-wildcards:80 http-handover:150`,
     related: 'upgrade/http-ingress upgrade/ingress-log upgrade/cluster-data',
@@ -128,13 +129,14 @@ export const TEST_FOLDERS: readonly TestFolder[] = [
   }),
   row('long/clients', {
     covers: 'src/cli src/client src/http src/daemon/api src/daemon/task-access manager/task-access deploy/package/cli',
-    tests: `same-as-docker:20 current-clients:65 client-habits:12 compose-projects:30 containers-on-any-node:15
+    tests: `same-as-docker:20 current-clients:65 client-habits:12 other-manager:20
+      compose-projects:30 containers-on-any-node:15
       newest-clients:25 old-clients:20 sdk-dockerode:15 sdk-go:20 sdk-compose:30 windows:100`,
   }),
   row('long/tools', {
     covers: 'src/http src/daemon/api agent/build/buildkit docs/guide/https.md',
     tests: `sparse-requests:15 sdk-builds:30 opentofu:50 ansible:110 act:25 dev-containers:35 docker-in-docker:20
-      keepalived:40`,
+      load-balancers:200`,
   }),
   row('long/compatibility', {
     covers: 'src/http src/api src/base src/daemon/api agent/engine manager/control',
@@ -164,7 +166,7 @@ export const TEST_FOLDERS: readonly TestFolder[] = [
   row('long/engine', {
     covers: 'agent/engine agent/disk agent/monitor agent/trees src/system src/http/server src/cli/terminal',
     tests: `streams:35 kill-chaos:75 registry:75 bursts:25 crash-containers:40 damaged-records:35 hung-mounts:15
-      lent-connections:15 otlp-driver:25 public-registries:15 stream-table:200`,
+      lent-connections:15 otlp-driver:25 replaced-runtime:10 public-registries:15 stream-table:200`,
     related: 'upgrade/one-host',
   }),
   row('long/hardening', {
@@ -201,7 +203,7 @@ export const TEST_FOLDERS: readonly TestFolder[] = [
     covers: 'agent/network agent/kernel manager/allocator manager/dispatcher src/daemon/doctor docs/guide/networks.md',
     tests: `hand-over:40 network-cycles:30 network-services:30 network-connections:40 network-doctor:95
       attachable:40 client-address:30 closed-ports:110 firewalld:60 host-firewall:35 host-network:40
-      ipv6-hosts:15 ipv6-overlays:30 many-ports:20 narrow-links:140 newer-nft:15 peer-names:90
+      ingress-changes:100 ipv6-hosts:15 ipv6-overlays:30 many-ports:20 narrow-links:140 newer-nft:15 peer-names:90
       reachability:150 who-reaches-whom:50 without-managers:60`,
     related: 'long/compatibility/differential-networks upgrade/networks machines/reachability',
   }),

@@ -8,6 +8,7 @@ import { hasCode, ShoalError } from '../../../../src/base/errors.ts'
 import type { Logger } from '../../../../src/base/logger.ts'
 import type { Random } from '../../../../src/base/random.ts'
 import type { TaskGroup } from '../../../../src/base/async/task-group.ts'
+import type { Proxies } from '../../../../src/system/proxy-rules.ts'
 import type { Kernel } from '../../../kernel/kernel.ts'
 import { writeDurably } from '../../../disk/durable-file.ts'
 import { datagramSink } from '../../log/datagram-sink.ts'
@@ -35,8 +36,6 @@ const JOURNAL_SOCKET = '/run/systemd/journal/socket'
 const FORGET_MS = 60_000
 /** A read of the log has 256 KiB, so a request stays below the megabyte that proxies allow by default. */
 const OTLP_BATCHING: Batching = { linesMax: 2048, lingerMs: 500 }
-/** The longest delay of setTimeout. */
-const TIMER_MS_MAX = 2 ** 31 - 1
 
 export interface ContainerLogsOptions {
   readonly table: ContainerTable
@@ -47,6 +46,7 @@ export interface ContainerLogsOptions {
   readonly logger: Logger
   readonly tasks: TaskGroup
   readonly kept: KeptLogs
+  readonly proxies?: Proxies | undefined
 }
 
 interface Forwarding {
@@ -241,7 +241,14 @@ export class ContainerLogs {
       case 'otlp': {
         const secret = this.#secretOf(container, remote.otlp.headersSecret)
         const { openOtlp } = await import('../../log/otlp-sink.ts')
-        return openOtlp(remote.otlp, { container: container.id, hostname: hostname(), secret, clock, logger })
+        return openOtlp(remote.otlp, {
+          container: container.id,
+          hostname: hostname(),
+          secret,
+          clock,
+          logger,
+          proxies: this.#options.proxies,
+        })
       }
       case 'syslog':
         return openSyslog(remote.syslog, { kernel, pause, sender: { hostname: hostname(), pid: process.pid } })
@@ -282,7 +289,7 @@ function untilSignal(
   const untilNs = parseTime(until)
   if (untilNs === undefined) return undefined
   const abort = new AbortController()
-  const delayMs = Math.min(Math.max(0, Number(untilNs / 1_000_000n) - clock.nowMs()), TIMER_MS_MAX)
+  const delayMs = Math.max(0, Number(untilNs / 1_000_000n) - clock.nowMs())
   return { signal: abort.signal, timer: clock.after(delayMs, () => abort.abort(new Error('until'))) }
 }
 

@@ -13,7 +13,7 @@ export interface HttpRoute {
   readonly exact?: boolean
   /** Port of the tasks. */
   readonly port: number
-  /** How the proxy talks to the tasks. `https` does not verify the certificate. */
+  /** How the proxy talks to the tasks. */
   readonly protocol: 'http' | 'h2c' | 'https'
   readonly tls: HttpTls
   /** Redirect plain HTTP to HTTPS as soon as there is a certificate. */
@@ -36,7 +36,12 @@ export interface HttpTransport {
   readonly retry?: boolean
   /** SNI for `https`, instead of the request's host. */
   readonly serverName?: string
+  /** For the tasks and the authentication service. Absent: as `Service.verifiesTls` says. */
+  readonly verify?: HttpVerify
 }
+
+/** Whether certificates are verified with the node's authorities; or the secret that has another authority. */
+export type HttpVerify = boolean | { readonly secret: string }
 
 /** `auto`: from the cluster's certificate authority; `off`: plain HTTP only; else the certificate in a secret. */
 export type HttpTls = 'auto' | 'off' | { readonly secret: string }

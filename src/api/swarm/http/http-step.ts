@@ -60,6 +60,8 @@ export interface Rate {
 /** A service that decides about each request. */
 export interface ForwardAuth {
   readonly address: string
+  /** Its certificate is accepted whatever the route's setting. */
+  readonly isUnverified?: boolean
   /** Headers of its answer that the task gets. */
   readonly responseHeaders: readonly string[]
   /** More of them, by their names in the spelling `X-Auth-User`. */

@@ -193,3 +193,9 @@ export function checkCertifiable(label: Label, host: string, report: { newer(lab
         'shoal.http.tls=secret:NAME, or off',
     )
 }
+
+export function readSecret(label: Label, expected: string): string {
+  const name = /^secret:([A-Za-z0-9][\w.-]{0,63})$/.exec(label.value.trim())?.[1]
+  if (name === undefined) throw badValue(label, expected)
+  return name
+}

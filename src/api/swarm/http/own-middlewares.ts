@@ -11,6 +11,7 @@ import {
   readHeaderName,
   readHeaderValue,
   readPath,
+  readSecret,
   ROUTES_MAX,
   switchOf,
   type Label,
@@ -102,12 +103,6 @@ export function readTls(label: Label): HttpTls {
   const isOn = label.value.trim() === 'auto' || switchOf(label)
   if (isOn !== undefined) return isOn ? 'auto' : 'off'
   return { secret: readSecret(label, 'auto, off, or secret:NAME with a certificate and its key in PEM') }
-}
-
-function readSecret(label: Label, expected: string): string {
-  const name = /^secret:([A-Za-z0-9][\w.-]{0,63})$/.exec(label.value.trim())?.[1]
-  if (name === undefined) throw badValue(label, expected)
-  return name
 }
 
 export function readSticky(label: Label, secure: boolean): StickyOptions | undefined {

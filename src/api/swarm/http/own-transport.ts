@@ -1,14 +1,23 @@
 import { parseDurationWithDaysNs } from '../../../base/duration.ts'
 import { NS_PER_MS } from '../defaults.ts'
 import type { HttpRoute, HttpTransport } from './http-route.ts'
-import { badLabelText, badValue, isAddress, readHost, readSwitch, type Label } from './http-values.ts'
+import {
+  badLabelText,
+  badValue,
+  isAddress,
+  readHost,
+  readSecret,
+  readSwitch,
+  switchOf,
+  type Label,
+} from './http-values.ts'
 
 /** HAProxy counts milliseconds in 31 bits. */
 const TIMEOUT_DAYS_MAX = 24
 export const TIMEOUT_MAX_MS = TIMEOUT_DAYS_MAX * 86_400_000
 const TIMEOUT_MIN_MS = 1_000
 
-export const TRANSPORT_NAMES = ['timeout', 'websocket-timeout', 'retry', 'server-name'] as const
+export const TRANSPORT_NAMES = ['timeout', 'websocket-timeout', 'retry', 'server-name', 'verify'] as const
 
 type Read = <T>(name: (typeof TRANSPORT_NAMES)[number], reader: (label: Label) => T) => T | undefined
 
@@ -26,6 +35,10 @@ export function readOwnTransport(
     tunnelTimeoutMs: read('websocket-timeout', readTimeout),
     retry: read('retry', readSwitch),
     serverName: read('server-name', label => readServerName(label, protocol, protocolLabel)),
+    verify: read(
+      'verify',
+      label => switchOf(label) ?? { secret: readSecret(label, 'true, false, or secret:NAME with an authority in PEM') },
+    ),
   }
   const given = Object.entries(all).filter(([, value]) => value !== undefined)
   return given.length === 0 ? {} : { transport: Object.fromEntries(given) }

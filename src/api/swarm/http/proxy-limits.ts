@@ -15,6 +15,7 @@ export const LIMIT_LABELS = {
   clientTimeoutMs: 'shoal.http.client-timeout',
   connectTimeoutMs: 'shoal.http.connect-timeout',
   drainTimeoutMs: 'shoal.http.drain-timeout',
+  shutdownDelayMs: 'shoal.http.shutdown-delay',
   headerBytes: 'shoal.http.header-size',
 } as const satisfies Record<keyof HttpLimits, string>
 
@@ -25,6 +26,7 @@ const DEFAULTS: HttpLimits = {
   clientTimeoutMs: 3_600_000,
   connectTimeoutMs: 30_000,
   drainTimeoutMs: TIMEOUT_MAX_MS,
+  shutdownDelayMs: 15_000,
   headerBytes: 65_536,
 }
 

@@ -7,9 +7,12 @@ export function userSecretsOf({ middlewares: { steps = [] } }: HttpRoute): reado
   return steps.flatMap(step => (step.kind === 'auth' && 'secret' in step.users ? [step.users.secret] : []))
 }
 
-/** Names of all secrets that a route needs: its certificate and its users. */
+/** Names of all secrets that a route needs: its certificate, its users and the authority of its tasks. */
 export function secretsOf(route: HttpRoute): readonly string[] {
-  return [...(typeof route.tls === 'object' ? [route.tls.secret] : []), ...userSecretsOf(route)]
+  return [
+    ...[route.tls, route.transport?.verify].flatMap(each => (typeof each === 'object' ? each.secret : [])),
+    ...userSecretsOf(route),
+  ]
 }
 
 /** What a route does to requests, by name alone: the values may be hashes of passwords. */
@@ -42,4 +45,22 @@ export function addedHeaderBytes(steps: readonly HttpStep[]): number {
       .reduce((sum, [name, value]) => sum + new TextEncoder().encode(name + value).length + 8, 0),
   )
   return Math.max(...sizes)
+}
+
+/** False for a route that the ingress answers by itself. */
+export function reachesTasks({ middlewares: { steps = [] } }: HttpRoute): boolean {
+  return !steps.some(({ kind }) =>
+    ['www', 'maintenance', 'redirectScheme', 'redirectRegex', 'redirectPaths'].includes(kind),
+  )
+}
+
+/**
+ * Whether the ingress connects to the tasks or the authentication service over TLS, and no label says how to verify
+ * them.
+ */
+export function lacksVerifyLabel({ protocol, plain, transport, middlewares: { steps = [] } }: HttpRoute): boolean {
+  const asksOverTls = steps.some(
+    step => step.kind === 'forwardAuth' && /^https:/i.test(step.address) && step.isUnverified !== true,
+  )
+  return transport?.verify === undefined && (protocol === 'https' || plain?.protocol === 'https' || asksOverTls)
 }

@@ -23,3 +23,8 @@ export function firstEpochOf(incarnation: number): number {
 export function incarnationOf(epoch: number): number {
   return Math.floor(epoch / EPOCHS_PER_INCARNATION)
 }
+
+/** When the cluster was restored. */
+export function incarnationMs(incarnation: number): number {
+  return INCARNATIONS_SINCE_MS + incarnation * 1000
+}

@@ -109,7 +109,8 @@ function isWebAddress(file: string): boolean {
 }
 
 async function download(url: string): Promise<Uint8Array> {
-  const response = await fetch(url).catch((error: Error) => {
+  const { fetchFile } = await import('../../../system/outgoing-http.ts')
+  const response = await fetchFile(url).catch((error: Error) => {
     throw bad(`failed to download the Dockerfile: ${messageOf(error.cause ?? error)}`)
   })
   if (!response.ok) throw bad(`failed to download the Dockerfile: HTTP status ${response.status}`)

@@ -1,10 +1,12 @@
+import { versionNeeded } from '../../../api/swarm/capability.ts'
 import { CLOSED_PORTS } from '../../../api/swarm/labels/closed-ports.ts'
-import { ENCRYPTED_NETWORKS, IMMUTABLE_SECRETS, KEYS_RENEWED } from '../../../api/swarm/defaults.ts'
+import { ENCRYPTED_NETWORKS, IMMUTABLE_SECRETS, INGRESS_SUBNET_ADD, KEYS_RENEWED } from '../../../api/swarm/defaults.ts'
 import { ALLOWED_POWERS, HOST_POWERS } from '../../../api/swarm/host/host-powers.ts'
 import { EXPOSED_BY_DEFAULT } from '../../../api/swarm/http/traefik/exposure.ts'
-import { print } from '../../cli-context.ts'
+import { ShoalError } from '../../../base/errors.ts'
+import { print, printError, type CliContext } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
-import { texts, toggle } from '../../command/flag.ts'
+import { text, texts, toggle } from '../../command/flag.ts'
 import { badUsage } from '../../command/parse.ts'
 import { readSwarm, updateSwarm } from '../../swarm/read-swarm.ts'
 import { DASHBOARD_FLAGS, HTTP_FLAGS, httpLabels, rethrowWithFlags } from '../../swarm/http-settings.ts'
@@ -32,7 +34,7 @@ export const SWARM_UPDATE = command({
     'closed-ports': toggle("Close the cluster's own ports to hosts that are not nodes: true or false", {
       takesWord: true,
     }),
-    'encrypted-networks': toggle('Encrypt all new overlay networks: true or false', {
+    'encrypted-networks': toggle('Encrypt ingress and all new overlay networks: true or false', {
       takesWord: true,
     }),
     'http-exposed-by-default': toggle("Serve Traefik's routers of services without traefik.enable: true or false", {
@@ -41,6 +43,7 @@ export const SWARM_UPDATE = command({
     'immutable-secrets': toggle('Refuse to update the data of secrets and configs, as Docker does: true or false', {
       takesWord: true,
     }),
+    'ingress-subnet-add': text('Enlarge the ingress network by an unused subnet, such as 10.200.0.0/20'),
     'renew-network-keys': toggle('Rotate the keys of encrypted overlay networks'),
   },
   run: async (context, { flags, given }) => {
@@ -50,6 +53,7 @@ export const SWARM_UPDATE = command({
     )
     labels.push(...httpLabels(flags, given))
     if (flags['renew-network-keys']) labels.push([KEYS_RENEWED, String(context.clock.nowMs())])
+    if (flags['ingress-subnet-add'] !== undefined) labels.push([INGRESS_SUBNET_ADD, flags['ingress-subnet-add']])
     if (given.has('allow')) labels.push([ALLOWED_POWERS, powersOf(flags.allow)])
     const swarm = await readSwarm(context)
     const before = swarm.Spec ?? {}
@@ -58,10 +62,29 @@ export const SWARM_UPDATE = command({
       ...(given.has('autolock') ? { EncryptionConfig: { AutoLockManagers: flags.autolock } } : {}),
       Labels: { ...before.Labels, ...Object.fromEntries(labels) },
     }).catch(rethrowWithFlags)
+    if (given.has('ingress-subnet-add')) await checkSubnetAdded(context)
     print(context, 'Swarm updated.')
+    if (flags['encrypted-networks'])
+      printError(
+        context,
+        'The ingress network follows shortly. Other existing networks stay as they are until you create them again.',
+      )
     if (flags.autolock && before.EncryptionConfig?.AutoLockManagers !== true) await printUnlockKey(context, false)
   },
 })
+
+/** An older leader stores the label, and adds nothing. */
+async function checkSubnetAdded(context: CliContext): Promise<void> {
+  const swarm = await readSwarm(context)
+  const { [INGRESS_SUBNET_ADD]: stored, ...Labels } = swarm.Spec?.Labels ?? {}
+  if (stored === undefined) return
+  await updateSwarm(context, swarm, { ...swarm.Spec, Labels })
+  throw new ShoalError(
+    'not-implemented',
+    'managers-outdated',
+    `--ingress-subnet-add needs ${versionNeeded('ingress-changes')} on all nodes`,
+  )
+}
 
 function powersOf(texts: readonly string[]): string {
   const words = texts.flatMap(text => text.split(/[\s,]+/)).filter(word => word !== '' && word !== 'none')

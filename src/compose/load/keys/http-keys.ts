@@ -54,6 +54,7 @@ const keys: Keys<HttpSetModel> = {
   'websocket-timeout': word,
   retry: switched('true', 'false'),
   'server-name': word,
+  verify: switched('true', 'false'),
   sticky: switched('true', 'false'),
   weight: word,
   auth: word,

@@ -61,14 +61,14 @@ export const IMAGE_SETTINGS = {
     key: 'http-proxy',
     type: PROXY,
     fallback: '',
-    help: 'HTTP proxy for registries (default $HTTP_PROXY)',
+    help: 'Proxy for outgoing HTTP (default $HTTP_PROXY)',
   }),
   httpsProxy: working({
     flag: '--https-proxy <url>',
     key: 'https-proxy',
     type: PROXY,
     fallback: '',
-    help: 'HTTPS proxy for registries (default $HTTPS_PROXY, else the HTTP proxy)',
+    help: 'Proxy for outgoing HTTPS (default $HTTPS_PROXY, else the HTTP proxy)',
   }),
   noProxy: working({
     flag: '--no-proxy <hosts>',

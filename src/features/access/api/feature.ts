@@ -1,4 +1,4 @@
-import { ROOT_BUNDLES, systemRoots } from '../../../../agent/engine/registry/system-roots.ts'
+import { systemRoots } from '../../../system/system-roots.ts'
 import { proxiesOf } from '../../../daemon/config/proxies.ts'
 import type { FeatureApi, FeatureParts } from '../../../daemon/feature.ts'
 import type { OidcIssuers } from '../node/issuers.ts'
@@ -18,7 +18,7 @@ export function accessApi(
   const { swarm, live, clock, random } = deps
   const network = {
     proxies: async () => proxiesOf(live.current, process.env),
-    roots: () => systemRoots([process.env['SSL_CERT_FILE'] ?? '', ...ROOT_BUNDLES]),
+    roots: systemRoots,
   }
   let loaded: Promise<OidcIssuers> | undefined
   const issuers = () =>

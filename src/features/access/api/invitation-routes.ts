@@ -26,7 +26,12 @@ interface InvitationsDeps {
 }
 
 export interface InvitationsBackend {
-  invite(guest: { readonly name: string; readonly role: Role }, forMs: number, signal: AbortSignal): Promise<Invitation>
+  invite(
+    guest: { readonly name: string; readonly role: Role },
+    forMs: number,
+    signal: AbortSignal,
+    creatorIds?: readonly string[],
+  ): Promise<Invitation>
   /** Revokes all invitations and their sessions, on all managers. */
   revokeAll(signal: AbortSignal): Promise<void>
 }
@@ -41,7 +46,7 @@ export function invitationRoutes(backend: InvitationsBackend): readonly RuledRou
       if (role === undefined) throw invalidInvitationError(`the role must be one of ${ROLES.join(', ')}`)
       if (Seconds < 1 || Seconds > INVITATION_SECONDS_MAX)
         throw invalidInvitationError('it must last between one second and 366 days')
-      return json(await backend.invite({ name: Name, role }, Seconds * 1000, request.signal), 201)
+      return json(await backend.invite({ name: Name, role }, Seconds * 1000, request.signal, request.caller?.ids), 201)
     }),
     ruledRoute('DELETE', '/shoal/dashboard/invitations', admin('dashboard revoke-all'), async ({ signal }) => {
       await backend.revokeAll(signal)
@@ -73,7 +78,7 @@ export function createInvitationsBackend(deps: InvitationsDeps): InvitationsBack
     }
   }
   return {
-    invite: async (guest, forMs, signal) => {
+    invite: async (guest, forMs, signal, creatorIds) => {
       const { key, host } = await keyOf(false, signal)
       const origin = host === undefined ? deps.origin() : `https://${host}`
       if (origin === undefined)
@@ -85,7 +90,7 @@ export function createInvitationsBackend(deps: InvitationsDeps): InvitationsBack
         )
       const createdAtMs = deps.clock.nowMs()
       const untilMs = createdAtMs + forMs
-      const record = { ...guest, id: createId(deps.random), createdAtMs, expiresAtMs: untilMs }
+      const record = { ...guest, id: createId(deps.random), createdAtMs, expiresAtMs: untilMs, creatorIds }
       const ids = await store(make('AccessToken', record), signal)
       return {
         Link: `${origin}/#${signGrant(key, 'link', { ...guest, untilMs, ids })}`,

@@ -1,7 +1,9 @@
 import { make } from '../../../api/codec/codec.ts'
 import { ROLES, type ApiRole } from '../../../api/dashboard/access.ts'
 import { TOKEN_PREFIX, type CreatedToken, type TokenJson, type TokenRequest } from '../../../api/engine/access-json.ts'
+import { WARNING_HEADER } from '../../../api/engine/warning-header.ts'
 import type { AccessToken } from '../../../api/generated/access.ts'
+import { someNames } from '../../../api/swarm/trouble/new-trouble.ts'
 import { createId } from '../../../base/ids.ts'
 import type { FeatureParts } from '../../../daemon/feature.ts'
 import { admin, ADMIN, ruledRoute, type RuledRoute } from '../../../http/access/route-rules.ts'
@@ -37,6 +39,7 @@ export function tokenRoutes(
           id: createId(random),
           name: validateName(body.Name),
           digest: sha256(Token),
+          creatorIds: request.caller?.ids,
           ...validateRoleAndStacks(body),
         },
         ...{ createdAtMs, expiresAtMs: createdAtMs + toValidLifetimeMs(body.Seconds, TOKEN_DAYS_MAX) },
@@ -48,14 +51,23 @@ export function tokenRoutes(
       'DELETE',
       '/shoal/tokens/{name}',
       { ...admin('token remove'), isName: isLoggableName },
-      async ({ params, signal }) => {
+      async ({ params, query, signal }) => {
         const { name: given = '' } = params
-        const removedIds = (await store.get(signal)).tokens
+        const before = await store.get(signal)
+        const removedIds = before.tokens
           .filter(({ id, name, digest }) => given === id || given === name || sha256(given).equals(digest))
           .map(({ id }) => id)
         if (removedIds.length === 0) throw notFound('token', isLoggableName(given) ? given : 'with this value')
-        await store.change({ removedIds }, signal)
-        return empty(204)
+        const after = await store.change({ removedIds, keepsCreated: query.flag('keepCreated') }, signal)
+        const known = new Set([...removedIds, ...[...after.tokens, ...after.trusts].map(({ id }) => id)])
+        const created = [...before.tokens, ...before.trusts]
+          .filter(({ id }) => !known.has(id))
+          .map(({ name }) => encodeURI(name))
+        if (created.length === 0) return empty(204)
+        return {
+          ...empty(204),
+          headers: { [WARNING_HEADER]: `also revoked what was created with it: ${someNames(created)}` },
+        }
       },
     ),
   ]

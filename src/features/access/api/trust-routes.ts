@@ -27,6 +27,7 @@ export function trustRoutes({ store, issuers, clock, random }: OidcDeps): RuledR
       const settings = {
         ...{ id: createId(random), name: validateName(body.Name), audience: Audience.trim(), claims },
         ...{ stacks: validateStacks(body.Stacks), lifetimeMs: toValidLifetimeMs(body.Seconds, 1) },
+        creatorIds: request.caller?.ids ?? [],
       }
       const given = validateIssuer(body.Issuer)
       validateClaimPatterns(given.replace(/\/$/, ''), claims)

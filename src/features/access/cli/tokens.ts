@@ -50,13 +50,16 @@ export const TOKEN_LIST = command({
 })
 
 export const TOKEN_REMOVE = command({
-  usage: 'NAME|ID [NAME|ID...]',
+  usage: '[OPTIONS] NAME|ID [NAME|ID...]',
+  note: 'The tokens, invitations and trusts that were created with it are revoked too.',
   examples: ['shoal token rm ci'],
   words: [1],
-  flags: {},
-  run: async (context, { words }) =>
+  flags: { 'keep-created': toggle('Keep the credentials that were created with it') },
+  run: async (context, { words, flags }) =>
     forEach(context, words, async name => {
-      await context.api().delete(`${TOKENS_PATH}/${encodeURIComponent(name)}`)
+      await context
+        .api()
+        .delete(`${TOKENS_PATH}/${encodeURIComponent(name)}`, { keepCreated: flags['keep-created'] || undefined })
       return name.startsWith(TOKEN_PREFIX) ? 'revoked' : name
     }),
 })

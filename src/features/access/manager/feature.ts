@@ -10,6 +10,7 @@ import { TaskGroup } from '../../../base/async/task-group.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import type { Random } from '../../../base/random.ts'
 import { cancellationOf } from '../../../base/rpc.ts'
+import { expiringTokens, restoredCredentials } from './findings.ts'
 import { ACCESS_KINDS, changeAccess, readAccessState, removeInvitations, TOKEN, TRUST } from './records.ts'
 
 const SIGNING_KEY_BYTES = 32
@@ -24,6 +25,7 @@ export const ACCESS: ManagerFeature = {
     ...TRUST.list(view).map(({ value }) => ({ who: `the trust ${value.name}`, stacks: value.stacks })),
   ],
   kinds: ACCESS_KINDS,
+  findProblems: scene => [...expiringTokens(scene), ...restoredCredentials(scene)],
   rpcs: deps => [
     unaryRpc(ACCESS_RPC.get, MANAGER_READ, () => readAccessState(deps.store.view())),
     unaryRpc(ACCESS_RPC.change, MANAGER_WRITE, (request, context) =>

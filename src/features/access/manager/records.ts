@@ -8,6 +8,8 @@ import { ShoalError } from '../../../base/errors.ts'
 const EXPIRED_TOKEN_RETENTION_MS = 30 * 86_400_000
 const TOKENS_MAX = 2_000
 const TRUSTS_MAX = 500
+/** Bounds the record of a token that is renewed with its predecessor again and again. */
+const CREATORS_MAX = 50
 
 export const TOKEN = resourceKind({ type: 'token', message: 'AccessToken', countMax: TOKENS_MAX, bytesMax: 8_192 })
 export const TRUST = resourceKind({ type: 'trust', message: 'Trust', countMax: TRUSTS_MAX, bytesMax: 16_384 })
@@ -33,9 +35,10 @@ export function readAccessState(view: StoreView): AccessState {
  */
 export function changeAccess(
   tx: StoreTx,
-  { token, trust, signOn, removedIds }: ChangeAccessRequest,
+  { token, trust, signOn, removedIds, keepsCreated }: ChangeAccessRequest,
   nowMs: number,
 ): void {
+  if (keepsCreated !== true) removeCreatedWith(tx, removedIds)
   for (const kind of ACCESS_KINDS) for (const id of removedIds) if (kind.get(tx, id) !== undefined) kind.remove(tx, id)
   if (token !== undefined) {
     // A person may have several invitations.
@@ -46,16 +49,32 @@ export function changeAccess(
       if (value.expiresAtMs + keptMs <= nowMs) TOKEN.remove(tx, name)
       else if (hasSameName(value)) throw nameConflict('token', token.name)
     }
-    TOKEN.put(tx, token.id, token)
+    TOKEN.put(tx, token.id, withAllCreators(tx, token))
   }
   if (trust !== undefined) {
     if (TRUST.list(tx).some(({ value }) => value.name === trust.name && value.id !== trust.id))
       throw nameConflict('trust', trust.name)
-    TRUST.put(tx, trust.id, trust)
+    TRUST.put(tx, trust.id, withAllCreators(tx, trust))
   }
   if (signOn === undefined) return
   for (const { name } of SIGN_ON.list(tx)) SIGN_ON.remove(tx, name)
   SIGN_ON.put(tx, signOn.id, signOn)
+}
+
+/** Names the whole chain, since a token in the middle of it may expire and be forgotten. */
+function withAllCreators<T extends { readonly creatorIds: readonly string[] }>(view: StoreView, record: T): T {
+  const creators = TOKEN.list(view).filter(({ name }) => record.creatorIds.includes(name))
+  return {
+    ...record,
+    creatorIds: creators.flatMap(({ name, value }) => [...value.creatorIds.slice(0, CREATORS_MAX), name]),
+  }
+}
+
+/** Whoever has stolen an admin's token could otherwise keep access through new credentials. */
+function removeCreatedWith(tx: StoreTx, ids: readonly string[]): void {
+  for (const kind of [TOKEN, TRUST])
+    for (const { name, value } of kind.list(tx))
+      if (value.creatorIds.some(id => ids.includes(id))) kind.remove(tx, name)
 }
 
 /** Deletes all invitation records. Called on key rotation, which invalidates their signed links. */

@@ -75,8 +75,8 @@ export function commonGateDeps(
   return {
     sessions,
     pageFolder: findPageFolder(process.argv[1] ?? ''),
-    pass: (incoming, response, { name, role, stacks, isToken }) =>
-      server.serve(incoming, response, { role, stacks, via: isToken ? 'token' : 'dashboard', name: () => name }),
+    pass: (incoming, response, { name, role, stacks, ids, isToken }) =>
+      server.serve(incoming, response, { role, stacks, ids, via: isToken ? 'token' : 'dashboard', name: () => name }),
     passPublic: (incoming, response, address) =>
       server.serve(incoming, response, { role: undefined, via: 'dashboard', name: () => address }),
     onAccess: ({ address, status, token, visitor = { name: token?.name ?? 'unknown', role: 'viewer' } }) => {

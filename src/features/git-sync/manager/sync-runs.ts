@@ -165,7 +165,9 @@ function dueRun(
 }
 
 function describeCommitMismatch(order: SyncOrder | undefined, { id }: StackCommit): string {
-  return order === undefined || id.startsWith(order.commit) ? '' : `the branch is at ${id}, not at ${order.commit}`
+  return order === undefined || id.startsWith(order.commit)
+    ? ''
+    : `the branch or tag is at ${id}, not at ${order.commit}`
 }
 
 /** The fields to update if the repository error has changed. Digits (times, ports, addresses) are ignored. */

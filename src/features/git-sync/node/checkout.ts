@@ -55,7 +55,7 @@ export class Checkout implements AsyncDisposable {
     if (isCommitId(ref)) return { ref, id: ref }
     const names = candidateRefs(followed)
     // These flags keep the server from listing the refs of all pull requests.
-    const kinds = names.every(name => /^refs\/(heads|tags)\//.test(name)) ? ['--heads', '--tags'] : []
+    const kinds = names.every(name => /^refs\/(heads|tags)\//.test(name)) ? ['--heads', '--tags'] : ['--symref']
     const args = ['ls-remote', ...kinds, '--', remote, ...names.flatMap(name => [name, `${name}^{}`])]
     return resolveRef(
       followed,

@@ -3,6 +3,7 @@ import type { FollowedStack } from '../../../api/generated/follow.ts'
 import type { Clock } from '../../../base/clock.ts'
 import { goDuration } from '../../../base/duration.ts'
 import { ShoalError } from '../../../base/errors.ts'
+import { proxyEnvironment } from '../../../system/proxy-rules.ts'
 import type { ProgramResult } from '../../../system/run-program.ts'
 import { runInSandbox, type Mount, type SandboxSpec } from './sandbox.ts'
 
@@ -71,7 +72,7 @@ export async function git(deps: GitDeps, args: readonly string[], options: GitRu
       GIT_ALLOW_PROTOCOL: 'https:ssh',
       GIT_SSH_COMMAND: SSH_COMMAND,
       GIT_SSH_VARIANT: 'ssh',
-      no_proxy: `localhost,127.0.0.0/8,::1,${deps.proxies().none ?? ''}`,
+      no_proxy: proxyEnvironment(deps.proxies()).no_proxy,
     },
   }
   const timeout = new AbortController()

@@ -16,7 +16,7 @@ export interface RouteFaultInputs {
   readonly nowMs: number
   /** ACME certificates by host name. */
   readonly certificates: ReadonlyMap<string, HttpCertificate>
-  /** All secrets by name. The value has the validity period if the secret is a certificate. */
+  /** All secrets by lower-case name. The value has the validity period if the secret is a certificate. */
   readonly own: ReadonlyMap<string, HttpCertificate | undefined>
   readonly service: string
   readonly runningTasks: number
@@ -63,13 +63,13 @@ export function routeFault(route: HttpRoute, state: RouteFaultInputs): RouteFaul
 }
 
 function userCertificateFault(host: string, secret: string, { own, nowMs }: RouteFaultInputs): RouteFault | undefined {
-  if (!own.has(secret))
+  if (!own.has(secret.toLowerCase()))
     return {
       state: 'no secret',
       message: `the secret ${secret} with the certificate of ${host} does not exist`,
       remedy: `create it from a file with the certificate, its chain and its key: shoal secret create ${secret} FILE`,
     }
-  const { notBeforeMs, notAfterMs } = own.get(secret) ?? { notBeforeMs: 0, notAfterMs: Infinity }
+  const { notBeforeMs, notAfterMs } = own.get(secret.toLowerCase()) ?? { notBeforeMs: 0, notAfterMs: Infinity }
   if (isNotYetValid({ notBeforeMs, notAfterMs }, nowMs))
     return {
       state: 'not yet valid',
@@ -186,8 +186,7 @@ function explainFailure(
   { acme, own }: CertificateFaultInputs,
 ): { readonly error: string; readonly remedy: string } {
   const { eabSecret } = acme
-  const isNamed = (name: string): boolean => name.toLowerCase() === eabSecret.toLowerCase()
-  if (cause === 'binding' && eabSecret !== '' && ![...own.keys()].some(isNamed))
+  if (cause === 'binding' && eabSecret !== '' && !own.has(eabSecret.toLowerCase()))
     return {
       error: `the secret ${eabSecret} of --acme-eab-secret does not exist`,
       remedy: `create it from a file with the authority's HMAC key: shoal secret create ${eabSecret} FILE`,

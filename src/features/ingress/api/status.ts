@@ -7,6 +7,7 @@ import type { HttpRoute, HttpRoutes } from '../../../api/swarm/http/http-route.t
 import { hasHttpIngress, HTTP_NODES, isIngressNode } from '../../../api/swarm/http/ingress-settings.ts'
 import { labelMistakes, meantHosts } from '../../../api/swarm/http/label-mistakes.ts'
 import { faultRemedy } from '../../../api/swarm/http/node-faults.ts'
+import { protectionNotes } from '../../../api/swarm/http/protection.ts'
 import { isRouted } from '../../../api/swarm/http/read-http-routes.ts'
 import { middlewareNames } from '../../../api/swarm/http/route-parts.ts'
 import { ServiceRoutes } from '../../../api/swarm/http/service-routes.ts'
@@ -32,7 +33,9 @@ export function ingressToJson(objects: IngressObjects, nowMs: number): IngressSt
   const isOn = hasHttpIngress(cluster)
   const acme = acmeSettings(cluster)
   const certificates = secrets.flatMap(({ certificate }) => (certificate?.host ? [certificate] : []))
-  const own = new Map(secrets.map(({ spec, certificate }) => [spec?.annotations?.name ?? '', certificate]))
+  const own = new Map(
+    secrets.map(({ spec, certificate }) => [spec?.annotations?.name.toLowerCase() ?? '', certificate]),
+  )
   const byHost = new Map(certificates.map(certificate => [certificate.host, certificate]))
   const state = { isOn, acme, nowMs, certificates: byHost, own }
   const { routes, problems } = routesAndProblems(objects, state)
@@ -79,12 +82,16 @@ function routesAndProblems(
     services.map(service => known.claimant(service, cluster, (counts.get(service.id)?.runningTasks ?? 0) > 0)),
   )
   const problems: IngressProblem[] = []
-  const routes = services.flatMap(({ id, spec }): readonly IngressRoute[] => {
+  const routes = services.flatMap((service): readonly IngressRoute[] => {
+    const { id, spec } = service
     const { name = '', labels = {} } = spec?.annotations ?? {}
     if (spec === undefined) return []
     problems.push(...labelMistakeHints(spec, known.of({ spec })))
     if (!isRouted(labels)) return []
     problems.push(...labelProblems({ name, labels }, known.read(spec), cluster))
+    const Hosts = [...new Set(known.served({ spec }, cluster).map(({ host }) => host))]
+    for (const { message, remedy: Remedy } of protectionNotes(service, cluster, known))
+      problems.push({ Level: 'hint', Service: name, Hosts, Message: `service ${name}: ${message}`, Remedy })
     const { runningTasks = 0, desiredTasks = 0 } = counts.get(id) ?? {}
     const found = known.served({ spec }, cluster).map(route => {
       const conflicts = { conflict: lost.get(route) ?? overruled.get(route), standby: standby.get(route) }

@@ -10,7 +10,7 @@ export const INGRESS_LIST = command({
   words: [0, 0],
   flags: { format: text(FORMAT_HELP) },
   run: async (context, { flags }) => {
-    const { Routes, Problems } = await fetchIngressStatus(context, true)
+    const { IsOn, Routes, Problems } = await fetchIngressStatus(context, true)
     const rows = [
       ...Routes.map(({ Host, Path, Service, RunningTasks, DesiredTasks, TLS, State }) => ({
         Host,
@@ -35,7 +35,8 @@ export const INGRESS_LIST = command({
       ['STATE', 'State'],
     ] as const
     print(context, renderList({ columns, rows }, flags))
-    if (Problems.some(({ Level }) => Level === 'error'))
+    if (!IsOn) context.stderr.write('The HTTP ingress is off; "shoal swarm update --http-ingress true" turns it on.\n')
+    else if (Problems.some(({ Level }) => Level === 'error'))
       context.stderr.write('Something is wrong; "shoal ingress check" says what, and the remedy.\n')
   },
 })

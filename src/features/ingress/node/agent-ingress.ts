@@ -5,7 +5,9 @@ import type { NetnsSockets } from '../../../../agent/kernel/dns-sockets.ts'
 import type { ChallengeZone } from '../../../../agent/network/dns/challenge-answer.ts'
 import { ChallengeServer } from '../../../../agent/network/dns/challenge-server.ts'
 import type { Secret } from '../../../api/generated/objects.ts'
+import type { SiteReport } from '../../../api/generated/troubles.ts'
 import { challengeRecordOf, nameServerOf } from '../../../api/swarm/http/certificate-names.ts'
+import { limitsOrDefaults } from '../../../api/swarm/http/proxy-limits.ts'
 import type { Clock } from '../../../base/clock.ts'
 import type { AgentDeps } from '../../../daemon/node-feature.ts'
 import { Deadline } from '../../../daemon/task-access/deadline.ts'
@@ -14,6 +16,7 @@ import { ingressPaths, listeningSockets } from './local-ingress.ts'
 import { waitForConnect } from './probe-socket.ts'
 import { ProxyController } from './proxy/http-ingress.ts'
 import { IngressFiles } from './proxy/ingress-files.ts'
+import { portProblem, SiteWatch } from './site-watch.ts'
 
 /** Timeout for connecting to a task's port; allows for one lost packet. */
 const PORT_PROBE_TIMEOUT_MS = 1_500
@@ -24,6 +27,9 @@ export interface AgentIngress extends AsyncDisposable {
   readonly ports: ReturnType<typeof portProbe>
   /** The state of the ingress, for the node's description. */
   describe(): { readonly httpProblem: string | undefined; readonly httpFaults: readonly string[] }
+  siteReport(): SiteReport | undefined
+  /** Fails the health path, and waits for load balancers to notice, if there are any and they have another node. */
+  divertTraffic(): Promise<void>
   /** Stops HAProxy, when the machine shuts down. Disposal leaves it running for the next daemon. */
   end(): Promise<void>
 }
@@ -36,12 +42,27 @@ export function createAgentIngress(deps: AgentDeps, managers: () => readonly str
   const challenges = new ChallengeServer({ clock })
   const tunnel = new DashboardTunnel({ dialer, managers, clock, logger })
   const listener = new DashboardListener({ ...deps, ...ingressPaths(execRoot), connect: () => tunnel.connect() })
+  const sites = new SiteWatch({
+    ...{ ...deps, ...ingressPaths(execRoot), proxy },
+    table: () => deps.ingress.table,
+    // Without the daemon's own rules, the port may be closed to this host and open to visitors.
+    hostProblem: async signal =>
+      deps.engine.networks.hostProblem?.() ?? (deps.config().iptables ? portProblem(clock, signal) : undefined),
+  })
   return {
     proxy: withDnsChallenges(listener.observe(deps.ingress.observe(proxy)), challenges),
     ports: portProbe({ ...deps, ...ingressPaths(execRoot) }),
     describe: () => ({ httpProblem: proxy.problem, httpFaults: [...proxy.faults, ...challenges.faults] }),
+    siteReport: () => sites.report,
+    divertTraffic: async () => {
+      const { nodes, httpIngress } = deps.ingress.table ?? {}
+      if (nodes?.length === 0 || !(await proxy.isChecked())) return
+      await proxy.setHealth('leaving')
+      await clock.sleep(limitsOrDefaults(httpIngress?.limits).shutdownDelayMs)
+    },
     end: () => proxy.end(),
     async [Symbol.asyncDispose]() {
+      await sites[Symbol.asyncDispose]()
       await proxy[Symbol.asyncDispose]()
       challenges[Symbol.dispose]()
       listener[Symbol.dispose]()

@@ -21,9 +21,10 @@ export async function startTls(
   host: string,
   protocols: readonly string[],
   signal: AbortSignal,
+  ca?: string,
 ): Promise<TLSSocket> {
   const name = host.startsWith('[') || parseIp(host) !== undefined ? { host } : { servername: host }
-  const secure = connect({ socket, ...name, ALPNProtocols: [...protocols], rejectUnauthorized: false })
+  const secure = connect({ socket, ca, ...name, ALPNProtocols: [...protocols], rejectUnauthorized: false })
   const opened = new Promise<TLSSocket>((resolve, reject) => {
     secure.on('error', reject).once('secureConnect', () => resolve(secure))
   })

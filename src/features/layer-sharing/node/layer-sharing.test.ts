@@ -19,7 +19,7 @@ import { ShoalError } from '../../../base/errors.ts'
 import { CryptoRandom } from '../../../platform/clock/crypto-random.ts'
 import { SystemClock } from '../../../platform/clock/system-clock.ts'
 import { MemoryLogger } from '../../../platform/log/memory-logger.ts'
-import { BlobIndex } from '../manager.ts'
+import { BlobIndex } from '../manager/feature.ts'
 import { LayerSharing } from './layer-sharing.ts'
 import { layerReader } from './local-offers.ts'
 

@@ -17,6 +17,7 @@ import { KeyedMutex } from '../../../base/async/keyed-mutex.ts'
 import { hasCode, ShoalError } from '../../../base/errors.ts'
 import type { RpcClient, RpcDialer } from '../../../base/rpc.ts'
 import type { DaemonConfig } from '../../../daemon/config/daemon-config.ts'
+import { proxiesOf } from '../../../daemon/config/proxies.ts'
 import { RelayStream } from '../../../daemon/task-access/relay-stream.ts'
 import type { VolumeHost } from './volume-host.ts'
 import { VolumeManager } from './volume-manager.ts'
@@ -41,6 +42,7 @@ export function createVolumeManager(deps: VolumeManagerDeps): VolumeManager {
     ...deps,
     hostname: hostname(),
     files: HOST_FILES,
+    proxies: proxiesOf(config, process.env),
     freezeLocks: new KeyedMutex(),
     volumesFolder: join(config.dataRoot, 'volumes'),
     runFolder: join(config.execRoot, 'sticky-volumes'),

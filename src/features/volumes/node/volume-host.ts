@@ -11,6 +11,7 @@ import type { Clock } from '../../../base/clock.ts'
 import type { Logger } from '../../../base/logger.ts'
 import type { Random } from '../../../base/random.ts'
 import type { RpcCallOptions, RpcMethod } from '../../../base/rpc.ts'
+import type { Proxies } from '../../../system/proxy-rules.ts'
 
 const TASK_ID_LABEL = 'com.docker.swarm.task.id'
 const SERVICE_NAME_LABEL = 'com.docker.swarm.service.name'
@@ -35,6 +36,7 @@ export interface VolumeHost {
   readonly runFolder: string
   readonly engine: Pick<LocalEngine, 'containers' | 'volumes' | 'volumeIndex' | 'keptVolumes' | 'cgroupOf' | 'eventLog'>
   readonly files: VolumeFiles
+  readonly proxies?: Proxies
   readonly kernel: Kernel
   readonly monitorPath: string
   readonly leader: LeaderClient

@@ -1,6 +1,8 @@
 import { delayAfter } from '../../../base/async/backoff.ts'
 import type { Clock } from '../../../base/clock.ts'
 import { hasCode, messageOf, type ShoalError } from '../../../base/errors.ts'
+import { retryAfterMsOf } from '../../../base/retry-after.ts'
+import { fetchOutside, type OutgoingRequest } from '../../../system/outgoing-http.ts'
 import { providerError, reasonOfStatus, type Refusal } from './provider-errors.ts'
 
 const ATTEMPTS_MAX = 6
@@ -70,7 +72,8 @@ export class ProviderApi {
       const isUncertain = isLost || response.status >= 500
       if (refusal.reason !== 'busy' || attempt === ATTEMPTS_MAX || (isUncertain && request.once === true))
         throw this.error(refusal)
-      await this.#pause(attempt, refusal.waitMs ?? (isLost ? 0 : Number(response.headers.get('retry-after')) * 1000))
+      const askedMs = isLost ? 0 : retryAfterMsOf(response.headers.get('retry-after'), this.#settings.clock.nowMs())
+      await this.#pause(attempt, refusal.waitMs ?? askedMs ?? 0)
     }
   }
 
@@ -149,14 +152,13 @@ export class ProviderApi {
   }
 
   /** The response, or why none arrived. */
-  async #exchange(url: URL, init: RequestInit): Promise<ApiResponse | string> {
+  async #exchange(url: URL, init: OutgoingRequest): Promise<ApiResponse | string> {
     const { clock, signal } = this.#settings
     const timeout = new AbortController()
     const timer = clock.after(REQUEST_TIMEOUT_MS, () => timeout.abort(new Error('no response in time')))
     try {
-      const response = await fetch(url, {
+      const response = await fetchOutside(url, {
         ...init,
-        redirect: 'manual',
         signal: AbortSignal.any([signal, timeout.signal]),
       })
       return { status: response.status, headers: response.headers, body: await readBody(response) }

@@ -93,6 +93,41 @@ test('a layer that the neighbour has removed comes from the registry', async () 
   assert.equal(await start('after', image, 1, ...on(3)), 1)
 })
 
+test('without its registry, a drained service gets its image from the old node, and no other does', async t => {
+  t.after(() => Promise.all([registry.resume(), lab.ok(1, 'node', 'update', '--availability', 'active', 'h2')]))
+  await start('moving', await publish('moving'), 1, ...on(2))
+  const pinned = await tasks('moving', '{{.Image}}')
+  await registry.stop()
+  // Offers of the pull are lost with the daemon.
+  await lab.lab('stop', '2')
+  await lab.start(2, ...AppRegistry.flags(1))
+  await lab.ok(1, 'service', 'create', '-d', '--name', 'thief', '--no-resolve-image', ...on(1), pinned)
+  await lab.ok(
+    1,
+    'service',
+    'update',
+    '-d',
+    '--constraint-rm',
+    'node.hostname==h2',
+    '--constraint-add',
+    'node.role==worker',
+    'moving',
+  )
+  await lab.ok(1, 'node', 'update', '--availability', 'drain', 'h2')
+  await eventually(
+    'it runs on h3',
+    WAIT_MS,
+    async () => /h3 Running/.exec(await tasks('moving', '{{.Node}} {{.CurrentState}}'))?.[0],
+  )
+  assert.equal(await lab.ok(1, 'exec', 'moving.1', 'cat', '/www/index.html'), 'moving')
+  await eventually(
+    'the other is rejected',
+    WAIT_MS,
+    async () => /No such image/.exec(await tasks('thief', '{{.Error}}'))?.[0],
+  )
+  assert.notEqual((await lab.docker(1, 'image', 'inspect', pinned)).status, 0)
+})
+
 test('a neighbour behind a firewall is passed over', async () => {
   const image = await publish('blocked')
   await start('inside', image, 1, ...on(2))

@@ -1,4 +1,4 @@
-/** keepalived.test.ts runs the page's configuration of keepalived. */
+/** load-balancers.test.ts runs the page's configuration of keepalived. */
 import { testPage } from './reader/reader.ts'
 
 testPage('https', {}, async reader => {

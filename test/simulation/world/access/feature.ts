@@ -84,6 +84,7 @@ function tokenOf({ clock }: World, id: string, stack: string): NonNullable<Chang
     digest: Buffer.from(id),
     role: 'deployer',
     stacks: [stack],
+    createdAtMs: clock.nowMs(),
     expiresAtMs,
   })
 }

@@ -1,8 +1,9 @@
 /** Networks and ports beyond the plain ones, and containers without a service that join a network. */
 import type { Controller } from '../../../../agent/exec/controller.ts'
+import { canEncrypt, wantsEncryption } from '../../../../manager/store/ingress-encryption.ts'
 import { make } from '../../../../src/api/codec/codec.ts'
 import { RESOURCE_ALLOCATOR_RPC } from '../../../../src/api/generated/methods.ts'
-import type { NodeDescription, Task } from '../../../../src/api/generated/objects.ts'
+import type { EncryptionStep, NodeDescription, Task } from '../../../../src/api/generated/objects.ts'
 import { STACK_LABEL } from '../../../../src/api/swarm/stack.ts'
 import { streamOf } from '../../../../src/base/rpc.ts'
 import { insist, oneOf, type Target } from '../commands.ts'
@@ -10,6 +11,7 @@ import type { Observer, WorldFeature } from '../feature.ts'
 import type { Daemon, Host } from '../host.ts'
 import { updateCluster } from '../services.ts'
 import { inContainer, inTask, withAnyExtra, withLabels, type Extra } from '../stack-file.ts'
+import { ALERTS } from '../status/feature.ts'
 import type { World } from '../world.ts'
 
 const CONTAINER_MS = 30_000
@@ -120,10 +122,18 @@ async function replaceIngress(world: World): Promise<void> {
 
 /** All hosts but the third can encrypt. */
 function observer(world: World): Observer {
+  const steps = new Map<string, EncryptionStep | undefined>()
   return {
+    onProvide: ({ name }, dependency) => {
+      if (dependency.kind === 'network' && dependency.value.ingress) steps.set(name, dependency.value.encryptionStep)
+    },
+    onCommit: ({ view }) => {
+      if (wantsEncryption(view) && !view.list('node').every(canEncrypt)) world.observerOf(ALERTS).noteCause()
+    },
     describe: ({ name }: Host, description: NodeDescription) => {
       const keys = name === 'h3' ? [] : [{ generation: 1, publicKey: name, port: 51820 }]
-      return world.mentions('encrypt') ? { ...description, encryption: { keys, problem: '' } } : description
+      const encryption = { keys, problem: '', completedStep: steps.get(name) }
+      return world.mentions('encrypt') ? { ...description, encryption } : description
     },
     onDaemon: daemon => ({
       control: (task, inner) => (task.spec?.attachment === undefined ? inner : plainContainer(daemon, task)),

@@ -95,6 +95,7 @@ function readForwardAuth(options: TraefikOptions): Effect {
   }
   const all: ForwardAuth = {
     address,
+    isUnverified: /^(?:1|t|true)$/i.test(options.label('tls.insecureskipverify')?.value.trim() ?? ''),
     responseHeaders: headers === undefined ? [] : names.map(name => readHeaderName(headers, name)),
     responsePattern: options.added('authresponseheadersregex', label =>
       label.value.trim() === '' ? undefined : readPattern(label),
@@ -117,7 +118,7 @@ function readForwardAuth(options: TraefikOptions): Effect {
 
 /** Values of refused options that ask for what the ingress does. */
 const HARMLESS = [
-  ['tls.insecureskipverify', /^(?:1|t|true)$/i],
+  ['tls.insecureskipverify', /^(?:[01tf]|true|false)$/i],
   ['forwardbody', /^(?:0|f|false)$/i],
 ] as const
 

@@ -32,8 +32,8 @@ const UNREAD: Unread = {
     'loadbalancer.healthcheck': HEALTH,
     'loadbalancer.passivehealthcheck': HEALTH,
     'loadbalancer.serverstransport':
-      'the ingress has no transports, and checks no certificates of tasks; leave the label out, and write ' +
-      'shoal.http.timeout or shoal.http.server-name if you need them',
+      'the ingress has no transports; leave the label out, and write ' +
+      'shoal.http.verify, shoal.http.timeout or shoal.http.server-name if you need them',
     'loadbalancer.strategy': 'tasks take turns, as with wrr; leave the label out, or write sticky.cookie',
     'loadbalancer.sticky': 'write sticky.cookie, with name, secure, httponly, samesite, maxage, path or domain',
   },

@@ -1,6 +1,6 @@
 /** Sends to notification services without a built-in provider, by running the apprise program. */
-import { proxyEnvironment } from '../../../../daemon/config/proxy-file.ts'
 import type { RequestFailure } from '../../../../daemon/outbound/connection-error.ts'
+import { proxyEnvironment } from '../../../../system/proxy-rules.ts'
 import { isStartError, runProgram } from '../../../../system/run-program.ts'
 import { badAddress, isHttp, redactAddressInMessage, type ParsedChannelUrl } from '../address.ts'
 import { composeText, levelOf } from '../message-text.ts'

@@ -1,4 +1,4 @@
-import type { HttpRoute } from '../../../../api/swarm/http/http-route.ts'
+import type { HttpVerify } from '../../../../api/swarm/http/http-route.ts'
 import type { ForwardAuth } from '../../../../api/swarm/http/http-step.ts'
 import { ShoalError } from '../../../../base/errors.ts'
 import { parseIp } from '../../../../base/ip-address.ts'
@@ -7,7 +7,6 @@ import type { IngressBackend, DesiredProxyState } from './ingress-state.ts'
 import { HEADER_LINES_MAX } from './proxy-settings.ts'
 import { escapeRegex, quoted } from './quote.ts'
 import { stepLimitedRegex } from './rewrite-rules.ts'
-import type { WeightedService } from './route-groups.ts'
 import {
   varFoundCondition,
   NO_REUSE,
@@ -33,9 +32,9 @@ const NOT_AUTHORIZED = '!{ var(txn.passed) -m str yes }'
  * @throws `http-decider-unknown` if the auth service cannot be found
  */
 export function forwardAuthRules(auth: ForwardAuth, context: StepContext): StepRules {
-  const { serviceName, state, shared, number } = context
+  const { shared, number } = context
   const url = new URL(auth.address)
-  const authBackend = findAuthBackend(url, serviceName, state)
+  const authBackend = findAuthBackend(url, auth.isUnverified !== true && context.verify, context)
   shared.authBackends.set(authBackend.name, authBackend)
   const target = `http://${url.host}${url.pathname}${url.search}`
   const options = encodeLuaOptions(auth, context)
@@ -85,7 +84,7 @@ function copyAuthCookieRules(name: string, variable: string): readonly ResponseR
 
 /** The internal `listen` section that sends auth requests to the auth service's tasks, and fails over between them. */
 export function authBackendSection(
-  { name }: AuthBackend,
+  { name, serverName }: AuthBackend,
   shared: SharedConfigCollector,
   threads: string,
 ): readonly string[] {
@@ -95,7 +94,8 @@ export function authBackendSection(
     'no log',
     NO_REUSE,
     `timeout server ${AUTH_TIMEOUT}`,
-    'http-request set-var(txn.sni) req.hdr(host),host_only',
+    'http-request set-var(txn.sni) ' +
+      (serverName === undefined ? 'req.hdr(host),host_only' : `str(${quoted(serverName)})`),
     // The Lua HTTP client supports only some methods, so the real method arrives in a header.
     `http-request set-method %[req.hdr(${METHOD_HEADER})] if { req.hdr(${METHOD_HEADER}) -m found }`,
     `http-request del-header ${METHOD_HEADER}`,
@@ -104,18 +104,29 @@ export function authBackendSection(
   ]
 }
 
-function findAuthBackend(url: URL, serviceName: string, state: DesiredProxyState): AuthBackend {
+function findAuthBackend(
+  url: URL,
+  verify: HttpVerify | undefined,
+  { serviceName, state, shared }: StepContext,
+): AuthBackend {
   const protocol = url.protocol === 'https:' ? 'https' : 'http'
   const port = Number(url.port || (protocol === 'https' ? 443 : 80))
   const host = url.hostname.replace(/^\[|\]$/g, '')
-  const name = `decider-${shortDigest(`${protocol} ${host} ${port} ${serviceName}`)}`
+  const name = `decider-${shortDigest(`${protocol} ${host} ${port} ${serviceName} ${JSON.stringify(verify)}`)}`
   if (port === 0) throw unknownAuthService(`nothing listens on port 0 of ${host}`)
-  if (parseIp(host) !== undefined) return { name, protocol, members: [{ port, addresses: [host] }] }
-  const addresses = findAuthServiceAddresses(host, serviceName, state)
-  if (addresses !== undefined) return { name, protocol, members: [{ port, addresses }] }
+  const addresses = parseIp(host) === undefined ? findAuthServiceAddresses(host, serviceName, state) : [host]
+  if (addresses !== undefined)
+    return { name, ...shared.upstream(protocol, verify, state), members: [{ port, addresses }] }
   const backend = findRoute(host, url.pathname, state)
-  if (backend !== undefined) return { name, ...serversOfAuthRoute(backend.route, backend.addresses) }
-  throw unknownAuthService(`no service with a route or a published port is called ${host}`)
+  if (backend === undefined) throw unknownAuthService(`no service with a route or a published port is called ${host}`)
+  // This ingress serves the URL itself, so auth requests go directly to the route's tasks.
+  const { route } = backend
+  return {
+    name,
+    ...shared.upstream(route.protocol, route.transport?.verify, state),
+    serverName: route.transport?.serverName,
+    members: [{ port: route.port, addresses: backend.addresses }],
+  }
 }
 
 function unknownAuthService(text: string): Error {
@@ -132,14 +143,6 @@ function findRoute(host: string, path: string, { backends }: DesiredProxyState):
     .filter(({ route }) => (route.exact === true ? path === route.path : path.startsWith(route.path)))
     .sort((a, b) => b.route.path.length - a.route.path.length)
   return longest ?? all[0]
-}
-
-/** The servers for an auth URL that this ingress serves itself: auth requests go directly to the route's tasks. */
-function serversOfAuthRoute(
-  { port, protocol }: HttpRoute,
-  addresses: readonly string[],
-): { readonly protocol: HttpRoute['protocol']; readonly members: readonly WeightedService[] } {
-  return { protocol, members: [{ port, addresses }] }
 }
 
 /**

@@ -2,6 +2,7 @@ import { isWildcard } from '../../../../api/swarm/http/certificate-names.ts'
 import { TIMEOUT_MAX_MS } from '../../../../api/swarm/http/own-transport.ts'
 import { limitsOrDefaults } from '../../../../api/swarm/http/proxy-limits.ts'
 import { CLIENT_IP_EXPRESSION, ACCESS_LOG_RULES } from './access-log.ts'
+import { healthRules } from './health-rules.ts'
 import type { DesiredProxyState } from './ingress-state.ts'
 import { REFUSE_MALFORMED, routeByPath } from './normalize-request.ts'
 import { backendLookupRules, PLAIN_HTTP_RESPONSE_RULES } from './route-maps.ts'
@@ -18,8 +19,6 @@ import { PASS_ROUTE_TO_RELAY } from './transport-rules.ts'
 /** File descriptors of the listening sockets inherited from the supervisor (agent/monitor/listen.c). */
 const HTTP_FD = 3
 const HTTPS_FD = 4
-/** Health check path for external load balancers, which request it by a node's address. */
-const HEALTH_PATH = '/.well-known/shoal-health'
 
 /** Maximum number of chained trusted proxies through which the client address is resolved. */
 const TRUSTED_HOPS_MAX = 3
@@ -67,7 +66,7 @@ export function frontendSections(
     ...forwardingHeaderRules('http', 80),
     ...chooseBackendRules(folder, 'http', state),
     ...PLAIN_HTTP_RESPONSE_RULES,
-    ...useBackendRules('http'),
+    ...useBackendRules('http', state, shared),
     'frontend https',
     ...(tlsAlpn
       ? [`bind ${shared.socket(HTTPS_SOCKET)} ${threads} accept-proxy ${certificates}`]
@@ -77,7 +76,7 @@ export function frontendSections(
     ...trustForwardedHeaders(state, shared),
     ...forwardingHeaderRules('https', 443),
     ...chooseBackendRules(folder, 'https', state),
-    ...useBackendRules('https'),
+    ...useBackendRules('https', state, shared),
   ].map(line => (/^(?:frontend| )/.test(line) ? line : `  ${line}`))
   return [
     ...(tlsAlpn ? tlsAlpnStage(listener(https), shared, threads) : []),
@@ -139,11 +138,14 @@ function forwardingHeaderRules(protocol: 'http' | 'https', port: number): readon
   ]
 }
 
-function useBackendRules(protocol: 'http' | 'https'): readonly string[] {
+function useBackendRules(
+  protocol: 'http' | 'https',
+  { health = 'ok' }: DesiredProxyState,
+  shared: SharedConfigCollector,
+): readonly string[] {
   const isUnknown = '!{ var(txn.to) -m found }'
   return [
-    `http-request set-log-level silent if ${isUnknown} { path ${HEALTH_PATH} }`,
-    `http-request return status 200 content-type text/plain string "ok\\n" if ${isUnknown} { path ${HEALTH_PATH} }`,
+    ...healthRules(health, shared, isUnknown),
     ...directResponseRules(404, 'No service has this address.', isUnknown),
     ...SET_ERROR_CONTENT_TYPE,
     // Keep-Alive describes the connection to the task, not the connection to the client.

@@ -9,6 +9,7 @@ import type { Clock } from '../../../../base/clock.ts'
 import { messageOf } from '../../../../base/errors.ts'
 import type { Logger } from '../../../../base/logger.ts'
 import { ConfigValidator, proxyFailed, summarizeAlerts } from './config-validator.ts'
+import { CHECKED_AT, healthFiles, type NodeHealth } from './health-rules.ts'
 import type { IngressFiles } from './ingress-files.ts'
 import { IngressCache, desiredProxyState, type DesiredProxyState } from './ingress-state.ts'
 import { ProxySupervisor } from './proxy-supervisor.ts'
@@ -23,6 +24,7 @@ const SUPERVISOR_POLL_MS = 1_000
 const RELOAD_INTERVAL_MIN_MS = 1_000
 /** Maximum commands per control socket connection: HAProxy reads a line of at most 16 KiB. */
 const COMMANDS_PER_CONNECTION_MAX = 50
+const CHECK_INTERVAL_MAX_MS = 300_000
 const PROBLEM_LENGTH_MAX = 500
 const FAILURE_LOG_TAIL_LINES = 8
 /** File with the server slots of each backend, so that a restarted daemon keeps tasks in their slots. */
@@ -60,6 +62,9 @@ export class ProxyController implements AsyncDisposable {
   #servers: ServersByBackend
   /** The last applied state. Undefined after a failure, and until a restarted daemon receives its network table. */
   #served: { readonly state: DesiredProxyState; readonly digest: string } | undefined
+  #health: NodeHealth = 'ok'
+  /** The last health check. It is noted before each reload, which resets HAProxy's variables. */
+  #checkedMs = 0
   #reloadedMs = -Infinity
   #problem: string | undefined
   #faults: readonly string[] = []
@@ -93,12 +98,44 @@ export class ProxyController implements AsyncDisposable {
   async apply(table: NetworkTable, secrets: ReadonlyMap<string, Secret>): Promise<void> {
     if (this.#isShuttingDown) return
     try {
-      await this.#mutex.run(() => this.#serve(table, secrets))
+      await this.#mutex.run(() =>
+        this.#serve(this.#options.netnsOf(table.networkId), desiredProxyState(table, secrets, this.#cache)),
+      )
       this.#problem = undefined
     } catch (error) {
       this.#problem = stableErrorText(error)
       throw error
     }
+  }
+
+  /** What HAProxy serves; undefined during a change. */
+  get state(): DesiredProxyState | undefined {
+    return this.#served?.state
+  }
+
+  /** Sets what the health path answers. `leaving` is final. */
+  async setHealth(health: NodeHealth): Promise<void> {
+    if (this.#health === 'leaving' || this.#health === health) return
+    const { files, logger } = this.#options
+    logger.info('the health path of the HTTP ingress changes', { health })
+    this.#health = health
+    await this.#mutex.run(async () => {
+      if (this.#supervisor.netns === undefined) return
+      const next = healthFiles(this.#health)
+      await this.#control.runEach(runtimeCommands(files.folder, await files.write(next), next))
+    })
+  }
+
+  /** Whether a load balancer has requested the health path lately. */
+  async isChecked(): Promise<boolean> {
+    const { clock } = this.#options
+    await this.#noteCheck()
+    return clock.nowMs() - this.#checkedMs < CHECK_INTERVAL_MAX_MS
+  }
+
+  async #noteCheck(): Promise<void> {
+    const answer = await this.#control.run([`get var ${CHECKED_AT}`]).catch(() => '')
+    this.#checkedMs = Math.max(this.#checkedMs, Number(/value=<(\d+)>/.exec(answer)?.[1] ?? 0) * 1000)
   }
 
   /**
@@ -122,11 +159,10 @@ export class ProxyController implements AsyncDisposable {
     await this.#group[Symbol.asyncDispose]()
   }
 
-  async #serve(table: NetworkTable, secrets: ReadonlyMap<string, Secret>): Promise<void> {
-    const { files, netnsOf } = this.#options
-    const netns = netnsOf(table.networkId)
+  async #serve(netns: string, wanted: DesiredProxyState): Promise<void> {
+    const { files } = this.#options
     this.#served = undefined
-    const state = desiredProxyState(table, secrets, this.#cache)
+    const state = { ...wanted, health: this.#health }
     if (this.#supervisor.netns !== undefined && this.#supervisor.netns !== netns) await this.#stop()
     await this.#supervisor.killOutdated()
     const before = new Map(this.#servers)
@@ -178,7 +214,13 @@ export class ProxyController implements AsyncDisposable {
     this.#faults = []
     this.#servers = []
     this.#served = undefined
+    const { netns } = this.#supervisor
     await this.#supervisor.stop()
+    // A supervisor that was killed has left HAProxy running, so a new one adopts it and stops it.
+    if (netns !== undefined && (await this.#control.description()) !== undefined) {
+      await this.#supervisor.start(netns, true)
+      await this.#supervisor.stop()
+    }
     await this.#options.files.remove()
   }
 
@@ -239,6 +281,7 @@ export class ProxyController implements AsyncDisposable {
     if (hasProxy) {
       await clock.sleep(Math.max(0, this.#reloadedMs + RELOAD_INTERVAL_MIN_MS - clock.monotonicMs()))
       this.#reloadedMs = clock.monotonicMs()
+      await this.#noteCheck()
       this.#supervisor.reload()
     }
     const serves = async (): Promise<boolean> => {

@@ -13,6 +13,8 @@ import type { HttpRoute, HttpRoutes } from '../../../../api/swarm/http/http-rout
 import { readHttpRoutes } from '../../../../api/swarm/http/read-http-routes.ts'
 import { settleRoutes, type Claimant, type Settlement } from '../../../../api/swarm/http/settle-routes.ts'
 import { orReason } from '../../../../api/swarm/labels/label-values.ts'
+import { invalidSpec } from '../../../../api/swarm/validate-annotations.ts'
+import type { NodeHealth } from './health-rules.ts'
 
 /** Default route timestamps, since a leader on Shoal 0.1.0 sends none. Service ids then decide route conflicts. */
 const NO_TIMES: RouteTimes = { sinceMs: 0, laterMs: {} }
@@ -22,6 +24,7 @@ const PEM_CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE---
 
 /** The desired state of this node's HAProxy. */
 export interface DesiredProxyState extends HttpIngress {
+  readonly health?: NodeHealth
   /** The routes to serve, oldest first. */
   readonly backends: readonly IngressBackend[]
   /** Certificates with their chains and keys in PEM, by host name. */
@@ -60,7 +63,9 @@ export class IngressCache {
   /** The service's parsed routes, or an error message if its labels are invalid. */
   routesOf(service: NetworkService): HttpRoutes | string {
     const ports = service.ports.map(({ targetPort }) => targetPort)
-    const read = this.#routes.get(service) ?? orReason(() => readHttpRoutes(service.httpLabels, { ports }))
+    const read =
+      this.#routes.get(service) ??
+      orReason(() => withVerifyDefault(readHttpRoutes(service.httpLabels, { ports }), service))
     this.#routes.set(service, read)
     return read
   }
@@ -71,6 +76,18 @@ export class IngressCache {
     if (!this.#pems.has(secret)) this.#pems.set(secret, extractChainAndKeyPem(savedText(secret.spec?.data)))
     return this.#pems.get(secret)
   }
+}
+
+function withVerifyDefault(read: HttpRoutes, { verifiesTls }: NetworkService): HttpRoutes {
+  if (verifiesTls !== true) return read
+  return { ...read, routes: read.routes.map(route => ({ ...route, transport: { verify: true, ...route.transport } })) }
+}
+
+/** The authorities in a secret, in PEM. @throws ShoalError `invalid-spec` */
+export function authoritiesIn({ secrets }: DesiredProxyState, secret: string): readonly string[] {
+  const found = secrets.get(secret.toLowerCase())?.match(PEM_CERTIFICATE)
+  if (!found) throw invalidSpec(`the secret ${secret} of shoal.http.verify has no certificate in PEM`)
+  return found.map(pem => new X509Certificate(pem).toString().trim())
 }
 
 /** Computes the desired proxy state from the ingress network's table and this node's secrets. */

@@ -52,7 +52,15 @@ export function middlewareRules(
   const rules = steps.map((step, at) => {
     const before = steps.slice(0, at)
     const path = before.some(({ kind }) => PATH_CHANGING_STEPS.includes(kind)) ? 'path' : 'var(txn.path)'
-    const context = { number: at + 1, path, serviceName, state, shared, bufferBytes }
+    const context = {
+      number: at + 1,
+      path,
+      serviceName,
+      state,
+      shared,
+      bufferBytes,
+      verify: group.route.transport?.verify,
+    }
     const made = isLimitStep(step)
       ? limiterRules(step, before.filter(isLimitStep).length)
       : rulesOfMiddleware(step, context)

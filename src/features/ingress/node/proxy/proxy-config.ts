@@ -1,5 +1,4 @@
 import type { ProxyServer } from '../../../../../agent/haproxy/proxy-control.ts'
-import type { HttpRoute } from '../../../../api/swarm/http/http-route.ts'
 import { limitsOrDefaults } from '../../../../api/swarm/http/proxy-limits.ts'
 import { messageOf } from '../../../../base/errors.ts'
 import { TEXT as LUA_ACTIONS } from './actions.lua.js'
@@ -10,10 +9,10 @@ import { TEXT as LUA_HOLD } from './hold.lua.js'
 import type { DesiredProxyState } from './ingress-state.ts'
 import { FAIL_CLOSED_RULES, middlewareRules } from './middleware-rules.ts'
 import { TEXT as LUA_NO_ANSWER } from './no-answer.lua.js'
-import { globalSection, httpDefaults, serverLine, threadDirectives } from './proxy-settings.ts'
+import { globalSection, httpDefaults, protocolOptions, serverLine, threadDirectives } from './proxy-settings.ts'
 import { assignServerSlots, routeGroups, type RouteGroup, type ServerGroup } from './route-groups.ts'
 import { routeMaps } from './route-maps.ts'
-import { joinLines, SharedConfigCollector, shortDigest } from './rule-helpers.ts'
+import { joinLines, SharedConfigCollector, shortDigest, type Upstream } from './rule-helpers.ts'
 import { isRuntimeUpdatable } from './runtime-updates.ts'
 import { relayMap, relaySections, transportRules } from './transport-rules.ts'
 
@@ -41,8 +40,7 @@ export interface ProxyPaths extends FrontendPaths {
 }
 
 /** A backend without its servers. */
-interface BackendSection extends ServerGroup {
-  readonly protocol: HttpRoute['protocol']
+interface BackendSection extends ServerGroup, Upstream {
   readonly lines: readonly string[]
 }
 
@@ -65,7 +63,11 @@ export function renderProxyConfig(
     if (!isOpen)
       return { name: group.name, members: [], protocol: 'http', lines: [`backend ${group.name}`, ...FAIL_CLOSED_RULES] }
     const rules = backendRules(group, state, shared)
-    return { ...group, protocol: group.route.protocol, lines: [`backend ${group.name}`, ...rules] }
+    return {
+      ...group,
+      ...shared.upstream(group.route.protocol, group.route.transport?.verify, state),
+      lines: [`backend ${group.name}`, ...rules],
+    }
   })
   const threads = threadDirectives(shared.logins.size > 0)
   const authBackends = [...shared.authBackends.values()].map((authBackend): BackendSection => ({
@@ -79,16 +81,16 @@ export function renderProxyConfig(
   const head = [
     ...globalSection(paths, open, threads.settings, limits),
     ...frontendSections(state, paths, shared, { threads: threads.requests, defaults: httpDefaults(limits) }),
-    ...relaySections(shared, limits, threads.requests),
+    ...relaySections(backends, shared, limits, threads.requests),
     ...checks,
   ]
-  const config = (line: (server: ProxyServer, protocol: HttpRoute['protocol']) => string): string =>
+  const config = (line: (server: ProxyServer, upstream: Upstream) => string): string =>
     joinLines([
       ...head,
-      ...sections.flatMap(({ name, protocol, lines: [first = '', ...rules] }) => [
+      ...sections.flatMap(({ name, protocol, caFile, lines: [first = '', ...rules] }) => [
         first,
         ...rules.map(rule => `  ${rule}`),
-        ...(servers.get(name) ?? []).map(server => `  server ${line(server, protocol)}`),
+        ...(servers.get(name) ?? []).map(server => `  server ${line(server, { protocol, caFile })}`),
       ]),
     ])
   const others = {
@@ -101,7 +103,7 @@ export function renderProxyConfig(
     ...certificateFiles('certificates.list', 'certificates', state.certificates, paths),
     ...(state.tlsAlpn ? certificateFiles('challenges.list', 'challenges', state.challenges, paths) : {}),
   }
-  const structure = { 'haproxy.cfg': config(({ name }, protocol) => `${name} ${protocol}`), ...others }
+  const structure = { 'haproxy.cfg': config(({ name }, upstream) => name + protocolOptions(upstream)), ...others }
   return {
     structure,
     digest: shortDigest(JSON.stringify(Object.entries(structure).filter(([name]) => !isRuntimeUpdatable(name)))),
@@ -113,7 +115,8 @@ export function renderProxyConfig(
 }
 
 function backendRules(group: RouteGroup, state: DesiredProxyState, shared: SharedConfigCollector): readonly string[] {
-  return [...middlewareRules(group, state, shared), ...transportRules(group.route, shared)]
+  const upstream = shared.upstream(group.route.protocol, group.route.transport?.verify, state)
+  return [...middlewareRules(group, state, shared), ...transportRules(group.route, upstream, shared)]
 }
 
 /** A `crt-list`, and a file for each host. */

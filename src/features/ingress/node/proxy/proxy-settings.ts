@@ -1,12 +1,11 @@
 import { availableParallelism } from 'node:os'
 import type { ProxyServer } from '../../../../../agent/haproxy/proxy-control.ts'
 import type { HttpLimits } from '../../../../api/generated/dispatcher.ts'
-import type { HttpRoute } from '../../../../api/swarm/http/http-route.ts'
 import { addedHeaderBytes } from '../../../../api/swarm/http/route-parts.ts'
 import { accessLogConfigLines, type AddressOverrides } from './access-log.ts'
 import { RELAXED_PARSING_OPTIONS } from './normalize-request.ts'
 import type { RouteGroup } from './route-groups.ts'
-import { NO_TASK_RESPONSE } from './rule-helpers.ts'
+import { NO_TASK_RESPONSE, type Upstream } from './rule-helpers.ts'
 
 /**
  * Server options that detect a dead host, which neither refuses nor closes connections. After one failed attempt, a
@@ -114,13 +113,14 @@ function roundedAddedHeaderBytes({ steps }: RouteGroup): number {
   return Math.floor(addedHeaderBytes(steps) / 1_024) * 1_024
 }
 
-export function serverLine({ name, address, port, weight }: ProxyServer, protocol: HttpRoute['protocol']): string {
-  const options = protocolOptions(protocol)
+export function serverLine({ name, address, port, weight }: ProxyServer, upstream: Upstream): string {
+  const options = protocolOptions(upstream)
   return address === ''
     ? `${name} 127.0.0.1:1${options} ${HEALTH_CHECK} disabled`
     : `${name} ${address.includes(':') ? `[${address}]` : address}:${port}${options} weight ${weight} ${HEALTH_CHECK}`
 }
 
-export function protocolOptions(protocol: HttpRoute['protocol']): string {
-  return { http: '', h2c: ' proto h2', https: ' ssl verify none alpn h2,http/1.1 sni var(txn.sni)' }[protocol]
+export function protocolOptions({ protocol, caFile }: Upstream): string {
+  const verify = caFile === undefined ? 'none' : `required ca-file ${caFile}`
+  return { http: '', h2c: ' proto h2', https: ` ssl verify ${verify} alpn h2,http/1.1 sni var(txn.sni)` }[protocol]
 }

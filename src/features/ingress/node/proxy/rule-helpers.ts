@@ -1,6 +1,6 @@
-import type { HttpRoute } from '../../../../api/swarm/http/http-route.ts'
+import type { HttpRoute, HttpVerify } from '../../../../api/swarm/http/http-route.ts'
 import { sha256Hex } from '../../../../system/sha256.ts'
-import type { DesiredProxyState } from './ingress-state.ts'
+import { authoritiesIn, type DesiredProxyState } from './ingress-state.ts'
 import { quoted } from './quote.ts'
 import type { ServerGroup } from './route-groups.ts'
 
@@ -22,6 +22,7 @@ export interface StepContext {
   /** HAProxy expression for the form of the path that this step must match against. */
   readonly path: string
   readonly serviceName: string
+  readonly verify?: HttpVerify | undefined
   readonly state: DesiredProxyState
   readonly shared: SharedConfigCollector
   /** How many bytes surely fit into a buffer of the proxy. */
@@ -49,9 +50,17 @@ interface BasicAuthUser {
   readonly hash: string
 }
 
-/** The backend of a forward authentication service. */
-export interface AuthBackend extends ServerGroup {
+/** How HAProxy talks to a backend's servers. */
+export interface Upstream {
   readonly protocol: HttpRoute['protocol']
+  /** The authorities that their certificates are verified with; absent: any certificate is accepted. */
+  readonly caFile?: string
+}
+
+/** The backend of a forward authentication service. */
+export interface AuthBackend extends ServerGroup, Upstream {
+  /** SNI, instead of the host in the service's address. */
+  readonly serverName?: string | undefined
 }
 
 /** Collects and deduplicates the files and configuration sections that backend rules refer to. */
@@ -73,6 +82,11 @@ export class SharedConfigCollector {
     const name = `${kind}-${shortDigest(text)}.list`
     this.files.set(name, text)
     return `${this.folder}/${name}`
+  }
+
+  upstream(protocol: HttpRoute['protocol'], verify: HttpVerify | undefined, state: DesiredProxyState): Upstream {
+    if (protocol !== 'https' || !verify) return { protocol }
+    return { protocol, caFile: verify === true ? '@system-ca' : this.list('ca', authoritiesIn(state, verify.secret)) }
   }
 
   /** Address of an internal abstract socket, which is private to HAProxy's network namespace. */

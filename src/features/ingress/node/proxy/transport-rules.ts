@@ -7,7 +7,14 @@ import { SET_TASK_HEADER } from './access-log.ts'
 import { protocolOptions } from './proxy-settings.ts'
 import { quoted } from './quote.ts'
 import type { RouteGroup } from './route-groups.ts'
-import { DETECT_BROWSER, joinLines, NO_REUSE, type SharedConfigCollector } from './rule-helpers.ts'
+import {
+  DETECT_BROWSER,
+  joinLines,
+  NO_REUSE,
+  shortDigest,
+  type SharedConfigCollector,
+  type Upstream,
+} from './rule-helpers.ts'
 
 const SERVER_TIMEOUT_DEFAULT_MS = 3_600_000
 const TUNNEL_TIMEOUT_DEFAULT_MS = 86_400_000
@@ -27,6 +34,7 @@ export const PASS_ROUTE_TO_RELAY = "unique-id-format '%[var(txn.to)] %[var(txn.s
 /** The last rules of a route's backend: timeouts, retries and the backup server. */
 export function transportRules(
   { protocol, transport = {} }: HttpRoute,
+  upstream: Upstream,
   shared: SharedConfigCollector,
 ): readonly string[] {
   const {
@@ -52,7 +60,7 @@ export function transportRules(
     'tcp-response content set-var(txn.attempts_left) var(txn.attempts_left),sub(1)',
     'tcp-response content accept if { var(txn.attempts_left) -m int gt 0 } || { status -m found }',
     `tcp-response content lua.no_answer ${timeoutMs}`,
-    ...relayServerLine(protocol, shared),
+    ...relayServerLine(upstream, shared),
   ]
 }
 
@@ -60,13 +68,18 @@ export function transportRules(
  * Adds the relay as a route's backup server. A dead task and a task with a full listen queue both ignore connections,
  * so HAProxy gives up on either after a second. When no task is left, the relay takes the request and waits longer.
  */
-function relayServerLine(protocol: HttpRoute['protocol'], shared: SharedConfigCollector): readonly string[] {
-  return [`server ${RELAY_SERVER} ${relayAddress(protocol, shared)} backup`]
+function relayServerLine(upstream: Upstream, shared: SharedConfigCollector): readonly string[] {
+  return [`server ${RELAY_SERVER} ${relayAddress(upstream, shared)} backup`]
 }
 
-function relayAddress(protocol: HttpRoute['protocol'], shared: SharedConfigCollector): string {
+/** Each set of authorities has its own relay, or a refused certificate would be accepted there. */
+function relayName({ protocol, caFile }: Upstream): string {
+  return `relay-${protocol}${caFile === undefined ? '' : `-${shortDigest(caFile)}`}`
+}
+
+function relayAddress(upstream: Upstream, shared: SharedConfigCollector): string {
   const options = 'send-proxy-v2 proxy-v2-options unique-id pool-max-conn 0'
-  return `${shared.socket(`relay-${protocol}`)} ${options}${protocol === 'h2c' ? ' proto h2' : ''}`
+  return `${shared.socket(relayName(upstream))} ${options}${upstream.protocol === 'h2c' ? ' proto h2' : ''}`
 }
 
 /**
@@ -88,11 +101,17 @@ function findTaskRules(shared: SharedConfigCollector): readonly string[] {
 }
 
 /** The relay's `listen` sections. They limit only the connect time; the route's backend applies the other timeouts. */
-export function relaySections(shared: SharedConfigCollector, limits: HttpLimits, threads: string): readonly string[] {
-  return PROTOCOLS.flatMap(protocol => [
-    `listen relay-${protocol}`,
+export function relaySections(
+  upstreams: readonly Upstream[],
+  shared: SharedConfigCollector,
+  limits: HttpLimits,
+  threads: string,
+): readonly string[] {
+  const all = [...PROTOCOLS.map(protocol => ({ protocol })), ...upstreams]
+  return [...new Map(all.map(each => [relayName(each), each])).values()].flatMap(upstream => [
+    `listen ${relayName(upstream)}`,
     ...[
-      `bind ${shared.socket(`relay-${protocol}`)} ${threads} accept-proxy`,
+      `bind ${shared.socket(relayName(upstream))} ${threads} accept-proxy`,
       'no log',
       NO_REUSE,
       'retries 0',
@@ -106,9 +125,9 @@ export function relaySections(shared: SharedConfigCollector, limits: HttpLimits,
       `${SET_TASK_HEADER} unless ${IS_HELD}`,
       'unique-id-format %[fc_pp_unique_id]',
       `use-server newest if ${IS_HELD}`,
-      `server newest ${relayAddress(protocol, shared)} weight 0`,
+      `server newest ${relayAddress(upstream, shared)} weight 0`,
       // `tcp-ut`, because a full listen queue can also drop the handshake's last packet, and then acknowledges no data.
-      `server task 0.0.0.0:0${protocolOptions(protocol)} pool-max-conn 0 tcp-ut ${limits.clientTimeoutMs}ms`,
+      `server task 0.0.0.0:0${protocolOptions(upstream)} pool-max-conn 0 tcp-ut ${limits.clientTimeoutMs}ms`,
     ].map(line => `  ${line}`),
   ])
 }

@@ -26,9 +26,15 @@ interface Repository {
 /** Opens a repository from the text of its settings file. @throws ShoalError `bad-backup-settings` */
 export type OpenRepository = (settings: string) => Repository
 
-export function createResticRepositoryOpener({ kernel, clock, runFolder, volumesFolder }: VolumeHost): OpenRepository {
+export function createResticRepositoryOpener({
+  kernel,
+  clock,
+  runFolder,
+  volumesFolder,
+  proxies,
+}: VolumeHost): OpenRepository {
   const folders = { stage: join(runFolder, 'backup'), cache: join(volumesFolder, '../backup-cache') }
-  const host = { processes: kernel.processes, clock, folders, program: 'restic', limits: RESTIC_TIMEOUTS }
+  const host = { processes: kernel.processes, clock, folders, program: 'restic', limits: RESTIC_TIMEOUTS, proxies }
   return settings => {
     const restic = new Restic(host, parseBackupSettings(settings))
     return {

@@ -1,13 +1,15 @@
-import type { FeatureWork, ManagerFeature } from '../../../manager/feature/feature.ts'
-import { NODE_WRITE, unaryRpc } from '../../../manager/feature/rpc.ts'
-import type { StoreView } from '../../../manager/store/object-store.ts'
-import { parseReference } from '../../api/engine/image-reference.ts'
-import { SHARED_LAYERS_RPC } from '../../api/generated/methods.ts'
-import type { FindBlobRequest, FindBlobResponse, BlobOffer } from '../../api/generated/shared-layers.ts'
-import { imagesOfTask, loginFor } from '../../api/swarm/task-images.ts'
-import { occupiesNode } from '../../api/swarm/task-state.ts'
-import { ShoalError } from '../../base/errors.ts'
-import { OFFER_ID_LENGTH_MAX, OFFER_KEY_BYTES, OFFER_TTL_MS } from './model.ts'
+import type { FeatureWork, ManagerFeature } from '../../../../manager/feature/feature.ts'
+import { NODE_WRITE, rpc, streamHandler, unaryRpc } from '../../../../manager/feature/rpc.ts'
+import type { StoreView } from '../../../../manager/store/object-store.ts'
+import { parseReference } from '../../../api/engine/image-reference.ts'
+import { SHARED_LAYERS_RPC } from '../../../api/generated/methods.ts'
+import type { FindBlobRequest, FindBlobResponse, BlobOffer } from '../../../api/generated/shared-layers.ts'
+import { imagesOfTask, loginFor } from '../../../api/swarm/task-images.ts'
+import { occupiesNode } from '../../../api/swarm/task-state.ts'
+import { ShoalError } from '../../../base/errors.ts'
+import { OFFER_ID_LENGTH_MAX, OFFER_KEY_BYTES, OFFER_TTL_MS } from '../model.ts'
+import { expiredLogins } from './expiring-logins.ts'
+import { ImageBroker } from './image-broker.ts'
 
 /** Number of peers that each node serves a blob to: its link is not the bottleneck, and the tree stays shallow. */
 const FAN_OUT = 2
@@ -20,19 +22,36 @@ const DIGEST_PATTERN = /^sha\d+:[0-9a-f]{64,128}$/
 const PORT_MAX = 65_535
 
 /** Directs nodes to peers for image blobs. A new leader starts with an empty index, which costs one more download. */
-export const LAYER_SHARING: ManagerFeature<FeatureWork & { readonly index: BlobIndex }> = {
-  name: 'layer-sharing',
-  lead: () => ({ index: new BlobIndex() }),
-  rpcs: ({ store, clock }, work) => [
-    unaryRpc(SHARED_LAYERS_RPC.find, NODE_WRITE, (request, { identity }) =>
-      registerOfferAndFindPeer(
-        { index: work().index, view: store.view(), nowMs: clock.monotonicMs() },
-        identity?.nodeId ?? '',
-        request,
+export const LAYER_SHARING: ManagerFeature<FeatureWork & { readonly index: BlobIndex; readonly broker: ImageBroker }> =
+  {
+    name: 'layer-sharing',
+    findProblems: expiredLogins,
+    lead: deps => {
+      const broker = new ImageBroker(deps)
+      return { index: new BlobIndex(), broker, services: [broker] }
+    },
+    rpcs: ({ store, clock }, work) => [
+      unaryRpc(SHARED_LAYERS_RPC.findImage, NODE_WRITE, (request, { identity }) =>
+        work().broker.find(identity?.nodeId ?? '', request),
       ),
-    ),
-  ],
-}
+      rpc(
+        SHARED_LAYERS_RPC.watchRequests,
+        NODE_WRITE,
+        streamHandler((_, { identity, signal }) => work().broker.requestsFor(identity?.nodeId ?? '', signal)),
+      ),
+      unaryRpc(SHARED_LAYERS_RPC.offerImage, NODE_WRITE, (answer, { identity }) => {
+        work().broker.answer(identity?.nodeId ?? '', answer)
+        return {}
+      }),
+      unaryRpc(SHARED_LAYERS_RPC.find, NODE_WRITE, (request, { identity }) =>
+        registerOfferAndFindPeer(
+          { index: work().index, view: store.view(), nowMs: clock.monotonicMs() },
+          identity?.nodeId ?? '',
+          request,
+        ),
+      ),
+    ],
+  }
 
 /**
  * Tells a node where to download a blob. Nodes are only paired if they pull the same repository with the same

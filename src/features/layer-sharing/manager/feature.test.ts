@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
-import { createTestStore } from '../../../manager/store/test-store.ts'
-import { make, type Draft } from '../../api/codec/codec.ts'
-import type { FindBlobRequest } from '../../api/generated/shared-layers.ts'
-import { BlobIndex, INDEXED_OFFERS_MAX, registerOfferAndFindPeer } from './manager.ts'
-import { OFFER_KEY_BYTES, OFFER_TTL_MS } from './model.ts'
+import { createTestStore } from '../../../../manager/store/test-store.ts'
+import { make, type Draft } from '../../../api/codec/codec.ts'
+import type { FindBlobRequest } from '../../../api/generated/shared-layers.ts'
+import { BlobIndex, INDEXED_OFFERS_MAX, registerOfferAndFindPeer } from './feature.ts'
+import { OFFER_KEY_BYTES, OFFER_TTL_MS } from '../model.ts'
 
 const digestOf = (number: number): string => `sha256:${number.toString(16).padStart(64, '0')}`
 const LOGINS = { a: 'key', b: 'key', c: 'key', d: 'key', e: 'key', stranger: '', down: 'key', ended: 'key' }

@@ -2,7 +2,7 @@ import { readFile } from 'node:fs/promises'
 import { rootCertificates } from 'node:tls'
 
 /** Certificate bundles of distributions, with the administrator's additions. The first existing one applies. */
-export const ROOT_BUNDLES: readonly string[] = [
+const ROOT_BUNDLES: readonly string[] = [
   '/etc/ssl/certs/ca-certificates.crt', // Debian, Ubuntu, Arch, Gentoo, Alpine
   '/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem', // Fedora, Red Hat
   '/etc/pki/tls/certs/ca-bundle.crt',
@@ -10,8 +10,15 @@ export const ROOT_BUNDLES: readonly string[] = [
   '/etc/ssl/cert.pem',
 ]
 
-/** The host's certificate authorities in PEM; Node's own if the host has none. */
+/** The authorities that outgoing connections trust, in PEM. They are read anew, so an addition needs no restart. */
 export async function systemRoots(paths = ROOT_BUNDLES): Promise<string> {
+  const added = ['SSL_CERT_FILE', 'NODE_EXTRA_CA_CERTS'].flatMap(name => process.env[name] || [])
+  const bundles = await Promise.all([hostRoots(paths), ...added.map(path => readFile(path, 'utf8').catch(() => ''))])
+  return bundles.join('\n')
+}
+
+/** Node's own authorities stand in if the host has none. */
+async function hostRoots(paths: readonly string[]): Promise<string> {
   for (const path of paths) {
     const text = await readFile(path, 'utf8').catch(() => '')
     if (text !== '') return text

@@ -1,0 +1,52 @@
+import { make } from '../../src/api/codec/codec.ts'
+import type { Service } from '../../src/api/generated/objects.ts'
+import { hasHttpIngress } from '../../src/api/swarm/http/ingress-settings.ts'
+import { findExposure, type RoutingState } from '../../src/api/swarm/http/protection.ts'
+import { NOT_YET_MS, type ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
+import { invalidSpec } from '../../src/api/swarm/validate-annotations.ts'
+import type { StoreTx, StoreView } from '../store/object-store.ts'
+
+interface Circumstances {
+  readonly isRollback?: boolean
+  /** The stack to which the change adds a single service. */
+  readonly stack?: string | undefined
+}
+
+/**
+ * Makes a user's change, and judges its result as a whole, since routes can pass from one service to another.
+ * @throws ShoalError `invalid-spec` if it would expose a private site
+ */
+export function keepingProtection<T>(
+  tx: StoreTx,
+  routes: ServiceRoutes,
+  change: () => T,
+  { isRollback = false, stack }: Circumstances = {},
+): T {
+  const stateWith = (others: readonly Service[]): RoutingState => ({
+    cluster: tx.cluster(),
+    services: [...tx.list('service'), ...others].filter(service => routes.of(service).length > 0),
+  })
+  const before = stateWith(stack === undefined ? [] : justRemoved(tx, stack))
+  const result = change()
+  if (!hasHttpIngress(tx.cluster())) return result
+  const after = stateWith([])
+  const isSame =
+    before.cluster === after.cluster &&
+    before.services.length === after.services.length &&
+    before.services.every(({ spec }, at) => spec === after.services[at]?.spec)
+  const reason = isSame ? undefined : findExposure(before, after, routes, isRollback)
+  if (reason !== undefined) throw invalidSpec(reason)
+  return result
+}
+
+/**
+ * The services whose removal is in no revision of the stack yet. `docker stack deploy --prune` renames a service in two
+ * requests, and removes first.
+ */
+function justRemoved(view: StoreView, stack: string): readonly Service[] {
+  return (view.get('stack', stack)?.revisions.at(-1)?.services ?? []).flatMap(spec => {
+    const name = spec.annotations?.name ?? ''
+    if (view.findByName('service', name) !== undefined) return []
+    return { ...make('Service', { id: name, meta: { createdAtMs: NOT_YET_MS } }), spec }
+  })
+}

@@ -1,0 +1,166 @@
+/** Finds what would open a private site: a route that loses its guard, or one that was meant for an internal proxy. */
+import { groupBy } from '../../../base/group-by.ts'
+import type { Cluster, Service } from '../../generated/objects.ts'
+import { flagLabel, orReason } from '../labels/label-values.ts'
+import type { HttpRoute } from './http-route.ts'
+import { hasHttpIngress } from './ingress-settings.ts'
+import { hasOwnHost } from './read-http-routes.ts'
+import { lacksVerifyLabel } from './route-parts.ts'
+import { routeKey } from './route-times.ts'
+import type { ServiceRoutes } from './service-routes.ts'
+import { settleRoutes, type Claim } from './settle-routes.ts'
+
+/** Service label that agrees to either. It is outside `shoal.http`, so that older nodes ignore it. */
+export const DROPS_PROTECTION = 'shoal.drops-protection'
+export const VERIFY_REMEDY =
+  'name its authority with shoal.http.verify=secret:NAME and its host with shoal.http.server-name, or accept any ' +
+  'certificate with shoal.http.verify=false'
+
+/** Traefik reads only these labels, so any other is there for the `constraints` of one of several instances. */
+const TRAEFIK_OWN = /^traefik\.(?:enable$|(?:http|tcp|udp|tls|docker|swarm|frontend|backend)\b)/i
+const PRIVATE_WORD = /intern(?!et)|intranet|private|(?<![a-z])(?:int|lan|vpn|local)(?![a-z])/i
+
+export interface RoutingState {
+  readonly cluster: Cluster | undefined
+  readonly services: readonly Service[]
+}
+
+/**
+ * Why the change would expose a site; undefined if it would not, or if the service agrees.
+ * @param isRollback the label in an old spec is no agreement, since it was given before the present protection
+ */
+export function findExposure(
+  before: RoutingState,
+  after: RoutingState,
+  routes: ServiceRoutes,
+  isRollback: boolean,
+): string | undefined {
+  const [old, next] = [servedByKey(before, routes), servedByKey(after, routes)]
+  const agreeing = new Set(isRollback ? [] : after.services.filter(agrees).map(({ id }) => id))
+  const claims = [...next.values()].flat()
+  const added = claims.filter(({ route }) => !old.has(routeKey(route)))
+  const remedy = isRollback
+    ? `If that is intended, first remove the protection in an update with the label ${DROPS_PROTECTION}=true`
+    : `Deploy that service with the protection, or give it the label ${DROPS_PROTECTION}=true`
+  for (const [key, holders] of old) {
+    const had = guardsOf(holders)
+    const [first] = holders
+    if (first === undefined || had.length === 0) continue
+    const heirs = next.get(key) ?? [...widerClaim(first, claims), ...added].filter(each => hasSameTarget(first, each))
+    const lost = had.find(guard => !guardsOf(heirs).includes(guard))
+    const heir = heirs.find(({ service, route }) => !agreeing.has(service.id) && !isRedirect(route))
+    if (lost !== undefined && heir !== undefined)
+      return (
+        `${first.route.host}${first.route.path} would lose its ${lost}: ` +
+        `service ${heir.service.name} would serve ${heir.route.host}${heir.route.path} without it. ${remedy}`
+      )
+  }
+  const known = new Set(before.services.filter(each => internalLabel(each, before.cluster, routes)).map(({ id }) => id))
+  for (const service of after.services) {
+    const label = known.has(service.id) ? undefined : internalLabel(service, after.cluster, routes)
+    if (label !== undefined)
+      return `service ${service.spec?.annotations?.name ?? ''}: ${Object.values(internalNote(label)).join('; ')}`
+  }
+  return undefined
+}
+
+/** What to tell about a service's protection at each change, and in `shoal ingress ls`. */
+export function protectionNotes(
+  service: Service,
+  cluster: Cluster | undefined,
+  routes: ServiceRoutes,
+): readonly Note[] {
+  const label = internalLabel(service, cluster, routes)
+  const served = routes.served(service, cluster)
+  const notes = [...(label === undefined ? [] : [internalNote(label)]), ...bypassNotes(service, served)]
+  if (!served.some(lacksVerifyLabel)) return notes
+  const what = 'the certificate of its tasks or its authentication service'
+  return notes.concat(
+    service.verifiesTls === true
+      ? {
+          message: `the ingress answers 503 unless the nodes trust ${what}`,
+          remedy: `confirm that with shoal.http.verify=true, ${VERIFY_REMEDY}`,
+        }
+      : { message: `the ingress does not verify ${what}`, remedy: `add shoal.http.verify=true, ${VERIFY_REMEDY}` },
+  )
+}
+
+interface Note {
+  readonly message: string
+  readonly remedy: string
+}
+
+function bypassNotes({ spec }: Service, served: readonly HttpRoute[]): readonly Note[] {
+  return (spec?.endpoint?.ports ?? [])
+    .filter(({ protocol }) => protocol === 'tcp')
+    .filter(({ targetPort }) => served.some(route => route.port === targetPort && guardsOf([{ route }]).length > 0))
+    .map(({ targetPort }) => ({
+      message: `its port ${targetPort} is also published, where "allow" and "auth" do not apply`,
+      remedy: 'remove the published port, which the ingress does not need',
+    }))
+}
+
+function internalNote(label: string): Note {
+  return {
+    message: `its label ${label} suggests an internal Traefik, but the ingress serves everybody`,
+    remedy: `add an ipallowlist middleware or traefik.enable=false, or agree with the label ${DROPS_PROTECTION}=true`,
+  }
+}
+
+/** The label that assigns a served, unguarded service to an internal Traefik. */
+function internalLabel(service: Service, cluster: Cluster | undefined, routes: ServiceRoutes): string | undefined {
+  const labels = service.spec?.annotations?.labels ?? {}
+  const isOpen = (route: HttpRoute): boolean => guardsOf([{ route }]).length === 0 && !isRedirect(route)
+  if (
+    !hasHttpIngress(cluster) ||
+    !routes.served(service, cluster).some(isOpen) ||
+    hasOwnHost(labels) ||
+    agrees(service)
+  )
+    return undefined
+  return Object.entries(labels)
+    .filter(([name, value]) => /^traefik/i.test(name) && !TRAEFIK_OWN.test(name) && value !== 'false')
+    .map(entry => entry.join('='))
+    .find(text => PRIVATE_WORD.test(text))
+}
+
+function agrees({ spec }: Service): boolean {
+  return orReason(() => flagLabel(spec?.annotations?.labels ?? {}, DROPS_PROTECTION, false)) === true
+}
+
+/** Who serves each route once all services are ready. */
+function servedByKey(
+  { cluster, services }: RoutingState,
+  routes: ServiceRoutes,
+): ReadonlyMap<string, readonly Claim[]> {
+  const claimants = hasHttpIngress(cluster) ? services.map(service => routes.claimant(service, cluster)) : []
+  return groupBy(settleRoutes(claimants).served, ({ route }) => routeKey(route))
+}
+
+/** The wider route, which gets the requests of one that was removed, as `/` gets those of `/admin`. */
+function widerClaim({ route: gone }: Claim, claims: readonly Claim[]): readonly Claim[] {
+  const hosts = [gone.host, gone.host.replace(/^[^.]+/, '*')]
+  return claims
+    .filter(({ route }) => hosts.includes(route.host) && route.exact !== true && gone.path.startsWith(route.path))
+    .sort(
+      ({ route: a }, { route: b }) => hosts.indexOf(a.host) - hosts.indexOf(b.host) || b.path.length - a.path.length,
+    )
+    .slice(0, 1)
+}
+
+function hasSameTarget(a: Claim, b: Claim): boolean {
+  return a.service.id === b.service.id && a.route.port === b.route.port
+}
+
+/** Services that share a route protect it together. One kind of login may replace the other. */
+function guardsOf(claims: readonly Pick<Claim, 'route'>[]): readonly string[] {
+  return claims
+    .flatMap(({ route }) => route.middlewares.steps ?? [])
+    .flatMap(({ kind }) =>
+      kind === 'allow' ? '"allow" list' : kind === 'auth' || kind === 'forwardAuth' ? '"auth" login' : [],
+    )
+}
+
+function isRedirect({ middlewares }: HttpRoute): boolean {
+  return middlewares.steps?.[0]?.kind === 'www'
+}
