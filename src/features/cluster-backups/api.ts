@@ -50,6 +50,13 @@ const ORDER_BODY = object({
   AcceptSizes: 'boolean',
 })
 
+const ORDER_FIELDS: Readonly<Record<BackupAction | 'search', readonly (keyof BackupOrderJson)[]>> = {
+  backup: ['Stack', 'BeforeDeployment'],
+  test: ['Stack', 'AcceptSizes'],
+  restore: ['Stack', 'Backup', 'Settings', 'Trial'],
+  search: ['Settings'],
+}
+
 /** API routes for the cluster's backups. A deployer may only have its own stack saved before a deployment. */
 export function clusterBackupsApi({ swarm }: Pick<FeatureParts, 'swarm'>): FeatureApi {
   const message = `backups of the cluster need ${versionNeeded('cluster-backups')} on all managers`
@@ -86,7 +93,7 @@ function repositoryRoutes(call: CallManager): readonly RuledRoute[] {
       )
     }),
     ruledRoute('POST', '/shoal/cluster-backups/search', ADMIN, async request => {
-      const { settings } = await orderOf(request, 'restore')
+      const { Settings: settings = '' } = await bodyOf(request, 'search')
       return json((await call(CLUSTER_BACKUPS_RPC.list, { settings }, request.signal)).entries.map(entryJson))
     }),
     ruledRoute('POST', '/shoal/cluster-backups/plan', ADMIN, async request =>
@@ -134,18 +141,23 @@ function checkDeployer(request: ApiRequest, { stack, reason }: BackupOrder): voi
   checkInScope(scope, stack)
 }
 
-async function orderOf(request: ApiRequest, action: BackupAction): Promise<BackupOrder> {
+async function bodyOf(request: ApiRequest, action: keyof typeof ORDER_FIELDS): Promise<BackupOrderJson> {
   const body = await request.json<BackupOrderJson>(ORDER_BODY)
+  const foreign = Object.keys(body).find(field => !ORDER_FIELDS[action].some(own => own === field))
+  if (foreign !== undefined) throw new ShoalError('invalid-argument', 'invalid-json', `a ${action} takes no ${foreign}`)
+  return body
+}
+
+async function orderOf(request: ApiRequest, action: BackupAction): Promise<BackupOrder> {
+  const body = await bodyOf(request, action)
   return make('BackupOrder', {
     action,
     stack: body.Stack,
-    ...(action === 'backup' && body.BeforeDeployment === true && { reason: 'deployment' }),
-    ...(action === 'test' && { acceptsSizes: body.AcceptSizes }),
-    ...(action === 'restore' && {
-      backupId: body.Backup === 'latest' ? '' : body.Backup,
-      settings: body.Settings,
-      isTrial: body.Trial,
-    }),
+    ...(body.BeforeDeployment === true && { reason: 'deployment' }),
+    acceptsSizes: body.AcceptSizes,
+    backupId: body.Backup === 'latest' ? '' : body.Backup,
+    settings: body.Settings,
+    isTrial: body.Trial,
   })
 }
 

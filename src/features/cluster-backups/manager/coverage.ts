@@ -1,4 +1,5 @@
 /** Which data the cluster's backups save, and which they leave out. */
+import { resolveImage } from '../../../../manager/store/image-catalog.ts'
 import type { StoreView } from '../../../../manager/store/object-store.ts'
 import { nameOf } from '../../../../manager/store/stack-objects.ts'
 import { backupSecretName } from '../../../../manager/store/volume-records.ts'
@@ -97,4 +98,11 @@ export function protectionNote(view: StoreView): string | undefined {
   const exposed = [...servicesByStack(view).values()].flat().filter(service => unsavedMounts(service).length > 0)
   if (exposed.length === 0) return undefined
   return `No backup covers some data of ${someNames(exposed.map(nameOf))}. See "shoal backup status".`
+}
+
+/** Images that were neither pushed nor resolved at a registry, so they may exist only on the nodes. */
+export function unpinnedImages(view: StoreView, services: readonly Service[]): readonly string[] {
+  return [...new Set(services.flatMap(({ spec }) => spec?.task?.container?.image ?? []))]
+    .filter(image => !image.includes('@') && resolveImage(view, image) === undefined)
+    .map(image => `image ${image} (no registry has confirmed it; new hosts must pull or load it)`)
 }

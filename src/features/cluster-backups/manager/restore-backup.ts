@@ -23,7 +23,8 @@ export async function runRestore(run: RunContext): Promise<void> {
   run.progress = 'Reading the backup'
   const plan = await planRestore(() => run.view, run.repository(order.settings), order)
   const failures = await (order.stack === '' ? restoreCluster(run, plan) : restoreStack(run, plan))
-  if (failures.length > 0) throw backupError(`the restore is incomplete: ${failures.join('; ')}`)
+  if (failures.length > 0)
+    throw backupError(`the restore is incomplete: ${failures.join('; ')}. Fix that, and run the command again`)
 }
 
 async function restoreStack(run: RunContext, plan: RestorePlan): Promise<readonly string[]> {
@@ -84,8 +85,8 @@ async function restoreCluster(run: RunContext, plan: RestorePlan): Promise<reado
     isTrial
       ? 'This is a trial, without routes, published ports or a way out. ' +
           'Use "shoal port-forward" and "shoal exec" to look at it.'
-      : `Backups, alerts and followed stacks are on again. Point your DNS records at the new hosts: ` +
-          `${someNames(addresses)}`,
+      : 'Backups, alerts and followed stacks are on again. ' +
+          `Point your DNS records at the new hosts: ${someNames(addresses)}`,
   )
   return failures
 }
@@ -129,6 +130,10 @@ async function restoreCopies(run: RunContext, plan: RestorePlan, done: readonly 
     const [lost] = imageFailures(backup.saved, servicesByStack(backup.saved).get(copy.name) ?? [], missing)
     // A new cluster is better off with the data, since the image can be built again.
     if (lost !== undefined && servicesByStack(run.view).has(copy.name)) throw backupError(lost)
+    for (const { nodeId } of targets.get(copy) ?? []) {
+      const { hostname, diskProblem } = run.view.get('node', nodeId)?.description ?? {}
+      if (diskProblem !== undefined) throw backupError(`${hostname} can start no task: ${diskProblem}; make room there`)
+    }
     await run.update((tx, nextId) => {
       importImages(
         tx,
@@ -142,7 +147,13 @@ async function restoreCopies(run: RunContext, plan: RestorePlan, done: readonly 
   await forEach(copies, 'Starting', async copy => {
     await awaitCutover(run, targets.get(copy) ?? [])
     await awaitCopy(run, copy)
-    await run.tell(`Restored ${stackTitle(copy.name)}`)
+    const title = stackTitle(copy.name)
+    const again = copy.name === '' ? '' : `; --stack ${copy.name} replaces it`
+    await run.tell(
+      run.stored.restored.includes(copy.name)
+        ? `Restored ${title}`
+        : `Running: ${title}, which was restored or deployed earlier and keeps its present data${again}`,
+    )
   })
   const isSwitched = ({ name }: StackCopy): boolean => [...done, ...run.stored.restored].includes(name)
   return [...failures].map(

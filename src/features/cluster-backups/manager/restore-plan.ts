@@ -9,7 +9,7 @@ import { databaseOfSpec } from '../../../api/swarm/volume/data-mounts.ts'
 import { timeText } from '../../../api/swarm/volume/volume-state.ts'
 import { humanSize } from '../../../base/human-size.ts'
 import { shortId, stackTitle } from '../model.ts'
-import { leftOutOf, servicesByStack } from './coverage.ts'
+import { leftOutOf, servicesByStack, unpinnedImages } from './coverage.ts'
 import { totalBytes } from './create-backup.ts'
 import { isolate, type IsolatedCopy } from './isolate.ts'
 import { chooseEntry, openManifest, type OpenBackup } from './manifest.ts'
@@ -89,11 +89,7 @@ function withoutLostDatabases(copy: StackCopy): IsolatedCopy {
 }
 
 function describeCopy({ saved }: OpenBackup, { name, content, volumes, skipped }: IsolatedCopy): readonly string[] {
-  const constraintsOf = (spec: ServiceSpec | undefined): string =>
-    spec?.task?.placement?.constraints.join(', ') || 'none'
-  const moved = content.services.filter(
-    spec => constraintsOf(spec) !== constraintsOf(saved.findByName('service', nameOf({ spec }))?.spec),
-  )
+  const services = servicesByStack(saved).get(name) ?? []
   const size = humanSize(totalBytes(volumes.map(volume => volume.saved)), 3)
   return [
     `  ${stackTitle(name)}: ${counted(content.services.length, 'service')}, ` +
@@ -104,10 +100,17 @@ function describeCopy({ saved }: OpenBackup, { name, content, volumes, skipped }
         ({ source, saved: { atMs } }) =>
           `    volume ${source} ${atMs === 0 ? 'was never saved' : `is of ${timeText(atMs)}`}`,
       ),
-    ...moved.map(
-      spec => `    new constraints of ${nameOf({ spec })}, which its file needs too: ${constraintsOf(spec)}`,
-    ),
-    ...leftOutOf(servicesByStack(saved).get(name) ?? []).map(what => `    not in the backup: ${what}`),
+    ...content.services.flatMap(spec => constraintChange(saved.findByName('service', nameOf({ spec }))?.spec, spec)),
+    ...[...leftOutOf(services), ...unpinnedImages(saved, services)].map(what => `    not in the backup: ${what}`),
     ...skipped.map(service => `    not started: ${service}`),
   ]
+}
+
+function constraintChange(old: ServiceSpec | undefined, spec: ServiceSpec): readonly string[] {
+  const [before = [], after = []] = [old, spec].map(each => each?.task?.placement?.constraints)
+  const gone = before.filter(text => !after.includes(text)).join(', ')
+  const added = after.filter(text => !before.includes(text)).join(', ')
+  if (gone === '') return []
+  const change = added === '' ? 'is dropped' : `becomes ${added}`
+  return [`    the constraint ${gone} of ${nameOf({ spec })} ${change}; change its Compose file likewise`]
 }

@@ -46,6 +46,8 @@ export interface StackCopy {
   /** By service name: the tasks of jobs that must not run again. */
   readonly finished: ReadonlyMap<string, readonly Task[]>
   readonly volumes: readonly VolumeCopyOrder[]
+  /** Names of the services whose routes did not verify certificates, and must keep working. */
+  readonly unverified?: readonly string[]
 }
 
 export function copyOfStack({ saved, manifest }: OpenBackup, name: string, nodes: NodeMap): StackCopy {
@@ -83,6 +85,7 @@ export function copyOfStack({ saved, manifest }: OpenBackup, name: string, nodes
       commit,
       origin,
     }),
+    unverified: services.filter(({ verifiesTls }) => verifiesTls !== true).map(nameOf),
     shared: select(spec => !isOwn(spec)),
     finished: new Map(
       services.map(service => [
@@ -144,6 +147,8 @@ export function startCopy(tx: StoreTx, copy: StackCopy, nextId: () => string, no
       nowMs,
     )
   else changeStack(tx, make('ChangeStackRequest', { name, content, client: 'shoal' }), nextId, nowMs)
+  for (const { verifiesTls, ...service } of servicesOfCopy(tx, copy))
+    if (verifiesTls === true && copy.unverified?.includes(nameOf(service)) === true) tx.update('service', service)
   for (const service of servicesOfCopy(tx, copy))
     for (const { slot, nodeId, status, desiredState } of copy.finished.get(nameOf(service)) ?? []) {
       const task = newTask({ id: nextId(), service, cluster: tx.cluster(), nowMs, slot, nodeId, desiredState })

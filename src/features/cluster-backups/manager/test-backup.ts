@@ -12,7 +12,7 @@ import { volumeName } from '../../../api/swarm/volume/volume-labels.ts'
 import { timeText } from '../../../api/swarm/volume/volume-state.ts'
 import { humanSize } from '../../../base/human-size.ts'
 import { shortId, stackTitle, testStackName, testStackOf } from '../model.ts'
-import { servicesByStack } from './coverage.ts'
+import { servicesByStack, unpinnedImages } from './coverage.ts'
 import { imageFailures, pushedDigestsOf } from './create-backup.ts'
 import { downloadImages, importImages } from './import-state.ts'
 import { testCopy } from './isolate.ts'
@@ -64,10 +64,10 @@ async function checkRepository(run: RunContext): Promise<OpenBackup> {
 async function testStack(run: RunContext, backup: OpenBackup, stack: string): Promise<boolean> {
   const nodes = new NodeMap(backup.saved, run.view)
   const copy = testCopy(copyOfStack(backup, stack, nodes), testStackName(run.createId()))
+  const services = servicesByStack(backup.saved).get(stack) ?? []
   const failure = await run.attempt(async () => {
     if (!run.order.acceptsSizes) checkSizes(copy, resultsOf(run.view, stack))
     run.progress = `Reading the images of ${stackTitle(stack)}`
-    const services = servicesByStack(backup.saved).get(stack) ?? []
     await checkImages(backup, services)
     run.progress = `Reading the volumes of ${stackTitle(stack)}`
     const targets = await run.update((tx, nextId) => placeVolumes(tx, copy, nodes, nextId))
@@ -99,7 +99,11 @@ async function testStack(run: RunContext, backup: OpenBackup, stack: string): Pr
     testError === ''
       ? `passed (${counted(copy.content.services.length, 'service')}, ${counted(copy.volumes.length, 'volume')})`
       : `failed: ${testError}`
-  await run.tell(`${stackTitle(stack)}: ${verdict}`, ...copy.skipped.map(service => `  not started: ${service}`))
+  await run.tell(
+    `${stackTitle(stack)}: ${verdict}`,
+    ...copy.skipped.map(service => `  not started: ${service}`),
+    ...unpinnedImages(backup.saved, services).map(what => `  not in the backup: ${what}`),
+  )
   return testError === ''
 }
 

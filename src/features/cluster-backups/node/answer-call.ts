@@ -75,6 +75,7 @@ export function answerCall(deps: DaemonDeps, call: RepositoryCall, signal: Abort
     folders,
     program: 'restic',
     limits: RESTIC_TIMEOUTS,
+    proxies: deps.engine.buildParts.registry.proxies,
   }
   const restic = new Restic(host, parseBackupSettings(call.settings))
   return VERBS[call.verb]({ deps, restic, call, entry: call.entry ?? make('BackupEntry', {}), signal })

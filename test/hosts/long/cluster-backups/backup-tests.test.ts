@@ -79,7 +79,11 @@ test('a scheduled test and a trial restore touch neither data, backups, channels
   await lab.ok(3, 'swarm', 'init', '--advertise-addr', '10.99.0.3')
   const spare = new LabProject(lab, 'spare')
   spare.host = 3
-  await spare.run('backup restore --trial ../backups.env')
+  assert.match(
+    await spare.run('backup restore --trial ../backups.env'),
+    /node\.role==worker of app_db is dropped[^]*not in the backup: image busybox[^]*Restored app/,
+  )
+  assert.match(await spare.run('backup restore --trial ../backups.env'), /app, .* keeps its present data/)
   assert.equal(await spare.run('exec app_db.1 cat /d/starts'), 'start\nstart')
   assert.match(await spare.run('backup status'), /Backups are off/)
   await spare.run('alert test hook', 1)
@@ -156,6 +160,12 @@ test('a wrong passphrase or key, an unreachable repository and a full disk repla
     assert.match(await app.run('backup restore --stack app --yes ../other.env', 1), expected)
   }
   assert.match(await app.run('backup restore ../backups.env', 1), /this cluster has services/)
+  // Leftovers of the tests above would make room when the node deletes them.
+  await eventually(
+    'no copy is left',
+    WAIT_MS,
+    async () => !/shoal-test/.test(await lab.ok(2, 'volume', 'ls')) || undefined,
+  )
   await disk.fillTo(99)
   assert.match(
     await app.run('backup restore --stack app --yes', 1).finally(() => disk.relieve()),
