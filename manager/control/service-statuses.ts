@@ -1,7 +1,9 @@
 import type { ServiceStatus } from '../../src/api/generated/control.ts'
 import { jobSizeOf, replicasOf } from '../../src/api/swarm/defaults.ts'
 import type { Service, Task } from '../../src/api/generated/objects.ts'
+import { isComposeService } from '../../src/api/swarm/stack.ts'
 import { isAtMost, serviceMode, stateOf } from '../../src/api/swarm/task-state.ts'
+import { groupSlots, youngest } from '../orchestrator/slots.ts'
 import type { StoreView } from '../store/object-store.ts'
 
 /** Task counts of `service ls`: running, desired and, for jobs, completed in the current iteration. */
@@ -12,7 +14,12 @@ export function serviceStatusOf(view: StoreView, serviceId: string): ServiceStat
   const tasks = view.tasksOfService(serviceId)
   switch (mode) {
     case 'replicated':
-      return { serviceId, runningTasks: countRunning(tasks), desiredTasks: replicasOf(service.spec), completedTasks: 0 }
+      return {
+        serviceId,
+        runningTasks: countRunning(tasks),
+        desiredTasks: replicasOf(service.spec),
+        completedTasks: countCompleted(service, tasks),
+      }
     case 'global':
       return {
         serviceId,
@@ -38,6 +45,12 @@ function jobStatus(service: Service, tasks: readonly Task[]): ServiceStatus {
     desiredTasks: current.filter(task => task.desiredState === 'complete' && stateOf(task) !== 'complete').length,
     completedTasks: current.filter(task => stateOf(task) === 'complete').length,
   }
+}
+
+/** The jobs of `shoal up` are replicated services that end. Docker counts no completed task of any other. */
+function countCompleted(service: Service, tasks: readonly Task[]): number {
+  if (!isComposeService(service.spec?.annotations) || tasks.some(isWanted)) return 0
+  return groupSlots(tasks, 'number').filter(slot => youngest(slot)?.status?.state === 'complete').length
 }
 
 function countRunning(tasks: readonly Task[]): number {

@@ -7,6 +7,7 @@ import {
   isComposeService,
   nameInStack,
   stackOf,
+  STOPPED_LABEL,
 } from '../../src/api/swarm/stack.ts'
 import { stateOf } from '../../src/api/swarm/task-state.ts'
 import { dependenciesOf } from '../start-order/dependencies.ts'
@@ -23,7 +24,8 @@ export function withoutRerun(view: StoreView, revision: StackRevision, spec: Ser
   const replicas = spec.replicated?.replicas ?? 0
   const isOfCompose = [spec, present?.spec].some(each => isComposeService(each?.annotations))
   if (!isOfCompose || replicas === 0 || restartPolicyOf(spec.task?.restart).condition === 'any') return spec
-  const isHeld = present?.spec?.annotations?.labels[HELD_REPLICAS_LABEL] !== undefined
+  const labels = present?.spec?.annotations?.labels ?? {}
+  const isHeld = HELD_REPLICAS_LABEL in labels && !(STOPPED_LABEL in labels)
   if (present !== undefined && !isHeld && hasVersionOf(view, revision, present)) return spec
   if (!isHeld && !isAwaited(revision, spec) && !hadFinished(view, revision, present)) return spec
   return heldJob(spec)
@@ -42,7 +44,10 @@ export function heldJob(spec: ServiceSpec): ServiceSpec {
 export function withHeldReplicas(spec: ServiceSpec, present: Service | undefined): ServiceSpec {
   const replicas = Number(present?.spec?.annotations?.labels[HELD_REPLICAS_LABEL])
   const isOpen = spec.replicated !== undefined && spec.replicated.replicas === undefined
-  return isOpen && Number.isSafeInteger(replicas) && replicas > 0 ? { ...spec, replicated: { replicas } } : spec
+  const isHeld = present?.spec?.replicated?.replicas === 0
+  return isOpen && isHeld && Number.isSafeInteger(replicas) && replicas > 0
+    ? { ...spec, replicated: { replicas } }
+    : spec
 }
 
 /** Whether another service of the revision waits for this one to complete. */

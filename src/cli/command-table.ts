@@ -88,9 +88,13 @@ export const GROUPS: Readonly<Record<string, string>> = {
 /** The top help page and the long groups, with the commands that a new user needs first. */
 const SECTIONS: Table['sections'] = {
   '': [
-    ['Deploy and operate:', ['up', 'machine', 'status', 'service', 'stack', 'dashboard']],
+    ['Deploy and operate:', ['up', 'compose', 'machine', 'status', 'service', 'stack', 'dashboard']],
     ['Manage the cluster:', ['alert', 'backup', 'ingress', 'secret', 'volume', 'node', 'swarm']],
     ['Containers and images:', ['run', 'ps', 'logs', 'exec', 'stop', 'build', 'images']],
+  ],
+  compose: [
+    ['Common commands:', ['up', 'ps', 'logs', 'exec', 'run', 'pull', 'down']],
+    ['Lifecycle:', ['create', 'start', 'stop', 'restart', 'scale', 'kill', 'rm']],
   ],
   container: [
     ['Common commands:', ['run', 'ls', 'logs', 'exec', 'stop', 'rm']],
@@ -105,7 +109,7 @@ const SECTIONS: Table['sections'] = {
   ],
   service: [
     ['Common commands:', ['create', 'ls', 'ps', 'logs', 'inspect', 'scale', 'rm']],
-    ['Updates:', ['update', 'rollback', 'pause', 'resume', 'updates']],
+    ['Updates:', ['update', 'restart', 'rollback', 'pause', 'resume', 'updates']],
   ],
   stack: [
     ['Common commands:', ['deploy', 'ls', 'services', 'ps', 'logs', 'rm']],
@@ -133,7 +137,7 @@ const TOPICS: Table['topics'] = [
   ],
   ['Images', ['image', 'builder', 'history', 'import', 'load', 'pull', 'push', 'rmi', 'save', 'search', 'tag']],
   ['Access', ['context', 'login', 'logout', 'sso', 'token', 'trust']],
-  ['Others', ['compose', 'config', 'network', 'task']],
+  ['Others', ['config', 'network', 'task']],
 ]
 
 export const TABLE: Table = {

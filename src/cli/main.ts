@@ -52,7 +52,10 @@ async function main(): Promise<void> {
     }
     const details = input.flags['debug'] === true && error instanceof Error ? `\n${error.stack ?? ''}` : ''
     const message = (await explainLostStream(context, error)) ?? explainFileError(error)
-    const hint = (await unselectedClusterHint(context, error)) || (await otherEngineHint(context, error))
+    const hint =
+      (await unselectedClusterHint(context, error)) ||
+      (await otherEngineHint(context, error)) ||
+      (await nameHint(context, error, input.words))
     printError(context, `${message}${hint}${details}`)
     setExitCode(isUsage(error) ? EXIT_USAGE : 1)
   }
@@ -92,6 +95,11 @@ function createContext(input: Input<Flags>, signal: AbortSignal): CliContext {
     signal,
     setExitCode,
   }
+}
+
+async function nameHint(context: CliContext, error: unknown, line: readonly string[]): Promise<string> {
+  if (!(error instanceof ShoalError) || (error.kind !== 'not-found' && error.code !== 'some-failed')) return ''
+  return (await import('./service/service-names.ts')).otherNameHint(context, error.message, line)
 }
 
 /** Whether an error is one of usage, such as conflicting flags, and not a precondition that fails now. */

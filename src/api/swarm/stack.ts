@@ -14,6 +14,8 @@ export const COMPOSE_SERVICE_LABEL = 'compose.service'
 
 /** The replicas that a rollback has taken from a job of `shoal up`, and that the next deployment gives back. */
 export const HELD_REPLICAS_LABEL = 'compose.held-replicas'
+/** Marks a service whose replicas are held by `shoal compose stop`, and not by a rollback. */
+export const STOPPED_LABEL = 'compose.stopped'
 
 /** Marks a service that runs on a throwaway copy of its data, so that a failing health check may end it. */
 export const THROWAWAY_LABEL = 'compose.throwaway'

@@ -32,8 +32,6 @@ export interface Entry {
   readonly names: readonly [string, ...string[]]
   readonly summary: string
   readonly isHidden?: boolean
-  /** Unknown commands for which this one is suggested, instead of the closest in spelling. */
-  readonly suggestFor?: readonly string[]
   readonly load: () => Promise<Command>
 }
 

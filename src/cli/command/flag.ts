@@ -23,6 +23,8 @@ export interface Flag<Value = unknown> {
   read(text: string, before: Value): Value | undefined
   /** The rule for valid values, for the error message: `it has to be RULE`. */
   readonly rule: string
+  /** The flag belongs to another program, and is refused with this advice. */
+  readonly instead?: string
 }
 export type Flags = Readonly<Record<string, Flag>>
 export type FlagValues<F extends Flags> = {
@@ -84,6 +86,17 @@ export function duration(help: string, more: More = {}): Flag<number | undefined
 /** In bytes. */
 export function size(help: string, more: More = {}): Flag<number | undefined> {
   return { value: 'bytes', help, initial: undefined, read: parseBinarySize, rule: 'a size such as 64m or 2g', ...more }
+}
+
+/** Flags of another program that have no equivalent. @param advice by spellings such as `timeout/t no-attach` */
+export function unsupported(advice: Readonly<Record<string, string>>): object {
+  const flags = Object.entries(advice).flatMap(([spellings, instead]) =>
+    spellings.split(' ').map(spelling => {
+      const [name = '', short] = spelling.split('/')
+      return [name, { ...toggle('Not supported', { isHidden: true, short }), instead }] as const
+    }),
+  )
+  return Object.fromEntries(flags)
 }
 
 /** The texts that Go accepts as booleans, since scripts for docker use them. */

@@ -1,5 +1,6 @@
 import { closest } from '../../base/text/closest.ts'
 import { ShoalError } from '../../base/errors.ts'
+import type { CliContext } from '../cli-context.ts'
 import type { Command, Input } from './command.ts'
 import type { Flag, Flags } from './flag.ts'
 
@@ -13,6 +14,7 @@ export function parseInput(command: Pick<Command, 'flags' | 'endsAtWord'>, args:
   const values = new Map<string, unknown>()
   const words: string[] = []
   const set = (name: string, flag: Flag, text: string | undefined): void => {
+    if (flag.instead !== undefined) throw badUsage(`--${name} is not supported: ${flag.instead}`)
     if (text === undefined) throw badUsage(`flag needs an argument: ${describe(name, flag)}`)
     const value = flag.read(text, values.has(name) ? values.get(name) : flag.initial)
     if (value === undefined)
@@ -57,6 +59,17 @@ export function parseInput(command: Pick<Command, 'flags' | 'endsAtWord'>, args:
   }
 }
 
+/** Runs another command, with its defaults for the flags that are not given. */
+export async function delegate(
+  context: CliContext,
+  other: Command,
+  words: readonly string[],
+  flags: object = {},
+): Promise<void> {
+  const defaults = parseInput(other, [])
+  await other.run(context, { ...defaults, words, flags: { ...defaults.flags, ...flags } })
+}
+
 /** `-n, --last` */
 export function describe(name: string, { short }: Pick<Flag, 'short'>): string {
   return short === undefined ? `--${name}` : `-${short}, --${name}`
@@ -83,7 +96,10 @@ function splitOnce(text: string): readonly [string, string?] {
 function longFlag(flags: Flags, name: string): Flag {
   const flag = Object.hasOwn(flags, name) ? flags[name] : undefined
   if (flag !== undefined) return flag
-  const near = closest(name, Object.keys(flags))
+  const near = closest(
+    name,
+    Object.keys(flags).filter(each => flags[each]?.instead === undefined),
+  )
   throw badUsage(`unknown flag: --${name}${near === undefined ? '' : `; did you mean --${near}?`}`)
 }
 

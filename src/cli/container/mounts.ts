@@ -41,6 +41,7 @@ const FIELDS: Readonly<Record<string, Change>> = {
   ro: readOnly,
   consistency: (mount, value) => ({ ...mount, Consistency: value.toLowerCase() }),
   'bind-propagation': bind(value => ({ Propagation: value.toLowerCase() as 'private' })),
+  'bind-create-src': bind(value => ({ CreateMountpoint: isYes('mount', 'bind-create-src', value) })),
   'bind-nonrecursive': bind(value => ({ NonRecursive: isYes('mount', 'bind-nonrecursive', value) })),
   'bind-recursive': bind((value, given) => {
     const options = RECURSIVE[value]
@@ -67,7 +68,7 @@ const FIELDS: Readonly<Record<string, Change>> = {
   },
 }
 /** Fields that may have no value, which means true. */
-const SWITCHES = ['readonly', 'ro', 'volume-nocopy', 'bind-nonrecursive']
+const SWITCHES = ['readonly', 'ro', 'volume-nocopy', 'bind-nonrecursive', 'bind-create-src']
 const OPTIONS_OF = {
   bind: 'BindOptions',
   volume: 'VolumeOptions',

@@ -39,6 +39,8 @@ ${places.map(placeCase).join('\n')}
     choices=$flags
   elif [[ -n $names ]]; then
     choices=$("\${COMP_WORDS[0]}" "\${globals[@]}" __names "$names" 2>/dev/null)
+    # Only these kinds may stand beside a path.
+    [[ $names =~ ^(words:|containers|volumes|secrets|configs)$ || $at == *cp ]] || compopt +o default 2>/dev/null
   fi
   # A colon parts words for bash, and not for us.
   if [[ $current != -* && \${COMP_LINE:0:COMP_POINT} =~ ([^[:space:]]*:)([^[:space:]:]*)$ ]]; then

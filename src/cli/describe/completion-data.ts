@@ -2,7 +2,7 @@ import { firstWords } from '../command/root-help.ts'
 import { rows } from '../command/run-command-line.ts'
 import type { Table } from '../command/command.ts'
 import { describeFlags, type DescribedCommand, type DescribedFlag } from './described.ts'
-import { kindOfWords, kindsOfFlags, type NameKind } from './known-names.ts'
+import { kindOfWords, kindsOfFlags, type NameKind, type ValueKind } from './known-names.ts'
 
 type Choice = readonly [word: string, summary: string]
 
@@ -13,7 +13,7 @@ export interface Place {
   readonly commands: readonly Choice[]
   readonly flags: readonly DescribedFlag[]
   readonly names?: NameKind
-  readonly flagNames: readonly (readonly [flag: string, kind: NameKind])[]
+  readonly flagNames: readonly (readonly [flag: string, kind: ValueKind])[]
 }
 
 /** All places of a command line, the program's own first. */
@@ -35,7 +35,7 @@ export function placesOf(table: Table, commands: readonly DescribedCommand[]): r
         paths: command.names.map(name => `/${name.replaceAll(' ', '/')}`),
         commands: [],
         flags: command.flags,
-        flagNames: kindsOfFlags(command),
+        flagNames: kindsOfFlags(command).filter(([, kind]) => kind !== 'words:' || names !== undefined),
         ...(names === undefined ? {} : { names }),
       }
     }),

@@ -46,7 +46,7 @@ function placeLines(program: string, { paths, commands, flags, names, flagNames 
     ...commands.map(([word, what]) => `${start} -f -a ${word} -d ${quote(what)}`),
     ...flags.map(flag => {
       const kind = kinds.get(`--${flag.name}`)
-      return `${start} ${flagOptions(flag)}${kind === undefined ? '' : ` ${namesOf(kind)}`}`
+      return `${start} ${flagOptions(flag)}${kind === undefined || kind === 'words:' ? '' : ` ${namesOf(kind)}`}`
     }),
     ...(names === undefined ? [] : [`${start} ${namesOf(names)}`]),
   ]

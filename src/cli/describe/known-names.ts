@@ -2,18 +2,25 @@ import type { DescribedCommand } from './described.ts'
 
 /** Objects whose names the daemon can list. */
 export const NAME_KINDS = [
+  'channels',
   'configs',
   'containers',
   'contexts',
+  'folder-services',
   'images',
+  'machines',
   'networks',
   'nodes',
   'secrets',
   'services',
   'stacks',
+  'tokens',
+  'trusts',
   'volumes',
 ] as const
 export type NameKind = (typeof NAME_KINDS)[number]
+/** What completes a flag's value: names, or a list of words. Without words, the shell offers files. */
+export type ValueKind = NameKind | `words:${string}`
 
 /**
  * Placeholders in usage lines, such as CONTAINER in `[OPTIONS] CONTAINER [CONTAINER...]`, by the objects that they
@@ -25,6 +32,7 @@ const PLACEHOLDERS: Readonly<Record<string, NameKind>> = {
   CONTEXT: 'contexts',
   IMAGE: 'images',
   SOURCE_IMAGE: 'images',
+  MACHINE: 'machines',
   NETWORK: 'networks',
   NODE: 'nodes',
   SECRET: 'secrets',
@@ -32,7 +40,16 @@ const PLACEHOLDERS: Readonly<Record<string, NameKind>> = {
   STACK: 'stacks',
   VOLUME: 'volumes',
 }
-/** Flags that take such a name, in any command. */
+/** Commands whose placeholder does not tell. */
+const ARGUMENTS: Readonly<Record<string, NameKind>> = {
+  'alert rm': 'channels',
+  'alert test': 'channels',
+  'task why': 'services',
+  'token rm': 'tokens',
+  'trust rm': 'trusts',
+}
+
+/** Flags that take such a name, in any command or in those of a group. */
 const FLAGS: Readonly<Record<string, NameKind>> = {
   network: 'networks',
   'network-add': 'networks',
@@ -45,6 +62,13 @@ const FLAGS: Readonly<Record<string, NameKind>> = {
   'config-rm': 'configs',
   'volumes-from': 'containers',
   image: 'images',
+  node: 'nodes',
+  stack: 'stacks',
+  'project-name': 'stacks',
+  'context from': 'contexts',
+  'machine to': 'contexts',
+  'volume from': 'nodes',
+  'volume move to': 'nodes',
 }
 
 /**
@@ -53,13 +77,32 @@ const FLAGS: Readonly<Record<string, NameKind>> = {
 export function kindOfWords({ names: [name = ''], usage }: DescribedCommand): NameKind | undefined {
   const isNew = /^(network|volume|secret|config|context|stack) (create|import|deploy)$/.test(name)
   const [word = ''] = /[A-Z_]{2,}/.exec(usage.replace('[OPTIONS]', '')) ?? []
-  return isNew ? undefined : PLACEHOLDERS[word]
+  if (word === 'SERVICE' && /^(up$|compose )/.test(name)) return 'folder-services'
+  return isNew ? undefined : (ARGUMENTS[name] ?? PLACEHOLDERS[word])
 }
 
-/** Pairs such as `network` and `networks` for flags that take a name. */
-export function kindsOfFlags({ flags }: DescribedCommand): readonly (readonly [flag: string, kind: NameKind])[] {
-  return flags.flatMap(({ name, value }) => {
-    const kind = FLAGS[name]
-    return kind === undefined || value === '' ? [] : [[`--${name}`, kind]]
+/** Pairs such as `--network` and `networks`, for each spelling of the flags that take a value. */
+export function kindsOfFlags({
+  names: [command = ''],
+  flags,
+}: DescribedCommand): readonly (readonly [flag: string, kind: ValueKind])[] {
+  return flags.flatMap(({ name, short, value, help }) => {
+    const kind: ValueKind =
+      FLAGS[`${command} ${name}`] ??
+      FLAGS[`${command.split(' ')[0]} ${name}`] ??
+      FLAGS[name] ??
+      `words:${choicesIn(help).join()}`
+    return value === ''
+      ? []
+      : [`--${name}`, ...(short === undefined ? [] : [`-${short}`])].map(flag => [flag, kind] as const)
   })
+}
+
+/** The words of a help text such as "Role: worker or manager". Descriptions such as "a Go template" are left out. */
+function choicesIn(help: string): readonly string[] {
+  const [, list = ''] = /: ((?:[a-z-]+, )*[a-z-]+ or [^(;]+)/.exec(help) ?? []
+  return list
+    .trim()
+    .split(/, | or /)
+    .filter(word => /^[a-z-]+$/.test(word))
 }

@@ -23,6 +23,7 @@ export type ContainerRow = Readonly<
     | 'Ports'
     | 'Names'
     | 'Size'
+    | 'HealthStatus'
     | 'LocalVolumes'
     | 'Mounts'
     | 'Networks',
@@ -63,6 +64,7 @@ function toRow(container: ContainerSummary, nowMs: number, noTrunc: boolean): Co
     RunningFor: `${humanDuration(ageMs)} ago`,
     State: container.State ?? '',
     Status: container.Status ?? '',
+    HealthStatus: /\((?:health: )?(starting|healthy|unhealthy)\)$/.exec(container.Status ?? '')?.[1] ?? '',
     Ports: portsText(container.Ports ?? []),
     Names: (container.Names ?? []).map(name => name.replace(/^\//, '')).join(','),
     Labels: new Labels(container.Labels),

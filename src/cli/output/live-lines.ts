@@ -14,8 +14,12 @@ export class LiveLines {
 
   show(given: readonly string[]): void {
     if (this.#quiet) return
-    const lines = given.map(printableLine)
     const { stdout } = this.#context
+    // Lines that have scrolled off the screen cannot be rewritten.
+    const height = stdout.isTTY === true ? Math.max(2, (stdout.rows || 24) - 1) : Infinity
+    const fitting =
+      given.length > height ? [...given.slice(0, height - 1), `and ${given.length - height + 1} more`] : given
+    const lines = fitting.map(printableLine)
     if (stdout.isTTY === true) {
       const up = this.#shown.length === 0 ? '' : `\u001b[${this.#shown.length}A`
       const width = Math.max(20, (stdout.columns ?? 80) - 1)

@@ -1,4 +1,5 @@
 import type { Service } from '../../api/engine/swarm-json.ts'
+import { isStopped } from '../service/stopped.ts'
 import { compareNatural, shortId } from './human.ts'
 import type { Listing } from './list.ts'
 
@@ -17,17 +18,26 @@ export function listServices(services: readonly Service[]): Listing<ServiceRow> 
       Ports: portsOf(service),
     }))
     .sort((a, b) => compareNatural(a.Name, b.Name))
+  const notes = new Map(services.map(service => [service.Spec?.Name, idleNote(service)]))
   return {
     columns: [
       ['ID', 'ID'],
       ['NAME', 'Name'],
       ['MODE', 'Mode'],
-      ['REPLICAS', 'Replicas'],
+      ['REPLICAS', ({ Name, Replicas }) => Replicas + (notes.get(Name) ?? '')],
       ['IMAGE', 'Image'],
       ['PORTS', 'Ports'],
     ],
     rows,
   }
+}
+
+/** Why a service of `shoal up` runs no task. Templates get the bare numbers. */
+function idleNote({ Spec, ServiceStatus: tasks }: Service): string {
+  if (isStopped(Spec)) return ' (stopped)'
+  return Spec?.Mode?.Replicated && tasks?.CompletedTasks && tasks.CompletedTasks === tasks.DesiredTasks
+    ? ' (completed)'
+    : ''
 }
 
 function modeOf(service: Service): string {

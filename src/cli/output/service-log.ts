@@ -1,6 +1,6 @@
 import type { Node, Service, Task } from '../../api/engine/swarm-json.ts'
 import { ShoalError } from '../../base/errors.ts'
-import type { CliContext } from '../cli-context.ts'
+import { printError, type CliContext } from '../cli-context.ts'
 import { momentQuery } from '../command/moment.ts'
 import { readLogFrames } from './framed-stream.ts'
 import { shortId } from './human.ts'
@@ -46,6 +46,21 @@ export async function copyLogs(context: CliContext, { kind, ref }: Logged, optio
     const text = options.raw === true ? line : await prefix.addTo(line)
     await writeOutput(frame.stream === 2 ? context.stderr : context.stdout, text)
   }
+}
+
+/** Prints the logs of several services. One that fails, as with a node that is down, does not end the others. */
+export async function copyLogsOfAll(
+  context: CliContext,
+  services: readonly Service[],
+  options: ServiceLogOptions,
+): Promise<void> {
+  const copy = async ({ ID = '', Spec }: Service): Promise<void> =>
+    copyLogs(context, { kind: 'service', ref: ID }, options).catch((error: unknown) => {
+      if (context.signal.aborted || !(error instanceof ShoalError) || error.kind === 'invalid-argument') throw error
+      printError(context, `warning: the log of ${Spec?.Name} is incomplete: ${error.message}`)
+      context.setExitCode(1)
+    })
+  await Promise.all(services.map(copy))
 }
 
 /** Undefined if the managers know neither a service nor a task by this reference. */

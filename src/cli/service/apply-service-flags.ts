@@ -17,6 +17,7 @@ export interface FlagSource {
   readonly environment: Readonly<Record<string, string | undefined>>
   readonly folder: string
   readonly lookup: ReferenceLookup
+  readonly warn?: (message: string) => void
 }
 
 /**
@@ -67,8 +68,17 @@ interface Change {
 
 async function changeList(spec: JsonObject, flag: ListFlag, { added, removed, source }: Change): Promise<void> {
   if (added.length === 0 && removed.length === 0) return
+  const warnUnless = (isFound: boolean, text: string): void => {
+    const rule = flag.key === undefined ? '' : `; it takes the ${flag.key}`
+    if (!isFound) source.warn?.(`Warning: --${flag.name}-rm ${text} matches nothing${rule}`)
+  }
   if (flag.isMap === true) {
     const before = Object.entries((getPath(spec, flag.path) ?? {}) as JsonObject)
+    for (const text of removed)
+      warnUnless(
+        before.some(([name]) => name === text),
+        text,
+      )
     const kept = before.filter(([name]) => !removed.includes(name))
     return setPath(spec, flag.path, { ...Object.fromEntries(kept), ...objectOf(added) })
   }
@@ -84,6 +94,7 @@ async function changeList(spec: JsonObject, flag: ListFlag, { added, removed, so
   )
   const keys = new Set(items.map(keyOf))
   const before = (getPath(spec, flag.path) ?? []) as readonly unknown[]
+  gone.forEach((isGone, at) => warnUnless(before.some(isGone), removed[at] ?? ''))
   const kept = before.filter(item => !keys.has(keyOf(item)) && !gone.some(isGone => isGone(item)))
   setPath(spec, flag.path, [...kept, ...lastOfEach(items, keyOf)])
 }

@@ -62,6 +62,7 @@ export function flagSource(context: CliContext): FlagSource {
   return {
     environment: context.environment,
     folder: process.cwd(),
+    warn: message => printError(context, message),
     lookup: async (kind, name) => {
       if (kind === 'network') return networkId(context, name)
       const found = await context

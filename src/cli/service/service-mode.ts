@@ -52,3 +52,14 @@ export function changedMode(mode: JsonObject, { replicas, maxConcurrent }: TaskC
   if (Replicated) return { Replicated: { ...Replicated, Replicas: replicas } }
   throw badUsage('replicas can only be used with replicated or replicated-job mode')
 }
+
+/** Reads arguments such as `web=3`. @throws ShoalError `bad-usage` */
+export function parseScales(texts: readonly string[]): ReadonlyMap<string, number> {
+  return new Map(
+    texts.map(text => {
+      const [, name, replicas] = /^(.+)=(\d+)$/.exec(text) ?? []
+      if (name === undefined) throw badUsage(`invalid scale "${text}": use SERVICE=REPLICAS`)
+      return [name, Number(replicas)]
+    }),
+  )
+}

@@ -34,6 +34,10 @@ export interface ServiceProgress {
   readonly isDone: boolean
   /** The update is paused on request, and its new tasks run: nothing more happens until a person says so. */
   readonly isHeld?: true
+  /** Its update is paused on request, whether or not the new tasks run. */
+  readonly isPaused?: boolean
+  /** All its tasks have run to their end. */
+  readonly isCompleted?: boolean
   /** A failure, which counts once it has lasted for its own minimum time. */
   readonly failure?: ServiceFailure
 }
@@ -76,7 +80,17 @@ export function progressOf(service: Service, tasks: readonly Task[], earlier: Ea
   const isPaused = state.endsWith('paused') && isPausedOnRequest(message) && !isUndone
   const isHeld = isPaused && live.every(task => stateOf(task) === 'running')
   const note = noteOf(live, last) || (isWaitForImage(message) || isWaitForProof(message) ? message : '')
-  const common = { name, done, wanted, isDone, note, ...(isHeld && { isHeld }) }
+  const isCompleted = isDone && done > 0 && live.length === 0
+  const common = {
+    name,
+    done,
+    wanted,
+    isDone,
+    note,
+    ...(isCompleted && { isCompleted }),
+    ...(isPaused && { isPaused }),
+    ...(isHeld && { isHeld }),
+  }
   const failure = failureOf(service, { live, failed, isDone, isPaused, before: earlier.updateStatus })
   return failure === undefined ? common : { ...common, failure }
 }

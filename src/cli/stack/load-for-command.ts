@@ -14,7 +14,7 @@ import { findIdentities, identitiesIn } from '../../compose/sops/identities.ts'
 import { SopsFiles } from '../../compose/sops/sops-files.ts'
 import { isStartError, runProgram } from '../../system/run-program.ts'
 import { printError, type CliContext, type SopsState } from '../cli-context.ts'
-import { count, texts, toggle, type FlagValues } from '../command/flag.ts'
+import { count, texts, toggle, unsupported, type FlagValues } from '../command/flag.ts'
 import { badUsage } from '../command/parse.ts'
 
 const SECRET_COMMAND_FLAG = {
@@ -25,6 +25,7 @@ const OUTPUT_BYTES_MAX = SECRET_BYTES_MAX + 2
 
 /** Flags of all commands that read stack files. */
 export const STACK_FILE_FLAGS = {
+  ...unsupported({ 'file/f': 'name the file with -c, as for docker stack deploy' }),
   'compose-file': texts(
     'Path of a Compose file, or - for standard input; several are merged in order (default: compose.yaml)',
     {

@@ -16,6 +16,8 @@ export interface PinOptions {
   /** When to resolve tags to digests. Falls back to the stack file's setting, then `byDefault`, then "always". */
   readonly resolveImage: ResolveImage | undefined
   readonly byDefault?: ResolveImage
+  /** The services whose tags are resolved in any case. */
+  readonly pulled?: Pick<ReadonlySet<string>, 'has'> | undefined
   /** The stack's services, if the caller has them. */
   readonly running?: readonly Service[]
   readonly withRegistryAuth: boolean
@@ -42,7 +44,7 @@ export async function pinRequest(
     // Resolving an auto-updated image on every deployment would bypass the minimum age, the maintenance window and the
     // skipped images of its update policy.
     const byDefault = options.byDefault ?? (hasAutoUpdate(Labels) ? 'changed' : 'always')
-    const resolve = options.resolveImage ?? resolveImage[Name] ?? byDefault
+    const resolve = options.pulled?.has(Name) ? 'always' : (options.resolveImage ?? resolveImage[Name] ?? byDefault)
     // An explicit --resolve-image works as in the docker CLI, which compares only with the file's previous image.
     const hasLeft = options.resolveImage === undefined && (await hasImageDrifted(wanted, existing.get(Name)))
     const pinned = await pinImage(wanted, hasLeft ? undefined : existing.get(Name), resolve, async image =>

@@ -31,6 +31,7 @@ const POLL_MS = 300
 const RECENT_FAILURE_MS = 60_000
 const DEFAULT_MONITOR_MS = 5_000
 
+const LISTED_SERVICES_MAX = 10
 const JOB_POLL_MS = 500
 
 /** A deployment to watch, and the state before it. */
@@ -102,7 +103,7 @@ export async function watchStack(
     )
     const leftMs = isDone ? (stableMs ??= nowMs) + monitorMs(unproven) - nowMs : Infinity
     if (!isDone) stableMs = undefined
-    lines.show(all.map(service => progressLine(service, leftMs)))
+    lines.show(progressLines(all, leftMs))
     if (isOver) return { paused: [] }
     for (const progress of withJobs.filter(({ name }) => !isOpen(name))) {
       const service = services.find(({ Spec }) => Spec?.Name === progress.name)
@@ -127,6 +128,8 @@ export async function watchStack(
         stillInitializing(services, tasks) ??
         (isOpen(late.name) ? undefined : await startFailure(context, late.name, { reason }))
       if (error !== undefined) throw error
+      // The revision gets no outcome before somebody resumes the update.
+      if (all.some(({ isPaused }) => isPaused)) return reportPausedUpdates(context, stack, services, all)
     }
     await clock.sleep(POLL_MS, context.signal)
   }
@@ -240,7 +243,7 @@ function reportPausedUpdates(
   services: readonly Service[],
   all: readonly ServiceProgress[],
 ): Watched {
-  const paused = all.filter(({ isHeld }) => isHeld).map(({ name }) => name)
+  const paused = all.filter(({ isPaused }) => isPaused).map(({ name }) => name)
   if (paused.length === 0) return { paused }
   printError(context, heldText(paused, `shoal stack rollback ${stack}`))
   context.setExitCode(heldStatus(services.filter(({ Spec }) => paused.includes(Spec?.Name ?? ''))))
@@ -307,9 +310,27 @@ function monitorMs(services: readonly Service[]): number {
   return Math.max(0, ...monitors)
 }
 
-function progressLine({ name, done, wanted, note, isDone, isHeld }: ServiceProgress, leftMs: number): string {
+/** A large stack gets a total, and lines only for the services that are not done. */
+export function progressLines(all: readonly ServiceProgress[], leftMs: number): readonly string[] {
+  if (all.length <= LISTED_SERVICES_MAX) return all.map(service => progressLine(service, leftMs))
+  const open = all.filter(({ isDone, isHeld }) => !isDone || isHeld)
+  const total = {
+    name: 'Services',
+    done: all.length - open.length,
+    wanted: all.length,
+    note: '',
+    isDone: open.length === 0,
+  }
+  return [total, ...open].map(each => progressLine(each, leftMs))
+}
+
+function progressLine(
+  { name, done, wanted, note, isDone, isHeld, isCompleted }: ServiceProgress,
+  leftMs: number,
+): string {
   const count = `${name}: ${Math.min(done, wanted)} of ${wanted}`
   if (isHeld === true) return `${count}, paused`
+  if (isCompleted === true) return `${count}, completed`
   if (!isDone) return `${count}${note === '' ? '' : ` (${note})`}`
   return leftMs > 0 && leftMs < Infinity
     ? `${count}, monitored for ${Math.round(leftMs / 1000)} more seconds`
@@ -351,7 +372,7 @@ interface Dependency {
   readonly isOptional: boolean
 }
 
-function dependenciesOf({ Spec }: Service): readonly Dependency[] {
+export function dependenciesOf({ Spec }: Service): readonly Dependency[] {
   const dependencies = orReason(() => readDependsOnLabel(Spec?.Labels ?? {}))
   return (typeof dependencies === 'string' ? [] : dependencies).map(({ name, condition, isOptional }) => ({
     name: `${Spec?.Labels?.[STACK_LABEL]}_${name}`,

@@ -4,7 +4,6 @@ export const UP_ENTRIES: readonly Entry[] = [
   {
     names: ['up'],
     summary: 'Build and deploy the compose.yaml or Dockerfile of this folder',
-    suggestFor: ['deploy'],
     load: async () => (await import('./up.ts')).UP,
   },
 ]

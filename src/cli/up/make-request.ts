@@ -23,13 +23,13 @@ import { registryAuth } from '../registry/pull-image.ts'
 import { unreplacedEnd } from '../service/service-progress.ts'
 import { convertBuilds } from '../stack/convert-builds.ts'
 import { printWarnings } from '../stack/load-for-command.ts'
-import { pinRequest } from '../stack/pin-request.ts'
+import { pinRequest, type PinOptions } from '../stack/pin-request.ts'
 import { storeProject } from '../stack/project.ts'
 import { nameInFile } from '../stack/stack-services.ts'
 import { tasksOf } from '../stack/watch-stack.ts'
 import { anonymousVolumes, writtenHostPaths } from './check-plan.ts'
 
-export interface RequestOptions extends ClusterBuildOptions {
+export interface RequestOptions extends ClusterBuildOptions, Pick<PinOptions, 'pulled'> {
   readonly withRegistryAuth: boolean
   /** Publish the image's EXPOSE ports. Set for a bare Dockerfile, which has no other way to name ports. */
   readonly publishesExposed: boolean
@@ -49,7 +49,7 @@ export async function makeRequest(
   options: RequestOptions,
 ): Promise<StackRequest> {
   const { stack } = project
-  const [built, stored] = await Promise.all([build(context, project, options), storeProject(context, project)])
+  const [built, stored] = await Promise.all([buildProject(context, project, options), storeProject(context, project)])
   const model = withExposedPorts(stored, built, options)
   const converted = convertStack({ stack, model, isShoal: true })
   printWarnings(context, converted.warnings)
@@ -84,7 +84,7 @@ function withMountsOf(spec: ServiceSpec, { TaskTemplate, UpdateConfig, RollbackC
 }
 
 /** Increments ForceUpdate, so that a deployed service gets new tasks even if nothing else changes. */
-function withForceUpdate(spec: ServiceSpec, before: Service | undefined): ServiceSpec {
+export function withForceUpdate(spec: ServiceSpec, before: Service | undefined): ServiceSpec {
   const ForceUpdate = (before?.Spec?.TaskTemplate?.ForceUpdate ?? 0) + 1
   return before === undefined ? spec : { ...spec, TaskTemplate: { ...spec.TaskTemplate, ForceUpdate } }
 }
@@ -105,9 +105,9 @@ async function permanentlyFailed(
   return new Set(idle.filter(service => unreplacedEnd(service, tasks)).map(({ Spec }) => Spec?.Name))
 }
 
-async function build(
+export async function buildProject(
   context: CliContext,
-  { stack, model }: Project,
+  { stack, model }: Pick<Project, 'stack' | 'model'>,
   options: ClusterBuildOptions,
 ): Promise<ReadonlyMap<string, StoredImage>> {
   const builds = convertBuilds({ stack, model, isShoal: true })

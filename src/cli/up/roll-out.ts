@@ -23,7 +23,7 @@ import {
   unsetVariableRisks,
   type UsedVariables,
 } from './check-plan.ts'
-import { reconnecting } from './connection.ts'
+import { changedContext, reconnecting } from './connection.ts'
 import { dataLines, volumesToFill, fillVolumes, withoutFilled } from './fill-volumes.ts'
 import { showPlan } from './show-plan.ts'
 import {
@@ -47,6 +47,8 @@ export interface RollOutOptions {
   readonly mayDowngrade: boolean
   readonly isDryRun: boolean
   readonly wait: boolean
+  /** 0 or absent: no limit. */
+  readonly waitTimeoutMs?: number
   readonly showsValues: boolean
   /** The names of the file's services that this deployment leaves alone. */
   readonly unselected: readonly string[]
@@ -108,7 +110,28 @@ export async function rollOut(
   }
   // Do not wait for orphans: services that are no longer in the file.
   const deployment = { services: serviceNames(request), before: state.services, isPartial: true }
-  return { ...outcome, ...(await reconnecting(context, async () => watchStack(context, stack, deployment, options))) }
+  return {
+    ...outcome,
+    ...(await inTime(context, options, timed =>
+      reconnecting(timed, async () => watchStack(timed, stack, deployment, options)),
+    )),
+  }
+}
+
+/** Applies `--wait-timeout`. @throws ShoalError `wait-timeout` */
+async function inTime(
+  context: CliContext,
+  { waitTimeoutMs }: RollOutOptions,
+  wait: (context: CliContext) => Promise<Watched>,
+): Promise<Watched> {
+  if (!waitTimeoutMs) return wait(context)
+  const timeout = AbortSignal.timeout(Math.min(waitTimeoutMs, 2 ** 31 - 1))
+  return wait(changedContext(context, { signal: AbortSignal.any([context.signal, timeout]) })).catch(
+    (error: unknown) => {
+      const message = 'the services are not up within --wait-timeout. The deployment goes on; shoal up follows it again'
+      throw timeout.aborted ? new ShoalError('deadline-exceeded', 'wait-timeout', message) : error
+    },
+  )
 }
 
 async function planAndDeploy(
@@ -212,7 +235,9 @@ async function followRollout(context: CliContext, rollout: StackDeployment, opti
   void poll(async () => report('watching'), renewal).catch(() => undefined)
   let watched: Watched | undefined
   try {
-    return (watched = await awaitDeployment(context, rollout, { ...options, ...watchOptions(options) }))
+    return (watched = await inTime(context, options, timed =>
+      awaitDeployment(timed, rollout, { ...options, ...watchOptions(options) }),
+    ))
   } finally {
     ended.abort()
     await report(watched?.paused.length === 0 ? 'succeeded' : 'left')

@@ -4,8 +4,9 @@ import type { Service, ServiceSpec } from '../../api/engine/swarm-json.ts'
 import type { PortProtocol } from '../../api/generated/specs.ts'
 import { hostIpsOf } from '../../api/swarm/host/host-ips.ts'
 import { HOLD_MS } from '../../api/swarm/http/held-requests.ts'
-import { COMPOSE_SERVICE_LABEL, HELD_REPLICAS_LABEL } from '../../api/swarm/stack.ts'
+import { COMPOSE_SERVICE_LABEL, HELD_REPLICAS_LABEL, STOPPED_LABEL } from '../../api/swarm/stack.ts'
 import { HOST_LABEL } from '../../features/removed-services/model.ts'
+import { isStopped } from '../service/stopped.ts'
 import { fieldLines, showChanges } from '../stack/show-changes.ts'
 
 type Spec = ServiceSpec | undefined | null
@@ -146,7 +147,11 @@ function serviceLines(
   const { Path: key } = field
   if (key === `deploy.labels.${COMPOSE_SERVICE_LABEL}`)
     return ['    from now on, its jobs, restarts, volumes and own name work as under Compose']
-  if (key === `deploy.labels.${HELD_REPLICAS_LABEL}`) return ['    runs again, since its last run was rolled back']
+  if (key === `deploy.labels.${STOPPED_LABEL}`) return isStopped(before) ? ['    starts, since it was stopped'] : []
+  if (key === `deploy.labels.${HELD_REPLICAS_LABEL}`)
+    return [before, after].some(spec => spec?.Labels?.[STOPPED_LABEL])
+      ? []
+      : ['    runs again, since its last run was rolled back']
   if (key === 'deploy.replicas' && before?.Labels?.[HELD_REPLICAS_LABEL] !== undefined) return []
   const valueOf = VALUE_FORMATTERS[key]
   if (valueOf === undefined || field.Before === '(hidden)')

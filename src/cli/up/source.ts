@@ -1,4 +1,4 @@
-/** Finds and loads the Compose files or the Dockerfile to deploy, and selects the named services. */
+/** Finds and loads the Compose files or the Dockerfile to deploy. */
 import { existsSync } from 'node:fs'
 import { basename, dirname, join, relative, resolve } from 'node:path'
 import { ShoalError } from '../../base/errors.ts'
@@ -7,6 +7,7 @@ import { composeVariables, findComposeFiles, findDockerfile } from '../../compos
 import { loadStack, type LoadOptions } from '../../compose/load/load-stack.ts'
 import { previewEnvFile } from '../../compose/load/preview-env.ts'
 import type { StackModel } from '../../compose/model.ts'
+import { withPreStartJobs } from '../../compose/project/pre-start.ts'
 import type { SopsFiles } from '../../compose/sops/sops-files.ts'
 import type { CliContext } from '../cli-context.ts'
 import { badUsage } from '../command/parse.ts'
@@ -33,12 +34,32 @@ export interface Source {
 
 /** @throws ShoalError `nothing-to-deploy` */
 export function findSource(
-  here: string,
+  current: string,
   environment: Environment,
-  given: { readonly files: readonly string[]; readonly envFiles: readonly string[]; readonly sops?: SopsFiles },
+  given: {
+    readonly files: readonly string[]
+    readonly envFiles: readonly string[]
+    readonly sops?: SopsFiles
+    readonly folder?: string | undefined
+  },
 ): Source {
-  if (given.files.length > 0) return sourceOf(here, given.files)
-  const variables = composeVariables(here, environment, chooseEnvFiles(environment, given.envFiles), given.sops)
+  const here = resolve(current, given.folder ?? '')
+  if (given.files.length > 0) {
+    const source = sourceOf(current, given.files)
+    if (given.folder === undefined || source.folder === here) return source
+    throw badUsage(
+      '--project-directory must be the folder of the first file; to use another, pipe the file into "-f -" there',
+    )
+  }
+  const variables = composeVariables(
+    here,
+    environment,
+    chooseEnvFiles(
+      environment,
+      given.envFiles.map(file => relative(here, resolve(current, file))),
+    ),
+    given.sops,
+  )
   const { files, ignored } = findComposeFiles(here, variables)
   const dockerfile = findDockerfile(here)
   const [first] = files
@@ -132,7 +153,7 @@ export async function loadSource(
       'nothing-to-deploy',
       [...model.warnings, 'there is no service to deploy'].join('\n'),
     )
-  return { stack: checkedName(name), model }
+  return { stack: checkedName(name), model: withPreStartJobs(model, name) }
 }
 
 /** Loads a project. As under Compose, a service that is named is deployed whatever its profile. */
@@ -140,20 +161,4 @@ export async function loadNamed(options: LoadOptions, named: readonly string[]):
   if (named.length === 0) return loadSource(options)
   const { services } = await loadStack({ ...options, omitsData: true })
   return loadSource(named.every(name => Object.hasOwn(services, name)) ? options : { ...options, profiles: ['*'] })
-}
-
-/** The services to deploy: the named ones, or all if none is named. @throws ShoalError `bad-usage` */
-export function selectServices(
-  { services }: StackModel,
-  named: readonly string[],
-  { withDependencies }: { readonly withDependencies: boolean },
-): ReadonlySet<string> {
-  const all = Object.keys(services)
-  const unknown = named.find(name => !all.includes(name))
-  if (unknown !== undefined) throw badUsage(`the file has no service "${unknown}", only ${all.join(', ')}`)
-  const selected = new Set(named.length === 0 ? all : named)
-  // The loop also visits the services that it adds.
-  for (const name of withDependencies ? selected : [])
-    for (const other of Object.keys(services[name]?.depends_on ?? {})) selected.add(other)
-  return selected
 }

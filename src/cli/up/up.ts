@@ -5,7 +5,8 @@
 import { relative } from 'node:path'
 import type { SystemInfo } from '../../api/engine/engine-json.ts'
 import type { StackCommit, StackRequest } from '../../api/engine/stack-json.ts'
-import type { Service } from '../../api/engine/swarm-json.ts'
+import type { Service, ServiceSpec } from '../../api/engine/swarm-json.ts'
+import { nameInStack } from '../../api/swarm/stack.ts'
 import { abortable } from '../../base/async/abort.ts'
 import type { LoadOptions } from '../../compose/load/load-stack.ts'
 import type { Omitted } from '../../compose/load/read-file.ts'
@@ -19,8 +20,10 @@ import { readRemovedServices } from '../../features/removed-services/cli.ts'
 import type { RemovedServicesJson } from '../../features/removed-services/model.ts'
 import { print, printError, type CliContext } from '../cli-context.ts'
 import { command } from '../command/command.ts'
-import { text, texts, toggle, type Flag, type FlagValues } from '../command/flag.ts'
+import { count, text, texts, toggle, unsupported, type Flag, type FlagValues } from '../command/flag.ts'
 import { badUsage } from '../command/parse.ts'
+import { parseScales } from '../service/service-mode.ts'
+import { asStopped, isStopped } from '../service/stopped.ts'
 import {
   PAUSE_FLAG,
   printWarnings,
@@ -35,6 +38,7 @@ import { requireStackApi, stackServices } from '../stack/stack-services.ts'
 import { authorityLabels, HTTP_FLAGS } from '../swarm/http-settings.ts'
 import { awaitAddresses } from './await-addresses.ts'
 import { readOrigin, warnOfAnonymousVolumes, withPortConflictHint } from './check-plan.ts'
+import { COMPOSE_FLAGS, OUTPUT_SWITCH, TIMEOUT_FLAG } from './compose-flags.ts'
 import { unsupportedWarnings } from './compose-settings.ts'
 import { changedContext, connectionLost, isOutage, openCluster, reconnecting, type Cluster } from './connection.ts'
 import {
@@ -47,8 +51,10 @@ import {
   withoutRoutes,
 } from './ingress.ts'
 import { makeRequest, readDeployedConstraints } from './make-request.ts'
+import { PulledServices } from './pulled-services.ts'
 import { rollOut, type Outcome } from './roll-out.ts'
-import { findSource, loadNamed, loadOptionsOf, selectServices, type Source } from './source.ts'
+import { chooseServices, selectServices, withScales } from './select-services.ts'
+import { findSource, loadNamed, loadOptionsOf, type Source } from './source.ts'
 import { readState, type StackState } from './stack-state.ts'
 
 const PULL_SWITCH = toggle('Look for newer versions of images and base images', { takesWord: true })
@@ -64,6 +70,17 @@ export const UP_FLAGS = {
   ...STACK_FILE_FLAGS,
   ...PAUSE_FLAG,
   ...PREVIEW_FLAGS,
+  ...COMPOSE_FLAGS,
+  ...TIMEOUT_FLAG,
+  ...unsupported({
+    'abort-on-container-exit abort-on-container-failure exit-code-from':
+      'shoal compose run SERVICE exits with its status',
+    'attach attach-dependencies no-attach menu timestamps': 'up prints no logs; shoal compose logs -f does',
+    'always-recreate-deps': 'use --force-recreate, and name those services too',
+    'renew-anon-volumes/V': 'leave it out, or first delete the data with shoal compose down --volumes SERVICE',
+    'watch/w': 'run shoal up after a change, or let shoal stack follow deploy each commit',
+  }),
+  ...{ 'no-color': OUTPUT_SWITCH, 'no-log-prefix': OUTPUT_SWITCH, 'quiet-pull': OUTPUT_SWITCH },
   'acme-directory': HTTP_FLAGS['acme-directory'],
   build: toggle('Accepted as by Compose: what has changed is always built', { isHidden: true, initial: true }),
   'compose-file': texts('The same as --file', { short: 'c', isHidden: true }),
@@ -77,9 +94,12 @@ export const UP_FLAGS = {
   host: texts("Serve a service under this host name, also in later deployments; 'none' removes it", {
     value: '[service=]name[:port]',
   }),
+  'no-build': toggle('Fail if a service would be built', { isHidden: true }),
   'no-cache': toggle('Build without the cache'),
   'no-deps': toggle('Deploy only the named services, and not those that they depend on'),
   'no-backup': toggle('Do not back the stack up before a migration, or a new image of a database'),
+  'no-recreate': toggle('Leave the running services as they are'),
+  'no-start': toggle('Deploy the services that do not run yet as stopped ones'),
   'no-rollback': toggle('Do not roll back a failed deployment'),
   'project-name': text("Name of the stack (default: the file's name:, or the folder's name)", {
     short: 'p',
@@ -90,15 +110,22 @@ export const UP_FLAGS = {
   push: toggle('Also push built images whose names have a registry'),
   quiet: toggle('Do not show progress', { short: 'q' }),
   'remove-orphans': toggle('The same as --prune', { isHidden: true }),
+  'quiet-build': toggle('Do not show the progress of builds', { isHidden: true }),
+  scale: texts("Number of replicas of a service, instead of the file's", { value: 'service=n' }),
   'show-values': toggle('Show the values of variables, commands and files in the plan, which may be passwords'),
   wait: toggle('Wait until the services run, even with --detach, as Compose does'),
+  'wait-timeout': count('Stop waiting after this many seconds; the deployment goes on', { value: 'seconds' }),
   'with-registry-auth': toggle('Send your registry credentials to the nodes that pull the images'),
   yes: toggle('Deploy without asking, even if a service would lose access to its data', { short: 'y' }),
 }
 export type UpFlags = FlagValues<typeof UP_FLAGS>
 
 /** The flags of `up`, and the services named on the command line. An empty list means all services. */
-export type UpOptions = UpFlags & { readonly services: readonly string[] }
+export type UpOptions = UpFlags & {
+  readonly services: readonly string[]
+  /** Deploys the named services as stopped ones, and starts only their dependencies. */
+  readonly startsDependenciesOnly?: boolean
+}
 
 const EXIT_CHANGES = 2
 
@@ -138,7 +165,7 @@ export const UP = command({
     if (readPreviewFlags(flags) !== undefined && flags.push)
       throw badUsage("--push: a preview's images stay in the cluster")
     const files = [...flags.file, ...flags['compose-file']]
-    const named = { files, envFiles: flags['env-file'], sops: sopsFilesOf(given) }
+    const named = { files, envFiles: flags['env-file'], sops: sopsFilesOf(given), folder: flags['project-directory'] }
     const source = await named.sops.run(() => findSource(process.cwd(), given.environment, named))
     using cluster = await openCluster(given)
     // The first request runs alone, so that later connections can reuse its SSH login.
@@ -164,7 +191,7 @@ export async function up(cluster: Cluster, source: Source, flags: UpOptions, che
   const from = source.files.map(file => (file === '-' ? 'standard input' : relative(process.cwd(), file))).join(' and ')
   print(context, `Deploying ${from} as the stack ${stack} to ${cluster.title}`)
   printWarnings(context, [...source.warnings, ...model.warnings, ...unsupportedWarnings(settings, variables)])
-  const selected = selectServices(model, flags.services, { withDependencies: !flags['no-deps'] })
+  const selected = chooseServices({ stack, model }, start.services, flags)
   const isPreview = flags.preview !== undefined
   const mayBind = !isPreview && checkout === undefined
   const [project, origin, ingress, info] = await reconnecting(context, async () =>
@@ -186,15 +213,19 @@ export async function up(cluster: Cluster, source: Source, flags: UpOptions, che
     isDryRun: flags['dry-run'],
   })
   const common = { quiet: flags.quiet, withRegistryAuth: flags['with-registry-auth'] }
+  const pulled = mayBind ? new PulledServices(cluster) : undefined
+  const named = [...selectServices(model, flags.services, { withDependencies: false })].map(name =>
+    clusterKey(stack, name),
+  )
   const made = await makeRequest(context, project, start.services, {
     ...common,
+    quiet: flags.quiet || flags['quiet-build'],
+    pulled,
     noCache: flags['no-cache'],
     pull: flags.pull,
     push: flags.push && !flags['dry-run'],
     publishesExposed: source.isDockerfile && !isPreview,
-    recreates: key =>
-      flags['force-recreate'] &&
-      (flags.services.length === 0 || flags.services.some(name => clusterKey(stack, name) === key)),
+    recreates: key => flags['force-recreate'] && named.includes(key),
   })
   const Inputs = checkBuilt?.(made)
   const fullName = (name: string): string => `${stack}_${clusterKey(stack, name)}`
@@ -203,9 +234,13 @@ export async function up(cluster: Cluster, source: Source, flags: UpOptions, che
   const unselected = [...new Set([...Object.keys(model.services), ...inactive])]
     .filter(name => !selected.has(name))
     .map(fullName)
-  const Services = made.Services?.filter(({ Name = '' }) => !unselected.includes(Name)).map(spec =>
-    flags['dry-run'] && !ingress.IsOn ? withoutRoutes(spec) : spec,
-  )
+  const staysStopped = ({ Name = '' }: ServiceSpec): boolean =>
+    flags['no-start'] || (flags.startsDependenciesOnly === true && named.includes(nameInStack(stack, Name)))
+  const Services = made.Services?.filter(({ Name = '' }) => !unselected.includes(Name))
+    .map(spec =>
+      staysStopped(spec) ? asStopped(spec, start.services.find(({ Spec }) => Spec?.Name === spec.Name)?.Spec) : spec,
+    )
+    .map(spec => (flags['dry-run'] && !ingress.IsOn ? withoutRoutes(spec) : spec))
   const spared = inactive
     .map(fullName)
     .filter(name => unselected.includes(name) && start.services.some(({ Spec }) => Spec?.Name === name))
@@ -235,11 +270,14 @@ export async function up(cluster: Cluster, source: Source, flags: UpOptions, che
     mayDowngrade: flags.pull,
     isDryRun: flags['dry-run'],
     wait: !flags.detach,
+    waitTimeoutMs: (flags['wait-timeout'] ?? 0) * 1000,
     skipsBackup: flags['no-backup'],
     rollback: !flags['no-rollback'],
   }).catch((error: unknown) => {
     throw toComposeError(withPortConflictHint(error, stack), stack, project.model)
   })
+  if (!flags['dry-run']) pulled?.delete(outcome.services)
+  if (flags.startsDependenciesOnly === true) return outcome
   if (!flags['dry-run']) await printOutcome(cluster, stack, outcome, { ...start, ingress, info }, flags)
   else if (outcome.hasChanges) context.setExitCode(EXIT_CHANGES)
   else print(context, `No changes to the stack ${stack}`)
@@ -275,7 +313,14 @@ async function loadModel(context: CliContext, source: Source, flags: UpOptions) 
     const onOmitted = (each: Omitted): void => void omitted.push(each)
     const { stack, model } = await loadNamed({ ...adjust(options), onVariable, onOmitted }, flags.services)
     const { start, removed } = await stateOf(stack)
-    return { stack, model: withHostNames(model, flags.host, { stack, running: start.services, removed }) }
+    return {
+      stack,
+      model: withHostNames(withScales(model, parseScales(flags.scale)), flags.host, {
+        stack,
+        running: start.services,
+        removed,
+      }),
+    }
   }
   const { stack, model } = await loadStackOrReservePreview(context, flags, loadWith, { isDryRun: flags['dry-run'] })
   return { stack, model, variables, omitted, settings, ...(await stateOf(stack)) }
@@ -337,6 +382,7 @@ export function stateText(
 ): { readonly text: string; readonly isDown?: true } {
   if (!hasWaited && !outcome.isIdle) return { text: 'is being deployed' }
   const services = all.filter(({ Spec }) => outcome.services.includes(Spec?.Name ?? ''))
+  if (services.length > 0 && services.every(({ Spec }) => isStopped(Spec))) return { text: 'is deployed, and stopped' }
   const updates = services.map(({ UpdateStatus }) => UpdateStatus?.State ?? '')
   if (outcome.paused.length > 0 || updates.some(state => state.endsWith('paused'))) return { text: 'is paused' }
   if (!hasWaited && updates.some(state => ['updating', 'rollback_started'].includes(state)))

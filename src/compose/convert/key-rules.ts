@@ -134,7 +134,7 @@ const SERVICE_KEYS: readonly Group[] = [
     'refused',
     'pre_start pre_start[].command pre_start[].image pre_start[].environment pre_start[].user ' +
       'pre_start[].working_dir pre_start[].privileged pre_start[].per_replica',
-    'make it a service that this one has under depends_on with condition: service_completed_successfully',
+    'deploy with `shoal up`, which runs each step as a job',
   ],
   ['shoal', 'pre_stop pre_stop[].command pre_stop[].environment pre_stop[].user', 'within the stop grace period'],
   ['shoal', 'pre_stop[].working_dir pre_stop[].privileged', ''],

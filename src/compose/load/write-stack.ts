@@ -18,11 +18,11 @@ export function stackDocument(model: StackModel): Readonly<Record<string, unknow
 }
 
 /** Writes the canonical file, which loads to the same model if nothing was decrypted. Unexpanded variables stay. */
-export function writeStack(model: StackModel, { hasVariables = false } = {}): string {
+export function writeStack(model: StackModel, { hasVariables = false, asJson = false } = {}): string {
   const content = stackDocument(model)
   const written = hasVariables ? structuredClone(content) : escaped(content)
   for (const path of model.decrypted ?? []) hide(written, path)
-  return writeYaml(written)
+  return asJson ? `${JSON.stringify(written, undefined, 2)}\n` : writeYaml(written)
 }
 
 /** Where the model has another form than the file had, the value above the key is hidden. */

@@ -1,15 +1,19 @@
-/** `compose exec` and `compose run`: `exec` and `task run` for a service of the folder's stack. */
-import type { Task } from '../../../api/engine/swarm-json.ts'
-import { ShoalError } from '../../../base/errors.ts'
-import type { CliContext } from '../../cli-context.ts'
-import { command, type Command } from '../../command/command.ts'
-import { count, text, texts, toggle, type FlagValues } from '../../command/flag.ts'
-import { parseInput } from '../../command/parse.ts'
-import { ofStack } from '../../stack/stack-services.ts'
+/** `compose exec`, `run` and `cp`: `exec`, `task run` and `cp` for a service of the folder's stack. */
+import type { Service } from '../../../api/engine/swarm-json.ts'
+import { printError, type CliContext } from '../../cli-context.ts'
+import { command } from '../../command/command.ts'
+import { count, text, texts, toggle, unsupported, type FlagValues } from '../../command/flag.ts'
+import { badUsage, delegate } from '../../command/parse.ts'
+import { splitPlace } from '../../copy/copy-files.ts'
+import { containersOf, firstContainerOf } from '../../service/service-names.ts'
+import { isStopped } from '../../service/stopped.ts'
+import { nameInFile, stackServices } from '../../stack/stack-services.ts'
+import { OUTPUT_SWITCH } from '../../up/compose-flags.ts'
+import { changedContext } from '../../up/connection.ts'
+import { CONTAINER_COPY } from '../container/copy.ts'
 import { CONTAINER_EXEC } from '../container/exec.ts'
 import { TASK_RUN } from '../../../features/one-off-tasks/cli/run.ts'
-import { FOLDER_FLAGS, openFolderStack, servicesNamed } from './folder-stack.ts'
-import { currentTasks } from './ps.ts'
+import { FOLDER_FLAGS, openFolderStack, serviceNamed, type FolderFlags, type FolderStack } from './folder-stack.ts'
 
 const FLAGS = {
   ...FOLDER_FLAGS,
@@ -39,26 +43,8 @@ export const COMPOSE_EXEC = command({
   },
   run: async (given, { words: [name = '', ...args], flags }) => {
     using folder = await openFolderStack(given, flags)
-    const { context, stack } = folder
-    const tasks = await context.api().get<readonly Task[]>('/tasks', { filters: ofStack(stack) })
-    const [container] = servicesNamed(folder, [name])
-      .flatMap(service => currentTasks(service, tasks))
-      .filter(
-        ({ Slot, Status }) => (flags.index ?? Slot) === Slot && ['starting', 'running'].includes(Status?.State ?? ''),
-      )
-      .toSorted(
-        (a, b) =>
-          Number(a.Status?.State !== 'running') - Number(b.Status?.State !== 'running') ||
-          (a.Slot ?? 0) - (b.Slot ?? 0),
-      )
-      .flatMap(({ Status }) => Status?.ContainerStatus?.ContainerID ?? [])
-    const which = flags.index === undefined ? '' : `replica ${flags.index} of `
-    if (container === undefined)
-      throw new ShoalError(
-        'conflict',
-        'not-running',
-        `${which}service ${name} is not running; shoal compose ps -a says why`,
-      )
+    const { context } = folder
+    const container = await firstContainerOf(context, serviceNamed(folder, name), flags.index)
     const { detach, privileged } = flags
     await delegate(context, CONTAINER_EXEC, [container, ...args], { ...commonOf(context, flags), detach, privileged })
   },
@@ -66,34 +52,94 @@ export const COMPOSE_EXEC = command({
 
 export const COMPOSE_RUN = command({
   usage: '[OPTIONS] SERVICE [COMMAND [ARG...]]',
+  note: 'A service that runs lends its deployed version. Any other is first deployed from this folder, without replicas.',
   examples: ['shoal compose run web npm run migrate'],
   words: [1],
   endsAtWord: true,
   flags: {
     ...FLAGS,
+    ...unsupported({
+      'cap-add cap-drop label/l use-aliases pull': 'put it into a service with a profile, and run that',
+      'volume/v':
+        'pipe files through standard input and output, or mount them in a service with a profile and run that',
+      'publish/p service-ports/P': 'start the service with shoal up SERVICE, which publishes its ports',
+      'detach/d': 'put the command into a service with a profile, and start it with shoal up -d SERVICE',
+      name: 'leave it out; shoal task ls shows the name',
+      'remove-orphans': 'use shoal up --remove-orphans',
+    }),
+    ...{ 'quiet-build': OUTPUT_SWITCH, 'quiet-pull': OUTPUT_SWITCH },
+    build: toggle("Fail unless this folder's version is used", { isHidden: true }),
+    'env-from-file': texts('Read environment variables from a file, one NAME=VALUE per line', { value: 'file' }),
+    quiet: toggle('Do not show progress or notes', { short: 'q' }),
+    'read-only-volumes': toggle('Mount volumes and host paths read-only'),
     entrypoint: text("Program to run instead of the service's entrypoint; '' for none"),
-    'no-deps': toggle('Accepted as by Compose: no other service is started', { isHidden: true }),
+    'no-deps': toggle('Do not start the services that it depends on'),
     rm: toggle('Accepted as by Compose: the container is always removed', { isHidden: true }),
   },
   run: async (given, { words: [name = '', ...args], flags }) => {
     using folder = await openFolderStack(given, flags)
     const { context } = folder
-    const [service] = servicesNamed(folder, [name])
+    const deployed = folder.services.find(each => [nameInFile(folder.stack, each), each.Spec?.Name].includes(name))
+    const service =
+      deployed === undefined || isStopped(deployed.Spec)
+        ? await deployStopped(folder, deployed ? nameInFile(folder.stack, deployed) : name, flags)
+        : deployed
+    const remedy = `for this folder's, first run shoal up ${name} or shoal compose stop ${name}`
+    if (service === deployed && flags.build) throw badUsage(`--build: ${name} runs its deployed version; ${remedy}`)
+    if (service === deployed && !flags.quiet) printError(context, `Using the deployed version of ${name}; ${remedy}`)
     // The image's own command is not used: it may be a second database server on the service's data.
-    const own = flags.entrypoint === undefined ? service?.Spec?.TaskTemplate?.ContainerSpec?.Args : undefined
-    const words = [service?.Spec?.Name ?? '', '--', ...(args.length > 0 ? args : (own ?? []))]
-    await delegate(context, TASK_RUN, words, { ...commonOf(context, flags), entrypoint: flags.entrypoint })
+    const own = flags.entrypoint === undefined ? service.Spec?.TaskTemplate?.ContainerSpec?.Args : undefined
+    const words = [service.Spec?.Name ?? '', '--', ...(args.length > 0 ? args : (own ?? []))]
+    await delegate(context, TASK_RUN, words, {
+      ...commonOf(context, flags),
+      entrypoint: flags.entrypoint,
+      'env-file': flags['env-from-file'],
+      'read-only-volumes': flags['read-only-volumes'],
+    })
   },
 })
+
+export const COMPOSE_CP = command({
+  usage: '[OPTIONS] SERVICE:PATH PATH|- | PATH|- SERVICE:PATH',
+  examples: ['shoal compose cp web:/app/report.csv .', 'shoal compose cp shop.sql db:/tmp'],
+  words: [2, 2],
+  flags: {
+    ...CONTAINER_COPY.flags,
+    ...FOLDER_FLAGS,
+    ...unsupported({ all: 'leave it out; shoal cp reaches one-off tasks by their names' }),
+    index: count('The replica to use (default: from the first, and to all)'),
+  },
+  run: async (given, { words: [source = '', target = ''], flags }) => {
+    const [from, to] = [splitPlace(source), splitPlace(target)]
+    const place = from ?? to
+    if (place === undefined) throw badUsage('the source or the target must be in a service: SERVICE:PATH')
+    using folder = await openFolderStack(given, flags)
+    const [{ context }, service] = [folder, serviceNamed(folder, place.name)]
+    const first = await firstContainerOf(context, service, flags.index)
+    if (from !== undefined) return delegate(context, CONTAINER_COPY, [`${first}:${from.path}`, target], flags)
+    const containers = await containersOf(context, service, flags.index)
+    if (source === '-' && containers.length > 1)
+      throw badUsage('standard input can go to only one replica: add --index')
+    for (const id of containers) await delegate(context, CONTAINER_COPY, [source, `${id}:${place.path}`], flags)
+  },
+})
+
+/** Deploys a service without replicas, and starts its dependencies. Standard output stays free for the command. */
+async function deployStopped(folder: FolderStack, name: string, flags: FolderFlags): Promise<Service> {
+  const { context, stack } = folder
+  const options = { ...flags, build: true, pull: false, 'no-recreate': true, startsDependenciesOnly: true }
+  await delegate(
+    changedContext(context, { stdout: context.stderr }),
+    (await import('../../up/up.ts')).UP,
+    [name],
+    options,
+  )
+  return serviceNamed({ ...folder, services: await stackServices(context, stack) }, name)
+}
 
 /** As with Compose, the command gets a terminal if its caller has one. */
 function commonOf({ stdin, stdout }: CliContext, flags: FlagValues<typeof FLAGS>): object {
   const { env, interactive, user, workdir } = flags
   const isWanted = flags.tty && !flags['no-tty'] && !flags['no-TTY']
   return { env, interactive, user, workdir, tty: isWanted && stdin.isTTY === true && stdout.isTTY === true }
-}
-
-async function delegate(context: CliContext, other: Command, words: readonly string[], flags: object): Promise<void> {
-  const defaults = parseInput(other, [])
-  await other.run(context, { ...defaults, words, flags: { ...defaults.flags, ...flags } })
 }

@@ -1,17 +1,24 @@
 /** The stack of the current folder, as `shoal up` names it. */
 import type { Service } from '../../../api/engine/swarm-json.ts'
+import { nameInStack } from '../../../api/swarm/stack.ts'
 import { ShoalError } from '../../../base/errors.ts'
+import type { LoadOptions } from '../../../compose/load/load-stack.ts'
 import type { StackModel } from '../../../compose/model.ts'
 import type { CliContext } from '../../cli-context.ts'
-import { text, texts, type FlagValues } from '../../command/flag.ts'
+import { text, texts, unsupported, type FlagValues } from '../../command/flag.ts'
+import { readRevisions } from '../../stack/read-revisions.ts'
 import { stackServices, nameInFile } from '../../stack/stack-services.ts'
 import { printWarnings, sopsFilesOf } from '../../stack/load-for-command.ts'
+import { otherProjectRisks, readOrigin } from '../../up/check-plan.ts'
+import { COMPOSE_FLAGS } from '../../up/compose-flags.ts'
 import { unsupportedWarnings, type ComposeSettings } from '../../up/compose-settings.ts'
 import { openCluster } from '../../up/connection.ts'
-import { findSource, loadOptionsOf, loadSource } from '../../up/source.ts'
+import { findSource, loadNamed, loadOptionsOf } from '../../up/source.ts'
 
 /** Their short forms `-f` and `-p` go before the command, as with Compose, where `logs -f` follows. */
 export const FOLDER_FLAGS = {
+  ...COMPOSE_FLAGS,
+  ...unsupported({ 'dry-run': 'only shoal up --dry-run shows a plan' }),
   'env-file': texts('Read variables for the Compose file from this file', { value: 'file' }),
   file: texts("Compose file; several are merged in order ('-f' before the command)", { value: 'file' }),
   profile: texts('Also use the services of this profile', { value: 'name' }),
@@ -38,9 +45,21 @@ interface LoadedFolder {
   readonly settings: ComposeSettings
 }
 
-/** Reads the files without the data of their secrets, so it runs no command of theirs. */
-export async function loadFolder(context: CliContext, flags: FolderFlags): Promise<LoadedFolder> {
-  const named = { files: flags.file, envFiles: flags['env-file'], sops: sopsFilesOf(context) }
+/**
+ * Reads the files, by default without the data of their secrets, so that it runs no command of theirs.
+ * @param services these are loaded whatever their profile
+ */
+export async function loadFolder(
+  context: CliContext,
+  flags: FolderFlags,
+  { services = [], ...overrides }: Partial<LoadOptions> & { readonly services?: readonly string[] } = {},
+): Promise<LoadedFolder> {
+  const named = {
+    files: flags.file,
+    envFiles: flags['env-file'],
+    sops: sopsFilesOf(context),
+    folder: flags['project-directory'],
+  }
   const source = await named.sops.run(() => findSource(process.cwd(), context.environment, named))
   const { settings, ...options } = await loadOptionsOf(context, source, {
     ...named,
@@ -48,12 +67,16 @@ export async function loadFolder(context: CliContext, flags: FolderFlags): Promi
     name: flags['project-name'],
   })
   const [inactive, used] = [new Set<string>(), new Set<string>()]
-  const loaded = await loadSource({
-    ...options,
-    omitsData: true,
-    onVariable: name => used.add(name),
-    onOmitted: ({ kind, name }) => kind === 'service' && inactive.add(name),
-  })
+  const loaded = await loadNamed(
+    {
+      ...options,
+      omitsData: true,
+      ...overrides,
+      onVariable: name => used.add(name),
+      onOmitted: ({ kind, name }) => kind === 'service' && inactive.add(name),
+    },
+    services,
+  )
   printWarnings(context, unsupportedWarnings(settings, used))
   return { ...loaded, folder: source.folder, inactive: [...inactive], settings }
 }
@@ -89,11 +112,12 @@ function withNameHint(error: unknown): never {
   throw new ShoalError(error.kind, error.code, message, { cause: error })
 }
 
-/** @param names as the file has them; none stands for all @throws ShoalError `no-such-stack`, `no-such-service` */
-export function servicesNamed({ stack, services }: FolderStack, names: readonly string[]): readonly Service[] {
+/** @param given names as the file or the cluster has them; none stands for all @throws ShoalError `no-such-stack`, `no-such-service` */
+export function servicesNamed({ stack, services }: FolderStack, given: readonly string[]): readonly Service[] {
   if (services.length === 0)
     throw new ShoalError('not-found', 'no-such-stack', `the stack ${stack} is not deployed; shoal up deploys it`)
   const deployed = services.map(service => nameInFile(stack, service))
+  const names = given.map(name => (deployed.includes(name) ? name : nameInStack(stack, name)))
   const unknown = names.find(name => !deployed.includes(name))
   if (unknown !== undefined)
     throw new ShoalError(
@@ -103,4 +127,30 @@ export function servicesNamed({ stack, services }: FolderStack, names: readonly 
         `deploy it first: shoal up ${unknown}`,
     )
   return services.filter(service => names.length === 0 || names.includes(nameInFile(stack, service)))
+}
+
+export function serviceNamed(folder: FolderStack, name: string): Service {
+  return servicesNamed(folder, [name])[0] as Service
+}
+
+/** Stacks are named after their folders, and two projects may have folders of the same name. */
+export async function refuseOtherProject(
+  { context, stack, services, project }: FolderStack,
+  line: string,
+): Promise<void> {
+  if (project === undefined || services.length === 0) return
+  const [[last], origin] = await Promise.all([
+    readRevisions(context, stack),
+    readOrigin(context, project.folder, new Map()),
+  ])
+  const names = [...Object.keys(project.model.services), ...project.inactive]
+  const sharesService = services.some(service => names.includes(nameInFile(stack, service)))
+  if (sharesService && otherProjectRisks(stack, last?.Origin, origin).length === 0) return
+  const why = sharesService ? 'was deployed from another repository or folder' : "has none of this file's services"
+  throw new ShoalError(
+    'failed-precondition',
+    'not-confirmed',
+    `nothing was ${/^(down|rm)/.test(line) ? 'removed' : 'stopped'}: the stack ${stack} ${why}. ` +
+      `To go on anyway: shoal compose -p ${stack} ${line}`,
+  )
 }

@@ -1,9 +1,9 @@
 import type { Service } from '../../../api/engine/swarm-json.ts'
 import { HELD_REPLICAS_LABEL } from '../../../api/swarm/stack.ts'
 import { command } from '../../command/command.ts'
-import { text, toggle } from '../../command/flag.ts'
+import { text, toggle, unsupported } from '../../command/flag.ts'
 import { printLogs, SEARCH_FLAGS } from '../../../features/log-retention/cli/search-logs.ts'
-import { copyLogs } from '../../output/service-log.ts'
+import { copyLogsOfAll } from '../../output/service-log.ts'
 import { FOLDER_FLAGS, openFolderStack, servicesNamed } from './folder-stack.ts'
 
 export const COMPOSE_LOGS = command({
@@ -13,6 +13,7 @@ export const COMPOSE_LOGS = command({
   flags: {
     ...FOLDER_FLAGS,
     ...SEARCH_FLAGS,
+    ...unsupported({ index: 'shoal logs STACK_SERVICE.2 prints the log of one replica' }),
     follow: toggle('Follow the log output', { short: 'f' }),
     'no-color': toggle('Accepted as by Compose: the output has no colors', { isHidden: true }),
     'no-log-prefix': toggle('Do not print the task before each line'),
@@ -26,9 +27,7 @@ export const COMPOSE_LOGS = command({
     // A rollback removes the task of a failed job. Only a search, which a time asks for, finds its log.
     const isRemoved = !flags.follow && services.some(({ Spec }) => Spec?.Labels?.[HELD_REPLICAS_LABEL] !== undefined)
     const options = { ...flags, raw: flags['no-log-prefix'], since: flags.since ?? (isRemoved ? '1' : undefined) }
-    const streamOf = (some: readonly Service[]) => async (): Promise<void> => {
-      await Promise.all(some.map(async ({ ID = '' }) => copyLogs(context, { kind: 'service', ref: ID }, options)))
-    }
+    const streamOf = (some: readonly Service[]) => (): Promise<void> => copyLogsOfAll(context, some, options)
     const targets =
       words.length === 0
         ? [{ query: { stack }, stream: streamOf(services) }]

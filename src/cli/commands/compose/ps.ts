@@ -2,10 +2,12 @@ import type { Node, Service, Task } from '../../../api/engine/swarm-json.ts'
 import { humanDuration } from '../../../base/duration.ts'
 import { print } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
-import { text, toggle } from '../../command/flag.ts'
+import { text, texts, toggle, unsupported } from '../../command/flag.ts'
+import { badUsage } from '../../command/parse.ts'
 import { FORMAT_HELP, renderList } from '../../output/list.ts'
 import { isLive, newest } from '../../service/service-progress.ts'
 import { ofStack, nameInFile } from '../../stack/stack-services.ts'
+import { OUTPUT_SWITCH } from '../../up/compose-flags.ts'
 import { portsOf } from '../../up/show-plan.ts'
 import { FOLDER_FLAGS, openFolderStack, servicesNamed } from './folder-stack.ts'
 
@@ -25,11 +27,17 @@ export const COMPOSE_PS = command({
   flags: {
     ...FOLDER_FLAGS,
     all: toggle('Also list stopped replicas', { short: 'a' }),
+    ...unsupported({ orphans: 'leave it out, or name the services to list' }),
+    filter: texts('The same as --status, as status=STATE', { isHidden: true }),
+    'no-trunc': OUTPUT_SWITCH,
+    status: texts('Only list containers in this state: created, running or exited', { value: 'state' }),
     format: text(FORMAT_HELP),
     quiet: toggle('Only show the IDs of containers', { short: 'q' }),
     services: toggle('Only show the names of services'),
   },
   run: async (given, { words, flags }) => {
+    const states = [...flags.status, ...flags.filter.map(filter => filter.replace(/^status=/, ''))]
+    if (states.some(state => state.includes('='))) throw badUsage('--filter takes only status=STATE')
     using folder = await openFolderStack(given, flags)
     const { context, stack } = folder
     const services = folder.services.length === 0 && words.length === 0 ? [] : servicesNamed(folder, words)
@@ -49,12 +57,17 @@ export const COMPOSE_PS = command({
       Service: nameInFile(stack, service),
       Node: nodes.find(({ ID }) => ID === task.NodeID)?.Description?.Hostname ?? task.NodeID ?? '',
       State: stateOf(task),
+      Health: healthOf(task),
+      ExitCode: String(task.Status?.ContainerStatus?.ExitCode ?? 0),
       Status: statusOf(task, context.clock.nowMs()),
       Ports: portsOf({ ...service.Spec, EndpointSpec: { Ports: service.Endpoint?.Ports } }),
     })
     const rows = services
-      .flatMap(service => currentTasks(service, tasks, flags.all).map(task => rowOf(service, task)))
+      .flatMap(service =>
+        currentTasks(service, tasks, flags.all || states.length > 0).map(task => rowOf(service, task)),
+      )
       .filter(({ ID }) => ID !== '' || !flags.quiet)
+      .filter(({ State }) => states.length === 0 || states.includes(State))
       .toSorted((a, b) => a.Name.localeCompare(b.Name, 'en', { numeric: true }))
     const names = [...new Set(rows.map(row => row.Service))]
     print(context, flags.services ? names.join('\n') : renderList({ columns: COLUMNS, rows }, flags))
@@ -62,7 +75,7 @@ export const COMPOSE_PS = command({
 })
 
 /** The tasks that run or are about to; with `withEnded` also the last one of each replica that has none. */
-export function currentTasks({ ID }: Service, all: readonly Task[], withEnded = false): readonly Task[] {
+function currentTasks({ ID }: Service, all: readonly Task[], withEnded: boolean): readonly Task[] {
   const own = all.filter(({ ServiceID }) => ServiceID === ID)
   const placeOf = ({ Slot, NodeID }: Task): unknown => Slot || NodeID
   return [...new Set(own.map(placeOf))].flatMap(place => {
@@ -75,6 +88,12 @@ export function currentTasks({ ID }: Service, all: readonly Task[], withEnded = 
 function stateOf(task: Task): string {
   if (!isLive(task)) return 'exited'
   return task.Status?.State === 'running' ? 'running' : 'created'
+}
+
+/** A task runs only once it is healthy, and ends when it is not. A check that only its image has is not known here. */
+function healthOf({ Spec, Status }: Task): string {
+  if ((Spec?.ContainerSpec?.Healthcheck?.Test?.[0] ?? 'NONE') === 'NONE') return ''
+  return Status?.State === 'running' ? 'healthy' : Status?.State === 'starting' ? 'starting' : ''
 }
 
 function statusOf(task: Task, nowMs: number): string {

@@ -3,12 +3,13 @@ import { command } from '../../command/command.ts'
 import { text, texts, toggle } from '../../command/flag.ts'
 import { environmentOf } from '../../container/key-value-files.ts'
 import { readUserSettings } from '../../container/user-settings.ts'
+import { firstContainerOf, serviceInstead } from '../../service/service-names.ts'
 import { detachKeysOf, talk } from '../../terminal/talk.ts'
 import { consoleSize, followWindow } from '../../terminal/window.ts'
 import { pathOf } from '../../container/path-of.ts'
 
 export const CONTAINER_EXEC = command({
-  usage: '[OPTIONS] CONTAINER COMMAND [ARG...]',
+  usage: '[OPTIONS] CONTAINER|SERVICE COMMAND [ARG...]',
   examples: ['shoal exec -it web sh', 'shoal exec -u postgres db pg_dump shop > shop.sql'],
   words: [2],
   endsAtWord: true,
@@ -29,8 +30,9 @@ export const CONTAINER_EXEC = command({
     const api = context.api()
     const here = { environment: context.environment, folder: process.cwd() }
     const size = flags.tty ? consoleSize(context) : {}
-    const { Id: id } = await api.post<{ readonly Id: string }>(`${pathOf(name)}/exec`, {
-      Cmd: words,
+    const body = {
+      // Users of kubectl put `--` before the command.
+      Cmd: words[0] === '--' ? words.slice(1) : words,
       Tty: flags.tty,
       AttachStdin: flags.interactive && !flags.detach,
       AttachStdout: !flags.detach,
@@ -41,7 +43,11 @@ export const CONTAINER_EXEC = command({
       User: flags.user ?? '',
       WorkingDir: flags.workdir ?? '',
       ...size,
-    })
+    }
+    const create = (container: string): Promise<{ readonly Id: string }> => api.post(`${pathOf(container)}/exec`, body)
+    const { Id: id } = await create(name).catch(async (error: unknown) =>
+      create(await firstContainerOf(context, await serviceInstead(context, name, error))),
+    )
     if (flags.detach) {
       await api.post(`/exec/${id}/start`, { Detach: true, Tty: flags.tty })
       return

@@ -1,5 +1,5 @@
 import type { ContainerSummary } from '../../../api/engine/engine-json.ts'
-import { print } from '../../cli-context.ts'
+import { print, printError } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
 import { integer, text, texts, toggle } from '../../command/flag.ts'
 import { readUserSettings } from '../../container/user-settings.ts'
@@ -39,5 +39,11 @@ export const CONTAINER_LIST = command({
         format: flags.format ?? readUserSettings(context.environment).psFormat,
       }),
     )
+    if (context.stdout.isTTY !== true || flags.quiet || flags.format !== undefined) return
+    if (containers.some(({ Labels }) => Labels?.['com.docker.swarm.task.id'] !== undefined))
+      printError(
+        context,
+        'These are the containers of one node. For the cluster: shoal service ls, shoal stack ps STACK',
+      )
   },
 })

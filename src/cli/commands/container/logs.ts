@@ -2,11 +2,13 @@ import type { ContainerInspectResponse } from '../../../api/engine/engine-json.t
 import { command } from '../../command/command.ts'
 import { text, toggle } from '../../command/flag.ts'
 import { momentQuery } from '../../command/moment.ts'
+import { delegate } from '../../command/parse.ts'
+import { serviceInstead } from '../../service/service-names.ts'
 import { copyOutput } from '../../terminal/talk.ts'
 import { pathOf } from '../../container/path-of.ts'
 
 export const CONTAINER_LOGS = command({
-  usage: '[OPTIONS] CONTAINER',
+  usage: '[OPTIONS] CONTAINER|SERVICE',
   examples: ['shoal logs -f --tail 100 web', 'shoal logs --since 10m web'],
   words: [1, 1],
   flags: {
@@ -19,7 +21,12 @@ export const CONTAINER_LOGS = command({
   },
   run: async (context, { words: [name = ''], flags }) => {
     const [path, nowMs] = [pathOf(name), context.clock.nowMs()]
-    const { Config: config } = await context.api().get<ContainerInspectResponse>(`${path}/json`)
+    const container = await context
+      .api()
+      .get<ContainerInspectResponse>(`${path}/json`)
+      .catch(async (error: unknown) => void (await serviceInstead(context, name, error)))
+    if (container === undefined)
+      return delegate(context, (await import('../service/logs.ts')).SERVICE_LOGS, [name], flags)
     const stream = await context.api().stream('GET', `${path}/logs`, {
       query: {
         stdout: true,
@@ -33,6 +40,6 @@ export const CONTAINER_LOGS = command({
       },
       signal: context.signal,
     })
-    await copyOutput(context, stream, config?.Tty === true)
+    await copyOutput(context, stream, container.Config?.Tty === true)
   },
 })

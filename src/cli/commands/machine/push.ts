@@ -2,6 +2,7 @@ import type { PushedImageJson } from '../../../api/engine/pushed-image-json.ts'
 import { humanDuration } from '../../../base/duration.ts'
 import { humanSize } from '../../../base/human-size.ts'
 import { ApiClient } from '../../../client/api-client.ts'
+import { hostVariable } from '../../../client/resolve-endpoint.ts'
 import { chooseTarget } from '../../../machine/push/choose-target.ts'
 import { pushImage } from '../../../machine/push/push-image.ts'
 import { askSwarm, listImages, waitForCopies } from '../../../machine/push/swarm-images.ts'
@@ -52,7 +53,10 @@ export const MACHINE_IMAGES = command({
   words: [0, 0],
   flags: { format: text(FORMAT_HELP), 'no-trunc': toggle("Don't truncate digests"), to: TO },
   run: async (context, { flags }) => {
-    const images = await listImages(await connect(context, flags.to), context.signal)
+    // Only push needs the selected host as its source, so here that host can be the manager.
+    const isSelected = (context.connection?.host ?? hostVariable(context.environment)) !== undefined
+    const target = await connect(context, flags.to ?? (isSelected ? 'default' : undefined))
+    const images = await listImages(target, context.signal)
     const rows = images.toReversed().map(image => ({
       Repository: image.Repository,
       Tag: image.Superseded ? `${image.Tag} (earlier)` : image.Tag,

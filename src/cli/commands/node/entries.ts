@@ -7,6 +7,11 @@ export const NODE_ENTRIES: readonly Entry[] = [
     load: async () => (await import('./role.ts')).NODE_DEMOTE,
   },
   {
+    names: ['node drain'],
+    summary: 'Move all tasks off a node, and wait until they have left',
+    load: async () => (await import('./update.ts')).NODE_DRAIN,
+  },
+  {
     names: ['node inspect'],
     summary: 'Show the details of nodes',
     load: async () => (await import('./inspect.ts')).NODE_INSPECT,

@@ -6,7 +6,7 @@ import { confirm } from '../../ask.ts'
 import { print, printError, type CliContext } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
 import { text, texts, toggle } from '../../command/flag.ts'
-import { badUsage } from '../../command/parse.ts'
+import { badUsage, delegate } from '../../command/parse.ts'
 import { awaitDrain } from '../../../features/volumes/cli/await-moves.ts'
 import { isInteractive } from '../../up/check-plan.ts'
 import { awaitEmpty } from './await-empty.ts'
@@ -48,6 +48,20 @@ export const NODE_UPDATE = command({
     if (flags.detach || spec.Availability !== 'drain') return
     await awaitDrain(context, node.ID ?? '')
     await awaitEmpty(context, node.ID ?? '')
+  },
+})
+
+export const NODE_DRAIN = command({
+  usage: '[OPTIONS] NODE',
+  examples: ['shoal node drain puffin'],
+  words: [1, 1],
+  flags: {
+    detach: toggle('Exit immediately instead of waiting until tasks and volumes have left', { short: 'd' }),
+    yes: toggle('Drain the node even if that stops a service, because no other node can run it', { short: 'y' }),
+  },
+  run: async (context, { words, flags }) => {
+    await delegate(context, NODE_UPDATE, words, { ...flags, availability: 'drain' })
+    printError(context, `To use the node again: shoal node update --availability active ${words[0]}`)
   },
 })
 

@@ -32,6 +32,11 @@ export const SERVICE_ENTRIES: readonly Entry[] = [
     load: async () => (await import('./tasks.ts')).SERVICE_PS,
   },
   {
+    names: ['service restart'],
+    summary: 'Replace the tasks of services, as in a rolling update',
+    load: async () => (await import('./update.ts')).SERVICE_RESTART,
+  },
+  {
     names: ['service resume'],
     summary: 'Resume the paused update or rollback of services',
     load: async () => (await import('./pause.ts')).SERVICE_RESUME,

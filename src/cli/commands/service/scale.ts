@@ -2,10 +2,9 @@ import { printError } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
 import { toggle } from '../../command/flag.ts'
 import { forEach } from '../../command/for-each.ts'
-import { badUsage } from '../../command/parse.ts'
 import type { JsonObject } from '../../service/json-path.ts'
 import { getService, updateService, waitUnless } from '../../service/service-api.ts'
-import { changedMode } from '../../service/service-mode.ts'
+import { changedMode, parseScales } from '../../service/service-mode.ts'
 import { pauseAdvice } from '../../service/service-progress.ts'
 
 export const SERVICE_SCALE = command({
@@ -14,13 +13,8 @@ export const SERVICE_SCALE = command({
   words: [1],
   flags: { detach: toggle('Exit immediately instead of waiting until the tasks run', { short: 'd' }) },
   run: async (context, { words, flags }) => {
-    const wanted = words.map(text => {
-      const [, ref = '', replicas = ''] = /^(.+)=(\d+)$/.exec(text) ?? []
-      if (ref === '') throw badUsage(`invalid scale "${text}": use SERVICE=REPLICAS`)
-      return [ref, Number(replicas)] as const
-    })
     const scaled: string[] = []
-    const counts = new Map(wanted)
+    const counts = parseScales(words)
     const all = forEach(context, [...counts.keys()], async ref => {
       const service = await getService(context, ref)
       const replicas = counts.get(ref)

@@ -1,5 +1,6 @@
 import { print } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
+import { delegate } from '../../command/parse.ts'
 import { registryAuth } from '../../registry/pull-image.ts'
 import { textAt } from '../../service/json-path.ts'
 import { pinServiceImage } from '../../service/pin-service-image.ts'
@@ -32,5 +33,15 @@ export const SERVICE_UPDATE = command({
     })
     print(context, ref)
     await waitUnless(context, service.ID ?? '', flags, flags.rollback)
+  },
+})
+
+export const SERVICE_RESTART = command({
+  usage: '[OPTIONS] SERVICE [SERVICE...]',
+  examples: ['shoal service restart shop_web'],
+  words: [1],
+  flags: { detach: UPDATE_FLAGS.detach, quiet: UPDATE_FLAGS.quiet },
+  run: async (context, { words, flags }) => {
+    for (const ref of words) await delegate(context, SERVICE_UPDATE, [ref], { ...flags, force: true })
   },
 })

@@ -1,10 +1,12 @@
 import { STACK_LABEL } from '../../../api/swarm/stack.ts'
+import { KnownMachines } from '../../../machine/known-machines.ts'
 import { print, type CliContext } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
-import { badUsage } from '../../command/parse.ts'
+import { badUsage, parseInput } from '../../command/parse.ts'
 import { configFolder } from '../../../client/config-folder.ts'
 import { ContextStore, DEFAULT_CONTEXT } from '../../../client/context-store.ts'
 import { NAME_KINDS, type NameKind } from '../../describe/known-names.ts'
+import type { FolderFlags } from '../compose/folder-stack.ts'
 
 /** Time limit: the user is waiting for the completion. */
 const TIME_MAX_MS = 1000
@@ -21,10 +23,11 @@ const ofSpec = ({ Spec }: Named): readonly (string | undefined)[] => [Spec?.Name
 /** API routes of lists, and the names in their items. */
 const LISTS: Readonly<
   Record<
-    Exclude<NameKind, 'contexts'>,
+    Exclude<NameKind, 'contexts' | 'machines' | 'folder-services'>,
     readonly [path: string, names: (item: Named) => readonly (string | undefined)[]]
   >
 > = {
+  channels: ['/shoal/alerts', ({ Name }) => [Name]],
   configs: ['/configs', ofSpec],
   containers: ['/containers/json?all=true', ({ Names = [] }) => Names.map(name => name.replace(/^\//, ''))],
   images: ['/images/json', ({ RepoTags }) => (RepoTags ?? []).filter(tag => !tag.includes('<none>'))],
@@ -33,6 +36,8 @@ const LISTS: Readonly<
   secrets: ['/secrets', ofSpec],
   services: ['/services', ofSpec],
   stacks: ['/services', ({ Spec }) => [Spec?.Labels?.[STACK_LABEL]]],
+  tokens: ['/shoal/tokens', ({ Name }) => [Name]],
+  trusts: ['/shoal/trusts', ({ Name }) => [Name]],
   volumes: ['/volumes', ({ Name }) => [Name]],
 }
 
@@ -43,6 +48,7 @@ export const NAMES = command({
   words: [1, 1],
   flags: {},
   run: async (context, { words: [kind = ''] }) => {
+    if (kind.startsWith('words:')) return print(context, kind.slice('words:'.length).replaceAll(',', '\n'))
     if (!NAME_KINDS.some(name => name === kind)) throw badUsage(`unknown kind of names: ${kind}`)
     const late = context.clock.sleep(TIME_MAX_MS, context.signal).then(() => [])
     const names = await Promise.race([namesOf(context, kind as NameKind), late]).catch(() => [])
@@ -53,8 +59,17 @@ export const NAMES = command({
 async function namesOf(context: CliContext, kind: NameKind): Promise<readonly string[]> {
   if (kind === 'contexts')
     return [DEFAULT_CONTEXT, ...new ContextStore(configFolder(context.environment)).list().map(({ Name }) => Name)]
+  if (kind === 'machines') return new KnownMachines(context.environment).list().map(({ Name }) => Name)
+  if (kind === 'folder-services') {
+    const { FOLDER_FLAGS, loadFolder } = await import('../compose/folder-stack.ts')
+    const { model } = await loadFolder(
+      context,
+      parseInput({ flags: FOLDER_FLAGS }, ['--profile=*']).flags as FolderFlags,
+    )
+    return Object.keys(model.services)
+  }
   const [path, read] = LISTS[kind]
-  const answer = await context.api().get<readonly Named[] | { readonly Volumes?: readonly Named[] | null }>(path)
-  const items = 'Volumes' in answer ? (answer.Volumes ?? []) : (answer as readonly Named[])
+  const answer = await context.api().get<Named[] | Partial<Record<'Volumes' | 'Channels', Named[] | null>>>(path)
+  const items = Array.isArray(answer) ? answer : (answer.Volumes ?? answer.Channels ?? [])
   return items.flatMap(read).filter(name => name !== undefined)
 }

@@ -1,7 +1,7 @@
 import { command } from '../../command/command.ts'
 import { text, toggle } from '../../command/flag.ts'
 import { printLogs, SEARCH_FLAGS } from '../../../features/log-retention/cli/search-logs.ts'
-import { copyLogs } from '../../output/service-log.ts'
+import { copyLogsOfAll } from '../../output/service-log.ts'
 import { nothingFound, stackServices } from '../../stack/stack-services.ts'
 
 export const STACK_LOGS = command({
@@ -17,9 +17,7 @@ export const STACK_LOGS = command({
   },
   run: async (context, { words: [stack = ''], flags }) => {
     const services = await stackServices(context, stack)
-    const copyAll = async (): Promise<void> => {
-      await Promise.all(services.map(async ({ ID = '' }) => copyLogs(context, { kind: 'service', ref: ID }, flags)))
-    }
+    const copyAll = (): Promise<void> => copyLogsOfAll(context, services, flags)
     await printLogs(context, { query: { stack }, stream: services.length === 0 ? nothingFound(stack) : copyAll }, flags)
   },
 })

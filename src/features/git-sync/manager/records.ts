@@ -18,7 +18,11 @@ export const FOLLOWED_STACK = resourceKind({
 export function getFollowedStack(view: StoreView, name: string): FollowedStack {
   const followed = FOLLOWED_STACK.get(view, name)?.value
   if (followed !== undefined) return followed
-  throw new ShoalError('not-found', 'not-followed', `the stack ${name} follows no repository`)
+  throw new ShoalError(
+    'not-found',
+    'not-followed',
+    `the stack ${name} follows no repository; "shoal stack services ${name}" shows its services`,
+  )
 }
 
 /**

@@ -1,6 +1,6 @@
 import type { Node } from '../../../api/engine/swarm-json.ts'
 import { humanDuration } from '../../../base/duration.ts'
-import { print } from '../../../cli/cli-context.ts'
+import { print, printError } from '../../../cli/cli-context.ts'
 import { command } from '../../../cli/command/command.ts'
 import { text, toggle } from '../../../cli/command/flag.ts'
 import { forEach } from '../../../cli/command/for-each.ts'
@@ -34,6 +34,8 @@ export const TASK_LIST = command({
       ['AGE', 'Age'],
     ] as const
     print(context, renderList({ columns, rows }, { ...flags, idField: 'Name' }))
+    if (rows.length === 0 && !flags.quiet && flags.format === undefined)
+      printError(context, 'No one-off task runs. For the tasks of a service: shoal service ps SERVICE')
   },
 })
 

@@ -1,0 +1,111 @@
+/** The commands that prepare the folder's images for the next deployment. */
+import type { DistributionInspect } from '../../../api/engine/engine-json.ts'
+import { messageOf } from '../../../base/errors.ts'
+import { clusterKey } from '../../../compose/project/cluster-names.ts'
+import { mapServices } from '../../../compose/project/map-services.ts'
+import { print, printError } from '../../cli-context.ts'
+import { command } from '../../command/command.ts'
+import { toggle, unsupported } from '../../command/flag.ts'
+import { delegate } from '../../command/parse.ts'
+import { registryAuth } from '../../registry/pull-image.ts'
+import { imageIn } from '../../stack/pin-request.ts'
+import { withImageNames } from '../../stack/project.ts'
+import { stackServices } from '../../stack/stack-services.ts'
+import { openCluster } from '../../up/connection.ts'
+import { buildProject } from '../../up/make-request.ts'
+import { PulledServices } from '../../up/pulled-services.ts'
+import { selectServices } from '../../up/select-services.ts'
+import { FOLDER_FLAGS, loadFolder } from './folder-stack.ts'
+
+const INCLUDE_DEPS = toggle('Also use the services that the named ones depend on')
+const QUIET = toggle('Do not show progress', { short: 'q' })
+
+export const COMPOSE_PULL = command({
+  usage: '[OPTIONS] [SERVICE...]',
+  note: "Nodes download the images during that deployment, before they stop a task. 'shoal up --pull' does both steps.",
+  examples: ['shoal compose pull'],
+  words: [0],
+  flags: {
+    ...FOLDER_FLAGS,
+    ...unsupported({ policy: 'leave it out, or set pull_policy in the file' }),
+    'ignore-buildable': toggle('Accepted as by Compose: images with a build are never pulled', { isHidden: true }),
+    'ignore-pull-failures': toggle('Exit with status 0 even if an image is not found'),
+    'include-deps': INCLUDE_DEPS,
+    quiet: QUIET,
+  },
+  run: async (given, { words, flags }) => {
+    const { stack, model } = await loadFolder(given, flags, { services: words })
+    using cluster = await openCluster(given)
+    const { context } = cluster
+    const { services } = withImageNames(stack, model)
+    const [deployed, pulled] = [await stackServices(context, stack), new PulledServices(cluster)]
+    const check = async (name: string): Promise<string> => {
+      const { image = '', pull_policy: policy } = services[name] ?? {}
+      if (Object.values(services).some(each => each.build && each.image === image)) return 'skipped, since it is built'
+      if (policy === 'never') return 'skipped, since its pull_policy is never'
+      const found = await context
+        .api()
+        .json<DistributionInspect>('GET', `/distribution/${image}/json`, await registryAuth(context, image))
+      const fullName = `${stack}_${clusterKey(stack, name)}`
+      const running = deployed.find(({ Spec }) => Spec?.Name === fullName)
+      if (imageIn(running?.Spec).digest === found.Descriptor?.digest) return `${image} is up to date`
+      pulled.add(fullName)
+      return `the next shoal up deploys the current ${image}`
+    }
+    const report = (name: string): Promise<void> =>
+      check(name).then(
+        result => (flags.quiet ? undefined : print(context, `${name}: ${result}`)),
+        (error: unknown) => {
+          printError(context, `${name}: ${messageOf(error)}`)
+          if (!flags['ignore-pull-failures']) context.setExitCode(1)
+        },
+      )
+    await Promise.all([...selectServices(model, words, { withDependencies: flags['include-deps'] })].map(report))
+  },
+})
+
+export const COMPOSE_BUILD = command({
+  usage: '[OPTIONS] [SERVICE...]',
+  examples: ['shoal compose build --pull web'],
+  words: [0],
+  flags: {
+    ...FOLDER_FLAGS,
+    ...unsupported({
+      'build-arg': 'shoal up would build again without it; name it under build.args, and set it in the environment',
+      'ssh provenance sbom': 'shoal up would build again without it; set it under build in the file',
+      'builder memory/m': 'leave it out; the cluster chooses a node to build on',
+      check: 'use shoal build --check FOLDER',
+      print: 'shoal compose config prints the builds',
+    }),
+    'no-cache': toggle('Build without the cache'),
+    pull: toggle('Look for newer versions of base images'),
+    push: toggle('Also push images whose names have a registry'),
+    quiet: QUIET,
+    'with-dependencies': INCLUDE_DEPS,
+  },
+  run: async (given, { words, flags }) => {
+    const { stack, model: loaded } = await loadFolder(given, flags, { services: words, omitsData: false })
+    const selected = selectServices(loaded, words, { withDependencies: flags['with-dependencies'] })
+    const model = mapServices(withImageNames(stack, loaded), (service, name) =>
+      selected.has(name) ? service : { ...service, build: undefined },
+    )
+    using cluster = await openCluster(given)
+    const built = await buildProject(cluster.context, { stack, model }, { ...flags, noCache: flags['no-cache'] })
+    if (!flags.quiet)
+      print(given, built.size === 0 ? 'No service has a build' : `shoal up deploys ${[...built.keys()].join(', ')}`)
+  },
+})
+
+export const COMPOSE_PUSH = command({
+  usage: '[OPTIONS] [SERVICE...]',
+  examples: ['shoal compose push web'],
+  words: [0],
+  flags: {
+    ...FOLDER_FLAGS,
+    ...unsupported({ 'ignore-push-failures': 'push the services one by one' }),
+    'include-deps': INCLUDE_DEPS,
+    quiet: QUIET,
+  },
+  run: async (context, { words, flags }) =>
+    delegate(context, COMPOSE_BUILD, words, { ...flags, push: true, 'with-dependencies': flags['include-deps'] }),
+})

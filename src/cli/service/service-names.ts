@@ -1,0 +1,91 @@
+/** Makes the names of services work, or lead somewhere, in commands that expect other names. */
+import type { Service, Task } from '../../api/engine/swarm-json.ts'
+import { STACK_LABEL } from '../../api/swarm/stack.ts'
+import { ShoalError } from '../../base/errors.ts'
+import type { CliContext } from '../cli-context.ts'
+
+/** What a command for containers or images is called for a service, and for a stack. NAME stands for the name. */
+const EQUIVALENTS: Readonly<Record<string, readonly [service: string, stack?: string]>> = {
+  logs: ['service logs NAME', 'stack logs NAME'],
+  restart: ['service restart NAME', 'compose -p NAME restart'],
+  stop: ['service scale NAME=0', 'compose -p NAME stop'],
+  start: ['service scale NAME=1', 'compose -p NAME start'],
+  rm: ['service rm NAME', 'stack rm NAME'],
+  update: ['service update NAME'],
+  port: ['service ls --filter name=NAME'],
+  inspect: ['service inspect NAME'],
+  history: ['service ps NAME', 'stack history NAME'],
+  rollback: ['service rollback NAME', 'stack rollback NAME'],
+  ps: ['service ps NAME', 'stack ps NAME'],
+}
+
+const TAKES_REPLICA = ['attach', 'cp', 'exec', 'kill', 'stats', 'top']
+/** A cluster without a leader must not delay the error. */
+const LOOKUP_TIMEOUT_MS = 2_000
+
+/** The service of that name, after a request for such a container has failed. @throws that error if there is none */
+export async function serviceInstead(context: CliContext, name: string, error: unknown): Promise<Service> {
+  const isMissing = error instanceof ShoalError && error.kind === 'not-found'
+  const service = isMissing ? (await listServices(context)).find(({ Spec }) => Spec?.Name === name) : undefined
+  if (service === undefined) throw error
+  return service
+}
+
+/** The service's containers on all nodes: the healthy ones first, and then by replica. */
+export async function containersOf(context: CliContext, { ID }: Service, slot?: number): Promise<readonly string[]> {
+  const filters = JSON.stringify({ service: [ID], 'desired-state': ['running'] })
+  const rankOf = ({ Status }: Task): number => ['running', 'starting'].indexOf(Status?.State ?? '')
+  return (await context.api().get<readonly Task[]>('/tasks', { filters }))
+    .filter(task => (slot ?? task.Slot) === task.Slot && rankOf(task) >= 0)
+    .toSorted((a, b) => rankOf(a) - rankOf(b) || (a.Slot ?? 0) - (b.Slot ?? 0))
+    .flatMap(({ Status }) => Status?.ContainerStatus?.ContainerID ?? [])
+}
+
+/** @throws ShoalError `not-running` */
+export async function firstContainerOf(context: CliContext, service: Service, slot?: number): Promise<string> {
+  const [container] = await containersOf(context, service, slot)
+  if (container !== undefined) return container
+  const [which, name] = [slot === undefined ? '' : `replica ${slot} of `, service.Spec?.Name]
+  throw new ShoalError(
+    'conflict',
+    'not-running',
+    `${which}service ${name} is not running; shoal service ps ${name} says why`,
+  )
+}
+
+/** A further line for the error of a command that has not found one of its arguments; empty if nothing has that name. */
+export async function otherNameHint(context: CliContext, message: string, line: readonly string[]): Promise<string> {
+  const [group, verb = '', ...args] = ['container', 'service', 'stack', 'task'].includes(line[0] ?? '')
+    ? line
+    : ['container', ...line]
+  const mentioned = message.split(/[\s:;,"']+/)
+  const missing = args.map(word => word.replace(/[:=].*/s, '')).filter(word => word !== '' && mentioned.includes(word))
+  if (
+    missing.length === 0 ||
+    !(Object.hasOwn(EQUIVALENTS, verb) || TAKES_REPLICA.includes(verb) || group !== 'container')
+  )
+    return ''
+  const specs = (await listServices(context)).flatMap(({ Spec }) => Spec ?? [])
+  const [ofService = `${verb} NAME.1 …`, ofStack = 'stack services NAME'] = EQUIVALENTS[verb] ?? []
+  for (const word of missing) {
+    if (group !== 'stack' && specs.some(({ Labels }) => Labels?.[STACK_LABEL] === word))
+      return `\n${word} is a stack: shoal ${ofStack.replace('NAME', word)}`
+    const names = specs.flatMap(({ Name = '', Labels }) =>
+      [word, `${Labels?.[STACK_LABEL]}_${word}`].includes(Name) ? Name : [],
+    )
+    const [name] = names
+    if (name !== undefined && names.length === 1 && group === 'container')
+      return `\n${name} is a service: shoal ${ofService.replace('NAME', name)}`
+    if (name !== undefined && !names.includes(word)) return `\nDid you mean the service ${names.join(' or ')}?`
+  }
+  return ''
+}
+
+/** None on a host that is no manager. */
+async function listServices(context: CliContext): Promise<readonly Service[]> {
+  const signal = AbortSignal.any([context.signal, AbortSignal.timeout(LOOKUP_TIMEOUT_MS)])
+  return context
+    .api()
+    .json<readonly Service[]>('GET', '/services', { signal })
+    .catch(() => [])
+}

@@ -1,0 +1,35 @@
+import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { configFolder } from '../../client/config-folder.ts'
+import { createSha256 } from '../../system/sha256.ts'
+import type { Cluster } from './connection.ts'
+
+/**
+ * The services whose tags the next `up` resolves again, because `compose pull` has asked for it. Like Compose's pulled
+ * images, the marks stay on this computer, so they change nobody else's deployment.
+ */
+export class PulledServices {
+  readonly #folder: string
+
+  constructor({ context, title }: Pick<Cluster, 'context' | 'title'>) {
+    this.#folder = join(
+      configFolder(context.environment),
+      'shoal',
+      'pulled',
+      createSha256().update(title).digest('hex'),
+    )
+  }
+
+  has(service: string): boolean {
+    return existsSync(join(this.#folder, service))
+  }
+
+  add(service: string): void {
+    mkdirSync(this.#folder, { recursive: true })
+    writeFileSync(join(this.#folder, service), '')
+  }
+
+  delete(services: readonly string[]): void {
+    for (const service of services) if (this.has(service)) rmSync(join(this.#folder, service), { force: true })
+  }
+}

@@ -1,0 +1,61 @@
+/** Applies the arguments and flags of `up` that choose among the file's services. */
+import type { Service } from '../../api/engine/swarm-json.ts'
+import type { StackModel } from '../../compose/model.ts'
+import type { Project } from '../../compose/project/adapt-project.ts'
+import { mapServices } from '../../compose/project/map-services.ts'
+import { isPreStartJob } from '../../compose/project/pre-start.ts'
+import { badUsage } from '../command/parse.ts'
+import { parseScales } from '../service/service-mode.ts'
+import { isStopped } from '../service/stopped.ts'
+import { nameInFile } from '../stack/stack-services.ts'
+
+type Choice = Readonly<
+  Record<'no-build' | 'no-recreate' | 'no-start' | 'no-deps' | 'force-recreate', boolean> &
+    Record<'services' | 'scale', readonly string[]>
+>
+
+/** The services to deploy: the named ones, or all if none is named. @throws ShoalError `bad-usage` */
+export function selectServices(
+  { services }: StackModel,
+  named: readonly string[],
+  { withDependencies }: { readonly withDependencies: boolean },
+): ReadonlySet<string> {
+  const all = Object.keys(services)
+  const unknown = named.find(name => !all.includes(name))
+  if (unknown !== undefined) throw badUsage(`the file has no service "${unknown}", only ${all.join(', ')}`)
+  const selected = new Set(named.length === 0 ? all : named)
+  // The loop also visits the services that it adds.
+  for (const name of selected)
+    for (const other of Object.keys(services[name]?.depends_on ?? {}))
+      if (withDependencies || isPreStartJob(other)) selected.add(other)
+  return selected
+}
+
+/** The selected services, without those that the flags leave as they are. @throws ShoalError `bad-usage` */
+export function chooseServices(
+  { stack, model }: Pick<Project, 'stack' | 'model'>,
+  deployed: readonly Service[],
+  flags: Choice,
+): ReadonlySet<string> {
+  if (flags['no-build'] && Object.values(model.services).some(({ build }) => build !== undefined))
+    throw badUsage('--no-build: leave it out, since unchanged images come from the cache; or use shoal stack deploy')
+  const keepsRunning = flags['no-recreate'] || flags['no-start']
+  if (keepsRunning && flags['force-recreate'])
+    throw badUsage('--force-recreate cannot be combined with --no-recreate or --no-start')
+  const selected = new Set(selectServices(model, flags.services, { withDependencies: !flags['no-deps'] }))
+  const running = deployed.filter(({ Spec }) => keepsRunning && !isStopped(Spec)).map(each => nameInFile(stack, each))
+  if (running.some(name => parseScales(flags.scale).has(name)))
+    throw badUsage('--scale: to scale a running service without updating it, use shoal compose scale')
+  for (const name of running) selected.delete(name)
+  return selected
+}
+
+/** Applies `--scale`. @throws ShoalError `bad-usage` for an unknown service */
+export function withScales(model: StackModel, scales: ReadonlyMap<string, number>): StackModel {
+  if (scales.size === 0) return model
+  selectServices(model, [...scales.keys()], { withDependencies: false })
+  return mapServices(model, (service, name) => {
+    const [{ scale: _, ...rest }, replicas] = [service, scales.get(name)]
+    return replicas === undefined ? service : { ...rest, deploy: { ...service.deploy, replicas } }
+  })
+}
