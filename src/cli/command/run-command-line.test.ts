@@ -106,7 +106,7 @@ test("'help' before a command is the same as '--help' behind it", async () => {
 })
 
 for (const [line, message] of [
-  ['pod rmm', /^unknown command: sh pod rmm; did you mean 'sh pod rm'\?\n\nRun 'sh --help'/],
+  ['pod rmm', /^unknown command: sh pod rmm; 'sh pod --help' lists its commands\n\nRun 'sh --help'/],
   ['pdo ls', /^unknown command: sh pdo; did you mean 'sh pod'\?/],
   [
     'rm',

@@ -37,6 +37,11 @@ for (const [line, expected] of [
   [['shoal', 'service', 'create', '--replicas-'], ['--replicas-max-per-node']],
   [['shoal', 'network', 'doc'], ['doctor']],
   [['shoal', '--context', 'far', 'service', 'rm', ''], ['asked:--context_far___names_services']],
+  [['shoal', 'up', ''], ['asked:__names_folder-services']],
+  [['shoal', 'compose', 'logs', ''], ['asked:__names_folder-services']],
+  [['shoal', 'node', 'update', '--availability', ''], ['asked:__names_words:active,pause,drain']],
+  [['shoal', 'volume', 'move', '--to', ''], ['asked:__names_nodes']],
+  [['shoal', 'alert', 'test', ''], ['asked:__names_channels']],
   [['shoal', 'service', 'create', '--network', ''], ['asked:__names_networks']],
   [
     ['shoal', 'service', 'create', '--name', 'x', '--repl'],

@@ -7,6 +7,9 @@ import { shortId } from './human.ts'
 import { slotOf } from './task-list.ts'
 import { writeOutput } from './write-output.ts'
 
+/** What the API puts before an error in a log stream, as Docker does. */
+const STREAM_ERROR_PREFIX = /^.*Error grabbing logs: rpc error: code = \w+ desc = /
+
 /** `tail` is a number of lines or "all"; `since` a time or a duration like 10m. */
 export interface ServiceLogOptions {
   readonly details?: boolean
@@ -57,7 +60,10 @@ export async function copyLogsOfAll(
   const copy = async ({ ID = '', Spec }: Service): Promise<void> =>
     copyLogs(context, { kind: 'service', ref: ID }, options).catch((error: unknown) => {
       if (context.signal.aborted || !(error instanceof ShoalError) || error.kind === 'invalid-argument') throw error
-      printError(context, `warning: the log of ${Spec?.Name} is incomplete: ${error.message}`)
+      printError(
+        context,
+        `warning: the log of ${Spec?.Name} is incomplete: ${error.message.replace(STREAM_ERROR_PREFIX, '')}`,
+      )
       context.setExitCode(1)
     })
   await Promise.all(services.map(copy))

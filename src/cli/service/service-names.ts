@@ -1,8 +1,9 @@
 /** Makes the names of services work, or lead somewhere, in commands that expect other names. */
 import type { Service, Task } from '../../api/engine/swarm-json.ts'
 import { STACK_LABEL } from '../../api/swarm/stack.ts'
+import { poll } from '../../base/async/poll.ts'
 import { ShoalError } from '../../base/errors.ts'
-import type { CliContext } from '../cli-context.ts'
+import { printError, type CliContext } from '../cli-context.ts'
 
 /** What a command for containers or images is called for a service, and for a stack. NAME stands for the name. */
 const EQUIVALENTS: Readonly<Record<string, readonly [service: string, stack?: string]>> = {
@@ -22,6 +23,8 @@ const EQUIVALENTS: Readonly<Record<string, readonly [service: string, stack?: st
 const TAKES_REPLICA = ['attach', 'cp', 'exec', 'kill', 'stats', 'top']
 /** A cluster without a leader must not delay the error. */
 const LOOKUP_TIMEOUT_MS = 2_000
+const DEPLOYMENT_WAIT_MS = 120_000
+const POLL_MS = 300
 
 /** The service of that name, after a request for such a container has failed. @throws that error if there is none */
 export async function serviceInstead(context: CliContext, name: string, error: unknown): Promise<Service> {
@@ -32,8 +35,17 @@ export async function serviceInstead(context: CliContext, name: string, error: u
 }
 
 /** The service's containers on all nodes: the healthy ones first, and then by replica. */
-export async function containersOf(context: CliContext, { ID }: Service, slot?: number): Promise<readonly string[]> {
-  const filters = JSON.stringify({ service: [ID], 'desired-state': ['running'] })
+export async function containersOf(
+  context: CliContext,
+  { ID }: Service,
+  slot?: number,
+  { onlyCurrent = false } = {},
+): Promise<readonly string[]> {
+  const filters = JSON.stringify({
+    service: [ID],
+    'desired-state': ['running'],
+    ...(onlyCurrent && { '_up-to-date': ['true'] }),
+  })
   const rankOf = ({ Status }: Task): number => ['running', 'starting'].indexOf(Status?.State ?? '')
   return (await context.api().get<readonly Task[]>('/tasks', { filters }))
     .filter(task => (slot ?? task.Slot) === task.Slot && rankOf(task) >= 0)
@@ -43,7 +55,7 @@ export async function containersOf(context: CliContext, { ID }: Service, slot?: 
 
 /** @throws ShoalError `not-running` */
 export async function firstContainerOf(context: CliContext, service: Service, slot?: number): Promise<string> {
-  const [container] = await containersOf(context, service, slot)
+  const container = (await awaitNewContainer(context, service, slot)) ?? (await containersOf(context, service, slot))[0]
   if (container !== undefined) return container
   const [which, name] = [slot === undefined ? '' : `replica ${slot} of `, service.Spec?.Name]
   throw new ShoalError(
@@ -51,6 +63,21 @@ export async function firstContainerOf(context: CliContext, service: Service, sl
     'not-running',
     `${which}service ${name} is not running; shoal service ps ${name} says why`,
   )
+}
+
+/** `up -d` returns before its tasks start, and the command after it, often a migration, is meant for the new version. */
+async function awaitNewContainer(context: CliContext, service: Service, slot?: number): Promise<string | undefined> {
+  if (service.Rollout?.State !== 'running' || service.UpdateStatus?.State?.endsWith('paused')) return undefined
+  const find = async (): Promise<string | undefined> =>
+    (await containersOf(context, service, slot, { onlyCurrent: true }))[0]
+  const container = await find()
+  if (container !== undefined) return container
+  if (context.stderr.isTTY === true)
+    printError(context, `Waiting for the deployment of ${service.Spec?.Name} to start a container`)
+  const { clock, signal } = context
+  const started = await poll(find, { clock, signal, intervalMs: POLL_MS, timeoutMs: DEPLOYMENT_WAIT_MS })
+  if (started === undefined) printError(context, `warning: the new version of ${service.Spec?.Name} has not started`)
+  return started
 }
 
 /** A further line for the error of a command that has not found one of its arguments; empty if nothing has that name. */
@@ -86,6 +113,6 @@ async function listServices(context: CliContext): Promise<readonly Service[]> {
   const signal = AbortSignal.any([context.signal, AbortSignal.timeout(LOOKUP_TIMEOUT_MS)])
   return context
     .api()
-    .json<readonly Service[]>('GET', '/services', { signal })
+    .json<readonly Service[]>('GET', '/services', { query: { rollout: true }, signal })
     .catch(() => [])
 }

@@ -52,7 +52,7 @@ export const COMPOSE_EXEC = command({
 
 export const COMPOSE_RUN = command({
   usage: '[OPTIONS] SERVICE [COMMAND [ARG...]]',
-  note: 'A service that runs lends its deployed version. Any other is first deployed from this folder, without replicas.',
+  note: 'For a running service, it uses the deployed version. Any other is first deployed from this folder, stopped.',
   examples: ['shoal compose run web npm run migrate'],
   words: [1],
   endsAtWord: true,

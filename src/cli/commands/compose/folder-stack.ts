@@ -112,7 +112,10 @@ function withNameHint(error: unknown): never {
   throw new ShoalError(error.kind, error.code, message, { cause: error })
 }
 
-/** @param given names as the file or the cluster has them; none stands for all @throws ShoalError `no-such-stack`, `no-such-service` */
+/**
+ * @param given names as the file or the cluster has them; none stands for all
+ * @throws ShoalError `no-such-stack`, `no-such-service`
+ */
 export function servicesNamed({ stack, services }: FolderStack, given: readonly string[]): readonly Service[] {
   if (services.length === 0)
     throw new ShoalError('not-found', 'no-such-stack', `the stack ${stack} is not deployed; shoal up deploys it`)

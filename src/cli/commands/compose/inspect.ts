@@ -17,6 +17,8 @@ import { STACK_EVENTS } from '../stack/events.ts'
 import { STACK_LIST } from '../stack/list.ts'
 import { FOLDER_FLAGS, openFolderStack, serviceNamed, servicesNamed } from './folder-stack.ts'
 
+const NO_DRY_RUN = unsupported({ 'dry-run': 'leave it out; this command changes nothing' })
+
 export const COMPOSE_TOP = command({
   usage: '[OPTIONS] [SERVICE...]',
   examples: ['shoal compose top web'],
@@ -104,6 +106,7 @@ export const COMPOSE_LS = command({
   examples: ['shoal compose ls'],
   words: [0, 0],
   flags: {
+    ...NO_DRY_RUN,
     ...unsupported({ filter: 'pipe the list through grep' }),
     all: toggle('Accepted as by Compose: stopped stacks are always listed', { short: 'a', isHidden: true }),
     format: text(FORMAT_HELP),
@@ -119,7 +122,11 @@ export const COMPOSE_VERSION = command({
   usage: '[OPTIONS]',
   examples: ['shoal compose version'],
   words: [0, 0],
-  flags: { format: text('Output format: pretty or json', { short: 'f' }), short: toggle('Only print the number') },
+  flags: {
+    ...NO_DRY_RUN,
+    format: text('Output format: pretty or json', { short: 'f' }),
+    short: toggle('Only print the number'),
+  },
   run: async (context, { flags }) =>
     print(
       context,
