@@ -135,7 +135,7 @@ function routesOf({ backends, clock, random }: ApiServerParts, swarmEvents: Swar
     ...taskRoutes(control, loggedTasks),
     ...stackRoutes(control, networks),
     ...(backends.stackFiles === undefined ? [] : stackFileRoutes(backends.stackFiles, control, networks)),
-    ...swarmLogRoutes(control, loggedTasks),
+    ...swarmLogRoutes(control, loggedTasks, clock),
     ...secretRoutes(control),
     ...configRoutes(control),
     ...refusalRoutes(),

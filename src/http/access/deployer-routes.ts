@@ -57,7 +57,7 @@ function routesOver({ control, clock, random }: DeployerParts): readonly Route[]
     ...serviceRoutes(control, NO_NETWORKS, random),
     ...actionRoutes(control),
     ...taskRoutes(control, logged),
-    ...swarmLogRoutes(control, logged),
+    ...swarmLogRoutes(control, logged, clock),
     ...stackRoutes(control, NO_NETWORKS),
     ...networkRoutes(NO_NETWORKS, control, clock),
     ...secretRoutes(control),

@@ -36,11 +36,19 @@ export class LogLineWriter {
     this.#options = options
   }
 
-  /** @throws ShoalError `malformed-message` (invalid-argument) */
-  write(batch: Uint8Array): { readonly lines: Uint8Array; readonly warning: string } {
+  /**
+   * @param isWanted leaves lines out
+   * @throws ShoalError `malformed-message` (invalid-argument)
+   */
+  write(
+    batch: Uint8Array,
+    isWanted?: (line: EncodedLine) => boolean,
+  ): { readonly lines: Uint8Array; readonly warning: string } {
     this.#buffer = Buffer.allocUnsafeSlow(GROWTH * batch.length)
     this.#size = 0
-    const warning = readLogBatch(batch, line => this.#add(line))
+    const warning = readLogBatch(batch, line => {
+      if (isWanted?.(line) !== false) this.#add(line)
+    })
     return { lines: this.#buffer.subarray(0, this.#size), warning }
   }
 

@@ -5,6 +5,7 @@ import type { LogsRequest } from '../../api/dashboard/live.ts'
 import type { SubscribeLogsRequest } from '../../api/generated/logs.ts'
 import type { Clock } from '../../base/clock.ts'
 import { messageOf } from '../../base/errors.ts'
+import { LogPositions } from '../convert/log-positions.ts'
 import type { LiveBackend } from './live-backend.ts'
 import type { LogSender } from './log-sender.ts'
 import { TAIL_MAX } from './read-request.ts'
@@ -12,8 +13,6 @@ import { RETRY_MS } from './shared-watch.ts'
 
 /** Longer lines are cut. */
 const LINE_BYTES_MAX = 16 * 1024
-/** Streams whose last line is remembered. */
-const POSITIONS_MAX = 20_000
 /** A change of leader breaks the stream once or twice, which is not worth an error. */
 const QUIET_FAILURES = 2
 /** A stream that lasted this long has worked. */
@@ -28,13 +27,11 @@ export async function followLogs(
   sender.sendSoon()
   if (request.services.length + request.tasks.length === 0) return
   const startMs = clock.nowMs()
-  const positions = new Positions()
+  const positions = new LogPositions()
   const taskIds = new ContextCache(context => decode('LogContext', context).taskId)
   const onLine = (line: EncodedLine): void => {
-    const { timestamp } = line
-    const taskId = taskIds.of(line)
-    if (positions.isNew(line.isError ? `${taskId}:stderr` : taskId, timestamp))
-      sender.add([Date.parse(timestamp) || clock.nowMs(), taskId, line.isError ? 1 : 0, textOf(line)])
+    if (positions.isNew(line))
+      sender.add([Date.parse(line.timestamp) || clock.nowMs(), taskIds.of(line), line.isError ? 1 : 0, textOf(line)])
   }
   for (let failures = 0, isFirst = true; !signal.aborted; isFirst = false) {
     const isResumed = !isFirst && (request.tail === 0 || !positions.isEmpty)
@@ -73,36 +70,4 @@ function textOf({ bytes, dataStart, dataEnd }: EncodedLine): string {
   if (dataEnd - dataStart > LINE_BYTES_MAX)
     return `${bytes.toString('utf8', dataStart, wholeCharactersEnd(bytes, dataStart + LINE_BYTES_MAX))}…`
   return bytes.toString('utf8', dataStart, dataEnd).replace(/\r?\n$/, '')
-}
-
-/** The last line of each stream of each task, to recognize lines that a node sends again after it has reconnected. */
-class Positions {
-  /** count: lines with this timestamp; repeats: how many of them are still to be skipped. */
-  readonly #last = new Map<string, { timestamp: string; count: number; repeats: number }>()
-
-  get isEmpty(): boolean {
-    return this.#last.size === 0
-  }
-
-  /** @param timestamp RFC 3339 in UTC with nine decimals, so texts compare as times do */
-  isNew(stream: string, timestamp: string): boolean {
-    const last = this.#last.get(stream)
-    if (last === undefined || timestamp > last.timestamp) {
-      const [oldest] = last === undefined && this.#last.size >= POSITIONS_MAX ? this.#last.keys() : []
-      if (oldest !== undefined) this.#last.delete(oldest)
-      this.#last.set(stream, { timestamp, count: 1, repeats: 0 })
-      return true
-    }
-    if (timestamp < last.timestamp) last.repeats = last.count
-    else if (last.repeats > 0) last.repeats--
-    else {
-      last.count++
-      return true
-    }
-    return false
-  }
-
-  expectRepeats(): void {
-    for (const last of this.#last.values()) last.repeats = last.count
-  }
 }

@@ -1,11 +1,14 @@
 import { Readable } from 'node:stream'
 import type { LogOptions } from '../../api/engine/engine-calls.ts'
-import type { LogSelector, LogStream } from '../../api/generated/logs.ts'
+import type { LogSelector, LogStream, SubscribeLogsRequest } from '../../api/generated/logs.ts'
 import type { Service, Task } from '../../api/generated/objects.ts'
 import { make } from '../../api/codec/codec.ts'
-import { messageOf, ShoalError } from '../../base/errors.ts'
+import type { EncodedLine } from '../../api/codec/log-batch.ts'
+import type { Clock } from '../../base/clock.ts'
+import { hasCode, messageOf, ShoalError } from '../../base/errors.ts'
 import { apiTimeMs } from '../convert/api-time.ts'
 import { LogLineWriter, logWarning, type LogLineOptions } from '../convert/log-lines.ts'
+import { LogPositions } from '../convert/log-positions.ts'
 import { lookup } from '../convert/rpc-error.ts'
 import type { ApiRequest } from '../server/api-request.ts'
 import type { Reply } from '../server/reply.ts'
@@ -15,16 +18,23 @@ import { logOptions } from './container-streams.ts'
 import type { ControlBackend } from './control-backend.ts'
 import type { LoggedTasks, LogReader } from './logged-tasks.ts'
 
+const RESUME_DELAY_MS = 500
+/** Attempts to resume a followed log. An election takes a few seconds. */
+const RESUMES_MAX = 20
+/** A subscription that lasted this long has worked, so the attempts count from zero again. */
+const STEADY_MS = 60_000
+
 export type SwarmLogsBackend = Pick<ControlBackend, 'get' | 'subscribeLogs'>
 
 /** Logs of services and tasks, which a manager collects from the nodes. */
-export function swarmLogRoutes(backend: SwarmLogsBackend, logged: LoggedTasks): readonly Route[] {
+export function swarmLogRoutes(backend: SwarmLogsBackend, logged: LoggedTasks, clock: Clock): readonly Route[] {
   return [
     route('GET', '/services/{id}/logs', async request => {
       const options = swarmLogOptions(request)
       const service = await lookup(backend.get('service', request.params.id ?? '', request.signal))
       return answer(backend, request, {
         logged,
+        clock,
         options,
         selector: { serviceIds: [service.id] },
         tty: hasTty(service.spec),
@@ -35,6 +45,7 @@ export function swarmLogRoutes(backend: SwarmLogsBackend, logged: LoggedTasks): 
       const task = await lookup(backend.get('task', request.params.id ?? '', request.signal))
       return answer(backend, request, {
         logged,
+        clock,
         options,
         selector: { taskIds: [task.id] },
         tty: hasTty({ task: task.spec }),
@@ -59,18 +70,24 @@ function swarmLogOptions(request: ApiRequest): LogOptions {
 
 interface LogCall {
   readonly logged: LoggedTasks
+  readonly clock: Clock
   readonly options: LogOptions
   readonly selector: Partial<LogSelector>
   readonly tty: boolean
 }
 
-function answer(backend: SwarmLogsBackend, request: ApiRequest, { logged, options, selector, tty }: LogCall): Reply {
+function answer(
+  backend: SwarmLogsBackend,
+  request: ApiRequest,
+  { logged, clock, options, selector, tty }: LogCall,
+): Reply {
   const streams: LogStream[] = [
     ...(options.stdout ? (['stdout'] as const) : []),
     ...(options.stderr ? (['stderr'] as const) : []),
   ]
   const sinceMs = options.since === undefined ? 0 : apiTimeMs(options.since, 'since')
-  const messages = backend.subscribeLogs(
+  const messages = subscribe(
+    { backend, clock },
     make('SubscribeLogsRequest', {
       selector,
       options: {
@@ -99,8 +116,40 @@ function answer(backend: SwarmLogsBackend, request: ApiRequest, { logged, option
   }
 }
 
+interface LogBatch {
+  readonly batch: Uint8Array
+  readonly isWanted?: (line: EncodedLine) => boolean
+}
+
+/** A followed log continues with the next leader. The nodes then send their lines again, and the known ones are left out. */
+async function* subscribe(
+  { backend, clock }: { readonly backend: SwarmLogsBackend; readonly clock: Clock },
+  first: SubscribeLogsRequest,
+  signal: AbortSignal,
+): AsyncIterable<LogBatch> {
+  const { selector, options } = first
+  const sinceMs = Math.max(options?.sinceMs ?? 0, options?.tail === undefined ? 0 : clock.nowMs())
+  const resumed = make('SubscribeLogsRequest', { selector, options: { ...options, sinceMs, tail: undefined } })
+  const positions = new LogPositions()
+  for (let request = first, resumes = 0; ; request = resumed) {
+    const isWanted = (line: EncodedLine): boolean => positions.isNew(line) || request === first
+    const beganMs = clock.monotonicMs()
+    try {
+      for await (const batch of backend.subscribeLogs(request, signal))
+        yield { batch, ...(options?.follow && { isWanted }) }
+      return
+    } catch (error) {
+      resumes = clock.monotonicMs() - beganMs > STEADY_MS ? 1 : resumes + 1
+      const isElection = hasCode(error, 'rpc-unavailable') || hasCode(error, 'not-leader')
+      if (options?.follow !== true || !isElection || resumes > RESUMES_MAX) throw error
+    }
+    positions.expectRepeats()
+    await clock.sleep(RESUME_DELAY_MS, signal)
+  }
+}
+
 async function* linesOf(
-  messages: ReturnType<SwarmLogsBackend['subscribeLogs']>,
+  messages: AsyncIterable<LogBatch>,
   options: LogLineOptions,
   reader: LogReader,
   signal: AbortSignal,
@@ -108,8 +157,8 @@ async function* linesOf(
   using tasks = reader
   try {
     const writer = new LogLineWriter(options, context => tasks.note(context))
-    for await (const batch of messages) {
-      const { lines, warning } = writer.write(batch)
+    for await (const { batch, isWanted } of messages) {
+      const { lines, warning } = writer.write(batch, isWanted)
       if (lines.length > 0) yield lines
       if (warning !== '') yield logWarning(warning, options.tty)
     }

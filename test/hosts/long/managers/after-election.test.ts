@@ -1,5 +1,6 @@
 /** Commands in the first seconds of a leadership, while healthy nodes still look for the new leader. */
 import assert from 'node:assert/strict'
+import { spawn } from 'node:child_process'
 import { test } from 'node:test'
 import { Lab } from '../../../support/lab.ts'
 import { eventually } from '../../../support/until.ts'
@@ -7,7 +8,7 @@ import { eventually } from '../../../support/until.ts'
 const WAIT_MS = 60_000
 const SURVIVORS = [2, 3, 4, 5]
 
-test('placement, exec, logs and the doctor wait for the nodes that have lost their leader', async () => {
+test('placement, exec, logs and the doctor wait for the nodes that have lost their leader', async t => {
   await using lab = await Lab.up('shoalelection', 5)
   await lab.form(5, 3)
   const create = async (...flags: readonly string[]): Promise<string> =>
@@ -25,7 +26,12 @@ test('placement, exec, logs and the doctor wait for the nodes that have lost the
       'echo up; sleep 600',
     )
   await create('--name', 'old', '--mode', 'global')
-  const followed = lab.docker(2, 'service', 'logs', '--follow', 'old')
+  const follower = spawn('docker', ['-H', `unix://${lab.socket(2)}`, 'service', 'logs', '--follow', '--raw', 'old'])
+  t.after(() => follower.kill())
+  let followed = ''
+  for (const stream of [follower.stdout, follower.stderr])
+    stream.on('data', (chunk: Buffer) => (followed += String(chunk)))
+  await eventually('the first lines', WAIT_MS, async () => followed === 'up\n'.repeat(5) || undefined)
   const containers = await Promise.all(SURVIVORS.map(host => lab.ok(host, 'ps', '-q')))
   assert.equal(await lab.ok(1, 'node', 'inspect', '-f', '{{.ManagerStatus.Leader}}', 'self'), 'true')
 
@@ -44,5 +50,7 @@ test('placement, exec, logs and the doctor wait for the nodes that have lost the
   assert.equal(logs.stdout, 'up\n'.repeat(4))
   assert.match(doctor.stdout, /^1 problem .*\n\n1\. h1: /)
   assert.match(await info, /^5 |The leader did not answer/)
-  assert.match((await followed).stderr, /the connection to the leader was lost; run the command again/)
+  await lab.ok(3, 'exec', containers[1] ?? '', 'sh', '-c', 'echo later >/proc/1/fd/1')
+  await eventually('a line after the election', WAIT_MS, async () => followed.includes('later') || undefined)
+  assert.equal(followed, `${'up\n'.repeat(5)}later\n`)
 })
