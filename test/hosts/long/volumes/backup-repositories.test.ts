@@ -307,6 +307,32 @@ function testRepositories(program: string): void {
     )
   })
 
+  test("a restore outlasts an outage, and another backup's retention waits for it", { skip }, async t => {
+    const { cable } = servers.s3
+    t.after(() => cable.mend())
+    const writer = resticFor(place('folder', 'restoring'))
+    await save(writer, bulk)
+    const [backup] = await findBackups(writer, ALL, signal)
+    const target = join(top, 'restored-slowly')
+    mkdirSync(target)
+    const reader = resticFor(place('s3', 'restoring'), {
+      clock: new WaitingClock(cable),
+      folders: { stage: join(top, 'reader-stage'), cache: join(top, 'reader-cache') },
+      limits: { retryMs: 500, stallMs: 500, lockMs: 0, restoreMs: 300_000 },
+    })
+    cable.fail('silent', 4 * 2 ** 20)
+    const saveMeanwhile = async (): Promise<SavedBackup> => {
+      await eventually('the download stalls', 60_000, async () => cable.hasFailed || undefined)
+      return save(writer, join(odd, 'dir/empty'), { keep: 'last=1' }).finally(() => cable.mend())
+    }
+    const [saved] = await Promise.all([
+      saveMeanwhile(),
+      restoreBackup(reader, kernel, backup!, new Map([['data', target]]), signal),
+    ])
+    assert.match(saved.warning, /old backups were not removed: another restic uses/)
+    await shell('cmp "$1/random" "$2/random"', bulk, target)
+  })
+
   test('an error of a command with --json is told in plain words', { skip }, async () => {
     const restic = resticFor(place('folder', 'odd-folder'))
     await assert.rejects(restic.run(['backup', '--json', 'absent'], signal), {
