@@ -103,6 +103,23 @@ test('the last pass has changes that size and time do not show, and links that w
   assert.deepEqual(readdirSync(cluster.dataOf(to, 'sly')).sort(), ['a', 'b', 'moved', 'same', 'up'])
 })
 
+test('the pause that a move reports lasts until its task is healthy again', async () => {
+  const check = ['--health-cmd', 'test -e /tmp/up', '--health-interval', '500ms', '--health-start-period', '1m']
+  await cluster.create(
+    'slow',
+    ['slow'],
+    ...NOT_XFS,
+    ...check,
+    'busybox',
+    'sh',
+    '-c',
+    'sleep 4; touch /tmp/up; sleep 900',
+  )
+  await cluster.hostOf('slow')
+  const said = await cluster.shoal('volume', 'move', 'slow')
+  assert(Number(/stopped for ([\d.]+) s/.exec(said)?.[1]) >= 4, said)
+})
+
 test('a stack finds data that it did not make, also after it is removed, until the volume is removed', async () => {
   await lab.ok(3, 'run', '--rm', '-v', 'shop_db:/data', 'busybox', 'sh', '-c', 'echo found >/data/file')
   await lab.ok(3, 'run', '-d', '--name', 'ballast', '--init', 'busybox', 'sleep', '900')
