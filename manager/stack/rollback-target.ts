@@ -1,6 +1,6 @@
 /** Where the rollback of a stack leads, for the leader and for every client. */
 import type { Stack, StackRevision } from '../../src/api/generated/objects.ts'
-import { IMAGE_UPDATES } from '../../src/api/swarm/stack.ts'
+import { HELD_REPLICAS_LABEL, IMAGE_UPDATES, STOPPED_LABEL } from '../../src/api/swarm/stack.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import { isSameRevision, specIn } from '../control/revision-content.ts'
 import { stateIn } from '../control/revision-outcome.ts'
@@ -24,7 +24,10 @@ export function rollbackTarget(stack: Stack): RollbackTarget | undefined {
   const latest = revisions.findLast(each => each.client !== IMAGE_UPDATES || !hasFailed(each))
   if (latest === undefined) return undefined
   const revision = revisions.findLast(
-    each => each.number < latest.number && isGood(stack, each) && (hasFailed(latest) || !isSameRevision(each, latest)),
+    each =>
+      each.number < latest.number &&
+      isGood(stack, each) &&
+      (hasFailed(latest) || !isSameRevision(startedAsIn(latest, each), latest)),
   )
   if (revision === undefined) return undefined
   const substitutes = Object.entries(revision.unproven).flatMap(([name, wasTried]) => {
@@ -36,6 +39,18 @@ export function rollbackTarget(stack: Stack): RollbackTarget | undefined {
     return wasTried && source !== undefined ? [[name, source] as const] : []
   })
   return { revision, substitutes: new Map(substitutes) }
+}
+
+/** `revision` with the services started that `latest` runs. A stop and a start are no deployment to go back from. */
+function startedAsIn(latest: StackRevision, revision: StackRevision): StackRevision {
+  const services = revision.services.map(spec => {
+    const { [STOPPED_LABEL]: stopped, [HELD_REPLICAS_LABEL]: _, ...labels } = spec.annotations?.labels ?? {}
+    const present = specIn(latest, nameOf({ spec }))
+    if (stopped === undefined || present === undefined || STOPPED_LABEL in (present.annotations?.labels ?? {}))
+      return spec
+    return { ...spec, annotations: { name: nameOf({ spec }), labels }, replicated: present.replicated }
+  })
+  return { ...revision, services }
 }
 
 function isGood(stack: Stack, revision: StackRevision): boolean {

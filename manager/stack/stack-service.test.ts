@@ -175,6 +175,17 @@ for (const [what, next] of [
     assert.equal(store.view().get('stack', 'shop')?.revisions[1]?.unapproved, true)
   })
 
+test('a rollback passes a stop and a start, and undoes the deployment before them', async () => {
+  const { deploy, store } = await createWorld()
+  const second = { task: { container: { image: 'web:2' } } }
+  const labels = { 'compose.stopped': 'true', 'compose.held-replicas': '1' }
+  const stopped = { ...second, annotations: { name: 'shop_web', labels }, replicated: { replicas: 0 } }
+  for (const spec of [{}, second, stopped, second]) await deploy({ services: [web(80, spec)] })
+  await deploy()
+  const { task, replicated } = store.view().list('service')[0]?.spec ?? {}
+  assert.deepEqual([task?.container?.image, replicated?.replicas], ['web:1', 1])
+})
+
 test('a rollback to zero replicas warns, and does not mark its own target as failed', async () => {
   const { deploy, store } = await createWorld()
   await deploy({ services: [web(80, { replicated: { replicas: 0 } })] })
