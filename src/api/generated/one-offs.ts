@@ -19,6 +19,7 @@ export interface CreateOneOffRequest {
   readonly readOnlyVolumes: boolean
   readonly node: string
   readonly slot?: number
+  readonly image?: string
 }
 
 export interface OneOffRequest {

@@ -10143,6 +10143,11 @@ export const SCHEMA = {
          "oneof": [
           "slot"
          ]
+        },
+        "_image": {
+         "oneof": [
+          "image"
+         ]
         }
        },
        "fields": {
@@ -10204,6 +10209,13 @@ export const SCHEMA = {
         "slot": {
          "type": "uint64",
          "id": 14,
+         "options": {
+          "proto3_optional": true
+         }
+        },
+        "image": {
+         "type": "string",
+         "id": 15,
          "options": {
           "proto3_optional": true
          }

@@ -29,9 +29,15 @@ const POLL_MS = 300
 /** The service of that name, after a request for such a container has failed. @throws that error if there is none */
 export async function serviceInstead(context: CliContext, name: string, error: unknown): Promise<Service> {
   const isMissing = error instanceof ShoalError && error.kind === 'not-found'
-  const service = isMissing ? (await listServices(context)).find(({ Spec }) => Spec?.Name === name) : undefined
+  const service = isMissing ? serviceCalled(await listServices(context), name) : undefined
   if (service === undefined) throw error
   return service
+}
+
+/** By its name, or by the `container_name` of its Compose file if no other service has that too. */
+function serviceCalled(services: readonly Service[], name: string): Service | undefined {
+  const aliased = services.filter(({ Spec }) => Spec?.TaskTemplate?.ContainerSpec?.HostConfig?.Aliases?.[0] === name)
+  return services.find(({ Spec }) => Spec?.Name === name) ?? (aliased.length === 1 ? aliased[0] : undefined)
 }
 
 /** The service's containers on all nodes: the healthy ones first, and then by replica. */
@@ -92,17 +98,24 @@ export async function otherNameHint(context: CliContext, message: string, line: 
     !(Object.hasOwn(EQUIVALENTS, verb) || TAKES_REPLICA.includes(verb) || group !== 'container')
   )
     return ''
-  const specs = (await listServices(context)).flatMap(({ Spec }) => Spec ?? [])
+  const services = await listServices(context)
+  const specs = services.flatMap(({ Spec }) => Spec ?? [])
   const [ofService = `${verb} NAME.1 …`, ofStack = 'stack services NAME'] = EQUIVALENTS[verb] ?? []
   for (const word of missing) {
     if (group !== 'stack' && specs.some(({ Labels }) => Labels?.[STACK_LABEL] === word))
       return `\n${word} is a stack: shoal ${ofStack.replace('NAME', word)}`
+    const called = serviceCalled(services, word)?.Spec?.Name
     const names = specs.flatMap(({ Name = '', Labels }) =>
-      [word, `${Labels?.[STACK_LABEL]}_${word}`].includes(Name) ? Name : [],
+      [called, `${Labels?.[STACK_LABEL]}_${word}`].includes(Name) ? Name : [],
     )
     const [name] = names
-    if (name !== undefined && names.length === 1 && group === 'container')
-      return `\n${name} is a service: shoal ${ofService.replace('NAME', name)}`
+    if (name !== undefined && names.length === 1 && group === 'container') {
+      const stack = specs.find(({ Name }) => Name === name)?.Labels?.[STACK_LABEL]
+      // Unlike scaling, these two keep the number of replicas.
+      const line =
+        stack !== undefined && ['start', 'stop'].includes(verb) ? `compose -p ${stack} ${verb} NAME` : ofService
+      return `\n${name} is a service: shoal ${line.replace('NAME', name)}`
+    }
     if (name !== undefined && !names.includes(word)) return `\nDid you mean the service ${names.join(' or ')}?`
   }
   return ''

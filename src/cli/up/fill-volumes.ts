@@ -68,7 +68,10 @@ export function dataLines(
   for (const { volume: key, path, content } of data) {
     const name = nameOf({ stack, model, isShoal: true }, key, model.volumes[key])
     const isNew = plan.NewVolumes?.some(({ Name }) => Name === name) === true
-    const how = content === 'none' ? 'starts empty' : 'is filled from it once: nothing may write to it meanwhile'
+    const how =
+      content === 'none'
+        ? `starts empty; shoal volume cp ${name}:/ FOLDER fetches its files`
+        : 'is filled from it once: nothing may write to it meanwhile'
     if (isNew) lines.push(`+ volume ${name} takes the place of ${path}, and ${how}`)
     else if (content !== 'none' && mounted.includes(name)) kept.push(`${path} (volume ${name})`)
   }

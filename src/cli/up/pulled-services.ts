@@ -5,8 +5,8 @@ import { createSha256 } from '../../system/sha256.ts'
 import type { Cluster } from './connection.ts'
 
 /**
- * The services whose tags the next `up` resolves again, because `compose pull` has asked for it. Like Compose's pulled
- * images, the marks stay on this computer, so they change nobody else's deployment.
+ * The services for which `compose pull` or `build` has found a new image, which the next `up` or `compose run` uses.
+ * Like Compose's images, the marks stay on this computer, so they change nobody else's deployment.
  */
 export class PulledServices {
   readonly #folder: string

@@ -11,7 +11,7 @@ import { nameInFile } from '../stack/stack-services.ts'
 
 type Choice = Readonly<
   Record<'no-build' | 'no-recreate' | 'no-start' | 'no-deps' | 'force-recreate', boolean> &
-    Record<'services' | 'scale', readonly string[]>
+    Record<'services' | 'scale', readonly string[]> & { pull: boolean | 'never' }
 >
 
 /** The services to deploy: the named ones, or all if none is named. @throws ShoalError `bad-usage` */
@@ -50,12 +50,26 @@ export function chooseServices(
   return selected
 }
 
-/** Applies `--scale`. @throws ShoalError `bad-usage` for an unknown service */
-export function withScales(model: StackModel, scales: ReadonlyMap<string, number>): StackModel {
-  if (scales.size === 0) return model
-  selectServices(model, [...scales.keys()], { withDependencies: false })
+/** Applies `--scale`, `--pull never` and `--no-deps` to the file. @throws ShoalError `bad-usage` for an unknown service */
+export function withFlags(
+  model: StackModel,
+  flags: Choice,
+  { stack, deployed }: { readonly stack: string; readonly deployed: readonly Service[] },
+): StackModel {
+  const scales = parseScales(flags.scale)
+  if (scales.size > 0) selectServices(model, [...scales.keys()], { withDependencies: false })
+  const selected = selectServices(model, flags.services, { withDependencies: !flags['no-deps'] })
+  const willExist = (name: string): boolean =>
+    selected.has(name) || deployed.some(each => nameInFile(stack, each) === name)
   return mapServices(model, (service, name) => {
-    const [{ scale: _, ...rest }, replicas] = [service, scales.get(name)]
-    return replicas === undefined ? service : { ...rest, deploy: { ...service.deploy, replicas } }
+    const [replicas, awaited] = [scales.get(name), Object.entries(service.depends_on ?? {})]
+    // The service would wait for ever for one that `--no-deps` leaves out.
+    const existing = awaited.filter(([other]) => willExist(other))
+    return {
+      ...service,
+      ...(replicas !== undefined && { scale: undefined, deploy: { ...service.deploy, replicas } }),
+      ...(flags.pull === 'never' && service.build === undefined && { pull_policy: 'never' }),
+      ...(flags['no-deps'] && existing.length < awaited.length && { depends_on: Object.fromEntries(existing) }),
+    }
   })
 }

@@ -22,7 +22,6 @@ import { print, printError, type CliContext } from '../cli-context.ts'
 import { command } from '../command/command.ts'
 import { count, text, texts, toggle, unsupported, type Flag, type FlagValues } from '../command/flag.ts'
 import { badUsage } from '../command/parse.ts'
-import { parseScales } from '../service/service-mode.ts'
 import { asStopped, isStopped } from '../service/stopped.ts'
 import {
   PAUSE_FLAG,
@@ -53,17 +52,18 @@ import {
 import { makeRequest, readDeployedConstraints } from './make-request.ts'
 import { PulledServices } from './pulled-services.ts'
 import { rollOut, type Outcome } from './roll-out.ts'
-import { chooseServices, selectServices, withScales } from './select-services.ts'
+import { chooseServices, selectServices, withFlags } from './select-services.ts'
 import { findSource, loadNamed, loadOptionsOf, type Source } from './source.ts'
 import { readState, type StackState } from './stack-state.ts'
 
 const PULL_SWITCH = toggle('Look for newer versions of images and base images', { takesWord: true })
 /** `--pull` is a switch that also accepts Compose's values. `missing` is the default behaviour. */
-const PULL_FLAG: Flag<boolean> = {
+const PULL_FLAG: Flag<boolean | 'never'> = {
   ...PULL_SWITCH,
   words: /^(always|missing|never)$/,
-  read: (word, before) => ({ always: true, missing: false })[word] ?? PULL_SWITCH.read(word, before),
-  rule: 'always or missing; for never, write pull_policy in the file',
+  read: (word, before) =>
+    ({ always: true, missing: false, never: 'never' as const })[word] ?? PULL_SWITCH.read(word, before === true),
+  rule: 'always, missing or never',
 }
 
 export const UP_FLAGS = {
@@ -222,7 +222,7 @@ export async function up(cluster: Cluster, source: Source, flags: UpOptions, che
     quiet: flags.quiet || flags['quiet-build'],
     pulled,
     noCache: flags['no-cache'],
-    pull: flags.pull,
+    pull: flags.pull === true,
     push: flags.push && !flags['dry-run'],
     publishesExposed: source.isDockerfile && !isPreview,
     recreates: key => flags['force-recreate'] && named.includes(key),
@@ -243,7 +243,9 @@ export async function up(cluster: Cluster, source: Source, flags: UpOptions, che
     .map(spec => (flags['dry-run'] && !ingress.IsOn ? withoutRoutes(spec) : spec))
   const spared = inactive
     .map(fullName)
-    .filter(name => unselected.includes(name) && start.services.some(({ Spec }) => Spec?.Name === name))
+    .filter(
+      name => unselected.includes(name) && start.services.some(({ Spec }) => Spec?.Name === name && !isStopped(Spec)),
+    )
   if (spared.length > 0 && flags.services.length === 0)
     printError(
       context,
@@ -267,7 +269,7 @@ export async function up(cluster: Cluster, source: Source, flags: UpOptions, che
     showsValues: flags['show-values'],
     prune: flags.prune || flags['remove-orphans'] || settings.removesOrphans || isPreview,
     isAgreed: flags.yes || isPreview,
-    mayDowngrade: flags.pull,
+    mayDowngrade: flags.pull === true,
     isDryRun: flags['dry-run'],
     wait: !flags.detach,
     waitTimeoutMs: (flags['wait-timeout'] ?? 0) * 1000,
@@ -315,7 +317,7 @@ async function loadModel(context: CliContext, source: Source, flags: UpOptions) 
     const { start, removed } = await stateOf(stack)
     return {
       stack,
-      model: withHostNames(withScales(model, parseScales(flags.scale)), flags.host, {
+      model: withHostNames(withFlags(model, flags, { stack, deployed: start.services }), flags.host, {
         stack,
         running: start.services,
         removed,

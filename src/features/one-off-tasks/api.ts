@@ -26,6 +26,7 @@ const RUN_BODY = object({
   ReadOnlyVolumes: 'boolean',
   Node: 'string',
   Slot: 'integer',
+  Image: 'string',
 })
 /** Maximum rows or columns of a terminal, which are 16-bit numbers. */
 const CONSOLE_SIZE_MAX = 65_535
@@ -77,12 +78,13 @@ function fromJson(service: string, body: OneOffRequestJson): CreateOneOffRequest
     readOnlyVolumes: body.ReadOnlyVolumes ?? false,
     node: body.Node ?? '',
     ...(body.Slot !== undefined && { slot: body.Slot }),
+    ...(body.Image && { image: body.Image }),
   })
 }
 
 function toJson(task: Task | undefined): OneOffJson {
   if (task === undefined) throw new ShoalError('internal', 'malformed-message', 'the answer has no task')
-  const { command = [], args = [] } = task.spec?.container ?? {}
+  const { image, command = [], args = [] } = task.spec?.container ?? {}
   const { container, err = '' } = task.status ?? {}
   const hasRun = !isTaskLive(task) && (stateOf(task) === 'complete' || err.startsWith('task: non-zero exit'))
   return {
@@ -90,6 +92,7 @@ function toJson(task: Task | undefined): OneOffJson {
     Name: task.annotations?.name ?? '',
     Service: task.serviceAnnotations?.name ?? '',
     NodeID: task.nodeId,
+    Image: image,
     Command: [...command.filter(word => word !== ''), ...args],
     CreatedAt: new Date(task.meta?.createdAtMs || (task.status?.timestampMs ?? 0)).toISOString(),
     State: stateOf(task),

@@ -14,6 +14,8 @@ export interface OneOffRequestJson {
   readonly ReadOnlyVolumes?: boolean
   readonly Node?: string
   readonly Slot?: number
+  /** Replaces the service's image. Older versions ignore it, so check the answer. */
+  readonly Image?: string
 }
 
 export interface OneOffJson {
@@ -22,6 +24,7 @@ export interface OneOffJson {
   readonly Name: string
   readonly Service: string
   readonly NodeID: string
+  readonly Image?: string
   readonly Command: readonly string[]
   readonly CreatedAt: string
   /** A Swarm task state, such as `running`. */

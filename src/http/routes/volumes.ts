@@ -1,4 +1,5 @@
 import type { Volume, VolumeCreateOptions } from '../../api/engine/engine-json.ts'
+import { WARNING_HEADER } from '../../api/engine/warning-header.ts'
 import type { ClusterVolume } from '../../api/generated/objects.ts'
 import { hasCode } from '../../base/errors.ts'
 import { clusterVolumeToJson } from '../convert/cluster-volume.ts'
@@ -67,7 +68,13 @@ export function volumeRoutes(backend: VolumesBackend, control: ClusterVolumesBac
     route('DELETE', '/volumes/{name}', async request => {
       const [name, force] = [request.params.name ?? '', request.query.flag('force')]
       // With force the engine does not report a missing volume, so the managers are asked first.
-      const forced = force ? await cluster.find(request, name) : undefined
+      const [forced, holders = []] = force
+        ? await Promise.all([cluster.find(request, name), nodesWithVolume(control, name, request.signal)])
+        : []
+      if (forced === undefined && holders.length > 0 && !(await isLocal(backend, name))) {
+        const warning = `${name} was not removed: it is on ${holders.join(' and ')}. Run this command there`
+        return { ...empty(204), headers: { [WARNING_HEADER]: warning } }
+      }
       if (forced !== undefined && !(await isLocal(backend, name))) await cluster.remove(forced, true, request.signal)
       else
         await backend
@@ -76,6 +83,16 @@ export function volumeRoutes(backend: VolumesBackend, control: ClusterVolumesBac
       return empty(204)
     }),
   ]
+}
+
+/** The nodes that have a sticky volume of this name. None if this host is no manager. */
+async function nodesWithVolume(
+  control: ClusterVolumesBackend,
+  name: string,
+  signal: AbortSignal,
+): Promise<readonly string[]> {
+  const volumes = await control.list('volume', {}, signal).catch(() => [])
+  return volumes.filter(({ spec }) => spec?.annotations?.name === name).map(({ hostname }) => encodeURI(hostname))
 }
 
 async function isLocal(backend: VolumesBackend, name: string): Promise<boolean> {

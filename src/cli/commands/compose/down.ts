@@ -31,7 +31,7 @@ export const COMPOSE_DOWN = command({
     ...FOLDER_FLAGS,
     ...TIMEOUT_FLAG,
     ...unsupported({
-      rmi: 'leave it out; nodes delete unused images when they need room, and shoal machine rmi removes built ones',
+      rmi: 'leave it out; built images go with their stack, and nodes delete others when they need room',
     }),
     'remove-orphans': toggle("Also remove the stack's services that the files do not have"),
     volumes: toggle('Also remove its volumes, except external ones and those of folders such as ./data', {

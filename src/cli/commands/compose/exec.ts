@@ -14,6 +14,7 @@ import { CONTAINER_COPY } from '../container/copy.ts'
 import { CONTAINER_EXEC } from '../container/exec.ts'
 import { TASK_RUN } from '../../../features/one-off-tasks/cli/run.ts'
 import { FOLDER_FLAGS, openFolderStack, serviceNamed, type FolderFlags, type FolderStack } from './folder-stack.ts'
+import { newerImage } from './images.ts'
 
 const FLAGS = {
   ...FOLDER_FLAGS,
@@ -52,7 +53,7 @@ export const COMPOSE_EXEC = command({
 
 export const COMPOSE_RUN = command({
   usage: '[OPTIONS] SERVICE [COMMAND [ARG...]]',
-  note: 'For a running service, it uses the deployed version. Any other is first deployed from this folder, stopped.',
+  note: 'A running service gives its deployed variables and files. Any other is first deployed from this folder, stopped.',
   examples: ['shoal compose run web npm run migrate'],
   words: [1],
   endsAtWord: true,
@@ -60,15 +61,14 @@ export const COMPOSE_RUN = command({
     ...FLAGS,
     ...unsupported({
       'cap-add cap-drop label/l use-aliases pull': 'put it into a service with a profile, and run that',
-      'volume/v':
-        'pipe files through standard input and output, or mount them in a service with a profile and run that',
+      'volume/v': 'pipe files through standard input and output, or copy them with shoal volume cp',
       'publish/p service-ports/P': 'start the service with shoal up SERVICE, which publishes its ports',
       'detach/d': 'put the command into a service with a profile, and start it with shoal up -d SERVICE',
       name: 'leave it out; shoal task ls shows the name',
       'remove-orphans': 'use shoal up --remove-orphans',
     }),
     ...{ 'quiet-build': OUTPUT_SWITCH, 'quiet-pull': OUTPUT_SWITCH },
-    build: toggle("Fail unless this folder's version is used", { isHidden: true }),
+    build: toggle('Build the image first'),
     'env-from-file': texts('Read environment variables from a file, one NAME=VALUE per line', { value: 'file' }),
     quiet: toggle('Do not show progress or notes', { short: 'q' }),
     'read-only-volumes': toggle('Mount volumes and host paths read-only'),
@@ -84,14 +84,20 @@ export const COMPOSE_RUN = command({
       deployed === undefined || isStopped(deployed.Spec)
         ? await deployStopped(folder, deployed ? nameInFile(folder.stack, deployed) : name, flags)
         : deployed
-    const remedy = `for this folder's, first run shoal up ${name} or shoal compose stop ${name}`
-    if (service === deployed && flags.build) throw badUsage(`--build: ${name} runs its deployed version; ${remedy}`)
-    if (service === deployed && !flags.quiet) printError(context, `Using the deployed version of ${name}; ${remedy}`)
+    const image = service === deployed ? await newerImage(folder, service, flags) : undefined
+    if (service === deployed && !flags.quiet) {
+      const used =
+        image === undefined
+          ? `the deployed version of ${name}`
+          : `the new image of ${name}, with its deployed variables and files`
+      printError(context, `Using ${used}; shoal up deploys edits in this folder`)
+    }
     // The image's own command is not used: it may be a second database server on the service's data.
     const own = flags.entrypoint === undefined ? service.Spec?.TaskTemplate?.ContainerSpec?.Args : undefined
     const words = [service.Spec?.Name ?? '', '--', ...(args.length > 0 ? args : (own ?? []))]
     await delegate(context, TASK_RUN, words, {
       ...commonOf(context, flags),
+      image,
       entrypoint: flags.entrypoint,
       'env-file': flags['env-from-file'],
       'read-only-volumes': flags['read-only-volumes'],

@@ -13,6 +13,7 @@ import { otherProjectRisks, readOrigin } from '../../up/check-plan.ts'
 import { COMPOSE_FLAGS } from '../../up/compose-flags.ts'
 import { unsupportedWarnings, type ComposeSettings } from '../../up/compose-settings.ts'
 import { openCluster } from '../../up/connection.ts'
+import { PulledServices } from '../../up/pulled-services.ts'
 import { findSource, loadNamed, loadOptionsOf } from '../../up/source.ts'
 
 /** Their short forms `-f` and `-p` go before the command, as with Compose, where `logs -f` follows. */
@@ -33,6 +34,7 @@ export interface FolderStack extends Disposable {
   readonly services: readonly Service[]
   /** Undefined if the stack was named, so that no file was read. */
   readonly project: LoadedFolder | undefined
+  readonly pulled: PulledServices
 }
 
 interface LoadedFolder {
@@ -97,6 +99,7 @@ export async function openFolderStack(
       context: cluster.context,
       stack,
       project,
+      pulled: new PulledServices(cluster),
       services: await stackServices(cluster.context, stack),
       [Symbol.dispose]: close,
     }

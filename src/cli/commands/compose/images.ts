@@ -1,21 +1,25 @@
 /** The commands that prepare the folder's images for the next deployment. */
 import type { DistributionInspect } from '../../../api/engine/engine-json.ts'
+import type { Service } from '../../../api/engine/swarm-json.ts'
 import { messageOf } from '../../../base/errors.ts'
+import { IMAGE_LABEL } from '../../../compose/convert/convert-service.ts'
+import type { StackModel } from '../../../compose/model.ts'
 import { clusterKey } from '../../../compose/project/cluster-names.ts'
 import { mapServices } from '../../../compose/project/map-services.ts'
-import { print, printError } from '../../cli-context.ts'
+import { print, printError, type CliContext } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
 import { toggle, unsupported } from '../../command/flag.ts'
 import { delegate } from '../../command/parse.ts'
+import { describeImage } from '../../registry/describe-image.ts'
 import { registryAuth } from '../../registry/pull-image.ts'
 import { imageIn } from '../../stack/pin-request.ts'
 import { withImageNames } from '../../stack/project.ts'
-import { stackServices } from '../../stack/stack-services.ts'
-import { openCluster } from '../../up/connection.ts'
+import { nameInFile, stackServices } from '../../stack/stack-services.ts'
+import { changedContext, openCluster } from '../../up/connection.ts'
 import { buildProject } from '../../up/make-request.ts'
 import { PulledServices } from '../../up/pulled-services.ts'
 import { selectServices } from '../../up/select-services.ts'
-import { FOLDER_FLAGS, loadFolder } from './folder-stack.ts'
+import { FOLDER_FLAGS, loadFolder, type FolderFlags, type FolderStack } from './folder-stack.ts'
 
 const INCLUDE_DEPS = toggle('Also use the services that the named ones depend on')
 const QUIET = toggle('Do not show progress', { short: 'q' })
@@ -86,11 +90,12 @@ export const COMPOSE_BUILD = command({
   run: async (given, { words, flags }) => {
     const { stack, model: loaded } = await loadFolder(given, flags, { services: words, omitsData: false })
     const selected = selectServices(loaded, words, { withDependencies: flags['with-dependencies'] })
-    const model = mapServices(withImageNames(stack, loaded), (service, name) =>
-      selected.has(name) ? service : { ...service, build: undefined },
-    )
+    const model = withBuilds(withImageNames(stack, loaded), (_, name) => selected.has(name))
     using cluster = await openCluster(given)
     const built = await buildProject(cluster.context, { stack, model }, { ...flags, noCache: flags['no-cache'] })
+    const pulled = new PulledServices(cluster)
+    for (const [name, { image = '' }] of Object.entries(model.services))
+      if (built.has(image)) pulled.add(`${stack}_${clusterKey(stack, name)}`)
     if (!flags.quiet)
       print(given, built.size === 0 ? 'No service has a build' : `shoal up deploys ${[...built.keys()].join(', ')}`)
   },
@@ -109,3 +114,54 @@ export const COMPOSE_PUSH = command({
   run: async (context, { words, flags }) =>
     delegate(context, COMPOSE_BUILD, words, { ...flags, push: true, 'with-dependencies': flags['include-deps'] }),
 })
+
+/**
+ * The image that Compose would run for a deployed service, if that is not the deployed one: the file names another, or
+ * one was pulled or built since. Upgrade instructions migrate with the new image before they deploy it.
+ */
+export async function newerImage(
+  folder: FolderStack,
+  service: Service,
+  flags: FolderFlags & { readonly build: boolean; readonly quiet: boolean },
+): Promise<string | undefined> {
+  const { context, stack, pulled } = folder
+  const name = nameInFile(stack, service)
+  const { Name = '', Labels, TaskTemplate } = service.Spec ?? {}
+  const isRenewed = flags.build || pulled.has(Name)
+  const inFile = folder.project && withImageNames(stack, folder.project.model).services[name]?.image
+  if (!isRenewed && (inFile === undefined || inFile === Labels?.[IMAGE_LABEL])) return undefined
+  const { model } = await loadFolder(context, flags, { services: [name], omitsData: false })
+  const image = await prepareImage(
+    changedContext(context, { stdout: context.stderr }),
+    stack,
+    withImageNames(stack, model),
+    name,
+    flags,
+  )
+  return image === TaskTemplate?.ContainerSpec?.Image ? undefined : image
+}
+
+/** Builds a service's image, or pins it to its current digest. */
+async function prepareImage(
+  context: CliContext,
+  stack: string,
+  model: StackModel,
+  name: string,
+  { quiet }: { readonly quiet: boolean },
+): Promise<string> {
+  const { image = '' } = model.services[name] ?? {}
+  const own = withBuilds(model, service => service.image === image)
+  const built = (
+    await buildProject(context, { stack, model: own }, { quiet, noCache: false, pull: false, push: false })
+  ).get(image)
+  if (built !== undefined || image.includes('@')) return built?.reference ?? image
+  const digest = (await describeImage(context, image, await registryAuth(context, image)))?.Descriptor?.digest
+  return digest === undefined ? image : `${image}@${digest}`
+}
+
+function withBuilds(
+  model: StackModel,
+  isBuilt: (service: StackModel['services'][string], name: string) => boolean,
+): StackModel {
+  return mapServices(model, (service, name) => (isBuilt(service, name) ? service : { ...service, build: undefined }))
+}

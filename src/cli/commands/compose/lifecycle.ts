@@ -72,7 +72,7 @@ export const COMPOSE_RM = command({
   words: [0],
   flags: {
     ...FOLDER_FLAGS,
-    ...unsupported({ 'volumes/v': 'leave it out, or delete all its data with shoal compose down --volumes SERVICE' }),
+    ...unsupported({ 'volumes/v': "leave it out; shoal volume status lists the service's volumes, which stay" }),
     force: toggle('Do not ask', { short: 'f' }),
     stop: toggle('Also remove running services', { short: 's' }),
   },

@@ -6,6 +6,7 @@ import { text, texts, toggle, unsupported } from '../../command/flag.ts'
 import { badUsage } from '../../command/parse.ts'
 import { FORMAT_HELP, renderList } from '../../output/list.ts'
 import { isLive, newest } from '../../service/service-progress.ts'
+import { isStopped } from '../../service/stopped.ts'
 import { ofStack, nameInFile } from '../../stack/stack-services.ts'
 import { OUTPUT_SWITCH } from '../../up/compose-flags.ts'
 import { portsOf } from '../../up/show-plan.ts'
@@ -75,8 +76,11 @@ export const COMPOSE_PS = command({
 })
 
 /** The tasks that run or are about to; with `withEnded` also the last one of each replica that has none. */
-function currentTasks({ ID }: Service, all: readonly Task[], withEnded: boolean): readonly Task[] {
+function currentTasks({ ID, Spec }: Service, all: readonly Task[], withEnded: boolean): readonly Task[] {
   const own = all.filter(({ ServiceID }) => ServiceID === ID)
+  // A stopped service has no tasks, but Compose lists its container.
+  if (withEnded && own.length === 0 && isStopped(Spec))
+    return [{ Slot: 1, Spec: Spec?.TaskTemplate, DesiredState: 'shutdown', Status: { State: 'shutdown' } }]
   const placeOf = ({ Slot, NodeID }: Task): unknown => Slot || NodeID
   return [...new Set(own.map(placeOf))].flatMap(place => {
     const tasks = own.filter(task => placeOf(task) === place)
@@ -102,5 +106,6 @@ function statusOf(task: Task, nowMs: number): string {
   if (stateOf(task) === 'running') return `Up ${since}`
   if (stateOf(task) === 'exited' && ContainerStatus?.ContainerID)
     return `Exited (${ContainerStatus.ExitCode ?? 0}) ${since} ago`
+  if (task.ID === undefined) return 'Stopped'
   return [State, Err].filter(Boolean).join(': ')
 }

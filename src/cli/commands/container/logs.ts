@@ -21,12 +21,13 @@ export const CONTAINER_LOGS = command({
   },
   run: async (context, { words: [name = ''], flags }) => {
     const [path, nowMs] = [pathOf(name), context.clock.nowMs()]
-    const container = await context
-      .api()
-      .get<ContainerInspectResponse>(`${path}/json`)
-      .catch(async (error: unknown) => void (await serviceInstead(context, name, error)))
-    if (container === undefined)
-      return delegate(context, (await import('../service/logs.ts')).SERVICE_LOGS, [name], flags)
+    let container: ContainerInspectResponse
+    try {
+      container = await context.api().get<ContainerInspectResponse>(`${path}/json`)
+    } catch (error) {
+      const { ID = '' } = await serviceInstead(context, name, error)
+      return delegate(context, (await import('../service/logs.ts')).SERVICE_LOGS, [ID], flags)
+    }
     const stream = await context.api().stream('GET', `${path}/logs`, {
       query: {
         stdout: true,

@@ -1,4 +1,4 @@
-import { messageOf } from '../../../base/errors.ts'
+import { messageOf, ShoalError } from '../../../base/errors.ts'
 import { splitWords } from '../../../base/text/split-words.ts'
 import { printError, type CliContext } from '../../../cli/cli-context.ts'
 import { command, type Input } from '../../../cli/command/command.ts'
@@ -18,6 +18,7 @@ const FLAGS = {
   entrypoint: text("Program to run instead of the service's entrypoint; '' for none"),
   env: texts('Set an environment variable: NAME=VALUE, or NAME to pass on its value from here', { short: 'e' }),
   'env-file': texts('Read environment variables from a file, one NAME=VALUE per line'),
+  image: text("Image to run instead of the service's", { isHidden: true }),
   init: toggle('Run an init process, so that signals stop a command that has no handler for them'),
   interactive: toggle('Send standard input to the command (default true)', { short: 'i', initial: true }),
   node: text('Node to run on (default: the node with the data, else any that suits the service)'),
@@ -41,8 +42,14 @@ export const TASK_RUN = command({
     const streams = { hasTerminal: input.flags.tty, hasInput: input.flags.interactive }
     try {
       const path = `/shoal/services/${encodeURIComponent(input.words[0] ?? '')}/run`
-      const task = new OneOffClient(context, await context.api().post<OneOffJson>(path, body))
-      await using session = new OneOffSession(context, task, streams)
+      const created = await context.api().post<OneOffJson>(path, body)
+      await using session = new OneOffSession(context, new OneOffClient(context, created), streams)
+      if (body.Image !== undefined && created.Image !== body.Image)
+        throw new ShoalError(
+          'failed-precondition',
+          'managers-outdated',
+          'nothing was run: to run a newer image than the deployed one, upgrade the managers',
+        )
       context.setExitCode(reportOutcome(context, await session.run()))
     } catch (error) {
       if (error === context.signal.reason) throw error
@@ -75,6 +82,7 @@ function buildRunRequest(context: CliContext, { words: [, ...words], flags }: In
     Init: flags.init,
     ReadOnlyVolumes: flags['read-only-volumes'],
     Node: flags.node ?? '',
+    ...(flags.image !== undefined && { Image: flags.image }),
     ...(flags.slot !== undefined && { Slot: flags.slot }),
   }
 }

@@ -4,6 +4,7 @@ import { managersWithout } from '../../../../manager/store/outdated-managers.ts'
 import { isPrimary } from '../../../../manager/store/volume-records.ts'
 import { make } from '../../../api/codec/codec.ts'
 import { databaseOfProgram } from '../../../api/engine/databases.ts'
+import { parseReference } from '../../../api/engine/image-reference.ts'
 import type { Service, Task } from '../../../api/generated/objects.ts'
 import type { CreateOneOffRequest } from '../../../api/generated/one-offs.ts'
 import type { ContainerSpec, NetworkAttachmentConfig, TaskSpec } from '../../../api/generated/specs.ts'
@@ -204,6 +205,7 @@ function oneOffContainerSpec(spec: ContainerSpec, request: CreateOneOffRequest):
   const replaced = new Set(request.env.map(variableName))
   return {
     ...spec,
+    ...(request.image !== undefined && otherImage(spec, request.image)),
     command: request.entrypoint.length > 0 ? request.entrypoint : spec.command,
     args: request.args,
     env: [...spec.env.filter(entry => !replaced.has(variableName(entry))), ...request.env.map(escapeTemplate)],
@@ -221,6 +223,12 @@ function oneOffContainerSpec(spec: ContainerSpec, request: CreateOneOffRequest):
     ),
     ...(spec.host !== undefined && { host: { ...spec.host, aliases: [], hostIps: {}, postStart: [], preStop: [] } }),
   }
+}
+
+/** The service's registry login goes only to the repository that it was given for. */
+function otherImage(spec: ContainerSpec, image: string): Pick<ContainerSpec, 'image' | 'registryAuth'> {
+  const isSameRepository = parseReference(image).repository === parseReference(spec.image).repository
+  return { image, registryAuth: isSameRepository ? spec.registryAuth : '' }
 }
 
 function oneOffNetworkAttachments(view: StoreView, { spec }: Service): readonly NetworkAttachmentConfig[] {

@@ -11,7 +11,7 @@ import { Lab } from '../../../support/lab.ts'
 const FAST = { ...SLEEPER, stop_grace_period: '1s', deploy: { update_config: { monitor: '1s' } } }
 const note = (text: string): string[] => ['sh', '-c', `echo ${text} >>/data/log`]
 const SERVICES = {
-  db: { ...FAST, volumes: ['rows:/rows'] },
+  db: { ...FAST, container_name: 'shop-postgres', volumes: ['rows:/rows'] },
   web: {
     ...FAST,
     depends_on: ['db'],
@@ -39,6 +39,8 @@ const running = async (): Promise<string> =>
 test('run works before the first up, starts no server, and leaves its data for that', async () => {
   await shop.run("compose run --rm db sh -c 'echo prepared >/rows/setup'")
   assert.equal(await running(), '')
+  assert.match(await shop.run('compose ps -a'), /shop_db\.1 .* Stopped/)
+  assert.match(await shop.run('start shop-postgres', 1), /shoal compose -p shop start shop_db/)
   await shop.run('compose up -d')
   assert.equal(await shop.run('compose exec -T db cat /rows/setup'), 'prepared')
 })
@@ -73,6 +75,7 @@ test('cp, port and top reach a service on any node', async () => {
 test('a printed name works in the next command, or leads to one that takes it', async () => {
   assert.match(await shop.run('logs shop_worker'), /working/)
   assert.equal(await shop.run('exec shop_db cat /rows/setup'), 'prepared')
+  assert.equal(await shop.run('exec shop-postgres cat /rows/setup'), 'prepared')
   assert.match(await shop.run('restart shop_worker', 1), /shoal service restart shop_worker/)
   assert.match(await shop.run('service logs worker', 1), /Did you mean the service shop_worker\?/)
   assert.match(await shop.run('service update -d --publish-rm 8080 shop_web'), /8080 matches nothing/)
@@ -95,11 +98,20 @@ test('node drain returns once the tasks and their data have left', async () => {
   const node = await shop.run("compose ps --format '{{.Node}}' db")
   await shop.run(`node drain ${node}`)
   assert(!(await shop.run("compose ps --format '{{.Node}}'")).includes(node))
+  const elsewhere = await lab.shoal(1, 'volume', 'rm', '-f', 'shop_rows')
+  assert.match(elsewhere.stderr, node === 'h1' ? /was not removed: it is on h2/ : /in use/)
   await shop.run(`node update --availability active ${node}`)
   await shop.run('compose down -v')
 })
 
-test('up takes a moved tag only after pull, and the exec after up -d reaches the new version', async () => {
+test('up --no-deps waits for no service that it leaves out', async () => {
+  const part = new LabProject(lab, 'part')
+  const image = { ...FAST, pull_policy: undefined }
+  part.save({ services: { db: image, web: { ...image, depends_on: ['db'] } } })
+  assert.match(await part.run('compose up --no-deps --pull never web'), /part is up/)
+})
+
+test('after pull, run has the new image while the old one serves, and so has the exec after up -d', async () => {
   await using registry = await AppRegistry.start(lab, 1)
   const app = new LabProject(lab, 'app')
   const publish = async (version: string): Promise<string> => {
@@ -114,6 +126,19 @@ test('up takes a moved tag only after pull, and the exec after up -d reaches the
   await publish('two')
   assert.match(await app.run('compose up'), /is up to date/)
   assert.match(await app.run('compose pull'), /the next shoal up deploys/)
+  assert.match(await app.run('compose run web cat /www/index.html'), /^two$/m)
+  assert.equal(await app.run('compose exec web cat /www/index.html'), 'one')
   await app.run('compose up -d')
   assert.equal(await app.run('compose exec web cat /www/index.html'), 'two')
+})
+
+test('run --build has the edited code while the old one serves', async () => {
+  const app = new LabProject(lab, 'built')
+  app.save({ services: { web: { ...FAST, image: undefined, pull_policy: undefined, build: '.' } } })
+  app.save('FROM busybox\nRUN echo one >/version', 'Dockerfile')
+  await app.run('compose up')
+  app.save('FROM busybox\nRUN echo two >/version', 'Dockerfile')
+  assert.match(await app.run('compose run web cat /version'), /^one$/m)
+  assert.match(await app.run('compose run --build web cat /version'), /the new image of web[^]*\ntwo$/)
+  assert.equal(await app.run('compose exec web cat /version'), 'one')
 })

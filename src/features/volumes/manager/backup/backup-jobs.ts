@@ -159,7 +159,8 @@ export function resolveRepository(view: StoreView, ref: RepositoryRef | undefine
     (view.findByName('secret', CLUSTER_BACKUP_SECRET) ? CLUSTER_BACKUP_SECRET : '')
   if (secret === '')
     throw badSettings(
-      `no repository is named; use --settings, --secret or --repository, or the service's label ${BACKUP_LABEL}`,
+      `no repository is named; use --settings, --secret or --repository, or the service's label ${BACKUP_LABEL}. ` +
+        '"shoal backup enable" backs up all volumes',
     )
   return { secret, settings: readRepositorySecret(view, secret) }
 }
