@@ -5,9 +5,9 @@ import { test } from 'node:test'
 import { managerFeatures } from '../../src/features/manager.ts'
 import { WORLD_FEATURES } from '../simulation/world/features.ts'
 
-test('each guarantee names an invariant that has a planted bug, and no other invariant has one', () => {
+test('each guarantee names, in a comment, an invariant that has a planted bug, and no other invariant has one', () => {
   const page = readFileSync(new URL('../../../docs/guide/guarantees.md', import.meta.url), 'utf8')
-  const named = [...page.matchAll(/^## .*$/gm)].map(([heading]) => /\(`(\w+)`\)$/.exec(heading)?.[1])
+  const named = [...page.matchAll(/^## .*(?:\n\n<!-- (\w+) -->)?/gm)].map(([, invariant]) => invariant)
   const planted = WORLD_FEATURES.flatMap(({ plants = [] }) => plants.map(({ invariant }) => invariant))
   assert.deepEqual(new Set(planted), new Set(named))
 })

@@ -19,6 +19,7 @@ const pagesIn = (folder: string): readonly string[] =>
     .filter(name => name.endsWith('.md'))
     .map(name => `${folder}/${name}`)
 const WORDS_MAX = 27_000
+const NOT_RUN = /^<!-- Not run by the tests: .*because.* -->$/m
 const ALL_PAGES = ['docs/guide', 'docs/reference', 'docs/architecture'].flatMap(pagesIn)
 /** The page about formats is for developers too, and names the commit of each. */
 const PAGES = [...pagesIn('docs/guide'), ...pagesIn('docs/reference')].filter(path => !path.endsWith('/formats.md'))
@@ -64,7 +65,8 @@ test('a test runs the commands of each guide page, or the page says why not', ()
     if (languages.includes('console'))
       assert.ok(new RegExp(`(test|read)Page\\(\\s*'${basename(path, '.md')}'`).test(tests), `no test follows ${path}`)
     if (languages.some(language => /^(sh|bash|shell|powershell)$/.test(language)))
-      assert.ok(/^> Not run by the tests: [^]*because/m.test(read(path)), `${path} has commands that no test runs`)
+      assert.match(readFileSync(path, 'utf8'), NOT_RUN, `${path} has commands that no test runs`)
+    assert.ok(!read(path).includes('Not run by the tests'), `${path} shows readers a note for maintainers`)
   }
 })
 
