@@ -32,7 +32,7 @@ const isComplete = async (host: number): Promise<boolean> =>
 /** It ends with its host. */
 async function startKeepalived(host: number): Promise<void> {
   const path = join(lab.folder, `h${host}`, 'exec', 'keepalived')
-  writeFileSync(`${path}.conf`, recipe('guide/https', 'global_defs'))
+  writeFileSync(`${path}.conf`, recipe('reference/http-requests', 'global_defs'))
   const { status, stderr } = await lab.lab(
     'exec',
     String(host),
