@@ -134,7 +134,7 @@ export const TEST_FOLDERS: readonly TestFolder[] = [
       newest-clients:25 old-clients:20 sdk-dockerode:15 sdk-go:20 sdk-compose:30 windows:100`,
   }),
   row('long/tools', {
-    covers: 'src/http src/daemon/api agent/build/buildkit docs/guide/https.md',
+    covers: 'src/http src/daemon/api agent/build/buildkit docs/reference/http-requests.md',
     tests: `sparse-requests:15 sdk-builds:30 opentofu:50 ansible:110 act:25 dev-containers:35 docker-in-docker:20
       load-balancers:200`,
   }),
@@ -189,10 +189,10 @@ export const TEST_FOLDERS: readonly TestFolder[] = [
   }),
   row('long/manual', {
     covers: 'src/cli',
-    tests: `https:15 site:350 tutorial:120 deploy:25 backups:150 troubleshooting:60 updates:55 volumes:35
+    tests: `https:35 site:350 tutorial:120 deploy:45 backups:150 troubleshooting:60 updates:75 volumes:35
       access:25 alerts:15 backup-and-recovery:35 builds:25 certificates:10 ci:20 dashboard:10 disks:10 git:20 gpus:10
       image-updates:10 laptops:40 logs:30 monitoring:10 moving-from-compose:40 networks:20 nodes:35 one-off-tasks:15
-      previews:20 secrets:20 services-and-stacks:35 shared-storage:15`,
+      previews:20 secrets:20 services-and-stacks:35 shared-storage:15 variables:40 other-tools:200`,
     related: 'machines/manual',
   }),
   row('long/monitoring-tools', {
