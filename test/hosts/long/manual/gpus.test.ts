@@ -9,7 +9,4 @@ const folder = mkdtempSync(join(tmpdir(), 'shoal-cdi-'))
 after(() => rmSync(folder, { recursive: true }))
 writeFakeGpus(folder, ['GPU-45cbf7b3'])
 
-testPage('gpus', { flags: ['--cdi-spec-dir', folder] }, async reader => {
-  await reader.publish('1.0.0')
-  return {}
-})
+testPage('gpus', { flags: ['--cdi-spec-dir', folder] })
