@@ -15,7 +15,6 @@ testPage('tutorial', SMALL_HOSTS, async ({ lab }) => ({
     'RUN pip install psycopg2-binary': 'RUN python3 -c "import psycopg2"',
     's3:https://s3.example.com/backups/shop': join(lab.folder, 'backups'),
   },
-  varying: [/(?<= node )\w+/g],
   failing: ['--dry-run'],
   // These need SSH, apt and systemd, so the tests on emulated machines run them.
   instead: { 'shoal machine ': async ({ output }) => output },
