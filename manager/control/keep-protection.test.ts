@@ -50,6 +50,19 @@ const EXPOSING: Readonly<Record<string, readonly [Services, Services]>> = {
     { b: { ...OPEN, ...WEIGHT } },
   ],
   'a guarded path that falls to the open route': [{ a: { ...OPEN, ...ADMIN } }, { a: OPEN }],
+  'a guarded route that moves to another path': [
+    { a: { ...OPEN, ...ADMIN } },
+    { a: { ...OPEN, ...ADMIN, 'shoal.http.routes.a.path': '/admin/api' } },
+  ],
+  'a guarded route that moves to another host': [
+    { a: { ...OPEN, ...ADMIN } },
+    { a: { ...OPEN, ...ADMIN, 'shoal.http.routes.a.host': 'b.test' } },
+  ],
+  'the end of a takeover that has left a guarded path behind': [
+    { a: { ...OPEN, ...ADMIN }, b: { ...OPEN, 'shoal.takes-routes-from': 'a' } },
+    { b: { ...OPEN, 'shoal.takes-routes-from': 'a' } },
+  ],
+  'a new name for both service and host': [{ a: PRIVATE }, { b: { ...OPEN, 'shoal.http': 'b.test' } }],
   'a service of an internal Traefik': [{}, { a: INTERNAL }],
 }
 
@@ -75,6 +88,8 @@ test('changes that expose nothing new pass', async () => {
     [{ a: PRIVATE }, { a: { ...PRIVATE, 'shoal.http': 'b.test' } }],
     [{ a: PRIVATE }, { a: { ...PRIVATE, 'shoal.http.allow': '10.0.0.0/8' } }],
     [{ a: { ...PRIVATE, ...WEIGHT } }, { a: { ...PRIVATE, ...WEIGHT }, b: { ...OPEN, ...WEIGHT } }],
+    [{ a: { ...OPEN, ...ADMIN } }, { b: { ...OPEN, ...ADMIN, 'shoal.http': 'b.test' } }],
+    [{ a: OPEN, b: { ...PRIVATE, 'shoal.http.path': '/other' } }, { a: OPEN }],
     [{ a: INTERNAL }, { a: { ...INTERNAL, other: '1' } }],
     [{}, { a: { ...TRAEFIK, 'traefik.constraint-label': 'traefik-public' } }],
   ]
@@ -91,4 +106,10 @@ test('a new route verifies its tasks, and one of an earlier version is only repo
     cluster.state().backends.map(({ route }) => route.transport?.verify),
     [undefined, true],
   )
+})
+
+test('a forgotten agreement is pointed out while the service has protection to lose', async () => {
+  const cluster = await RoutedCluster.create()
+  const warnings = await cluster.add('a', { ...PRIVATE, 'shoal.drops-protection': 'true' })
+  assert.match(warnings.join(), /lets any later change drop/)
 })

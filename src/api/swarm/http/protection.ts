@@ -2,9 +2,11 @@
 import { groupBy } from '../../../base/group-by.ts'
 import type { Cluster, Service } from '../../generated/objects.ts'
 import { flagLabel, orReason } from '../labels/label-values.ts'
+import { stackOf } from '../stack.ts'
 import type { HttpRoute } from './http-route.ts'
 import { hasHttpIngress } from './ingress-settings.ts'
 import { hasOwnHost } from './read-http-routes.ts'
+import { takesOver } from './route-conflicts.ts'
 import { lacksVerifyLabel } from './route-parts.ts'
 import { routeKey } from './route-times.ts'
 import type { ServiceRoutes } from './service-routes.ts'
@@ -39,6 +41,7 @@ export function findExposure(
   const agreeing = new Set(isRollback ? [] : after.services.filter(agrees).map(({ id }) => id))
   const claims = [...next.values()].flat()
   const added = claims.filter(({ route }) => !old.has(routeKey(route)))
+  const succeeds = successorTest(before.services, after.services)
   const remedy = isRollback
     ? `If that is intended, first remove the protection in an update with the label ${DROPS_PROTECTION}=true`
     : `Deploy that service with the protection, or give it the label ${DROPS_PROTECTION}=true`
@@ -46,14 +49,16 @@ export function findExposure(
     const had = guardsOf(holders)
     const [first] = holders
     if (first === undefined || had.length === 0) continue
-    const heirs = next.get(key) ?? [...widerClaim(first, claims), ...added].filter(each => hasSameTarget(first, each))
-    const lost = had.find(guard => !guardsOf(heirs).includes(guard))
-    const heir = heirs.find(({ service, route }) => !agreeing.has(service.id) && !isRedirect(route))
-    if (lost !== undefined && heir !== undefined)
-      return (
-        `${first.route.host}${first.route.path} would lose its ${lost}: ` +
-        `service ${heir.service.name} would serve ${heir.route.host}${heir.route.path} without it. ${remedy}`
-      )
+    const same = next.get(key)
+    for (const heirs of same ? [same] : heirsByHost(first.route, claims, added, each => succeeds(first, each))) {
+      const lost = had.find(guard => !guardsOf(heirs).includes(guard))
+      const heir = heirs.find(({ service, route }) => !agreeing.has(service.id) && !isRedirect(route))
+      if (lost !== undefined && heir !== undefined)
+        return (
+          `${first.route.host}${first.route.path} would lose its ${lost}: ` +
+          `service ${heir.service.name} would serve ${heir.route.host}${heir.route.path} without it. ${remedy}`
+        )
+    }
   }
   const known = new Set(before.services.filter(each => internalLabel(each, before.cluster, routes)).map(({ id }) => id))
   for (const service of after.services) {
@@ -72,7 +77,11 @@ export function protectionNotes(
 ): readonly Note[] {
   const label = internalLabel(service, cluster, routes)
   const served = routes.served(service, cluster)
-  const notes = [...(label === undefined ? [] : [internalNote(label)]), ...bypassNotes(service, served)]
+  const notes = [
+    ...(label === undefined ? [] : [internalNote(label)]),
+    ...bypassNotes(service, served),
+    ...agreementNotes(service, served),
+  ]
   if (!served.some(lacksVerifyLabel)) return notes
   const what = 'the certificate of its tasks or its authentication service'
   return notes.concat(
@@ -98,6 +107,16 @@ function bypassNotes({ spec }: Service, served: readonly HttpRoute[]): readonly 
       message: `its port ${targetPort} is also published, where "allow" and "auth" do not apply`,
       remedy: 'remove the published port, which the ingress does not need',
     }))
+}
+
+function agreementNotes(service: Service, served: readonly HttpRoute[]): readonly Note[] {
+  if (!agrees(service) || served.every(route => guardsOf([{ route }]).length === 0)) return []
+  return [
+    {
+      message: `its label ${DROPS_PROTECTION} lets any later change drop its "allow" or "auth" unasked`,
+      remedy: 'remove the label once the change that needed it is deployed',
+    },
+  ]
 }
 
 function internalNote(label: string): Note {
@@ -137,19 +156,51 @@ function servedByKey(
   return groupBy(settleRoutes(claimants).served, ({ route }) => routeKey(route))
 }
 
-/** The wider route, which gets the requests of one that was removed, as `/` gets those of `/admin`. */
-function widerClaim({ route: gone }: Claim, claims: readonly Claim[]): readonly Claim[] {
-  const hosts = [gone.host, gone.host.replace(/^[^.]+/, '*')]
-  return claims
-    .filter(({ route }) => hosts.includes(route.host) && route.exact !== true && gone.path.startsWith(route.path))
-    .sort(
-      ({ route: a }, { route: b }) => hosts.indexOf(a.host) - hosts.indexOf(b.host) || b.path.length - a.path.length,
-    )
-    .slice(0, 1)
+/**
+ * Who serves the content of a route that is gone: on its host, and on each host to which its service has moved.
+ * @param isSuccessor whether a claim leads to the same application
+ */
+function heirsByHost(
+  gone: HttpRoute,
+  claims: readonly Claim[],
+  added: readonly Claim[],
+  isSuccessor: (claim: Claim) => boolean,
+): readonly (readonly Claim[])[] {
+  const moved = added.filter(isSuccessor)
+  return [...new Set([gone.host, ...moved.map(({ route }) => route.host)])].flatMap(host => {
+    const wider = widerClaim({ ...gone, host }, claims)
+    if (wider === undefined || !isSuccessor(wider)) return [moved.filter(({ route }) => route.host === host)]
+    return [claims.filter(({ route }) => routeKey(route) === routeKey(wider.route))]
+  })
 }
 
-function hasSameTarget(a: Claim, b: Claim): boolean {
-  return a.service.id === b.service.id && a.route.port === b.route.port
+/** The route that gets the requests of one that was removed, as `/` gets those of `/admin`. */
+function widerClaim(gone: HttpRoute, claims: readonly Claim[]): Claim | undefined {
+  const hosts = [gone.host, gone.host.replace(/^[^.]+/, '*')]
+  const covers = ({ exact, path }: HttpRoute): boolean =>
+    exact === true ? gone.exact === true && gone.path === path : gone.path.startsWith(path)
+  return claims
+    .filter(({ route }) => hosts.includes(route.host) && covers(route))
+    .sort(
+      ({ route: a }, { route: b }) => hosts.indexOf(a.host) - hosts.indexOf(b.host) || b.path.length - a.path.length,
+    )[0]
+}
+
+/**
+ * Tells whether a later claim leads to the application of an earlier one: to the same port of the same service, of one
+ * that takes its routes, or of one that replaces it in its stack, as in a rename.
+ */
+function successorTest(
+  before: readonly Service[],
+  after: readonly Service[],
+): (earlier: Claim, later: Claim) => boolean {
+  const stacksOf = (services: readonly Service[]): ReadonlyMap<string, string | undefined> =>
+    new Map(services.map(({ id, spec }) => [id, stackOf(spec?.annotations)]))
+  const [old, next] = [stacksOf(before), stacksOf(after)]
+  const replaces = (gone: string, added: string): boolean =>
+    !next.has(gone) && !old.has(added) && old.get(gone) === next.get(added)
+  return ({ service: earlier, route }, { service: later, route: { port } }) =>
+    route.port === port && (earlier.id === later.id || takesOver(later, earlier) || replaces(earlier.id, later.id))
 }
 
 /** Services that share a route protect it together. One kind of login may replace the other. */

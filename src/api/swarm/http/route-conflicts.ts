@@ -52,6 +52,6 @@ export function conflictText({ host, path }: HttpRoute, holder: string): string 
   return (
     `service ${holder} has the route ${host}${path} already; choose another host or path, take it over with the ` +
     `label ${TAKES_ROUTES_FROM}, or let both services share it with the label shoal.http.weight, ` +
-    `which is not for Traefik's routers`
+    `which is not for Traefik's routers. If the service was renamed, deploy with --prune`
   )
 }
