@@ -10,6 +10,7 @@ import { isInRange } from '../../src/api/swarm/labels/version-range.ts'
 import { sha256Hex } from '../../src/system/sha256.ts'
 import { tryAutoscaleLabels } from '../autoscale/autoscale-labels.ts'
 import { tryScheduleLabels } from '../schedule/schedule-labels.ts'
+import type { RevisionContent } from '../control/revision-content.ts'
 import { withoutEmpty } from '../control/same-content.ts'
 import { nameOf } from '../store/stack-objects.ts'
 
@@ -17,10 +18,17 @@ const DIGITS = 16
 
 /** A digest of each object of a stack, by "KIND NAME". What the cluster changes by itself does not count. */
 export function fingerprintsOf(
-  content: Pick<StackRevision, 'networks' | 'secrets' | 'configs' | 'services'>,
+  content: RevisionContent & Partial<Pick<StackRevision, 'blobVersions'>>,
 ): Readonly<Record<string, string>> {
+  // The versions of secrets and configs that only some of their services use.
+  const ownVersions = (spec: ServiceSpec): readonly string[] =>
+    Object.entries(content.blobVersions ?? {})
+      .flatMap(([use, id]) => (use.startsWith(`${nameOf({ spec })} `) ? id : []))
+      .sort()
   const all = [
-    ...content.services.map(spec => [`service ${nameOf({ spec })}`, [serviceMode({ spec }), asked(spec)]] as const),
+    ...content.services.map(
+      spec => [`service ${nameOf({ spec })}`, [serviceMode({ spec }), asked(spec), ...ownVersions(spec)]] as const,
+    ),
     ...content.networks.map(spec => [`network ${nameOf({ spec })}`, spec] as const),
     ...content.secrets.map(blob => [`secret ${nameOf({ spec: blob })}`, blob] as const),
     ...content.configs.map(blob => [`config ${nameOf({ spec: blob })}`, blob] as const),

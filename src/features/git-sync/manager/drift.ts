@@ -1,5 +1,5 @@
 import { fingerprintsOf } from '../../../../manager/stack/fingerprints.ts'
-import { currentContent } from '../../../../manager/control/revision-content.ts'
+import { contentInUse, currentContent } from '../../../../manager/control/revision-content.ts'
 import type { StoreChange, StoreView } from '../../../../manager/store/object-store.ts'
 import type { Decision, Reconciler } from '../../../../manager/store/reconciler.ts'
 import type { FollowedStack } from '../../../api/generated/follow.ts'
@@ -51,9 +51,11 @@ export function withDrift(view: StoreView, name: string, followed: FollowedStack
  */
 function driftedObjects(view: StoreView, name: string, before: FollowedStack['fingerprints']): readonly string[] {
   if (Object.keys(before).length === 0) return []
-  const now = fingerprintsOf(currentContent(view, name))
+  // A secret has drifted if it has got new data, or if its services have gone back to older data.
+  const inUse = contentInUse(view, name)
+  const [now, used] = [fingerprintsOf({ ...inUse, ...currentContent(view, name) }), fingerprintsOf(inUse)]
   const names = new Set([...Object.keys(before), ...Object.keys(now).filter(key => key.startsWith('service '))])
-  return [...names].filter(key => before[key] !== now[key]).sort()
+  return [...names].filter(key => before[key] !== now[key] || before[key] !== used[key]).sort()
 }
 
 function stacksAffectedBy(change: StoreChange): readonly string[] {
