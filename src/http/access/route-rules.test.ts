@@ -22,7 +22,7 @@ import { rulesWith } from './route-rules.ts'
 const OF_VIEWERS = new RegExp(
   '^(HEAD /_ping|GET /(_ping|version|info|events|' +
     'shoal/(alerts|troubles|previews|image-updates|live|load|logs|audit|tasks/{id}/placement)|' +
-    'shoal/(follows|stacks/{name}/follow)|' +
+    'shoal/(follows|stacks/{name}(/follow|/diff)?)|' +
     '(services|tasks)(/{id}(/logs)?)?|(nodes|secrets|configs|networks)(/{id})?|' +
     'containers/(json|{id}/(json|logs|stats))))$',
 )

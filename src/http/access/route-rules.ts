@@ -89,9 +89,9 @@ export const ROUTE_RULES: Readonly<Record<string, RouteRule>> = {
   'POST /shoal/nodes/{id}/availability': operator('node availability'),
 
   'GET /shoal/stacks': scoped(ADMIN),
-  'GET /shoal/stacks/{name}': scoped(ADMIN),
+  'GET /shoal/stacks/{name}': scoped(viewer(views.STACK)),
   'GET /shoal/stacks/{name}/revisions': scoped(ADMIN),
-  'GET /shoal/stacks/{name}/diff': scoped(ADMIN),
+  'GET /shoal/stacks/{name}/diff': scoped(viewer(views.STACK_DIFF)),
   'GET /shoal/stacks/{name}/file': scoped(ADMIN),
   'POST /shoal/stacks/{name}/file': admin('stack deploy'),
   'POST /shoal/stacks/{name}/plan': scoped({ ...ADMIN, refusedAction: 'stack plan' }),

@@ -13,12 +13,21 @@ const TaskTemplate = { ContainerSpec: process, LogDriver: { Options: { token: HI
 const service = { Spec: { Labels, TaskTemplate }, PreviousSpec: { TaskTemplate } }
 const container = { Config: process, Args: [HIDDEN], State: { Health: { Log: [HIDDEN] } } }
 const event = { Type: 'container', Action: `exec_start: login ${HIDDEN}`, Actor: { Attributes: Labels } }
+const revision = { File: HIDDEN, RollbackNote: HIDDEN, Origin: { Person: 'shown', Variables: [HIDDEN] } }
+const Fields = [
+  { Path: 'TaskTemplate.ContainerSpec.Image', After: 'shown' },
+  { Path: `TaskTemplate.ContainerSpec.Env.${HIDDEN}`, Before: HIDDEN },
+  { Path: 'TaskTemplate.ContainerSpec.Args[0]', After: HIDDEN },
+  { Path: `Labels."${HIDDEN}.Image"`, After: HIDDEN },
+]
 
 const REPLIES: readonly (readonly [route: string, reply: () => Reply])[] = [
   ['GET /services', () => json([service])],
   ['GET /services/{id}', () => json(service)],
   ['GET /tasks', () => array(Array.from({ length: 101 }), () => ({ Spec: TaskTemplate }))],
   ['GET /tasks/{id}', () => json({ Spec: TaskTemplate, Labels })],
+  ['GET /shoal/stacks/{name}', () => json({ Revisions: [revision] })],
+  ['GET /shoal/stacks/{name}/diff', () => json({ Changes: [{ Fields }] })],
   ['GET /configs', () => json([{ Spec: { Name: 'shown', Data: HIDDEN } }])],
   ['GET /configs/{id}', () => json({ Spec: { Name: 'shown', Data: HIDDEN } })],
   ['GET /secrets', () => json([{ Spec: { Name: 'shown', Driver: { Options: { token: HIDDEN } } } }])],

@@ -29,6 +29,10 @@ function keysLike(...patterns: readonly RegExp[]): View {
       : value
 }
 
+function each(view: View): View {
+  return value => (Array.isArray(value) ? value.map(item => view(item)) : undefined)
+}
+
 const Labels = keysLike(OWN_LABEL)
 const META = 'ID Version CreatedAt UpdatedAt'
 const TASK_SPEC = keep('Resources RestartPolicy Placement ForceUpdate Runtime', {
@@ -68,6 +72,26 @@ export const INFO = keep(
     }),
   },
 )
+
+export const STACK = keep('Name Services Revision UpdatedAt RunningTasks DesiredTasks', {
+  Revisions: each(
+    keep('Number CreatedAt Client Message RollbackTo Unconfirmed Unapproved', {
+      Commit: keep('ID Subject'),
+      Origin: keep('Commit Modified Person'),
+      Outcome: keep('State StartedAt EndedAt Reason Service TaskID'),
+    }),
+  ),
+})
+export const STACK_DIFF = keep('Name From To', {
+  Changes: each(keep('Kind Name Action', { Fields: each(fieldChange) })),
+})
+
+/** A changed field keeps its values only if they are public. Other paths are cut before the keys that users choose. */
+function fieldChange(value: unknown): unknown {
+  const path = String((value as Fields)['Path'])
+  if (path === 'TaskTemplate.ContainerSpec.Image' || path === 'Mode.Replicated.Replicas') return value
+  return { Path: /^(TaskTemplate\.(ContainerSpec\.)?)?[\w ]+/.exec(path)?.[0] ?? '' }
+}
 
 export const DEPLOYER_INFO = keep('Name ServerVersion OSType Architecture', {
   Swarm: keep('NodeID NodeAddr LocalNodeState ControlAvailable Error Nodes Managers'),
