@@ -27,6 +27,16 @@ export const KEY_PROTOCOL_PREFIX = 'shoal.key.'
 /** Request header with the value `dashboard`, from the gate of `shoal dashboard`: sets `Via` in the audit log. */
 export const VIA_HEADER = 'shoal-via'
 
+/** The `Client` of a stack's revision that a person has made in the dashboard. */
+export function dashboardClient(person: string): string {
+  return `dashboard (${person})`
+}
+
+/** The person in a dashboardClient(); undefined for other clients. */
+export function dashboardPersonOf(client: string): string | undefined {
+  return /^dashboard \((.*)\)$/.exec(client)?.[1]
+}
+
 /** Row of `GET /shoal/audit?limit=N`, newest first: a request that changed the cluster, or was refused. */
 export interface AuditEntry {
   readonly Time: string

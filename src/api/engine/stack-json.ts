@@ -172,7 +172,7 @@ export interface StackSummary {
 export interface StackRevision {
   readonly Number: number
   readonly CreatedAt: string
-  /** The deploying client's User-Agent. */
+  /** The deploying client's User-Agent, or "dashboard (PERSON)". */
   readonly Client: string
   /** "rollback to 3", or a note that another client deployed the stack. */
   readonly Message: string

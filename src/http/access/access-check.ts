@@ -12,6 +12,8 @@ import type { View } from './views.ts'
 const CLIENT_GONE = 499
 /** Query parameters that name the object of a route without one in its path. */
 const NAMING_PARAMETERS = ['name', 'container', 'fromImage', 'repo', 't']
+/** Routes that change nothing with `?plan=1`. */
+const PLANNING_ROUTES = ['POST /shoal/stacks/{name}/file', 'POST /shoal/stacks/{name}/rollback']
 
 export type RecordCall = (entry: Omit<AuditEntry, 'Time'>) => void
 
@@ -66,7 +68,7 @@ async function recorded(
 }
 
 function isPlan({ route, query }: Call): boolean {
-  return route === 'POST /shoal/stacks/{name}/file' && query.text('plan') === '1'
+  return PLANNING_ROUTES.includes(route) && query.text('plan') === '1'
 }
 
 function entryOf(call: Call, rule: RouteRule, rest: Pick<AuditEntry, 'Who' | 'Status'>): Omit<AuditEntry, 'Time'> {

@@ -1,3 +1,4 @@
+import { dashboardClient } from '../../api/dashboard/access.ts'
 import type { StackFile, StackFileRequest } from '../../api/dashboard/actions.ts'
 import type {
   RolloutAnswer,
@@ -189,8 +190,11 @@ async function rollbackCall(request: ApiRequest): Promise<StackCall> {
   return AfterFailure ? { ...call, afterFailure: true } : call
 }
 
+/** A browser's User-Agent tells nothing, so a revision from the dashboard names the signed-in person instead. */
 function clientOf(request: ApiRequest): string {
-  return (request.header('user-agent') ?? '').slice(0, 200)
+  const { caller } = request
+  const client = caller?.via.endsWith('dashboard') ? dashboardClient(caller.name()) : request.header('user-agent')
+  return (client ?? '').slice(0, 200)
 }
 
 async function summaries(

@@ -14,7 +14,7 @@ export interface Caller {
   readonly ids?: readonly string[] | undefined
   /** `socket`, `tcp` or `dashboard`. */
   readonly via: string
-  /** Called only for the audit log and for shares of limits, while the connection is open. */
+  /** Called only for the audit log, a stack's history and shares of limits, while the connection is open. */
   name(): string
 }
 
@@ -31,7 +31,7 @@ export interface Call {
   readonly params: Readonly<Record<string, string>>
   readonly query: Query
   readonly signal: Cancellation
-  /** The field `Name` of a JSON body, after the handler has read it. */
+  /** The field `Name` or else `Stack` of a JSON body, after the handler has read it. */
   nameInBody(): string | undefined
 }
 

@@ -339,7 +339,8 @@ class IncomingRequest implements ApiRequest {
   async optionalJson<T>(shape: Parameters<ApiRequest['json']>[0], bytesMax?: number): Promise<T | undefined> {
     const contentType = this.header('content-type')
     const value: unknown = await readJsonBody(this.body, { contentType, shape, clock: this.#clock, bytesMax })
-    const name = (value as { readonly Name?: unknown } | null | undefined)?.Name
+    const { Name, Stack } = (value ?? {}) as { readonly Name?: unknown; readonly Stack?: unknown }
+    const name = Name ?? Stack
     if (typeof name === 'string' && name !== '') this.nameInBody = name
     return value as T | undefined
   }
