@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import { replicasOf } from '../swarm/defaults.ts'
 import type { NodeSpec, ServiceSpec } from '../generated/specs.ts'
-import { imageOf } from './rows.ts'
+import { shortDigests } from './short-digests.ts'
 
 /** Parts of a spec by the names that users know. Values are never shown: the role `viewer` reads these texts. */
 const PARTS: readonly (readonly [name: string, of: (spec: ServiceSpec) => unknown])[] = [
@@ -24,7 +24,7 @@ const PARTS: readonly (readonly [name: string, of: (spec: ServiceSpec) => unknow
 /** The difference in plain words, such as "scaled from 2 to 3, environment changed"; empty if there is none. */
 export function describeServiceChange(old: ServiceSpec | undefined, spec: ServiceSpec | undefined): string {
   if (old === undefined || spec === undefined || isDeepStrictEqual(old, spec)) return ''
-  const parts = PARTS.filter(([, of]) => !isDeepStrictEqual(of(old), of(spec))).map(([name]) => name)
+  const parts = changedParts(old, spec)
   const texts = [
     replicasOf(old) === replicasOf(spec) ? '' : `scaled from ${replicasOf(old)} to ${replicasOf(spec)}`,
     imageChange(old, spec),
@@ -32,6 +32,27 @@ export function describeServiceChange(old: ServiceSpec | undefined, spec: Servic
     (spec.task?.forceUpdate ?? 0) > (old.task?.forceUpdate ?? 0) ? 'restart requested' : '',
   ]
   return texts.filter(text => text !== '').join(', ') || 'settings changed'
+}
+
+/** What would change, a line for each part: "image: web:2 → web:1", "environment". */
+export function listServiceChanges(present: ServiceSpec, target: ServiceSpec): readonly string[] {
+  const isSameTag = imageOf(present) === imageOf(target)
+  const image = (spec: ServiceSpec): string =>
+    isSameTag ? shortDigests(spec.task?.container?.image ?? '') : imageOf(spec)
+  const line = (name: string, of: (spec: ServiceSpec) => string | number): readonly string[] =>
+    of(present) === of(target) ? [] : [`${name}: ${of(present)} → ${of(target)}`]
+  return [...line('image', image), ...line('replicas', replicasOf), ...changedParts(present, target)]
+}
+
+function changedParts(old: ServiceSpec, spec: ServiceSpec): readonly string[] {
+  return PARTS.filter(([, of]) => !isDeepStrictEqual(of(old), of(spec))).map(([name]) => name)
+}
+
+/** The image without its digest, if it has a tag. */
+export function imageOf(spec: ServiceSpec | undefined): string {
+  const image = spec?.task?.container?.image ?? ''
+  const [name = ''] = image.split('@')
+  return name.lastIndexOf(':') > name.lastIndexOf('/') ? name : image
 }
 
 function imageChange(old: ServiceSpec, spec: ServiceSpec): string {

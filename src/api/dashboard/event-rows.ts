@@ -1,8 +1,8 @@
 import type { Config, Network, Node, Secret, Service, Task, UpdateState } from '../generated/objects.ts'
 import { isOutOfMemory, stateOf } from '../swarm/task-state.ts'
-import { describeNodeChange, describeServiceChange } from './describe-spec-change.ts'
+import { describeNodeChange, describeServiceChange, imageOf } from './describe-spec-change.ts'
 import type { EventRow } from './live.ts'
-import { imageOf, nodeName, shortError } from './rows.ts'
+import { nodeName, shortError } from './rows.ts'
 
 /** Events that a page gets when it opens, and in one message. */
 export const EVENTS_MAX = 300
@@ -39,13 +39,16 @@ function serviceTexts({ action, object: service, old }: Change<Service>): readon
   return [[changed === '' || reason === '' ? changed : `${changed} (${reason})`, 'change'], updateText(service, old)]
 }
 
-function updateText({ updateStatus: status, spec }: Service, { updateStatus: before }: Service): Text {
+function updateText(service: Service, old: Service): Text {
+  const [status, before] = [service.updateStatus, old.updateStatus]
   if (status === undefined || status.state === before?.state) return ['', 'plain']
   const tone = UPDATE_TONES[status.state]
   const isResumed = status.startedAtMs === before?.startedAtMs && before.state.endsWith('paused')
-  if (status.state === 'updating') return [`update to ${imageOf(spec)} ${isResumed ? 'resumed' : 'started'}`, tone]
+  const image = imageOf(service.spec)
+  const target = image === imageOf(service.previousSpec ?? old.spec) ? '' : ` to ${image}`
+  if (status.state === 'updating') return [`update${target} ${isResumed ? 'resumed' : 'started'}`, tone]
   if (status.state !== 'rollback-started') return [status.message, tone]
-  return [`rollback to ${imageOf(spec)} ${isResumed ? 'resumed' : `started: ${status.message}`}`, tone]
+  return [`rollback${target} ${isResumed ? 'resumed' : `started: ${status.message}`}`, tone]
 }
 
 export function nodeEvents(change: Change<Node>, atMs: number): readonly EventRow[] {

@@ -84,6 +84,8 @@ export interface ServiceRow {
   readonly replicas?: number
   /** Its tasks are meant to end, as those of a job or a schedule. */
   readonly hasRuns?: true
+  /** `shoal compose stop` has taken its replicas. */
+  readonly isStopped?: true
   /** A further replica might write the same files, and no label says that this is meant. */
   readonly writesData?: true
   /** Such as `8080:80/tcp`. */
@@ -96,6 +98,8 @@ export interface ServiceRow {
   readonly rollback?: {
     readonly to: RollbackTarget
     readonly image: string
+    /** What the rollback would change, without hidden values. Absent if the manager is too old to say. */
+    readonly changes?: readonly string[]
   }
   /** Absent: it was never updated. */
   readonly update?: {

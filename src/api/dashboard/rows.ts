@@ -1,14 +1,15 @@
 import { shownVersion } from '../swarm/capability.ts'
 import { replicasOf, updateConfigOf } from '../swarm/defaults.ts'
-import { canReturnToLastGood, lastGoodOf } from '../swarm/last-good.ts'
+import { withLastGoodSpec } from '../swarm/last-good.ts'
 import { diskStateOf } from '../swarm/node-disk.ts'
 import type { ManagerStatus, Node, Service, Task, UpdateState } from '../generated/objects.ts'
 import { hasRuns } from '../swarm/service-lifetime.ts'
 import type { PortConfig, ServiceSpec } from '../generated/specs.ts'
-import { stackOf } from '../swarm/stack.ts'
+import { stackOf, STOPPED_LABEL } from '../swarm/stack.ts'
 import { isOutOfMemory, isTaskDesired, isTaskServing, serviceMode, stateOf } from '../swarm/task-state.ts'
 import { dataMountsOf } from '../swarm/volume/data-mounts.ts'
 import { allowsSeveralWriters } from '../swarm/volume/volume-labels.ts'
+import { imageOf, listServiceChanges } from './describe-spec-change.ts'
 import {
   TASK_CURRENT,
   TASK_EXITED_EARLY,
@@ -79,6 +80,7 @@ export function serviceRow(service: Service): ServiceRow {
     mode,
     ...(mode === 'replicated' && spec?.replicated !== undefined && { replicas: replicasOf(spec) }),
     ...(hasRuns(service) && { hasRuns: true }),
+    ...(isStopped(spec) && { isStopped: true }),
     ...(writesData(spec) && { writesData: true }),
     ports: (service.endpoint?.ports ?? spec?.endpoint?.ports ?? []).map(portText),
     reserved: resourcesOf(spec?.task?.resources?.reservations),
@@ -93,6 +95,10 @@ export function serviceRow(service: Service): ServiceRow {
   }
 }
 
+function isStopped(spec: ServiceSpec | undefined): boolean {
+  return spec?.annotations?.labels[STOPPED_LABEL] !== undefined && spec.replicated?.replicas === 0
+}
+
 function writesData(spec: ServiceSpec | undefined): boolean {
   const isShared = dataMountsOf(spec?.task?.container).some(({ source }) => !source.includes('.Task.'))
   return isShared && !allowsSeveralWriters(spec?.annotations?.labels)
@@ -100,16 +106,11 @@ function writesData(spec: ServiceSpec | undefined): boolean {
 
 /** After a good update there is no last good spec to return to, but the previous one will do unless it failed. */
 function rollbackOf(service: Service): Pick<ServiceRow, 'rollback'> {
-  if (canReturnToLastGood(service)) return { rollback: { to: 'last-good', image: imageOf(lastGoodOf(service)?.spec) } }
-  if (service.previousSpec === undefined || service.previousSpecFailed === true) return {}
-  return { rollback: { to: 'previous', image: imageOf(service.previousSpec) } }
-}
-
-/** The image without its digest, if it has a tag. */
-export function imageOf(spec: ServiceSpec | undefined): string {
-  const image = spec?.task?.container?.image ?? ''
-  const [name = ''] = image.split('@')
-  return name.lastIndexOf(':') > name.lastIndexOf('/') ? name : image
+  const lastGood = withLastGoodSpec(service)?.spec
+  const target = lastGood ?? (service.previousSpecFailed === true ? undefined : service.previousSpec)
+  if (target === undefined || service.spec === undefined) return {}
+  const to = lastGood === undefined ? 'previous' : 'last-good'
+  return { rollback: { to, image: imageOf(target), changes: listServiceChanges(service.spec, target) } }
 }
 
 /**

@@ -89,10 +89,22 @@ test('a service whose replicas all run is not healthy while it has a lasting tro
   assert.equal(health({}, tasks, trouble('image-available', 'service', 'web')), 'healthy 1/1')
 })
 
+test('a finished migration or job is completed, and a service that Compose has stopped is stopped', () => {
+  const finished = [task('complete', TASK_CURRENT, 900)]
+  assert.equal(health({}, finished), 'completed 0/0')
+  assert.equal(health({ mode: 'replicated-job', replicas: undefined, hasRuns: true }, finished), 'completed 0/0')
+  assert.equal(health({ replicas: 0 }, finished), 'idle 0/0')
+  assert.equal(health({ replicas: 0, isStopped: true }, finished), 'stopped 0/0')
+})
+
+test('an update that keeps the image is not named after it', () => {
+  const tasks = [task('shutdown', 0, 900), task('starting', LIVE, 600)]
+  assert.match(health({ ...UPDATING, previousImage: 'web:2' }, tasks), /10 min \(updating\)$/)
+})
+
 test('routine operations are no faults', () => {
   assert.equal(health({}, [task('preparing', LIVE, 5)]), 'starting 0/1')
   assert.equal(health({ replicas: 0 }, []), 'idle 0/0')
-  assert.equal(health({}, [task('complete', TASK_CURRENT, 900)]), 'idle 0/0')
   assert.equal(health({ hasRuns: true }, [task('complete', LIVE, 900)]), 'idle 0/0')
   const running = task('running', LIVE, 900)
   assert.equal(health({}, [running, task('failed', TASK_CURRENT, 5, { slot: 2 })]), 'healthy 1/1')

@@ -25,6 +25,8 @@ export const HEALTH_TONES = {
   starting: 'change',
   updating: 'change',
   healthy: 'good',
+  completed: '',
+  stopped: '',
   idle: '',
 } as const
 export type HealthLevel = keyof typeof HEALTH_TONES
@@ -45,6 +47,8 @@ export interface ServiceFacts {
   readonly wanted: number
   /** Replicas that serve requests. */
   readonly running: number
+  /** Replicas that have finished their work. */
+  readonly completed: number
   /** The open troubles whose subject is this service. */
   readonly troubles: readonly TroubleJson[]
 }
@@ -72,12 +76,24 @@ export function serviceHealth(facts: ServiceFacts, context: HealthContext): Heal
     return { level, reason: reason + updateNote(service), slot }
   }
   const well = (level: HealthLevel): Health => ({ level: context.isStale ? 'unknown' : level, reason: '' })
-  if (service.hasRuns) return isFaulty ? unwell('failing') : well(running > 0 ? 'healthy' : 'idle')
-  if (wanted === 0) return well('idle')
+  if (service.hasRuns) return isFaulty ? unwell('failing') : well(running > 0 ? 'healthy' : restingLevel(facts))
+  if (wanted === 0) return well(restingLevel(facts))
   const isFirstStart = service.update === undefined && slots.every(({ attempts }) => attempts.length === 1)
   if (running === 0 && (isFaulty || !isFirstStart)) return unwell(context.isPartial ? 'failing' : 'down')
   if (isFaulty) return unwell(troubles.some(({ Severity }) => Severity === 'critical') ? 'failing' : 'degraded')
   return well(isUpdating(service) ? 'updating' : running < wanted ? 'starting' : 'healthy')
+}
+
+/** Why a service without a fault runs no task, in the words of `shoal service ls`. */
+function restingLevel({ service, wanted, completed }: ServiceFacts): HealthLevel {
+  if (service.isStopped) return 'stopped'
+  const waitsForSchedule = service.hasRuns && !service.mode.endsWith('-job')
+  return wanted === 0 && completed > 0 && service.replicas !== 0 && !waitsForSchedule ? 'completed' : 'idle'
+}
+
+/** Whether the service is meant to have no tasks now, so that "0 of 0" would only confuse. */
+export function isAtRest({ level }: Health): boolean {
+  return level === 'completed' || level === 'stopped'
 }
 
 export function isUpdating({ update }: ServiceRow): boolean {
@@ -114,8 +130,10 @@ function slotReason({ task, failures, service }: Slot, nowMs: number): string {
   return `its task is still ${task.phase} after ${duration(nowMs - task.createdMs)}`
 }
 
-function updateNote({ update, image }: ServiceRow): string {
+function updateNote(service: ServiceRow): string {
+  const { update, image, previousImage } = service
   if (update === undefined || update.state.endsWith('completed')) return ''
+  if (image === previousImage) return ` (${updateText(service)})`
   const what = update.state.startsWith('rollback') ? 'rollback' : 'update'
   return ` (${what} to ${tagOf(image)}${update.state.endsWith('paused') ? ' paused' : ''})`
 }

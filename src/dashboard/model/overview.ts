@@ -96,10 +96,12 @@ export function overviewOf(
     const shown = replicasOf(service, all, context)
     shown.sort((one, other) => one.task.slot - other.task.slot || byName(one, other))
     for (const slot of shown) nodes.get(slot.task.nodeId)?.slots.push(slot)
+    const completed = all.filter(({ task, failures }) => task.state === 'complete' && failures.length === 0).length
     const facts: ServiceFacts = {
       service,
       slots: shown,
-      wanted: wantedOf(service, all, shown),
+      wanted: wantedOf(service, shown, completed),
+      completed,
       running: shown.filter(({ isServing }) => isServing).length,
       troubles: troublesOf.get(service.id) ?? [],
     }
@@ -140,10 +142,9 @@ function replicasOf(service: ServiceRow, all: readonly Slot[], context: HealthCo
 }
 
 /** Replicas that have finished their work are not wanted any more. */
-function wantedOf({ replicas, hasRuns }: ServiceRow, all: readonly Slot[], shown: readonly Slot[]): number {
+function wantedOf({ replicas, hasRuns }: ServiceRow, shown: readonly Slot[], completed: number): number {
   if (hasRuns || replicas === undefined) return shown.length
-  const finished = all.filter(({ task, failures }) => task.state === 'complete' && failures.length === 0)
-  return Math.min(replicas, Math.max(shown.length, replicas - finished.length))
+  return Math.min(replicas, Math.max(shown.length, replicas - completed))
 }
 
 function slotOf(service: ServiceRow, attempts: Task[], context: HealthContext): readonly Slot[] {

@@ -88,6 +88,17 @@ export function UpdateActions({ service }: OfService): VNode | null {
         It returns to {rollback.to === 'last-good' ? 'the last version that ran well' : 'its previous configuration'},
         with the image <code>{rollback.image}</code>.{rollback.to === 'last-good' && ' The number of replicas stays.'}
       </p>
+      {rollback.changes && (
+        <div>
+          <h3>What changes</h3>
+          <ul class="plain-list">
+            {rollback.changes.map(line => (
+              <li>{line}</li>
+            ))}
+          </ul>
+          {rollback.changes.length === 0 && <p class="dim">No image, variable, mount or limit differs.</p>}
+        </div>
+      )}
     </Dialog>
   )
   return (

@@ -3,7 +3,7 @@ import { useState } from 'preact/hooks'
 import type { Resources, ServiceRow } from '../../../api/dashboard/live.ts'
 import type { Service } from '../../../api/engine/swarm-json.ts'
 import { failureReason, shortFailure } from '../../model/failures.ts'
-import { isUpdating } from '../../model/health.ts'
+import { isAtRest, isUpdating } from '../../model/health.ts'
 import { shortName, type ServiceSummary, type Slot } from '../../model/overview.ts'
 import { specChanges, type SpecChange } from '../../model/spec-changes.ts'
 import { counted, duration, size, timeOfDay } from '../../model/words.ts'
@@ -52,7 +52,8 @@ function ServicePage({ summary }: { readonly summary: ServiceSummary }): VNode {
         text={
           <>
             {isStale && 'Last known: '}
-            {running} of {counted(wanted, 'task')} running · <code>{service.image}</code>
+            {!isAtRest(summary.health) && `${running} of ${counted(wanted, 'task')} running · `}
+            <code>{service.image}</code>
             {addresses.length > 0 && ` · ${addresses.join(', ')}`}
           </>
         }

@@ -1,5 +1,5 @@
 import type { VNode } from 'preact'
-import { HEALTH_TONES } from '../../model/health.ts'
+import { HEALTH_TONES, isAtRest } from '../../model/health.ts'
 import { shortName, type ServiceSummary } from '../../model/overview.ts'
 import { counted, size } from '../../model/words.ts'
 import { linkTo, useDashboard, useLoad, useMay } from '../dashboard.ts'
@@ -73,8 +73,14 @@ function ServiceLine({ summary, addresses }: LineProps): VNode {
         <small>{health.reason || troubles[0]?.Title}</small>
       </th>
       <td class={tone === 'failure' ? tone : ''}>
-        <b>{running}</b> / {wanted}
-        <Meter used={running / wanted} tone={tone || 'plain'} />
+        {isAtRest(health) ? (
+          '–'
+        ) : (
+          <>
+            <b>{running}</b> / {wanted}
+            <Meter used={running / wanted} tone={tone || 'plain'} />
+          </>
+        )}
       </td>
       <td>
         <code>{service.image}</code>

@@ -135,19 +135,13 @@ test('a paused update and a page with logs survive the loss of the leader', asyn
   await page.sees(() => page.node('h1')?.manager === 'reachable')
   assert.equal((await lab.shoal(3, 'service', 'resume', 'web')).status, 0)
   await page.sees(() => page.service('web')?.update?.state === 'completed')
-  assert.deepEqual(
-    page
-      .texts('web')
-      .slice(1)
-      .map(text => text.replace(/busybox\S*/, 'IMAGE')),
-    [
-      'restart requested',
-      'update to IMAGE started',
-      'update paused on request',
-      'update to IMAGE resumed',
-      'update completed',
-    ],
-  )
+  assert.deepEqual(page.texts('web').slice(1), [
+    'restart requested',
+    'update started',
+    'update paused on request',
+    'update resumed',
+    'update completed',
+  ])
   assert.match((await lab.shoal(3, 'service', 'pause', 'web')).stderr, /service web has no update or rollback to pause/)
 })
 
