@@ -11,9 +11,12 @@ import { usePoll } from '../../dashboard/page/polling.ts'
 import { ProblemDetails, ProblemLine, ProblemList } from '../../dashboard/page/problem-list.tsx'
 import { request } from '../../dashboard/page/session.ts'
 import {
+  type AddChannelRequest,
+  type AddChannelResponse,
   type AlertJson,
   type AlertsOverviewJson,
   type ChannelJson,
+  type ChannelKind,
   type MuteJson,
   type SentAlertJson,
   type TestChannelResponse,
@@ -24,6 +27,18 @@ const PATH = '/shoal/alerts'
 const POLL_MS = 3_000
 const HISTORY_PAGE_ROWS = 10
 const STATES: Readonly<Record<AlertJson['State'], string>> = { open: 'alert', muted: 'muted', clearing: 'clearing' }
+const KINDS: readonly ChannelKind[] = [
+  'webhook',
+  'slack',
+  'discord',
+  'telegram',
+  'ntfy',
+  'mail',
+  'heartbeat',
+  'apprise',
+]
+
+type AddedChannel = AddChannelResponse & { readonly Name: string }
 
 interface Changes {
   readonly onChange: () => void
@@ -116,17 +131,23 @@ function History({ sent }: { readonly sent: readonly SentAlertJson[] }): VNode {
 }
 
 function Channels({ channels, onChange }: Changes & { readonly channels: readonly ChannelJson[] }): VNode {
+  const { showDialog } = useDashboard()
   const mayTest = useMay('admin')
+  const [added, setAdded] = useState<AddedChannel>()
+  const onAdd = (channel: AddedChannel): void => {
+    setAdded(channel)
+    onChange()
+  }
+  const side = mayTest && <Button onClick={() => showDialog(<ChannelDialog onAdd={onAdd} />)}>Add a channel…</Button>
   if (channels.length === 0)
     return (
-      <Panel title="Channels">
-        <p class="dim">
-          None, so nobody is notified. An administrator adds one with <code>shoal alert add NAME ADDRESS</code>.
-        </p>
+      <Panel title="Channels" side={side}>
+        <p class="dim">None, so nobody is notified. An administrator can add one.</p>
       </Panel>
     )
   return (
-    <Panel title="Channels">
+    <Panel title="Channels" side={side}>
+      {added && <AddedNote channel={added} />}
       <Table
         isStacked
         label="Channels"
@@ -160,6 +181,50 @@ function Channels({ channels, onChange }: Changes & { readonly channels: readonl
         ))}
       </Table>
     </Panel>
+  )
+}
+
+function ChannelDialog({ onAdd }: { readonly onAdd: (channel: AddedChannel) => void }): VNode {
+  const { session } = useDashboard()
+  const add = async (field: (name: string) => string): Promise<void> => {
+    const body: AddChannelRequest = { Name: field('name'), Address: field('address'), Kind: field('kind') }
+    onAdd({ ...(await request<AddChannelResponse>(session, 'POST', `${PATH}/channels`, body)), Name: body.Name })
+  }
+  return (
+    <Dialog title="Add a channel" action="Add" onSubmit={add}>
+      <Field name="name" label="Name" hint="ops" />
+      <Field name="address" label="Address" hint="https://hooks.slack.com/services/…" />
+      <label class="field">
+        <span>Kind</span>
+        <select name="kind">
+          <option value="">by the address</option>
+          {KINDS.map(kind => (
+            <option>{kind}</option>
+          ))}
+        </select>
+      </label>
+      <p class="dim">The address is stored like a secret, and is not shown again.</p>
+    </Dialog>
+  )
+}
+
+/** Stays until the view is left, because a webhook's signing key cannot be read again. */
+function AddedNote({ channel: { Name, Kind, SigningKey, Warnings } }: { readonly channel: AddedChannel }): VNode {
+  return (
+    <div class="added" role="status">
+      <p>
+        Added {Name} ({Kind}).
+        {SigningKey && (
+          <>
+            {' '}
+            Its signing key, which is not shown again: <code>{SigningKey}</code>
+          </>
+        )}
+      </p>
+      {Warnings.map(warning => (
+        <p class="warning">{warning}</p>
+      ))}
+    </div>
   )
 }
 
