@@ -33,13 +33,27 @@ export function readSearch(query: URLSearchParams): LogSearch {
 }
 
 /** Patterns run on the nodes, in linear time: a shared link cannot hang the page. */
-export function searchPath({ kind, name, text, as, period, until }: LogSearch, nowMs: number): string {
-  const query = new URLSearchParams({ [kind]: name, tail: String(FOUND_MAX) })
+export function searchPath(
+  { kind, name, text, as, period, until }: LogSearch,
+  nowMs: number,
+  tail = FOUND_MAX,
+): string {
+  const query = new URLSearchParams({ [kind]: name, tail: String(tail) })
   if (text !== '') query.set('grep', as === 'pattern' ? text : text.replace(/[\\.+*?()|[\]{}^$]/g, '\\$&'))
   if (text !== '' && as === 'text') query.set('ignoreCase', '1')
   if (period !== 'all') query.set('since', String(Math.floor(nowMs / 1000) - SEARCH_PERIODS[period]))
   if (until !== '') query.set('until', until)
   return `/shoal/logs?${query.toString()}`
+}
+
+/** The task that has written a line: `shop_web.2`, or `agent.tern` in a global service. */
+export function sourceOf({ Service, Slot, Node, NodeID }: FoundLine): string {
+  return `${Service}.${Slot === NodeID ? Node : Slot}`
+}
+
+/** The text of a downloaded log. Lines keep all that the program wrote, and have their time in UTC. */
+export function logFileText(lines: readonly FoundLine[]): string {
+  return lines.map(line => `${line.Time} ${sourceOf(line)} ${line.Text}\n`).join('')
 }
 
 /** Reads the answer's lines of JSON. A failure in the middle is a warning beside what came before it. */

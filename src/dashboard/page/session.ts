@@ -46,7 +46,7 @@ export async function request<T>(
 }
 
 /** The same for an answer of several lines. */
-export async function requestText(session: Session, path: string, signal: AbortSignal): Promise<string> {
+export async function requestText(session: Session, path: string, signal?: AbortSignal): Promise<string> {
   return (await send(session, 'GET', path, undefined, signal)).text()
 }
 

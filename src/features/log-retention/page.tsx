@@ -3,19 +3,22 @@ import { useEffect, useState } from 'preact/hooks'
 import { levelOf, withoutEscapes } from '../../dashboard/model/log-lines.ts'
 import {
   FOUND_MAX,
+  logFileText,
   readFound,
   readSearch,
   SEARCH_PERIODS,
   searchPath,
+  sourceOf,
   type Found,
   type LogSearch,
 } from '../../dashboard/model/log-search.ts'
 import { counted, dayAndTime, sentence } from '../../dashboard/model/words.ts'
 import { useDashboard } from '../../dashboard/page/dashboard.ts'
-import { Choice, Heading } from '../../dashboard/page/parts.tsx'
+import { download } from '../../dashboard/page/download.ts'
+import { Button, Choice, Heading } from '../../dashboard/page/parts.tsx'
 import { requestText } from '../../dashboard/page/session.ts'
 import { colourOf, logsLink, searchLink } from '../../dashboard/page/views/logs.tsx'
-import type { FoundLine } from './model.ts'
+import { SEARCH_TAIL_MAX, type FoundLine } from './model.ts'
 
 const PERIODS = Object.keys(SEARCH_PERIODS) as LogSearch['period'][]
 
@@ -50,6 +53,7 @@ export function SearchView(): VNode {
         <a class="button" href={logsLink(services.some(({ name }) => name === search.name) ? [search.name] : [])}>
           Follow logs
         </a>
+        {first && <DownloadLogs search={search} />}
       </Heading>
       <form
         class="filters"
@@ -104,6 +108,27 @@ export function SearchView(): VNode {
   )
 }
 
+/** Saves the lines that a search finds as a file, many more than the view shows. */
+function DownloadLogs({ search }: { readonly search: LogSearch }): VNode {
+  const { session, feed, showNotice } = useDashboard()
+  const [isBusy, setBusy] = useState(false)
+  const save = async (): Promise<void> => {
+    const path = searchPath(search, feed.nowMs(), SEARCH_TAIL_MAX)
+    const { lines, warnings } = readFound(await requestText(session, path))
+    download(`${search.name}.log`, logFileText(lines))
+    const saved = `downloaded ${lines.length < SEARCH_TAIL_MAX ? '' : 'the last '}${counted(lines.length, 'line')}`
+    showNotice([saved, ...warnings].join('; '), warnings.length > 0)
+  }
+  const onClick = (): void => {
+    if (isBusy) return
+    setBusy(true)
+    void save()
+      .catch((error: Error) => showNotice(error.message, true))
+      .finally(() => setBusy(false))
+  }
+  return <Button onClick={onClick}>{isBusy ? 'Downloading…' : 'Download'}</Button>
+}
+
 /** Runs a search. Leaving the view or starting another search cancels it on the nodes. */
 function useSearchResult(search: LogSearch, round: number): Result {
   const { session, feed } = useDashboard()
@@ -124,8 +149,9 @@ function useSearchResult(search: LogSearch, round: number): Result {
 function FoundLines({ lines }: { readonly lines: readonly FoundLine[] }): VNode {
   return (
     <div class="lines sourced" role="group" aria-label="Found lines" tabIndex={0}>
-      {lines.map(({ Time, Text, Service, Slot, Node, NodeID }) => {
-        const source = `${Service}.${Slot === NodeID ? Node : Slot}`
+      {lines.map(line => {
+        const { Time, Text, Node } = line
+        const source = sourceOf(line)
         return (
           <div class={levelOf(Text)}>
             <time>{dayAndTime(Date.parse(Time))}</time>

@@ -1,12 +1,14 @@
 import type { VNode } from 'preact'
 import { useLayoutEffect, useRef, useState } from 'preact/hooks'
 import type { LogLine } from '../../../api/dashboard/live.ts'
+import type { ClusterState } from '../../model/cluster-state.ts'
 import { levelOf, lineFilter, type Level } from '../../model/log-lines.ts'
 import type { LogSearch } from '../../model/log-search.ts'
 import { shortName } from '../../model/overview.ts'
 import { counted, timeOfDay } from '../../model/words.ts'
 import { useDashboard, useLogs } from '../dashboard.ts'
-import { Choice, Heading, Icon } from '../parts.tsx'
+import { download } from '../download.ts'
+import { Button, Choice, Heading, Icon } from '../parts.tsx'
 
 const TAIL = 100
 const SHOWN_MAX = 500
@@ -33,7 +35,7 @@ export function colourOf(name: string): string {
 
 /** What do these services say? The choice is in the address, so that it can be copied. */
 export function LogsView(): VNode {
-  const { overview, showNotice } = useDashboard()
+  const { overview, state, showNotice } = useDashboard()
   const [, setLink] = useState('')
   const [frozen, setFrozen] = useState<readonly LogLine[]>()
   const query = new URLSearchParams(location.hash.replace(/^[^?]*/, ''))
@@ -58,6 +60,10 @@ export function LogsView(): VNode {
     show([...new Set([...sources, name])], text, level)
     input.value = ''
   }
+  const save = (): void => {
+    const rows = lines.map(([atMs, id, , line]) => `${new Date(atMs).toISOString()} ${taskName(state, id)} ${line}\n`)
+    download(`${sources.length === 1 ? sources[0] : 'shoal'}.log`, rows.join(''))
+  }
   const cut = lines.length > SHOWN_MAX ? `, the last ${SHOWN_MAX} shown` : ''
   const dropped = logs.dropped > 0 ? `; ${logs.dropped} were skipped because they came too fast` : ''
   return (
@@ -67,6 +73,7 @@ export function LogsView(): VNode {
           <Icon name="search" />
           Search kept logs
         </a>
+        {lines.length > 0 && <Button onClick={save}>Download</Button>}
         <Choice
           label="Follow"
           options={['follow', 'pause']}
@@ -151,6 +158,12 @@ function Histogram({ lines }: { readonly lines: readonly LogLine[] }): VNode {
   )
 }
 
+function taskName({ tasks, services, nodes }: ClusterState, id: string): string {
+  const task = tasks.get(id)
+  const service = services.get(task?.serviceId ?? '')
+  return task && service ? `${shortName(service)}.${task.slot || (nodes.get(task.nodeId)?.name ?? '')}` : id.slice(0, 8)
+}
+
 /** Stays at the newest line, unless the reader has scrolled up. */
 export function LogLines({
   lines,
@@ -165,13 +178,6 @@ export function LogLines({
   useLayoutEffect(() => {
     if (isAtEnd.current) box.current?.scrollTo(0, box.current.scrollHeight)
   }, [lines.at(-1), lines.length])
-  const sourceOf = (id: string): string => {
-    const task = state.tasks.get(id)
-    const service = state.services.get(task?.serviceId ?? '')
-    return task && service
-      ? `${shortName(service)}.${task.slot || (state.nodes.get(task.nodeId)?.name ?? '')}`
-      : id.slice(0, 8)
-  }
   return (
     <div
       class={hasSources ? 'lines sourced' : 'lines'}
@@ -186,7 +192,7 @@ export function LogLines({
       {lines.map(([atMs, taskId, , text]) => (
         <div class={levelOf(text)}>
           <time>{timeOfDay(atMs)}</time>
-          {hasSources && <b class={colourOf(sourceOf(taskId))}>{sourceOf(taskId)}</b>}
+          {hasSources && <b class={colourOf(taskName(state, taskId))}>{taskName(state, taskId)}</b>}
           <span>{text}</span>
         </div>
       ))}
