@@ -1,0 +1,59 @@
+import type { Secret, Service, ServiceSpec } from '../../api/engine/swarm-json.ts'
+import { certificateSecretName } from '../../api/swarm/http/certificate-names.ts'
+import type { ServiceSummary } from './overview.ts'
+
+/** As in `shoal.backups`, `shoal.acme-account` and `certificate.shop.example.com`. */
+const MANAGED_PREFIXES = ['shoal.', certificateSecretName('')]
+
+/** A service that mounts a secret or config. */
+export interface Consumer {
+  readonly id: string
+  readonly name: string
+  /** It has an earlier version than the one that now has the name. */
+  readonly isOutdated: boolean
+}
+
+/** The services that mount any version of a secret or config, by name. */
+export function consumersOf(
+  kind: 'secret' | 'config',
+  { ID, Spec }: Secret,
+  all: readonly Service[],
+): readonly Consumer[] {
+  return all
+    .flatMap(({ ID: id = '', Spec: spec }) => {
+      const { Secrets, Configs } = spec?.TaskTemplate?.ContainerSpec ?? {}
+      const references =
+        kind === 'secret'
+          ? Secrets?.map(({ SecretName, SecretID }) => ({ name: SecretName, id: SecretID }))
+          : Configs?.map(({ ConfigName, ConfigID }) => ({ name: ConfigName, id: ConfigID }))
+      const own = references?.filter(({ name }) => name === Spec?.Name) ?? []
+      return own.length === 0 ? [] : { id, name: spec?.Name ?? id, isOutdated: own.some(each => each.id !== ID) }
+    })
+    .sort((one, other) => one.name.localeCompare(other.name))
+}
+
+/** Whether Shoal itself keeps the secret. A value typed in its place would break certificates, or lock the backups. */
+export function isManaged({ Spec }: Secret): boolean {
+  return MANAGED_PREFIXES.some(prefix => Spec?.Name?.startsWith(prefix))
+}
+
+/** Whether a rotation leaves the service alone, because an update would run a job or a migration again. */
+export function wouldRunAgain(summary: ServiceSummary | undefined): boolean {
+  return summary !== undefined && (summary.service.hasRuns === true || summary.completed > 0)
+}
+
+/** The spec with this version of the secret in place of any other. */
+export function withSecretVersion(spec: ServiceSpec, { ID, Spec }: Secret): ServiceSpec {
+  const container = spec.TaskTemplate?.ContainerSpec
+  const Secrets = container?.Secrets?.map(each => (each.SecretName === Spec?.Name ? { ...each, SecretID: ID } : each))
+  return { ...spec, TaskTemplate: { ...spec.TaskTemplate, ContainerSpec: { ...container, Secrets } } }
+}
+
+/** A text as the `Data` of a secret: UTF-8 in base64. */
+export function encodeData(text: string): string {
+  return btoa(Array.from(new TextEncoder().encode(text), byte => String.fromCharCode(byte)).join(''))
+}
+
+export function decodeData(data: string): string {
+  return new TextDecoder().decode(Uint8Array.from(atob(data), character => character.charCodeAt(0)))
+}

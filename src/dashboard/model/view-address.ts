@@ -1,0 +1,27 @@
+/** A view and its object, as the part of the URL after `#` names them: `#/service/shop_web`. */
+export interface ViewAddress {
+  readonly view: string
+  readonly name: string
+}
+
+export function readViewAddress(hash: string): ViewAddress {
+  const [, view = '', encoded = ''] = /^#\/([^/?]*)\/?([^?]*)/.exec(hash) ?? []
+  const name = decoded(encoded)
+  return view === 'files' ? successorOfFiles(name) : { view, name }
+}
+
+/** The view `files` had stacks, secrets and configs. Bookmarks of it lead to their own views. */
+function successorOfFiles(path: string): ViewAddress {
+  const [kind, name = ''] = path.split('/')
+  if (kind === 'stack' || kind === 'new') return { view: 'stack-file', name }
+  if (kind === 'config') return { view: 'config', name }
+  return { view: kind === 'secret' ? 'secrets' : 'stacks', name: '' }
+}
+
+function decoded(text: string): string {
+  try {
+    return decodeURIComponent(text)
+  } catch {
+    return text
+  }
+}
