@@ -8,7 +8,7 @@ import { linkTo, useDashboard, useLoad } from '../dashboard.ts'
 import { Find } from '../find.tsx'
 import { Chart, RangeChoice } from '../load-chart.tsx'
 import { Gauge, Heading, More, Panel, Unread } from '../parts.tsx'
-import { ProblemDetails, ProblemList } from '../problem-list.tsx'
+import { ProblemDetails, ProblemList, Prose } from '../problem-list.tsx'
 import { NodeMap } from './node-map.tsx'
 import { Rollout } from './rollout.tsx'
 
@@ -46,10 +46,14 @@ export function ClusterView(): VNode {
         ))}
       />
       <More count={troubles.value?.Omitted ?? 0} />
-      {backupNote && <p class="dim">{backupNote}</p>}
       <div class="columns">
         <div>
           <NodeMap />
+          {backupNote && (
+            <div class="note">
+              <Prose text={backupNote} />
+            </div>
+          )}
         </div>
         <div>
           {updates.slice(0, ROLLOUTS_MAX).map(summary => (
