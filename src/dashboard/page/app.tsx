@@ -7,6 +7,7 @@ import type { TroublesJson } from '../../api/engine/trouble-json.ts'
 import { FEATURE_VIEWS } from '../../features/page.ts'
 import { overviewOf } from '../model/overview.ts'
 import { outageHeadline, problemsOf } from '../model/problems.ts'
+import { readViewAddress } from '../model/view-address.ts'
 import { duration, sentence } from '../model/words.ts'
 import { DashboardContext, linkTo, useDashboard, useMay, type Views } from './dashboard.ts'
 import type { LiveFeed } from './live-feed.ts'
@@ -15,11 +16,14 @@ import { usePoll } from './polling.ts'
 import { request } from './session.ts'
 import { ClusterView } from './views/cluster.tsx'
 import { EventsView } from './views/events.tsx'
-import { FilesView } from './views/files.tsx'
 import { LogsView } from './views/logs.tsx'
 import { NodeView } from './views/node.tsx'
+import { ConfigView, SecretsView } from './views/secrets.tsx'
 import { ServiceView } from './views/service.tsx'
 import { ServicesView } from './views/services.tsx'
+import { StackFileView } from './views/stack-editor.tsx'
+import { StackView } from './views/stack.tsx'
+import { StacksView } from './views/stacks.tsx'
 import { TaskView } from './views/task.tsx'
 
 const TICK_MS = 1_000
@@ -30,33 +34,29 @@ const FOR_ADMINS = ['volumes', 'routes']
 const VIEWS: Views = {
   '': [ClusterView, ''],
   node: [NodeView, ''],
+  stacks: [StacksView, 'stacks'],
+  stack: [StackView, 'stacks'],
+  'stack-file': [StackFileView, 'stacks'],
   services: [ServicesView, 'services'],
   service: [ServiceView, 'services'],
   task: [TaskView, 'services'],
   logs: [LogsView, 'logs'],
-  files: [FilesView, 'files'],
+  secrets: [SecretsView, 'secrets'],
+  config: [ConfigView, 'secrets'],
   events: [EventsView, 'events'],
   ...FEATURE_VIEWS,
 }
 const MENU: readonly (readonly [view: string, text: string, icon: IconName])[] = [
   ['', 'Cluster', 'cluster'],
+  ['stacks', 'Stacks', 'stacks'],
   ['services', 'Services', 'services'],
   ['volumes', 'Volumes', 'volumes'],
   ['routes', 'Routes', 'routes'],
+  ['secrets', 'Secrets', 'secrets'],
   ['logs', 'Logs', 'logs'],
   ['alerts', 'Alerts', 'alerts'],
-  ['files', 'Files', 'files'],
   ['events', 'Events', 'events'],
 ]
-
-function readRoute(): { readonly view: string; readonly name: string } {
-  const [, view = '', name = ''] = /^#\/([^/?]*)\/?([^?]*)/.exec(location.hash) ?? []
-  try {
-    return { view, name: decodeURIComponent(name) }
-  } catch {
-    return { view, name }
-  }
-}
 
 export function App({ session, feed }: { readonly session: Session; readonly feed: LiveFeed }): VNode {
   const [, setRenders] = useState(0)
@@ -70,7 +70,7 @@ export function App({ session, feed }: { readonly session: Session; readonly fee
     addEventListener('hashchange', render)
     setInterval(render, TICK_MS)
   }, [])
-  const { view, name } = readRoute()
+  const { view, name } = readViewAddress(location.hash)
   useEffect(() => {
     main.current?.focus({ preventScroll: true })
     scrollTo(0, 0)

@@ -145,9 +145,9 @@ function subjectLink({ Type, ID, Name }: TroubleJson['Subject'], isAdmin: boolea
   if (Type === 'node') return linkTo('node', ID || Name)
   if (Type === 'service') return linkTo('service', Name)
   if (Type === 'channel') return linkTo('alerts')
+  if (Type === 'stack') return linkTo('stack', Name)
   if (!isAdmin) return undefined
   if (Type === 'volume') return linkTo('volume', ID || Name)
-  if (Type === 'stack') return linkTo('files', `stack/${Name}`)
   return Type === 'host' ? linkTo('routes') : undefined
 }
 

@@ -7,7 +7,7 @@ import { useDashboard, useMay } from '../../dashboard/page/dashboard.ts'
 import { Heading, Mark, More, Panel, ServiceLink, Table, Unread, When } from '../../dashboard/page/parts.tsx'
 import { usePoll } from '../../dashboard/page/polling.ts'
 import { CauseAndRemedy, ProblemLine, ProblemList } from '../../dashboard/page/problem-list.tsx'
-import type { IngressStatus, CertificateStatusJson, IngressTraffic, RouteTraffic } from './model.ts'
+import type { IngressRoute, IngressStatus, CertificateStatusJson, IngressTraffic, RouteTraffic } from './model.ts'
 
 const POLL_MS = 5_000
 /** Poll interval for traffic counts. Long, because each poll makes every node read its access log. */
@@ -16,14 +16,53 @@ const ADDRESSES_POLL_MS = 20_000
 const ROWS_MAX = 200
 const COLUMNS = ['Route', 'Service', 'Certificate', 'Last hour', 'Requests', '4xx', '5xx']
 
-/** Returns the host names and published ports of a service. Only administrators may read the routes. */
-export function useAddresses(): (service: ServiceRow) => readonly string[] {
+/** The routes of all services; none for roles below admin, which may not read them. */
+function useRoutes(): readonly IngressRoute[] {
   const path = useMay('admin') ? '/shoal/ingress' : undefined
-  const routes = usePoll<IngressStatus>(useDashboard().session, path, ADDRESSES_POLL_MS).value?.Routes ?? []
-  return ({ name, ports }) => [
-    ...routes.filter(({ Service }) => Service === name).map(({ Host, Path }) => (Path === '/' ? Host : Host + Path)),
-    ...ports,
-  ]
+  return usePoll<IngressStatus>(useDashboard().session, path, ADDRESSES_POLL_MS).value?.Routes ?? []
+}
+
+function addressOf({ Host, Path }: IngressRoute): string {
+  return Path === '/' ? Host : Host + Path
+}
+
+/** Returns the host names and published ports of a service. */
+export function useAddresses(): (service: ServiceRow) => readonly string[] {
+  const routes = useRoutes()
+  return ({ name, ports }) => [...routes.filter(({ Service }) => Service === name).map(addressOf), ...ports]
+}
+
+/** The panel with the domains and published ports of a service or a stack. */
+export function Addresses({ services }: { readonly services: readonly ServiceRow[] }): VNode {
+  const isAdmin = useMay('admin')
+  const routes = useRoutes().filter(({ Service }) => services.some(({ name }) => name === Service))
+  const ports = services.flatMap(service => service.ports)
+  return (
+    <Panel title="Addresses">
+      <div class="addresses">
+        {routes.map(route => (
+          <p>
+            <RouteLink route={route} /> {route.State !== 'ready' && <span class="tag">{route.State}</span>}
+          </p>
+        ))}
+        {ports.map(port => (
+          <p>Port {port}</p>
+        ))}
+        {!isAdmin && <p class="dim">Only administrators see domains.</p>}
+        {isAdmin && routes.length + ports.length === 0 && <p class="dim">No domain and no published port</p>}
+      </div>
+    </Panel>
+  )
+}
+
+function RouteLink({ route }: { readonly route: IngressRoute }): VNode {
+  const address = addressOf(route)
+  if (route.Host.includes('*')) return <>{address}</>
+  return (
+    <a class="link" href={`${route.TLS === 'off' ? 'http' : 'https'}://${address}`} target="_blank" rel="noreferrer">
+      {address}
+    </a>
+  )
 }
 
 /** The dashboard's Routes page: the state, certificate and recent traffic of each route. */

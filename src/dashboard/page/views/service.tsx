@@ -5,16 +5,18 @@ import type { Service } from '../../../api/engine/swarm-json.ts'
 import { failureReason, shortFailure } from '../../model/failures.ts'
 import { isAtRest, isUpdating } from '../../model/health.ts'
 import { shortName, type ServiceSummary, type Slot } from '../../model/overview.ts'
-import { specChanges, type SpecChange } from '../../model/spec-changes.ts'
+import { specChanges } from '../../model/spec-changes.ts'
 import { counted, duration, size, timeOfDay } from '../../model/words.ts'
 import { linkTo, useDashboard, useGet, useLoad, useLogs, useMay } from '../dashboard.ts'
 import { Chart, RangeChoice } from '../load-chart.tsx'
 import { Choice, Facts, Gauge, Heading, HealthTag, Mark, Missing, More, Panel, SlotLink, Table } from '../parts.tsx'
+import { Diff } from '../plan.tsx'
 import { OwnProblems } from '../problem-list.tsx'
 import { Edit, Restart, Scale, UpdateActions } from '../service-actions.tsx'
 import { LogLines, logsLink, searchLink } from './logs.tsx'
 import { Rollout } from './rollout.tsx'
-import { useAddresses } from '../../../features/ingress/page.tsx'
+import { Mounts, Variables } from './service-settings.tsx'
+import { Addresses } from '../../../features/ingress/page.tsx'
 
 /** Rows of the table; those in trouble come first if there are more. */
 const ROWS_MAX = 100
@@ -40,7 +42,7 @@ function ServicePage({ summary }: { readonly summary: ServiceSummary }): VNode {
   const { service, running, wanted } = summary
   const { update, updateRule } = service
   const { isStale } = useDashboard()
-  const addresses = useAddresses()(service)
+  const { value: whole } = useGet<Service>(useMay('viewer') ? `/services/${service.id}` : undefined, service.version)
   return (
     <>
       <Heading
@@ -54,7 +56,6 @@ function ServicePage({ summary }: { readonly summary: ServiceSummary }): VNode {
             {isStale && 'Last known: '}
             {!isAtRest(summary.health) && `${running} of ${counted(wanted, 'task')} running · `}
             <code>{service.image}</code>
-            {addresses.length > 0 && ` · ${addresses.join(', ')}`}
           </>
         }
       >
@@ -72,10 +73,13 @@ function ServicePage({ summary }: { readonly summary: ServiceSummary }): VNode {
           <LastLines summary={summary} />
           {isUpdating(service) && <Rollout summary={summary} />}
           <Tasks summary={summary} />
+          {whole?.Spec && <Variables spec={whole.Spec} />}
+          {whole?.Spec && <Mounts spec={whole.Spec} />}
         </div>
         <div>
           <ServiceLoad summary={summary} />
-          <Changes service={service} />
+          <Changes whole={whole} />
+          <Addresses services={[service]} />
           <Panel title="Updates">
             <Facts
               facts={{
@@ -94,7 +98,6 @@ function ServicePage({ summary }: { readonly summary: ServiceSummary }): VNode {
               facts={{
                 Reserved: describeResources(service.reserved),
                 Limit: describeResources(service.limit),
-                Ports: service.ports.join(', ') || 'none',
               }}
             />
           </Panel>
@@ -115,7 +118,7 @@ function ServiceName({ service }: { readonly service: ServiceRow }): VNode {
     <>
       {service.stack !== '' && (
         <>
-          <a class="parent" href={linkTo('services')}>
+          <a class="parent" href={linkTo('stack', service.stack)}>
             {service.stack}
           </a>{' '}
           <span class="dim">/</span>{' '}
@@ -244,37 +247,12 @@ function ServiceLoad({ summary: { service, slots, running } }: { readonly summar
   )
 }
 
-/** Specs may hold secrets in their variables, so only administrators get them. */
-function Changes({ service }: { readonly service: ServiceRow }): VNode | null {
-  const { value } = useGet<Service>(useMay('admin') ? `/services/${service.id}` : undefined, service.version)
-  if (!value?.PreviousSpec) return null
+/** Only administrators get whole specs, since variables may hold secrets. */
+function Changes({ whole }: { readonly whole: Service | undefined }): VNode | null {
+  if (!useMay('admin') || !whole?.PreviousSpec) return null
   return (
     <Panel title="Last change">
-      <Diff changes={specChanges(value.PreviousSpec, value.Spec).filter(({ path }) => path !== IMAGE_LABEL)} />
+      <Diff changes={specChanges(whole.PreviousSpec, whole.Spec).filter(({ path }) => path !== IMAGE_LABEL)} />
     </Panel>
-  )
-}
-
-export function Diff({ changes }: { readonly changes: readonly SpecChange[] }): VNode {
-  return (
-    <div class="diff">
-      {changes.map(({ path, before, after }) => {
-        const name = path.replace(/^TaskTemplate\.(ContainerSpec\.)?/, '')
-        return (
-          <>
-            {before !== undefined && (
-              <del>
-                − {name}: {before}
-              </del>
-            )}
-            {after !== undefined && (
-              <ins>
-                + {name}: {after}
-              </ins>
-            )}
-          </>
-        )
-      })}
-    </div>
   )
 }

@@ -29,7 +29,7 @@ export function ServicesView(): VNode {
       <Heading title="Services" text={text}>
         <Find />
         {mayDeploy && (
-          <a class="button primary" href={linkTo('files', 'new')}>
+          <a class="button primary" href={linkTo('stack-file')}>
             Deploy a file…
           </a>
         )}
@@ -38,21 +38,36 @@ export function ServicesView(): VNode {
         <Panel
           key={stack}
           title={stack || 'Without a stack'}
-          side={stack !== '' && mayDeploy && <a href={linkTo('files', `stack/${stack}`)}>{stack}.yaml</a>}
+          side={stack !== '' && <a href={linkTo('stack', stack)}>Open the stack {stack}</a>}
         >
           <FollowLine follow={follows.find(({ Stack }) => Stack === stack)} />
-          <div class="service-list">
-            <Table label={`Services of ${stack || 'no stack'}`} columns={COLUMNS}>
-              {services
-                .filter(({ service }) => service.stack === stack)
-                .map(summary => (
-                  <ServiceLine key={summary.service.id} summary={summary} addresses={addressesOf(summary.service)} />
-                ))}
-            </Table>
-          </div>
+          <ServiceTable
+            stack={stack}
+            services={services.filter(({ service }) => service.stack === stack)}
+            addressesOf={addressesOf}
+          />
         </Panel>
       ))}
     </>
+  )
+}
+
+interface TableProps {
+  readonly stack: string
+  readonly services: readonly ServiceSummary[]
+  readonly addressesOf: ReturnType<typeof useAddresses>
+}
+
+/** The view that shows it subscribes to the load of services. */
+export function ServiceTable({ stack, services, addressesOf }: TableProps): VNode {
+  return (
+    <div class="service-list">
+      <Table label={`Services of ${stack || 'no stack'}`} columns={COLUMNS}>
+        {services.map(summary => (
+          <ServiceLine key={summary.service.id} summary={summary} addresses={addressesOf(summary.service)} />
+        ))}
+      </Table>
+    </div>
   )
 }
 

@@ -1,33 +1,48 @@
 import type { VNode } from 'preact'
 import { useState } from 'preact/hooks'
 import type { StackFile, StackFileRequest } from '../../../api/dashboard/actions.ts'
-import type { StackChange, StackDeployed, StackPlan } from '../../../api/engine/stack-json.ts'
-import { specChanges } from '../../model/spec-changes.ts'
-import { counted } from '../../model/words.ts'
-import { linkTo, useDashboard, useGet } from '../dashboard.ts'
+import type { StackDeployed, StackPlan } from '../../../api/engine/stack-json.ts'
+import { stackPath } from '../../model/stacks.ts'
+import { linkTo, useDashboard, useGet, useMay } from '../dashboard.ts'
 import { Dialog } from '../dialog.tsx'
-import { Button, Panel } from '../parts.tsx'
+import { useDraft } from '../drafts.ts'
+import { Button, Heading, Panel } from '../parts.tsx'
+import { Plan } from '../plan.tsx'
 import { request } from '../session.ts'
-import { Diff } from './service.tsx'
 
 const EXAMPLE = 'services:\n  web:\n    image: nginx\n    ports: ["8080:80"]\n'
 const ROWS_MIN = 16
 
-/** A stack's file: edit it, see the plan, deploy exactly that plan. @param stack empty: a new one */
-export function StackEditor({ stack }: { readonly stack: string }): VNode {
-  const { session, showDialog, showNotice } = useDashboard()
-  const [deployments, setDeployments] = useState(0)
-  const running = useGet<StackFile>(
-    stack === '' ? undefined : `/shoal/stacks/${encodeURIComponent(stack)}/file`,
-    deployments,
+/** The page of a stack's file. @param name empty: a new stack */
+export function StackFileView({ name }: { readonly name: string }): VNode {
+  if (!useMay('admin')) return <Heading title="This view is for administrators, at a manager" />
+  const title = (
+    <>
+      <a class="parent" href={name === '' ? linkTo('stacks') : linkTo('stack', name)}>
+        {name || 'Stacks'}
+      </a>{' '}
+      <span class="dim">/</span> {name === '' ? 'new' : 'file'}
+    </>
   )
-  const [edited, setEdited] = useState<string>()
+  return (
+    <>
+      <Heading title={title} text="This tab keeps your edits until you deploy or discard them." />
+      <StackEditor stack={name} />
+    </>
+  )
+}
+
+/** A stack's file: edit it, see the plan, deploy exactly that plan. @param stack empty: a new one */
+function StackEditor({ stack }: { readonly stack: string }): VNode {
+  const { session, showDialog, showNotice } = useDashboard()
+  const running = useGet<StackFile>(stack === '' ? undefined : stackPath(stack, 'file'))
+  const [edited, setEdited] = useDraft(stack)
   const [name, setName] = useState(stack)
   const [isPruned, setPruned] = useState(false)
   const [error, setError] = useState('')
   const text = edited ?? running.value?.File ?? (stack === '' ? EXAMPLE : '')
   const post = async <T,>(query: string, more: Partial<StackFileRequest> = {}): Promise<T> =>
-    request<T>(session, 'POST', `/shoal/stacks/${encodeURIComponent(name.trim())}/file${query}`, {
+    request<T>(session, 'POST', stackPath(name.trim(), 'file') + query, {
       File: text,
       Prune: isPruned,
       ...more,
@@ -36,22 +51,16 @@ export function StackEditor({ stack }: { readonly stack: string }): VNode {
     const { Name, Revision } = await post<StackDeployed>('', { PlanID })
     showNotice(`deployed ${Name} as revision ${Revision}`)
     setEdited(undefined)
-    setDeployments(count => count + 1)
-    if (stack === '') location.hash = linkTo('files', `stack/${Name}`)
+    location.hash = linkTo('stack', Name)
   }
   const review = async (): Promise<void> => {
     setError('')
     if (name.trim() === '') throw new Error('The stack needs a name.')
-    const { ID, HasChanges, Changes, Warnings = [] } = await post<StackPlan>('?plan=1')
-    if (!HasChanges) return showNotice('the file is valid, and changes nothing')
+    const plan = await post<StackPlan>('?plan=1')
+    if (!plan.HasChanges) return showNotice('the file is valid, and changes nothing')
     showDialog(
-      <Dialog title={`Deploy ${name}?`} action="Deploy" onSubmit={async () => deploy(ID)}>
-        {Changes.filter(({ Action }) => Action !== 'none').map(change => (
-          <PlannedChange change={change} />
-        ))}
-        {Warnings.map(warning => (
-          <p class="warning">{warning}</p>
-        ))}
+      <Dialog title={`Deploy ${name}?`} action="Deploy" onSubmit={async () => deploy(plan.ID)}>
+        <Plan plan={plan} />
         <p class="dim">A stack with a bind mount can act as root on the nodes.</p>
       </Dialog>,
     )
@@ -110,28 +119,5 @@ export function StackEditor({ stack }: { readonly stack: string }): VNode {
         Remove the stack's services that are not in the file
       </label>
     </Panel>
-  )
-}
-
-function PlannedChange({
-  change: { Kind, Name, Action, Fields, Restarts = 0, Volumes = [], Problems = [] },
-}: {
-  readonly change: StackChange
-}): VNode {
-  return (
-    <div>
-      <h3>
-        {Action} {Kind} {Name} {Restarts > 0 && <span class="tag change">replaces {counted(Restarts, 'task')}</span>}
-      </h3>
-      {Action === 'update' && (
-        <Diff changes={Fields.flatMap(({ Path, Before, After }) => specChanges(Before, After, Path))} />
-      )}
-      {Volumes.map(line => (
-        <p>{line}</p>
-      ))}
-      {Problems.map(problem => (
-        <p class="warning">{problem}</p>
-      ))}
-    </div>
   )
 }

@@ -170,7 +170,11 @@ test('a terminal opens in a task on a worker, follows the window, and ends with 
 })
 
 test("a stack's file is changed, checked and deployed", async () => {
-  await visitor.press('Files')
+  await visitor.press('Stacks')
+  await visitor.sees(/^Stacks$/, 'h1')
+  await visitor.press('shop')
+  await visitor.sees(/^shop/, 'h1')
+  await visitor.press('Edit file')
   const editor = visitor.page.getByLabel('Stack file')
   const file = await eventually('the file', WAIT_MS, async () => (await editor.inputValue()) || undefined)
   await visitor.press('Check and deploy…')
@@ -219,7 +223,10 @@ test('every view meets WCAG AA in both themes, and none scrolls sideways on a ph
     'task/broken.1',
     'node/h4',
     'logs?of=shop_web',
-    'files',
+    'stacks',
+    'stack/shop',
+    'stack-file/shop',
+    'secrets',
     'events',
   ]
   await assertAccessible(views)

@@ -1,0 +1,112 @@
+/** The buttons that roll a stack back and remove it. Each shows its plan before it changes anything. */
+import type { VNode } from 'preact'
+import type { StackDeployed, StackPlan, StackRollbackRequest } from '../../api/engine/stack-json.ts'
+import type { Secret } from '../../api/engine/swarm-json.ts'
+import { STACK_LABEL } from '../../api/swarm/stack.ts'
+import type { FollowJson } from '../../features/git-sync/model/json.ts'
+import type { PreviewJson } from '../../features/previews/model.ts'
+import type { Deployment } from '../model/deployments.ts'
+import { stackPath, type StackSummary } from '../model/stacks.ts'
+import { counted } from '../model/words.ts'
+import { linkTo, useDashboard, useMay } from './dashboard.ts'
+import { Dialog } from './dialog.tsx'
+import { Button } from './parts.tsx'
+import { Plan } from './plan.tsx'
+import { request } from './session.ts'
+
+interface RollBackProps {
+  readonly stack: string
+  readonly newest: Deployment
+  /** Absent: the last revision that ran well. */
+  readonly revision?: number
+  readonly onChange: () => void
+}
+
+export function RollBackStack({ stack, newest, revision, onChange }: RollBackProps): VNode | null {
+  const { session, showDialog, showNotice } = useDashboard()
+  if (!useMay('admin')) return null
+  const post = async <T,>(query: string, body: StackRollbackRequest): Promise<T> =>
+    request<T>(session, 'POST', stackPath(stack, 'rollback') + query, { Revision: revision, ...body })
+  const rollBack = async (PlanID: string): Promise<void> => {
+    const { Revision } = await post<StackDeployed>('', { PlanID })
+    showNotice(`rolling ${stack} back, as revision ${Revision}`)
+    onChange()
+  }
+  const target = revision === undefined ? 'the last revision that ran well' : `revision ${revision}`
+  const review = async (): Promise<void> => {
+    const plan = await post<StackPlan>('?plan=1', {})
+    if (!plan.HasChanges) return showNotice(`a rollback to ${target} would change nothing`)
+    showDialog(
+      <Dialog title={`Roll back ${stack}?`} action="Roll back" onSubmit={async () => rollBack(plan.ID)}>
+        <p>It returns to {target}. The data in its volumes stays as it is.</p>
+        {newest.state === 'running' && (
+          <p class="warning">Revision {newest.number} is still rolling out. A migration that runs now is cut off.</p>
+        )}
+        <Plan plan={plan} />
+      </Dialog>,
+    )
+  }
+  const onClick = (): void => void review().catch((error: Error) => showNotice(error.message, true))
+  return revision === undefined ? (
+    <Button icon="undo" onClick={onClick}>
+      Roll back…
+    </Button>
+  ) : (
+    <Button label={`Return to this revision: ${revision}`} onClick={onClick}>
+      Return to this…
+    </Button>
+  )
+}
+
+interface RemoveProps {
+  readonly stack: StackSummary
+  readonly follow: FollowJson | undefined
+}
+
+export function RemoveStack({ stack: { name, services }, follow }: RemoveProps): VNode | null {
+  const { session, showDialog, showNotice } = useDashboard()
+  if (!useMay('admin')) return null
+  const filters = encodeURIComponent(JSON.stringify({ label: [`${STACK_LABEL}=${name}`] }))
+  const namesOf = async (kind: 'secret' | 'config' | 'network'): Promise<readonly string[]> => {
+    const all = await request<(Secret & { readonly Name?: string })[]>(session, 'GET', `/${kind}s?filters=${filters}`)
+    return all.map(({ Name, Spec }) => `${kind} ${Name ?? Spec?.Name}`)
+  }
+  const remove = async (): Promise<void> => {
+    await request(session, 'DELETE', stackPath(name))
+    showNotice(`removed the stack ${name}`)
+    location.hash = linkTo('stacks')
+  }
+  const review = async (): Promise<void> => {
+    const [previews, ...others] = await Promise.all([
+      request<PreviewJson[]>(session, 'GET', '/shoal/previews'),
+      namesOf('secret'),
+      namesOf('config'),
+      namesOf('network'),
+    ])
+    const stopped = services.map(
+      ({ service, running }) => `service ${service.name}${running > 0 ? `: stops ${counted(running, 'task')}` : ''}`,
+    )
+    showDialog(
+      <Dialog title={`Remove ${name}?`} action="Remove" onSubmit={remove}>
+        <ul class="plain-list">
+          {[...stopped, ...others.flat()].map(line => (
+            <li>{line}</li>
+          ))}
+        </ul>
+        <p>Its revisions are removed too, so no rollback can undo this.</p>
+        {previews.some(({ Stack }) => Stack === name) ? (
+          <p class="warning">This is a preview: its volumes are deleted with it.</p>
+        ) : (
+          <p>The data in its volumes stays.</p>
+        )}
+        {follow && (
+          <p class="warning">
+            It follows {follow.Repository}, and a commit or a sync deploys it again. To end that, run{' '}
+            <code>shoal stack unfollow {name}</code>.
+          </p>
+        )}
+      </Dialog>,
+    )
+  }
+  return <Button onClick={() => void review().catch((error: Error) => showNotice(error.message, true))}>Remove…</Button>
+}

@@ -1,0 +1,145 @@
+import type { VNode } from 'preact'
+import { useState } from 'preact/hooks'
+import type { Config, Secret, Service } from '../../../api/engine/swarm-json.ts'
+import { consumersOf, decodeData, isManaged, type Consumer } from '../../model/secrets.ts'
+import { counted } from '../../model/words.ts'
+import { linkTo, useDashboard, useGet, useMay } from '../dashboard.ts'
+import { Heading, Missing, Panel, Table, Unread, When } from '../parts.tsx'
+import { CreateSecret, RotateSecret } from '../secret-actions.tsx'
+
+/** Lists secrets and configs with the services that mount them. */
+export function SecretsView(): VNode {
+  const { state } = useDashboard()
+  const isAdmin = useMay('admin')
+  const [changes, setChanges] = useState(0)
+  const onChange = (): void => setChanges(count => count + 1)
+  const lastEvent = state.events.findLast(({ kind }) => kind === 'secret' || kind === 'config' || kind === 'service')
+  const trigger = `${changes} ${lastEvent?.atMs}`
+  const secrets = useGet<Secret[]>('/secrets', trigger)
+  const configs = useGet<Config[]>('/configs', trigger)
+  const services = useGet<Service[]>('/services', trigger)
+  const error = secrets.error ?? configs.error ?? services.error
+  const heading = (text?: string): VNode => (
+    <Heading title="Secrets and configs" text={text}>
+      {isAdmin && <CreateSecret onChange={onChange} />}
+    </Heading>
+  )
+  // A rotation must know all services that it concerns.
+  const { value: all } = services
+  if (secrets.value === undefined || configs.value === undefined || all === undefined)
+    return (
+      <>
+        {heading()}
+        <Unread what="Secrets and configs" error={error} />
+      </>
+    )
+  return (
+    <>
+      {heading(`${counted(secrets.value.length, 'secret')}, ${counted(configs.value.length, 'config')}`)}
+      <List title="Secrets" columns={['Secret', 'Mounted by', 'Changed', ...(isAdmin ? ['Value'] : [])]}>
+        {managedLast(byName(secrets.value)).map(secret => {
+          const consumers = consumersOf('secret', secret, all)
+          const { Name, Driver } = secret.Spec ?? {}
+          const source = isManaged(secret) ? 'Shoal' : Driver?.Name
+          return (
+            <tr key={Name}>
+              <th scope="row">{Name}</th>
+              <Usage consumers={consumers} changedAt={secret.UpdatedAt} />
+              {isAdmin && (
+                <td>
+                  {source ? (
+                    <span class="dim">from {source}</span>
+                  ) : (
+                    <RotateSecret {...{ secret, consumers, onChange }} />
+                  )}
+                </td>
+              )}
+            </tr>
+          )
+        })}
+      </List>
+      <List title="Configs" columns={['Config', 'Mounted by', 'Changed']}>
+        {byName(configs.value).map(config => (
+          <tr key={config.ID}>
+            <th scope="row">
+              <a class="link" href={linkTo('config', config.ID)}>
+                {config.Spec?.Name}
+              </a>
+            </th>
+            <Usage consumers={consumersOf('config', config, all)} changedAt={config.UpdatedAt} />
+          </tr>
+        ))}
+      </List>
+    </>
+  )
+}
+
+function byName<T extends Secret | Config>(all: readonly T[]): readonly T[] {
+  return all.toSorted((one, other) => (one.Spec?.Name ?? '').localeCompare(other.Spec?.Name ?? ''))
+}
+
+function managedLast(secrets: readonly Secret[]): readonly Secret[] {
+  return secrets.toSorted((one, other) => Number(isManaged(one)) - Number(isManaged(other)))
+}
+
+interface ListProps {
+  readonly title: string
+  readonly columns: readonly string[]
+  readonly children: readonly VNode[]
+}
+
+function List({ title, columns, children }: ListProps): VNode {
+  return (
+    <Panel title={title}>
+      {children.length === 0 ? (
+        <p class="dim">None</p>
+      ) : (
+        <Table isStacked label={title} columns={columns}>
+          {children}
+        </Table>
+      )}
+    </Panel>
+  )
+}
+
+interface UsageProps {
+  readonly consumers: readonly Consumer[]
+  readonly changedAt: string | undefined
+}
+
+function Usage({ consumers, changedAt }: UsageProps): VNode {
+  return (
+    <>
+      <td>
+        {consumers.map(({ name, isOutdated }) => (
+          <div>
+            <a href={linkTo('service', name)}>{name}</a>{' '}
+            {isOutdated && <span class="tag warning">earlier version</span>}
+          </div>
+        ))}
+        {consumers.length === 0 && <span class="dim">no service</span>}
+      </td>
+      <td class="dim">{changedAt && <When time={changedAt} />}</td>
+    </>
+  )
+}
+
+/** The content of a config. @param name its id */
+export function ConfigView({ name }: { readonly name: string }): VNode {
+  const isAdmin = useMay('admin')
+  const { value, error } = useGet<Config>(`/configs/${encodeURIComponent(name)}`)
+  if (error !== undefined) return <Missing what={`config ${name}`} />
+  if (value === undefined) return <Heading title="Config" />
+  return (
+    <>
+      <Heading title={value.Spec?.Name} text="A config" />
+      <Panel title="Content">
+        {isAdmin ? (
+          <pre class="text">{decodeData(value.Spec?.Data ?? '')}</pre>
+        ) : (
+          <p class="dim">Configs may hold passwords, so only administrators see them.</p>
+        )}
+      </Panel>
+    </>
+  )
+}

@@ -1,0 +1,94 @@
+/** The panels of a service's page that show its spec. Roles below admin get neither variables nor mounts. */
+import type { VNode } from 'preact'
+import { useState } from 'preact/hooks'
+import type { ServiceSpec } from '../../../api/engine/swarm-json.ts'
+import { linkTo, useMay } from '../dashboard.ts'
+import { Button, Panel, Table } from '../parts.tsx'
+
+interface OfSpec {
+  readonly spec: ServiceSpec
+}
+
+/** The values appear only on request, since others may see the screen. */
+export function Variables({ spec }: OfSpec): VNode {
+  const [areShown, setShown] = useState(false)
+  const isAdmin = useMay('admin')
+  const variables = (spec.TaskTemplate?.ContainerSpec?.Env ?? []).map(entry => entry.split('='))
+  const toggle = <Button onClick={() => setShown(!areShown)}>{areShown ? 'Hide values' : 'Show values'}</Button>
+  return (
+    <Panel title="Variables" side={variables.length > 0 && toggle}>
+      {variables.length === 0 ? (
+        <p class="dim">{isAdmin ? 'None' : 'They may hold passwords, so only administrators see them.'}</p>
+      ) : (
+        <dl class="variables">
+          {variables.map(([name, ...value]) => (
+            <div>
+              <dt>{name}</dt>
+              <dd>{areShown ? value.join('=') : '••••••••'}</dd>
+            </div>
+          ))}
+        </dl>
+      )}
+    </Panel>
+  )
+}
+
+/** Volumes, host paths, secrets and configs, by their place in the container. */
+export function Mounts({ spec }: OfSpec): VNode {
+  const isAdmin = useMay('admin')
+  const { Mounts: mounts, Secrets, Configs } = spec.TaskTemplate?.ContainerSpec ?? {}
+  const rows = [
+    ...(mounts ?? []).map(({ Type = 'volume', Source = '', Target, ReadOnly }) => ({
+      path: Target,
+      kind: ReadOnly ? `${Type}, read-only` : Type,
+      source: Source,
+      link: undefined,
+    })),
+    ...(Secrets ?? []).map(({ SecretName, File }) => ({
+      path: inFolder('/run/secrets', File?.Name),
+      kind: 'secret',
+      source: SecretName,
+      link: linkTo('secrets'),
+    })),
+    ...(Configs ?? []).map(({ ConfigName, ConfigID, File }) => ({
+      path: inFolder('', File?.Name),
+      kind: 'config',
+      source: ConfigName,
+      link: linkTo('config', ConfigID),
+    })),
+  ]
+  return (
+    <Panel title="Mounts">
+      {rows.length > 0 && (
+        <Table isStacked label="Mounts" columns={['Path', 'Kind', 'Source']}>
+          {rows.map(({ path, kind, source, link }) => (
+            <tr>
+              <th scope="row" class="wrap">
+                <code>{path}</code>
+              </th>
+              <td class="dim">{kind}</td>
+              <td class="wrap">
+                {link === undefined ? (
+                  source
+                ) : (
+                  <a class="link" href={link}>
+                    {source}
+                  </a>
+                )}
+              </td>
+            </tr>
+          ))}
+        </Table>
+      )}
+      {isAdmin ? (
+        rows.length === 0 && <p class="dim">None</p>
+      ) : (
+        <p class="dim">Only administrators see volumes and host paths.</p>
+      )}
+    </Panel>
+  )
+}
+
+function inFolder(folder: string, file = ''): string {
+  return file.startsWith('/') ? file : `${folder}/${file}`
+}

@@ -1,0 +1,90 @@
+import type { VNode } from 'preact'
+import type { Stack } from '../../../api/engine/stack-json.ts'
+import { StackBackups } from '../../../features/cluster-backups/page.tsx'
+import { FollowLine, useFollows } from '../../../features/git-sync/page.tsx'
+import { Addresses, useAddresses } from '../../../features/ingress/page.tsx'
+import { deploymentsOf } from '../../model/deployments.ts'
+import { stackPath, stackSummaries, type StackSummary } from '../../model/stacks.ts'
+import { counted } from '../../model/words.ts'
+import { linkTo, useDashboard, useLoad, useMay } from '../dashboard.ts'
+import { hasDraft } from '../drafts.ts'
+import { Heading, HealthTag, Missing, Panel, Unread } from '../parts.tsx'
+import { usePoll } from '../polling.ts'
+import { ProblemDetails, ProblemList } from '../problem-list.tsx'
+import { RemoveStack, RollBackStack } from '../stack-actions.tsx'
+import { Deployments } from './deployments.tsx'
+import { logsLink } from './logs.tsx'
+import { ServiceTable } from './services.tsx'
+
+const POLL_MS = 3_000
+
+/** The page of a stack: its services, deployments, addresses and backups. */
+export function StackView({ name }: { readonly name: string }): VNode {
+  const stack = stackSummaries(useDashboard().overview).find(each => each.name === name)
+  return stack === undefined ? <Missing what={`stack ${name}`} /> : <StackPage stack={stack} />
+}
+
+function StackPage({ stack }: { readonly stack: StackSummary }): VNode {
+  const { name, services, running, wanted, worst } = stack
+  const { session, isStale } = useDashboard()
+  const [isAdmin, isAtManager] = [useMay('admin'), useMay('viewer')]
+  const { value, error, refresh } = usePoll<Stack>(session, isAtManager ? stackPath(name) : undefined, POLL_MS)
+  const deployments = deploymentsOf(value?.Revisions ?? [])
+  const [newest, earlier] = deployments
+  const follow = useFollows().find(({ Stack }) => Stack === name)
+  const addressesOf = useAddresses()
+  useLoad(['service:*'], [])
+  const title = (
+    <>
+      {name} <HealthTag summary={worst} />
+    </>
+  )
+  const text =
+    `${isStale ? 'Last known: ' : ''}${running} of ${counted(wanted, 'task')} running` +
+    (newest ? ` · revision ${newest.number}` : '')
+  return (
+    <>
+      <Heading title={title} text={text}>
+        <a class="button" href={logsLink(services.map(({ service }) => service.name))}>
+          Logs
+        </a>
+        {newest && earlier && <RollBackStack stack={name} newest={newest} onChange={refresh} />}
+        {isAdmin && (
+          <a class="button" href={linkTo('stack-file', name)}>
+            Edit file {hasDraft(name) && <span class="tag warning">not deployed</span>}
+          </a>
+        )}
+        <RemoveStack stack={stack} follow={follow} />
+      </Heading>
+      <Unread what="The deployments" error={error} />
+      <StackProblems stack={stack} />
+      <Panel title="Services">
+        <FollowLine follow={follow} />
+        <ServiceTable stack={name} services={services} addressesOf={addressesOf} />
+      </Panel>
+      <div class="columns">
+        <div>{value && <Deployments stack={name} deployments={deployments} onChange={refresh} />}</div>
+        <div>
+          <Addresses services={services.map(({ service }) => service)} />
+          {isAdmin && <StackBackups stack={name} />}
+        </div>
+      </div>
+    </>
+  )
+}
+
+/** The problems of the stack itself, and those of its services. */
+function StackProblems({ stack: { name } }: { readonly stack: StackSummary }): VNode {
+  const own = useDashboard().problems.filter(
+    ({ summary, troubles }) =>
+      summary?.service.stack === name ||
+      troubles.some(({ Subject }) => Subject.Type === 'stack' && Subject.Name === name),
+  )
+  return (
+    <ProblemList
+      lines={own.map(problem => (
+        <ProblemDetails key={problem.key} problem={problem} isOnOwnPage={problem.summary ? undefined : true} />
+      ))}
+    />
+  )
+}
