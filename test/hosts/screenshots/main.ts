@@ -7,6 +7,7 @@ import { deployOffice, startBadNight } from '../../support/bad-night.ts'
 import { launchBrowser, Visitor } from '../../support/browser.ts'
 import { listener, WebReceiver } from '../../support/channel-servers.ts'
 import { createBackupSecret, dashboardLab, dashboardLink, deployStack, shoalOk } from '../../support/dashboard-lab.ts'
+import { LabProject } from '../../support/lab-project.ts'
 import { eventually } from '../../support/until.ts'
 
 const FOLDER = 'docs/guide/pictures'
@@ -66,6 +67,32 @@ services:
     deploy: { resources: { limits: { memory: 64M } }, restart_policy: { delay: 2s } }
 `
 
+const blog = (DATABASE_HOST: string): string => `
+services:
+  web:
+    build: .
+    init: true
+    restart: always
+    command: [sh, -c, 'test $$DATABASE_HOST = db || exit 1; ${SERVE} -f']
+    environment: { DATABASE_HOST: ${DATABASE_HOST} }
+    deploy: { replicas: 2, labels: { shoal.http: blog.example.com, shoal.http.port: '80' } }
+  db: { image: 'shop/db:17', pull_policy: never, init: true, command: [sh, -c, 'seq 900000 >/data/rows; sleep 9999'], volumes: ['posts:/data'] }
+volumes: { posts: {} }
+`
+
+/** Commits the project as a person, and deploys it. */
+async function commitAndDeploy(project: LabProject, person: string, file: string, status = 0): Promise<void> {
+  project.save(file)
+  const commands = [
+    ['init'],
+    ['config', 'user.email', person],
+    ['add', '.'],
+    ['-c', 'user.name=x', 'commit', '-m', 'x'],
+  ]
+  for (const args of commands) execFileSync('git', args, { cwd: project.folder, stdio: 'pipe' })
+  await project.run('up', status)
+}
+
 async function takePictures(visitor: Visitor, views: Readonly<Record<string, string>>): Promise<void> {
   for (const [name, view] of Object.entries(views)) {
     await visitor.go(view)
@@ -120,6 +147,18 @@ mkdirSync(FOLDER, { recursive: true })
 await takePictures(visitor, { cluster: '', node: 'node/h4' })
 
 await lab.ok(1, 'service', 'rm', 'mail_imap', 'shop_search', 'shop_api')
+const project = new LabProject(lab, 'blog')
+project.save('FROM busybox\nLABEL version=1\n', 'Dockerfile')
+await commitAndDeploy(project, 'ada@example.com', blog('db'))
+project.save('FROM busybox\nLABEL version=2\n', 'Dockerfile')
+await commitAndDeploy(project, 'grace@example.com', blog('postgres'), 1)
+project.save(`RESTIC_REPOSITORY=${lab.folder}/repository\nRESTIC_PASSWORD=lantern\n`, '../backups.env')
+await project.run('backup enable ../backups.env')
+await project.run('backup create blog')
+await takePictures(visitor, { stack: 'stack/blog' })
+await project.run('backup disable')
+await project.run('stack rm blog')
+
 await eventually('their end', WARM_UP_MS, async () => !(await lab.ok(5, 'ps', '-a')).includes('shop_api') || undefined)
 await sleep(SETTLE_MS)
 await startBadNight(lab)
