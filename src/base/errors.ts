@@ -36,12 +36,12 @@ export class ShoalError extends Error {
 /** The message of anything that was thrown. For a full disk it says what to do. */
 export function messageOf(error: unknown): string {
   if (!(error instanceof Error)) return String(error)
-  return isDiskFull(error) ? diskFullMessage((error as NodeJS.ErrnoException).path) : error.message
+  return isDiskFull(error) ? diskFullMessage((error as { readonly path?: string }).path) : error.message
 }
 
 /** Whether a write failed for lack of disk space or quota. */
 export function isDiskFull(error: unknown): boolean {
-  const { code } = error as NodeJS.ErrnoException
+  const { code } = error as { readonly code?: string }
   return error instanceof Error && (code === 'ENOSPC' || code === 'EDQUOT')
 }
 

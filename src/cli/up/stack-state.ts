@@ -1,6 +1,7 @@
 /** Reads a stack's revisions, and keeps concurrent deployments from overwriting each other. */
 import type { StackPlan, StackRequest } from '../../api/engine/stack-json.ts'
 import type { Service } from '../../api/engine/swarm-json.ts'
+import { jobsAmong } from '../../api/swarm/stack-jobs.ts'
 import { AFTER_FAILURE, NOTED_MESSAGE } from '../../api/swarm/stack.ts'
 import { poll } from '../../base/async/poll.ts'
 import { ShoalError } from '../../base/errors.ts'
@@ -9,7 +10,7 @@ import { printError, type CliContext } from '../cli-context.ts'
 import { planRequest } from '../stack/deploy-to-shoal.ts'
 import { readRevisions, type Revision } from '../stack/read-revisions.ts'
 import { stackServices } from '../stack/stack-services.ts'
-import { awaitJobs, jobsAmong } from '../stack/watch-stack.ts'
+import { awaitJobs } from '../stack/watch-stack.ts'
 
 const POLL_MS = 500
 /** Maximum number of plans per deployment. Background changes, such as autoscaling, can invalidate a plan. */

@@ -1,8 +1,10 @@
 /** The buttons that roll a stack back and remove it. Each shows its plan before it changes anything. */
 import type { VNode } from 'preact'
+import type { Session } from '../../api/dashboard/access.ts'
 import type { StackDeployed, StackPlan, StackRollbackRequest } from '../../api/engine/stack-json.ts'
-import type { Secret } from '../../api/engine/swarm-json.ts'
+import type { Secret, Service, Task } from '../../api/engine/swarm-json.ts'
 import { STACK_LABEL } from '../../api/swarm/stack.ts'
+import { runningJobs } from '../../api/swarm/stack-jobs.ts'
 import type { FollowJson } from '../../features/git-sync/model/json.ts'
 import type { PreviewJson } from '../../features/previews/model.ts'
 import type { Deployment } from '../model/deployments.ts'
@@ -28,6 +30,7 @@ export function RollBackStack({ stack, newest, revision, onChange }: RollBackPro
   const post = async <T,>(query: string, body: StackRollbackRequest): Promise<T> =>
     request<T>(session, 'POST', stackPath(stack, 'rollback') + query, { Revision: revision, ...body })
   const rollBack = async (PlanID: string): Promise<void> => {
+    await refuseDuringMigration(session, stack)
     const { Revision } = await post<StackDeployed>('', { PlanID })
     showNotice(`rolling ${stack} back, as revision ${Revision}`)
     onChange()
@@ -39,9 +42,7 @@ export function RollBackStack({ stack, newest, revision, onChange }: RollBackPro
     showDialog(
       <Dialog title={`Roll back ${stack}?`} action="Roll back" onSubmit={async () => rollBack(plan.ID)}>
         <p>It returns to {target}. The data in its volumes stays as it is.</p>
-        {newest.state === 'running' && (
-          <p class="warning">Revision {newest.number} is still rolling out. A migration that runs now is cut off.</p>
-        )}
+        {newest.state === 'running' && <p class="warning">Revision {newest.number} is still rolling out.</p>}
         <Plan plan={plan} />
       </Dialog>,
     )
@@ -66,9 +67,8 @@ interface RemoveProps {
 export function RemoveStack({ stack: { name, services }, follow }: RemoveProps): VNode | null {
   const { session, showDialog, showNotice } = useDashboard()
   if (!useMay('admin')) return null
-  const filters = encodeURIComponent(JSON.stringify({ label: [`${STACK_LABEL}=${name}`] }))
   const namesOf = async (kind: 'secret' | 'config' | 'network'): Promise<readonly string[]> => {
-    const all = await request<(Secret & { readonly Name?: string })[]>(session, 'GET', `/${kind}s?filters=${filters}`)
+    const all = await request<(Secret & { readonly Name?: string })[]>(session, 'GET', ofStack(`/${kind}s`, name))
     return all.map(({ Name, Spec }) => `${kind} ${Name ?? Spec?.Name}`)
   }
   const remove = async (): Promise<void> => {
@@ -109,4 +109,18 @@ export function RemoveStack({ stack: { name, services }, follow }: RemoveProps):
     )
   }
   return <Button onClick={() => void review().catch((error: Error) => showNotice(error.message, true))}>Remove…</Button>
+}
+
+/** A deployment would cut a running migration off. The command line waits instead, which a dialog cannot. */
+export async function refuseDuringMigration(session: Session, stack: string): Promise<void> {
+  const [services, tasks] = await Promise.all([
+    request<Service[]>(session, 'GET', ofStack('/services', stack)),
+    request<Task[]>(session, 'GET', ofStack('/tasks', stack)),
+  ])
+  const running = runningJobs(services, tasks)
+  if (running.length > 0) throw new Error(`The job ${running.join(', ')} is running. Try again when it has ended.`)
+}
+
+function ofStack(list: string, stack: string): string {
+  return `${list}?filters=${encodeURIComponent(JSON.stringify({ label: [`${STACK_LABEL}=${stack}`] }))}`
 }

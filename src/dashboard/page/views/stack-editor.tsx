@@ -9,6 +9,7 @@ import { useDraft } from '../drafts.ts'
 import { Button, Heading, Panel } from '../parts.tsx'
 import { Plan } from '../plan.tsx'
 import { request } from '../session.ts'
+import { refuseDuringMigration } from '../stack-actions.tsx'
 
 const EXAMPLE = 'services:\n  web:\n    image: nginx\n    ports: ["8080:80"]\n'
 const ROWS_MIN = 16
@@ -48,6 +49,7 @@ function StackEditor({ stack }: { readonly stack: string }): VNode {
       ...more,
     })
   const deploy = async (PlanID: string): Promise<void> => {
+    await refuseDuringMigration(session, name.trim())
     const { Name, Revision } = await post<StackDeployed>('', { PlanID })
     showNotice(`deployed ${Name} as revision ${Revision}`)
     setEdited(undefined)

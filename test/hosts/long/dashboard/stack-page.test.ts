@@ -333,6 +333,17 @@ test('an edit of the stack file outlives other views and a reload, and the brows
   assert.deepEqual(questions, ['beforeunload'])
 })
 
+test('no rollback cuts a running migration off', async () => {
+  await shop.run("service update -d --args 'sleep 600' shop_migrate")
+  await shop.run('compose exec migrate true')
+  await openShop(admin)
+  await admin.press('Roll back…')
+  await admin.sees(/Roll back shop\?/, 'dialog')
+  await admin.press('Roll back')
+  await admin.sees(/The job shop_migrate is running/, 'dialog')
+  await admin.press('Cancel')
+})
+
 test('a stopped service is called stopped, and a stack is removed after its plan', async () => {
   await shop.run('compose stop web')
   await admin.press('Stacks')
