@@ -36,4 +36,5 @@ export interface StackFileRequest {
   readonly File: string
   readonly Prune?: boolean
   readonly PlanID?: string
+  readonly OnFailure?: 'rollback' | 'rollback-or-remove'
 }

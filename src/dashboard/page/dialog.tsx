@@ -21,6 +21,7 @@ export function Dialog({ title, action, onSubmit, children }: DialogProps): VNod
   const submit = async (form: HTMLFormElement): Promise<void> => {
     if (isBusy.current) return
     isBusy.current = true
+    addEventListener('beforeunload', askBeforeLeaving)
     try {
       await onSubmit(name => (form.elements.namedItem(name) as HTMLInputElement).value.trim())
       dialog.current?.close()
@@ -28,6 +29,7 @@ export function Dialog({ title, action, onSubmit, children }: DialogProps): VNod
       setError((cause as Error).message)
     } finally {
       isBusy.current = false
+      removeEventListener('beforeunload', askBeforeLeaving)
     }
   }
   return (
@@ -66,4 +68,9 @@ export function Field({
       <input name={name} defaultValue={value} placeholder={hint} autocomplete="off" spellcheck={false} />
     </label>
   )
+}
+
+/** Some actions, such as a secret's rotation, are several requests, and a reload would leave them half done. */
+function askBeforeLeaving(event: BeforeUnloadEvent): void {
+  event.preventDefault()
 }

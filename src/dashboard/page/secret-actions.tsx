@@ -116,7 +116,7 @@ interface ValueDialogProps extends Children {
   readonly onSubmit: (data: string, field: (name: string) => string) => Promise<void>
 }
 
-/** A dialog that ends with a secret's value. Unlike other fields it is not trimmed, since a key may end in a newline. */
+/** A dialog that ends with a secret's value. Unlike other fields it is not trimmed: a key may end in a newline. */
 function ValueDialog({ title, action, onSubmit, children }: ValueDialogProps): VNode {
   const input = useRef<HTMLTextAreaElement>(null)
   const submit = async (field: (name: string) => string): Promise<void> => {

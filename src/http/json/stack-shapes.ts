@@ -31,7 +31,7 @@ export const STACK_DEPLOY = object({
 export const STACK_ROLLOUT = object({ Revision: 'integer', State: 'string' })
 
 /** Body of POST /shoal/stacks/{name}/file. */
-export const STACK_FILE = object({ File: 'string', Prune: 'boolean', PlanID: 'string' })
+export const STACK_FILE = object({ File: 'string', Prune: 'boolean', PlanID: 'string', OnFailure: 'string' })
 
 /** Body of POST /shoal/stacks/{name}/rollback. */
 export const STACK_ROLLBACK = object({ Revision: 'integer', PlanID: 'string', AfterFailure: 'boolean' })

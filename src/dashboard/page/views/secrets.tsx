@@ -114,7 +114,11 @@ function Usage({ consumers, changedAt }: UsageProps): VNode {
         {consumers.map(({ name, isOutdated }) => (
           <div>
             <a href={linkTo('service', name)}>{name}</a>{' '}
-            {isOutdated && <span class="tag warning">earlier version</span>}
+            {isOutdated && (
+              <span class="tag warning" title="Rotate again, or deploy the service, to give it the stored value">
+                earlier version
+              </span>
+            )}
           </div>
         ))}
         {consumers.length === 0 && <span class="dim">no service</span>}

@@ -50,7 +50,7 @@ function StackEditor({ stack }: { readonly stack: string }): VNode {
     })
   const deploy = async (PlanID: string): Promise<void> => {
     await refuseDuringMigration(session, name.trim())
-    const { Name, Revision } = await post<StackDeployed>('', { PlanID })
+    const { Name, Revision } = await post<StackDeployed>('', { PlanID, OnFailure: 'rollback' })
     showNotice(`deployed ${Name} as revision ${Revision}`)
     setEdited(undefined)
     location.hash = linkTo('stack', Name)
@@ -63,6 +63,7 @@ function StackEditor({ stack }: { readonly stack: string }): VNode {
     showDialog(
       <Dialog title={`Deploy ${name}?`} action="Deploy" onSubmit={async () => deploy(plan.ID)}>
         <Plan plan={plan} />
+        {stack !== '' && <p>If a service fails to start, the cluster rolls the stack back.</p>}
         <p class="dim">A stack with a bind mount can act as root on the nodes.</p>
       </Dialog>,
     )

@@ -333,6 +333,24 @@ test('an edit of the stack file outlives other views and a reload, and the brows
   assert.deepEqual(questions, ['beforeunload'])
 })
 
+test('the cluster rolls back an edited file whose service fails to start', async () => {
+  await admin.fill(
+    'Stack file',
+    (await admin.page.getByLabel('Stack file').inputValue()).replace(/DATABASE(: |=)db/, '$&x'),
+  )
+  await admin.press('Check and deploy…')
+  await admin.sees(/DATABASE[^]*rolls the stack back/, 'dialog')
+  await admin.press('Deploy')
+  await admin.sees(/Deployed shop as revision/)
+  await eventually(
+    'the rollback',
+    WAIT_MS,
+    async () =>
+      (await shop.run('service inspect shop_web')).match(/"Spec"[^]*"DATABASE=db"[^]*"PreviousSpec"/) ?? undefined,
+  )
+  await shop.run('compose exec web true')
+})
+
 test('no rollback cuts a running migration off', async () => {
   await shop.run("service update -d --args 'sleep 600' shop_migrate")
   await shop.run('compose exec migrate true')
@@ -377,6 +395,7 @@ test('the audit log has each action with its person, and no plan', async () => {
     'alma: backup restore shop',
     'alma: alert add ops',
     'alma: alert test ops',
+    'alma: stack deploy shop',
     'alma: stack remove shop',
   ])
   for (const line of ['vera: stack rollback shop', 'otto: secret update shop_api-key'])
