@@ -1,4 +1,5 @@
 /** Makes the names of services work, or lead somewhere, in commands that expect other names. */
+import type { ContainerInspectResponse } from '../../api/engine/engine-json.ts'
 import type { Service, Task } from '../../api/engine/swarm-json.ts'
 import { STACK_LABEL } from '../../api/swarm/stack.ts'
 import { poll } from '../../base/async/poll.ts'
@@ -71,11 +72,19 @@ export async function firstContainerOf(context: CliContext, service: Service, sl
   )
 }
 
-/** `up -d` returns before its tasks start, and the command after it, often a migration, is meant for the new version. */
+/** `up -d` returns before its tasks start, and the next command, often a migration, is meant for the new version. */
 async function awaitNewContainer(context: CliContext, service: Service, slot?: number): Promise<string | undefined> {
   if (service.Rollout?.State !== 'running' || service.UpdateStatus?.State?.endsWith('paused')) return undefined
-  const find = async (): Promise<string | undefined> =>
-    (await containersOf(context, service, slot, { onlyCurrent: true }))[0]
+  const find = async (): Promise<string | undefined> => {
+    const [id] = await containersOf(context, service, slot, { onlyCurrent: true })
+    if (id === undefined) return undefined
+    // A starting task names its container before that runs.
+    const found = await context
+      .api()
+      .get<ContainerInspectResponse>(`/containers/${id}/json`)
+      .catch(() => undefined)
+    return found?.State?.Running === false ? undefined : id
+  }
   const container = await find()
   if (container !== undefined) return container
   if (context.stderr.isTTY === true)
@@ -86,7 +95,7 @@ async function awaitNewContainer(context: CliContext, service: Service, slot?: n
   return started
 }
 
-/** A further line for the error of a command that has not found one of its arguments; empty if nothing has that name. */
+/** A further line for the error of a command that has not found an argument; empty if nothing has that name. */
 export async function otherNameHint(context: CliContext, message: string, line: readonly string[]): Promise<string> {
   const [group, verb = '', ...args] = ['container', 'service', 'stack', 'task'].includes(line[0] ?? '')
     ? line
