@@ -3,7 +3,6 @@ import { jobSizeOf, replicasOf } from '../../src/api/swarm/defaults.ts'
 import type { Service, Task } from '../../src/api/generated/objects.ts'
 import { isComposeService } from '../../src/api/swarm/stack.ts'
 import { isAtMost, serviceMode, stateOf } from '../../src/api/swarm/task-state.ts'
-import { groupSlots, youngest } from '../orchestrator/slots.ts'
 import type { StoreView } from '../store/object-store.ts'
 
 /** Task counts of `service ls`: running, desired and, for jobs, completed in the current iteration. */
@@ -50,7 +49,11 @@ function jobStatus(service: Service, tasks: readonly Task[]): ServiceStatus {
 /** The jobs of `shoal up` are replicated services that end. Docker counts no completed task of any other. */
 function countCompleted(service: Service, tasks: readonly Task[]): number {
   if (!isComposeService(service.spec?.annotations) || tasks.some(isWanted)) return 0
-  return groupSlots(tasks, 'number').filter(slot => youngest(slot)?.status?.state === 'complete').length
+  const oldestFirst = tasks
+    .filter(({ desiredState }) => desiredState !== 'remove')
+    .toSorted((a, b) => (a.meta?.createdAtMs ?? 0) - (b.meta?.createdAtMs ?? 0))
+  const lastOfSlot = new Map(oldestFirst.map(task => [task.slot, stateOf(task)]))
+  return [...lastOfSlot.values()].filter(state => state === 'complete').length
 }
 
 function countRunning(tasks: readonly Task[]): number {

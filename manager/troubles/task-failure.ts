@@ -47,7 +47,8 @@ function explainError(view: StoreView, task: Task, which: string): Explanation {
       remedy: `Keep its program in the foreground, or make it a job if it is meant to end. ${logs}`,
     }
   const hasLogin = stateOf(task) === 'rejected' && Boolean(task.spec?.container?.registryAuth)
-  const renew = ` If its registry login has expired, log in and run "shoal service update --with-registry-auth ${service}".`
+  const renew =
+    ' If its registry login has expired, log in and run ' + `"shoal service update --with-registry-auth ${service}".`
   if (status === undefined)
     return {
       cause: `${who} ${stateOf(task) === 'rejected' ? 'could not start' : 'failed'}. ${safeError(error)}`,

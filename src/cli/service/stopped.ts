@@ -14,7 +14,8 @@ export function asStopped(spec: ServiceSpec, deployed?: Service['Spec']): Servic
     throw new ShoalError(
       'not-implemented',
       'not-supported',
-      `${spec.Name} is global or a job, so it cannot be stopped: shoal up runs it, and shoal compose down SERVICE removes it`,
+      `${spec.Name} is global or a job, so it cannot be stopped: ` +
+        'shoal up runs it, and shoal compose down SERVICE removes it',
     )
   const replicas = String(Replicated?.Replicas ?? deployed?.Labels?.[HELD_REPLICAS_LABEL] ?? 1)
   const Labels = { ...spec.Labels, [HELD_REPLICAS_LABEL]: replicas, [STOPPED_LABEL]: 'true' }

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { COMPOSE_SERVICE_LABEL, STACK_LABEL } from '../../api/swarm/stack.ts'
-import { jobsBehind } from '../../api/swarm/stack-jobs.ts'
+import { jobsBehind } from '../../api/engine/stack-jobs.ts'
 import { progressLines } from './watch-stack.ts'
 
 /** The jobs whose failure fails the wait for one service, given the dependencies of each service. */

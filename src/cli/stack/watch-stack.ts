@@ -2,7 +2,7 @@
 import type { RolloutOutcome, Service, Task } from '../../api/engine/swarm-json.ts'
 import { updateLabelsOf } from '../../api/swarm/labels/update-labels.ts'
 import { STACK_LABEL } from '../../api/swarm/stack.ts'
-import { jobsAmong, jobsBehind, runningJobs } from '../../api/swarm/stack-jobs.ts'
+import { jobsAmong, jobsBehind, runningJobs } from '../../api/engine/stack-jobs.ts'
 import { WARNING_PREFIX } from '../../api/swarm/task-state.ts'
 import { isWaitForProof } from '../../api/swarm/update-messages.ts'
 import { poll } from '../../base/async/poll.ts'

@@ -50,7 +50,10 @@ export function chooseServices(
   return selected
 }
 
-/** Applies `--scale`, `--pull never` and `--no-deps` to the file. @throws ShoalError `bad-usage` for an unknown service */
+/**
+ * Applies `--scale`, `--pull never` and `--no-deps` to the file.
+ * @throws ShoalError `bad-usage` for an unknown service
+ */
 export function withFlags(
   model: StackModel,
   flags: Choice,

@@ -1,7 +1,7 @@
 /** Reads a stack's revisions, and keeps concurrent deployments from overwriting each other. */
 import type { StackPlan, StackRequest } from '../../api/engine/stack-json.ts'
 import type { Service } from '../../api/engine/swarm-json.ts'
-import { jobsAmong } from '../../api/swarm/stack-jobs.ts'
+import { jobsAmong } from '../../api/engine/stack-jobs.ts'
 import { AFTER_FAILURE, NOTED_MESSAGE } from '../../api/swarm/stack.ts'
 import { poll } from '../../base/async/poll.ts'
 import { ShoalError } from '../../base/errors.ts'

@@ -121,7 +121,7 @@ interface LogBatch {
   readonly isWanted?: (line: EncodedLine) => boolean
 }
 
-/** A followed log continues with the next leader. The nodes then send their lines again, and the known ones are left out. */
+/** A followed log continues with the next leader. Of the lines that the nodes send again, it skips the known ones. */
 async function* subscribe(
   { backend, clock }: { readonly backend: SwarmLogsBackend; readonly clock: Clock },
   first: SubscribeLogsRequest,

@@ -76,7 +76,12 @@ services:
     command: [sh, -c, 'test $$DATABASE_HOST = db || exit 1; ${SERVE} -f']
     environment: { DATABASE_HOST: ${DATABASE_HOST} }
     deploy: { replicas: 2, labels: { shoal.http: blog.example.com, shoal.http.port: '80' } }
-  db: { image: 'shop/db:17', pull_policy: never, init: true, command: [sh, -c, 'seq 900000 >/data/rows; sleep 9999'], volumes: ['posts:/data'] }
+  db:
+    image: shop/db:17
+    pull_policy: never
+    init: true
+    command: [sh, -c, 'seq 900000 >/data/rows; sleep 9999']
+    volumes: ['posts:/data']
 volumes: { posts: {} }
 `
 

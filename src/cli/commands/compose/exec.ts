@@ -53,7 +53,7 @@ export const COMPOSE_EXEC = command({
 
 export const COMPOSE_RUN = command({
   usage: '[OPTIONS] SERVICE [COMMAND [ARG...]]',
-  note: 'A running service gives its deployed variables and files. Any other is first deployed from this folder, stopped.',
+  note: 'A running service gives its deployed variables and files. Any other is first deployed from here, stopped.',
   examples: ['shoal compose run web npm run migrate'],
   words: [1],
   endsAtWord: true,
@@ -122,7 +122,7 @@ export const COMPOSE_CP = command({
     using folder = await openFolderStack(given, flags)
     const [{ context }, service] = [folder, serviceNamed(folder, place.name)]
     const first = await firstContainerOf(context, service, flags.index)
-    if (from !== undefined) return delegate(context, CONTAINER_COPY, [`${first}:${from.path}`, target], flags)
+    if (from !== undefined) return await delegate(context, CONTAINER_COPY, [`${first}:${from.path}`, target], flags)
     const containers = await containersOf(context, service, flags.index)
     if (source === '-' && containers.length > 1)
       throw badUsage('standard input can go to only one replica: add --index')

@@ -1,7 +1,7 @@
 /** The commands that stop, start and scale the folder's services without deploying anything. */
 import type { Service } from '../../../api/engine/swarm-json.ts'
 import { HELD_REPLICAS_LABEL, STOPPED_LABEL } from '../../../api/swarm/stack.ts'
-import { dependenciesOf } from '../../../api/swarm/stack-jobs.ts'
+import { dependenciesOf } from '../../../api/engine/stack-jobs.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import { warnIfFollowed } from '../../../features/git-sync/cli/follow-api.ts'
 import { confirm } from '../../ask.ts'
@@ -61,7 +61,7 @@ export const COMPOSE_KILL = command({
       context.api().post(`/containers/${id}/kill`, undefined, { signal: flags.signal })
     if (/^((SIG)?KILL|9)$/i.test(flags.signal ?? 'KILL'))
       // A container may have stopped by itself meanwhile.
-      return stop(folder, services, service => Promise.allSettled((containers.get(service) ?? []).map(send)))
+      return await stop(folder, services, service => Promise.allSettled((containers.get(service) ?? []).map(send)))
     for (const id of [...containers.values()].flat()) await send(id)
   },
 })

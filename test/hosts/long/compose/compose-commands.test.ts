@@ -80,7 +80,7 @@ test('a data folder fills a volume on the node of its service, with its owner an
 test('ps, logs, run and config use the names of the file, also with flags before the command', async () => {
   assert.equal(await sh(0, "shoal compose ps --format '{{.Service}} {{.Node}}'"), 'db h2\nweb.app h2\nweb.app h2\n')
   assert.equal(await sh(0, 'cd / && shoal compose -p shop logs --no-log-prefix db'), 'ready\n')
-  assert.equal(await sh(7, "shoal compose run --rm -e A=b web.app sh -c 'echo $A; exit 7'"), 'b\n')
+  assert.equal(await sh(7, "shoal compose run -q --rm -e A=b web.app sh -c 'echo $A; exit 7'"), 'b\n')
   assert.equal(await sh(0, 'shoal compose -f compose.yaml --profile tools config --services'), 'db\nweb.app\nseed\n')
   assert.match(await sh(1, 'shoal compose logs web'), /has no service "web", only db, web\.app/)
 })
@@ -89,7 +89,7 @@ test('up deploys only the named service, whatever its profile, and restart repla
   const ids = await sh(0, 'shoal compose ps -q')
   assert.doesNotMatch(await sh(0, 'shoal up -q seed'), /left running/)
   assert.match(await sh(0, 'shoal compose ps -a seed'), /Exited \(0\)/)
-  assert.equal(await sh(0, 'shoal compose run seed'), 'seeded\n')
+  assert.equal(await sh(0, 'shoal compose run -q seed'), 'seeded\n')
   assert.equal(await sh(0, 'shoal compose ps -q'), ids)
   await sh(0, 'shoal compose restart -q db')
   assert.equal(ids.includes(await sh(0, 'shoal compose ps -q db')), false)

@@ -51,7 +51,7 @@ test('the steps of pre_start run once and in order, before their service', async
   assert.match(await shop.run('service ls'), /shop_web-pre-start-2 .* \(completed\)/)
 })
 
-test('stop and start keep the order of depends_on, the data and the number of replicas, and repeat no job', async () => {
+test('stop and start keep the order of depends_on, the data and the replica count, and repeat no job', async () => {
   await shop.run('compose scale worker=2')
   assert.match(await shop.run('compose stop'), /Stopping service shop_web[^]*Stopping service shop_db/)
   assert.equal(await running(), '')

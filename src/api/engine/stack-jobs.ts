@@ -1,8 +1,8 @@
 /** The jobs of a stack, as clients find them in the API's services. */
-import type { Service, Task } from '../engine/swarm-json.ts'
-import { readDependsOnLabel } from './labels/depends-on.ts'
-import { orReason } from './labels/label-values.ts'
-import { COMPOSE_SERVICE_LABEL, STACK_LABEL } from './stack.ts'
+import type { Service, Task } from './swarm-json.ts'
+import { readDependsOnLabel } from '../swarm/labels/depends-on.ts'
+import { orReason } from '../swarm/labels/label-values.ts'
+import { COMPOSE_SERVICE_LABEL, STACK_LABEL } from '../swarm/stack.ts'
 
 /** The full names of a stack's jobs: services that others depend on with `service_completed_successfully`. */
 export function jobsAmong(services: readonly Service[]): ReadonlySet<string | undefined> {
