@@ -224,7 +224,9 @@ test('a move that cannot work is refused before the task is stopped', async () =
 
 test('a disk that fills up during a move leaves the service where it was, and nothing on the target', async () => {
   const script = 'trap \'head -c 330000000 /dev/zero | tr "\\0" x >/data/late; exit\' TERM; while :; do sleep 0.1; done'
-  await cluster.create('late', ['late'], '--constraint', 'node.hostname==h2', 'busybox', 'sh', '-c', script)
+  // A busy machine needs more than the default grace period to write that much.
+  const flags = ['--constraint', 'node.hostname==h2', '--stop-grace-period', '1m']
+  await cluster.create('late', ['late'], ...flags, 'busybox', 'sh', '-c', script)
   await cluster.hostOf('late', 2)
   await cluster.docker('service', 'update', '-d', '--constraint-rm', 'node.hostname==h2', 'late')
   assert.match(await cluster.refusal('volume', 'move', 'late', '--to', 'h4'), /to node h4: the disk is full/)
