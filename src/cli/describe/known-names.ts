@@ -40,7 +40,7 @@ const PLACEHOLDERS: Readonly<Record<string, NameKind>> = {
   STACK: 'stacks',
   VOLUME: 'volumes',
 }
-/** Commands whose placeholder does not tell. */
+/** The kind of name that a command takes, where the placeholder in its usage line does not identify it. */
 const ARGUMENTS: Readonly<Record<string, NameKind>> = {
   'alert rm': 'channels',
   'alert test': 'channels',
