@@ -11,6 +11,7 @@ import { MemoryLogger } from '../src/platform/log/memory-logger.ts'
 import { MemoryNetwork } from '../src/platform/rpc/memory-rpc.ts'
 import { MemoryStore } from '../src/platform/storage/memory-store.ts'
 import { FakeManager } from '../test/support/fake-manager.ts'
+import { LogPublisher } from './log-publisher.ts'
 import { Agent, type AgentEvents } from './agent.ts'
 import { ScriptedExecutor, ScriptedWorld, type TaskScript } from './exec/scripted-executor.ts'
 import { TaskDb } from './task-db.ts'
@@ -368,6 +369,18 @@ test('a log subscription gets the output of the selected running tasks, then its
     .map(message => `${message.context?.taskId} ${new TextDecoder().decode(message.data)}`)
   assert.deepEqual(texts.sort(), ['t1 log of t1\n', 't2 log of t2\n'])
   assert.equal(world.manager.published.at(-1)?.done, true)
+})
+
+test('a changed description waits for a log that is being sent, but not for ever', async t => {
+  const world = new World()
+  await using _ = await started(world)
+  t.mock.getter(LogPublisher.prototype, 'isBusy', () => true)
+  t.mock.method(ScriptedExecutor.prototype, 'describe', async () => make('NodeDescription', { hostname: 'renamed' }))
+  const sessions = (): number => world.logger.lines.filter(({ message }) => message === 'session begins').length
+  await world.clock.advance(16_000)
+  assert.equal(sessions(), 1)
+  await world.clock.advance(5_000)
+  assert.equal(sessions(), 2)
 })
 
 test('a following subscription picks up new tasks and ends when it is closed', async () => {

@@ -22,11 +22,17 @@ export class LogPublisher {
   readonly #worker: Worker
   readonly #nodeId: string
   readonly #logger: Logger
+  readonly #publishing = new Set<SubscriptionMessage>()
 
   constructor(options: { readonly worker: Worker; readonly nodeId: string; readonly logger: Logger }) {
     this.#worker = options.worker
     this.#nodeId = options.nodeId
     this.#logger = options.logger
+  }
+
+  /** Whether a log without `follow` is being sent, which the end of the session would cut short. */
+  get isBusy(): boolean {
+    return [...this.#publishing].some(({ options }) => options?.follow !== true)
   }
 
   /** Serves subscriptions during one session. Ends when the manager ends the stream; rejects when it breaks. */
@@ -65,11 +71,13 @@ export class LogPublisher {
   async #publish(client: RpcClient, subscription: SubscriptionMessage, signal: AbortSignal): Promise<void> {
     const pipe = new Pipe<Uint8Array>(WINDOW)
     const reading = this.#read(subscription, pipe, signal)
+    this.#publishing.add(subscription)
     try {
       for await (const _ of client.stream(PUBLISH_LOGS_UNREAD, pipe, { signal })) {
         /* the answer is empty */
       }
     } finally {
+      this.#publishing.delete(subscription)
       pipe.close()
       await reading
     }

@@ -39,6 +39,8 @@ const CONFIRM_BACKOFF = { baseMs: 100, maxMs: 2_000 }
 const FIRST_PERIOD_MS = 1_000
 /** Interval for checking the node's description: tasks may be waiting for a new plugin. */
 const DESCRIPTION_CHECK_MS = 5_000
+/** Checks for which a changed description waits while logs are being sent. A reader can stall for ever. */
+const DESCRIPTION_DELAYS_MAX = 3
 /** Retry interval for log subscriptions and task access, whose failure does not end the session. */
 const LISTEN_RETRY_MS = 5_000
 
@@ -293,11 +295,12 @@ export class Session {
   async #watchDescription(registered: NodeDescription, signal: AbortSignal): Promise<void> {
     const { tlsInfo } = registered
     const before = encode('NodeDescription', registered)
-    for (;;) {
+    for (let delays = 0; ;) {
       await this.#options.clock.sleep(DESCRIPTION_CHECK_MS, signal)
       const description = await this.#options.executor.describe()
       const now = encode('NodeDescription', tlsInfo === undefined ? description : { ...description, tlsInfo })
-      if (now.length !== before.length || now.some((byte, i) => byte !== before[i]))
+      if (now.length === before.length && now.every((byte, i) => byte === before[i])) continue
+      if (!this.#options.logs.isBusy || ++delays > DESCRIPTION_DELAYS_MAX)
         throw this.#ended('the description of this node changed')
     }
   }

@@ -70,6 +70,28 @@ test('a node that disconnects while it is asked makes the log stream incomplete'
   assert.match((await read).at(-1)?.warning ?? '', /node n1 disconnected unexpectedly/)
 })
 
+for (const leavesFirst of [true, false])
+  test(`a node that registers again is asked again, ${leavesFirst ? 'after' : 'before'} its old call ends`, async () => {
+    await using world = await setUp([['t1', 'n1', 'running']])
+    await world.store.update(tx => tx.create('node', make('Node', { id: 'n1', status: { state: 'ready' } })))
+    const leave = new AbortController()
+    const node = world.listen('n1', leave.signal)
+    const asked = node.next()
+    const read = collect(world.subscribe(false))
+    const id = (await asked).value?.id ?? ''
+    if (leavesFirst) {
+      leave.abort()
+      await node.next()
+      await world.broker.publish(streamOf(world.log(id, 'n1', 'once')), world.as('n1'))
+    }
+    assert.equal((await world.listen('n1').next()).value?.id, id)
+    await world.broker.publish(streamOf(world.log(id, 'n1', 'once'), done(id)), world.as('n1'))
+    assert.deepEqual(
+      (await read).map(({ messages, warning }) => [messages.length, warning]),
+      [[1, '']],
+    )
+  })
+
 test('a log stream does not wait for a node that is down and still connected', async () => {
   await using world = await setUp([['t1', 'n1', 'running']])
   const node = world.listen('n1')

@@ -59,22 +59,16 @@ export class LogBroker implements AsyncDisposable {
     const subscription = this.#open(request)
     const onAbort = (): void => subscription.pipe.close()
     context.signal.addEventListener('abort', onAbort, { once: true })
-    const { clock } = this.#deps
-    const timer = clock.after(Math.max(LISTENER_WAIT_MS, this.#reconnectEndMs - clock.monotonicMs()), () => {
-      for (const nodeId of subscription.expected) this.#ask(subscription, nodeId)
-      void subscription.endIfDone()
-    })
     try {
-      const view = this.#deps.store.view()
-      for (const nodeId of subscription.nodesOf(view)) {
-        const mayReturn = (view.get('node', nodeId)?.status?.state ?? 'down') !== 'down'
-        if (mayReturn && !subscription.isFollowing && !this.#listeners.has(nodeId)) subscription.expected.add(nodeId)
+      this.#awaitListeners(subscription)
+      for (const nodeId of subscription.nodesOf(this.#deps.store.view())) {
+        if (this.#mayReturn(nodeId) && !subscription.isFollowing && !this.#listeners.has(nodeId))
+          subscription.expected.add(nodeId)
         else this.#ask(subscription, nodeId)
       }
       await subscription.endIfDone()
       yield* subscription.pipe.read()
     } finally {
-      timer.cancel()
       context.signal.removeEventListener('abort', onAbort)
       this.#close(subscription)
     }
@@ -85,6 +79,7 @@ export class LogBroker implements AsyncDisposable {
     const nodeId = callerOf(context)
     context.signal.throwIfAborted()
     this.#listeners.get(nodeId)?.close()
+    if (this.#listeners.has(nodeId)) void this.#lose(nodeId)
     const channel = new Channel<SubscriptionMessage>(MESSAGES_PER_LISTENER_MAX)
     const onAbort = (): void => channel.close()
     this.#listeners.set(nodeId, channel)
@@ -118,6 +113,7 @@ export class LogBroker implements AsyncDisposable {
         if ([...nodeIds].some(id => id !== nodeId)) {
           throw new ShoalError('permission-denied', 'log-not-own', `node ${nodeId} published logs of another node`)
         }
+        if (!subscription.accept(nodeId)) break
         await subscription.publish(batch)
         if (done) subscription.answered(nodeId, error)
       }
@@ -162,6 +158,20 @@ export class LogBroker implements AsyncDisposable {
     return subscription
   }
 
+  #mayReturn(nodeId: string): boolean {
+    return (this.#deps.store.view().get('node', nodeId)?.status?.state ?? 'down') !== 'down'
+  }
+
+  /** Gives the expected nodes time to listen, and then reports those that do not. */
+  #awaitListeners(subscription: LogSubscription): void {
+    const { clock } = this.#deps
+    subscription.timer?.cancel()
+    subscription.timer = clock.after(Math.max(LISTENER_WAIT_MS, this.#reconnectEndMs - clock.monotonicMs()), () => {
+      for (const nodeId of subscription.expected) this.#ask(subscription, nodeId)
+      void subscription.endIfDone()
+    })
+  }
+
   #ask(subscription: LogSubscription, nodeId: string): void {
     const listener = this.#listeners.get(nodeId)
     if (listener === undefined && subscription.isFollowing) return
@@ -171,6 +181,7 @@ export class LogBroker implements AsyncDisposable {
   }
 
   #close(subscription: LogSubscription): void {
+    subscription.timer?.cancel()
     this.#subscriptions.delete(subscription.id)
     for (const nodeId of subscription.asked) this.#listeners.get(nodeId)?.push(subscription.message(true))
   }
@@ -180,6 +191,7 @@ export class LogBroker implements AsyncDisposable {
     // Concurrently: a client that does not read must not delay the others' notice that their logs are complete.
     await Promise.all(
       [...this.#subscriptions.values()].map(async subscription => {
+        if (this.#mayReturn(nodeId) && subscription.withdraw(nodeId)) return this.#awaitListeners(subscription)
         subscription.answered(nodeId, `node ${nodeId} disconnected unexpectedly`)
         if (subscription.isFollowing) subscription.forget(nodeId)
         await subscription.endIfDone()

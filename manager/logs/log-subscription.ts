@@ -2,6 +2,7 @@ import { encode } from '../../src/api/codec/codec.ts'
 import type { LogOptions, LogSelector, SubscriptionMessage } from '../../src/api/generated/logs.ts'
 import type { Task } from '../../src/api/generated/objects.ts'
 import { isAtLeast, stateOf } from '../../src/api/swarm/task-state.ts'
+import type { Timer } from '../../src/base/clock.ts'
 import type { StoreView } from '../store/object-store.ts'
 import { LogPipe } from './log-pipe.ts'
 
@@ -11,10 +12,13 @@ export class LogSubscription {
   readonly pipe = new LogPipe()
   /** Nodes that are asked as soon as they listen. */
   readonly expected = new Set<string>()
+  /** Ends the wait for the expected nodes. */
+  timer: Timer | undefined
   readonly #selector: LogSelector
   readonly #options: LogOptions
   readonly #waiting = new Set<string>()
   readonly #asked = new Set<string>()
+  readonly #publishers = new Set<string>()
   readonly #problems: string[] = []
   #isEnding = false
 
@@ -75,6 +79,21 @@ export class LogSubscription {
   forget(nodeId: string): void {
     this.#asked.delete(nodeId)
     this.#waiting.delete(nodeId)
+  }
+
+  /** Notes that a node publishes. @returns false if the request was withdrawn, so that it will send these lines again */
+  accept(nodeId: string): boolean {
+    if (this.expected.has(nodeId)) return false
+    this.#publishers.add(nodeId)
+    return true
+  }
+
+  /** Withdraws the request from a node that has published nothing yet, to repeat it. @returns whether it did so */
+  withdraw(nodeId: string): boolean {
+    if (this.isFollowing || !this.#waiting.has(nodeId) || this.#publishers.has(nodeId)) return false
+    this.forget(nodeId)
+    this.expected.add(nodeId)
+    return true
   }
 
   /** Ends the stream once all nodes have answered; a followed one never ends by itself. */
