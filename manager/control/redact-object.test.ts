@@ -9,3 +9,10 @@ test('the key of invitations is in no answer of the control service', () => {
     assert.deepEqual([cluster?.id, cluster?.dashboardKey], ['c', undefined])
   }
 })
+
+test('fields that are added to the cluster or its authority stay hidden', () => {
+  const added = { newKey: 'confidential' }
+  const rootCa = { ...make('RootCa', {}), ...added, rotation: { ...make('RootRotation', {}), ...added } }
+  const { cluster } = redactObject('cluster', { ...make('Cluster', { id: 'c' }), ...added, rootCa })
+  assert.deepEqual(cluster, make('Cluster', { id: 'c', rootCa: { rotation: {} } }))
+})

@@ -6,6 +6,25 @@ import { serverCertificateValidity } from '../../src/ca/server-certificate.ts'
 import { blobNameOf, isEarlierVersion, type Blob } from '../store/blob-versions.ts'
 import type { ObjectKind, ObjectTypes } from '../store/object-store.ts'
 
+/** The fields of the cluster that may leave the managers. A new field stays hidden until it is listed here. */
+const CLUSTER_FIELDS = [
+  'id',
+  'meta',
+  'spec',
+  'addressPool',
+  'subnetSize',
+  'dataPathPort',
+  'removedNodes',
+  'unlockKey',
+  'longestCertExpiryMs',
+  'acmeThumbprint',
+  'imageCatalog',
+  'managersLostAtMs',
+  'managerCapability',
+  'incarnations',
+  'beganClosed',
+] as const
+
 /** Removes what must not leave the managers: secret data, registry passwords, keys of the CA and of invitations. */
 export function redactObject<K extends ObjectKind>(kind: K, object: ObjectTypes[K]): StoreObject {
   const full: StoreObject = { [kind]: object }
@@ -50,13 +69,21 @@ function withName<T extends Blob>(blob: T): T {
   }
 }
 
-function redactCluster({ dashboardKey: _key, ...cluster }: Cluster): Cluster {
-  return cluster.rootCa === undefined ? cluster : { ...cluster, rootCa: redactRoot(cluster.rootCa) }
+function redactCluster(cluster: Cluster): Cluster {
+  return { ...pick(cluster, CLUSTER_FIELDS), ...(cluster.rootCa && { rootCa: redactRoot(cluster.rootCa) }) }
 }
 
 function redactRoot({ rotation, ...rootCa }: RootCa): RootCa {
   const keyPem = new Uint8Array()
-  return { ...rootCa, keyPem, ...(rotation === undefined ? {} : { rotation: { ...rotation, keyPem } }) }
+  return {
+    ...pick(rootCa, ['certPem', 'certDigest', 'joinTokens']),
+    keyPem,
+    ...(rotation && { rotation: { ...pick(rotation, ['certPem', 'crossSignedCertPem']), keyPem } }),
+  }
+}
+
+function pick<T extends object, K extends keyof T>(object: T, keys: readonly K[]): Pick<T, K> {
+  return Object.fromEntries(keys.filter(key => key in object).map(key => [key, object[key]])) as Pick<T, K>
 }
 
 function redactTask(task: Task): Task {
