@@ -11,6 +11,7 @@ import {
 } from '../src/api/generated/methods.ts'
 import type { AssignmentsMessage, HeartbeatRequest } from '../src/api/generated/dispatcher.ts'
 import type { Service, Task } from '../src/api/generated/objects.ts'
+import type { ErrorCode } from '../src/base/error-code.ts'
 import { hasCode, messageOf, ShoalError } from '../src/base/errors.ts'
 import type { AppendLog } from '../src/base/storage.ts'
 import { Pipe } from '../src/base/async/pipe.ts'
@@ -865,6 +866,6 @@ class World implements AsyncDisposable {
   }
 }
 
-async function rejects(promise: Promise<unknown>, code: string): Promise<void> {
+async function rejects(promise: Promise<unknown>, code: ErrorCode): Promise<void> {
   await assert.rejects(promise, error => hasCode(error, code))
 }

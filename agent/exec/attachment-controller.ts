@@ -61,7 +61,7 @@ export class AttachmentController implements Controller {
     try {
       await this.#around.engine.networks.disconnect(this.#networkId, this.#containerId, true)
     } catch (error) {
-      if (!['no-such-container', 'not-connected', 'no-such-network'].some(code => hasCode(error, code))) throw error
+      if (!hasCode(error, 'no-such-container', 'not-connected', 'no-such-network')) throw error
     }
   }
 

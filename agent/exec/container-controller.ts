@@ -4,6 +4,7 @@ import type { NextImages, Node, Task } from '../../src/api/generated/objects.ts'
 import { UNHEALTHY } from '../../src/api/swarm/status-messages.ts'
 import { taskContext } from '../../src/api/swarm/task-context.ts'
 import type { Clock } from '../../src/base/clock.ts'
+import type { ErrorCode } from '../../src/base/error-code.ts'
 import { hasCode, messageOf, ShoalError } from '../../src/base/errors.ts'
 import type { KeyedMutex } from '../../src/base/async/keyed-mutex.ts'
 import type { Logger } from '../../src/base/logger.ts'
@@ -398,7 +399,7 @@ export class ContainerController implements Controller {
   }
 }
 
-async function ignoring(codes: readonly string[], promise: Promise<void>): Promise<void> {
+async function ignoring(codes: readonly ErrorCode[], promise: Promise<void>): Promise<void> {
   try {
     await promise
   } catch (error) {

@@ -1,3 +1,4 @@
+import type { ErrorCode } from './error-code.ts'
 import { ShoalError, type ErrorKind } from './errors.ts'
 
 export interface DetailedStatus {
@@ -11,7 +12,7 @@ export interface DetailedStatus {
 export class DetailedError extends ShoalError {
   readonly status: DetailedStatus
 
-  constructor(kind: ErrorKind, code: string, message: string, status: DetailedStatus, options?: ErrorOptions) {
+  constructor(kind: ErrorKind, code: ErrorCode, message: string, status: DetailedStatus, options?: ErrorOptions) {
     super(kind, code, message, options)
     this.status = status
   }

@@ -15,6 +15,6 @@ test("a full disk is reported in Docker's words, with the file and what to do", 
   )
   assert.match(messageOf(full('EDQUOT')), /^no space left on device; make room/)
   assert.equal(messageOf(full('EACCES', '/x')), 'EACCES: whatever node says, open')
-  assert.equal(messageOf(new ShoalError('internal', 'x', 'said so')), 'said so')
+  assert.equal(messageOf(new ShoalError('internal', 'unexpected-value', 'said so')), 'said so')
   assert.equal(messageOf(7), '7')
 })

@@ -1,3 +1,5 @@
+import type { ErrorCode } from './error-code.ts'
+
 /** Kinds of errors. HTTP and gRPC each map them to their status codes in one file. */
 export const ERROR_KINDS = [
   'invalid-argument',
@@ -25,8 +27,8 @@ export type ErrorKind = (typeof ERROR_KINDS)[number]
 export class ShoalError extends Error {
   override readonly name = 'ShoalError'
   readonly kind: ErrorKind
-  readonly code: string
-  constructor(kind: ErrorKind, code: string, message: string, options?: ErrorOptions) {
+  readonly code: ErrorCode
+  constructor(kind: ErrorKind, code: ErrorCode, message: string, options?: ErrorOptions) {
     super(message, options)
     this.kind = kind
     this.code = code
@@ -55,9 +57,9 @@ export function diskFullMessage(path?: string): string {
   )
 }
 
-/** True for a ShoalError with this code. */
-export function hasCode(error: unknown, code: string): boolean {
-  return error instanceof ShoalError && error.code === code
+/** True for a ShoalError with one of these codes. */
+export function hasCode(error: unknown, ...codes: readonly ErrorCode[]): boolean {
+  return error instanceof ShoalError && codes.includes(error.code)
 }
 
 /** Ends an exhaustive switch. */

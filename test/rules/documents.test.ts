@@ -5,6 +5,7 @@ import { test } from 'node:test'
 import { readSources, type Source } from './tidy.ts'
 
 const ERRORS = 'docs/reference/errors.md'
+const ERROR_CODES = 'src/base/error-code.ts'
 const README_LINES_MAX = 90
 const DECISION_LINES_MAX = 12
 
@@ -24,18 +25,14 @@ function documentedCodes(): ReadonlySet<string> {
   return new Set([...readFileSync(ERRORS, 'utf8').matchAll(/^\| `([a-z0-9-]+)` \|/gm)].map(([, code = '']) => code))
 }
 
-test('every error code that is thrown is in the error reference', () => {
-  const documented = documentedCodes()
-  const missing = product().flatMap(({ path, text }) =>
-    [...text.matchAll(/new ShoalError\(\s*'[a-z-]+',\s*'([a-z0-9-]+)'/g)]
-      .filter(([, code = '']) => !documented.has(code))
-      .map(([, code = '']) => `${path}: ${code}`),
-  )
-  assert.deepEqual(missing, [])
+test('ErrorCode and the error reference list the same codes', () => {
+  const declared = [...readFileSync(ERROR_CODES, 'utf8').matchAll(/'([a-z0-9-]+)'/g)].map(([, code]) => code)
+  assert.deepEqual(declared, [...documentedCodes()].sort())
 })
 
 test('every error code of the reference is thrown somewhere', () => {
   const sources = product()
+    .filter(({ path }) => path !== ERROR_CODES)
     .map(({ text }) => text)
     .join('\n')
   const isThrown = (code: string): boolean => sources.includes(`'${code}'`)

@@ -73,7 +73,7 @@ function serveFiles(server: GrpcServer, { context, secrets = {}, sent = [] }: Cl
     SECRETS_RPC.getSecret,
     unaryHandler(async ({ id }) => {
       const secret = secrets[id]
-      if (secret === undefined) throw new ShoalError('not-found', 'no-secret', `secret ${id} not found`)
+      if (secret === undefined) throw new ShoalError('not-found', 'no-such-object', `secret ${id} not found`)
       return { data: Buffer.from(secret) }
     }),
   )

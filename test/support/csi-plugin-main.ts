@@ -40,7 +40,7 @@ function serve<Req extends object, Res>(method: RpcMethod<Req, Res>, answer: (re
   const name = method.path.slice(method.path.indexOf('/') + 1)
   const handle = async (request: Req): Promise<Res> => {
     const fault = `/storage/fail/${name}`
-    if (existsSync(fault)) throw new ShoalError('resource-exhausted', 'injected', readFileSync(fault, 'utf8'))
+    if (existsSync(fault)) throw new ShoalError('resource-exhausted', 'plugin-failed', readFileSync(fault, 'utf8'))
     const {
       volumeId = '',
       name: newName = '',
@@ -60,7 +60,7 @@ function serve<Req extends object, Res>(method: RpcMethod<Req, Res>, answer: (re
 function expect(isSo: boolean, otherwise: string): void {
   if (isSo) return
   log(`REFUSED ${otherwise}`)
-  throw new ShoalError('failed-precondition', 'refused', otherwise)
+  throw new ShoalError('failed-precondition', 'plugin-failed', otherwise)
 }
 
 function bind(source: string, target: string, isReadOnly = false): void {

@@ -147,7 +147,7 @@ export class FakeEngine {
   #networks(): object {
     return {
       applyOverlay: async (table: OverlayTable) => {
-        if (this.failOverlay) throw new ShoalError('internal', 'vxlan-failed', 'no vxlan')
+        if (this.failOverlay) throw new ShoalError('internal', 'tool-failed', 'no vxlan')
         if (table.encrypted)
           throw new ShoalError('not-implemented', 'overlay-encryption-unsupported', 'no encryption here')
         this.revisions.set(table.networkId, table.revision)

@@ -6,7 +6,8 @@ export class StepError extends ShoalError {
   readonly line: number
 
   constructor(cause: unknown, line: number) {
-    const { kind, code } = cause instanceof ShoalError ? cause : { kind: 'unknown' as const, code: 'build-step-failed' }
+    const { kind, code } =
+      cause instanceof ShoalError ? cause : ({ kind: 'unknown', code: 'build-step-failed' } as const)
     super(kind, code, textOf(cause), { cause })
     this.line = line
   }

@@ -1,3 +1,4 @@
+import type { ErrorCode } from '../../../src/base/error-code.ts'
 import { hasCode } from '../../../src/base/errors.ts'
 import type { CommitRequest, CommittedContainer } from '../image/commit-image.ts'
 import type { StoredImage } from '../image/image-store.ts'
@@ -51,7 +52,7 @@ export async function commitContainer(
 }
 
 /** Returns false when the container ended first, which fails with `code`. */
-async function unlessEnded(code: string, work: () => Promise<void>): Promise<boolean> {
+async function unlessEnded(code: ErrorCode, work: () => Promise<void>): Promise<boolean> {
   try {
     await work()
     return true

@@ -1,5 +1,6 @@
 import { getSystemErrorMap } from 'node:util'
 import koffi, { type KoffiFunc, type LibraryHandle } from 'koffi'
+import type { ErrorCode } from '../../../src/base/error-code.ts'
 import { ShoalError, type ErrorKind } from '../../../src/base/errors.ts'
 import { Limiter } from '../../../src/base/async/limiter.ts'
 
@@ -271,6 +272,6 @@ export function errnoText(errno: number): string {
   return GO_TEXTS[errno] ?? getSystemErrorMap().get(-errno)?.[1] ?? errnoName(errno)
 }
 
-export function errnoError(kind: ErrorKind, code: string, what: string, errno: number): ShoalError {
+export function errnoError(kind: ErrorKind, code: ErrorCode, what: string, errno: number): ShoalError {
   return new ShoalError(kind, code, `${what}: ${errnoName(errno)}`)
 }

@@ -1,3 +1,4 @@
+import type { ErrorCode } from '../../base/error-code.ts'
 import { ERROR_KINDS, ShoalError } from '../../base/errors.ts'
 import type { FrameLink, FrameLinkDialer, FrameLinkEvents } from '../../base/frame-link.ts'
 import { decode, encode } from '../codec/codec.ts'
@@ -127,5 +128,5 @@ export class CallLink implements FrameLinkEvents {
 const NO_CALLS: readonly StreamedCall[] = []
 
 function errorOf({ kind, code, message }: CallFailure): ShoalError {
-  return new ShoalError(ERROR_KINDS.find(known => known === kind) ?? 'internal', code, message)
+  return new ShoalError(ERROR_KINDS.find(known => known === kind) ?? 'internal', code as ErrorCode, message)
 }

@@ -89,7 +89,7 @@ test('the control client asks for task counts apart when the leader lists servic
 })
 
 test("the control client retries once after its manager ended, then fails with Docker's message", async () => {
-  for (const code of ['rpc-refused', 'rpc-not-connected', 'rpc-unavailable', 'cancelled']) {
+  for (const code of ['rpc-refused', 'rpc-not-connected', 'rpc-unavailable', 'cancelled'] as const) {
     const gone = (): ShoalError => new ShoalError(code === 'cancelled' ? 'cancelled' : 'unavailable', code, 'gone')
     const back = setUp([gone()])
     assert.equal((await back.backend.get('config', 'c1')).id, 'c1')

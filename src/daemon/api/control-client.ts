@@ -14,6 +14,7 @@ import type { StoreObject } from '../../api/generated/objects.ts'
 import { make } from '../../api/codec/codec.ts'
 import type { Filters } from '../../api/engine/filters.ts'
 import type { Clock } from '../../base/clock.ts'
+import type { ErrorCode } from '../../base/error-code.ts'
 import { hasCode, ShoalError } from '../../base/errors.ts'
 import { createId } from '../../base/ids.ts'
 import type { Random } from '../../base/random.ts'
@@ -40,9 +41,9 @@ const WRITE_RETRY_MS = 100
 /** Longest delay of an event in a burst of changes: about the time that the docker CLI takes to start. */
 const EVENT_GATHER_MS = 25
 /** Error codes of a manager that ended or is about to: it does not answer, refused the call or dropped it. */
-const GONE: ReadonlySet<string> = new Set(['rpc-refused', 'rpc-not-connected', 'rpc-unavailable', 'cancelled'])
+const GONE = new Set<ErrorCode>(['rpc-refused', 'rpc-not-connected', 'rpc-unavailable', 'cancelled'])
 /** Error codes of a write whose outcome is unknown, because leadership or connection were lost. */
-const UNSETTLED: ReadonlySet<string> = new Set([
+const UNSETTLED = new Set<ErrorCode>([
   'proposal-lost',
   'proposal-dropped',
   'not-leader',

@@ -169,8 +169,7 @@ export async function restoreSnapshot(
   const run = (...more: string[]): Promise<unknown> =>
     restic.run(['restore', '-q', '--target', '.', ...more, ...args], signal, { volumes, isWritable: true })
   await retryWhileLocked(restic, () => run(), signal).catch((error: unknown) => {
-    if (!['backup-repository-refused', 'backup-repository-full', LOCKED_ERROR_CODE].some(code => hasCode(error, code)))
-      throw error
+    if (!hasCode(error, 'backup-repository-refused', 'backup-repository-full', LOCKED_ERROR_CODE)) throw error
     return run('--no-lock')
   })
 }

@@ -3,7 +3,7 @@ import type { Duplex } from 'node:stream'
 import type { Engine } from '../../../agent/engine/engine.ts'
 import type { NetnsSockets } from '../../../agent/kernel/dns-sockets.ts'
 import type { Clock } from '../../base/clock.ts'
-import { ShoalError } from '../../base/errors.ts'
+import { hasCode, ShoalError } from '../../base/errors.ts'
 import type { NodeFeature } from '../../daemon/node-feature.ts'
 import type { Reply } from '../../http/server/reply.ts'
 import { route, type Route } from '../../http/server/route.ts'
@@ -80,7 +80,7 @@ async function tryAddress(
     socket = new Socket({ fd: sockets.connect(netns, address, port), allowHalfOpen: true })
   } catch (error) {
     // A container may have no IPv6.
-    if (error instanceof ShoalError && ['socket-failed', 'protocol-unsupported'].includes(error.code)) return undefined
+    if (hasCode(error, 'socket-failed', 'protocol-unsupported')) return undefined
     throw error
   }
   return new Promise((resolve, reject) => {

@@ -98,7 +98,7 @@ export class PreviewCleaner implements AsyncDisposable {
       return true
     } catch (err) {
       // "In use" is expected: removing the container that uses the volume or image triggers another cleanup.
-      const isExpected = ['volume-in-use', 'image-in-use', 'no-such-image'].some(code => hasCode(err, code))
+      const isExpected = hasCode(err, 'volume-in-use', 'image-in-use', 'no-such-image')
       if (!isExpected) logger.warn('cannot delete what a removed preview has left', { name, err })
       return false
     }

@@ -78,7 +78,7 @@ export class ClusterVolumes {
     try {
       return isAtLeast(version, 42) ? await this.#backend.list('clustervolume', filters, signal) : []
     } catch (error) {
-      if (['swarm-inactive', 'swarm-worker', 'swarm-locked'].some(code => hasCode(error, code))) return []
+      if (hasCode(error, 'swarm-inactive', 'swarm-worker', 'swarm-locked')) return []
       throw error
     }
   }

@@ -189,7 +189,7 @@ async function isTaken(
     return (shared?.spec?.annotations?.name ?? own?.Name) === name
   } catch (error) {
     // The reference is not a name.
-    if (error instanceof ShoalError && ['no-such-network', 'ambiguous-reference'].includes(error.code)) return false
+    if (hasCode(error, 'no-such-network', 'ambiguous-reference')) return false
     throw error
   }
 }

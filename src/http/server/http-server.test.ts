@@ -29,7 +29,7 @@ function newServer(logger = new MemoryLogger(), more: readonly Route[] = []): Ht
     ...more,
     route('GET', '/hello', () => json({ hello: 'world' })),
     route('POST', '/refuses', async request => {
-      for await (const _chunk of request.body) throw new ShoalError('invalid-argument', 'no', 'not this one')
+      for await (const _chunk of request.body) throw new ShoalError('invalid-argument', 'bad-parameter', 'not this one')
       return json({})
     }),
     route('GET', '/fails', () => {

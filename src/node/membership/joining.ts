@@ -1,5 +1,6 @@
 import { Backoff } from '../../base/async/backoff.ts'
 import type { Timer } from '../../base/clock.ts'
+import type { ErrorCode } from '../../base/error-code.ts'
 import { hasCode, messageOf, ShoalError } from '../../base/errors.ts'
 import { afterRunning } from '../../base/async/patient-timer.ts'
 import { swarmStateError } from '../../api/swarm/swarm-state-error.ts'
@@ -23,7 +24,13 @@ const ANSWER_MS = 20_000
 /** Further time for a manager that has answered, and is merely busy: many hosts may join at once. */
 const BUSY_MS = 100_000
 /** Errors of a manager that is overloaded, or has just lost its leadership. */
-const BUSY_CODES = ['rpc-not-connected', 'rpc-unavailable', 'deadline-exceeded', 'not-leader', 'proposal-lost']
+const BUSY_CODES: readonly ErrorCode[] = [
+  'rpc-not-connected',
+  'rpc-unavailable',
+  'deadline-exceeded',
+  'not-leader',
+  'proposal-lost',
+]
 /** Attempts while the cluster has no leader: enough for a slow election. */
 const LEADERLESS_TRIES = 4
 /** Between attempts. */

@@ -1,5 +1,6 @@
 import { CA_RPC, CONTROL_RPC, RAFT_MEMBERSHIP_RPC } from '../../api/generated/methods.ts'
 import { Backoff } from '../../base/async/backoff.ts'
+import type { ErrorCode } from '../../base/error-code.ts'
 import { hasCode, ShoalError } from '../../base/errors.ts'
 import type { RpcClient, RpcDialer } from '../../base/rpc.ts'
 import type { SwarmNodeParts } from '../swarm-node-parts.ts'
@@ -40,7 +41,7 @@ export class Withdrawal {
   }
 
   /** @param done the code of the error that means that there is nothing to do */
-  async #call(done: string, call: (client: RpcClient) => Promise<unknown>): Promise<void> {
+  async #call(done: ErrorCode, call: (client: RpcClient) => Promise<unknown>): Promise<void> {
     const { clock, random } = this.#parts
     const backoff = new Backoff({ ...BACKOFF, random })
     const addresses = this.#state.managers.filter(({ nodeId }) => nodeId !== this.#state.nodeId).map(({ addr }) => addr)

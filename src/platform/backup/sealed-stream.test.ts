@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { rounds } from '../../../test/support/rounds.ts'
+import type { ErrorCode } from '../../base/error-code.ts'
 import { hasCode } from '../../base/errors.ts'
 import { streamOf } from '../../base/rpc.ts'
 import { SeededRandom } from '../clock/seeded-random.ts'
@@ -18,7 +19,7 @@ const seal = async (...content: readonly Uint8Array[]): Promise<Buffer> =>
   bytesOf(sealStream(LABEL, 'correct horse', streamOf(...content)))
 const open = async (sealed: Uint8Array, passphrase = 'correct horse'): Promise<Buffer> =>
   bytesOf((await openStream(streamOf(sealed), passphrase)).content)
-const failsWith = (promise: Promise<unknown>, code: string): Promise<void> =>
+const failsWith = (promise: Promise<unknown>, code: ErrorCode): Promise<void> =>
   assert.rejects(promise, error => hasCode(error, code))
 
 test('a backup of any size opens with its passphrase, and its label is readable without', async () => {

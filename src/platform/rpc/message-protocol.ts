@@ -1,3 +1,4 @@
+import type { ErrorCode } from '../../base/error-code.ts'
 import { ShoalError } from '../../base/errors.ts'
 import { ERROR_TEXT_MAX } from './rpc-limits.ts'
 import { isErrorKind } from './status-codes.ts'
@@ -30,5 +31,5 @@ export function decodeAnswer(bytes: Uint8Array): ShoalError | undefined {
   const { kind, code, message } = JSON.parse(Buffer.from(bytes).toString()) as Readonly<Record<string, unknown>>
   if (!isErrorKind(kind) || typeof code !== 'string' || typeof message !== 'string')
     throw new ShoalError('unavailable', 'rpc-failed', 'an answer to messages makes no sense')
-  return new ShoalError(kind, code, message)
+  return new ShoalError(kind, code as ErrorCode, message)
 }

@@ -37,7 +37,7 @@ test('a connection can be called in the direction opposite to that in which it w
   peers.server.handle(
     AUTH_RPC.credentials,
     unaryHandler(async ({ host }) => {
-      if (host === 'unknown') throw new ShoalError('not-found', 'x', 'no such höst')
+      if (host === 'unknown') throw new ShoalError('not-found', 'no-such-object', 'no such höst')
       return { username: `user of ${host}`, secret: 's' }
     }),
   )

@@ -1,5 +1,6 @@
 import { Metadata, status, type ServiceError } from '@grpc/grpc-js'
 import { DetailedError } from '../../base/detailed-error.ts'
+import type { ErrorCode } from '../../base/error-code.ts'
 import { messageOf, ShoalError, type ErrorKind } from '../../base/errors.ts'
 import { ERROR_TEXT_MAX } from './rpc-limits.ts'
 
@@ -58,7 +59,8 @@ export function statusOfError(error: unknown): {
 export function errorOfStatus(error: ServiceError, target: string): ShoalError {
   const kind = one(error.metadata, KIND_KEY)
   const code = one(error.metadata, CODE_KEY)
-  if (code !== undefined && isErrorKind(kind)) return new ShoalError(kind, code, error.details, { cause: error })
+  if (code !== undefined && isErrorKind(kind))
+    return new ShoalError(kind, code as ErrorCode, error.details, { cause: error })
   const text = `${target}: ${readable(error.details)}`
   switch (error.code) {
     case status.UNAVAILABLE:
@@ -85,7 +87,7 @@ export function kindOfStatus(code: status): ErrorKind {
 }
 
 /** Without a connection the call was never sent, so any call can be retried. */
-function unavailableCode(details: string): string {
+function unavailableCode(details: string): ErrorCode {
   if (!NEVER_LEFT.test(details)) return 'rpc-unavailable'
   return REFUSED.test(details) ? 'rpc-refused' : 'rpc-not-connected'
 }

@@ -1,3 +1,4 @@
+import type { ErrorCode } from '../../base/error-code.ts'
 import type { ErrorKind } from '../../base/errors.ts'
 import type { RingMemory } from './append-ring.ts'
 import type { LogKey } from './log-seal.ts'
@@ -25,7 +26,7 @@ export type LogRequest = { readonly id: number } & (
 
 export interface LogFailure {
   readonly errorKind: ErrorKind
-  readonly code: string
+  readonly code: ErrorCode
   readonly message: string
 }
 

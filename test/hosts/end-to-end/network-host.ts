@@ -3,6 +3,7 @@ import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
+import type { ErrorCode } from '../../../src/base/error-code.ts'
 import { ShoalError, type ErrorKind } from '../../../src/base/errors.ts'
 import type { ContainerSandbox, NetworkedContainer } from '../../../agent/network/container-networks.ts'
 import { eventually } from '../../support/until.ts'
@@ -99,9 +100,12 @@ export class NetworkHost implements AsyncDisposable {
     this.#daemon?.stdin?.write(`${JSON.stringify({ id, method, args })}\n`)
     const { result, error } = await answer
     if (error !== undefined)
-      throw Object.assign(new ShoalError(error.kind ?? 'internal', error.code ?? 'thrown', error.message), {
-        remote: error.stack,
-      })
+      throw Object.assign(
+        new ShoalError(error.kind ?? 'internal', (error.code ?? 'thrown') as ErrorCode, error.message),
+        {
+          remote: error.stack,
+        },
+      )
     return result as T
   }
 

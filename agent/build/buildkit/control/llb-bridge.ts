@@ -4,7 +4,7 @@ import type { SentFile } from '../../../../src/api/generated/buildkit/filesync.t
 import { LLBBRIDGE_RPC } from '../../../../src/api/generated/buildkit/methods.ts'
 import { make } from '../../../../src/api/codec/codec.ts'
 import type { ContextFolder } from '../../../../src/api/engine/build-request.ts'
-import { hasCode, ShoalError } from '../../../../src/base/errors.ts'
+import { ShoalError } from '../../../../src/base/errors.ts'
 import { unaryHandler, type RpcContext, type RpcServer } from '../../../../src/base/rpc.ts'
 import { resolveInRoot } from '../../../engine/runtime/path-in-root.ts'
 import { goMode } from '../session/go-file-mode.ts'
@@ -127,7 +127,8 @@ async function orMissing<T>(path: string, work: () => Promise<T>): Promise<T> {
   try {
     return await work()
   } catch (error) {
-    if (!hasCode(error, 'ENOENT') && !hasCode(error, 'ENOTDIR')) throw error
+    const { code } = error as NodeJS.ErrnoException
+    if (code !== 'ENOENT' && code !== 'ENOTDIR') throw error
     throw new ShoalError('not-found', 'no-such-path', `open ${path}: no such file or directory`, { cause: error })
   }
 }

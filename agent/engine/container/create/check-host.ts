@@ -4,6 +4,7 @@ import type {
   HostConfig,
   RestartPolicy,
 } from '../../../../src/api/engine/engine-json.ts'
+import type { ErrorCode } from '../../../../src/base/error-code.ts'
 import { ShoalError } from '../../../../src/base/errors.ts'
 import { checkDeviceRequests } from '../../runtime/cdi.ts'
 import { securityOptions } from '../../runtime/security-options.ts'
@@ -137,6 +138,6 @@ function isAddress(text: string): boolean {
   return parts.length === 4 && parts.every(part => /^\d{1,3}$/.test(part) && Number(part) <= 255)
 }
 
-function invalid(code: string, message: string): ShoalError {
+function invalid(code: ErrorCode, message: string): ShoalError {
   return new ShoalError('invalid-argument', code, message)
 }

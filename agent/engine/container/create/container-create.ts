@@ -1,5 +1,6 @@
 import type { ContainerConfig, HostConfig, ImageConfig } from '../../../../src/api/engine/engine-json.ts'
 import { parseDetachKeys } from '../../../../src/base/detach-keys.ts'
+import type { ErrorCode } from '../../../../src/base/error-code.ts'
 import { ShoalError } from '../../../../src/base/errors.ts'
 import { chooseCapabilities } from '../../runtime/capabilities.ts'
 import { MASKED_PATHS, READONLY_PATHS } from '../../runtime/oci-spec.ts'
@@ -216,6 +217,6 @@ export function detachKeysOf(text: string | undefined, what: 'detach' | 'escape'
   return keys
 }
 
-function invalid(code: string, message: string): ShoalError {
+function invalid(code: ErrorCode, message: string): ShoalError {
   return new ShoalError('invalid-argument', code, message)
 }

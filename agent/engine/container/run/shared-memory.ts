@@ -1,3 +1,4 @@
+import type { ErrorCode } from '../../../../src/base/error-code.ts'
 import { ShoalError } from '../../../../src/base/errors.ts'
 import { rootOf } from '../../../kernel/id-mapping.ts'
 import type { KernelMounts } from '../../../kernel/kernel.ts'
@@ -42,7 +43,7 @@ export class SharedMemory {
 
   #donated(ref: string): string {
     const donor = this.#options.table.get(ref)
-    const refuse = (code: string, reason: string): ShoalError =>
+    const refuse = (code: ErrorCode, reason: string): ShoalError =>
       new ShoalError('conflict', code, `failed to join IPC namespace: container ${donor.id}${reason}`)
     if (!isUp(donor.state)) throw refuse('not-running', ' is not running')
     const mode = donor.record.hostConfig.IpcMode ?? ''

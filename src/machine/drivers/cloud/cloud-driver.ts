@@ -1,3 +1,4 @@
+import type { ErrorCode } from '../../../base/error-code.ts'
 import { hasCode, ShoalError } from '../../../base/errors.ts'
 import { Mutex } from '../../../base/async/mutex.ts'
 import { badOption, checkName, checkOrder, resolveOptions, type Settings } from '../driver-options.ts'
@@ -17,7 +18,7 @@ import { nameTaken } from './provider-errors.ts'
 import type { Call, CloudMachine, Offer, Provider } from './provider.ts'
 
 /** After these the machine does not exist. After others it may, and the next run continues with it. */
-const DEFINITE = [
+const DEFINITE: readonly ErrorCode[] = [
   'provider-quota',
   'provider-capacity',
   'provider-refused',

@@ -295,7 +295,7 @@ export function rpcConformance(name: string, createWorld: () => Promise<RpcWorld
       await using server = world.createServer()
       let isRead = false
       const refuse = (_: AsyncIterable<string>, { identity }: RpcContext): AsyncIterable<string> => {
-        throw new ShoalError('permission-denied', 'not-you', `not ${identity?.nodeId}`)
+        throw new ShoalError('permission-denied', 'log-not-own', `not ${identity?.nodeId}`)
       }
       server.handle(
         UNARY,
@@ -320,7 +320,7 @@ export function rpcConformance(name: string, createWorld: () => Promise<RpcWorld
       for (const client of [anonymous, worker])
         await assert.rejects(
           client.unary(OTHER, 'x'.repeat(client === worker ? 8_000_000 : 60_000)),
-          (error: unknown) => hasCode(error, 'not-you'),
+          (error: unknown) => hasCode(error, 'log-not-own'),
         )
       assert.equal(isRead, false)
     },

@@ -40,7 +40,7 @@ export class SimRepository {
   openFor({ clock }: Daemon, disk: MemoryDisk, write: () => void): OpenRepository {
     const reach = async (signal: AbortSignal): Promise<void> => {
       await clock.sleep(this.#world.dice.wide(100, CALL_MS_MAX), signal)
-      if (this.#outages > 0) throw new ShoalError('unavailable', 'backup-failed', 'the repository does not answer')
+      if (this.#outages > 0) throw new ShoalError('unavailable', 'backup-job-failed', 'the repository does not answer')
     }
     return () => ({
       address: '/backups',

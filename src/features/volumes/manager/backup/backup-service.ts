@@ -27,6 +27,7 @@ import { abortable } from '../../../../base/async/abort.ts'
 import { createLatch } from '../../../../base/async/latch.ts'
 import { TaskGroup } from '../../../../base/async/task-group.ts'
 import type { Clock } from '../../../../base/clock.ts'
+import type { ErrorCode } from '../../../../base/error-code.ts'
 import { ERROR_KINDS, ShoalError } from '../../../../base/errors.ts'
 import type { RpcContext } from '../../../../base/rpc.ts'
 import { giveUpNode } from '../failover.ts'
@@ -258,7 +259,7 @@ class BackupSearches {
       const { error, backups } = answer
       if (error === undefined) return backups
       const kind = ERROR_KINDS.find(each => each === error.kind) ?? 'unknown'
-      throw new ShoalError(kind, error.code, `${error.message} (on node ${hostOf(node)})`)
+      throw new ShoalError(kind, error.code as ErrorCode, `${error.message} (on node ${hostOf(node)})`)
     } finally {
       timer.cancel()
       this.#pending.delete(search.id)
