@@ -5,7 +5,7 @@ import type { Task, TaskState } from '../../src/api/generated/objects.ts'
 import { make } from '../../src/api/codec/codec.ts'
 import { randomInt, type Random } from '../../src/base/random.ts'
 import { SeededRandom } from '../../src/platform/clock/seeded-random.ts'
-import { createTestStore } from '../store/test-store.ts'
+import { createTestStore, overwrite } from '../store/test-store.ts'
 import { assignmentSet, diffAssignments } from './assignment-set.ts'
 import { applyChanges, changesOfTasks, shareTask } from './changed-tasks.ts'
 
@@ -34,7 +34,7 @@ test('comparing only the changed tasks gives the same changes as comparing all o
       for (const id of changed) {
         const old = tx.get('task', id)
         if (old !== undefined && random.next() < 0.3) tx.remove('task', id)
-        else if (old !== undefined) tx.update('task', changedTask(old, random))
+        else if (old !== undefined) overwrite(tx, 'task', changedTask(old, random))
         else tx.create('task', newTask(id, random))
       }
     })

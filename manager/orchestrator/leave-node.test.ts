@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
+import { overwrite } from '../store/test-store.ts'
 import { make, type Draft } from '../../src/api/codec/codec.ts'
 import type { Task } from '../../src/api/generated/objects.ts'
 import type { ServiceSpec } from '../../src/api/generated/specs.ts'
@@ -112,7 +113,11 @@ test('a drain during an update without a place moves the old version', async () 
     await world.step()
     await world.store.update(tx => {
       for (const task of world.live().filter(isNew))
-        tx.update('task', make('Task', { ...task, nodeId: '', status: { state: 'pending', err: 'no suitable node' } }))
+        overwrite(
+          tx,
+          'task',
+          make('Task', { ...task, nodeId: '', status: { state: 'pending', err: 'no suitable node' } }),
+        )
     })
   }
   assert.equal(world.places(), ' pending, n2 running')

@@ -5,7 +5,7 @@ import type { Task, TaskState } from '../../src/api/generated/objects.ts'
 import { randomInt, type Random } from '../../src/base/random.ts'
 import { SeededRandom } from '../../src/platform/clock/seeded-random.ts'
 import type { StoreTx } from '../store/object-store.ts'
-import { createTestStore } from '../store/test-store.ts'
+import { createTestStore, overwrite } from '../store/test-store.ts'
 import { LoadTable } from './load-table.ts'
 import { loadsOf } from './loads.ts'
 import type { NodeLoad } from './node-load.ts'
@@ -54,7 +54,7 @@ function change(tx: StoreTx, random: Random, nowMs: number): void {
   const old = tx.get('task', id)
   if (old === undefined) tx.create('task', newTask(id, random, nowMs))
   else if (random.next() < 0.2) tx.remove('task', id)
-  else tx.update('task', { ...newTask(id, random, nowMs), ...(old.meta && { meta: old.meta }) })
+  else overwrite(tx, 'task', { ...newTask(id, random, nowMs), ...(old.meta && { meta: old.meta }) })
 }
 
 function nodeFacts(random: Random): Parameters<typeof make<'Node'>>[1] {

@@ -42,7 +42,10 @@ export function forecastNodes(
       tx.update('task', { ...task, desiredState: 'shutdown' })
       if (service.spec?.replicated !== undefined) reasons.set(task.id, 'its restart policy allows no successor')
       else if (!hasOpenNode(tx, service)) reasons.set(task.id, 'no active node meets its constraints')
-    } else tx.update('task', successorOf(service, task, isDrained))
+    } else {
+      tx.remove('task', task.id)
+      tx.create('task', successorOf(service, task, isDrained))
+    }
   }
   for (const each of planPlacements(tx, Infinity, undefined, inventories).placements)
     if (each.kind === 'explain') reasons.set(each.taskId, each.err)

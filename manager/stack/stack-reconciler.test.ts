@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
+import { overwrite } from '../store/test-store.ts'
 import { make, type Draft } from '../../src/api/codec/codec.ts'
 import type { Service, StackRevision, Task } from '../../src/api/generated/objects.ts'
 import type { ServiceSpec } from '../../src/api/generated/specs.ts'
@@ -280,7 +281,7 @@ test('a revision that version 0.3.0 has left unconfirmed is judged afresh', asyn
     .revisions()
     .map(each => ({ ...each, outcome: undefined, awaited: [], unconfirmed: each.number === 2 }))
   await shop.world.store.update(tx => {
-    tx.update('stack', { ...(tx.get('stack', 'shop') ?? assert.fail()), revisions })
+    overwrite(tx, 'stack', { ...(tx.get('stack', 'shop') ?? assert.fail()), revisions })
     tx.update('service', { ...shop.service('web'), rollout: undefined })
   })
   await shop.pass(1_000)

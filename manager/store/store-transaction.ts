@@ -2,6 +2,7 @@ import type { Cluster, Node, Resource, Task, Volume } from '../../src/api/genera
 import type { StoreAction } from '../../src/api/generated/raft.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import type { AdmissionHooks } from './admission-hooks.ts'
+import { assertInvariants } from './invariants.ts'
 import type { ObjectKind, ObjectTypes, StoreTx, WaitingState } from './object-store.ts'
 import { requireOfManagers } from './outdated-managers.ts'
 import { NAMED_KINDS, nameOf, toStoreObject, versionOf, withMeta, type AnyObject } from './store-object.ts'
@@ -116,6 +117,7 @@ export class StoreTransaction implements StoreTx {
     if (versionOf(object) !== versionOf(old) && versionOf(object) !== this.#versionOf(old))
       throw new ShoalError('unknown', 'out-of-sequence', 'update out of sequence')
     if (nameOf(kind, object) !== nameOf(kind, old)) this.#checkName(kind, object)
+    assertInvariants(kind, old, object)
     this.#write({ action: 'update', kind, object, baseVersion: this.#versionOf(old) })
   }
 
@@ -135,7 +137,7 @@ export class StoreTransaction implements StoreTx {
     return this.#context.committedVersion(versionOf(object))
   }
 
-  #existing(kind: ObjectKind, id: string): AnyObject {
+  #existing<K extends ObjectKind>(kind: K, id: string): ObjectTypes[K] {
     const old = this.#state.get(kind, id)
     if (old === undefined) throw new ShoalError('not-found', 'no-such-object', `${kind} ${id} not found`)
     return old

@@ -2,6 +2,7 @@ import { make, type Draft } from '../../src/api/codec/codec.ts'
 import type { StoreObject } from '../../src/api/generated/objects.ts'
 import type { AdmissionHooks } from './admission-hooks.ts'
 import { MemoryProposer } from './memory-proposer.ts'
+import type { ObjectKind, ObjectTypes, StoreTx } from './object-store.ts'
 import { ReplicatedStore } from './replicated-store.ts'
 import { fromStoreObject } from './store-object.ts'
 
@@ -36,4 +37,10 @@ export async function createTestStore(
     }
   })
   return { store, proposer }
+}
+
+/** Replaces an object with one that no valid update leads to, to set the scene of a test. */
+export function overwrite<K extends ObjectKind>(tx: StoreTx, kind: K, object: ObjectTypes[K]): void {
+  tx.remove(kind, object.id)
+  tx.create(kind, object)
 }

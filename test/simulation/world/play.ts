@@ -1,6 +1,6 @@
 /** Plays a story: starts the cluster, takes the steps, lets it come to rest, and removes everything. */
 import { make } from '../../../src/api/codec/codec.ts'
-import { messageOf, ShoalError } from '../../../src/base/errors.ts'
+import { hasCode, messageOf, ShoalError } from '../../../src/base/errors.ts'
 import type { EventCounts } from '../sim-events.ts'
 import type { WorldFeature } from './feature.ts'
 import { typeOf, type Step, type Story } from './story.ts'
@@ -41,6 +41,10 @@ export async function playStory(
     .catch((error: unknown) => fail(world, error))
     .finally(() => (isOver = true))
   await world.sim.clock.run(untilMs, () => isOver || world.failure !== undefined)
+  // Control loops log a refused transaction and try again, so nothing else need notice it.
+  const logged = world.hosts.flatMap(({ manager }) => manager.logger.lines.map(({ fields }) => fields['err']))
+  const refusal = logged.find(error => hasCode(error, 'invariant-violated'))
+  if (refusal !== undefined && (only ?? 'NoCrash') === 'NoCrash') fail(world, refusal)
   const { failure, timeline, sim } = world
   const outcome = {
     failure,

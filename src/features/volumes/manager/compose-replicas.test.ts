@@ -1,6 +1,7 @@
 /** Host names and the order of stops, for services of `shoal up` that share a volume. */
 import assert from 'node:assert/strict'
 import test from 'node:test'
+import { overwrite } from '../../../../manager/store/test-store.ts'
 import { stickyService, VolumeWorld } from '../../../../test/support/volume-world.ts'
 import { make } from '../../../api/codec/codec.ts'
 import type { Task } from '../../../api/generated/objects.ts'
@@ -61,7 +62,7 @@ test('a move waits for a server that is initialising its data', async () => {
   const { id } = taskOf(world, 'db')
   const report = async (state: 'starting' | 'running'): Promise<void> =>
     world.store.update(tx =>
-      tx.update('task', { ...taskOf(world, 'db'), status: make('TaskStatus', { state, initializing: true }) }),
+      overwrite(tx, 'task', { ...taskOf(world, 'db'), status: make('TaskStatus', { state, initializing: true }) }),
     )
   await report('starting')
   await world.move({ name: 'data' })
