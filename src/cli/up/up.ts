@@ -147,6 +147,19 @@ export interface Checkout {
   readonly check: (project: Project) => Promise<(built: StackRequest) => StackCommit['Inputs']>
 }
 
+/** The inputs that all steps of `up` share. */
+interface Deployment extends Awaited<ReturnType<typeof loadModel>> {
+  readonly context: CliContext
+  readonly source: Source
+  readonly flags: UpOptions
+  readonly checkout: Checkout | undefined
+  /** The Compose names of the services to deploy. */
+  readonly selected: ReadonlySet<string>
+  readonly isPreview: boolean
+  /** Whether the stack comes from the user's working folder, and is neither a preview nor a followed commit. */
+  readonly isWorkingCopy: boolean
+}
+
 export const UP = command({
   usage: '[OPTIONS] [SERVICE...]',
   examples: [
@@ -185,41 +198,77 @@ export const UP = command({
 })
 
 export async function up(cluster: Cluster, source: Source, flags: UpOptions, checkout?: Checkout): Promise<Outcome> {
+  const deployment = await loadDeployment(cluster, source, flags, checkout)
+  const { context, stack, model, start, isPreview } = deployment
+  const isDryRun = flags['dry-run']
+
+  const { project, origin, ingress, info } = await readProjectAndCluster(deployment)
+  const checkBuilt = await checkout?.check(project)
+  const authority = flags['acme-directory']
+  await prepareIngress(context, model, ingress, { authority, mayAsk: !flags.yes && !isPreview, isDryRun })
+
+  const pulled = deployment.isWorkingCopy ? new PulledServices(cluster) : undefined
+  const built = await build(deployment, project, pulled)
+  const commit = checkout && { ...checkout.commit, Inputs: checkBuilt?.(built) }
+
+  warnOfInactiveServices(deployment)
+  const outcome = await deploy(deployment, project, {
+    ...applyServiceFlags(deployment, built, ingress),
+    ...(commit && { Commit: commit }),
+    ...(origin && { Origin: origin }),
+  })
+  if (!isDryRun) pulled?.delete(outcome.services)
+
+  if (flags.startsDependenciesOnly === true) return outcome
+  if (!isDryRun) await printOutcome(cluster, stack, outcome, { ...start, ingress, info }, flags)
+  else if (outcome.hasChanges) context.setExitCode(EXIT_CHANGES)
+  else print(context, `No changes to the stack ${stack}`)
+  return outcome
+}
+
+/** Loads the Compose files, prints their warnings, and selects the services to deploy. */
+async function loadDeployment(
+  cluster: Cluster,
+  source: Source,
+  flags: UpOptions,
+  checkout?: Checkout,
+): Promise<Deployment> {
   const { context } = cluster
   const loading = checkout === undefined ? context : changedContext(context, { environment: checkout.variables })
-  const { stack, model, start, removed, variables, omitted, settings } = await loadModel(loading, source, flags)
+  const loaded = await loadModel(loading, source, flags)
+  const { stack, model, start, variables, settings } = loaded
   const from = source.files.map(file => (file === '-' ? 'standard input' : relative(process.cwd(), file))).join(' and ')
   print(context, `Deploying ${from} as the stack ${stack} to ${cluster.title}`)
   printWarnings(context, [...source.warnings, ...model.warnings, ...unsupportedWarnings(settings, variables)])
   const selected = chooseServices({ stack, model }, start.services, flags)
   const isPreview = flags.preview !== undefined
-  const mayBind = !isPreview && checkout === undefined
+  const isWorkingCopy = !isPreview && checkout === undefined
+  return { ...loaded, context, source, flags, checkout, selected, isPreview, isWorkingCopy }
+}
+
+async function readProjectAndCluster(deployment: Deployment) {
+  const { context, source, checkout, stack, model, start, removed, variables, isWorkingCopy } = deployment
   const [project, origin, ingress, info] = await reconnecting(context, async () =>
     Promise.all([
-      readDeployedConstraints(context, stack, model, start.services, removed).then(async facts =>
-        readProject(context, stack, withImageNames(stack, model), { ...source, ...facts, mayBind }),
+      readDeployedConstraints(context, stack, model, start.services, removed).then(async deployed =>
+        readProject(context, stack, withImageNames(stack, model), { ...source, ...deployed, mayBind: isWorkingCopy }),
       ),
       checkout === undefined ? readOrigin(context, source.folder, variables) : undefined,
       readIngress(context),
       context.api().get<SystemInfo>('/info'),
-      checkout === undefined && !isPreview ? warnIfFollowed(context, stack) : undefined,
+      isWorkingCopy ? warnIfFollowed(context, stack) : undefined,
     ]),
   )
-  const checkBuilt = await checkout?.check(project)
-  const mayAsk = !flags.yes && !isPreview
-  await prepareIngress(context, model, ingress, {
-    authority: flags['acme-directory'],
-    mayAsk,
-    isDryRun: flags['dry-run'],
-  })
-  const common = { quiet: flags.quiet, withRegistryAuth: flags['with-registry-auth'] }
-  const pulled = mayBind ? new PulledServices(cluster) : undefined
-  const named = [...selectServices(model, flags.services, { withDependencies: false })].map(name =>
-    clusterKey(stack, name),
-  )
-  const made = await makeRequest(context, project, start.services, {
-    ...common,
+  return { project, origin, ingress, info }
+}
+
+/** Builds the images, and returns a request that deploys every service of the project. */
+async function build(deployment: Deployment, project: Project, pulled?: PulledServices): Promise<StackRequest> {
+  const { context, source, flags, start, isPreview } = deployment
+  const named = namedServices(deployment)
+  return makeRequest(context, project, start.services, {
     quiet: flags.quiet || flags['quiet-build'],
+    withRegistryAuth: flags['with-registry-auth'],
     pulled,
     noCache: flags['no-cache'],
     pull: flags.pull === true,
@@ -227,42 +276,49 @@ export async function up(cluster: Cluster, source: Source, flags: UpOptions, che
     publishesExposed: source.isDockerfile && !isPreview,
     recreates: key => flags['force-recreate'] && named.includes(key),
   })
-  const Inputs = checkBuilt?.(made)
-  const fullName = (name: string): string => `${stack}_${clusterKey(stack, name)}`
-  // A preview drops a service by giving it a profile.
-  const inactive = omitted.flatMap(({ kind, name }) => (kind === 'service' && !isPreview ? name : []))
-  const unselected = [...new Set([...Object.keys(model.services), ...inactive])]
+}
+
+function warnOfInactiveServices(deployment: Deployment): void {
+  const { context, flags, stack, start, selected } = deployment
+  const running = inactiveServices(deployment)
     .filter(name => !selected.has(name))
-    .map(fullName)
+    .map(name => fullName(stack, name))
+    .filter(name => start.services.some(({ Spec }) => Spec?.Name === name && !isStopped(Spec)))
+  if (running.length === 0 || flags.services.length > 0) return
+  const names = running.join(', ')
+  printError(context, `Not in the active profiles, and left running: ${names}. shoal service rm removes them`)
+}
+
+/** Limits the request to the selected services, and marks those that stay stopped or pause their update. */
+function applyServiceFlags(deployment: Deployment, request: StackRequest, ingress: IngressStatus): StackRequest {
+  const { flags, stack, model, start, selected } = deployment
+  const named = namedServices(deployment)
+  const unselected = [...new Set([...Object.keys(model.services), ...inactiveServices(deployment)])]
+    .filter(name => !selected.has(name))
+    .map(name => fullName(stack, name))
   const staysStopped = ({ Name = '' }: ServiceSpec): boolean =>
     flags['no-start'] || (flags.startsDependenciesOnly === true && named.includes(nameInStack(stack, Name)))
-  const Services = made.Services?.filter(({ Name = '' }) => !unselected.includes(Name))
+  const Services = request.Services?.filter(({ Name = '' }) => !unselected.includes(Name))
     .map(spec =>
       staysStopped(spec) ? asStopped(spec, start.services.find(({ Spec }) => Spec?.Name === spec.Name)?.Spec) : spec,
     )
     .map(spec => (flags['dry-run'] && !ingress.IsOn ? withoutRoutes(spec) : spec))
-  const spared = inactive
-    .map(fullName)
-    .filter(
-      name => unselected.includes(name) && start.services.some(({ Spec }) => Spec?.Name === name && !isStopped(Spec)),
-    )
-  if (spared.length > 0 && flags.services.length === 0)
-    printError(
-      context,
-      `Not in the active profiles, and left running: ${spared.join(', ')}. shoal service rm removes them`,
-    )
-  const request = {
-    ...withPauseAfter({ ...made, Services }, flags['pause-after']),
+  return {
+    ...withPauseAfter({ ...request, Services }, flags['pause-after']),
     ...(unselected.length > 0 && { SkippedServices: unselected }),
-    ...(checkout && { Commit: { ...checkout.commit, Inputs } }),
-    ...(origin && { Origin: origin }),
   }
-  const outcome = await rollOut(context, project, request, start, {
-    ...common,
-    unselected,
+}
+
+/** Shows the plan and, unless this is a dry run, rolls it out. */
+async function deploy(deployment: Deployment, project: Project, request: StackRequest): Promise<Outcome> {
+  const { context, flags, checkout, stack, start, variables, omitted, settings, isPreview } = deployment
+  return rollOut(context, project, request, start, {
+    quiet: flags.quiet,
+    withRegistryAuth: flags['with-registry-auth'],
+    unselected: request.SkippedServices ?? [],
     variables,
     missingEnvFiles: new Map(
-      omitted.flatMap(each => (each.kind === 'env-file' ? [[fullName(each.service), each.name]] : [])),
+      omitted.flatMap(each => (each.kind === 'env-file' ? [[fullName(stack, each.service), each.name]] : [])),
     ),
     isUnattended: checkout !== undefined,
     ignoresOrphans: settings.ignoresOrphans,
@@ -278,12 +334,20 @@ export async function up(cluster: Cluster, source: Source, flags: UpOptions, che
   }).catch((error: unknown) => {
     throw toComposeError(withPortConflictHint(error, stack), stack, project.model)
   })
-  if (!flags['dry-run']) pulled?.delete(outcome.services)
-  if (flags.startsDependenciesOnly === true) return outcome
-  if (!flags['dry-run']) await printOutcome(cluster, stack, outcome, { ...start, ingress, info }, flags)
-  else if (outcome.hasChanges) context.setExitCode(EXIT_CHANGES)
-  else print(context, `No changes to the stack ${stack}`)
-  return outcome
+}
+
+/** The services named on the command line, or all if none is named, without the stack's prefix. */
+function namedServices({ stack, model, flags }: Deployment): readonly string[] {
+  return [...selectServices(model, flags.services, { withDependencies: false })].map(name => clusterKey(stack, name))
+}
+
+/** The services outside the active profiles, which `up` leaves alone. A preview has none, because it removes them. */
+function inactiveServices({ omitted, isPreview }: Deployment): readonly string[] {
+  return omitted.flatMap(({ kind, name }) => (kind === 'service' && !isPreview ? name : []))
+}
+
+function fullName(stack: string, service: string): string {
+  return `${stack}_${clusterKey(stack, service)}`
 }
 
 /**
