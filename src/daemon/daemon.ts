@@ -2,9 +2,8 @@ import type { ApiSocket } from '../../agent/engine/container/create/bind-sources
 import { createDeferred } from '../../agent/engine/runtime/deferred.ts'
 import type { Logger } from '../base/logger.ts'
 import { TaskGroup } from '../base/async/task-group.ts'
-import { NODE_FEATURES } from '../features/node.ts'
+import { NODE_FEATURES, NODE_HOOKS } from '../features/node.ts'
 import { Callers } from './api/callers.ts'
-import type { TeamAccess } from '../features/access/node/team-access.ts'
 import { warmUp } from './api/warm-up.ts'
 import type { LiveConfig } from './config/live-config.ts'
 import { reloadAttributes } from './config/reload-attributes.ts'
@@ -13,6 +12,7 @@ import { DockerSocketLink } from './docker-socket.ts'
 import { openHost, type Host } from './host.ts'
 import { listenOnHosts } from './listen.ts'
 import { createMember, type Member } from './member.ts'
+import type { Dashboard } from './node-feature.ts'
 
 const TASK_LABEL = 'com.docker.swarm.task.id'
 const REPAIR_EVERY_MS = 10_000
@@ -54,7 +54,7 @@ export class Daemon implements AsyncDisposable {
 
   async #start(live: LiveConfig, logger: Logger): Promise<void> {
     const config = live.current
-    const listening: { socket?: ApiSocket | undefined; link?: DockerSocketLink | undefined; team?: TeamAccess } = {}
+    const listening: { socket?: ApiSocket | undefined; link?: DockerSocketLink | undefined; team?: Dashboard } = {}
     const host = await openHost({ live, logger, own: part => this.#own(part) }, () => listening.socket)
     const { engine, work, clock } = host
     const member = createMember(host, () => work.run('warm up', async signal => warmUp(system, clock, signal)))
@@ -71,10 +71,8 @@ export class Daemon implements AsyncDisposable {
     listening.socket = await listenOnHosts({ server, callers }, config, process.env, logger)
     listening.link = DockerSocketLink.make(listening.socket?.path, logger)
     const deps = { ...host, swarm, server, manager: () => swarm.ownManager?.client }
-    if (config.dashboard !== undefined) {
-      const { openTeamAccess } = await import('../features/access/node/team-access.ts')
-      listening.team = this.#own(await openTeamAccess(config.dashboard, { ...deps, record: host.audit.record }))
-    }
+    if (config.dashboard !== undefined)
+      listening.team = this.#own(await NODE_HOOKS.openDashboard(config.dashboard, deps))
     await engine.restore({ stopsRunning: !config.liveRestore })
     for (const warning of engine.staleBindWarnings()) logger.warn(warning)
     work.run('sample the load', signal => host.sampler.run(signal))

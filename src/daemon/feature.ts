@@ -4,6 +4,7 @@ import type { DiskState } from '../api/swarm/node-disk.ts'
 import type { Clock } from '../base/clock.ts'
 import type { Logger } from '../base/logger.ts'
 import type { Random } from '../base/random.ts'
+import type { SharedServices } from '../features/node.ts'
 import type { RuledRoute } from '../http/access/route-rules.ts'
 import type { ControlBackend } from '../http/routes/control-backend.ts'
 import type { DescribeImage } from '../http/routes/distribution.ts'
@@ -11,13 +12,9 @@ import type { TaskAccessBackend } from '../http/task-access/task-access-backend.
 import type { SwarmNode } from '../node/swarm-node.ts'
 import type { OwnAgent } from './api/live-backend.ts'
 import type { LiveConfig } from './config/live-config.ts'
-import type { IngressDiagnostics } from '../features/ingress/node/node-ingress.ts'
-import type { NodeLogs } from '../features/log-retention/node/node-logs.ts'
-import type { HostBuilds } from '../features/cluster-images/node/host-builds.ts'
-import type { ImageBlobs } from '../features/cluster-images/node/image-blobs.ts'
 
 /** What a daemon lends to its features. */
-export interface FeatureParts {
+export interface FeatureParts extends SharedServices {
   /** managerCaller() makes RPCs through it. */
   readonly swarm: SwarmNode
   /** Services, nodes and the other objects of Docker's API. */
@@ -30,10 +27,6 @@ export interface FeatureParts {
   readonly diskState: () => DiskState | undefined
   readonly engine: LocalEngine
   readonly sockets: NetnsSockets
-  readonly ingress: IngressDiagnostics
-  readonly builds: HostBuilds
-  readonly imageBlobs: ImageBlobs
-  readonly ownLogs: NodeLogs
   readonly live: Pick<LiveConfig, 'current'>
   /** Of this daemon's own gate; undefined if it has none. */
   readonly dashboardOrigin: () => string | undefined

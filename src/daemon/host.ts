@@ -2,69 +2,46 @@ import { mkdirSync } from 'node:fs'
 import { hostname } from 'node:os'
 import { join } from 'node:path'
 import type { ApiSocket } from '../../agent/engine/container/create/bind-sources.ts'
-import type { LocalEngine } from '../../agent/engine/local-engine.ts'
 import { PlainAttachments } from '../../agent/exec/plain-attachments.ts'
-import type { NetnsSockets } from '../../agent/kernel/dns-sockets.ts'
-import type { Kernel } from '../../agent/kernel/kernel.ts'
 import { createLinuxKernel } from '../../agent/kernel/linux/linux-kernel.ts'
 import { createLinuxNetworkKernel } from '../../agent/kernel/linux/linux-network-kernel.ts'
 import { ShoalError, messageOf } from '../base/errors.ts'
 import { createHexId } from '../base/ids.ts'
-import type { Logger } from '../base/logger.ts'
 import type { KvStore } from '../base/storage.ts'
 import { TaskGroup } from '../base/async/task-group.ts'
+import { NODE_HOOKS, type SharedServices } from '../features/node.ts'
 import { StateFile } from '../node/state-file.ts'
 import { CryptoRandom } from '../platform/clock/crypto-random.ts'
 import { SystemClock } from '../platform/clock/system-clock.ts'
-import { BLOB_FOLDER, BlobFolder } from '../platform/files/blob-folder.ts'
 import { V8Heap } from '../platform/processes/buffer-collector.ts'
 import { HeapTrimmer } from '../platform/processes/heap-trimmer.ts'
 import { IdleCollector } from '../platform/processes/idle-collector.ts'
 import { mallocTrim } from '../platform/processes/malloc-trim.ts'
 import { LevelStore } from '../platform/storage/level-store.ts'
 import { AuditLog } from './api/audit-log.ts'
-import type { LiveConfig } from './config/live-config.ts'
 import { createEngine } from './create-engine.ts'
 import { checkDataFormat } from './data-format.ts'
 import { DiskWatch } from './disk-watch.ts'
 import { SelfCheck } from './doctor/self-check.ts'
 import { refuseOldNftables, refuseUnfitSystem } from './host-fitness.ts'
-import { ingressPaths, LocalIngressDiagnostics } from '../features/ingress/node/local-ingress.ts'
 import { createLoadSampler } from './load/create-load.ts'
 import type { LoadSampler } from './load/load-sampler.ts'
-import { LocalLogs } from '../features/log-retention/node/node-logs.ts'
 import { MemoryReserve } from './memory-reserve.ts'
 import type { DaemonMetrics } from './metrics/daemon-metrics.ts'
 import { MetricsServer } from './metrics/metrics-server.ts'
-import { HostBuilds } from '../features/cluster-images/node/host-builds.ts'
-import { ImageBlobs } from '../features/cluster-images/node/image-blobs.ts'
+import type { HostDeps } from './node-feature.ts'
 
 /** The parts of a daemon that it has with or without a cluster. */
-export interface Host {
-  readonly live: LiveConfig
-  readonly logger: Logger
-  readonly clock: SystemClock
-  readonly random: CryptoRandom
-  readonly kernel: Kernel
-  readonly sockets: NetnsSockets
+export interface Host extends HostDeps, SharedServices {
   /** The agent's store. */
   readonly kv: KvStore
-  readonly id: string
-  readonly engine: LocalEngine
   readonly attachments: PlainAttachments
   readonly metrics: DaemonMetrics | undefined
-  readonly audit: AuditLog
   readonly selfCheck: SelfCheck
   readonly work: TaskGroup
   readonly disks: DiskWatch
   readonly memoryReserve: MemoryReserve
   readonly sampler: LoadSampler
-  readonly imageBlobs: ImageBlobs
-  readonly builds: HostBuilds
-  readonly ingress: LocalIngressDiagnostics
-  readonly ownLogs: LocalLogs
-  /** Hands a part to the daemon, which disposes all in reverse order. */
-  readonly own: <T extends AsyncDisposable>(part: T) => T
 }
 
 /** Claims the data root and opens the engine, which has not taken over its containers yet. */
@@ -110,19 +87,9 @@ export async function openHost(
   const memoryReserve = new MemoryReserve(kernel, () => live.current)
   work.run('reserve memory', signal => memoryReserve.run(clock, signal))
   const sampler = createLoadSampler(engine, config.dataRoot, { kernel, clock, logger, own })
-  const imageBlobs = new ImageBlobs(new BlobFolder(join(config.dataRoot, 'swarm', BLOB_FOLDER)), clock)
-  const { sockets } = networkKernel
-  const ingress = new LocalIngressDiagnostics({
-    ...ingressPaths(config.execRoot),
-    sockets,
-    containers: engine.containers,
-    clock,
-    logger,
-  })
-  const ownLogs = new LocalLogs({ kept: engine.keptLogs, processes: kernel.processes, folder: config.execRoot, clock })
-  const builds = own(new HostBuilds(engine, { config, clock, logger }))
-  const base = { ...given, builds, ownLogs, clock, random, kernel, sockets, kv, id, memoryReserve }
-  return { ...base, engine, attachments, metrics, audit, selfCheck, work, disks, sampler, imageBlobs, ingress }
+  const deps: HostDeps = { ...given, clock, random, kernel, sockets: networkKernel.sockets, id, engine, audit }
+  const services = NODE_HOOKS.createSharedServices(deps)
+  return { ...deps, ...services, kv, attachments, metrics, selfCheck, work, disks, memoryReserve, sampler }
 }
 
 /** Opens the agent's store. Only one process can open it, so this locks everything below the data root. */

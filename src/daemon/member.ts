@@ -1,15 +1,15 @@
 import { fileURLToPath } from 'node:url'
 import type { Agent } from '../../agent/agent.ts'
 import { diskStateOf, type DiskState } from '../api/swarm/node-disk.ts'
+import { NODE_HOOKS } from '../features/node.ts'
 import { AddressWatcher } from '../node/address-watcher.ts'
 import { SwarmNode } from '../node/swarm-node.ts'
 import { writeProxies } from './config/proxy-file.ts'
 import type { OwnAgent } from './api/live-backend.ts'
 import { proxiesOf } from './config/proxies.ts'
-import { diskMarksOf } from './config/disk-marks.ts'
 import { MONITOR_PATH } from './create-engine.ts'
-import { DiskPressureManager } from '../features/disk-cleanup/node/disk-pressure-manager.ts'
 import type { Host } from './host.ts'
+import type { DiskPressureControl } from './node-feature.ts'
 import { ScheduledBackups } from './recovery/scheduled-backups.ts'
 
 /** This host's part in a cluster. */
@@ -19,7 +19,7 @@ export interface Member {
   readonly agent: () => OwnAgent | undefined
   readonly backups: ScheduledBackups
   readonly moves: AddressWatcher
-  readonly diskPressureManager: DiskPressureManager
+  readonly diskPressureManager: DiskPressureControl
   /** Undefined while this host's disk has room. */
   readonly diskState: () => DiskState | undefined
 }
@@ -30,16 +30,7 @@ export function createMember(host: Host, onAgentLoaded: () => void): Member {
   const config = live.current
   writeProxies(config.execRoot, proxiesOf(config, process.env), logger)
   let ownAgent: Agent | undefined
-  const diskPressureManager: DiskPressureManager = new DiskPressureManager({
-    dataRoot: config.dataRoot,
-    marks: () => diskMarksOf(live.current),
-    clean: async (order, signal) => {
-      const { cleanDisk } = await import('../features/disk-cleanup/node/clean-disk.ts')
-      return cleanDisk({ ...host, swarm, diskPressureManager, agent: () => ownAgent }, order, signal)
-    },
-    clock,
-    logger,
-  })
+  const diskPressureManager = NODE_HOOKS.createDiskPressureManager(host, { swarm: () => swarm, agent: () => ownAgent })
   const swarm: SwarmNode = own(
     new SwarmNode({
       dataFolder: config.dataRoot,

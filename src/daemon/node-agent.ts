@@ -1,94 +1,43 @@
 import { cpus, hostname, machine, totalmem } from 'node:os'
 import { join } from 'node:path'
 import { Agent } from '../../agent/agent.ts'
-import type { Engine } from '../../agent/engine/engine.ts'
-import type { LocalEngine } from '../../agent/engine/local-engine.ts'
 import { readProcessActivity } from '../../agent/engine/container/process-activity.ts'
 import { EngineExecutor } from '../../agent/exec/engine-executor.ts'
 import { nodeDescription } from '../../agent/exec/node-description.ts'
 import { offeredResources } from '../../agent/exec/offered-resources.ts'
 import { TaskImages } from '../../agent/exec/pull-image.ts'
 import { NodePort } from '../../agent/node-port/node-port.ts'
-import type { PlainAttachments } from '../../agent/exec/plain-attachments.ts'
 import type { NodeDescription } from '../api/generated/objects.ts'
-import type { Clock } from '../base/clock.ts'
-import type { Logger } from '../base/logger.ts'
 import { poll } from '../base/async/poll.ts'
-import type { Random } from '../base/random.ts'
-import type { RpcClient } from '../base/rpc.ts'
-import type { KvStore } from '../base/storage.ts'
-import type { NetnsSockets } from '../../agent/kernel/dns-sockets.ts'
-import type { Kernel } from '../../agent/kernel/kernel.ts'
 import { toHost } from '../../agent/kernel/id-mapping.ts'
 import { FULL_VERSION } from '../base/version.ts'
-import { createAgentIngress, type AgentIngress } from '../features/ingress/node/agent-ingress.ts'
-import { ImageCopies } from '../features/layer-sharing/node/image-copies.ts'
+import { AGENT_HOOKS } from '../features/agent.ts'
 import { NODE_FEATURES } from '../features/node.ts'
 import { hostLinks } from '../node/host-links.ts'
 import { MemoryFiles } from '../platform/files/memory-files.ts'
-import type { DaemonConfig } from './config/daemon-config.ts'
 import { reservedMemoryBytes } from './memory-reserve.ts'
 import type { NodeAgent, NodeAgentOptions } from '../node/swarm-node-parts.ts'
-import type { AuditLog } from './api/audit-log.ts'
-import type { DiskPressureManager } from '../features/disk-cleanup/node/disk-pressure-manager.ts'
 import { deviceFolders } from './config/device-folders.ts'
-import type { SelfCheck } from './doctor/self-check.ts'
-import type { LocalIngressDiagnostics } from '../features/ingress/node/local-ingress.ts'
-import type { LoadSampler } from './load/load-sampler.ts'
-import type { NodeLogs } from '../features/log-retention/node/node-logs.ts'
+import type { Host } from './host.ts'
 import { createNodeCsi } from './node-csi.ts'
-import type { HostBuilds } from '../features/cluster-images/node/host-builds.ts'
-import type { ImageBlobs } from '../features/cluster-images/node/image-blobs.ts'
-import { PushedImagePuller } from '../features/cluster-images/node/pushed-image-puller.ts'
-import { LayerSharing } from '../features/layer-sharing/node/layer-sharing.ts'
-import type { AgentDeps } from './node-feature.ts'
+import type { AgentDeps, AgentIngress, DiskPressureControl } from './node-feature.ts'
 import { createTaskApi } from './task-access/task-api.ts'
 import { startNodeReporter } from './troubles/node-reporter.ts'
-import { createVolumeManager, type VolumeManagerDeps } from '../features/volumes/node/create-volume-manager.ts'
 
 const READY_POLL_MS = 20
 
 /** Dependencies of a node agent. */
-export interface NodeAgentParts {
-  readonly engine: Pick<
-    LocalEngine,
-    | keyof Engine
-    | 'idMapping'
-    | 'imageStore'
-    | 'findDrivers'
-    | 'pullFrom'
-    | 'downloadPaths'
-    | 'plugins'
-    | 'volumeArchives'
-  > &
-    VolumeManagerDeps['engine']
-  readonly kernel: Kernel
-  readonly sockets: NetnsSockets
-  readonly monitorPath: string
-  readonly audit?: AuditLog
-  readonly attachments: PlainAttachments
-  readonly selfCheck: SelfCheck
-  readonly imageBlobs: ImageBlobs
-  readonly builds: HostBuilds
-  readonly ingress: LocalIngressDiagnostics
-  readonly ownLogs: NodeLogs
-  readonly sampler: Pick<LoadSampler, 'latest' | 'history'>
-  /** This host's manager; undefined if it has none. */
-  readonly ownManager: () => RpcClient | undefined
+export interface NodeAgentParts extends Host, Pick<AgentDeps, 'monitorPath' | 'ownManager' | 'config'> {
   /** Called with the agent once it exists, and without one when it ends. */
   readonly onAgent?: (agent: Agent | undefined) => void
-  readonly config: () => DaemonConfig
   /** Why this host has no room for containers; undefined if it has. */
   readonly diskProblem: () => string | undefined
   /** Why the last scheduled backup of the cluster failed; empty if it did not. */
   readonly backupFailure: () => string
-  readonly diskPressureManager: Pick<DiskPressureManager, 'pressure' | 'usage' | 'deleted' | 'makeRoom'>
-  /** Tasks and their statuses; owned by the caller. */
-  readonly kv: KvStore
-  readonly clock: Clock
-  readonly random: Random
-  readonly logger: Logger
+  readonly diskPressureManager: DiskPressureControl
 }
+
+type Deps = NodeAgentParts & AgentDeps
 
 /** Connects this host's agent with its engine and the features. */
 export async function createNodeAgent(parts: NodeAgentParts, options: NodeAgentOptions): Promise<NodeAgent> {
@@ -101,15 +50,15 @@ export async function createNodeAgent(parts: NodeAgentParts, options: NodeAgentO
     options.onManagers(known)
   }
   const isOfTask = (containerId: string): boolean => agent.hasContainer(containerId)
-  const deps: AgentDeps = { ...parts, nodeId, dialer, isOfTask, call: (...call) => agent.call(...call) }
-  const ingress = createAgentIngress(deps, () => [agent.state.managerAddress, ...known.map(({ addr }) => addr)])
+  const deps: Deps = { ...parts, nodeId, dialer, isOfTask, call: (...call) => agent.call(...call) }
+  const ingress = AGENT_HOOKS.createIngress(deps, () => [agent.state.managerAddress, ...known.map(({ addr }) => addr)])
   const { executor, volumes, csi, pulls } = await createExecutor(deps, options, ingress, () => agent)
   const api = createNodeApi(deps)
   const nodeReporter = startNodeReporter({
     ...parts,
     processes: parts.kernel.processes,
     execRoot: parts.config().execRoot,
-    hasIngress: () => parts.ingress.isLoaded,
+    hasIngress: () => ingress.isLoaded(),
     siteReport: () => ingress.siteReport(),
   })
   const agent: Agent = new Agent({
@@ -121,7 +70,7 @@ export async function createNodeAgent(parts: NodeAgentParts, options: NodeAgentO
   })
   const services = [pulls.copies, ...NODE_FEATURES.flatMap(feature => feature.withAgent?.(deps) ?? [])]
   attachments.connect(agent)
-  parts.builds.connect(pulls.puller)
+  pulls.offerToBuilds(true)
   parts.onAgent?.(agent)
   return {
     start: async () => {
@@ -156,7 +105,7 @@ export async function createNodeAgent(parts: NodeAgentParts, options: NodeAgentO
       for (const user of [nodeReporter, parts.selfCheck, ...services.toReversed(), volumes])
         await user[Symbol.asyncDispose]()
       attachments.connect(undefined)
-      parts.builds.connect(undefined)
+      pulls.offerToBuilds(false)
       parts.onAgent?.(undefined)
       for (const used of [agent, csi, pulls, api, executor, ingress]) await used[Symbol.asyncDispose]()
     },
@@ -164,7 +113,7 @@ export async function createNodeAgent(parts: NodeAgentParts, options: NodeAgentO
 }
 
 /** Creates the executor with what its tasks wait for: images, volumes and the ingress. */
-async function createExecutor(deps: AgentDeps, options: NodeAgentOptions, ingress: AgentIngress, agent: () => Agent) {
+async function createExecutor(deps: Deps, options: NodeAgentOptions, ingress: AgentIngress, agent: () => Agent) {
   const { engine, attachments, config, clock, logger } = deps
   const files = new MemoryFiles({
     folder: join(config().execRoot, 'task-files'),
@@ -174,7 +123,7 @@ async function createExecutor(deps: AgentDeps, options: NodeAgentOptions, ingres
   const port = new NodePort(options.dataAddress)
   const pulls = createImagePulls(deps, port, agent)
   const { images } = pulls
-  const volumes = createVolumeManager({ ...deps, ...options, port, config: config(), agent, images })
+  const volumes = AGENT_HOOKS.createVolumes({ ...deps, port, agent }, images)
   const csi = await createNodeCsi(deps, deps.dialer, () => agent().state.managerAddress)
   const executor = new EngineExecutor({
     ...{ engine, attachments, volumes, images, files, clock, logger },
@@ -191,32 +140,16 @@ async function createExecutor(deps: AgentDeps, options: NodeAgentOptions, ingres
 }
 
 /** Pulls the images of tasks: from the managers, from other nodes, or from their registry. */
-function createImagePulls(deps: AgentDeps, port: NodePort, agent: () => Agent) {
+function createImagePulls(deps: Deps, port: NodePort, agent: () => Agent) {
   const { engine, clock, logger } = deps
-  const puller = new PushedImagePuller({ ...deps, blobs: deps.imageBlobs, pullFrom: engine.pullFrom })
-  const isOn = (): boolean => deps.config().swarmShareLayers
-  const copies = new ImageCopies({
-    ...deps,
-    port,
-    isOn,
-    store: engine.imageStore,
-    stream: (...call) => agent().stream(...call),
-  })
-  const sharing = new LayerSharing({
-    ...deps,
-    port,
-    files: { layers: engine.imageStore.layers, downloadPaths: engine.downloadPaths },
-    isOn,
-  })
+  const sources = AGENT_HOOKS.createImageSources({ ...deps, port, agent })
   // As in dockerd: with this variable set, the agent pulls no images.
   const images =
     process.env['DOCKER_SERVICE_PREFER_OFFLINE_IMAGE'] === '1'
       ? undefined
       : new TaskImages({
           images: engine.images,
-          pullPushed: (image, isHere) => puller.pull(image, isHere),
-          detour: pull => sharing.detour(pull),
-          copy: image => copies.copy(image),
+          ...sources.pullOptions,
           cleaning: {
             noteUse: id => engine.imageStore.marks.touch(id),
             makeRoom: () => deps.diskPressureManager.makeRoom(),
@@ -224,19 +157,11 @@ function createImagePulls(deps: AgentDeps, port: NodePort, agent: () => Agent) {
           clock,
           logger,
         })
-  return {
-    images,
-    puller,
-    copies,
-    async [Symbol.asyncDispose]() {
-      puller[Symbol.dispose]()
-      sharing[Symbol.dispose]()
-    },
-  }
+  return { ...sources, images }
 }
 
 /** The API that the daemons of managers reach through the agent's connection. */
-function createNodeApi(deps: AgentDeps): ReturnType<typeof createTaskApi> {
+function createNodeApi(deps: Deps): ReturnType<typeof createTaskApi> {
   const { engine, nodeId, isOfTask, audit, clock, logger } = deps
   const { containers, execs, events, networks } = engine
   return createTaskApi({
@@ -250,7 +175,7 @@ function createNodeApi(deps: AgentDeps): ReturnType<typeof createTaskApi> {
 }
 
 async function describeNode(
-  deps: AgentDeps,
+  deps: Deps,
   options: NodeAgentOptions,
   ingress: AgentIngress,
   agent: () => Agent,

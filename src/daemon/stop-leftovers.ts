@@ -8,7 +8,7 @@ import { SystemClock } from '../platform/clock/system-clock.ts'
 import { createEngine, MONITOR_PATH } from './create-engine.ts'
 import { claimDataRoot } from './host.ts'
 import type { LiveConfig } from './config/live-config.ts'
-import { createProxyController } from '../features/ingress/node/agent-ingress.ts'
+import { NODE_HOOKS } from '../features/node.ts'
 import { endManager } from '../node/manager-process.ts'
 
 /**
@@ -30,7 +30,7 @@ export async function stopLeftovers(live: LiveConfig, logger: Logger): Promise<v
   })
   engine.goDown()
   await engine.restore()
-  await using ingress = createProxyController(live.current.execRoot, {
+  await using ingress = NODE_HOOKS.adoptProxy(live.current.execRoot, {
     kernel,
     monitorPath: MONITOR_PATH,
     clock,

@@ -1,11 +1,20 @@
-import type { NodeFeature } from '../daemon/node-feature.ts'
+import { join } from 'node:path'
+import { diskMarksOf } from '../daemon/config/disk-marks.ts'
+import type { NodeFeature, NodeHooks } from '../daemon/node-feature.ts'
+import { BLOB_FOLDER, BlobFolder } from '../platform/files/blob-folder.ts'
 import { ACCESS_NODE } from './access/node/feature.ts'
 import { CLUSTER_BACKUPS_NODE } from './cluster-backups/node/feature.ts'
 import { CLUSTER_IMAGES_NODE } from './cluster-images/node/feature.ts'
+import { HostBuilds } from './cluster-images/node/host-builds.ts'
+import { ImageBlobs } from './cluster-images/node/image-blobs.ts'
+import { DiskPressureManager } from './disk-cleanup/node/disk-pressure-manager.ts'
 import { IMAGE_UPDATES_NODE } from './image-updates/node/feature.ts'
 import { GIT_SYNC_NODE } from './git-sync/node/feature.ts'
+import { createProxyController } from './ingress/node/agent-ingress.ts'
 import { INGRESS_NODE } from './ingress/node/feature.ts'
+import { ingressPaths, LocalIngressDiagnostics } from './ingress/node/local-ingress.ts'
 import { LOG_RETENTION_NODE } from './log-retention/node/feature.ts'
+import { LocalLogs, type NodeLogs } from './log-retention/node/node-logs.ts'
 import { PORT_FORWARD_NODE } from './port-forward/node.ts'
 import { PREVIEWS_NODE } from './previews/node.ts'
 import { VOLUMES_NODE } from './volumes/node/volume-file-routes.ts'
@@ -23,3 +32,41 @@ export const NODE_FEATURES: readonly NodeFeature[] = [
   PREVIEWS_NODE,
   VOLUMES_NODE,
 ]
+
+/** The objects that the `node` and `api` sides of features share. The daemon itself uses only `builds.backend`. */
+export interface SharedServices {
+  readonly imageBlobs: ImageBlobs
+  readonly ingress: LocalIngressDiagnostics
+  readonly ownLogs: NodeLogs
+  readonly builds: HostBuilds
+}
+
+export const NODE_HOOKS: NodeHooks = {
+  createSharedServices: ({ live, engine, kernel, sockets, clock, logger, own }) => {
+    const { dataRoot, execRoot } = live.current
+    const { containers, keptLogs } = engine
+    return {
+      imageBlobs: new ImageBlobs(new BlobFolder(join(dataRoot, 'swarm', BLOB_FOLDER)), clock),
+      ingress: new LocalIngressDiagnostics({ ...ingressPaths(execRoot), sockets, containers, clock, logger }),
+      ownLogs: new LocalLogs({ kept: keptLogs, processes: kernel.processes, folder: execRoot, clock }),
+      builds: own(new HostBuilds(engine, { config: live.current, clock, logger })),
+    }
+  },
+  createDiskPressureManager: (deps, { swarm, agent }) => {
+    const diskPressureManager: DiskPressureManager = new DiskPressureManager({
+      ...deps,
+      dataRoot: deps.live.current.dataRoot,
+      marks: () => diskMarksOf(deps.live.current),
+      clean: async (request, signal) => {
+        const { cleanDisk } = await import('./disk-cleanup/node/clean-disk.ts')
+        return cleanDisk({ ...deps, swarm: swarm(), diskPressureManager, agent }, request, signal)
+      },
+    })
+    return diskPressureManager
+  },
+  openDashboard: async (address, deps) => {
+    const { openTeamAccess } = await import('./access/node/team-access.ts')
+    return openTeamAccess(address, { ...deps, record: deps.audit.record })
+  },
+  adoptProxy: createProxyController,
+}

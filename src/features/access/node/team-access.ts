@@ -9,6 +9,7 @@ import { streamOf, type RpcClient } from '../../../base/rpc.ts'
 import type { DaemonConfig } from '../../../daemon/config/daemon-config.ts'
 import type { LiveConfig } from '../../../daemon/config/live-config.ts'
 import { badConfig } from '../../../daemon/config/settings/setting-types.ts'
+import type { Dashboard } from '../../../daemon/node-feature.ts'
 import type { GateParts } from '../../../dashboard/gate/gate.ts'
 import { findPageFolder } from '../../../dashboard/gate/page-files.ts'
 import { TeamGate, type KeyPair } from '../../../dashboard/gate/team-gate.ts'
@@ -29,16 +30,11 @@ export interface TeamAccessDeps {
   readonly logger: Logger
 }
 
-export interface TeamAccess extends AsyncDisposable {
-  /** The dashboard's origin, as `https://HOST:PORT`. */
-  origin(): string
-}
-
 /** Serves the dashboard and API on a dedicated HTTPS port. @throws ShoalError `bad-daemon-config`, `address-in-use` */
 export async function openTeamAccess(
   { host, port }: NonNullable<DaemonConfig['dashboard']>,
   deps: TeamAccessDeps,
-): Promise<TeamAccess> {
+): Promise<Dashboard> {
   const { live, clock, logger } = deps
   const sessions = new TeamSessions(clock)
   const team = withKeyPair(live.current, pair => new TeamGate(pair, commonGateDeps(sessions, deps)))

@@ -6,7 +6,7 @@ import { familiarRepository } from '../../../api/engine/image-reference.ts'
 import type { NeededImagesResponse } from '../../../api/generated/disks.ts'
 import { DISKS_RPC, PUSHED_IMAGES_RPC } from '../../../api/generated/methods.ts'
 import type { Logger } from '../../../base/logger.ts'
-import type { Host } from '../../../daemon/host.ts'
+import type { DaemonDeps } from '../../../daemon/node-feature.ts'
 import type { SwarmNode } from '../../../node/swarm-node.ts'
 import { type CleanupRequest, type DiskPressureManager, bytesAbove } from './disk-pressure-manager.ts'
 
@@ -19,7 +19,7 @@ const IMAGE_NAMES_IN_EVENT_MAX = 20
 
 const CALL_TIMEOUT_MS = 5_000
 
-export interface CleanDiskDeps extends Pick<Host, 'live' | 'engine' | 'imageBlobs' | 'id' | 'clock' | 'logger'> {
+export interface CleanDiskDeps extends Pick<DaemonDeps, 'live' | 'engine' | 'imageBlobs' | 'id' | 'clock' | 'logger'> {
   readonly swarm: Pick<SwarmNode, 'localState' | 'ownManager'>
   readonly diskPressureManager: Pick<DiskPressureManager, 'recordDeleted'>
   /** This node's agent; undefined outside a cluster. */

@@ -8,14 +8,14 @@ import { HTTP_INGRESS } from '../../../api/swarm/http/ingress-settings.ts'
 import { SystemClock } from '../../../platform/clock/system-clock.ts'
 import { ingressApi } from '../api/feature.ts'
 import type { IngressStatus } from '../model.ts'
-import type { IngressDiagnostics } from '../node/node-ingress.ts'
+import type { LocalIngressDiagnostics } from '../node/local-ingress.ts'
 import { dnsHints } from './check.ts'
 import { formatLogLine } from './logs.ts'
 import { filterByHost } from './read-ingress.ts'
 
 const NO_NODES = {
   taskAccess: { self: () => undefined, find: async () => undefined },
-  ingress: {} as IngressDiagnostics,
+  ingress: {} as LocalIngressDiagnostics,
 }
 
 test('ingress ls and inspect show the routes of services', async () => {

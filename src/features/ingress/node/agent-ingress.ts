@@ -5,11 +5,10 @@ import type { NetnsSockets } from '../../../../agent/kernel/dns-sockets.ts'
 import type { ChallengeZone } from '../../../../agent/network/dns/challenge-answer.ts'
 import { ChallengeServer } from '../../../../agent/network/dns/challenge-server.ts'
 import type { Secret } from '../../../api/generated/objects.ts'
-import type { SiteReport } from '../../../api/generated/troubles.ts'
 import { challengeRecordOf, nameServerOf } from '../../../api/swarm/http/certificate-names.ts'
 import { limitsOrDefaults } from '../../../api/swarm/http/proxy-limits.ts'
 import type { Clock } from '../../../base/clock.ts'
-import type { AgentDeps } from '../../../daemon/node-feature.ts'
+import type { AgentDeps, AgentIngress } from '../../../daemon/node-feature.ts'
 import { Deadline } from '../../../daemon/task-access/deadline.ts'
 import { DashboardListener, DashboardTunnel } from './dashboard-tunnel.ts'
 import { ingressPaths, listeningSockets } from './local-ingress.ts'
@@ -20,19 +19,6 @@ import { portProblem, SiteWatch } from './site-watch.ts'
 
 /** Timeout for connecting to a task's port; allows for one lost packet. */
 const PORT_PROBE_TIMEOUT_MS = 1_500
-
-/** What the executor needs of the HTTP ingress. */
-export interface AgentIngress extends AsyncDisposable {
-  readonly proxy: IngressProxy
-  readonly ports: ReturnType<typeof portProbe>
-  /** The state of the ingress, for the node's description. */
-  describe(): { readonly httpProblem: string | undefined; readonly httpFaults: readonly string[] }
-  siteReport(): SiteReport | undefined
-  /** Fails the health path, and waits for load balancers to notice, if there are any and they have another node. */
-  divertTraffic(): Promise<void>
-  /** Stops HAProxy, when the machine shuts down. Disposal leaves it running for the next daemon. */
-  end(): Promise<void>
-}
 
 /** Creates this node's HTTP ingress, with its DNS challenges and its route to the dashboard. */
 export function createAgentIngress(deps: AgentDeps, managers: () => readonly string[]): AgentIngress {
@@ -52,6 +38,7 @@ export function createAgentIngress(deps: AgentDeps, managers: () => readonly str
   return {
     proxy: withDnsChallenges(listener.observe(deps.ingress.observe(proxy)), challenges),
     ports: portProbe({ ...deps, ...ingressPaths(execRoot) }),
+    isLoaded: () => deps.ingress.isLoaded,
     describe: () => ({ httpProblem: proxy.problem, httpFaults: [...proxy.faults, ...challenges.faults] }),
     siteReport: () => sites.report,
     divertTraffic: async () => {
