@@ -40,10 +40,19 @@ test('features import the core and models, and the core imports only the lists',
     ['manager/manager.ts', '../src/features/manager.ts', false],
     ['src/daemon/daemon.ts', '../features/node.ts', true],
     ['src/daemon/daemon.ts', '../features/previews/node.ts', false],
+    ['src/daemon/host.ts', '../features/ingress/node/local-ingress.ts', false],
+    ['src/features/a/node.ts', '../../daemon/node-feature.ts', true],
+    ['src/features/a/node.ts', '../../daemon/host.ts', false],
+    ['src/features/node.ts', '../daemon/node-agent.ts', false],
     ['src/cli/up/up.ts', '../../features/previews/cli/load.ts', true],
   ]
   for (const [path, specifier, isAllowed] of imports) {
     const faults = tidy([{ path, text: `import { x } from '${specifier}'` }])
     assert.equal(faults.length === 0, isAllowed, `${path} imports ${specifier}`)
   }
+})
+
+test('the layers also apply to imports on demand', () => {
+  const text = "await import('../features/access/node/team-access.ts')"
+  assert.equal(tidy([{ path: 'src/daemon/daemon.ts', text }]).length, 1)
 })

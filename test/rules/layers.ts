@@ -108,18 +108,28 @@ export const SIDES: Readonly<Record<string, string>> = {
 export const FEATURE_USERS: readonly (readonly [core: RegExp, feature: RegExp])[] = [
   // Each program takes its list.
   [/^src\/daemon\/manager\/manager-main\.ts$/, /^manager\.ts$/],
-  [/^src\/daemon\/(daemon|node-agent)\.ts$/, /^node\.ts$/],
+  [/^src\/daemon\/(daemon|host|member|node-agent|stop-leftovers|feature|node-feature)\.ts$/, /^node\.ts$/],
+  [/^src\/daemon\/node-agent\.ts$/, /^agent\.ts$/],
   [/^src\/daemon\/create-api\.ts$/, /^api\.ts$/],
   [/^src\/cli\/command-table\.ts$/, /^cli\.ts$/],
   [/^src\/dashboard\/page\/app\.tsx$/, /^page\.ts$/],
   // A command or view that shows a feature, such as `up --preview`.
   [/^src\/cli\//, /^[\w-]+\/(cli|model)\b/],
   [/^src\/dashboard\/(page|model)\//, /^[\w-]+\/(page|model)\b/],
-  // The files that assemble a daemon create what tasks wait for, and what the API shares with the node side.
-  [
-    /^src\/daemon\/(daemon|host|member|node-agent|feature|stop-leftovers)\.ts$/,
-    /^(access|cluster-images|disk-cleanup|ingress|layer-sharing|log-retention|volumes)\/node\b/,
-  ],
+]
+/** The only paths below src/daemon that features and their lists may import. None of them assembles the daemon. */
+export const DAEMON_CONTRACT: readonly RegExp[] = [
+  // The interfaces that features implement, and the dependencies that they receive.
+  /^(feature|node-feature)\.ts$/,
+  // Settings.
+  /^config\//,
+  // Calls to managers, other nodes, the internet and restic.
+  /^(api\/call-manager|task-access\/(ask-node|deadline|relay-stream))\.ts$/,
+  /^(outbound|restic)\//,
+  // Core code that one feature builds on: cluster-images, cluster-backups and disk-cleanup, in this order.
+  /^(api\/build-backend|recovery\/backup-stream|disk-watch)\.ts$/,
+  // Core code that the list in api.ts names.
+  /^(troubles\/feature|warn-of-downgrade)\.ts$/,
 ]
 /** Folders that hold implementations of the outside world. Only these callers may name them. */
 export const IMPLEMENTATIONS: readonly (readonly [folder: string, callers: readonly string[]])[] = [

@@ -5,7 +5,7 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { dirname, join, normalize } from 'node:path'
 import ts from 'typescript'
-import { FEATURE_USERS, HOMES, IMPLEMENTATIONS, LAYERS, SIDES, SYSTEM_USERS } from './layers.ts'
+import { DAEMON_CONTRACT, FEATURE_USERS, HOMES, IMPLEMENTATIONS, LAYERS, SIDES, SYSTEM_USERS } from './layers.ts'
 
 const AMBIENT_PARTS = [
   /Date\.now|performance\.now|AbortSignal\.timeout|setTimeout|setInterval|setImmediate/,
@@ -19,6 +19,7 @@ const AMBIENT_ALLOWED =
 const OUTGOING_HTTP = /^src\/system\/(outgoing-http|proxy-rules|system-roots)\.ts$/
 const FOLDERS = ['src', 'manager', 'agent', 'test', 'deploy', 'proto']
 const FEATURES = 'src/features/'
+const DAEMON = 'src/daemon/'
 /** Matches the names of a feature and of its side. */
 const FEATURE_FILE = /^src\/features\/([\w-]+)\/(\w+)/
 const CODE = /\.(tsx?|mjs|sh|c|h)$/
@@ -97,11 +98,18 @@ function folderOf(path: string): string {
 
 /** A path in the core with the same rights as this file of a feature. Other paths are returned unchanged. */
 function inCore(path: string): string {
-  const folder = SIDES[FEATURE_FILE.exec(path)?.[2] ?? '']
+  const side = path === `${FEATURES}node.ts` ? 'node' : FEATURE_FILE.exec(path)?.[2]
+  const folder = SIDES[side ?? '']
   return folder === undefined ? path : `${folder}/feature.ts`
 }
 
 function isAllowed(from: string, to: string): boolean {
+  if (
+    from.startsWith(FEATURES) &&
+    to.startsWith(DAEMON) &&
+    !DAEMON_CONTRACT.some(path => path.test(to.slice(DAEMON.length)))
+  )
+    return false
   if (`${dirname(from)}/` === FEATURES) return true
   if (!to.startsWith(FEATURES)) return mayImport(inCore(from), to)
   if (!from.startsWith(FEATURES))
@@ -148,10 +156,18 @@ function checkBodies(tree: ts.SourceFile, path: string, report: Report): void {
       if (ts.isNewExpression(node) && node.expression.getText() === 'Date' && (node.arguments?.length ?? 0) === 0)
         report(node, 'new Date(): take a Clock')
     }
+    if (ts.isStringLiteral(node) && node.text.startsWith('.') && isDynamicImport(node.parent)) {
+      const target = normalize(join(dirname(path), node.text))
+      if (!isAllowed(path, target)) report(node, `${folderOf(path) || dirname(path)} may not import ${target}`)
+    }
     if (ts.isIdentifier(node) && MARKUP.test(node.text)) report(node, `${node.text}: make text nodes`)
     ts.forEachChild(node, visit)
   }
   visit(tree)
+}
+
+function isDynamicImport(node: ts.Node): boolean {
+  return ts.isCallExpression(node) && node.expression.kind === ts.SyntaxKind.ImportKeyword
 }
 
 function findCycles(graph: ReadonlyMap<string, readonly string[]>): Fault[] {
