@@ -181,7 +181,6 @@ export const HOMES: readonly (readonly [specifier: RegExp, folders: readonly str
   [/^raft-ts\//, ['manager']],
   [/^ws$/, ['src/http/server']],
   [/^find-my-way$/, ['src/http/server']],
-  [/^commander$/, ['src/daemon']],
   [/^yaml$/, ['src/compose', 'agent/engine/runtime']],
   [/^string-width$/, ['src/cli/output']],
   [/^@peculiar\/(asn1-schema|asn1-x509|asn1-csr|utils\/pem)$/, ['src/ca', 'src/platform/acme']],
