@@ -65,6 +65,14 @@ for (const [what, headers] of [
     'follows its own link',
     [{ name: 'x', type: 'directory' }, { name: 'x/l', type: 'symlink', linkname: '..' }, { name: 'x/l/out' }],
   ],
+  [
+    'hard-links a file through its own link',
+    [
+      { name: 'x', type: 'directory' },
+      { name: 'x/l', type: 'symlink', linkname: '..' },
+      { name: 'x/h', type: 'link', linkname: 'x/l/conf/below/run' },
+    ],
+  ],
   ['replaces a folder by a file', [{ name: 'x', type: 'directory' }, { name: 'x/below' }]],
 ] as const)
   test(`an archive that ${what} is refused`, async () => {

@@ -37,9 +37,11 @@ export async function unpackPath(tar: Readable, target: string, options: UnpackO
     const clash = header.type === 'directory' ? undefined : clashes.add(path)
     if (clash !== undefined) throw refused(`${clash}; give - as the target to get an archive`)
     if (header.type === 'directory') folders.push({ path, header })
+    const linked = (): string => join(target, ...partsBelow(top ?? '', header.linkname))
+    if (header.type === 'link') await checkParents(target, linked())
     await make(path, header, {
       body: entry as AsyncIterable<Uint8Array>,
-      linked: () => join(target, ...partsBelow(top ?? '', header.linkname)),
+      linked,
       options,
     })
     entry.resume()
