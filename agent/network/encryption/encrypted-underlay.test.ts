@@ -137,6 +137,11 @@ test('WireGuard takes the next port if another program has the usual one, and th
   )
 })
 
+test('WireGuard fails, instead of searching for ever, if other programs have all its ports', async () => {
+  for (let port = 4770; port <= 4788; port++) kernel.wireguard.takenPorts.add(port)
+  await assert.rejects(underlay.apply(table([])), { code: 'address-in-use' })
+})
+
 test('a host without WireGuard reports it with the remedy', async () => {
   kernel.wireguard.missing = 'install something'
   assert.deepEqual(underlay.describe(), { keys: [], problem: 'install something' })

@@ -157,7 +157,7 @@ export class EncryptedUnderlay implements AsyncDisposable {
     peers: readonly EncryptionPeer[],
   ): Promise<ReadonlyMap<string, number>> {
     const mtu = Math.max(...[...this.#tables.values()].map(mtuOf)) + VXLAN_BYTES
-    for (;;) {
+    for (const tried = new Set<number>(); ;) {
       const key = this.#keyOf(generation)
       // The device was missing, and its routes with it.
       if (!this.#devices.has(key))
@@ -165,7 +165,8 @@ export class EncryptedUnderlay implements AsyncDisposable {
       try {
         return await this.#devices.set(key, address, peers, mtu)
       } catch (error) {
-        if (!hasCode(error, 'address-in-use')) throw error
+        if (!hasCode(error, 'address-in-use') || tried.has(key.port)) throw error
+        tried.add(key.port)
         const next = withOtherPort(this.#keys(), key)
         this.#logger.warn('another program has the port of encrypted networks: the next one is taken', {
           port: key.port,
