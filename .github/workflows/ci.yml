@@ -38,6 +38,29 @@ jobs:
       base: ${{ needs.plan.outputs.base }}
       minutes: 90
 
+  # The private parts of Node.js that Shoal uses, on each version that `engines` in package.json names.
+  node-internals:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 20
+    strategy:
+      fail-fast: false
+      matrix:
+        node: [20, 22, 24]
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v5
+        with:
+          node-version: ${{ matrix.node }}
+      - run: npm ci # also builds
+      - run: >-
+          node --test
+          dist/test/contracts/private-apis.test.js
+          dist/src/http/api-server.test.js
+          dist/src/platform/processes/accept-waiting.test.js
+          dist/src/platform/rpc/grpc-server.test.js
+
   # The tests that cover the change and do not fit into .ci/run.
   overflow:
     if: needs.plan.outputs.folders != '[]'

@@ -1,3 +1,5 @@
+import { handleOf } from './node-internals.ts'
+
 /** A stream that can have its input read from a descriptor by another process. */
 export interface DescriptorTaker {
   /**
@@ -24,7 +26,7 @@ export function takesDescriptors(stream: object): stream is DescriptorTaker {
 /** The descriptor of a socket or pipe. Undefined for streams without one of their own, such as TLS connections. */
 export function descriptorOf(stream: object): number | undefined {
   if ('encrypted' in stream) return undefined
-  const { _handle: handle } = stream as { readonly _handle?: { readonly fd?: number } | null }
+  const handle = handleOf(stream)
   return handle?.fd !== undefined && handle.fd >= 0 ? handle.fd : undefined
 }
 

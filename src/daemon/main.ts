@@ -4,6 +4,7 @@
  * everything.
  */
 import { ShoalError, messageOf } from '../base/errors.ts'
+import { probeNodeInternals } from '../http/server/hijack.ts'
 import { SystemClock } from '../platform/clock/system-clock.ts'
 import { PinoLogger } from '../platform/log/pino-logger.ts'
 import { nameSourceLines } from '../platform/log/source-lines.ts'
@@ -90,6 +91,11 @@ async function main(): Promise<void> {
     live.reload()
     supervisor.ready()
   })
+  const missing = probeNodeInternals().join(', ')
+  if (missing !== '')
+    logger.warn('this Node.js lacks internals that Shoal uses, so transfers may stall or fail; use Node.js 24', {
+      missing,
+    })
 }
 
 nameSourceLines()

@@ -14,7 +14,9 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { TLSSocket } from 'node:tls'
 import { getHeapSpaceStatistics } from 'node:v8'
 import { descriptorOf } from '../../src/base/descriptors.ts'
+import { missingInternals } from '../../src/base/node-internals.ts'
 import { endByEmptyMessage } from '../../src/client/named-pipe.ts'
+import { probeNodeInternals } from '../../src/http/server/hijack.ts'
 import { trackBody } from '../../src/http/server/lend-body.ts'
 import { startReading, stopReading } from '../../src/http/server/lend-input.ts'
 import { sendBody } from '../../src/http/server/lend-response.ts'
@@ -57,6 +59,16 @@ async function serveOnce<T>(
     client.write(request)
   })
 }
+
+test('the check at start finds every private property, and names those that a socket lacks', () => {
+  assert.deepEqual(probeNodeInternals(), [])
+  const _handle = { fd: 3, bytesRead: 0, bytesWritten: 0, readStart: () => 0, readStop: () => 0 }
+  assert.deepEqual(missingInternals({ _handle }), [
+    '_handle.writeQueueSize',
+    'parser.getCurrentBuffer',
+    'secureConnecting',
+  ])
+})
 
 test("a socket's handle gives its descriptor, and leaves bytes in the kernel while stopped", options, async t => {
   const { client, server } = await socketPair(t)

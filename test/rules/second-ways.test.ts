@@ -17,6 +17,7 @@ const EXAMPLES: Readonly<Record<string, string>> = {
   'run a program': "import { execFile } from 'node:child_process'",
   'replace a file': 'const fresh = `${path}.new`\nwriteFileSync(fresh, text)\nrenameSync(fresh, path)',
   'fetch a URL': 'await fetch(url)',
+  "read Node's private properties": 'socket._handle.fd',
   'compute a SHA-256': "createHash('sha256')",
   "find a node's zone": "labels['topology.kubernetes.io/zone']",
   'recognise an error for which hasRemoteCode() has no code': "messageOf(error).includes('no longer holds')",

@@ -72,6 +72,11 @@ export const JOBS: readonly Job[] = [
       'src/platform/storage/segment-log.ts': 'a spare file becomes a new segment, on a disk that has a twin',
     },
   },
+  {
+    job: "read Node's private properties",
+    home: 'src/base/node-internals.ts',
+    sign: /\b(_handle|_(read|writ)ableState|_httpMessage|getCurrentBuffer|secureConnecting|process\.binding)\b/,
+  },
   { job: 'compute a SHA-256', home: 'src/system/sha256.ts', sign: /\b(createHash|hash)\('sha256'/ },
   { job: "find a node's zone", home: 'src/api/swarm/labels/node-zone.ts', sign: /topology\.kubernetes\.io\/zone/ },
   {

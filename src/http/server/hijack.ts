@@ -1,14 +1,26 @@
-import type { IncomingMessage } from 'node:http'
-import type { Socket } from 'node:net'
+import { createServer, type IncomingMessage } from 'node:http'
+import { Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
+import { TLSSocket } from 'node:tls'
 import type { Clock } from '../../base/clock.ts'
 import { ShoalError } from '../../base/errors.ts'
+import { missingInternals } from '../../base/node-internals.ts'
 import { pipeInput } from './lend-input.ts'
 import { lendOutput } from './lend-output.ts'
 import type { Reply } from './reply.ts'
 
 /** Timeout for a client to read the rest and close, after the process's output has ended. */
 const LINGER_MS = 30_000
+
+/** Looks for Node's private properties on a socket that never connects, and returns the names of the missing ones. */
+export function probeNodeInternals(): readonly string[] {
+  // Without `ca`, Node would load its root certificates.
+  const socket = new TLSSocket(new Socket(), { ca: [] })
+  createServer().emit('connection', socket)
+  const missing = missingInternals(socket)
+  socket.destroy()
+  return missing
+}
 
 /** Detaches the connection from the HTTP parser. The next 'data' listener gets all further bytes. */
 export function takeSocket(incoming: IncomingMessage): Socket {

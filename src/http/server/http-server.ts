@@ -7,6 +7,7 @@ import { LightAbort } from '../../base/async/abort.ts'
 import { ShoalError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { Clock } from '../../base/clock.ts'
+import { isInTlsHandshake } from '../../base/node-internals.ts'
 import { TLS_CIPHERS } from '../../base/tls-ciphers.ts'
 import { splitVersion, type ApiVersion } from './api-version.ts'
 import type { AccessCheck, Caller } from './caller.ts'
@@ -203,9 +204,7 @@ export class HttpServer implements AsyncDisposable {
     })
     server.on('clientError', (error: NodeJS.ErrnoException, socket) => {
       const [status, message] = PARSE_ERRORS[error.code ?? ''] ?? MALFORMED
-      const isHandshaking =
-        (socket as { readonly secureConnecting?: boolean }).secureConnecting === true ||
-        (error.code ?? '').startsWith('ERR_TLS_')
+      const isHandshaking = isInTlsHandshake(socket) || (error.code ?? '').startsWith('ERR_TLS_')
       if (socket.writable && !isHandshaking)
         socket.end(
           `HTTP/1.1 ${status}\r\nContent-Type: application/json\r\nConnection: close\r\n\r\n{"message":"${message}"}\n`,

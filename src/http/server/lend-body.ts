@@ -1,7 +1,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
-import type { Socket } from 'node:net'
 import type { Readable } from 'node:stream'
 import { descriptorOf, type LentBody } from '../../base/descriptors.ts'
+import { parserBufferOf } from '../../base/node-internals.ts'
 import { ChunkPosition, headersEnd } from './chunk-position.ts'
 import { startReading, stopReading } from './lend-input.ts'
 
@@ -22,8 +22,7 @@ export function trackBody(incoming: IncomingMessage, response: ServerResponse): 
   if (incoming.headers['transfer-encoding'] !== 'chunked') return undefined
   const { socket, method, url = '' } = incoming
   if (method !== 'PUT' && !(method === 'POST' && POSTED_ARCHIVE.test(url))) return undefined
-  const { parser } = socket as Socket & { readonly parser?: { getCurrentBuffer?(): Buffer } }
-  const bytes = descriptorOf(socket) === undefined ? undefined : parser?.getCurrentBuffer?.()
+  const bytes = descriptorOf(socket) === undefined ? undefined : parserBufferOf(socket)
   // Headers that came in several pieces, or behind another request, are rare.
   if (bytes?.toString('latin1', 0, method.length + 1) !== `${method} `) return undefined
   const end = headersEnd(bytes)

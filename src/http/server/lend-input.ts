@@ -1,6 +1,7 @@
 import { Socket } from 'node:net'
 import type { Duplex, Readable } from 'node:stream'
 import { descriptorOf, takesDescriptors, type DescriptorTaker } from '../../base/descriptors.ts'
+import { handleOf } from '../../base/node-internals.ts'
 
 /** Input of so many bytes is large. Less reaches the process sooner through this one. */
 const LARGE_BYTES = 1 << 18
@@ -34,17 +35,6 @@ async function lend(socket: Socket, stream: Duplex & DescriptorTaker): Promise<v
   startReading(socket)
   // Output that has ended meanwhile needs no more input: joinOutput() drops it.
   if (!socket.destroyed && !socket.writableEnded) socket.pipe(stream)
-}
-
-interface Handle {
-  /** What net.Socket knows of it. */
-  reading: boolean
-  readStart(): void
-  readStop(): void
-}
-
-function handleOf(socket: Socket): Handle | undefined {
-  return (socket as unknown as { readonly _handle?: Handle | null })._handle ?? undefined
 }
 
 /** Leaves further bytes in the kernel. Returns those that were read already. */

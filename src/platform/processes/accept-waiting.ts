@@ -1,5 +1,6 @@
 import { Socket, type Server } from 'node:net'
 import koffi from 'koffi'
+import { handleOf } from '../../base/node-internals.ts'
 
 /** Bounds the TLS handshakes of one turn to about a tenth of a second. */
 const PER_TURN_MAX = 32
@@ -13,7 +14,7 @@ const FLAGS = 0o4000 | 0o2000000
 export function acceptWaiting(server: Server): void {
   const accept = koffi.load('libc.so.6').func('int accept4(int fd, void *address, void *length, int flags)')
   const acceptOthers = (): void => {
-    const listening = (server as { readonly _handle?: { readonly fd: number } | null })._handle?.fd ?? -1
+    const listening = handleOf(server)?.fd ?? -1
     for (let count = 1; count < PER_TURN_MAX; count++) {
       const fd = accept(listening, null, null, FLAGS) as number
       // Node reports errors when it meets them itself.

@@ -1,5 +1,6 @@
 import type { Socket } from 'node:net'
 import { untilAligned } from '../../base/async/until-aligned.ts'
+import { handleOf } from '../../base/node-internals.ts'
 import { WINDOW_BYTES } from './rpc-limits.ts'
 
 /** Intervals between checks of a quiet connection, and of one that sends much. */
@@ -8,14 +9,6 @@ const BUSY_MS = 5
 const BUSY_BYTES = 64 * 1024
 /** More than a peer that keeps to its window can send during one write. */
 const READ_AHEAD_MAX = 2 * WINDOW_BYTES
-
-interface Handle {
-  readonly writeQueueSize: number
-  readonly bytesRead: number
-  readonly bytesWritten: number
-  readStart(): void
-  readStop(): void
-}
 
 /**
  * Node's HTTP/2 does not read while a write is unfinished. With windows that are larger than the kernel's buffers, two
@@ -26,7 +19,7 @@ export function keepReading(socket: Socket): void {
   let readBefore = 0
   let intervalMs = BUSY_MS
   const check = (): void => {
-    const handle = (socket as unknown as { readonly _handle?: Handle | null })._handle
+    const handle = handleOf(socket)
     if (socket.destroyed || !handle) return
     const sent = handle.bytesWritten - written
     if (sent > 0) [written, readBefore] = [handle.bytesWritten, handle.bytesRead]

@@ -1,4 +1,5 @@
 import type { Duplex } from 'node:stream'
+import { handleOf, type SocketHandle } from '../../base/node-internals.ts'
 
 /** A Unix socket holds some 250 small writes, and a client that finds it full stands still. */
 const PAUSE_MS = 1
@@ -6,11 +7,6 @@ const PAUSE_MS = 1
 const ARRIVALS_MIN = 16
 /** Larger arrivals are bulk data, which a pause would slow down. */
 const ARRIVAL_BYTES_MAX = 16 * 1024
-
-interface Handle {
-  readStop(): void
-  readStart(): void
-}
 
 /**
  * Pauses the reading of a connection briefly while a long series of small messages arrives. A client writes each file
@@ -41,7 +37,7 @@ export class ReadPace {
   }
 
   /** Node's HTTP/2 reads from the handle itself, so the socket's pause() has no effect. Other streams have none. */
-  get #handle(): Handle | undefined {
-    return this.#socket.destroyed ? undefined : ((this.#socket as { _handle?: Handle | null })._handle ?? undefined)
+  get #handle(): SocketHandle | undefined {
+    return this.#socket.destroyed ? undefined : handleOf(this.#socket)
   }
 }
