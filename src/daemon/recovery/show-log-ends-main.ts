@@ -3,8 +3,11 @@
  * and the next command to run. Changes nothing.
  */
 import { readFileSync } from 'node:fs'
-import { Command, CommanderError } from 'commander'
 import { messageOf, ShoalError } from '../../base/errors.ts'
+import type { Input } from '../../cli/command/command.ts'
+import { text, texts } from '../../cli/command/flag.ts'
+import { commandHelp } from '../../cli/command/help.ts'
+import { parseInput } from '../../cli/command/parse.ts'
 import { renderTable } from '../../cli/output/table.ts'
 import { newestOf, readFolderLogEnd, type FolderLogEnd } from './folder-log-end.ts'
 
@@ -61,26 +64,35 @@ function firstSentence(text: string): string {
   return /^[\s\S]*?[^.](?=\. |$)/.exec(text)?.[0] ?? text
 }
 
-const program = new Command('shoal swarm recover')
-  .description('Show what the raft logs in folders end with, without any daemon')
-  .exitOverride()
-  .requiredOption('--show <folder...>', 'data roots of managers that are stopped, or copies of them')
-  .option('--unlock-key-file <file>', "file with the cluster's unlock key, for managers with autolock")
-  .allowExcessArguments(false)
-  .action(async ({ show, unlockKeyFile }: { readonly show: readonly string[]; readonly unlockKeyFile?: string }) => {
-    const unlockKey = unlockKeyFile === undefined ? '' : readFileSync(unlockKeyFile, 'utf8').trim()
-    const folders = await Promise.all(show.map(folder => readFolderLogEnd(folder, unlockKey)))
-    process.stdout.write(`${describe(folders)}\n`)
-    if (newestOf(folders) === undefined) throw new ShoalError('not-found', 'bad-usage', 'no log could be read')
-  })
+const ENTRY = {
+  names: ['swarm recover'],
+  summary: 'Show where the Raft logs in folders end, without a daemon',
+} as const
+const COMMAND = {
+  usage: '--show FOLDER... [OPTIONS]',
+  examples: ['shoal swarm recover --show /var/lib/shoal /mnt/copy'],
+  flags: {
+    show: texts('Data roots of stopped managers, or copies of them', { value: 'folder...' }),
+    'unlock-key-file': text("File with the cluster's unlock key, for managers with autolock", { value: 'file' }),
+  },
+} as const
+
+async function main(args: readonly string[]): Promise<void> {
+  if (args.includes('--help') || args.includes('-h')) {
+    process.stdout.write(`${commandHelp('shoal', ENTRY, COMMAND)}\n`)
+    return
+  }
+  const { flags, words } = parseInput(COMMAND, args) as Input<typeof COMMAND.flags>
+  const keyFile = flags['unlock-key-file']
+  const unlockKey = keyFile ? readFileSync(keyFile, 'utf8').trim() : ''
+  const folders = await Promise.all([...flags.show, ...words].map(folder => readFolderLogEnd(folder, unlockKey)))
+  process.stdout.write(`${describe(folders)}\n`)
+  if (newestOf(folders) === undefined) throw new ShoalError('not-found', 'bad-usage', 'no log could be read')
+}
 
 try {
-  await program.parseAsync(process.argv.slice(4), { from: 'user' })
+  await main(process.argv.slice(4))
 } catch (error) {
-  if (error instanceof CommanderError) {
-    process.exitCode = error.exitCode === 0 ? 0 : EXIT_USAGE
-  } else {
-    process.stderr.write(`${messageOf(error)}\n`)
-    process.exitCode = 1
-  }
+  process.stderr.write(`${messageOf(error)}\n`)
+  process.exitCode = error instanceof ShoalError && error.kind === 'invalid-argument' ? EXIT_USAGE : 1
 }
