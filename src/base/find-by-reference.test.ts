@@ -1,24 +1,25 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { closestTo, findByReference } from './find-by-reference.ts'
+import { closestTo, matching } from './find-by-reference.ts'
 
 const all = [
   { id: 'abc1', name: 'web' },
   { id: 'abd2', name: 'ab' },
   { id: 'f00d', name: 'abc1' },
 ]
+const find = (ref: string) => closestTo('network', ref, matching(ref, all))
 
 test('a reference matches a full id first, then a full name, then an id prefix', () => {
-  assert.equal(findByReference('network', 'abc1', all)?.name, 'web')
-  assert.equal(findByReference('network', 'ab', all)?.id, 'abd2')
-  assert.equal(findByReference('network', 'abc', all)?.id, 'abc1')
-  assert.equal(findByReference('network', 'we', all), undefined)
-  assert.equal(findByReference('network', '', all), undefined)
+  assert.equal(find('abc1')?.name, 'web')
+  assert.equal(find('ab')?.id, 'abd2')
+  assert.equal(find('abc')?.id, 'abc1')
+  assert.equal(find('we'), undefined)
+  assert.equal(find(''), undefined)
 })
 
 test('an id prefix that matches several objects is ambiguous, also across sources', () => {
   const message = /network a is ambiguous \(2 matches found on ID prefix\)/
-  assert.throws(() => findByReference('network', 'a', all), message)
+  assert.throws(() => find('a'), message)
   const [here, there] = [all[0], all[1]] as const
   assert.throws(
     () =>

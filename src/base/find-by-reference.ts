@@ -5,15 +5,6 @@ export interface Identified {
   readonly name: string
 }
 
-/**
- * Resolves a reference: the object with that id, else the one with that name, else the only one with that id prefix.
- * @param what the kind of object, for the message
- * @throws `ambiguous-reference` (invalid-argument)
- */
-export function findByReference<T extends Identified>(what: string, ref: string, all: readonly T[]): T | undefined {
-  return closestTo(what, ref, matching(ref, all))
-}
-
 /** All objects that a reference matches, by id, name or id prefix. */
 export function matching<T extends Identified>(ref: string, all: readonly T[]): readonly T[] {
   return ref === '' ? [] : all.filter(({ id, name }) => name === ref || id.startsWith(ref))

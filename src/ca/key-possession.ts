@@ -40,11 +40,6 @@ export function verifyKeyPossession(
   return { node, certPem: text, keyDigest: keyDigest(spki(publicKey)) }
 }
 
-/** The digest of a node's key, equal to that of verifyKeyPossession(). */
-export function nodeKeyDigest(keyPem: string): Uint8Array {
-  return keyDigest(spki(createPublicKey(keyPem)))
-}
-
 function spki(key: ReturnType<typeof createPublicKey>): Uint8Array {
   return Uint8Array.from(key.export({ type: 'spki', format: 'der' }))
 }

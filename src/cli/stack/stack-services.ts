@@ -14,13 +14,6 @@ export async function stackServices(context: CliContext, stack: string): Promise
   return context.api().get<readonly Service[]>('/services', { status: true, rollout: true, filters: ofStack(stack) })
 }
 
-/** @throws ShoalError `no-such-stack` */
-export async function someServices(context: CliContext, stack: string): Promise<readonly Service[]> {
-  const services = await stackServices(context, stack)
-  if (services.length === 0) throw nothingFound(stack)
-  return services
-}
-
 export function nothingFound(stack: string): ShoalError {
   return new ShoalError('not-found', 'no-such-stack', `nothing found in stack: ${stack}`)
 }

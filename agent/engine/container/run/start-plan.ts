@@ -1,4 +1,3 @@
-import { readFileSync } from 'node:fs'
 import { hasCode } from '../../../../src/base/errors.ts'
 import { rootOf } from '../../../kernel/id-mapping.ts'
 import type { Kernel } from '../../../kernel/kernel.ts'
@@ -235,13 +234,4 @@ function namespace(mode: string, kind: string, pidOf: (ref: string) => number): 
   if (mode === 'host') return undefined
   if (!mode.startsWith('container:')) return ''
   return `/proc/${pidOf(mode.slice('container:'.length))}/ns/${kind}`
-}
-
-/** Reads a small text file of the host; "" when it is missing. */
-export function readHostFile(path: string): string {
-  try {
-    return readFileSync(path, 'utf8')
-  } catch {
-    return ''
-  }
 }

@@ -2,10 +2,14 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { HttpRoute } from './http-route.ts'
 import { readHttpRoutes } from './read-http-routes.ts'
-import { findRouteConflict } from './route-conflicts.ts'
+import { routeConflicts, type RoutedService } from './route-conflicts.ts'
 
 function routes(host: string, more: Readonly<Record<string, string>> = {}): readonly HttpRoute[] {
   return readHttpRoutes({ 'shoal.http': host, 'shoal.http.port': '80', ...more }).routes
+}
+
+function findRouteConflict(own: readonly HttpRoute[], others: readonly RoutedService[]): string | undefined {
+  return routeConflicts({ name: '', routes: own }, others)[0]
 }
 
 test('two services have one host and path only if both have weights', () => {

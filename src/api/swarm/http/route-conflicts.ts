@@ -21,14 +21,6 @@ export function takesOver({ takesFrom }: RoutedService, other: RoutedService): b
   return takesFrom?.toLowerCase() === other.name.toLowerCase()
 }
 
-/**
- * Finds the first route whose host and path another service has already.
- * @returns a text that names the other service and says what to do
- */
-export function findRouteConflict(routes: readonly HttpRoute[], others: Iterable<RoutedService>): string | undefined {
-  return routeConflicts({ name: '', routes }, others)[0]
-}
-
 /** A text for each route that another service has too. That is allowed if both have weights, or one takes over. */
 export function routeConflicts(service: RoutedService, others: Iterable<RoutedService>): readonly string[] {
   const own = new Map(service.routes.map(route => [routeKey(route), route]))
