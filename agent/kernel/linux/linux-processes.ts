@@ -6,6 +6,7 @@ import { Readable, type Duplex } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
 import { descriptorOf } from '../../../src/base/descriptors.ts'
 import { ShoalError } from '../../../src/base/errors.ts'
+import { parseProcStat } from '../../../src/base/text/proc-stat.ts'
 import { howToInstall, isHostProgram } from '../host-programs.ts'
 import type { DatagramSender, HeldPath, KernelProcesses, RunOptions, RunResult, SpawnedMonitor } from '../kernel.ts'
 import { connectDatagram } from './datagram-sender.ts'
@@ -193,8 +194,7 @@ export class LinuxProcesses implements KernelProcesses {
 
   startTicks(pid: number): number | undefined {
     try {
-      const stat = readFileSync(`/proc/${pid}/stat`, 'utf8')
-      return Number(stat.slice(stat.lastIndexOf(')') + 2).split(' ')[19])
+      return parseProcStat(readFileSync(`/proc/${pid}/stat`, 'utf8')).startTicks
     } catch {
       return undefined // No such process.
     }

@@ -1,4 +1,5 @@
 import type { StackChange, StackFieldChange } from '../../api/engine/stack-json.ts'
+import { counted } from '../../api/swarm/trouble/new-trouble.ts'
 
 const SIGNS: Readonly<Record<StackChange['Action'], string>> = { create: '+', update: '~', remove: '-', none: ' ' }
 /** Maximum length of a value; `--format json` has all of it. */
@@ -36,9 +37,8 @@ function apiFields({ Action, Fields }: StackChange): readonly string[] {
 }
 
 function tasksText({ Action, Restarts = 0, Nodes = [] }: StackChange): string {
-  const plural = (count: number, word: string): string => `${count} ${word}${count === 1 ? '' : 's'}`
   const places = Nodes.map(({ Hostname, Tasks }) => `${Hostname} (${Tasks})`).join(', ')
-  const ends = Restarts === 0 ? [] : [`${plural(Restarts, 'task')} ${Restarts === 1 ? 'ends' : 'end'}`]
+  const ends = Restarts === 0 ? [] : [`${counted(Restarts, 'task')} ${Restarts === 1 ? 'ends' : 'end'}`]
   const begins = places === '' ? [] : [`new tasks go to ${places}`]
   const again = Action === 'none' && places !== '' ? ['runs again'] : []
   return [...again, ...ends, ...begins].join(', ')

@@ -6,6 +6,7 @@ import type { KernelProcesses } from '../../../agent/kernel/kernel.ts'
 import type { BackupSettings } from '../../api/swarm/volume/backup-settings.ts'
 import type { Clock, Timer } from '../../base/clock.ts'
 import { hasCode } from '../../base/errors.ts'
+import { parseProcStat } from '../../base/text/proc-stat.ts'
 import { proxyUnlessNear, type Proxies } from '../../system/proxy-rules.ts'
 import { TEXT as PREPARE_SCRIPT } from './prepare-stage.sh.js'
 import {
@@ -231,10 +232,9 @@ class ResticWatchdog {
 /** Bytes that a process has read from files and sockets, and its processor time; see proc(5). */
 function readProcessUsage(pid: number): { readonly bytes: number; readonly ticks: number } | undefined {
   try {
-    const line = readFileSync(`/proc/${pid}/stat`, 'utf8')
-    const fields = line.slice(line.lastIndexOf(')') + 2).split(' ')
+    const { cpuTicks } = parseProcStat(readFileSync(`/proc/${pid}/stat`, 'utf8'))
     const bytes = Number(/^rchar: (\d+)/.exec(readFileSync(`/proc/${pid}/io`, 'utf8'))?.[1])
-    return { bytes, ticks: Number(fields[11]) + Number(fields[12]) }
+    return { bytes, ticks: cpuTicks }
   } catch {
     return undefined // The process has exited, or the kernel has no I/O accounting.
   }

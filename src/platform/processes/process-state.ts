@@ -1,8 +1,6 @@
 import { readdirSync, readFileSync } from 'node:fs'
+import { parseProcStat } from '../../base/text/proc-stat.ts'
 
-/** /proc/PID/stat, from the state on: state and flags. See proc_pid_stat(5). */
-const STATE_FIELD = 0
-const FLAGS_FIELD = 6
 /** Flag of kernel threads, which have no command line either. */
 const PF_KTHREAD = 0x200000
 
@@ -37,9 +35,8 @@ export function signalProcess(pid: number, signal: NodeJS.Signals): void {
 function hasFiles(statPath: string): boolean {
   const stat = readProc(() => readFileSync(statPath, 'utf8'))
   if (stat === undefined) return false
-  // The name before it may contain spaces and parentheses.
-  const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ')
-  return !/^[ZX]/.test(fields[STATE_FIELD] ?? '') && (Number(fields[FLAGS_FIELD]) & PF_KTHREAD) === 0
+  const { state, flags } = parseProcStat(stat)
+  return !/^[ZX]/.test(state) && (flags & PF_KTHREAD) === 0
 }
 
 /** Undefined when the process or thread has just ended. */

@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs'
 import type { Clock } from '../../../../src/base/clock.ts'
+import { parseProcStat } from '../../../../src/base/text/proc-stat.ts'
 import type { Kernel } from '../../../kernel/kernel.ts'
 import type { Launched } from '../../runtime/launcher.ts'
 
@@ -31,9 +32,7 @@ export async function hangUp(shell: Launched, kernel: Kernel, clock: Clock, sign
 /** The fields `session` and `tpgid` of proc_pid_stat(5); undefined if there is no such process. */
 function statOf(pid: number): { readonly session: number; readonly foregroundGroup: number } | undefined {
   try {
-    const text = readFileSync(`/proc/${pid}/stat`, 'utf8')
-    const fields = text.slice(text.lastIndexOf(')') + 2).split(' ')
-    return { session: Number(fields[3]), foregroundGroup: Number(fields[5]) }
+    return parseProcStat(readFileSync(`/proc/${pid}/stat`, 'utf8'))
   } catch {
     return undefined
   }
