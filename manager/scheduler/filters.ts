@@ -3,13 +3,13 @@ import { supports } from '../../src/api/swarm/capability.ts'
 import { compileConstraints } from '../../src/api/swarm/constraint.ts'
 import { gpuDemandOf } from '../../src/api/swarm/host/gpus.ts'
 import { ALLOWED_POWERS, askedPowers, powersOf, type AskedPower } from '../../src/api/swarm/host/host-powers.ts'
-import type { Task } from '../../src/api/generated/objects.ts'
+import type { Task, TaskStatus } from '../../src/api/generated/objects.ts'
 import type { Platform } from '../../src/api/generated/specs.ts'
 import { CONSTRAINTS_NOT_SATISFIED, INSUFFICIENT_RESOURCES } from '../../src/api/swarm/status-messages.ts'
 import type { StoreView } from '../store/object-store.ts'
 import { clusterVolumeFilter } from './cluster-volume-filter.ts'
 import { hostPortsOf } from './host-ports.ts'
-import { nearlyFullFilter } from './nearly-full.ts'
+import { NEARLY_FULL_FILTER, nearlyFullFilter } from './nearly-full.ts'
 import type { NodeLoad } from './node-load.ts'
 import { encryptionFilter } from './encryption-filter.ts'
 import { onNodes, type Filter, type Surroundings } from './filter.ts'
@@ -47,18 +47,21 @@ export function isFit(filters: readonly Filter[], load: NodeLoad): boolean {
   return filters.every(filter => filter.isFit(load))
 }
 
+export type Explanation = { readonly reason: string } & Pick<TaskStatus, 'unmet'>
+
 /** Why none of `loads` is fit, most frequent reason first; "" without any node. */
-export function explain(filters: readonly Filter[], loads: readonly NodeLoad[]): string {
+export function explain(filters: readonly Filter[], loads: readonly NodeLoad[]): Explanation {
   const unfit = new Map<Filter, NodeLoad[]>(filters.map(filter => [filter, []]))
   for (const load of loads) {
     const failing = filters.find(filter => !filter.isFit(load))
     if (failing !== undefined) unfit.get(failing)?.push(load)
   }
-  return [...unfit]
-    .filter(([, nodes]) => nodes.length > 0)
-    .sort((a, b) => b[1].length - a[1].length)
-    .map(([filter, nodes]) => filter.explain(nodes.length, nodes))
-    .join('; ')
+  const failed = [...unfit].filter(([, nodes]) => nodes.length > 0).sort((a, b) => b[1].length - a[1].length)
+  const has = (...names: readonly string[]): boolean => failed.some(([{ name }]) => names.includes(name))
+  return {
+    reason: failed.map(([filter, nodes]) => filter.explain(nodes.length, nodes)).join('; '),
+    unmet: { constraints: has('constraints'), resources: has('resources'), disk: has('disk', NEARLY_FULL_FILTER) },
+  }
 }
 
 function readyFilter(): Filter {

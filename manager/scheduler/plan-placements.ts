@@ -3,12 +3,13 @@ import type { Node, Task } from '../../src/api/generated/objects.ts'
 import { isOneOff } from '../../src/api/swarm/one-off.ts'
 import type { GenericResource } from '../../src/api/generated/specs.ts'
 import { isTaskDesired } from '../../src/api/swarm/task-state.ts'
+import { isSameData } from '../../src/base/same-data.ts'
 import type { StoreView } from '../store/object-store.ts'
 import type { VolumeInventories } from '../store/volume-inventories.ts'
 import { hasOwnClusterVolumes } from './cluster-volume-filter.ts'
 import { createExclusionCheck, predecessorsOf, type Predecessors } from './excludes-predecessor.ts'
 import type { Filter, Surroundings } from './filter.ts'
-import { createFilters, explain, isFit } from './filters.ts'
+import { createFilters, explain, isFit, type Explanation } from './filters.ts'
 import { groupKey, loadsOf } from './loads.ts'
 import { allowingNearlyFull, isNearlyFull, Replacements } from './nearly-full.ts'
 import type { NodeLoad } from './node-load.ts'
@@ -34,6 +35,7 @@ export type Placement =
       readonly kind: 'explain'
       readonly taskId: string
       readonly err: string
+      readonly unmet: Explanation['unmet']
       readonly excludesPredecessor: boolean
     }
   | { readonly kind: 'shut-down'; readonly taskId: string }
@@ -234,7 +236,7 @@ class Run implements Disposable {
     const all = loads.some(isNearlyFull) && this.#replacements.has(task) ? allowingNearlyFull(strict) : strict
     for (const each of new Set([strict, all]))
       if (this.#placeIn(this.#treeOf(task, loads, each), task, each, needs)) return true
-    this.#leaveAll([task], all, loads, explainVolumes(this.#homes, needs, all, this.#loads))
+    this.#leaveAll([task], all, loads, { reason: explainVolumes(this.#homes, needs, all, this.#loads) })
     return true
   }
 
@@ -281,7 +283,7 @@ class Run implements Disposable {
     tasks: readonly Task[],
     filters: readonly Filter[],
     loads: readonly NodeLoad[],
-    reason = explain(filters, loads),
+    { reason, unmet } = explain(filters, loads),
   ): void {
     const err = reason === '' ? 'no suitable node' : `no suitable node (${reason})`
     const { view, clusterVolumes } = this.#surroundings
@@ -297,8 +299,9 @@ class Run implements Disposable {
       this.awaitsNeighbours ||= wantsNeighbours([task])
       const excludesPredecessor = isExcluding(task)
       if (excludesPredecessor) this.#heirs.push(task)
-      if (task.status?.err !== err || (task.restart?.excludesPredecessor ?? false) !== excludesPredecessor)
-        this.placements.push({ kind: 'explain', taskId: task.id, err, excludesPredecessor })
+      const isKnown = task.status?.err === err && isSameData(task.status.unmet, unmet)
+      if (!isKnown || (task.restart?.excludesPredecessor ?? false) !== excludesPredecessor)
+        this.placements.push({ kind: 'explain', taskId: task.id, err, unmet, excludesPredecessor })
     }
   }
 }
@@ -311,15 +314,15 @@ function wantsNeighbours([first]: readonly Task[]): boolean {
 export function placedTask(task: Task | undefined, placement: Placement, nowMs: number): Task | undefined {
   if (task?.status === undefined || task.status.state !== 'pending') return undefined
   if (task.waitsFor !== undefined && placement.kind !== 'shut-down') return undefined
-  const status = { ...task.status, timestampMs: nowMs, appliedAtMs: nowMs }
+  const { unmet: _unmet, ...status } = { ...task.status, timestampMs: nowMs, appliedAtMs: nowMs }
   switch (placement.kind) {
     case 'explain': {
-      const { err, excludesPredecessor } = placement
+      const { err, unmet, excludesPredecessor } = placement
       const { restart } = task
       const isNews = restart !== undefined && (restart.excludesPredecessor ?? false) !== excludesPredecessor
       return {
         ...task,
-        status: { ...status, err },
+        status: { ...status, err, ...(unmet && { unmet }) },
         ...(isNews && { restart: { ...restart, excludesPredecessor } }),
       }
     }

@@ -2,7 +2,7 @@ import type { Service, StackRevision } from '../../src/api/generated/objects.ts'
 import type { Annotations, ConfigSpec, SecretSpec, ServiceSpec } from '../../src/api/generated/specs.ts'
 import type { ChangeStackRequest, StackChange, StackContent } from '../../src/api/generated/stacks.ts'
 import { invalidSpec } from '../../src/api/swarm/validate-annotations.ts'
-import { AFTER_FAILURE, NOTED_MESSAGE, STACK_LABEL } from '../../src/api/swarm/stack.ts'
+import { AFTER_FAILURE, revisionCause, STACK_LABEL } from '../../src/api/swarm/stack.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import { checkNewCertificate } from '../control/check-own-certificates.ts'
 import { removeService } from '../control/service-commands.ts'
@@ -26,7 +26,7 @@ const FILE_BYTES_MAX = 2 ** 20
 /** The result of applying a request to a stack. */
 export interface AppliedStack extends Pick<
   StackRevision,
-  'message' | 'file' | 'commit' | 'origin' | 'rollbackTo' | 'inputs'
+  'cause' | 'message' | 'file' | 'commit' | 'origin' | 'rollbackTo' | 'inputs'
 > {
   readonly changes: readonly StackChange[]
 }
@@ -101,6 +101,7 @@ export function applyStack(
       about(`secret ${name}`, () => checkNewCertificate(tx, name, secretsBefore.get(name.toLowerCase()), nowMs))
   return {
     changes: target === undefined ? changes : changes.map(change => withRollbackWarnings(change, target)),
+    cause: revision === undefined ? 'deployment' : request.afterFailure ? 'automatic-rollback' : 'manual-rollback',
     rollbackTo: revision?.number,
     inputs: request.content?.inputs,
     message:
@@ -130,7 +131,7 @@ function withRollbackWarnings(change: StackChange, { revision, substitutes }: Ro
 /** A rollback from a failed deployment undoes that deployment, but not what somebody has done by hand since. */
 function keepManualChanges(view: StoreView, request: ChangeStackRequest, spec: ServiceSpec): ServiceSpec {
   const name = nameOf({ spec })
-  const failed = view.get('stack', request.name)?.revisions.findLast(({ message }) => message !== NOTED_MESSAGE)
+  const failed = view.get('stack', request.name)?.revisions.findLast(each => revisionCause(each) !== 'outside-change')
   if (request.afterFailure !== true && failed?.unconfirmed !== true) return spec
   const deployed = failed?.services.find(each => nameOf({ spec: each }) === name)
   const present = view.findByName('service', name)

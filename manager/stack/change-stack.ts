@@ -1,7 +1,7 @@
 /** A deployment or rollback as one transaction: it ends the stack's newest revision, and begins the next. */
 import type { StackRevision } from '../../src/api/generated/objects.ts'
 import type { ChangeStackRequest, StackChange } from '../../src/api/generated/stacks.ts'
-import { AFTER_FAILURE } from '../../src/api/swarm/stack.ts'
+import { revisionCause } from '../../src/api/swarm/stack.ts'
 import { confine } from '../control/deployer/confine.ts'
 import { contentInUse, isSameRevision } from '../control/revision-content.ts'
 import { ended, replacedRevision, stateIn } from '../control/revision-outcome.ts'
@@ -60,7 +60,7 @@ function recordChange(
     updateNewest(tx, name, revision => ({ ...revision, ...policy }))
   if (!isSame || request.content === undefined || stored.repeatedAtMs !== undefined) return
   if (
-    stored.message.endsWith(AFTER_FAILURE) ||
+    revisionCause(stored) === 'automatic-rollback' ||
     stackObjects(tx, name).services.some(each => each.rollout?.isRolledBack)
   )
     updateNewest(tx, name, revision => ({ ...revision, repeatedAtMs: nowMs }))

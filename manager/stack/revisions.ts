@@ -15,8 +15,10 @@ export const REVISIONS_MAX = 10
 /** Why a revision is superseded by the next one. */
 export const REPLACED = 'another deployment has replaced it'
 
+export const OUTSIDE_CHANGE = { client: '', cause: 'outside-change', message: NOTED_MESSAGE } as const
+
 /** What the caller knows of a new revision. */
-export type RevisionNote = Pick<StackRevision, 'client' | 'message' | 'file' | 'awaited'> &
+export type RevisionNote = Pick<StackRevision, 'client' | 'cause' | 'message' | 'file' | 'awaited'> &
   Pick<StackRevision, 'commit' | 'origin' | 'unconfirmed' | 'onFailure' | 'rollbackTo' | 'inputs'>
 
 /** Whether all managers know stacks: one that does not stops when it gets one (D-981). */
@@ -109,7 +111,7 @@ export function noteOthers(tx: StoreTx, name: string, rollbacks: 'count' | 'igno
   const changed = unrecordedChanges(tx, name, rollbacks)
   if (changed === undefined) return
   const awaited = [...changed, ...stackObjects(tx, name).services.filter(isRollingOut)].map(nameOf)
-  const note = { client: '', message: NOTED_MESSAGE, file: '', awaited: [...new Set(awaited)] }
+  const note = { ...OUTSIDE_CHANGE, file: '', awaited: [...new Set(awaited)] }
   addRevision(tx, name, note, replacedRevision(tx, name, REPLACED, nowMs), nowMs)
 }
 

@@ -1,5 +1,5 @@
 import type { Stack } from '../../src/api/generated/objects.ts'
-import { NOTED_MESSAGE, ROLLOUT_LEASE_MS } from '../../src/api/swarm/stack.ts'
+import { revisionCause, ROLLOUT_LEASE_MS } from '../../src/api/swarm/stack.ts'
 import type { Clock } from '../../src/base/clock.ts'
 
 /**
@@ -34,5 +34,7 @@ export function replacedBy(stack: Stack | undefined, number: number): number {
   const newest = stack?.revisions.at(-1)?.number ?? 0
   // The stack was removed and deployed anew.
   if (newest < number) return newest
-  return stack?.revisions.findLast(each => each.number > number && each.message !== NOTED_MESSAGE)?.number ?? 0
+  return (
+    stack?.revisions.findLast(each => each.number > number && revisionCause(each) !== 'outside-change')?.number ?? 0
+  )
 }

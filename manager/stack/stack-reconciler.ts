@@ -3,7 +3,7 @@ import type { Service, Stack, StackRevision, Task } from '../../src/api/generate
 import { hasUnfinishedUpdate } from '../../src/api/swarm/checked-update.ts'
 import { orReason } from '../../src/api/swarm/labels/label-values.ts'
 import { haveSameTasks } from '../../src/api/swarm/last-good.ts'
-import { NOTED_MESSAGE, stackOf } from '../../src/api/swarm/stack.ts'
+import { revisionCause, stackOf } from '../../src/api/swarm/stack.ts'
 import { isInitializing, isStarted, isTaskHealthy, stateOf } from '../../src/api/swarm/task-state.ts'
 import { isSameData } from '../../src/base/same-data.ts'
 import { contentInUse, hasVersionOf, isSameRevision } from '../control/revision-content.ts'
@@ -15,7 +15,7 @@ import { runningOutcome } from '../store/rollout.ts'
 import { nameOf, stackObjects } from '../store/stack-objects.ts'
 import { changeStack } from './change-stack.ts'
 import { removeStack } from './remove-stack.ts'
-import { addRevision, areStacksKept, noteOthers, unrecordedChanges } from './revisions.ts'
+import { addRevision, areStacksKept, noteOthers, OUTSIDE_CHANGE, unrecordedChanges } from './revisions.ts'
 import { rollbackTarget } from './rollback-target.ts'
 
 /**
@@ -94,7 +94,7 @@ export class StackReconciler implements Reconciler {
     const verdict = judgeRevision(view, stack.id, last)
     if (verdict.state !== 'running') return withNewest(stack, ended(view, last, verdict, nowMs))
     // Scaling during a deployment must not take the deployment's place, or its rollback would be lost.
-    return last.message === NOTED_MESSAGE && last.onFailure === undefined ? undefined : NOTHING
+    return revisionCause(last) === 'outside-change' && last.onFailure === undefined ? undefined : NOTHING
   }
 
   /** Carries out the failure policy of a failed revision, or notes why not. */
@@ -162,7 +162,7 @@ function recovery(view: StoreView, stack: Stack, last: StackRevision, nowMs: num
     return undefined
   if (judgeRevision(view, name, last).state !== 'succeeded' || !isSameRevision(last, contentInUse(view, name)))
     return undefined
-  const note = { client: '', message: NOTED_MESSAGE, file: last.file, commit: last.commit, awaited: last.awaited }
+  const note = { ...OUTSIDE_CHANGE, file: last.file, commit: last.commit, awaited: last.awaited }
   return { writes: [], change: tx => addRevision(tx, name, note, last, nowMs) }
 }
 

@@ -150,6 +150,17 @@ test('a full disk explains the tasks that wait for room', async () => {
   assert.deepEqual(world.state.list.troubles[0]?.explains, ['tasks-pending/web', 'replicas-missing/web'])
 })
 
+test("the scheduler's verdict links pending tasks to a full disk, whatever their error says", async () => {
+  const status = { state: 'pending', err: 'reworded', unmet: { disk: true } } as const
+  await using world = await watching([
+    node('a', { description: { diskProblem: 'full' } }),
+    service('web'),
+    { task: { id: 't', serviceId: 'web', slot: 1, desiredState: 'running', status } },
+  ])
+  await world.after(MINUTE_MS)
+  assert.deepEqual(world.state.list.troubles[0]?.explains, ['tasks-pending/web', 'replicas-missing/web'])
+})
+
 test('a failing copy is over only when one succeeds', async () => {
   const failing = (count: number) =>
     volume('data', { 'shoal.volume.copies': '1' }, { copyFailure: { message: 'no room', count } })
@@ -172,6 +183,7 @@ test('volumes whose backups fail alike are one trouble, without the repository o
     ...[node('a'), service('db'), failed('one', refused), failed('two', refused)],
     failed('three', 'the hook ended with 2: password=hunter2'),
     failed('four', 'cancelled on request'),
+    volume('five', {}, { backups: { schedule: '@daily', failure: { message: 'reworded', isInterruption: true } } }),
     volume('late', {}, { backups: { schedule: '@daily', nextAtMs: START_MS - 2 * HOUR_MS, job: { id: 'j' } } }),
     volume('unused', {}, { users: [], backups: { schedule: '@daily', failure: { message: 'no', atMs: START_MS } } }),
   ])

@@ -7,7 +7,7 @@ import {
   awaitedServicesIn,
   isMissedRun,
   isOverlappedRun,
-  unmetRequirementsIn,
+  unmetRequirementsOf,
 } from '../../src/api/swarm/status-messages.ts'
 import { occupiesSlot, stateOf } from '../../src/api/swarm/task-state.ts'
 import { counted, safeError, troubleId } from '../../src/api/swarm/trouble/new-trouble.ts'
@@ -177,20 +177,21 @@ function pendingTaskFindings(scene: Scene, summary: ServiceTaskSummary): readonl
       taskId: first.id,
       title: `${counted(due, 'task')} of ${subject.name} ${due === 1 ? 'is' : 'are'} pending`,
       figure: hasRuns(service) ? undefined : countReplicas(scene, summary).figure,
-      cause: `${safeError(error || 'it has not been placed yet')}${describeRequirements(first, error)}`,
+      cause: `${safeError(error || 'it has not been placed yet')}${describeRequirements(first)}`,
       remedy: `"shoal task why ${subject.name}" says what each node lacks. Provide it, or ask for less.`,
     },
   ]
 }
 
 /** Describes the task's constraints and reservations, if the scheduler's error mentions them. */
-function describeRequirements({ spec }: Task, error: string): string {
+function describeRequirements(task: Task): string {
+  const { spec } = task
   const { nanoCpus = 0, memoryBytes = 0 } = spec?.resources?.reservations ?? {}
   const reserved = [
     ...(nanoCpus > 0 ? [`${nanoCpus / 1e9} CPUs`] : []),
     ...(memoryBytes > 0 ? [`${binarySize(memoryBytes, 4)} of memory`] : []),
   ]
-  const unmet = unmetRequirementsIn(error)
+  const unmet = unmetRequirementsOf(task)
   const requirements = [
     ...(unmet.constraints ? (spec?.placement?.constraints ?? []) : []),
     ...(unmet.resources ? reserved : []),
@@ -210,7 +211,7 @@ function blockingProblemIds({ view }: Scene, task: Task): readonly string[] {
     view.get('task', task.restart?.predecessorId ?? '')?.nodeId,
     home && view.findByName('node', home)?.id,
   ]
-  const full = /\bdisk\b/.test(error)
+  const full = unmetRequirementsOf(task).disk
     ? view.list('node').filter(({ description }) => (diskStateOf(description)?.level ?? 'filling') !== 'filling')
     : []
   const service = task.serviceAnnotations?.name

@@ -1,6 +1,6 @@
 import type { Service, Stack, Task } from '../../src/api/generated/objects.ts'
 import { canReturnToLastGood } from '../../src/api/swarm/last-good.ts'
-import { AFTER_FAILURE, stackOf } from '../../src/api/swarm/stack.ts'
+import { revisionCause, stackOf } from '../../src/api/swarm/stack.ts'
 import { sentence, troubleId } from '../../src/api/swarm/trouble/new-trouble.ts'
 import { failureIn, httpErrorsIn, obstacleIn, stallIn } from '../../src/api/swarm/update-messages.ts'
 import { groupBy } from '../../src/base/group-by.ts'
@@ -181,7 +181,8 @@ function stackRollback(
   lastFailure: LastFailure,
 ): readonly Finding[] {
   const [failed, revision] = [revisions.at(-2), revisions.at(-1)]
-  if (revision?.message.endsWith(AFTER_FAILURE) !== true || scene.nowMs > revision.createdAtMs + EVENT_MS) return []
+  if (!revision || revisionCause(revision) !== 'automatic-rollback' || scene.nowMs > revision.createdAtMs + EVENT_MS)
+    return []
   if (revision.repeatedAtMs !== undefined) return []
   const key = `${name}@${revision.number}`
   const known = unchanged(scene, troubleId('rolled-back', key))

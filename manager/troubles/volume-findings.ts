@@ -10,8 +10,8 @@ import { nodeOutageIds } from './node-findings.ts'
 
 /** Number of failed volume copies before a problem is reported. Copies are retried within seconds. */
 const COPY_FAILURES_MIN = 3
-/** Failures that say nothing about the next attempt. */
-const INTERRUPTED = /^(?:cancelled on request|its node .* is down|it is being moved or restored)$/
+/** Recognises interruptions that versions before 0.4.0 stored without `isInterruption`. */
+const LEGACY_INTERRUPTION = /^(?:cancelled on request|its node .* is down|it is being moved or restored)$/
 
 /** Failed and overdue copies and backups of the volumes that a service uses. */
 export function volumeFindings(scene: Scene): readonly Finding[] {
@@ -91,7 +91,7 @@ function backupFindings(scene: Scene, volume: Volume): readonly Finding[] {
     effect: 'Volumes without a fresh backup',
   } as const
   const remedy = `See "shoal volume backup-status". Once the cause is removed: "shoal volume backup ${subject.name}".`
-  if (failure !== undefined && !INTERRUPTED.test(failure.message)) {
+  if (failure !== undefined && !(failure.isInterruption ?? LEGACY_INTERRUPTION.test(failure.message))) {
     const title = `The backup of volume ${subject.name} has failed`
     return [
       { ...base, sinceMs: failure.atMs, tellAfterMs: 30 * SECOND_MS, title, cause: safeError(failure.message), remedy },

@@ -184,6 +184,8 @@ export interface StackRevision {
   readonly OnFailure?: StackDeployRequest['OnFailure']
   /** What its rollback waits for, or why there was none. */
   readonly RollbackNote?: string
+  /** Read it with revisionCause(), since versions before 0.4.0 do not record it. */
+  readonly Cause?: 'deployment' | 'manual-rollback' | 'automatic-rollback' | 'outside-change'
   /** The revision that it restores. */
   readonly RollbackTo?: number
   /** A client has watched it, and it has not succeeded. */

@@ -455,6 +455,7 @@ import type {
   TaskVolumes,
   TlsInfo,
   TunnelKey,
+  UnmetRequirements,
   UpdateStatus,
   VirtualIp,
   Volume,
@@ -1172,6 +1173,7 @@ export interface MessageTypes {
   readonly Ulimit: Ulimit
   readonly UndecidedVolume: UndecidedVolume
   readonly UnlockKeyState: UnlockKeyState
+  readonly UnmetRequirements: UnmetRequirements
   readonly UnusedVolume: UnusedVolume
   readonly UpdateBuildHistoryRequest: UpdateBuildHistoryRequest
   readonly UpdateBuildHistoryResponse: UpdateBuildHistoryResponse

@@ -383,6 +383,15 @@ export interface TaskStatus {
   readonly initializing?: boolean
   /** the server that its node has recognised in its container, such as "Redis" */
   readonly database?: string
+  /** of a pending task; read it with unmetRequirementsOf() */
+  readonly unmet?: UnmetRequirements
+}
+
+/** The reasons for which the scheduler has rejected nodes, as far as troubles distinguish them. */
+export interface UnmetRequirements {
+  readonly constraints: boolean
+  readonly resources: boolean
+  readonly disk: boolean
 }
 
 /** spec_version: that of the next images. has_images: false if a pull has failed or stalls. */
@@ -647,7 +656,11 @@ export interface StackRevision {
   /** when a client deployed it again, after an automatic rollback */
   readonly repeatedAtMs?: number
   readonly inputs?: SyncInputs
+  /** read it with revisionCause(), since versions before 0.4.0 do not record it */
+  readonly cause?: RevisionCause
 }
+
+export type RevisionCause = 'deployment' | 'manual-rollback' | 'automatic-rollback' | 'outside-change'
 
 /**
  * What git sync has made a revision from, so that another sync can finish it: Compose files, and digests of all inputs.
@@ -755,6 +768,8 @@ export interface VolumeFailure {
   readonly transferId: string
   /** its target */
   readonly nodeId: string
+  /** backups only: the failure says nothing about the next attempt */
+  readonly isInterruption?: boolean
 }
 
 /**

@@ -8238,6 +8238,26 @@ export const SCHEMA = {
          "options": {
           "proto3_optional": true
          }
+        },
+        "unmet": {
+         "type": "UnmetRequirements",
+         "id": 133
+        }
+       }
+      },
+      "UnmetRequirements": {
+       "fields": {
+        "constraints": {
+         "type": "bool",
+         "id": 1
+        },
+        "resources": {
+         "type": "bool",
+         "id": 2
+        },
+        "disk": {
+         "type": "bool",
+         "id": 3
         }
        }
       },
@@ -8936,6 +8956,11 @@ export const SCHEMA = {
          "oneof": [
           "repeatedAtMs"
          ]
+        },
+        "_cause": {
+         "oneof": [
+          "cause"
+         ]
         }
        },
        "fields": {
@@ -9048,7 +9073,22 @@ export const SCHEMA = {
         "inputs": {
          "type": "SyncInputs",
          "id": 22
+        },
+        "cause": {
+         "type": "RevisionCause",
+         "id": 23,
+         "options": {
+          "proto3_optional": true
+         }
         }
+       }
+      },
+      "RevisionCause": {
+       "values": {
+        "deployment": 0,
+        "manual-rollback": 1,
+        "automatic-rollback": 2,
+        "outside-change": 3
        }
       },
       "SyncInputs": {
@@ -9288,6 +9328,13 @@ export const SCHEMA = {
        }
       },
       "VolumeFailure": {
+       "oneofs": {
+        "_isInterruption": {
+         "oneof": [
+          "isInterruption"
+         ]
+        }
+       },
        "fields": {
         "message": {
          "type": "string",
@@ -9308,6 +9355,13 @@ export const SCHEMA = {
         "nodeId": {
          "type": "string",
          "id": 5
+        },
+        "isInterruption": {
+         "type": "bool",
+         "id": 6,
+         "options": {
+          "proto3_optional": true
+         }
         }
        }
       },

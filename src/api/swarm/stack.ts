@@ -1,3 +1,4 @@
+import type { RevisionCause } from '../generated/objects.ts'
 import type { Annotations } from '../generated/specs.ts'
 
 /** Docker's label for the objects of a stack. */
@@ -33,6 +34,24 @@ export const AFTER_FAILURE = ' after a failure'
 
 /** The message of a revision with what other clients, or the managers themselves, have changed. */
 export const NOTED_MESSAGE = 'noted by the managers'
+
+/** Why a revision was added. Takes the stored form or the API's. */
+export function revisionCause(
+  revision:
+    | { readonly cause?: RevisionCause; readonly message: string }
+    | { readonly Cause?: RevisionCause; readonly Message: string },
+): RevisionCause {
+  return 'message' in revision
+    ? (revision.cause ?? legacyCause(revision.message))
+    : (revision.Cause ?? legacyCause(revision.Message))
+}
+
+/** Versions before 0.4.0 record the cause only in these words. */
+function legacyCause(message: string): RevisionCause {
+  if (message === NOTED_MESSAGE) return 'outside-change'
+  if (message.endsWith(AFTER_FAILURE)) return 'automatic-rollback'
+  return message.startsWith('rollback') ? 'manual-rollback' : 'deployment'
+}
 
 /** The client in the revisions of image updates. */
 export const IMAGE_UPDATES = 'image-updates'

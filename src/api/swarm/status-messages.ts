@@ -2,6 +2,7 @@
  * Writes and parses the status messages of nodes, tasks and schedules. The store has only the text, which an older
  * version may have written, so the wording must not change.
  */
+import type { Task, UnmetRequirements } from '../generated/objects.ts'
 
 const TASK_EXIT = /^task: non-zero exit \((\d+)\)/
 const AWAITED_SERVICE = /([\w.-]+) to /g
@@ -30,11 +31,19 @@ export function exitIn(error: string): { readonly status: string; readonly isUnh
 export const INSUFFICIENT_RESOURCES = 'insufficient resources on'
 export const CONSTRAINTS_NOT_SATISFIED = 'scheduling constraints not satisfied on'
 
-/** Which requirements of a pending task the scheduler's error names as unmet. */
-export function unmetRequirementsIn(error: string): { readonly constraints: boolean; readonly resources: boolean } {
+/** The requirements for which the scheduler has left a task pending. */
+export function unmetRequirementsOf({ status, waitsFor }: Task): UnmetRequirements {
+  // Other writers of the status replace the scheduler's error, but keep the field.
+  const isCurrent = status?.state === 'pending' && status.err !== '' && waitsFor === undefined
+  return (isCurrent ? status.unmet : undefined) ?? unmetRequirementsIn(status?.err ?? '')
+}
+
+/** The fallback for errors that a version before 0.4.0 wrote, and for those about volumes, which quote stored reasons. */
+function unmetRequirementsIn(error: string): UnmetRequirements {
   return {
     constraints: error.includes('constraints not satisfied'),
     resources: error.includes('insufficient resources'),
+    disk: /\bdisk\b/.test(error),
   }
 }
 

@@ -1,6 +1,6 @@
 /** Deploys a request, and follows its rollout. The leader rolls it back if it fails. */
 import type { RolloutReport, StackPlan, StackRequest } from '../../api/engine/stack-json.ts'
-import { AFTER_FAILURE, IMAGE_UPDATES, ROLLOUT_LEASE_MS } from '../../api/swarm/stack.ts'
+import { IMAGE_UPDATES, revisionCause, ROLLOUT_LEASE_MS } from '../../api/swarm/stack.ts'
 import { poll } from '../../base/async/poll.ts'
 import { ShoalError } from '../../base/errors.ts'
 import type { Project } from '../../compose/project/adapt-project.ts'
@@ -257,8 +257,10 @@ async function resumeUnfinished(
   options: RollOutOptions,
 ): Promise<Pick<StackDeployment, 'revision' | 'before' | 'isTakenOver'> | undefined> {
   const unfinished = unfinishedRevision(state)
-  const { Message = '', Outcome: outcome, Client } = state.revisions[0] ?? {}
-  const isRolledBack = Message.endsWith(AFTER_FAILURE) || (outcome?.State === 'failed' && Client !== IMAGE_UPDATES)
+  const { Cause, Message = '', Outcome: outcome, Client } = state.revisions[0] ?? {}
+  const isRolledBack =
+    revisionCause({ Cause, Message }) === 'automatic-rollback' ||
+    (outcome?.State === 'failed' && Client !== IMAGE_UPDATES)
   if (unfinished === undefined && !isRolledBack && !options.withRegistryAuth) return undefined
   const Services = request.Services?.filter(({ Name }) => {
     const { Spec, ServiceStatus: tasks, Rollout } = state.services.find(each => each.Spec?.Name === Name) ?? {}

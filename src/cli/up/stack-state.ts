@@ -2,7 +2,7 @@
 import type { StackPlan, StackRequest } from '../../api/engine/stack-json.ts'
 import type { Service } from '../../api/engine/swarm-json.ts'
 import { jobsAmong } from '../../api/engine/stack-jobs.ts'
-import { AFTER_FAILURE, NOTED_MESSAGE } from '../../api/swarm/stack.ts'
+import { revisionCause } from '../../api/swarm/stack.ts'
 import { poll } from '../../base/async/poll.ts'
 import { ShoalError } from '../../base/errors.ts'
 import { hasRemoteCode } from '../../client/api-client.ts'
@@ -59,9 +59,9 @@ function deployedBetween(start: StackState, now: StackState): string | undefined
   const isKept = now.revisions.some(({ Number, CreatedAt }) => Number === base?.Number && CreatedAt === base.CreatedAt)
   if (base !== undefined && !isKept) return now.revisions.length === 0 ? 'it was removed' : 'it was deployed anew'
   const newer = now.revisions.filter(({ Number }) => Number > (base?.Number ?? 0))
-  const deployed = newer.find(({ Message }) => Message !== NOTED_MESSAGE && !Message.endsWith(AFTER_FAILURE))
+  const deployed = newer.find(each => revisionCause(each) === 'deployment' || revisionCause(each) === 'manual-rollback')
   if (deployed !== undefined) return `revision ${deployed.Number} was deployed at ${deployed.CreatedAt}`
-  if (newer.some(({ Message }) => Message.endsWith(AFTER_FAILURE))) return undefined
+  if (newer.some(each => revisionCause(each) === 'automatic-rollback')) return undefined
   const containerOf = (service: Service | undefined): string =>
     JSON.stringify(service?.Spec?.TaskTemplate?.ContainerSpec)
   const changed = now.services.find(

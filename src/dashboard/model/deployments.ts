@@ -1,7 +1,7 @@
 import { dashboardPersonOf } from '../../api/dashboard/access.ts'
 import type { Stack, StackChange } from '../../api/engine/stack-json.ts'
 import type { RolloutOutcome } from '../../api/engine/swarm-json.ts'
-import { AFTER_FAILURE, nameInStack, NOTED_MESSAGE, STACK_IMAGE_LABEL } from '../../api/swarm/stack.ts'
+import { nameInStack, revisionCause, STACK_IMAGE_LABEL } from '../../api/swarm/stack.ts'
 import { shortId } from '../../features/git-sync/model/json.ts'
 import { specChanges, type SpecChange } from './spec-changes.ts'
 
@@ -48,19 +48,24 @@ function deploymentOf(revision: Revision, all: readonly Revision[]): Deployment 
     reason: [cause, RollbackNote].filter(Boolean).join('; '),
     person: personOf(revision),
     commit: commitOf(revision, all),
-    message: Message === NOTED_MESSAGE ? 'changed outside a deployment' : Message || (Commit?.Subject ?? ''),
+    message:
+      revisionCause(revision) === 'outside-change'
+        ? 'changed outside a deployment'
+        : Message || (Commit?.Subject ?? ''),
   }
 }
 
 /** A rollback or restore has a message, and copies the origin of an earlier revision, whose person has not made it. */
-function personOf({ Client, Message, Origin }: Revision): string {
-  if (Message.endsWith(AFTER_FAILURE)) return ''
+function personOf({ Client, Cause, Message, Origin }: Revision): string {
+  if (revisionCause({ Cause, Message }) === 'automatic-rollback') return ''
   return dashboardPersonOf(Client) ?? (Message === '' ? (Origin?.Person ?? '') : '')
 }
 
 /** A change by hand inherits the commit of the revision before it, but may have undone just that commit. */
-function commitOf({ Commit, Origin, Message, RollbackTo }: Revision, all: readonly Revision[]): string {
-  if ([Message, all.find(each => each.Number === RollbackTo)?.Message].includes(NOTED_MESSAGE)) return ''
+function commitOf(revision: Revision, all: readonly Revision[]): string {
+  const { Commit, Origin, RollbackTo } = revision
+  const restored = all.filter(each => each.Number === RollbackTo)
+  if ([revision, ...restored].map(revisionCause).includes('outside-change')) return ''
   if (Commit !== undefined) return shortId(Commit)
   return Origin?.Commit ? `${shortId({ ID: Origin.Commit })}${Origin.Modified ? ' (modified)' : ''}` : ''
 }

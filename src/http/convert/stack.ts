@@ -209,6 +209,7 @@ function revisionHeadToJson(revision: StackRevision): StackJson['Revisions'][num
     Outcome: outcomeToJson(revision.outcome),
     OnFailure: revision.onFailure && (revision.onFailure.removesNewStack ? 'rollback-or-remove' : 'rollback'),
     RollbackNote: revision.rollbackNote,
+    Cause: revision.cause,
     RollbackTo: revision.rollbackTo,
     ...(unconfirmed === true && { Unconfirmed: true }),
     ...(unapproved === true && { Unapproved: true }),

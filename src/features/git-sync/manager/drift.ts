@@ -3,7 +3,7 @@ import { contentInUse, currentContent } from '../../../../manager/control/revisi
 import type { StoreChange, StoreView } from '../../../../manager/store/object-store.ts'
 import type { Decision, Reconciler } from '../../../../manager/store/reconciler.ts'
 import type { FollowedStack } from '../../../api/generated/follow.ts'
-import { AFTER_FAILURE, stackOf } from '../../../api/swarm/stack.ts'
+import { revisionCause, stackOf } from '../../../api/swarm/stack.ts'
 import { FOLLOWED_STACK } from './records.ts'
 
 /** Records changes made to followed stacks outside git, without reverting them. Keyed by stack name. */
@@ -32,8 +32,7 @@ export function withDrift(view: StoreView, name: string, followed: FollowedStack
   const fromHead = run.isRunning ? followed.drift : driftedObjects(view, name, followed.fingerprints)
   const revisions = view.get('stack', name)?.revisions ?? []
   const rollback = revisions.findLast(
-    ({ message, createdAtMs }) =>
-      createdAtMs >= run.beganAtMs && message.startsWith('rollback') && !message.endsWith(AFTER_FAILURE),
+    each => each.createdAtMs >= run.beganAtMs && revisionCause(each) === 'manual-rollback',
   )
   const isBackAtHead = !run.isRunning && result?.outcome === 'synced' && fromHead.length === 0
   const heldBy = isBackAtHead ? 0 : (rollback?.number ?? run.heldBy)

@@ -182,8 +182,8 @@ function applyUpdate(tx: StoreTx, service: Service, watch: ImageWatch, candidate
   const updated = tx.get('service', id)
   if (updated !== undefined) tx.update('service', { ...updated, unattendedSpecVersion: updated.specVersion })
   const message = `image update: ${spec.annotations?.name} to ${shortReference(watch, candidate)}`
-  if (stack !== undefined)
-    addRevision(tx, stack, { client: IMAGE_UPDATES, message, file, commit, awaited: [nameOf(service)] }, last, nowMs)
+  const note = { client: IMAGE_UPDATES, cause: 'deployment', message, file, commit } as const
+  if (stack !== undefined) addRevision(tx, stack, { ...note, awaited: [nameOf(service)] }, last, nowMs)
   const offered = watch.offered.slice(0, watch.offered.indexOf(candidate))
   IMAGE_WATCH.put(tx, id, {
     ...watch,

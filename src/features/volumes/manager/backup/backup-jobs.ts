@@ -3,7 +3,14 @@ import type { StoreTx, StoreView } from '../../../../../manager/store/object-sto
 import { backupSecretName } from '../../../../../manager/store/volume-records.ts'
 import { make } from '../../../../api/codec/codec.ts'
 import type { CancelBackupRequest, RepositoryRef, StartBackupRequest } from '../../../../api/generated/backups.ts'
-import type { BackupJob, BackupResult, Node, Volume, VolumeBackups } from '../../../../api/generated/objects.ts'
+import type {
+  BackupJob,
+  BackupResult,
+  Node,
+  Volume,
+  VolumeBackups,
+  VolumeFailure,
+} from '../../../../api/generated/objects.ts'
 import { supports, versionNeeded } from '../../../../api/swarm/capability.ts'
 import {
   BACKUP_LABEL,
@@ -37,7 +44,7 @@ export function startBackup(tx: StoreTx, id: string, request: StartBackupRequest
   const peers = volumesBackedUpWith(groupOf(tx, volume), volume)
   const why = whyCannotBackUp([volume, ...peers], tx.get('node', volume.nodeId))
   if (why !== undefined || !volume.hasData)
-    throw backupRefusedError(`cannot back up volume ${name}: ${why ?? 'it has no data yet'}`)
+    throw backupRefusedError(`cannot back up volume ${name}: ${why?.message ?? 'it has no data yet'}`)
   if (peers.some(({ backups }) => backups?.job !== undefined))
     throw backupRefusedError(`volume ${name} is being backed up; wait, or end that with --cancel`)
   // The retention policy in the volume's labels applies only to the repository named in those labels.
@@ -65,7 +72,7 @@ export function cancelBackup(tx: StoreTx, { name, from }: CancelBackupRequest, c
   for (const volume of tx.list('volume').filter(({ backups }) => backups?.job?.id === job.id)) {
     // Clear isScheduled, so that the cancelled backup is not retried before its next scheduled run.
     const cancelled = withBackupJob(volume, { ...job, isScheduled: false })
-    tx.update('volume', failBackup(cancelled, 'cancelled on request', context.nowMs))
+    tx.update('volume', failBackup(cancelled, { message: 'cancelled on request', isInterruption: true }, context.nowMs))
   }
 }
 
@@ -89,14 +96,18 @@ export function volumesBackedUpWith(group: readonly Volume[], volume: Volume): r
   return group.filter(each => each.hasData && isDeepStrictEqual(policyOf(each), policyOf(volume)))
 }
 
+type BackupFailure = Pick<VolumeFailure, 'message' | 'isInterruption'>
+
 /** Why the node cannot back the volumes up now; undefined if it can. */
-export function whyCannotBackUp(volumes: readonly Volume[], node: Node | undefined): string | undefined {
+export function whyCannotBackUp(volumes: readonly Volume[], node: Node | undefined): BackupFailure | undefined {
   const host = volumes[0]?.hostname ?? ''
-  if (node === undefined) return `its node ${host} was removed`
-  if (node.status?.state === 'down') return `its node ${host} is down`
-  if (!supports(node, 'sticky-volumes')) return `its node ${host} needs ${versionNeeded('sticky-volumes')} for backups`
-  if (volumes.some(({ move }) => move !== undefined)) return 'it is being moved or restored'
-  if (volumes.some(({ missing }) => missing !== undefined)) return 'its data is missing'
+  if (node === undefined) return { message: `its node ${host} was removed` }
+  if (node.status?.state === 'down') return { message: `its node ${host} is down`, isInterruption: true }
+  if (!supports(node, 'sticky-volumes'))
+    return { message: `its node ${host} needs ${versionNeeded('sticky-volumes')} for backups` }
+  if (volumes.some(({ move }) => move !== undefined))
+    return { message: 'it is being moved or restored', isInterruption: true }
+  if (volumes.some(({ missing }) => missing !== undefined)) return { message: 'its data is missing' }
   return undefined
 }
 
@@ -113,7 +124,7 @@ export function completeBackup(volume: Volume, last: BackupResult): Volume {
  * Records a failed backup. A scheduled backup is retried with a backoff from one minute up to an hour, unless its next
  * run comes first.
  */
-export function failBackup(volume: Volume, message: string, nowMs: number): Volume {
+export function failBackup(volume: Volume, { message, isInterruption = false }: BackupFailure, nowMs: number): Volume {
   const { job, ...backups } = backupStateOf(volume)
   if (job === undefined) return volume
   const count = (backups.failure?.count ?? 0) + 1
@@ -122,6 +133,7 @@ export function failBackup(volume: Volume, message: string, nowMs: number): Volu
     message: message.slice(0, FAILURE_MESSAGE_LENGTH_MAX),
     atMs: nowMs,
     count,
+    isInterruption,
     transferId: job.id,
     nodeId: volume.nodeId,
   }

@@ -202,7 +202,7 @@ export class BackupService implements AsyncDisposable {
       for (const volume of volumesOfJob(tx, jobId, nodeId).filter(({ backups }) => backups?.job?.id === jobId))
         tx.update(
           'volume',
-          result ? completeBackup(volume, { ...result, jobId, nodeId }) : failBackup(volume, error, nowMs),
+          result ? completeBackup(volume, { ...result, jobId, nodeId }) : failBackup(volume, { message: error }, nowMs),
         )
     }, caller.signal)
     if (result === undefined) logger.warn('a backup failed', { volumes: names, reason: error })
