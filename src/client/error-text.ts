@@ -35,8 +35,6 @@ const TEXTS = {
   unsearchedNodes: /(; .*)/,
   /** `not-supported`, from the command line itself. */
   needsShoal: /only Shoal managers/,
-  /** `ssh-login-failed`, from the command line itself. */
-  hostKeyChanged: /host key differs/,
 
   // OpenSSL and EC2.
   tlsFailure: /CERT|TLS|SSL|self-signed|EPROTO|certificate/i,

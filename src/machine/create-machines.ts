@@ -1,11 +1,11 @@
 import { hasCode, messageOf } from '../base/errors.ts'
 import { Mutex } from '../base/async/mutex.ts'
-import { hasText } from '../client/error-text.ts'
 import type { NewMachine } from './add-machines.ts'
 import type { ProvidedMachine } from './drivers/driver.ts'
 import { KnownMachines } from './known-machines.ts'
 import { machineProblem, onAll, waitFor, type MachineParts } from './machine-parts.ts'
 import type { Orders } from './order-machines.ts'
+import { HostKeyChangedError } from './ssh/login-error.ts'
 import type { Logins } from './ssh/logins.ts'
 import { forgetHostKey } from './ssh/ssh-config.ts'
 import type { SshHost } from './ssh/ssh-host.ts'
@@ -71,7 +71,7 @@ export async function awaitBoot(target: SshTarget, logins: Logins, parts: Machin
     try {
       return await logins.open(target, { isNew: true, isBatch: true })
     } catch (error) {
-      if (hasCode(error, 'program-missing') || hasText(error, 'hostKeyChanged')) return error as Error
+      if (hasCode(error, 'program-missing') || error instanceof HostKeyChangedError) return error as Error
       throw error
     }
   })

@@ -1,10 +1,14 @@
 import { ShoalError } from '../../base/errors.ts'
 import { describeTarget, type SshTarget } from './ssh-target.ts'
 
+const HOST_KEY_CHANGED = /REMOTE HOST IDENTIFICATION HAS CHANGED|has changed and you have requested strict checking/
+
+export class HostKeyChangedError extends ShoalError {}
+
 /** Messages of OpenSSH's client, and what to do about each. */
 const REMEDIES: readonly (readonly [RegExp, (target: SshTarget, login: string) => string])[] = [
   [
-    /REMOTE HOST IDENTIFICATION HAS CHANGED|has changed and you have requested strict checking/,
+    HOST_KEY_CHANGED,
     ({ host, port }) =>
       'its host key differs from the known one. If the host was reinstalled, compare the fingerprint with its ' +
       `console and remove the old key: ssh-keygen -R '${port === undefined ? host : `[${host}]:${port}`}'`,
@@ -31,5 +35,6 @@ export function loginError(target: SshTarget, said: string): ShoalError {
     `it does not answer. Check that it runs and that its SSH port is open: ssh ${login}`
   const lines = said.trim().split(/\r?\n/).slice(-2)
   const message = `${describeTarget(target)}: ${remedy}\n${lines.map(line => `  ssh said: ${line}`).join('\n')}`
-  return new ShoalError('unavailable', 'ssh-login-failed', message)
+  const LoginError = HOST_KEY_CHANGED.test(said) ? HostKeyChangedError : ShoalError
+  return new LoginError('unavailable', 'ssh-login-failed', message)
 }

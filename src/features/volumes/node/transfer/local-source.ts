@@ -12,7 +12,13 @@ import type { TreeStore } from '../tree-store.ts'
 import { containersMounting, type VolumeHost } from '../volume-host.ts'
 import { freezeWriters, type Freeze } from './freeze-writers.ts'
 import { serveRsync } from './rsync.ts'
-import { transferFailedError, type TransferSource, type FileScanQuery, type VolumeStats } from './source.ts'
+import {
+  FreezeExpiredError,
+  transferFailedError,
+  type FileScanQuery,
+  type TransferSource,
+  type VolumeStats,
+} from './source.ts'
 import { queryForChangesSince, measureTree, saveSurvey, scanVolumeFiles } from './survey.ts'
 
 /** Safety margin for comparing ctimes, whose resolution is a clock tick, or up to two seconds on some file systems. */
@@ -186,7 +192,7 @@ export class LocalSource implements TransferSource, AsyncDisposable {
     const started = (await this.#writers()).find(({ id }) => !hold.writers.includes(id))
     await this.#hooks.after()
     if (!wasFrozen)
-      throw transferFailedError(
+      throw new FreezeExpiredError(
         `the last changes were not copied within the freeze of ${this.freezeMs / 1000} s on node ${host.hostname}; ` +
           'the label shoal.volume.freeze allows a longer one, and on XFS or btrfs it does not depend on size',
       )

@@ -3,7 +3,13 @@ import { pipeline } from 'node:stream/promises'
 import type { Clock } from '../../../../base/clock.ts'
 import { messageOf } from '../../../../base/errors.ts'
 import { pipeBothWays } from './rsync.ts'
-import { transferFailedError, type TransferSource, type FileScanQuery, type VolumeStats } from './source.ts'
+import {
+  FreezeExpiredError,
+  transferFailedError,
+  type FileScanQuery,
+  type TransferSource,
+  type VolumeStats,
+} from './source.ts'
 
 /**
  * The wire protocol for calling a Source on another node. Each call uses a new connection: one line of JSON each way,
@@ -21,6 +27,7 @@ type SourceRequest =
 interface CallResponse {
   readonly result?: unknown
   readonly error?: string
+  readonly isFreezeExpired?: boolean
 }
 
 /** Serves one call from the receiving node. */
@@ -42,7 +49,7 @@ export async function serveCall(source: TransferSource, connection: Duplex, cloc
     else if (['describe', 'stamp', 'before', 'release'].includes(call.op)) send({ result: await source[call.op]() })
     else send({ error: `the source does not know the call ${call.op}: upgrade it` })
   } catch (error) {
-    send({ error: messageOf(error) })
+    send({ error: messageOf(error), isFreezeExpired: error instanceof FreezeExpiredError })
   }
   connection.end().resume()
 }
@@ -88,9 +95,10 @@ export class RemoteSource implements TransferSource {
     const connection = await this.#connect()
     try {
       connection.write(`${JSON.stringify(call)}\n`)
-      const { result, error } = await readJsonLine<CallResponse>(connection)
-      if (error !== undefined) throw transferFailedError(error)
-      return { connection, result }
+      const { result, error, isFreezeExpired } = await readJsonLine<CallResponse>(connection)
+      if (error === undefined) return { connection, result }
+      // Nodes before 0.4.0 send only the message.
+      throw (isFreezeExpired ?? error.includes('freeze')) ? new FreezeExpiredError(error) : transferFailedError(error)
     } catch (error) {
       connection.destroy()
       throw error

@@ -54,3 +54,10 @@ export interface TransferSource {
 export function transferFailedError(message: string, cause?: unknown): ShoalError {
   return new ShoalError('failed-precondition', 'volume-transfer-failed', message, { cause })
 }
+
+/** The containers were thawed before the last pass ended. */
+export class FreezeExpiredError extends ShoalError {
+  constructor(message: string) {
+    super('failed-precondition', 'volume-transfer-failed', message)
+  }
+}

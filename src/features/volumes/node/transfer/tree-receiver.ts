@@ -6,7 +6,7 @@ import { volumeName } from '../../../../api/swarm/volume/volume-labels.ts'
 import { humanSize } from '../../../../base/human-size.ts'
 import type { TreeStore } from '../tree-store.ts'
 import type { VolumeHost } from '../volume-host.ts'
-import { transferFailedError, type TransferSource, type VolumeStats } from './source.ts'
+import { FreezeExpiredError, transferFailedError, type TransferSource, type VolumeStats } from './source.ts'
 import { TreePuller } from './tree-puller.ts'
 
 /** Sync passes repeat until a pass is this short, or stops getting shorter. The final pass will take about as long. */
@@ -100,7 +100,7 @@ export class TreeReceiver {
       () => error,
       (released: unknown) => released,
     )
-    throw reason instanceof Error && reason.message.includes('freeze') ? reason : error
+    throw reason instanceof FreezeExpiredError ? reason : error
   }
 
   async #open(): Promise<void> {
