@@ -10,7 +10,7 @@ import { followStore } from './store/follow-store.ts'
 import type { ObjectStore, StoreCommit, StoreTx, StoreView } from './store/object-store.ts'
 
 /** Nodes that are asked to renew their certificates in one batch. */
-export const RENEWALS_AT_ONCE = 30
+const RENEWALS_AT_ONCE = 30
 /** Delay before the next batch, also if some nodes of the last one have not renewed yet. */
 const NEXT_BATCH_MS = 3_000
 const BACKOFF = { baseMs: 1_000, maxMs: 15_000 }
@@ -120,7 +120,7 @@ export class RootRotation implements AsyncDisposable {
 }
 
 /** Ids of the nodes whose certificate is not signed by the present signing root. */
-export function nodesToRenew(view: StoreView): readonly string[] {
+function nodesToRenew(view: StoreView): readonly string[] {
   const rootCa = view.cluster()?.rootCa
   if (rootCa === undefined) return []
   const signer = signerDigest(rootCa)
@@ -140,7 +140,7 @@ export function nodesToRenew(view: StoreView): readonly string[] {
  * they have the root's digest.
  * @returns whether it did
  */
-export function finishRotation(tx: StoreTx, joinToken: (rootCertPem: string) => string): boolean {
+function finishRotation(tx: StoreTx, joinToken: (rootCertPem: string) => string): boolean {
   const cluster = tx.cluster()
   if (cluster?.rootCa?.rotation === undefined || nodesToRenew(tx).length > 0) return false
   const { root } = authorityOf(cluster.rootCa)

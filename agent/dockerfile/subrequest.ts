@@ -3,7 +3,7 @@ import { lintDockerfile } from './lint/lint-dockerfile.ts'
 import { listTargets, outlineDockerfile } from './outline.ts'
 
 /** What clients ask of a Dockerfile without building it (option `requestid`): `--check`, `--call`. */
-export const SUBREQUESTS = {
+const SUBREQUESTS = {
   'frontend.lint': 'Lint a Dockerfile',
   'frontend.outline': 'List all parameters current build target supports',
   'frontend.targets': 'List all targets current build supports',

@@ -74,7 +74,7 @@ export function databaseProblems(
 }
 
 /** The database whose files a service mounts. Its tasks tell what a built or renamed image runs. */
-export function databaseOfService(view: StoreView, service: Service): Database<DataMount> | undefined {
+function databaseOfService(view: StoreView, service: Service): Database<DataMount> | undefined {
   const container = containerOf(service)
   if (dataMountsOf(container).length === 0) return undefined
   const reporting = view

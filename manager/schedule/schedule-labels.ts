@@ -32,7 +32,7 @@ export interface ScheduleSettings {
  * @returns undefined when the service has no schedule, or disables the managers' one
  * @throws ShoalError `invalid-spec` for an invalid label
  */
-export function readScheduleLabels(labels: Labels): ScheduleSettings | undefined {
+function readScheduleLabels(labels: Labels): ScheduleSettings | undefined {
   if (!flagLabel(labels, 'swarm.cronjob.enable', false) || !flagLabel(labels, 'shoal.cronjob.enable', true))
     return undefined
   const text = labels['swarm.cronjob.schedule']?.trim() ?? ''

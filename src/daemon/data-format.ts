@@ -3,7 +3,7 @@ import { ShoalError } from '../base/errors.ts'
 import { StateFile } from '../node/state-file.ts'
 
 /** Version of all formats below the data root (docs/reference/formats.md). */
-export const DATA_FORMAT = 1
+const DATA_FORMAT = 1
 
 /**
  * Refuses a data root in a newer format, which this build would misread. A missing version means the first format.

@@ -84,7 +84,7 @@ function namesOf(path: string): readonly string[] {
 }
 
 /** @param forward offset of the first rule of the chain FORWARD */
-export function parseFilter(entries: Buffer, forward: number, family: 4 | 6): LegacyFilter {
+function parseFilter(entries: Buffer, forward: number, family: 4 | 6): LegacyFilter {
   const layout = LAYOUTS[family]
   const offsets: number[] = []
   for (let at = 0; at < entries.length; at += entries.readUInt16LE(at + layout.target + 2)) offsets.push(at)

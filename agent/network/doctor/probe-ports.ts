@@ -7,7 +7,7 @@ import type { NetnsPath } from '../../kernel/netns.ts'
 /** Covers a second SYN, which the kernel sends after one second. */
 const PORT_MS = 1800
 /** Closed port (discard) in every overlay sandbox: its kernel refuses connections. */
-export const CLOSED_PORT = 9
+const CLOSED_PORT = 9
 
 export type PortAnswer = 'open' | 'refused' | 'silent'
 

@@ -1,5 +1,5 @@
 /** Lifetime of a WireGuard session without a new handshake. Keepalives renew it earlier. */
-export const SESSION_MS = 180_000
+const SESSION_MS = 180_000
 
 /** A key of this host that a peer can be reached with. */
 export interface PeerKey {

@@ -13,7 +13,7 @@ export type LoadRange = keyof typeof LOAD_RANGES
 /** Those that nodes keep on disk, for all keys but tasks. */
 export type KeptRange = Exclude<LoadRange, '1h'>
 
-export function isLoadRange(value: unknown): value is LoadRange {
+function isLoadRange(value: unknown): value is LoadRange {
   return typeof value === 'string' && Object.hasOwn(LOAD_RANGES, value)
 }
 

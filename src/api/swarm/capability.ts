@@ -38,7 +38,7 @@ export type Ability = (typeof CAPABILITIES)[number]['adds'][number]
 /** The number of this version. */
 export const CAPABILITY: number = Math.max(...CAPABILITIES.map(({ number }) => number))
 /** The oldest one that managers admit. Raising it retires the code for the numbers below. */
-export const CAPABILITY_MIN = 1
+const CAPABILITY_MIN = 1
 /** The highest number of the nodes that report none. */
 export const UNNUMBERED_MAX = 3
 /** What all of those call themselves. */

@@ -41,7 +41,7 @@ export function validateClusterMount({ source, target, bind, volume, tmpfs, imag
 }
 
 /** "region=a,zone=b" */
-export function topologyText({ segments }: Topology): string {
+function topologyText({ segments }: Topology): string {
   return Object.entries(segments)
     .map(([key, value]) => `${key}=${value}`)
     .sort()

@@ -6,7 +6,7 @@ import { readNamedFile } from '../files.ts'
 import type { BuildFlags } from './build-flags.ts'
 
 /** Size limit of all secrets of a classic build, encoded: they travel in a header. */
-export const SECRETS_BYTES_MAX = 8 * 1024
+const SECRETS_BYTES_MAX = 8 * 1024
 /** BuildKit's limit. */
 export const SECRET_BYTES_MAX = 500 * 1024
 type SecretFlags = Pick<BuildFlags, 'secret' | 'secretData'>

@@ -50,7 +50,7 @@ export function networksOf(flags: Values): {
   }
 }
 
-export function isUserDefined(name: string): boolean {
+function isUserDefined(name: string): boolean {
   return !['', 'default', 'bridge', 'host', 'none'].includes(name) && !name.startsWith('container:')
 }
 

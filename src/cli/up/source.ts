@@ -136,9 +136,7 @@ export async function loadOptionsOf(
 }
 
 /** @throws ShoalError `bad-stack-file`, `bad-flag` for the name, `nothing-to-deploy` */
-export async function loadSource(
-  options: LoadOptions,
-): Promise<{ readonly stack: string; readonly model: StackModel }> {
+async function loadSource(options: LoadOptions): Promise<{ readonly stack: string; readonly model: StackModel }> {
   const model = await loadStack(options)
   const name = options.environment['COMPOSE_PROJECT_NAME'] || model.name
   if (name === undefined)

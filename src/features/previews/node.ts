@@ -27,7 +27,7 @@ export interface PreviewCleanerDeps {
 }
 
 /** Deletes this node's volumes and images of removed previews. A node without preview data never calls the leader. */
-export class PreviewCleaner implements AsyncDisposable {
+class PreviewCleaner implements AsyncDisposable {
   readonly #deps: PreviewCleanerDeps
   readonly #group: TaskGroup
   readonly #alarm: Alarm

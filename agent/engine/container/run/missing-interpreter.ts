@@ -39,7 +39,7 @@ export async function missingInterpreter(files: Files | ConfinedRoot, command: C
  * The programs that a "#!" line needs. The kernel takes its first word. `env` searches for its only argument, which
  * includes a carriage return.
  */
-export function programsOf(start: string): readonly string[] {
+function programsOf(start: string): readonly string[] {
   const [, interpreter, more] = /^#![ \t]*([^ \t\n\0]+)([^\n]*)\n/.exec(start) ?? []
   if (interpreter === undefined) return []
   const [, sought] = /^[ \t]+([^- \t=][^ \t=]*)$/.exec(more ?? '') ?? []

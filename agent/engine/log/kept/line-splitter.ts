@@ -7,7 +7,7 @@ import { momentOf, type LineTime, type Moment } from './line-time.ts'
 const NEWLINE = 0x0a
 const RETURN = 0x0d
 /** A line that is written in pieces is joined until it has this length, and then goes on as another line. */
-export const LINE_BYTES_JOINED = 64 * 1024
+const LINE_BYTES_JOINED = 64 * 1024
 
 export interface LineSplitterOptions {
   readonly isJson: boolean

@@ -32,7 +32,7 @@ export function servedDashboard(cluster: Cluster | undefined): HttpDashboard | u
   return hasHttpIngress(cluster) ? dashboardOf(cluster) : undefined
 }
 
-export function usesTlsAlpn(cluster: Cluster | undefined): boolean {
+function usesTlsAlpn(cluster: Cluster | undefined): boolean {
   return settingOf(cluster, ACME_CHALLENGE) === 'tls-alpn-01'
 }
 

@@ -13,7 +13,7 @@ import type { ServiceRoutes } from './service-routes.ts'
 import { settleRoutes, type Claim } from './settle-routes.ts'
 
 /** Service label that agrees to either. It is outside `shoal.http`, so that older nodes ignore it. */
-export const DROPS_PROTECTION = 'shoal.drops-protection'
+const DROPS_PROTECTION = 'shoal.drops-protection'
 export const VERIFY_REMEDY =
   'name its authority with shoal.http.verify=secret:NAME and its host with shoal.http.server-name, or accept any ' +
   'certificate with shoal.http.verify=false'

@@ -2,7 +2,7 @@ import { badLabel, type Labels } from './label-values.ts'
 import type { ServiceSpec } from '../../generated/specs.ts'
 import { invalidSpec } from '../validate-annotations.ts'
 
-export const AFFINITY_LABEL = 'shoal.affinity'
+const AFFINITY_LABEL = 'shoal.affinity'
 
 /**
  * Whether the service has source-IP affinity: each client gets the same task every time.

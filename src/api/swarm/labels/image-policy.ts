@@ -7,7 +7,7 @@ import { invalidSpec } from '../validate-annotations.ts'
 import { versionOfTag } from './version-tags.ts'
 
 export const IMAGE_POLICY_LABEL = 'shoal.update'
-export const EVERY_LABEL = `${IMAGE_POLICY_LABEL}.every`
+const EVERY_LABEL = `${IMAGE_POLICY_LABEL}.every`
 export const MIN_AGE_LABEL = `${IMAGE_POLICY_LABEL}.min-age`
 export const WINDOW_LABEL = `${IMAGE_POLICY_LABEL}.window`
 export const IMAGE_POLICY_SETTINGS = [EVERY_LABEL, MIN_AGE_LABEL, WINDOW_LABEL]

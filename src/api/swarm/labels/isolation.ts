@@ -4,7 +4,7 @@ import { invalidSpec } from '../validate-annotations.ts'
 
 export const ISOLATION_OPTION = 'shoal.isolation'
 const KINDS = ['stack', 'service']
-export const REACHES_LABEL = 'shoal.reaches'
+const REACHES_LABEL = 'shoal.reaches'
 /** Service names, with `*` and `?` as wildcards. */
 const NAME = /^[\w.*?-]+$/
 

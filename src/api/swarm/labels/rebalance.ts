@@ -4,7 +4,7 @@ import type { Cluster, Service } from '../../generated/objects.ts'
 import { invalidSpec } from '../validate-annotations.ts'
 
 /** On a service, or on the cluster as the default for all services. */
-export const REBALANCE_LABEL = 'shoal.rebalance'
+const REBALANCE_LABEL = 'shoal.rebalance'
 const DEFAULT_COOL_DOWN_MS = 60_000
 
 /**

@@ -199,13 +199,7 @@ export function needing<T>(shape: Shape<T>, ...keys: readonly string[]): Shape<T
 }
 
 /** Reports a missing required key. */
-export function needKey(
-  tree: Tree,
-  path: Parameters<Reader['fault']>[1],
-  reader: Reader,
-  key: string,
-  such = '',
-): void {
+function needKey(tree: Tree, path: Parameters<Reader['fault']>[1], reader: Reader, key: string, such = ''): void {
   const has = (tree as MapTree).entries.some(entry => entry.key === key)
   if (!has) reader.fault(tree.place, path, `the key ${key} is missing${such === '' ? '' : `: ${such}`}`)
 }

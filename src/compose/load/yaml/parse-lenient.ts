@@ -53,7 +53,7 @@ function lineToIndent({ documents, placeAt }: Parsed): number | undefined {
   if (fault.code === 'BAD_INDENT' && fault.message.startsWith('Flow ')) return placeAt(fault.pos[0]).line
   return isOpenQuote(fault) ? placeAt(fault.pos[0]).line + 1 : undefined
 }
-export function isOpenQuote({ code, message }: YAMLParseError): boolean {
+function isOpenQuote({ code, message }: YAMLParseError): boolean {
   return code === 'MISSING_CHAR' && message.startsWith('Missing closing')
 }
 

@@ -14,7 +14,7 @@ import { sha256 } from '../../../system/sha256.ts'
 import type { AccessStoreClient } from './access-store.ts'
 import { badSetting, notFound, toValidLifetimeMs, validateName, validateStacks } from './validation.ts'
 
-export const TOKEN_DAYS_MAX = 366
+const TOKEN_DAYS_MAX = 366
 const TOKEN_BYTES = 32
 const CREATE_TOKEN_BODY = object({ Name: 'string', Role: 'string', Stacks: STRINGS, Seconds: 'integer' })
 /** Whether the text is a name and safe to log. A user may paste the token itself in place of its name. */

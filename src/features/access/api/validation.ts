@@ -2,7 +2,7 @@
 import { STACK_PATTERN, type StackScope } from '../../../api/swarm/stack-scope.ts'
 import { ShoalError } from '../../../base/errors.ts'
 
-export const STACKS_PER_SCOPE_MAX = 50
+const STACKS_PER_SCOPE_MAX = 50
 const NAME_PATTERN = /^[a-zA-Z0-9][a-zA-Z0-9_.-]{0,63}$/
 
 export function validateName(name = ''): string {

@@ -2,7 +2,7 @@
 import type { StoreView } from '../../../../manager/store/object-store.ts'
 import { resourceKind } from '../../../../manager/store/resource-kind.ts'
 
-export const CHANNELS_MAX = 16
+const CHANNELS_MAX = 16
 /** Capacity of the queue, which keeps each message until the slowest channel has received it. */
 export const QUEUED_MESSAGES_MAX = 500
 export const MESSAGE_BYTES_MAX = 64 * 1024

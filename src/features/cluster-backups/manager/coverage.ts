@@ -59,7 +59,7 @@ function isExcluded(service: Pick<Service, 'spec'>, mount: Mount): boolean {
 }
 
 /** The data of a service that no backup can save, unless a label says that it needs none. */
-export function unsavedMounts(service: Pick<Service, 'spec' | 'hasStickyVolumes'>): readonly string[] {
+function unsavedMounts(service: Pick<Service, 'spec' | 'hasStickyVolumes'>): readonly string[] {
   const { task, global, globalJob } = service.spec ?? {}
   const plain = plainVolumeMounts(service, task)
   return dataMountsOf(task?.container)

@@ -160,7 +160,7 @@ export function startCopy(tx: StoreTx, copy: StackCopy, nextId: () => string, no
     }
 }
 
-export function servicesOfCopy(view: StoreView, { content }: StackCopy): readonly Service[] {
+function servicesOfCopy(view: StoreView, { content }: StackCopy): readonly Service[] {
   return content.services.flatMap(spec => view.findByName('service', nameOf({ spec })) ?? [])
 }
 

@@ -65,7 +65,7 @@ async function reply(client: RpcClient, call: RepositoryCall, answer: AnswerCall
   }
 }
 
-export function testVolumeCleaner({
+function testVolumeCleaner({
   engine,
   call,
   clock,

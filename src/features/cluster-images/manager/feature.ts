@@ -143,7 +143,7 @@ function managersAsHolders(view: StoreView, managers: readonly WeightedPeer[]): 
 }
 
 /** Returns the given addresses that nodes connect from, or that managers listen on. */
-export function filterNodeAddresses(view: StoreView, addresses: readonly string[]): readonly string[] {
+function filterNodeAddresses(view: StoreView, addresses: readonly string[]): readonly string[] {
   const known = view
     .list('node')
     .flatMap(({ status, managerStatus }) => [status?.addr, managerStatus?.addr.replace(/^\[|\]?:\d+$/g, '')])

@@ -28,7 +28,7 @@ export function sandboxRoot({ execRoot }: Pick<DaemonConfig, 'execRoot'>): strin
 }
 
 /** Syncs all followed stacks whenever this host's manager is the leader, until the signal aborts. */
-export async function runGitSync(deps: Deps, signal: AbortSignal): Promise<void> {
+async function runGitSync(deps: Deps, signal: AbortSignal): Promise<void> {
   const { live, server, logger } = deps
   for (const root of [live.current.dataRoot, live.current.execRoot])
     await rm(join(root, 'follow'), { recursive: true, force: true }).catch((err: unknown) =>

@@ -80,7 +80,7 @@ export class ImageBroker implements AsyncDisposable {
 }
 
 /** The other nodes from which a node may copy an image that its tasks need. */
-export function holdersFor(view: StoreView, nodeId: string, image: string): readonly Node[] {
+function holdersFor(view: StoreView, nodeId: string, image: string): readonly Node[] {
   const services = view
     .tasksOfNode(nodeId)
     .filter(occupiesNode)

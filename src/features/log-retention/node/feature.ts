@@ -20,7 +20,7 @@ const SEARCH_BODY = object({
 })
 
 /** The node-to-node routes that managers call. Like service logs, they work even if "swarm-task-access" is off. */
-export function nodeLogRoutes(logs: NodeLogs): readonly Route[] {
+function nodeLogRoutes(logs: NodeLogs): readonly Route[] {
   // With `progress`, an error in mid-stream is sent as the last line.
   const lines = (values: AsyncIterable<unknown>): Reply => ({ kind: 'lines', values, progress: true })
   return [

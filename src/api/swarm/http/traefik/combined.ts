@@ -17,7 +17,7 @@ export interface Combined {
 /** More than any service has; each costs time for each router. */
 const COUNT_MAX = 30
 /** HAProxy tracks three counters for a request, and logins need one. */
-export const LIMITERS_MAX = 2
+const LIMITERS_MAX = 2
 /** A node of 0.1.0 has each of these once, in this order whatever the label says. */
 const FIXED_ORDER: readonly (readonly HttpStep['kind'][])[] = [
   ['auth', 'forwardAuth', 'strip', 'add'],
