@@ -12,13 +12,42 @@ export type Shape =
   | 'any'
   /** A list of strings; one string counts as a list of one (Cmd, Entrypoint). */
   | 'words'
-  | { readonly kind: 'list'; readonly of: Shape }
-  | { readonly kind: 'map'; readonly of: Shape }
-  | {
-      readonly kind: 'object'
-      readonly fields: Readonly<Record<string, Shape>>
-      readonly byLowerCase: ReadonlyMap<string, string>
-    }
+  | ListShape<Shape>
+  | MapShape<Shape>
+  | ObjectShape<{ readonly [name: string]: Shape }>
+
+export interface ListShape<Item> {
+  readonly kind: 'list'
+  readonly of: Item
+}
+export interface MapShape<Item> {
+  readonly kind: 'map'
+  readonly of: Item
+}
+export interface ObjectShape<Fields> {
+  readonly kind: 'object'
+  readonly fields: Fields
+  readonly byLowerCase: ReadonlyMap<string, string>
+}
+
+/** A shape that parses a `T`. It must name every field at every depth, because the parser drops the others. */
+export type ShapeOf<T> = Shape & NoInfer<Covering<T>>
+type Covering<T> = unknown extends T ? unknown : CoveringValue<NonNullable<T>>
+type CoveringValue<T> = T extends string
+  ? 'string'
+  : T extends number
+    ? 'integer' | 'number'
+    : T extends boolean
+      ? 'boolean'
+      : T extends readonly (infer Item)[]
+        ? ListShape<Covering<Item>> | (Item extends string ? 'words' : never)
+        : string extends keyof T
+          ? CoveringMap<T[keyof T]>
+          : ObjectShape<{ readonly [Name in keyof T]-?: Covering<T[Name]> }>
+/** Docker's types write Go's `struct{}` as a record of `never` or `unknown`, and a set as a map of those. */
+type CoveringMap<Item> = [Item] extends [never]
+  ? ObjectShape<unknown>
+  : MapShape<Record<string, unknown> extends Required<Item> ? unknown : Covering<Item>>
 
 /**
  * Range of signed and unsigned 64-bit integers. JSON allows larger numbers, but the kernel and other clients do not.
@@ -26,17 +55,17 @@ export type Shape =
 const INTEGER_MIN = -(2 ** 63)
 const INTEGER_MAX = 2 ** 64
 
-export function list(of: Shape): Shape {
+export function list<Item extends Shape>(of: Item): ListShape<Item> {
   return { kind: 'list', of }
 }
-export function map(of: Shape): Shape {
+export function map<Item extends Shape>(of: Item): MapShape<Item> {
   return { kind: 'map', of }
 }
-export function object(fields: Readonly<Record<string, Shape>>): Shape {
+export function object<Fields extends Readonly<Record<string, Shape>>>(fields: Fields): ObjectShape<Fields> {
   return { kind: 'object', fields, byLowerCase: new Map(Object.keys(fields).map(name => [name.toLowerCase(), name])) }
 }
-export const STRINGS: Shape = list('string')
-export const STRING_MAP: Shape = map('string')
+export const STRINGS = list('string')
+export const STRING_MAP = map('string')
 
 /**
  * Converts `value` to the shape; undefined for null. @throws ShoalError `invalid-json` (invalid-argument) naming the

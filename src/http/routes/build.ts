@@ -5,7 +5,7 @@ import { ShoalError } from '../../base/errors.ts'
 import { parseFilters } from '../convert/filters.ts'
 import { ULIMITS } from '../json/container-shapes.ts'
 import { parseJson } from '../json/parse-json.ts'
-import { list, map, object, shaped, STRINGS, type Shape } from '../json/shape.ts'
+import { list, map, object, shaped, STRINGS, type ShapeOf } from '../json/shape.ts'
 import type { ApiRequest } from '../server/api-request.ts'
 import { notSupported, requireMethod } from '../server/not-supported.ts'
 import type { Query } from '../server/query.ts'
@@ -196,12 +196,12 @@ function hostConfig(query: Query): Partial<HostConfig> {
   }
 }
 
-function fromJson<T>(query: Query, name: string, shape: Shape): T | undefined {
+function fromJson<T>(query: Query, name: string, shape: ShapeOf<T>): T | undefined {
   const text = query.text(name)
   return text === '' || text === 'null' ? undefined : parsed<T>(text, name, shape)
 }
 
-function parsed<T>(text: string, name: string, shape: Shape): T {
+function parsed<T>(text: string, name: string, shape: ShapeOf<T>): T {
   let value: unknown
   try {
     value = parseJson(text)

@@ -6,6 +6,7 @@ import type {
   ContainerWaitResponse,
   HostConfig,
   NetworkingConfig,
+  Resources,
 } from '../../api/engine/engine-json.ts'
 import type { WaitCondition } from '../../api/engine/engine-calls.ts'
 import { ShoalError } from '../../base/errors.ts'
@@ -30,7 +31,7 @@ export interface StopOptions {
   readonly timeoutSeconds?: number
 }
 /** Body of POST /containers/{id}/update. */
-export type ContainerUpdate = Partial<HostConfig>
+export type ContainerUpdate = Pick<HostConfig, keyof Resources | 'RestartPolicy'>
 
 /** Implemented by the engine's Containers. Missing optional methods answer 501. */
 export interface ContainersBackend {

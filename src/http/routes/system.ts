@@ -1,4 +1,4 @@
-import type { SystemInfo, SystemVersion } from '../../api/engine/engine-json.ts'
+import type { AuthConfig, SystemInfo, SystemVersion } from '../../api/engine/engine-json.ts'
 import { completeInfo } from '../convert/system-info.ts'
 import { completeVersion } from '../convert/system-version.ts'
 import { AUTH_CONFIG } from '../json/resource-shapes.ts'
@@ -44,7 +44,7 @@ export function systemRoutes(backend: SystemBackend): readonly Route[] {
     ),
     route('POST', '/auth', async request => {
       const auth = requireMethod(backend, 'auth', 'logging in to a registry')
-      return json(await auth(await request.json(AUTH_CONFIG), request.signal))
+      return json(await auth({ ...(await request.json<AuthConfig>(AUTH_CONFIG)) }, request.signal))
     }),
   ]
 }

@@ -1,5 +1,5 @@
 import type { Readable } from 'node:stream'
-import type { Shape } from '../json/shape.ts'
+import type { ShapeOf } from '../json/shape.ts'
 import type { Caller } from './caller.ts'
 import type { ClientVersion } from './client-version.ts'
 import type { Query } from './query.ts'
@@ -22,7 +22,7 @@ export interface ApiRequest extends ClientVersion {
    * @param bytesMax size limit, for bodies with many objects
    * @throws ShoalError `invalid-json`, `bad-content-type` or `body-too-large` (invalid-argument)
    */
-  json<T>(shape: Shape, bytesMax?: number): Promise<T>
+  json<T>(shape: ShapeOf<T>, bytesMax?: number): Promise<T>
   /** As json(), but undefined for an empty body. */
-  optionalJson<T>(shape: Shape): Promise<T | undefined>
+  optionalJson<T>(shape: ShapeOf<T>): Promise<T | undefined>
 }
