@@ -75,3 +75,11 @@ export interface Invitation {
   readonly Link: string
   readonly Until: string
 }
+
+declare module '../engine/answers.ts' {
+  interface Answers {
+    'POST /shoal/session': Session
+    'POST /shoal/dashboard/invitations': Invitation
+    'DELETE /shoal/dashboard/invitations': void
+  }
+}

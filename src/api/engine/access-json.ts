@@ -72,3 +72,19 @@ export interface SignOnJson {
   readonly Roles: Readonly<Record<string, Role>>
   readonly Seconds: number
 }
+
+declare module './answers.ts' {
+  interface Answers {
+    'GET /shoal/tokens': readonly TokenJson[]
+    'POST /shoal/tokens': CreatedToken
+    'DELETE /shoal/tokens/{name}': void
+    'GET /shoal/trusts': readonly TrustJson[]
+    'POST /shoal/trusts': TrustJson & GateJson
+    'DELETE /shoal/trusts/{name}': void
+    'GET /shoal/sso': SignOnJson & GateJson
+    'PUT /shoal/sso': SignOnJson & GateJson
+    'DELETE /shoal/sso': void
+    'GET /shoal/public/sso': { readonly IsOn: boolean }
+    'POST /shoal/public/token': ExchangedToken
+  }
+}

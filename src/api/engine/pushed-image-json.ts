@@ -95,3 +95,17 @@ export interface StoredImageJson extends PushImageResponse {
   /** Those of EXPOSE: "8000/tcp". */
   readonly Ports: readonly string[]
 }
+
+declare module './answers.ts' {
+  interface Answers {
+    'GET /shoal/image-volumes': { readonly Volumes: readonly string[] }
+    'GET /swarm/images': readonly PushedImageJson[]
+    'POST /swarm/images': PushImageResponse
+    'DELETE /swarm/images/{name...}': { readonly Removed: readonly string[] }
+    'POST /swarm/blobs/missing': BlobList
+    'PUT /swarm/blobs/{digest}': void
+    'GET /swarm/builders': readonly BuilderJson[]
+    'POST /swarm/builds': StoredImageJson
+    'POST /swarm/folders': StoredImageJson | undefined
+  }
+}

@@ -1,3 +1,5 @@
+import type { Volume } from './engine-json.ts'
+
 /** Shoal extension: sticky volumes under /shoal/volumes. Times are RFC 3339, nodes are host names. */
 
 export interface VolumeCopyJson {
@@ -90,4 +92,15 @@ export interface UseVolumeJson {
   readonly Empty?: boolean
   /** The node that has the volume now, which is down, is known to be off. */
   readonly Force?: boolean
+}
+
+declare module './answers.ts' {
+  interface Answers {
+    'GET /shoal/volumes': StickyVolumeList
+    'GET /shoal/volumes/{name}': Volume
+    'PUT /shoal/volumes/{name}': void
+    'DELETE /shoal/volumes/{name}': void
+    'POST /shoal/volumes/{name}/move': StickyVolumeList
+    'POST /shoal/volumes/{name}/use': StickyVolumeList
+  }
 }

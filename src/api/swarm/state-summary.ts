@@ -91,3 +91,10 @@ function checked(header: SnapshotHeader | undefined): SnapshotHeader {
 function nameOf({ description, id }: Node): string {
   return description?.hostname || id
 }
+
+declare module '../engine/answers.ts' {
+  interface Answers {
+    'POST /shoal/swarm/restore': { readonly NodeID: string; readonly Summary: StateSummary }
+    'POST /shoal/swarm/trial-restore': Answers['POST /shoal/swarm/restore']
+  }
+}

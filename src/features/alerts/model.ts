@@ -107,3 +107,14 @@ export function isChannelName(text: string): boolean {
 export function muteMatches(match: string, names: readonly string[]): boolean {
   return match === '' || names.some(name => name.toLowerCase() === match.toLowerCase())
 }
+
+declare module '../../api/engine/answers.ts' {
+  interface Answers {
+    'GET /shoal/alerts': AlertsOverviewJson
+    'POST /shoal/alerts/channels': AddChannelResponse
+    'DELETE /shoal/alerts/channels/{name}': void
+    'POST /shoal/alerts/channels/{name}/test': TestChannelResponse
+    'POST /shoal/alerts/mutes': MuteJson
+    'DELETE /shoal/alerts/mutes': void
+  }
+}

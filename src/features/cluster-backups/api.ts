@@ -21,6 +21,7 @@ import { object } from '../../http/json/shape.ts'
 import type { ApiRequest } from '../../http/server/api-request.ts'
 import { scopeOf } from '../../http/server/caller.ts'
 import { empty, json } from '../../http/server/reply.ts'
+import type { Handler } from '../../http/server/route.ts'
 import {
   SAME_DISK_WARNING,
   type BackupEntryJson,
@@ -104,7 +105,7 @@ function repositoryRoutes(call: CallManager): readonly RuledRoute[] {
 
 function runRoutes(call: CallManager): readonly RuledRoute[] {
   const start =
-    (action: BackupAction): RuledRoute['handler'] =>
+    (action: BackupAction): Handler<{ readonly ID: string }> =>
     async request => {
       const order = await orderOf(request, action)
       checkDeployer(request, order)

@@ -109,3 +109,17 @@ export interface BackupOverviewJson {
 }
 
 export const SAME_DISK_WARNING = "the repository is a folder on a node's own disk, and is lost with that node"
+
+declare module '../../api/engine/answers.ts' {
+  interface Answers {
+    'GET /shoal/cluster-backups': BackupOverviewJson
+    'PUT /shoal/cluster-backups': BackupLinesJson
+    'DELETE /shoal/cluster-backups': void
+    'POST /shoal/cluster-backups/search': readonly BackupEntryJson[]
+    'POST /shoal/cluster-backups/plan': BackupLinesJson
+    'POST /shoal/cluster-backups/create': { readonly ID: string }
+    'POST /shoal/cluster-backups/test': { readonly ID: string }
+    'POST /shoal/cluster-backups/restore': { readonly ID: string }
+    'GET /shoal/cluster-backups/runs/{id}': BackupRunJson
+  }
+}

@@ -19,3 +19,9 @@ export interface ImageUpdateStatusJson {
   readonly Outdated?: readonly string[]
   readonly Problem?: string
 }
+
+declare module '../../api/engine/answers.ts' {
+  interface Answers {
+    'GET /shoal/image-updates': readonly ImageUpdateStatusJson[]
+  }
+}

@@ -230,3 +230,12 @@ export interface ServiceListeners {
   readonly Sockets?: readonly { readonly Address: string; readonly Port: number }[]
   readonly RunningMs?: number
 }
+
+declare module '../../api/engine/answers.ts' {
+  interface Answers {
+    'GET /shoal/ingress': IngressStatus
+    'POST /shoal/ingress/check': IngressCheckReport
+    'GET /shoal/ingress/listeners': ServiceListeners
+    'GET /shoal/ingress/traffic': IngressTraffic
+  }
+}

@@ -41,3 +41,9 @@ export interface LogPurgeResult {
   readonly RunningTasks: number
   readonly Warnings: readonly LogWarning[]
 }
+
+declare module '../../api/engine/answers.ts' {
+  interface Answers {
+    'DELETE /shoal/logs/{name}': LogPurgeResult
+  }
+}

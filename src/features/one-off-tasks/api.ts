@@ -41,7 +41,7 @@ export function oneOffTasksApi({ swarm, control }: Pick<FeatureParts, 'swarm' | 
     return new ShoalError('failed-precondition', 'managers-outdated', message)
   })
   const taskHandler =
-    (method: typeof ONE_OFFS_RPC.start): Handler =>
+    (method: typeof ONE_OFFS_RPC.start): Handler<OneOffJson> =>
     async ({ params: { id = '' }, signal }) =>
       json(toJson((await call(method, { id }, signal)).task))
   return {

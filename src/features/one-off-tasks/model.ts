@@ -37,3 +37,13 @@ export interface OneOffJson {
   /** The command's exit status; absent unless the command has started and exited on its own. */
   readonly ExitCode?: number
 }
+
+declare module '../../api/engine/answers.ts' {
+  interface Answers {
+    'POST /shoal/services/{id}/run': OneOffJson
+    'GET /shoal/one-offs': readonly OneOffJson[]
+    'POST /shoal/one-offs/{id}/start': OneOffJson
+    'POST /shoal/one-offs/{id}/renew': OneOffJson
+    'DELETE /shoal/one-offs/{id}': OneOffJson
+  }
+}

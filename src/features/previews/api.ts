@@ -21,7 +21,7 @@ export function previewsApi({ swarm }: Pick<FeatureParts, 'swarm'>): FeatureApi 
   const message = `previews need ${versionNeeded('previews')} on all managers: upgrade them`
   const call = managerCaller(swarm, () => new ShoalError('not-implemented', 'managers-outdated', message))
   const reserve =
-    (isRehearsal: boolean): Handler =>
+    (isRehearsal: boolean): Handler<PreviewJson> =>
     async request => {
       const { Of = '', Name = '', Lifetime = 0 } = await request.json<Partial<PreviewRequest>>(PREVIEW_REQUEST)
       const scope = scopeOf(request)

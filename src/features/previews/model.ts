@@ -17,3 +17,11 @@ export interface PreviewJson {
   readonly Name: string
   readonly ExpiresAt: string
 }
+
+declare module '../../api/engine/answers.ts' {
+  interface Answers {
+    'GET /shoal/previews': readonly PreviewJson[]
+    'POST /shoal/previews': PreviewJson
+    'POST /shoal/previews/plan': PreviewJson
+  }
+}

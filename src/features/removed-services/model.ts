@@ -8,3 +8,9 @@ export interface RemovedServicesJson {
   /** The host name of the node that has the files, by host path. */
   readonly PathNodes: Readonly<Record<string, string>>
 }
+
+declare module '../../api/engine/answers.ts' {
+  interface Answers {
+    'GET /shoal/removed-services': RemovedServicesJson
+  }
+}

@@ -99,3 +99,13 @@ export function pauseNote(volume: string, pauseMs = 0): string | undefined {
     `the pause does not depend on size: shoal volume move ${volume} --to NODE`
   )
 }
+
+declare module '../../api/engine/answers.ts' {
+  interface Answers {
+    'GET /shoal/backups': readonly BackupStatusJson[]
+    'POST /shoal/backups/search': readonly BackupJson[]
+    'POST /shoal/volumes/{name}/backup': { readonly JobID: string }
+    'DELETE /shoal/volumes/{name}/backup': void
+    'POST /shoal/volumes/{name}/restore': RestorePlanJson
+  }
+}

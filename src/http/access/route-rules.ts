@@ -1,6 +1,6 @@
 import type { Role } from '../../api/dashboard/access.ts'
 import type { Query } from '../server/query.ts'
-import type { Handler, Method, Route } from '../server/route.ts'
+import type { HandlerOf, Method, Route } from '../server/route.ts'
 import { withContextOnly, withoutDetails } from './queries.ts'
 import * as views from './views.ts'
 
@@ -30,7 +30,12 @@ export interface RuledRoute extends Route {
   readonly rule: RouteRule
 }
 
-export function ruledRoute(method: Method, path: string, rule: RouteRule, handler: Handler): RuledRoute {
+export function ruledRoute<M extends Method, P extends string>(
+  method: M,
+  path: P,
+  rule: RouteRule,
+  handler: NoInfer<HandlerOf<`${M} ${P}`>>,
+): RuledRoute {
   return { method, path, rule, handler }
 }
 

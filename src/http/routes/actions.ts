@@ -2,6 +2,7 @@ import type { ActionRequest, AvailabilityRequest, RollbackRequest, ScaleRequest 
 import { describeServiceChange } from '../../api/dashboard/describe-spec-change.ts'
 import { nodeName } from '../../api/dashboard/rows.ts'
 import { make } from '../../api/codec/codec.ts'
+import type { ActionAnswer } from '../../api/engine/answers.ts'
 import type { Node, Service } from '../../api/generated/objects.ts'
 import type { ServiceSpec } from '../../api/generated/specs.ts'
 import { serviceMode } from '../../api/swarm/task-state.ts'
@@ -34,7 +35,7 @@ interface Action<K extends 'service' | 'node'> {
 
 /** Narrow changes that need no spec from the client. */
 export function actionRoutes(backend: ActionsBackend): readonly Route[] {
-  const onService = (name: string, change: Action<'service'>['change']): Route =>
+  const onService = (name: 'pause' | 'resume' | 'restart', change: Action<'service'>['change']): Route =>
     route('POST', `/shoal/services/{id}/${name}`, async request => {
       const body = await request.optionalJson<ActionRequest>(ACTION)
       return act(backend, request, { kind: 'service', version: body?.Version, change, describe: describeService })
@@ -73,7 +74,7 @@ async function act<K extends 'service' | 'node'>(
   backend: ActionsBackend,
   { params, signal }: ApiRequest,
   { kind, version, change, describe }: Action<K>,
-): Promise<Reply> {
+): Promise<Reply<ActionAnswer>> {
   if (version !== undefined && !(Number.isSafeInteger(version) && version >= 0))
     throw badAction('Version must be a whole number, 0 or more')
   for (let tries = 1; ; tries++) {

@@ -1,3 +1,4 @@
+import type { Answers } from '../../api/engine/answers.ts'
 import type {
   ContainerConfig,
   ContainerCreateResponse,
@@ -196,7 +197,10 @@ export function containerRoutes(backend: ContainersBackend, turn = async (): Pro
   ]
 }
 
-async function create(backend: ContainersBackend, request: ApiRequest): Promise<Reply> {
+async function create(
+  backend: ContainersBackend,
+  request: ApiRequest,
+): Promise<Reply<Answers['POST /containers/create']>> {
   const {
     HostConfig: hostConfig,
     NetworkingConfig: networkingConfig,
@@ -228,7 +232,10 @@ function onlyImageMissing(error: unknown): unknown {
   return new ShoalError('invalid-argument', error.code, error.message, { cause: error })
 }
 
-async function wait(backend: ContainersBackend, request: ApiRequest): Promise<Reply> {
+async function wait(
+  backend: ContainersBackend,
+  request: ApiRequest,
+): Promise<Reply<Answers['POST /containers/{id}/wait']>> {
   const condition = request.query.text('condition') || 'not-running'
   if (condition !== 'not-running' && condition !== 'next-exit' && condition !== 'removed') {
     throw new ShoalError('invalid-argument', 'bad-parameter', `invalid condition: "${condition.slice(0, 100)}"`)
@@ -237,13 +244,13 @@ async function wait(backend: ContainersBackend, request: ApiRequest): Promise<Re
   return { kind: 'later', body: result }
 }
 
-async function stats(backend: ContainersBackend, request: ApiRequest): Promise<Reply> {
+async function stats(backend: ContainersBackend, request: ApiRequest): Promise<Reply<never>> {
   const stream = request.query.flag('stream', true)
   const values = backend.stats(idOf(request), { stream, oneShot: request.query.flag('one-shot') }, request.signal)
   return { kind: 'lines', values: await afterFirstValue(values), progress: false }
 }
 
-function act(work: (request: ApiRequest) => Promise<void>): (request: ApiRequest) => Promise<Reply> {
+function act(work: (request: ApiRequest) => Promise<void>): (request: ApiRequest) => Promise<Reply<void>> {
   return async request => {
     await work(request)
     return empty(204)

@@ -59,7 +59,7 @@ export function execRoutes(backend: ExecsBackend): readonly Route[] {
   ]
 }
 
-async function start(backend: ExecsBackend, request: ApiRequest): Promise<Reply> {
+async function start(backend: ExecsBackend, request: ApiRequest): Promise<Reply<void>> {
   const {
     Detach: detach = false,
     Tty: tty = false,

@@ -1,4 +1,5 @@
 import type { Readable } from 'node:stream'
+import type { Answers } from '../../api/engine/answers.ts'
 import type { ContainerConfig, ImageInspect, ImageSummary } from '../../api/engine/engine-json.ts'
 import { ShoalError } from '../../base/errors.ts'
 import { filterFlag, parseFilters, parsePruneFilters } from '../convert/filters.ts'
@@ -252,7 +253,7 @@ async function create(backend: ImagesBackend, request: ApiRequest): Promise<Repl
   )
 }
 
-async function commit(backend: ImagesBackend, request: ApiRequest): Promise<Reply> {
+async function commit(backend: ImagesBackend, request: ApiRequest): Promise<Reply<Answers['POST /commit']>> {
   const run = requireMethod(backend, 'commit', 'making an image from a container')
   const { query } = request
   const config = await request.optionalJson<ContainerConfig>(CONTAINER_CONFIG)

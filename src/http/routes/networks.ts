@@ -1,3 +1,4 @@
+import type { Answers } from '../../api/engine/answers.ts'
 import type { EndpointSettings, Network, NetworkCreateRequest } from '../../api/engine/engine-json.ts'
 import type { Network as SwarmNetwork, Node } from '../../api/generated/objects.ts'
 import type { Clock } from '../../base/clock.ts'
@@ -164,7 +165,7 @@ async function create(
   swarm: SwarmNetworksBackend,
   body: NetworkCreateRequest,
   signal: AbortSignal,
-): Promise<Reply> {
+): Promise<Reply<Answers['POST /networks/create']>> {
   if (body.Driver !== 'overlay' && ['', 'local'].includes(body.Scope ?? '')) return json(await local.create(body), 201)
   const { Name: name = '' } = body
   const inUse = new ShoalError('already-exists', 'name-in-use', `network with name ${name} already exists`)
@@ -198,7 +199,7 @@ async function remove(
   local: NetworksBackend,
   swarm: SwarmNetworksBackend,
   { params, signal }: ApiRequest,
-): Promise<Reply> {
+): Promise<Reply<void>> {
   const { id: ref = '' } = params
   if (!(await local.list()).some(({ Id = '', Name }) => Name === ref || Id.startsWith(ref))) {
     // Only the swarm can have it, and the managers look it up themselves.

@@ -1,3 +1,4 @@
+import type { Answers } from '../../api/engine/answers.ts'
 import type { ServiceSpec as ServiceSpecJson } from '../../api/engine/swarm-json.ts'
 import type { ServiceSpec } from '../../api/generated/specs.ts'
 import { ShoalError } from '../../base/errors.ts'
@@ -48,7 +49,10 @@ export function serviceRoutes(
   ]
 }
 
-async function list(backend: ServicesBackend, { query, version, signal }: ApiRequest): Promise<Reply> {
+async function list(
+  backend: ServicesBackend,
+  { query, version, signal }: ApiRequest,
+): Promise<Reply<Answers['GET /services']>> {
   const filters = parseFilters(query.text('filters'), ['id', 'label', 'mode', 'name', 'runtime'])
   if (!query.flag('status') || !isAtLeast(version, 41))
     return array(await control(backend.list('service', filters, signal)), service => serviceToJson(service))
@@ -67,7 +71,7 @@ async function update(
   networks: Pick<NetworksBackend, 'list' | 'inspect'>,
   request: ApiRequest,
   random: Random,
-): Promise<Reply> {
+): Promise<Reply<Answers['POST /services/{id}/update']>> {
   const { params, query, signal } = request
   const version = objectVersion(query.text('version'), 'service')
   const rollback = query.text('rollback')

@@ -76,7 +76,7 @@ export function stackRoutes(backend: StacksBackend, networks: Pick<NetworksBacke
       if (services.length === 0 && stack === undefined) throw noSuchStack(name)
       const stacks = stack === undefined ? [] : [stack]
       const [summary] = await summaries(backend, [name], services, stacks, signal)
-      return json({ ...summary, Revisions: stack === undefined ? [] : stackRevisionsToJson(stack) })
+      return json({ ...(summary as StackSummary), Revisions: stack === undefined ? [] : stackRevisionsToJson(stack) })
     }),
     route('GET', '/shoal/stacks/{name}/revisions', async ({ params, signal }) => {
       const { name = '' } = params

@@ -1,10 +1,11 @@
 import type { Readable } from 'node:stream'
+import type { Answers } from '../../api/engine/answers.ts'
 import type { SurveyResponse } from '../../api/generated/recovery.ts'
 import type { StateSummary } from '../../api/swarm/state-summary.ts'
 import { ShoalError } from '../../base/errors.ts'
 import type { ApiRequest } from '../server/api-request.ts'
 import { json } from '../server/reply.ts'
-import { route, type Route } from '../server/route.ts'
+import { route, type Handler, type Route } from '../server/route.ts'
 
 /** Base64, because headers allow only ASCII. */
 const PASSPHRASE_HEADER = 'x-shoal-passphrase'
@@ -69,7 +70,7 @@ export function swarmRecoveryRoutes(backend: RecoveryBackend): readonly Route[] 
   ]
 }
 
-function restoreHandler(backend: RecoveryBackend, isTrial: boolean): Route['handler'] {
+function restoreHandler(backend: RecoveryBackend, isTrial: boolean): Handler<Answers['POST /shoal/swarm/restore']> {
   return async request => {
     const { query } = request
     const { nodeId, summary } = await backend.restore({

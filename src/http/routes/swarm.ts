@@ -93,7 +93,7 @@ export function swarmRoutes(backend: SwarmBackend, cluster: ClusterBackend): rea
   ]
 }
 
-async function update(backend: ClusterBackend, request: ApiRequest): Promise<Reply> {
+async function update(backend: ClusterBackend, request: ApiRequest): Promise<Reply<void>> {
   const { query, signal } = request
   const version = objectVersion(query.text('version'), 'swarm')
   const body = await request.json<SwarmSpec>(SWARM_SPEC)

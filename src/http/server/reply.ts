@@ -9,15 +9,15 @@ export const ITEMS_AT_ONCE = 100
 export type Connection = Socket
 export type Headers = Readonly<Record<string, string>>
 
-/** A response as data; send-reply.ts sends it. */
-export type Reply =
-  | { readonly kind: 'json'; readonly status: number; readonly body: unknown; readonly headers?: Headers }
+/** A response as data; send-reply.ts sends it. `T` is the type of its JSON body. */
+export type Reply<T = unknown> =
+  | { readonly kind: 'json'; readonly status: number; readonly body: T; readonly headers?: Headers }
   /** A JSON array of any size, written in small parts with back-pressure. */
   | { readonly kind: 'array'; readonly items: Iterable<unknown> }
   | { readonly kind: 'text'; readonly status: number; readonly body: string; readonly headers?: Headers }
   | { readonly kind: 'empty'; readonly status: number; readonly headers?: Headers }
   /** Sends the headers at once, and the body when it resolves (POST /containers/{id}/wait). */
-  | { readonly kind: 'later'; readonly body: Promise<unknown> }
+  | { readonly kind: 'later'; readonly body: Promise<T> }
   /**
    * One JSON object per line. `progress`: a failure becomes a last line {errorDetail, error}, as for image operations,
    * and the status is sent with the first line.
@@ -43,11 +43,11 @@ export type Reply =
   /** The connection goes on with another protocol, spoken by its new owner. */
   | { readonly kind: 'upgrade'; readonly protocol: string; readonly take: (connection: Connection) => void }
 
-export function json(body: unknown, status = 200): Reply {
+export function json<T>(body: T, status = 200): Reply<T> {
   return { kind: 'json', status, body }
 }
 /** A list of objects. A short one is sent whole: a stream costs more than the conversion of its objects. */
-export function array<T>(items: readonly T[], convert: (item: T) => unknown): Reply {
+export function array<T, Json>(items: readonly T[], convert: (item: T) => Json): Reply<readonly Json[]> {
   if (items.length <= ITEMS_AT_ONCE) return json(items.map(item => convert(item)))
   return {
     kind: 'array',
@@ -60,7 +60,7 @@ export function array<T>(items: readonly T[], convert: (item: T) => unknown): Re
 export function nullIfEmpty<T>(list: readonly T[]): readonly T[] | null {
   return list.length === 0 ? null : list
 }
-export function empty(status: number): Reply {
+export function empty(status: number): Reply<never> {
   return { kind: 'empty', status }
 }
 export function progress(values: AsyncIterable<unknown>): Reply {

@@ -1,7 +1,10 @@
+import type { Answers } from '../../api/engine/answers.ts'
 import type { ApiRequest } from './api-request.ts'
 import type { Reply } from './reply.ts'
 
-export type Handler = (request: ApiRequest) => Promise<Reply> | Reply
+export type Handler<T = unknown> = (request: ApiRequest) => Promise<Reply<T>> | Reply<T>
+/** A handler that answers as the route's row in `Answers` says, if it has one. */
+export type HandlerOf<Row extends string> = Handler<Row extends keyof Answers ? Answers[Row] : unknown>
 export type Method = 'GET' | 'HEAD' | 'POST' | 'PUT' | 'DELETE'
 
 /**
@@ -14,6 +17,10 @@ export interface Route {
   readonly handler: Handler
 }
 
-export function route(method: Method, path: string, handler: Handler): Route {
+export function route<M extends Method, P extends string>(
+  method: M,
+  path: P,
+  handler: NoInfer<HandlerOf<`${M} ${P}`>>,
+): Route {
   return { method, path, handler }
 }

@@ -1,5 +1,5 @@
 import { ROLES, type Role } from '../../../api/dashboard/access.ts'
-import { SIGN_ON_PATH, type SignOnJson } from '../../../api/engine/access-json.ts'
+import { SIGN_ON_PATH, type SignOnJson, type GateJson } from '../../../api/engine/access-json.ts'
 import type { AccessState, SignOn } from '../../../api/generated/access.ts'
 import { messageOf, ShoalError } from '../../../base/errors.ts'
 import { createId } from '../../../base/ids.ts'
@@ -27,7 +27,7 @@ const SIGN_IN_LINK_LIFETIME_MS = 60_000
 /** Routes for the single sign-on settings, and for the browser's sign-in flow. */
 export function signOnRoutes(deps: OidcDeps): RuledRoute[] {
   const { store, issuers, random } = deps
-  const describe = (state: AccessState): Reply =>
+  const describe = (state: AccessState): Reply<SignOnJson & GateJson> =>
     json({ ...toJson(requireSettings(state)), Origin: store.originOf(state) })
   const signIn = { ...ANYONE, action: 'sso sign-in', isName: () => false }
   return [

@@ -71,7 +71,7 @@ export function gitSyncApi(deps: Deps): FeatureApi {
     routes: [
       ruledRoute('GET', FOLLOWS_PATH, scoped(VIEWER), async request => json(await list(request, ''))),
       ruledRoute('GET', FOLLOW_PATH, scoped(VIEWER), async request =>
-        json((await list(request, authorizedStackName(request)))[0]),
+        json((await list(request, authorizedStackName(request)))[0] as FollowJson),
       ),
       ruledRoute('PUT', FOLLOW_PATH, admin('stack follow'), async request =>
         json(await handleFollowRequest(deps, call, request)),

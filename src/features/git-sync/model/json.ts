@@ -100,3 +100,13 @@ export interface SyncResponse {
 export function shortId({ ID }: Pick<StackCommit, 'ID'>): string {
   return ID.slice(0, 7)
 }
+
+declare module '../../../api/engine/answers.ts' {
+  interface Answers {
+    'GET /shoal/follows': readonly FollowJson[]
+    'GET /shoal/stacks/{name}/follow': FollowJson
+    'PUT /shoal/stacks/{name}/follow': FollowResponse
+    'DELETE /shoal/stacks/{name}/follow': void
+    'POST /shoal/stacks/{name}/sync': SyncResponse
+  }
+}

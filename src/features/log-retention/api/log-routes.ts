@@ -10,7 +10,7 @@ import type { ControlBackend } from '../../../http/routes/control-backend.ts'
 import type { ApiRequest } from '../../../http/server/api-request.ts'
 import type { Query } from '../../../http/server/query.ts'
 import { json, type Reply } from '../../../http/server/reply.ts'
-import { SEARCH_TAIL_MAX, type LogSearchMessage, type LogWarning } from '../model.ts'
+import { SEARCH_TAIL_MAX, type LogSearchMessage, type LogWarning, type LogPurgeResult } from '../model.ts'
 import type { LogSearch } from '../node/search/search-logs.ts'
 import type { LogSelection } from '../node/search/source-queue.ts'
 import { lastLines, purgeOnNodes, startSearch, type ClusterLogDeps } from './cluster-logs.ts'
@@ -60,7 +60,7 @@ export async function searchReply(
 }
 
 /** Answers DELETE /shoal/logs/{name}. */
-export async function purgeReply({ params, signal }: ApiRequest, deps: LogRouteDeps): Promise<Reply> {
+export async function purgeReply({ params, signal }: ApiRequest, deps: LogRouteDeps): Promise<Reply<LogPurgeResult>> {
   const ref = params['name'] ?? ''
   const { name, exists, services } = await resolveService(ref, deps.control, signal)
   const nodes = await control(deps.control.list('node', {}, signal))
