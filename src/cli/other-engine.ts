@@ -1,4 +1,3 @@
-import type { SystemVersion } from '../api/engine/engine-json.ts'
 import { hasCode } from '../base/errors.ts'
 import { isUnknownRoute } from '../client/api-client.ts'
 import { DEFAULT_CONTEXT } from '../client/context-store.ts'
@@ -26,7 +25,7 @@ export async function otherEngineHint(context: CliContext, error: unknown): Prom
   if (name === DEFAULT_CONTEXT) return ''
   const version = await context
     .api()
-    .json<SystemVersion>('GET', '/version', { isUnversioned: true, signal: context.signal })
+    .json('GET', '/version', { isUnversioned: true, signal: context.signal })
     .catch(() => undefined)
   if (version === undefined || version.Platform?.Name === 'Shoal') return ''
   const engine = version.Platform?.Name || 'Docker'

@@ -26,7 +26,7 @@ export async function mayPrune(context: CliContext, isForced: boolean, warning: 
 /** Prunes objects of a kind and prints their names. @returns the reclaimed bytes */
 export async function prune(context: CliContext, kind: PruneKind, query: Query): Promise<number> {
   const [path, field, heading] = KINDS[kind]
-  const answer = await context.api().post<Readonly<Record<string, unknown>>>(path, undefined, query)
+  const answer = (await context.api().post(path, undefined, query)) as Readonly<Record<string, unknown>>
   const removed = (answer[field] ?? []) as readonly Removed[]
   if (removed.length > 0) print(context, `${heading}\n${removed.map(lineOf).join('\n')}\n`)
   const kept = (answer['VolumesKept'] ?? []) as readonly string[]

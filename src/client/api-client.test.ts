@@ -22,7 +22,7 @@ test("an API error has the daemon's message, without its error code", async () =
 test("an API error keeps the daemon's code, also when it is reworded", async () => {
   await using api = await startApi(fakeBackends())
   const cause = await new ApiClient({ kind: 'unix', path: api.socketPath })
-    .get('/none')
+    .get<string>('/none')
     .catch((error: unknown) => error)
   assert.ok(hasCode(cause, 'api-error'))
   assert.ok(hasRemoteCode(cause, 'page-not-found'))

@@ -2,6 +2,7 @@ import http from 'node:http'
 import net from 'node:net'
 import type { Duplex, Readable } from 'node:stream'
 import { TUNNELLED_H2C } from '../api/engine/access-json.ts'
+import type { Answer, Path } from '../api/engine/answers.ts'
 import { WARNING_HEADER } from '../api/engine/warning-header.ts'
 import { ShoalError, type ErrorKind } from '../base/errors.ts'
 import { connectError } from './connect-error.ts'
@@ -66,20 +67,24 @@ export class ApiClient {
     return (await this.#transport()).endpoint
   }
 
-  async get<T>(path: string, query?: Query): Promise<T> {
-    return this.json<T>('GET', path, query === undefined ? {} : { query })
+  async get<P extends string>(path: Path<'GET', P>, query?: Query): Promise<Answer<'GET', P>> {
+    return this.json<'GET', P>('GET', path, query === undefined ? {} : { query })
   }
-  async post<T>(path: string, body?: unknown, query?: Query): Promise<T> {
-    return this.json<T>('POST', path, { body, ...(query === undefined ? {} : { query }) })
+  async post<P extends string>(path: Path<'POST', P>, body?: unknown, query?: Query): Promise<Answer<'POST', P>> {
+    return this.json<'POST', P>('POST', path, { body, ...(query === undefined ? {} : { query }) })
   }
-  async delete(path: string, query?: Query): Promise<void> {
-    await this.json('DELETE', path, query === undefined ? {} : { query })
+  async delete<P extends string>(path: Path<'DELETE', P>, query?: Query): Promise<void> {
+    await this.json<'DELETE', P>('DELETE', path, query === undefined ? {} : { query })
   }
 
   /** Parses the response's JSON; an empty body is undefined. */
-  async json<T>(method: string, path: string, request: ApiRequest = {}): Promise<T> {
+  async json<M extends string, P extends string>(
+    method: M,
+    path: Path<M, P>,
+    request: ApiRequest = {},
+  ): Promise<Answer<M, P>> {
     const text = await readAll(await this.stream(method, path, request))
-    return (text === '' ? undefined : JSON.parse(text)) as T
+    return (text === '' ? undefined : JSON.parse(text)) as Answer<M, P>
   }
 
   /** The response's body as a stream. */

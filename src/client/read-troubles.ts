@@ -5,7 +5,7 @@ import type { ApiClient } from './api-client.ts'
 
 /** @throws ShoalError `not-supported` for dockerd, and for versions without the list */
 export async function readTroubles(api: ApiClient): Promise<TroublesJson> {
-  return api.get<TroublesJson>('/shoal/troubles').catch((error: unknown) => {
+  return api.get('/shoal/troubles').catch((error: unknown) => {
     if (!(error instanceof ShoalError) || error.kind !== 'not-found') throw error
     const message = `this daemon has no list of troubles: it needs ${versionNeeded('resources')}`
     throw new ShoalError('not-implemented', 'not-supported', message)

@@ -1,4 +1,4 @@
-import { EXCHANGE_PATH, type ExchangedToken, type ExchangeRequest } from '../api/engine/access-json.ts'
+import { EXCHANGE_PATH, type ExchangeRequest } from '../api/engine/access-json.ts'
 import { messageOf, ShoalError } from '../base/errors.ts'
 import { fetchOutside } from '../system/outgoing-http.ts'
 import { ApiClient } from './api-client.ts'
@@ -33,7 +33,7 @@ export async function logIn(environment: Environment, target: Target): Promise<E
   const IDToken =
     name === undefined ? await githubToken(environment, describeEndpoint(gate)) : tokenIn(environment, name)
   const request = { body: { IDToken } satisfies ExchangeRequest, isUnversioned: true }
-  return { ...gate, token: (await new ApiClient(gate).json<ExchangedToken>('POST', EXCHANGE_PATH, request)).Token }
+  return { ...gate, token: (await new ApiClient(gate).json('POST', EXCHANGE_PATH, request)).Token }
 }
 
 /** Its certificate is always verified, whatever the variables for Docker's TLS say. */

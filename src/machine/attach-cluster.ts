@@ -1,4 +1,3 @@
-import type { Node, Swarm } from '../api/engine/swarm-json.ts'
 import { checkClusterName, nameOfCluster, nameOfNode, originOfNode, readMembership } from './cluster.ts'
 import { SSH_DRIVER } from './drivers/driver-table.ts'
 import { KnownMachines, urlOf, type KnownMachine } from './known-machines.ts'
@@ -20,7 +19,7 @@ export async function attachCluster(manager: SshHost, asked: string | undefined,
     const remedy = managers.length > 0 ? `Attach to one of ${managers.join(', ')}` : 'Use "shoal machine add"'
     throw machineProblem(`${manager.hostname}: it is not a manager of a cluster. ${remedy}`)
   }
-  const [swarm, nodes] = [await manager.api().get<Swarm>('/swarm'), await manager.api().get<Node[]>('/nodes')]
+  const [swarm, nodes] = [await manager.api().get('/swarm'), await manager.api().get('/nodes')]
   const Cluster = asked ?? nameOfCluster(swarm, known)
   checkClusterName(Cluster, swarm.ID, known)
   const self = nodes.find(({ ID }) => ID === membership.NodeID) ?? {}

@@ -18,7 +18,7 @@ export const DEFAULT_CLUSTER_NAME = 'swarm'
 export const NODE_LIMIT_MS = 180_000
 
 export async function readMembership(host: SshHost): Promise<SwarmInfo> {
-  return (await host.api().get<{ readonly Swarm?: SwarmInfo }>('/info')).Swarm ?? {}
+  return (await host.api().get('/info')).Swarm ?? {}
 }
 
 export function isNodeReady({ Spec, Status, ManagerStatus }: Node): boolean {
@@ -37,7 +37,7 @@ export async function changeNode(
   change: (spec: NodeSpec) => NodeSpec,
 ): Promise<void> {
   await waitFor(`the update of node ${id}`, NODE_LIMIT_MS, parts, async () => {
-    const { Spec, Version } = await manager.get<Node>(`/nodes/${id}`)
+    const { Spec, Version } = await manager.get(`/nodes/${id}`)
     const spec = change(Spec ?? {})
     if (!isDeepStrictEqual(spec, Spec))
       await manager.post(`/nodes/${id}/update`, spec, { version: Version?.Index ?? 0 })

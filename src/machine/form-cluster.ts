@@ -1,4 +1,4 @@
-import type { Node, Swarm } from '../api/engine/swarm-json.ts'
+import type { Node } from '../api/engine/swarm-json.ts'
 import { ENCRYPTED_NETWORKS } from '../api/swarm/defaults.ts'
 import { messageOf } from '../base/errors.ts'
 import { isNodeReady, labelNode, nameOfNode, originOfNode, readMembership, repointCluster } from './cluster.ts'
@@ -126,7 +126,7 @@ async function record(joiner: Joiner, manager: SshHost, cluster: string, parts: 
   if (Role === 'manager' && !known.clusters().some(({ name }) => name === cluster))
     await known.saveCluster({
       name: cluster,
-      id: (await manager.api().get<Swarm>('/swarm')).ID ?? '',
+      id: (await manager.api().get('/swarm')).ID ?? '',
       url: urlOf(origin),
     })
   await repointCluster(cluster, known)

@@ -1,5 +1,4 @@
-import type { SwarmInfo } from '../api/engine/engine-json.ts'
-import type { Node } from '../api/engine/swarm-json.ts'
+import type { Answer, Path } from '../api/engine/answers.ts'
 import { abortable } from '../base/async/abort.ts'
 import { messageOf } from '../base/errors.ts'
 import { openDriver, SSH_DRIVER } from './drivers/driver-table.ts'
@@ -61,11 +60,12 @@ async function askHost({ SSH }: KnownMachine, parts: MachineParts): Promise<Mach
   const aheadMs = Math.round((await clockOffset(host, parts)).aheadMs)
   const offset = Math.abs(aheadMs) < 1000 ? `${aheadMs} ms` : `${Math.round(aheadMs / 1000)} s`
   const Clock = aheadMs < 0 ? offset : `+${offset}`
-  const get = async <T>(path: string): Promise<T> => abortable(host.api().get<T>(path), parts.signal)
-  const { Swarm = {} } = await get<{ readonly Swarm?: SwarmInfo }>('/info')
+  const get = async <P extends string>(path: Path<'GET', P>): Promise<Answer<'GET', P>> =>
+    abortable(host.api().get<P>(path), parts.signal)
+  const { Swarm } = await get('/info')
   const Version = await installedVersion(host)
-  const { LocalNodeState, ControlAvailable, NodeID = '', Error = '' } = Swarm
-  const node = ControlAvailable === true && Error === '' ? await get<Node>(`/nodes/${NodeID}`) : {}
+  const { LocalNodeState, ControlAvailable, NodeID = '', Error = '' } = Swarm ?? {}
+  const node = ControlAvailable === true && Error === '' ? await get(`/nodes/${NodeID}`) : {}
   const role = node.ManagerStatus?.Leader === true ? 'leader' : ControlAvailable === true ? 'manager' : 'worker'
   return { State: 'Running', Role: LocalNodeState === 'active' ? role : (LocalNodeState ?? ''), Version, Clock, Error }
 }

@@ -1,5 +1,5 @@
-import type { StickyVolumeJson, StickyVolumeList } from '../api/engine/sticky-volume-json.ts'
-import type { Node, Task } from '../api/engine/swarm-json.ts'
+import type { StickyVolumeJson } from '../api/engine/sticky-volume-json.ts'
+import type { Node } from '../api/engine/swarm-json.ts'
 import { messageOf, ShoalError } from '../base/errors.ts'
 import { withUnfinishedNote } from '../base/unfinished.ts'
 import type { ApiClient } from '../client/api-client.ts'
@@ -63,7 +63,7 @@ export async function removeMachines(
         ? undefined
         : await attempt(cluster, parts, async () => openManager(cluster, [...staying, ...going], parts))
     const manager = host?.api()
-    const nodes = (await manager?.get<Node[]>('/nodes')) ?? []
+    const nodes = (await manager?.get('/nodes')) ?? []
     const problem = majorityProblem(nodes, ids)
     if (problem !== undefined) throw machineProblem(problem)
     const isEnding = nodes.length > 0 && nodes.every(({ ID }) => ids.includes(ID))
@@ -177,7 +177,7 @@ export function volumesLost(
 }
 
 async function listVolumes(manager: ApiClient): Promise<readonly StickyVolumeJson[]> {
-  const list = await manager.get<StickyVolumeList>('/shoal/volumes').catch((error: unknown) => {
+  const list = await manager.get('/shoal/volumes').catch((error: unknown) => {
     // Managers of an older version have no sticky volumes.
     if (!(error instanceof ShoalError) || !['not-found', 'not-implemented'].includes(error.kind)) throw error
   })
@@ -205,14 +205,14 @@ async function retire({ Name }: KnownMachine, node: Node, manager: ApiClient, pa
   const { ID = '' } = node
   if (node.Status?.State === 'ready') {
     await waitFor(`the tasks of ${Name} to end`, DRAIN_LIMIT_MS, parts, async () => {
-      const tasks = await manager.get<Task[]>('/tasks', { filters: JSON.stringify({ node: [ID] }) })
+      const tasks = await manager.get('/tasks', { filters: JSON.stringify({ node: [ID] }) })
       return tasks.every(({ Status }) => Status?.State !== 'running') || undefined
     })
     parts.report(Name, 'remove', 'drained')
   }
   await changeNode(manager, ID, parts, spec => ({ ...spec, Role: 'worker' }))
   await waitFor(`the demotion of ${Name}`, NODE_LIMIT_MS, parts, async () => {
-    const { ManagerStatus } = await manager.get<Node>(`/nodes/${ID}`)
+    const { ManagerStatus } = await manager.get(`/nodes/${ID}`)
     return (ManagerStatus ?? undefined) === undefined || undefined
   })
 }

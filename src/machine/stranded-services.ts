@@ -1,12 +1,12 @@
-import type { NodesPlan, NodesPlanRequest, TaskPlacement } from '../api/engine/placement-json.ts'
-import type { Node, Service, Task } from '../api/engine/swarm-json.ts'
+import type { NodesPlan, NodesPlanRequest } from '../api/engine/placement-json.ts'
+import type { Node, Task } from '../api/engine/swarm-json.ts'
 import { isUnknownRoute, type ApiClient } from '../client/api-client.ts'
 import { hasText } from '../client/error-text.ts'
 
 /** What a change of nodes would stop; undefined if the managers are Docker's, or too old to say. */
 export async function planNodes(manager: ApiClient, Nodes: NodesPlanRequest['Nodes']): Promise<NodesPlan | undefined> {
   try {
-    return await manager.post<NodesPlan>('/shoal/nodes/plan', { Nodes })
+    return await manager.post('/shoal/nodes/plan', { Nodes })
   } catch (error) {
     if (isUnknownRoute(error) || hasText(error, 'rpcUnimplemented')) return undefined
     throw error
@@ -20,9 +20,9 @@ export async function findStranded(manager: ApiClient, nodeId: string, drained: 
     drained.map(({ ID, Spec }) => ({ ID, Spec: { ...Spec, Availability: 'drain' } })),
   )
   const filters = JSON.stringify({ node: [nodeId], 'desired-state': ['running'] })
-  const tasks = await manager.get<Task[]>('/tasks', { filters })
+  const tasks = await manager.get('/tasks', { filters })
   const names: string[] = []
-  for (const { ID, Spec } of await manager.get<Service[]>('/services')) {
+  for (const { ID, Spec } of await manager.get('/services')) {
     const task = Spec?.Mode?.Replicated ? tasks.find(({ ServiceID }) => ServiceID === ID) : undefined
     if (task === undefined) continue
     const lacksRoom = plan?.Stranded.some(({ Name, NodeIDs }) => Name === Spec?.Name && NodeIDs.includes(nodeId))
@@ -46,7 +46,7 @@ export async function findStranded(manager: ApiClient, nodeId: string, drained: 
  */
 async function canMove(manager: ApiClient, { ID = '' }: Task, drainedIds: readonly string[]): Promise<boolean> {
   // A task that has ended meanwhile needs no node.
-  const placement = await manager.get<TaskPlacement>(`/shoal/tasks/${ID}/placement`).catch(() => undefined)
+  const placement = await manager.get(`/shoal/tasks/${ID}/placement`).catch(() => undefined)
   return (
     placement?.Nodes.some(
       node => !drainedIds.includes(node.ID) && node.Lacks.every(({ Filter }) => Filter === 'volumes'),

@@ -37,7 +37,7 @@ export async function upgradeMachines(
     using packages = new Packages(packageFiles, parts)
     await using manager =
       cluster === undefined ? undefined : await openManager(cluster, known.membersOf(cluster), parts)
-    const nodes = (await manager?.api().get<Node[]>('/nodes')) ?? []
+    const nodes = (await manager?.api().get('/nodes')) ?? []
     const members = machines.filter(({ Cluster }) => Cluster === cluster)
     refuse(
       nodes
@@ -120,7 +120,7 @@ async function upgradeOne(
     // A manager's own answer shows that its new process has caught up.
     const witness = membership.ControlAvailable === true ? host : manager
     await waitFor(`${Name} and all managers to be ready`, NODE_LIMIT_MS, parts, async () => {
-      const nodes = await witness.api().get<Node[]>('/nodes')
+      const nodes = await witness.api().get('/nodes')
       return (
         nodes.every(node => isNodeReady(node) || (node.ID !== NodeID && node.Spec?.Role !== 'manager')) || undefined
       )

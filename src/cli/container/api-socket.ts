@@ -4,6 +4,7 @@ import { badUsage } from '../command/parse.ts'
 import { resolveEndpoint } from '../../client/resolve-endpoint.ts'
 import { credentialStore } from '../registry/pull-image.ts'
 import type { CreateBody } from './create-body.ts'
+import type { ContainerPath } from './path-of.ts'
 
 /** Default paths of the API socket and of registry credentials in a container. */
 const SOCKET = '/var/run/docker.sock'
@@ -36,7 +37,7 @@ export async function passwordsOf(context: CliContext): Promise<string | undefin
 }
 
 /** Copies the config.json into the container, to the folder of `DOCKER_CONFIG`. */
-export async function copyPasswords(context: CliContext, path: string, text: string): Promise<void> {
+export async function copyPasswords(context: CliContext, path: ContainerPath, text: string): Promise<void> {
   const body = packTar(tar => tar.add({ name: CONFIG_FILE, mode: 0o600 }, text))
   await context.api().json('PUT', `${path}/archive`, { query: { path: '/', noOverwriteDirNonDir: true }, body })
 }

@@ -41,7 +41,7 @@ export async function makeContainer(context: CliContext, body: CreateBody, flags
   const passwords = await socket?.passwordsOf(context)
   const wanted = (await socket?.withApiSocket(context, body, passwords !== undefined)) ?? body
   const create = (): Promise<Created> =>
-    context.api().post<Created>('/containers/create', wanted, { name: flags.name, platform })
+    context.api().post('/containers/create', wanted, { name: flags.name, platform })
   using file = flags.cidfile === undefined ? undefined : new IdFile(resolve(flags.cidfile))
   if (when === 'always') await pull()
   const made = await create().catch(async (error: unknown) => {

@@ -1,4 +1,6 @@
+export type ContainerPath = `/containers/${string}`
+
 /** The API route of a container, by ID or by name, with or without a leading slash. */
-export function pathOf(name: string): string {
+export function pathOf(name: string): ContainerPath {
   return `/containers/${encodeURIComponent(name.replace(/^\//, ''))}`
 }

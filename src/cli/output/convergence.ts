@@ -69,12 +69,12 @@ export async function waitForConvergence(
 async function readService(context: CliContext, id: string): Promise<readonly [Service, readonly Task[]]> {
   const api = context.api()
   const byId = JSON.stringify({ id: [id] })
-  const services = await api.get<readonly Service[]>('/services', { filters: byId, status: true, rollout: true })
+  const services = await api.get('/services', { filters: byId, status: true, rollout: true })
   const service = services.find(({ ID }) => ID === id)
   if (service === undefined)
     throw new ShoalError('not-found', 'no-such-object', `service ${id} was removed while waiting for its tasks`)
   const ofService = JSON.stringify({ service: [id], '_up-to-date': ['true'] })
-  return [service, await api.get<readonly Task[]>('/tasks', { filters: ofService })]
+  return [service, await api.get('/tasks', { filters: ofService })]
 }
 
 function monitorMs(service: Service): number {

@@ -1,4 +1,4 @@
-import type { ImageInspect, ImageSummary } from '../../api/engine/engine-json.ts'
+import type { ImageSummary } from '../../api/engine/engine-json.ts'
 import { humanSize } from '../../base/human-size.ts'
 import type { CliContext } from '../cli-context.ts'
 import { shortId } from './human.ts'
@@ -13,7 +13,7 @@ export async function renderImageTree(context: CliContext, images: readonly Imag
     const amounts = [shortId(id), humanSize(size, 3)]
     for (const name of names.slice(0, -1)) rows.push([name, '', ''])
     rows.push([names.at(-1) ?? '<untagged>', ...amounts])
-    const { Os, Architecture, Variant } = await context.api().get<ImageInspect>(`/images/${id}/json`)
+    const { Os, Architecture, Variant } = await context.api().get(`/images/${id}/json`)
     const platform = [Os, Architecture, Variant].filter(part => part !== undefined && part !== null && part !== '')
     rows.push([`└─ ${platform.join('/')}`, ...amounts])
   }

@@ -1,4 +1,5 @@
-import type { Node, Service, Task } from '../../api/engine/swarm-json.ts'
+import type { Answer, Path } from '../../api/engine/answers.ts'
+import type { Service } from '../../api/engine/swarm-json.ts'
 import { ShoalError } from '../../base/errors.ts'
 import { printError, type CliContext } from '../cli-context.ts'
 import { momentQuery } from '../command/moment.ts'
@@ -112,15 +113,15 @@ class LogPrefix {
     if (known !== undefined) return known
     const api = this.#context.api()
     // Lines may outlive their task, node and service.
-    const find = async <T>(path: string): Promise<T | undefined> =>
-      api.get<T>(path).catch((error: unknown) => {
+    const find = async <P extends string>(path: Path<'GET', P>): Promise<Answer<'GET', P> | undefined> =>
+      api.get<P>(path).catch((error: unknown) => {
         if (error instanceof ShoalError && error.kind === 'not-found') return undefined
         throw error
       })
     const [task = { NodeID: nodeId }, node, service] = await Promise.all([
-      find<Task>(`/tasks/${taskId}`),
-      find<Node>(`/nodes/${nodeId}`),
-      find<Service>(`/services/${serviceId}`),
+      find(`/tasks/${taskId}`),
+      find(`/nodes/${nodeId}`),
+      find(`/services/${serviceId}`),
     ])
     const isNamed = this.#options['no-resolve'] !== true
     const id = this.#options['no-trunc'] === true ? taskId : shortId(taskId)

@@ -1,4 +1,4 @@
-import type { Node, Service, Task } from '../../api/engine/swarm-json.ts'
+import type { Task } from '../../api/engine/swarm-json.ts'
 import { humanDuration } from '../../base/duration.ts'
 import type { CliContext } from '../cli-context.ts'
 import { text, texts, toggle, type FlagValues } from '../command/flag.ts'
@@ -41,9 +41,7 @@ export async function listTasks(
 ): Promise<Listing<TaskRow>> {
   const api = context.api()
   const [services, nodes] =
-    options.noResolve === true
-      ? [[], []]
-      : await Promise.all([api.get<readonly Service[]>('/services'), api.get<readonly Node[]>('/nodes')])
+    options.noResolve === true ? [[], []] : await Promise.all([api.get('/services'), api.get('/nodes')])
   const serviceNames = new Map(services.map(service => [service.ID, service.Spec?.Name ?? '']))
   const nodeNames = new Map(nodes.map(node => [node.ID, node.Description?.Hostname ?? node.ID ?? '']))
   const nameOf = (task: Task): string => `${serviceNames.get(task.ServiceID) ?? task.ServiceID ?? ''}.${slotOf(task)}`

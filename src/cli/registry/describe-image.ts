@@ -13,7 +13,7 @@ export async function describeImage(
   try {
     // An image id is no name.
     parseReference(image)
-    return await context.api().json<DistributionInspect>('GET', `/distribution/${image}/json`, auth)
+    return await context.api().json('GET', `/distribution/${image}/json`, auth)
   } catch (error) {
     if (hasCode(error, 'api-error') || hasCode(error, 'invalid-reference')) return undefined
     throw error

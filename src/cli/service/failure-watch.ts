@@ -1,4 +1,4 @@
-import type { Service, Task } from '../../api/engine/swarm-json.ts'
+import type { Service } from '../../api/engine/swarm-json.ts'
 import type { CliContext } from '../cli-context.ts'
 import { endOf, hasFailed, newest, type ServiceFailure, type ServiceProgress } from './service-progress.ts'
 
@@ -26,7 +26,7 @@ export async function withCause(
 ): Promise<ServiceFailure> {
   if (service?.UpdateStatus?.State !== 'rollback_completed' || failure.taskId !== undefined) return failure
   const filters = JSON.stringify({ service: [service.ID] })
-  const tasks = await context.api().get<readonly Task[]>('/tasks', { filters })
+  const tasks = await context.api().get('/tasks', { filters })
   const beganMs = Date.parse(service.UpdateStatus.StartedAt ?? '')
   const failed = tasks.filter(task => hasFailed(service, task) && Date.parse(task.CreatedAt ?? '') >= beganMs)
   const last = newest(failed)

@@ -1,6 +1,6 @@
 import type { Mount } from '../../api/engine/engine-json.ts'
 import type { Service } from '../../api/engine/swarm-json.ts'
-import type { Config, Secret, ServiceSpec } from '../../api/engine/swarm-json.ts'
+import type { ServiceSpec } from '../../api/engine/swarm-json.ts'
 import { ShoalError } from '../../base/errors.ts'
 import type { ApiRequest } from '../../client/api-client.ts'
 import { printError, type CliContext } from '../cli-context.ts'
@@ -15,7 +15,7 @@ interface Answer {
 }
 
 export async function getService(context: CliContext, ref: string): Promise<Service> {
-  return context.api().get<Service>(`/services/${encodeURIComponent(ref)}`)
+  return context.api().get(`/services/${encodeURIComponent(ref)}`)
 }
 
 /** @returns its id */
@@ -25,9 +25,9 @@ export async function createService(
   request: Pick<ApiRequest, 'headers'>,
 ): Promise<string> {
   await checkSources(context, mountsOf(spec))
-  const answer = await context.api().json<Answer>('POST', '/services/create', { body: spec, ...request })
+  const answer = await context.api().json('POST', '/services/create', { body: spec, ...request })
   tellWarnings(context, answer)
-  return answer.ID ?? ''
+  return answer.ID
 }
 
 /** Updates a service; fails if it was changed since it was read. */
@@ -39,7 +39,7 @@ export async function updateService(
 ): Promise<void> {
   const added = mountsOf(spec).filter(({ Source }) => !mountsOf(Spec ?? {}).some(mount => mount.Source === Source))
   await checkSources(context, added)
-  const answer = await context.api().json<Answer | undefined>('POST', `/services/${ID}/update`, {
+  const answer = await context.api().json('POST', `/services/${ID}/update`, {
     body: spec,
     query: { version: Version?.Index ?? 0, ...query },
     headers,
@@ -65,9 +65,7 @@ export function flagSource(context: CliContext): FlagSource {
     warn: message => printError(context, message),
     lookup: async (kind, name) => {
       if (kind === 'network') return networkId(context, name)
-      const found = await context
-        .api()
-        .get<readonly (Secret | Config)[]>(`/${kind}s`, { filters: JSON.stringify({ name: [name] }) })
+      const found = await context.api().get(`/${kind}s`, { filters: JSON.stringify({ name: [name] }) })
       const id = found.find(object => object.Spec?.Name === name)?.ID
       if (id === undefined) throw new ShoalError('not-found', 'no-such-object', `${kind} not found: ${name}`)
       return id
@@ -76,7 +74,7 @@ export function flagSource(context: CliContext): FlagSource {
 }
 
 async function networkId(context: CliContext, name: string): Promise<string> {
-  const network = await context.api().get<{ readonly Id?: string }>(`/networks/${encodeURIComponent(name)}`)
+  const network = await context.api().get(`/networks/${encodeURIComponent(name)}`)
   return network.Id ?? name
 }
 

@@ -1,5 +1,4 @@
 /** Makes the names of services work, or lead somewhere, in commands that expect other names. */
-import type { ContainerInspectResponse } from '../../api/engine/engine-json.ts'
 import type { Service, Task } from '../../api/engine/swarm-json.ts'
 import { STACK_LABEL } from '../../api/swarm/stack.ts'
 import { poll } from '../../base/async/poll.ts'
@@ -54,7 +53,7 @@ export async function containersOf(
     ...(onlyCurrent && { '_up-to-date': ['true'] }),
   })
   const rankOf = ({ Status }: Task): number => ['running', 'starting'].indexOf(Status?.State ?? '')
-  return (await context.api().get<readonly Task[]>('/tasks', { filters }))
+  return (await context.api().get('/tasks', { filters }))
     .filter(task => (slot ?? task.Slot) === task.Slot && rankOf(task) >= 0)
     .toSorted((a, b) => rankOf(a) - rankOf(b) || (a.Slot ?? 0) - (b.Slot ?? 0))
     .flatMap(({ Status }) => Status?.ContainerStatus?.ContainerID ?? [])
@@ -81,7 +80,7 @@ async function awaitNewContainer(context: CliContext, service: Service, slot?: n
     // A starting task names its container before that runs.
     const found = await context
       .api()
-      .get<ContainerInspectResponse>(`/containers/${id}/json`)
+      .get(`/containers/${id}/json`)
       .catch(() => undefined)
     return found?.State?.Running === false ? undefined : id
   }
@@ -135,6 +134,6 @@ async function listServices(context: CliContext): Promise<readonly Service[]> {
   const signal = AbortSignal.any([context.signal, AbortSignal.timeout(LOOKUP_TIMEOUT_MS)])
   return context
     .api()
-    .json<readonly Service[]>('GET', '/services', { query: { rollout: true }, signal })
+    .json('GET', '/services', { query: { rollout: true }, signal })
     .catch(() => [])
 }

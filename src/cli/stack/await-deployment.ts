@@ -1,4 +1,4 @@
-import type { StackDeployed, StackDeployRequest, StackPlan } from '../../api/engine/stack-json.ts'
+import type { StackDeployRequest, StackPlan } from '../../api/engine/stack-json.ts'
 import { AFTER_FAILURE } from '../../api/swarm/stack.ts'
 import { poll } from '../../base/async/poll.ts'
 import { hasCode, messageOf, ShoalError } from '../../base/errors.ts'
@@ -133,10 +133,8 @@ async function rollBackForOlderManagers(
     return left(`a server is initialising its data. To go back anyway: shoal stack rollback ${stack} ${target}`)
   const [path, body] = [pathOf(stack, 'rollback'), { Revision: target, AfterFailure: true }]
   // The plan's ID guards against a deployment after the check for one.
-  const plan = await context.api().post<StackPlan>(path, body, { plan: true })
+  const plan = (await context.api().post(path, body, { plan: true })) as StackPlan
   await readOutcome(context, stack, revision)
-  const made = await context
-    .api()
-    .json<StackDeployed>('POST', path, { body: { ...body, PlanID: plan.ID }, headers: CLIENT_HEADERS })
+  const made = await context.api().json('POST', path, { body: { ...body, PlanID: plan.ID }, headers: CLIENT_HEADERS })
   return awaitRollback(context, { stack, revision: made.Revision }, target, options)
 }

@@ -1,5 +1,4 @@
 import { parseReference } from '../../api/engine/image-reference.ts'
-import type { BuilderJson, PushedImageJson } from '../../api/engine/pushed-image-json.ts'
 import { hasCode } from '../../base/errors.ts'
 import type { StoredImage } from '../../features/cluster-images/cli/stored-image.ts'
 import type { CliContext } from '../cli-context.ts'
@@ -18,12 +17,10 @@ export async function buildImages(
   builds: readonly StackBuild[],
 ): Promise<ReadonlyMap<string, StoredImage>> {
   if (builds.length === 0) return new Map()
-  const nodes = await callImageApi<readonly BuilderJson[]>(context, 'GET', '/swarm/builders').catch(
-    (error: unknown) => {
-      if (!hasCode(error, 'managers-outdated')) throw error
-      return undefined
-    },
-  )
+  const nodes = await callImageApi(context, 'GET', '/swarm/builders').catch((error: unknown) => {
+    if (!hasCode(error, 'managers-outdated')) throw error
+    return undefined
+  })
   // A deployment without builds does not load BuildKit's client.
   if (nodes === undefined || nodes.some(({ Outdated, Confined }) => Outdated && Confined !== true))
     return (await import('../../features/cluster-images/cli/build-on-host.ts')).buildOnHost(context, builds)
@@ -43,7 +40,7 @@ export function printSkippedBuilds(context: CliContext, builds: readonly StackBu
  * registry, whatever the image's name suggests.
  */
 async function imagesToPush(context: CliContext, builds: readonly StackBuild[]): Promise<readonly string[]> {
-  const pushed = await callImageApi<readonly PushedImageJson[]>(context, 'GET', '/swarm/images')
+  const pushed = await callImageApi(context, 'GET', '/swarm/images')
   const repositoryOf = (name: string): string => parseReference(name).repository
   const sent = new Set(pushed.flatMap(({ Stack, Repository }) => (Stack === undefined ? repositoryOf(Repository) : [])))
   const images: string[] = []

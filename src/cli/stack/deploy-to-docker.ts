@@ -26,9 +26,9 @@ export async function deployStack(
 ): Promise<void> {
   const api = context.api()
   const [networks, secrets, configs, existing] = await Promise.all([
-    api.get<readonly { Name?: string }[]>('/networks'),
-    api.get<readonly Secret[]>('/secrets'),
-    api.get<readonly Config[]>('/configs'),
+    api.get('/networks'),
+    api.get('/secrets'),
+    api.get('/configs'),
     stackServices(context, stack),
   ])
   requireNetworks(request, networks)
@@ -101,11 +101,11 @@ async function createBlobs(
     const found = existing.find(({ Spec }) => Spec?.Name === name)
     if (found?.ID === undefined) {
       print(context, `Creating ${kind.slice(0, -1)} ${name}`)
-      ids.set(name, (await context.api().post<{ ID: string }>(`/${kind}/create`, spec)).ID)
+      ids.set(name, (await context.api().post(`/${kind}/create`, spec)).ID)
     } else {
       await context.api().post(`/${kind}/${found.ID}/update`, spec, { version: found.Version?.Index ?? 0 })
       // Changed data creates a new object with its own ID.
-      ids.set(name, (await context.api().get<Secret | Config>(`/${kind}/${name}`)).ID ?? found.ID)
+      ids.set(name, (await context.api().get(`/${kind}/${name}`)).ID ?? found.ID)
     }
   }
   return ids

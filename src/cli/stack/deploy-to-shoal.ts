@@ -1,5 +1,4 @@
 import type {
-  Stack,
   StackChange,
   StackDeployed,
   StackDeployRequest,
@@ -77,7 +76,7 @@ export async function sendRequest(
     Watched: options.isWatched,
     OnFailure: options.onFailure,
   }
-  return context.api().json<StackDeployed>('POST', pathOf(name, 'deploy'), { body, headers: CLIENT_HEADERS })
+  return context.api().json('POST', pathOf(name, 'deploy'), { body, headers: CLIENT_HEADERS })
 }
 
 /** The changes that a deployment would make. */
@@ -88,7 +87,7 @@ export async function planRequest(
   { prune, withRegistryAuth = false }: { readonly prune: boolean; readonly withRegistryAuth?: boolean },
 ): Promise<StackPlan> {
   const body = await deployBody(context, request, { prune, withRegistryAuth })
-  return context.api().post<StackPlan>(pathOf(name, 'plan'), body)
+  return context.api().post(pathOf(name, 'plan'), body)
 }
 
 /** Rolls a stack back. @param revision the target; by default the latest earlier one that ran well */
@@ -100,9 +99,8 @@ export async function rollbackStack(
 ): Promise<void> {
   const body = { Revision: revision }
   const before = options.wait ? await stackServices(context, name) : []
-  const deployed = await context
-    .api()
-    .json<StackDeployed>('POST', pathOf(name, 'rollback'), { body, headers: CLIENT_HEADERS })
+  const request = { body, headers: CLIENT_HEADERS }
+  const deployed = (await context.api().json('POST', pathOf(name, 'rollback'), request)) as StackDeployed
   printChanges(context, deployed)
   if (revision === undefined) await printRollbackTarget(context, deployed)
   if (options.wait)
@@ -111,7 +109,7 @@ export async function rollbackStack(
 
 /** Prints which revision the managers chose to roll back to. The new revision's message names it. */
 async function printRollbackTarget(context: CliContext, { Name, Revision }: StackDeployed): Promise<void> {
-  const { Revisions } = await context.api().get<Stack>(pathOf(Name))
+  const { Revisions } = await context.api().get(pathOf(Name))
   const made = Revisions.find(each => each.Number === Revision)
   if (made !== undefined) printError(context, `Revision ${Revision} of the stack ${Name}: ${made.Message}`)
 }

@@ -3,7 +3,6 @@ import { createReadStream } from 'node:fs'
 import { hostname } from 'node:os'
 import { posix } from 'node:path'
 import type { Readable } from 'node:stream'
-import type { SystemInfo } from '../../api/engine/engine-json.ts'
 import type { Service } from '../../api/engine/swarm-json.ts'
 import { stackImageName } from '../../api/swarm/stack-image-names.ts'
 import { ShoalError } from '../../base/errors.ts'
@@ -41,7 +40,7 @@ export async function readProject(
   { folder, mayBind = true, keepsMeanings, hostNodes, unchanged, deployedVolumes }: ReadOptions,
 ): Promise<Project> {
   const api = context.api()
-  const { Name, Swarm } = await api.get<SystemInfo>('/info')
+  const { Name, Swarm } = await api.get('/info')
   const nodeCount = Swarm?.Nodes ?? 1
   // A Unix socket does not prove that the daemon is local: ssh and virtual machines forward sockets.
   const isHere = (await api.endpoint()).kind === 'unix' && process.platform === 'linux' && Name === hostname()

@@ -13,7 +13,7 @@ export const CLIENT_HEADERS = { 'user-agent': 'shoal' }
 /** Newest first; none for a new stack. */
 export async function readRevisions(context: CliContext, stack: string): Promise<readonly Revision[]> {
   try {
-    return (await context.api().get<Stack>(pathOf(stack))).Revisions
+    return (await context.api().get(pathOf(stack))).Revisions
   } catch (error) {
     if (error instanceof ShoalError && error.kind === 'not-found') return []
     throw error

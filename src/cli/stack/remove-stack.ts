@@ -1,5 +1,3 @@
-import type { StackChange } from '../../api/engine/stack-json.ts'
-import type { Config, Secret, Task } from '../../api/engine/swarm-json.ts'
 import { poll } from '../../base/async/poll.ts'
 import { print, type CliContext } from '../cli-context.ts'
 import { keepsStacks, ofStack, pathOf, stackServices } from './stack-services.ts'
@@ -19,8 +17,7 @@ export async function removeStack(
     ? await removeAtomically(context, name)
     : await removeOneByOne(context, name)
   if (!hasRemoved && !mayBeEmpty) context.stderr.write(`Nothing found in stack: ${name}\n`)
-  const isGone = async (): Promise<boolean> =>
-    (await api.get<readonly Task[]>('/tasks', { filters: ofStack(name) })).length === 0
+  const isGone = async (): Promise<boolean> => (await api.get('/tasks', { filters: ofStack(name) })).length === 0
   const pace = { clock: context.clock, signal: context.signal, intervalMs: REMOVAL_POLL_MS }
   if (!wait || (await poll(isGone, { ...pace, timeoutMs: SILENT_WAIT_MS }))) return
   context.stderr.write(
@@ -31,7 +28,7 @@ export async function removeStack(
 }
 
 async function removeAtomically(context: CliContext, name: string): Promise<boolean> {
-  const { Changes } = await context.api().json<{ readonly Changes: readonly StackChange[] }>('DELETE', pathOf(name))
+  const { Changes } = await context.api().json('DELETE', pathOf(name))
   for (const { Kind, Name } of Changes) print(context, `Removing ${Kind} ${Name}`)
   return Changes.length > 0
 }
@@ -41,9 +38,9 @@ async function removeOneByOne(context: CliContext, name: string): Promise<boolea
   const filters = ofStack(name)
   const [services, networks, secrets, configs] = await Promise.all([
     stackServices(context, name),
-    api.get<readonly { Id?: string; Name?: string }[]>('/networks', { filters }),
-    api.get<readonly Secret[]>('/secrets', { filters }),
-    api.get<readonly Config[]>('/configs', { filters }),
+    api.get('/networks', { filters }),
+    api.get('/secrets', { filters }),
+    api.get('/configs', { filters }),
   ])
   const all = [
     ...services.map(({ ID, Spec }) => ['service', ID, Spec?.Name] as const),

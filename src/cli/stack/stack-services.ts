@@ -1,4 +1,3 @@
-import type { SystemVersion } from '../../api/engine/engine-json.ts'
 import type { Service } from '../../api/engine/swarm-json.ts'
 import { STACK_LABEL, COMPOSE_SERVICE_LABEL, nameInStack } from '../../api/swarm/stack.ts'
 import { ShoalError } from '../../base/errors.ts'
@@ -11,7 +10,7 @@ export function ofStack(name: string): string {
 
 /** Services with the stack's label. */
 export async function stackServices(context: CliContext, stack: string): Promise<readonly Service[]> {
-  return context.api().get<readonly Service[]>('/services', { status: true, rollout: true, filters: ofStack(stack) })
+  return context.api().get('/services', { status: true, rollout: true, filters: ofStack(stack) })
 }
 
 export function nothingFound(stack: string): ShoalError {
@@ -20,7 +19,7 @@ export function nothingFound(stack: string): ShoalError {
 
 /** Whether the server has the API for stacks, which Docker's managers lack. */
 export async function keepsStacks(context: CliContext): Promise<boolean> {
-  const version = await context.api().get<SystemVersion>('/version')
+  const version = await context.api().get('/version')
   return version.Platform?.Name === 'Shoal'
 }
 
@@ -31,6 +30,8 @@ export async function requireStackApi(context: CliContext): Promise<void> {
 }
 
 /** The API route of a stack. */
+export function pathOf(stack: string): `/shoal/stacks/${string}`
+export function pathOf<Part extends string>(stack: string, what: Part): `/shoal/stacks/${string}/${Part}`
 export function pathOf(stack: string, what = ''): string {
   return `/shoal/stacks/${encodeURIComponent(stack)}${what === '' ? '' : `/${what}`}`
 }

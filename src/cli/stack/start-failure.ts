@@ -1,5 +1,3 @@
-import type { ContainerInspectResponse } from '../../api/engine/engine-json.ts'
-import type { Task } from '../../api/engine/swarm-json.ts'
 import { ShoalError } from '../../base/errors.ts'
 import { hasText } from '../../client/error-text.ts'
 import { type CliContext } from '../cli-context.ts'
@@ -64,9 +62,9 @@ async function lastLogLines(context: CliContext, taskId: string): Promise<readon
 async function lastHealthLines(context: CliContext, taskId: string): Promise<readonly string[]> {
   const signal = AbortSignal.any([context.signal, AbortSignal.timeout(LOG_TIMEOUT_MS)])
   try {
-    const { Status } = await context.api().json<Task>('GET', `/tasks/${taskId}`, { signal })
-    const path = `/containers/${Status?.ContainerStatus?.ContainerID ?? taskId}/json`
-    const { State } = await context.api().json<ContainerInspectResponse>('GET', path, { signal })
+    const { Status } = await context.api().json('GET', `/tasks/${taskId}`, { signal })
+    const path = `/containers/${Status?.ContainerStatus?.ContainerID ?? taskId}/json` as const
+    const { State } = await context.api().json('GET', path, { signal })
     const lines = (State?.Health?.Log?.at(-1)?.Output ?? '').split(/\r?\n/)
     return lines.filter(line => line !== '').slice(-LOG_LINES_MAX)
   } catch (error) {

@@ -299,7 +299,7 @@ function removedProgress(name: string): ServiceProgress {
 
 /** The tasks of the services' current specs. */
 export async function tasksOf(context: CliContext, stack: string): Promise<readonly Task[]> {
-  return context.api().get<readonly Task[]>('/tasks', {
+  return context.api().get('/tasks', {
     filters: JSON.stringify({ label: [`${STACK_LABEL}=${stack}`], '_up-to-date': ['true'] }),
   })
 }
@@ -342,10 +342,7 @@ export async function awaitJobs(context: CliContext, stack: string): Promise<voi
   const haveEnded = async (): Promise<boolean> => {
     const services = await stackServices(context, stack)
     if (jobsAmong(services).size === 0) return true
-    const running = runningJobs(
-      services,
-      await context.api().get<readonly Task[]>('/tasks', { filters: ofStack(stack) }),
-    )
+    const running = runningJobs(services, await context.api().get('/tasks', { filters: ofStack(stack) }))
     for (const name of running.filter(each => !announced.has(each)))
       printError(context, `Waiting for the job ${name} to end. To cut it off: shoal service rm ${name}`)
     for (const name of running) announced.add(name)

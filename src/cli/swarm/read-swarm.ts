@@ -1,20 +1,17 @@
-import type { Node, Swarm } from '../../api/engine/swarm-json.ts'
+import type { Swarm } from '../../api/engine/swarm-json.ts'
 import type { SwarmSpec } from '../../api/engine/engine-json.ts'
 import type { Query } from '../../client/api-client.ts'
 import type { CliContext } from '../cli-context.ts'
 
-interface SystemInfo {
-  readonly Swarm?: { readonly NodeID?: string; readonly ControlAvailable?: boolean }
-}
 export type Role = 'worker' | 'manager'
 
 export async function readSwarm(context: CliContext): Promise<Swarm> {
-  return context.api().get<Swarm>('/swarm')
+  return context.api().get('/swarm')
 }
 
 /** The ID of the daemon's own node, and whether it is a manager. */
 export async function readSelf(context: CliContext): Promise<{ readonly nodeId: string; readonly isManager: boolean }> {
-  const { Swarm: swarm } = await context.api().get<SystemInfo>('/info')
+  const { Swarm: swarm } = await context.api().get('/info')
   return { nodeId: swarm?.NodeID ?? '', isManager: swarm?.ControlAvailable === true }
 }
 
@@ -32,7 +29,7 @@ export async function updateSwarm(
 export async function joinCommand(context: CliContext, role: Role, nodeId: string): Promise<string> {
   const [{ JoinTokens }, node] = await Promise.all([
     readSwarm(context),
-    context.api().get<Node>(`/nodes/${encodeURIComponent(nodeId)}`),
+    context.api().get(`/nodes/${encodeURIComponent(nodeId)}`),
   ])
   const token = (role === 'worker' ? JoinTokens?.Worker : JoinTokens?.Manager) ?? ''
   return `docker swarm join --token ${token} ${node.ManagerStatus?.Addr ?? ''}`

@@ -3,7 +3,7 @@ import { print, type CliContext } from '../cli-context.ts'
 
 /** @throws ShoalError `no-unlock-key` */
 export async function printUnlockKey(context: CliContext, isQuiet: boolean): Promise<void> {
-  const { UnlockKey = '' } = await context.api().get<{ readonly UnlockKey?: string }>('/swarm/unlockkey')
+  const { UnlockKey = '' } = await context.api().get('/swarm/unlockkey')
   if (UnlockKey === '') throw new ShoalError('failed-precondition', 'no-unlock-key', 'no unlock key is set')
   print(
     context,

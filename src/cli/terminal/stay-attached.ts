@@ -2,6 +2,7 @@ import type { Readable } from 'node:stream'
 import type { ContainerWaitResponse } from '../../api/engine/engine-json.ts'
 import { createLatch } from '../../base/async/latch.ts'
 import { printError, type CliContext } from '../cli-context.ts'
+import type { ContainerPath } from '../container/path-of.ts'
 import { readUserSettings } from '../container/user-settings.ts'
 import { forwardSignals } from './signals.ts'
 import { detachKeysOf, talk, type TalkOptions } from './talk.ts'
@@ -21,7 +22,7 @@ export interface StayOptions extends TalkOptions {
  * Stays attached until the container exits, and sets its exit status; or until the detach keys are pressed.
  * @param path API route of the container
  */
-export async function stayAttached(context: CliContext, path: string, options: StayOptions): Promise<void> {
+export async function stayAttached(context: CliContext, path: ContainerPath, options: StayOptions): Promise<void> {
   const { hasTerminal, hasInput, streams, until, passesSignals, start } = options
   const detachKeys = options.detachKeys ?? readUserSettings(context.environment).detachKeys
   context.signal.throwIfAborted()
@@ -67,7 +68,7 @@ export async function stayAttached(context: CliContext, path: string, options: S
 }
 
 /** Changes the window size twice, so that a running program redraws its screen. */
-async function redraw(context: CliContext, path: string, hasTerminal: boolean): Promise<void> {
+async function redraw(context: CliContext, path: ContainerPath, hasTerminal: boolean): Promise<void> {
   const size = hasTerminal ? windowSize(context) : undefined
   if (size === undefined) return
   for (const { h, w } of [{ h: size.h + 1, w: size.w + 1 }, size])

@@ -97,7 +97,7 @@ function targetsOf({ Spec, Endpoint }: Service, { IsOn, Routes }: IngressStatus)
 
 async function readListeners(context: CliContext, service: string | undefined): Promise<ServiceListeners> {
   try {
-    return await context.api().get<ServiceListeners>('/shoal/ingress/listeners', { service })
+    return await context.api().get('/shoal/ingress/listeners', { service })
   } catch (error) {
     // Older managers lack the route, and the service may have been removed.
     if (error instanceof ShoalError && ['not-found', 'permission-denied'].includes(error.kind)) return {}

@@ -1,9 +1,8 @@
 /** Finds changes that need confirmation: data loss, downgrades, unset variables, or another project's stack. */
 import { userInfo } from 'node:os'
 import { isDeepStrictEqual } from 'node:util'
-import type { ContainerInspectResponse } from '../../api/engine/engine-json.ts'
 import type { StackChange, StackOrigin, StackPlan, StackRequest } from '../../api/engine/stack-json.ts'
-import type { Service, ServiceSpec, Task } from '../../api/engine/swarm-json.ts'
+import type { Service, ServiceSpec } from '../../api/engine/swarm-json.ts'
 import { isNewerTag } from '../../api/swarm/labels/version-tags.ts'
 import { STACK_IMAGE_LABEL } from '../../api/swarm/stack.ts'
 import { someNames } from '../../api/swarm/trouble/new-trouble.ts'
@@ -220,11 +219,11 @@ function mountPath(target: Mount['Target']): string {
 /** The paths of a service's anonymous volumes (VOLUME in its image), whose data is deleted with the task. */
 export async function anonymousVolumes(context: CliContext, { ID, Spec }: Service): Promise<readonly string[]> {
   const filters = JSON.stringify({ service: [ID], 'desired-state': ['running'] })
-  const tasks = await context.api().get<readonly Task[]>('/tasks', { filters })
+  const tasks = await context.api().get('/tasks', { filters })
   const id = tasks.find(({ Status }) => Status?.State === 'running')?.Status?.ContainerStatus?.ContainerID
   if (id === undefined) return []
   try {
-    const { Mounts } = await context.api().get<ContainerInspectResponse>(`/containers/${id}/json`)
+    const { Mounts } = await context.api().get(`/containers/${id}/json`)
     const declared = new Set(mountsOf(Spec).map(({ Target }) => mountPath(Target)))
     return (Mounts ?? [])
       .filter(
@@ -367,9 +366,7 @@ async function interruptedServices(
   )
   if (stopped.length === 0) return []
   const filters = JSON.stringify({ service: stopped.map(({ ID }) => ID), 'desired-state': ['running'] })
-  const tasks = (await context.api().get<readonly Task[]>('/tasks', { filters })).filter(
-    ({ Status }) => Status?.Initializing,
-  )
+  const tasks = (await context.api().get('/tasks', { filters })).filter(({ Status }) => Status?.Initializing)
   return stopped.filter(({ ID }) => tasks.some(({ ServiceID }) => ServiceID === ID)).map(({ Spec }) => Spec?.Name ?? '')
 }
 

@@ -1,6 +1,5 @@
 /** Chooses the cluster to deploy to, and retries requests during short outages. */
 import { existsSync } from 'node:fs'
-import type { SystemInfo } from '../../api/engine/engine-json.ts'
 import { messageOf, ShoalError } from '../../base/errors.ts'
 import { ApiClient, hasRemoteCode } from '../../client/api-client.ts'
 import { DEFAULT_CONTEXT } from '../../client/context-store.ts'
@@ -82,7 +81,7 @@ export async function hasOwnCluster(
 ): Promise<boolean> {
   if (!existsSync(address.replace('unix://', ''))) return false
   try {
-    const { Swarm } = await new ApiClient(parseHost(address)).json<SystemInfo>('GET', '/info', { signal })
+    const { Swarm } = await new ApiClient(parseHost(address)).json('GET', '/info', { signal })
     const isKnown = new KnownMachines(environment).clusters().some(({ id }) => id === Swarm?.Cluster?.ID)
     return Swarm?.LocalNodeState !== 'inactive' && !isKnown
   } catch {

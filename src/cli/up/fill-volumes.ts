@@ -2,7 +2,6 @@
 import { existsSync } from 'node:fs'
 import { basename, join, posix } from 'node:path'
 import type { Readable } from 'node:stream'
-import type { SystemInfo } from '../../api/engine/engine-json.ts'
 import type { NewVolume, StackChange, StackPlan, StackRequest } from '../../api/engine/stack-json.ts'
 import { poll } from '../../base/async/poll.ts'
 import { messageOf, ShoalError } from '../../base/errors.ts'
@@ -129,7 +128,7 @@ export async function fillVolumes(
 
 /** The node that the client is connected to. Holds the volume if its service has no replicas or is unschedulable. */
 async function connectedNode(context: CliContext): Promise<Pick<NewVolume, 'NodeID' | 'Hostname'>> {
-  const { Name = '', Swarm } = await context.api().get<SystemInfo>('/info')
+  const { Name = '', Swarm } = await context.api().get('/info')
   return { NodeID: Swarm?.NodeID ?? '', Hostname: Name }
 }
 

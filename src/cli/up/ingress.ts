@@ -106,7 +106,7 @@ function serviceFor({ services }: StackModel, named: string | undefined): string
 }
 
 export async function readIngress(context: CliContext): Promise<IngressStatus> {
-  return context.api().get<IngressStatus>('/shoal/ingress')
+  return context.api().get('/shoal/ingress')
 }
 
 /**

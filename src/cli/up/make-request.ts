@@ -1,7 +1,6 @@
 /** Builds the deploy request of a project, taking the deployed version of its stack into account. */
-import type { SystemInfo } from '../../api/engine/engine-json.ts'
 import type { StackRequest } from '../../api/engine/stack-json.ts'
-import type { Node, Service, ServiceSpec } from '../../api/engine/swarm-json.ts'
+import type { Service, ServiceSpec } from '../../api/engine/swarm-json.ts'
 import { COMPOSE_SERVICE_LABEL, nameInStack } from '../../api/swarm/stack.ts'
 import { pinnedHosts } from '../../api/swarm/volume/data-mounts.ts'
 import { hasCode, ShoalError } from '../../base/errors.ts'
@@ -159,7 +158,7 @@ async function readImageVolumes(
   const ask = async (image: string): Promise<readonly string[] | undefined> => {
     const options = { query: { image }, ...(withRegistryAuth && (await registryAuth(context, image))) }
     try {
-      return (await context.api().json<{ Volumes: string[] }>('GET', '/shoal/image-volumes', options)).Volumes
+      return (await context.api().json('GET', '/shoal/image-volumes', options)).Volumes
     } catch (error) {
       if (hasCode(error, 'api-error')) return undefined
       throw error
@@ -240,12 +239,12 @@ async function readHostNodes(
   removed: RemovedServicesJson,
 ): Promise<HostNodes | undefined> {
   const api = context.api()
-  const nodes = await api.get<readonly Node[]>('/nodes').catch((error: unknown) => {
+  const nodes = await api.get('/nodes').catch((error: unknown) => {
     // The deployer role may neither list nodes nor mount host paths. Planning reports that error later.
     if (error instanceof ShoalError && error.kind === 'permission-denied') return []
     throw error
   })
-  const [{ Swarm }, tasks] = await Promise.all([api.get<SystemInfo>('/info'), tasksOf(context, stack)])
+  const [{ Swarm }, tasks] = await Promise.all([api.get('/info'), tasksOf(context, stack)])
   const hostnames = new Map(nodes.map(({ ID, Description }) => [ID, Description?.Hostname ?? '']))
   const usable = nodes.filter(({ Spec, Status }) => Spec?.Availability === 'active' && Status?.State === 'ready')
   const first = hostnames.get((usable.find(({ ID }) => ID === Swarm?.NodeID) ?? usable[0] ?? nodes[0])?.ID)

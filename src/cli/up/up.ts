@@ -255,7 +255,7 @@ async function readProjectAndCluster(deployment: Deployment) {
       ),
       checkout === undefined ? readOrigin(context, source.folder, variables) : undefined,
       readIngress(context),
-      context.api().get<SystemInfo>('/info'),
+      context.api().get('/info'),
       isWorkingCopy ? warnIfFollowed(context, stack) : undefined,
     ]),
   )

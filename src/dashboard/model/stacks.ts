@@ -30,6 +30,8 @@ export function stackSummaries({ services: all }: Overview): readonly StackSumma
 }
 
 /** The path of a stack in the API. @param part such as `rollback` */
+export function stackPath(name: string): `/shoal/stacks/${string}`
+export function stackPath<Part extends string>(name: string, part: Part): `/shoal/stacks/${string}/${Part}`
 export function stackPath(name: string, part?: string): string {
   return `/shoal/stacks/${encodeURIComponent(name)}${part === undefined ? '' : `/${part}`}`
 }

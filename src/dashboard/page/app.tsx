@@ -3,7 +3,6 @@ import { useEffect, useLayoutEffect, useMemo, useRef, useState } from 'preact/ho
 import type { Session } from '../../api/dashboard/access.ts'
 import type { LoadRange } from '../../api/dashboard/load-ranges.ts'
 import { SIGN_ON_PATH } from '../../api/engine/access-json.ts'
-import type { TroublesJson } from '../../api/engine/trouble-json.ts'
 import { FEATURE_VIEWS } from '../../features/page.ts'
 import { overviewOf } from '../model/overview.ts'
 import { outageHeadline, problemsOf } from '../model/problems.ts'
@@ -77,7 +76,7 @@ export function App({ session, feed }: { readonly session: Session; readonly fee
   }, [view, name])
   const { state } = feed
   const nowMs = feed.nowMs()
-  const troubles = usePoll<TroublesJson>(session, feed.isSignedOut ? undefined : '/shoal/troubles', TROUBLES_POLL_MS)
+  const troubles = usePoll(session, feed.isSignedOut ? undefined : '/shoal/troubles', TROUBLES_POLL_MS)
   const isStale = (feed.outage ?? state.stale) !== undefined
   const { overview, problems } = useMemo(() => {
     const open = troubles.value?.Troubles ?? []
@@ -212,7 +211,7 @@ function Banner(): VNode | null {
 export function SignedOut({ reason }: { readonly reason: string }): VNode {
   const [hasSignOn, setHasSignOn] = useState(false)
   useEffect(() => {
-    request<{ readonly IsOn: boolean }>(undefined, 'GET', SIGN_ON_PATH).then(
+    request(undefined, 'GET', SIGN_ON_PATH).then(
       ({ IsOn }) => setHasSignOn(IsOn),
       () => setHasSignOn(false),
     )

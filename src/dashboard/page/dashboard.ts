@@ -3,6 +3,7 @@ import { useContext, useEffect, useState } from 'preact/hooks'
 import { ROLES, type Role, type Session } from '../../api/dashboard/access.ts'
 import type { LoadKey, LogLine } from '../../api/dashboard/live.ts'
 import type { LoadRange } from '../../api/dashboard/load-ranges.ts'
+import type { Answer, Path } from '../../api/engine/answers.ts'
 import type { TroublesJson } from '../../api/engine/trouble-json.ts'
 import type { ClusterState } from '../model/cluster-state.ts'
 import { mergeLines } from '../model/log-lines.ts'
@@ -97,16 +98,20 @@ export function useLogs(services: readonly string[], tasks: readonly string[], t
  * GETs a path, and again when `trigger` changes; the last answer stays meanwhile.
  * @param path undefined: nothing to get
  */
-export function useGet<T>(
-  path: string | undefined,
+export function useGet<P extends string>(
+  path: Path<'GET', P> | undefined,
   trigger?: unknown,
-): { readonly value?: T; readonly error?: string } {
+): { readonly value?: Answer<'GET', P>; readonly error?: string } {
   const { session } = useDashboard()
-  const [result, setResult] = useState<{ readonly path?: string; readonly value?: T; readonly error?: string }>({})
+  const [result, setResult] = useState<{
+    readonly path?: string
+    readonly value?: Answer<'GET', P>
+    readonly error?: string
+  }>({})
   useEffect(() => {
     let isWanted = true
     if (path !== undefined)
-      request<T>(session, 'GET', path).then(
+      request<'GET', P>(session, 'GET', path).then(
         value => isWanted && setResult({ path, value }),
         (error: Error) => isWanted && setResult({ path, error: error.message }),
       )

@@ -1,6 +1,5 @@
 import type { VNode } from 'preact'
 import type { NodeRow } from '../../api/dashboard/live.ts'
-import type { Node } from '../../api/engine/swarm-json.ts'
 import type { NodeSummary } from '../model/overview.ts'
 import { counted } from '../model/words.ts'
 import { useDashboard, useMay } from './dashboard.ts'
@@ -11,8 +10,9 @@ import { request } from './session.ts'
 export function Availability({ node, slots }: Pick<NodeSummary, 'node' | 'slots'>): VNode | null {
   const { session, showDialog, showNotice } = useDashboard()
   if (!useMay('operator')) return null
-  const set = async (Availability: NodeRow['availability']): Promise<void> =>
-    request(session, 'POST', `/shoal/nodes/${node.id}/availability`, { Version: node.version, Availability })
+  const set = async (Availability: NodeRow['availability']): Promise<void> => {
+    await request(session, 'POST', `/shoal/nodes/${node.id}/availability`, { Version: node.version, Availability })
+  }
   const drain = (
     <Dialog title={`Drain ${node.name}?`} action="Drain" onSubmit={async () => set('drain')}>
       <p>
@@ -52,7 +52,7 @@ export function NodeLabels({ node }: { readonly node: NodeRow }): VNode {
   /** @param value undefined removes the label */
   const change = async (name: string, value: string | undefined): Promise<void> => {
     if (name === '') throw new Error('A label needs a key.')
-    const { Spec, Version } = await request<Node>(session, 'GET', `/nodes/${node.id}`)
+    const { Spec, Version } = await request(session, 'GET', `/nodes/${node.id}`)
     const Labels = { ...Spec?.Labels, [name]: value }
     await request(session, 'POST', `/nodes/${node.id}/update?version=${Version?.Index ?? 0}`, { ...Spec, Labels })
   }

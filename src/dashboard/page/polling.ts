@@ -1,5 +1,6 @@
 import { useEffect, useState } from 'preact/hooks'
 import type { Session } from '../../api/dashboard/access.ts'
+import type { Answer, Path } from '../../api/engine/answers.ts'
 import { request } from './session.ts'
 
 export interface Polled<T> {
@@ -15,15 +16,19 @@ export interface Polled<T> {
  * requests never pile up.
  * @param path undefined: nothing to get
  */
-export function usePoll<T>(session: Session, path: string | undefined, pauseMs: number): Polled<T> {
-  const [result, setResult] = useState<Omit<Polled<T>, 'refresh'>>({})
+export function usePoll<P extends string>(
+  session: Session,
+  path: Path<'GET', P> | undefined,
+  pauseMs: number,
+): Polled<Answer<'GET', P>> {
+  const [result, setResult] = useState<Omit<Polled<Answer<'GET', P>>, 'refresh'>>({})
   const [round, setRound] = useState(0)
   useEffect(() => {
     if (path === undefined) return undefined
     const life = new AbortController()
     let timer: ReturnType<typeof setTimeout> | undefined
     const ask = async (): Promise<void> => {
-      const next = await request<T>(session, 'GET', path, undefined, life.signal).then(
+      const next = await request<'GET', P>(session, 'GET', path, undefined, life.signal).then(
         value => ({ value, error: undefined }),
         (error: Error) => ({ error: error.message }),
       )

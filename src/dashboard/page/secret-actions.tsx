@@ -2,7 +2,7 @@
 import type { VNode } from 'preact'
 import { useRef } from 'preact/hooks'
 import type { Session } from '../../api/dashboard/access.ts'
-import type { Secret, Service } from '../../api/engine/swarm-json.ts'
+import type { Secret } from '../../api/engine/swarm-json.ts'
 import { STACK_LABEL } from '../../api/swarm/stack.ts'
 import { encodeData, withSecretVersion, wouldRunAgain, type Consumer } from '../model/secrets.ts'
 import { counted } from '../model/words.ts'
@@ -92,10 +92,10 @@ interface Rotation {
 
 /** Can be repeated after a failure: the same value makes no new version, and updates no service twice. */
 async function rotateSecret(session: Session, { name, Data, consumers }: Rotation): Promise<void> {
-  const path = `/secrets/${encodeURIComponent(name)}`
-  const { Spec, Version } = await request<Secret>(session, 'GET', path)
+  const path = `/secrets/${encodeURIComponent(name)}` as const
+  const { Spec, Version } = await request(session, 'GET', path)
   await request(session, 'POST', `${path}/update?version=${Version?.Index ?? 0}`, { ...Spec, Data })
-  const rotated = await request<Secret>(session, 'GET', path)
+  const rotated = await request(session, 'GET', path)
   for (const consumer of consumers)
     await giveVersion(session, consumer, rotated).catch((cause: Error) => {
       throw new Error(`The value is stored, but ${consumer.name} was not updated: ${cause.message}`, { cause })
@@ -103,7 +103,7 @@ async function rotateSecret(session: Session, { name, Data, consumers }: Rotatio
 }
 
 async function giveVersion(session: Session, { id }: Consumer, secret: Secret): Promise<void> {
-  const { Spec, Version } = await request<Service>(session, 'GET', `/services/${id}`)
+  const { Spec, Version } = await request(session, 'GET', `/services/${id}`)
   const wanted = withSecretVersion(Spec ?? {}, secret)
   if (JSON.stringify(wanted) === JSON.stringify(Spec)) return
   await request(session, 'POST', `/services/${id}/update?version=${Version?.Index ?? 0}`, wanted)

@@ -15,17 +15,19 @@ interface OfService {
   readonly service: ServiceRow
 }
 
+type ServiceAction = 'scale' | 'pause' | 'resume' | 'restart' | 'rollback'
+
 /** Sends the version that was shown, so that another person's change is not overwritten. */
 async function act(
   { session }: Dashboard,
   { id, version }: ServiceRow,
-  action: string,
+  action: ServiceAction,
   body: object = {},
 ): Promise<void> {
   await request(session, 'POST', `/shoal/services/${id}/${action}`, { Version: version, ...body })
 }
 
-function actNow(dashboard: Dashboard, ...what: [service: ServiceRow, action: string, body?: object]): void {
+function actNow(dashboard: Dashboard, ...what: [service: ServiceRow, action: ServiceAction, body?: object]): void {
   act(dashboard, ...what).catch((error: Error) => dashboard.showNotice(error.message, true))
 }
 
@@ -143,7 +145,7 @@ export function Edit({
   const { session, showDialog, showNotice } = useDashboard()
   if (!useMay('admin')) return null
   const open = (): void => {
-    request<Service>(session, 'GET', `/services/${service.id}`).then(
+    request(session, 'GET', `/services/${service.id}`).then(
       whole => showDialog(<EditDialog service={service} whole={whole} />),
       (error: Error) => showNotice(error.message, true),
     )

@@ -1,4 +1,5 @@
 import { KEY_PROTOCOL_PREFIX, SOCKET_PROTOCOL, type Session } from '../../api/dashboard/access.ts'
+import type { Answer, Path } from '../../api/engine/answers.ts'
 
 /** Not a cookie: browsers send those of 127.0.0.1 along from pages on all its ports. */
 const STORAGE_KEY = 'shoal.session'
@@ -33,16 +34,16 @@ export class RequestError extends Error {
 }
 
 /** A request to the Engine API through the gate. @throws RequestError */
-export async function request<T>(
+export async function request<M extends string, P extends string>(
   session: Session | undefined,
-  method: string,
-  path: string,
+  method: M,
+  path: Path<M, P>,
   body?: object,
   signal?: AbortSignal,
-): Promise<T> {
+): Promise<Answer<M, P>> {
   const response = await send(session, method, path, body, signal)
   const text = await response.text()
-  return (isJson(response) && text !== '' ? JSON.parse(text) : undefined) as T
+  return (isJson(response) && text !== '' ? JSON.parse(text) : undefined) as Answer<M, P>
 }
 
 /** The same for an answer of several lines. */

@@ -2,11 +2,12 @@
 import type { VNode } from 'preact'
 import type { Session } from '../../api/dashboard/access.ts'
 import type { StackDeployed, StackPlan, StackRollbackRequest } from '../../api/engine/stack-json.ts'
-import type { Secret, Service, Task } from '../../api/engine/swarm-json.ts'
+import type { Secret } from '../../api/engine/swarm-json.ts'
 import { STACK_LABEL } from '../../api/swarm/stack.ts'
 import { runningJobs } from '../../api/engine/stack-jobs.ts'
 import type { FollowJson } from '../../features/git-sync/model/json.ts'
-import type { PreviewJson } from '../../features/previews/model.ts'
+// The previews' rows of `Answers`, which no other file of the page imports.
+import type {} from '../../features/previews/model.ts'
 import type { Deployment } from '../model/deployments.ts'
 import { stackPath, type StackSummary } from '../model/stacks.ts'
 import { counted } from '../model/words.ts'
@@ -27,8 +28,11 @@ interface RollBackProps {
 export function RollBackStack({ stack, newest, revision, onChange }: RollBackProps): VNode | null {
   const { session, showDialog, showNotice } = useDashboard()
   if (!useMay('admin')) return null
-  const post = async <T,>(query: string, body: StackRollbackRequest): Promise<T> =>
-    request<T>(session, 'POST', stackPath(stack, 'rollback') + query, { Revision: revision, ...body })
+  const post = async <T extends StackPlan | StackDeployed>(
+    query: '' | '?plan=1',
+    body: StackRollbackRequest,
+  ): Promise<T> =>
+    request(session, 'POST', `${stackPath(stack, 'rollback')}${query}`, { Revision: revision, ...body }) as Promise<T>
   const rollBack = async (PlanID: string): Promise<void> => {
     await refuseDuringMigration(session, stack)
     const { Revision } = await post<StackDeployed>('', { PlanID })
@@ -68,7 +72,11 @@ export function RemoveStack({ stack: { name, services }, follow }: RemoveProps):
   const { session, showDialog, showNotice } = useDashboard()
   if (!useMay('admin')) return null
   const namesOf = async (kind: 'secret' | 'config' | 'network'): Promise<readonly string[]> => {
-    const all = await request<(Secret & { readonly Name?: string })[]>(session, 'GET', ofStack(`/${kind}s`, name))
+    const all: readonly (Secret & { readonly Name?: string })[] = await request(
+      session,
+      'GET',
+      ofStack(`/${kind}s`, name),
+    )
     return all.map(({ Name, Spec }) => `${kind} ${Name ?? Spec?.Name}`)
   }
   const remove = async (): Promise<void> => {
@@ -78,7 +86,7 @@ export function RemoveStack({ stack: { name, services }, follow }: RemoveProps):
   }
   const review = async (): Promise<void> => {
     const [previews, ...others] = await Promise.all([
-      request<PreviewJson[]>(session, 'GET', '/shoal/previews'),
+      request(session, 'GET', '/shoal/previews'),
       namesOf('secret'),
       namesOf('config'),
       namesOf('network'),
@@ -114,13 +122,13 @@ export function RemoveStack({ stack: { name, services }, follow }: RemoveProps):
 /** A deployment would cut a running migration off. The command line waits instead, which a dialog cannot. */
 export async function refuseDuringMigration(session: Session, stack: string): Promise<void> {
   const [services, tasks] = await Promise.all([
-    request<Service[]>(session, 'GET', ofStack('/services', stack)),
-    request<Task[]>(session, 'GET', ofStack('/tasks', stack)),
+    request(session, 'GET', ofStack('/services', stack)),
+    request(session, 'GET', ofStack('/tasks', stack)),
   ])
   const running = runningJobs(services, tasks)
   if (running.length > 0) throw new Error(`The job ${running.join(', ')} is running. Try again when it has ended.`)
 }
 
-function ofStack(list: string, stack: string): string {
+function ofStack<List extends string>(list: List, stack: string): `${List}?${string}` {
   return `${list}?filters=${encodeURIComponent(JSON.stringify({ label: [`${STACK_LABEL}=${stack}`] }))}`
 }

@@ -14,12 +14,10 @@ import {
   type AddChannelRequest,
   type AddChannelResponse,
   type AlertJson,
-  type AlertsOverviewJson,
   type ChannelJson,
   type ChannelKind,
   type MuteJson,
   type SentAlertJson,
-  type TestChannelResponse,
   muteMatches,
 } from './model.ts'
 
@@ -47,11 +45,7 @@ interface Changes {
 /** The dashboard's alerts page: open problems, sent alerts, the channels' delivery state, and mutes. */
 export function AlertsView(): VNode {
   const { session, state, troubles, problems, showDialog } = useDashboard()
-  const { value, error, refresh } = usePoll<AlertsOverviewJson>(
-    session,
-    state.info?.role === 'manager' ? PATH : undefined,
-    POLL_MS,
-  )
+  const { value, error, refresh } = usePoll(session, state.info?.role === 'manager' ? PATH : undefined, POLL_MS)
   const mayChange = useMay('admin')
   const open = troubles.value?.Troubles ?? []
   const alerts = new Map(value?.Alerts.map(alert => [alert.ID, alert]))
@@ -188,7 +182,7 @@ function ChannelDialog({ onAdd }: { readonly onAdd: (channel: AddedChannel) => v
   const { session } = useDashboard()
   const add = async (field: (name: string) => string): Promise<void> => {
     const body: AddChannelRequest = { Name: field('name'), Address: field('address'), Kind: field('kind') }
-    onAdd({ ...(await request<AddChannelResponse>(session, 'POST', `${PATH}/channels`, body)), Name: body.Name })
+    onAdd({ ...(await request(session, 'POST', `${PATH}/channels`, body)), Name: body.Name })
   }
   return (
     <Dialog title="Add a channel" action="Add" onSubmit={add}>
@@ -234,7 +228,7 @@ function TestButton({ name, onChange }: Changes & { readonly name: string }): VN
   const test = async (): Promise<void> => {
     if (isBusy) return
     setBusy(true)
-    const { Error: failure } = await request<TestChannelResponse>(
+    const { Error: failure } = await request(
       session,
       'POST',
       `${PATH}/channels/${encodeURIComponent(name)}/test`,

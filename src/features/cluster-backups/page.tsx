@@ -1,5 +1,6 @@
 import type { VNode } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
+import type { Answers } from '../../api/engine/answers.ts'
 import { counted, dayAndTime, duration, sentence, size } from '../../dashboard/model/words.ts'
 import { useDashboard } from '../../dashboard/page/dashboard.ts'
 import { Dialog } from '../../dashboard/page/dialog.tsx'
@@ -7,16 +8,7 @@ import { Button, Facts, Panel, Unread, When } from '../../dashboard/page/parts.t
 import { usePoll } from '../../dashboard/page/polling.ts'
 import { Prose } from '../../dashboard/page/problem-list.tsx'
 import { request } from '../../dashboard/page/session.ts'
-import {
-  BACKUPS_PATH,
-  shortId,
-  type BackupEntryJson,
-  type BackupLinesJson,
-  type BackupOrderJson,
-  type BackupOverviewJson,
-  type BackupRunJson,
-  type StackProtectionJson,
-} from './model.ts'
+import { BACKUPS_PATH, shortId, type BackupEntryJson, type BackupOrderJson, type StackProtectionJson } from './model.ts'
 
 const POLL_MS = 3_000
 const RUN_POLL_MS = 1_000
@@ -28,13 +20,13 @@ interface OfStack {
 /** The panel of a stack's backups, with the buttons that back it up and restore it. Only administrators may read it. */
 export function StackBackups({ stack }: OfStack): VNode {
   const { session, showDialog } = useDashboard()
-  const { value, error, refresh } = usePoll<BackupOverviewJson>(session, BACKUPS_PATH, POLL_MS)
+  const { value, error, refresh } = usePoll(session, BACKUPS_PATH, POLL_MS)
   const [runId, setRunId] = useState<string>()
   const { Plan, Stacks, Running } = value ?? {}
   const protection = Stacks?.find(({ Stack }) => Stack === stack)
   const start = async (verb: 'create' | 'restore', order: BackupOrderJson = {}): Promise<void> => {
     const body = { ...order, Stack: stack }
-    setRunId((await request<{ readonly ID: string }>(session, 'POST', `${BACKUPS_PATH}/${verb}`, body)).ID)
+    setRunId((await request(session, 'POST', `${BACKUPS_PATH}/${verb}`, body)).ID)
   }
   const backUp = (
     <Dialog title={`Back up ${stack}?`} action="Back up" onSubmit={async () => start('create')}>
@@ -106,8 +98,8 @@ function LeftOut({ protection }: { readonly protection: StackProtectionJson | un
 /** Shows the progress of a backup or restore that this page has started, and then its result. */
 function Run({ id, onEnd }: { readonly id: string; readonly onEnd: () => void }): VNode {
   const [hasEnded, setEnded] = useState(false)
-  const path = hasEnded ? undefined : `${BACKUPS_PATH}/runs/${id}`
-  const { value: run, error } = usePoll<BackupRunJson>(useDashboard().session, path, RUN_POLL_MS)
+  const path = hasEnded ? undefined : (`${BACKUPS_PATH}/runs/${id}` as const)
+  const { value: run, error } = usePoll(useDashboard().session, path, RUN_POLL_MS)
   useEffect(() => {
     if (run?.Ended !== true) return
     setEnded(true)
@@ -133,12 +125,12 @@ function Run({ id, onEnd }: { readonly id: string; readonly onEnd: () => void })
 /** Lets the person choose one of the stack's backups, and shows the plan of its restore. */
 function RestoreDialog({ stack, onRestore }: OfStack & { readonly onRestore: (id: string) => Promise<void> }): VNode {
   const { nowMs } = useDashboard()
-  const found = useRepository<readonly BackupEntryJson[]>('search', {})
+  const found = useRepository('search', {})
   const entries = found.value?.filter(({ Stacks }) => Stacks.includes(stack)).toReversed()
   const [chosen, choose] = useState<string>()
   // As on the command line, the default is no backup that has only saved what a restore replaced.
   const id = chosen ?? (entries?.find(({ Reason }) => Reason !== 'restore') ?? entries?.[0])?.ID
-  const plan = useRepository<BackupLinesJson>('plan', id === undefined ? undefined : { Stack: stack, Backup: id })
+  const plan = useRepository('plan', id === undefined ? undefined : { Stack: stack, Backup: id })
   const error = found.error ?? plan.error
   const submit = async (): Promise<void> => {
     if (plan.value === undefined) throw new Error('Nothing is restored before its plan is shown.')
@@ -185,8 +177,8 @@ function entryText({ ID, Time, Reason, Failures }: BackupEntryJson, nowMs: numbe
  * Asks the repository once for each order, and never polls, because that may cost time and money. The answer to an
  * earlier order is not returned, so that no plan is shown for another backup than the chosen one.
  */
-function useRepository<T>(
-  verb: 'search' | 'plan',
+function useRepository<Verb extends 'search' | 'plan', T = Answers[`POST /shoal/cluster-backups/${Verb}`]>(
+  verb: Verb,
   order: BackupOrderJson | undefined,
 ): { readonly value?: T; readonly error?: string } {
   const { session } = useDashboard()
@@ -195,8 +187,8 @@ function useRepository<T>(
   useEffect(() => {
     if (order === undefined) return undefined
     const life = new AbortController()
-    request<T>(session, 'POST', `${BACKUPS_PATH}/${verb}`, order, life.signal).then(
-      value => setResult({ key, value }),
+    request<'POST', string>(session, 'POST', `${BACKUPS_PATH}/${verb}`, order, life.signal).then(
+      value => setResult({ key, value: value as T }),
       (error: Error) => life.signal.aborted || setResult({ key, error: error.message }),
     )
     return () => life.abort()

@@ -23,7 +23,7 @@ const TONES: Readonly<Record<FollowState, string>> = {
 
 /** The stacks that follow a repository; none on a worker. */
 export function useFollows(): readonly FollowJson[] {
-  return usePoll<readonly FollowJson[]>(useDashboard().session, FOLLOWS_PATH, POLL_MS).value ?? []
+  return usePoll(useDashboard().session, FOLLOWS_PATH, POLL_MS).value ?? []
 }
 
 /** Shows a stack's deployed commit, its sync state with the reason, and a Sync button. */

@@ -7,7 +7,7 @@ import { useDashboard, useMay } from '../../dashboard/page/dashboard.ts'
 import { Heading, Mark, More, Panel, ServiceLink, Table, Unread, When } from '../../dashboard/page/parts.tsx'
 import { usePoll } from '../../dashboard/page/polling.ts'
 import { CauseAndRemedy, ProblemLine, ProblemList } from '../../dashboard/page/problem-list.tsx'
-import type { IngressRoute, IngressStatus, CertificateStatusJson, IngressTraffic, RouteTraffic } from './model.ts'
+import type { IngressRoute, CertificateStatusJson, IngressTraffic, RouteTraffic } from './model.ts'
 
 const POLL_MS = 5_000
 /** Poll interval for traffic counts. Long, because each poll makes every node read its access log. */
@@ -19,7 +19,7 @@ const COLUMNS = ['Route', 'Service', 'Certificate', 'Last hour', 'Requests', '4x
 /** The routes of all services; none for roles below admin, which may not read them. */
 function useRoutes(): readonly IngressRoute[] {
   const path = useMay('admin') ? '/shoal/ingress' : undefined
-  return usePoll<IngressStatus>(useDashboard().session, path, ADDRESSES_POLL_MS).value?.Routes ?? []
+  return usePoll(useDashboard().session, path, ADDRESSES_POLL_MS).value?.Routes ?? []
 }
 
 function addressOf({ Host, Path }: IngressRoute): string {
@@ -69,12 +69,8 @@ function RouteLink({ route }: { readonly route: IngressRoute }): VNode {
 export function RoutesView(): VNode {
   const { session } = useDashboard()
   const [filter, setFilter] = useState('')
-  const { value: ingress, error } = usePoll<IngressStatus>(session, '/shoal/ingress', POLL_MS)
-  const traffic = usePoll<IngressTraffic>(
-    session,
-    ingress?.IsOn ? '/shoal/ingress/traffic' : undefined,
-    TRAFFIC_POLL_MS,
-  )
+  const { value: ingress, error } = usePoll(session, '/shoal/ingress', POLL_MS)
+  const traffic = usePoll(session, ingress?.IsOn ? '/shoal/ingress/traffic' : undefined, TRAFFIC_POLL_MS)
   const matches = (text: string): boolean => text.toLowerCase().includes(filter.trim().toLowerCase())
   const routes = ingress === undefined ? [] : routeSummaries(ingress, traffic.value)
   const shown = routes.filter(({ route }) => matches(`${route.Host}${route.Path} ${route.Service}`))

@@ -1,5 +1,4 @@
-import type { SwarmInfo, SystemInfo, SystemVersion } from '../../api/engine/engine-json.ts'
-import type { Node } from '../../api/engine/swarm-json.ts'
+import type { SwarmInfo } from '../../api/engine/engine-json.ts'
 import { hasCode, messageOf } from '../../base/errors.ts'
 import type { ApiClient } from '../../client/api-client.ts'
 import type { AdoptHost, Clusters } from './adopt-host.ts'
@@ -12,7 +11,7 @@ export type DockerSwarm = Omit<Clusters, 'shoal'>
  * Uses dockerd's own API version: it refuses newer ones, and leaves fields of a spec out of its answers to older ones.
  */
 export async function negotiate(host: AdoptHost): Promise<AdoptHost> {
-  const { ApiVersion = '', Components } = await host.docker.withVersion('').get<SystemVersion>('/version')
+  const { ApiVersion = '', Components } = await host.docker.withVersion('').get('/version')
   // Without a dockerd, its socket is a link to Shoal's. Shoal's cluster must never be dissolved in place of Docker's.
   if (Components?.some(({ Name }) => Name === 'shoal-monitor') === true)
     throw refusal(
@@ -23,7 +22,7 @@ export async function negotiate(host: AdoptHost): Promise<AdoptHost> {
 }
 
 export async function swarmOf(api: ApiClient): Promise<SwarmInfo> {
-  return (await api.get<SystemInfo>('/info')).Swarm ?? {}
+  return (await api.get('/info')).Swarm ?? {}
 }
 
 /** @throws ShoalError `adopt-refused` unless the hosts are exactly the nodes of one working swarm */
@@ -40,7 +39,7 @@ export async function connectDocker(given: readonly AdoptHost[]): Promise<Docker
   })
   const docker = members.find(({ swarm }) => swarm.ControlAvailable === true)?.host.docker
   if (docker === undefined) throw refusal('none of the hosts is a manager: name all nodes of the swarm')
-  const nodes = await docker.get<readonly Node[]>('/nodes')
+  const nodes = await docker.get('/nodes')
   for (const { host, swarm } of members) {
     if (!nodes.some(({ ID }) => ID === swarm.NodeID))
       throw refusal(`${host.hostname} is a node of another swarm: adopt one swarm at a time`)

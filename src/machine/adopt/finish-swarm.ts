@@ -1,4 +1,3 @@
-import type { Config, Node } from '../../api/engine/swarm-json.ts'
 import { withUnfinishedNote } from '../../base/unfinished.ts'
 import type { ApiClient } from '../../client/api-client.ts'
 import type { AdoptHost, AdoptParts } from './adopt-host.ts'
@@ -25,7 +24,7 @@ export async function finishSwarm(
   parts: AdoptParts,
 ): Promise<void> {
   const shoal = await connectShoal(hosts)
-  const marker = await ifFound(shoal.get<Config>(`/configs/${FINISHING}`))
+  const marker = await ifFound(shoal.get(`/configs/${FINISHING}`))
   const running = await inParallel(hosts, async host => negotiate(host).catch(() => undefined))
   if (marker === undefined) {
     if (running.every(host => host === undefined)) return parts.report('Nothing to finish: no dockerd runs.')
@@ -64,7 +63,7 @@ export async function finishSwarm(
 
 async function check(hosts: readonly AdoptHost[], shoal: ApiClient, parts: AdoptParts): Promise<void> {
   const { obstacles, lost, kept } = planFinish(await survey(await connectDocker(hosts)))
-  const ready = (await shoal.get<readonly Node[]>('/nodes')).filter(({ Status }) => Status?.State === 'ready')
+  const ready = (await shoal.get('/nodes')).filter(({ Status }) => Status?.State === 'ready')
   const absent = hosts.filter(({ hostname }) => !ready.some(node => hostnameOf(node) === hostname))
   const all = [...obstacles, ...absent.map(({ hostname }) => `node ${hostname} is not ready in Shoal`)]
   if (all.length > 0) throw refusal(`Docker is still needed:\n  ${all.join('\n  ')}`)

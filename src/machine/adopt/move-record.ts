@@ -53,13 +53,13 @@ export function parseRecord(config: Config): MoveRecord {
 }
 
 export async function createRecord(docker: ApiClient, content: MoveContent, state: MoveState): Promise<MoveRecord> {
-  const { ID } = await docker.post<{ readonly ID: string }>('/configs/create', {
+  const { ID } = await docker.post('/configs/create', {
     // Unique names make the second of two simultaneous runs fail here.
     Name: `shoal-adopt-${content.services.map(({ id }) => id).sort()[0] ?? ''}`,
     Labels: { [STATE_LABEL]: JSON.stringify(state) },
     Data: Buffer.from(JSON.stringify({ format: FORMAT, ...content })).toString('base64'),
   })
-  return parseRecord(await docker.get<Config>(`/configs/${ID}`))
+  return parseRecord(await docker.get(`/configs/${ID}`))
 }
 
 /**
@@ -80,7 +80,7 @@ export async function updateRecord(
       if (!isOutOfSequence(error)) throw error
       throw refusal(`another run of swarm adopt has taken over ${record.stacks.join(', ')}: let it finish`)
     })
-  return parseRecord(await docker.get<Config>(`/configs/${ID}`))
+  return parseRecord(await docker.get(`/configs/${ID}`))
 }
 
 export async function removeRecord(docker: ApiClient, { config }: MoveRecord): Promise<void> {

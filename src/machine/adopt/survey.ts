@@ -1,5 +1,5 @@
-import type { ContainerSummary, Network, SystemInfo, Volume, VolumeListResponse } from '../../api/engine/engine-json.ts'
-import type { StickyVolumeJson, StickyVolumeList } from '../../api/engine/sticky-volume-json.ts'
+import type { ContainerSummary, Network, SystemInfo, Volume } from '../../api/engine/engine-json.ts'
+import type { StickyVolumeJson } from '../../api/engine/sticky-volume-json.ts'
 import type { Config, Node, Secret, Service, ServiceSpec, Task } from '../../api/engine/swarm-json.ts'
 import type { ApiClient } from '../../client/api-client.ts'
 import type { AdoptHost } from './adopt-host.ts'
@@ -76,30 +76,30 @@ export async function survey({ docker, hosts }: DockerSwarm): Promise<Survey> {
 }
 
 export async function readCluster(api: ApiClient): Promise<ClusterState> {
-  const nodes = await api.get<readonly Node[]>('/nodes')
-  const services = await api.get<readonly Service[]>('/services')
-  const tasks = await api.get<readonly Task[]>('/tasks')
-  const secrets = await api.get<readonly Secret[]>('/secrets')
-  const configs = await api.get<readonly Config[]>('/configs')
-  const networks = (await api.get<readonly Network[]>('/networks')).filter(({ Scope }) => Scope === 'swarm')
+  const nodes = await api.get('/nodes')
+  const services = await api.get('/services')
+  const tasks = await api.get('/tasks')
+  const secrets = await api.get('/secrets')
+  const configs = await api.get('/configs')
+  const networks = (await api.get('/networks')).filter(({ Scope }) => Scope === 'swarm')
   // Services name the predefined networks, such as host, by ids that the list does not have.
   for (const id of new Set(services.flatMap(({ Spec }) => networkTargets(Spec ?? {})))) {
     if (networks.some(({ Id }) => Id === id)) continue
-    const network = await ifFound(api.get<Network>(`/networks/${encodeURIComponent(id)}`))
+    const network = await ifFound(api.get(`/networks/${encodeURIComponent(id)}`))
     if (network !== undefined) networks.push({ ...network, Id: id })
   }
   return { nodes, services, tasks, networks, secrets, configs }
 }
 
 export async function readStickyVolumes(shoal: ApiClient): Promise<readonly StickyVolumeJson[]> {
-  return (await ifFound(shoal.get<StickyVolumeList>('/shoal/volumes')))?.Volumes ?? []
+  return (await ifFound(shoal.get('/shoal/volumes')))?.Volumes ?? []
 }
 
 async function readEngine(api: ApiClient, query: { readonly all: boolean }): Promise<EngineState> {
   return {
-    info: await api.get<SystemInfo>('/info'),
-    containers: await api.get<readonly ContainerSummary[]>('/containers/json', query),
-    volumes: (await api.get<VolumeListResponse>('/volumes')).Volumes ?? [],
+    info: await api.get('/info'),
+    containers: await api.get('/containers/json', query),
+    volumes: (await api.get('/volumes')).Volumes ?? [],
   }
 }
 

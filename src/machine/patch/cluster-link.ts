@@ -1,3 +1,4 @@
+import type { Answer, Path } from '../../api/engine/answers.ts'
 import type { ApiClient } from '../../client/api-client.ts'
 import { NODE_LIMIT_MS, openManager } from '../cluster.ts'
 import type { KnownMachine } from '../known-machines.ts'
@@ -39,8 +40,11 @@ export class ClusterLink implements AsyncDisposable {
     return waitFor(what, limitMs, this.#parts, async () => this.try(look))
   }
 
-  async get<T>(path: string, query?: Readonly<Record<string, string>>): Promise<T> {
-    return this.until('a manager to answer', async api => api.get<T>(path, query))
+  async get<P extends string>(
+    path: Path<'GET', P>,
+    query?: Readonly<Record<string, string>>,
+  ): Promise<Answer<'GET', P>> {
+    return this.until('a manager to answer', async api => api.get<P>(path, query))
   }
 
   /** Asks this machine only if no other answers, since a connection to it is about to hang. */

@@ -1,6 +1,5 @@
 /** The states of the cluster that a patch waits for. Each throws ShoalError `machine-timeout` with what is missing. */
-import type { StickyVolumeList } from '../../api/engine/sticky-volume-json.ts'
-import type { Node, Service, Task } from '../../api/engine/swarm-json.ts'
+import type { Service } from '../../api/engine/swarm-json.ts'
 import type { TroubleJson } from '../../api/engine/trouble-json.ts'
 import { PATCH_LABEL } from '../../api/swarm/labels/patch-label.ts'
 import { someNames } from '../../api/swarm/trouble/new-trouble.ts'
@@ -34,7 +33,7 @@ function isIgnored({ ID, Kind }: Pick<TroubleJson, 'ID' | 'Kind'>, ignored: read
 
 /** Why no further node may be taken out of service now, a line each. */
 export async function findBlockers(api: ApiClient, ignored: readonly string[]): Promise<readonly string[]> {
-  const nodes = await api.get<Node[]>('/nodes')
+  const nodes = await api.get('/nodes')
   // An interrupted patch keeps the pinned services of its node down, and only its next run brings them back.
   const isPatching = nodes.some(({ Spec }) => Spec?.Labels?.[PATCH_LABEL] !== undefined)
   const expected = ['patch-unfinished', ...(isPatching ? ['replicas-missing'] : [])]
@@ -68,7 +67,7 @@ export async function awaitCalm(parts: WaitParts): Promise<void> {
 
 export async function awaitNode(name: string, nodeId: string, parts: WaitParts): Promise<void> {
   await steadily(`${name} to join its cluster`, NODE_LIMIT_MS, parts, async api =>
-    isNodeReady(await api.get<Node>(`/nodes/${nodeId}`)) ? undefined : 'it is not ready',
+    isNodeReady(await api.get(`/nodes/${nodeId}`)) ? undefined : 'it is not ready',
   )
 }
 
@@ -83,14 +82,14 @@ export async function awaitDrain(name: string, nodeId: string, parts: WaitParts)
     const loop = Troubles.find(each => each.Kind === 'crash-loop' && !isIgnored(each, parts.ignored))
     if (loop !== undefined) crashing = `${loop.Title}. ${loop.Cause}`
     if (crashing !== '') return undefined
-    const leaving = volumesOn(await api.get<StickyVolumeList>('/shoal/volumes'), nodeId).filter(({ Stuck }) => !Stuck)
+    const leaving = volumesOn(await api.get('/shoal/volumes'), nodeId).filter(({ Stuck }) => !Stuck)
     if (leaving.length > 0) {
       const failure = leaving.find(({ MoveFailure }) => MoveFailure)?.MoveFailure?.Message
       const text = `moving ${someNames(leaving.map(({ Name }) => Name))}${failure ? `; last failure: ${failure}` : ''}`
       if (text !== reported) parts.report(name, 'drain', (reported = text))
       return text
     }
-    const tasks = await api.get<Task[]>('/tasks', { filters: JSON.stringify({ node: [nodeId] }) })
+    const tasks = await api.get('/tasks', { filters: JSON.stringify({ node: [nodeId] }) })
     const left = tasks.filter(({ ServiceID, Status }) => ServiceID && !ENDED.includes(Status?.State ?? ''))
     return left.some(({ Status }) => Status?.State !== 'pending')
       ? 'it still has tasks'
@@ -106,7 +105,7 @@ export async function awaitServices(parts: WaitParts): Promise<void> {
 
 /** Services, not jobs, with fewer tasks than they should run. */
 async function shortServices(api: ApiClient): Promise<readonly Service[]> {
-  return (await api.get<Service[]>('/services', { status: true })).filter(
+  return (await api.get('/services', { status: true })).filter(
     ({ Spec, ServiceStatus: status }) =>
       (Spec?.Mode?.Replicated ?? Spec?.Mode?.Global) && (status?.RunningTasks ?? 0) < (status?.DesiredTasks ?? 0),
   )
@@ -121,7 +120,7 @@ async function startingServices(
   const short = (await shortServices(api)).filter(({ ID }) => !excused.has(ID))
   for (const { ID = '', Spec } of short) {
     const filters = JSON.stringify({ service: [ID], 'desired-state': ['ready', 'running'] })
-    const task = (await api.get<Task[]>('/tasks', { filters })).find(
+    const task = (await api.get('/tasks', { filters })).find(
       ({ Status }) => Status?.State !== 'running' && !(mayBePending && Status?.State === 'pending' && Status.Err),
     )
     if (task !== undefined)

@@ -27,9 +27,9 @@ export class NodeMark {
   /** Pauses the node, unless it is drained. @throws ShoalError `machine-problems` if another node is being patched */
   static async take(link: ClusterLink, nodeId: string): Promise<NodeMark> {
     // By the cluster's clock, which judges the label's age.
-    const sinceMs = Date.parse((await link.get<{ readonly SystemTime: string }>('/info')).SystemTime)
+    const sinceMs = Date.parse((await link.get('/info')).SystemTime ?? '')
     const [mark, isResumed] = await link.until('the update of the node', async api => {
-      const { Spec = {}, Version } = await api.get<Node>(`/nodes/${nodeId}`)
+      const { Spec = {}, Version } = await api.get(`/nodes/${nodeId}`)
       const before = readPatchMark(Spec?.Labels)
       const own: PatchMark = { availability: before?.availability ?? Spec?.Availability ?? 'active', sinceMs }
       const Labels = { ...Spec?.Labels, [PATCH_LABEL]: patchLabel(own) }
@@ -38,7 +38,7 @@ export class NodeMark {
       return [own, before !== undefined] as const
     })
     const taken = new NodeMark(link, nodeId, mark)
-    const other = (await link.get<Node[]>('/nodes')).find(node => node.ID !== nodeId && isMarked(node))
+    const other = (await link.get('/nodes')).find(node => node.ID !== nodeId && isMarked(node))
     if (other === undefined || isResumed) return taken
     await taken.release()
     throw machineProblem(`another "shoal machine patch" works on ${nameOfNode(other)}`)
@@ -70,7 +70,7 @@ export class NodeMark {
   async #change(how: 'drain' | 'release' | undefined): Promise<void> {
     let hasWritten = false
     const lost = await this.#link.until('the update of the node', async api => {
-      const node = await api.get<Node>(`/nodes/${this.#nodeId}`)
+      const node = await api.get(`/nodes/${this.#nodeId}`)
       const { [PATCH_LABEL]: label, ...others } = node.Spec?.Labels ?? {}
       // The answer to a release may have been lost.
       if (label !== patchLabel(this.#mark)) return hasWritten && label === undefined ? '' : nameOfNode(node)

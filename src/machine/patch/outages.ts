@@ -1,6 +1,6 @@
 /** What stops while a node reboots. */
 import type { StickyVolumeList } from '../../api/engine/sticky-volume-json.ts'
-import type { Node, Service, Swarm, Task } from '../../api/engine/swarm-json.ts'
+import type { Node } from '../../api/engine/swarm-json.ts'
 import { someNames } from '../../api/swarm/trouble/new-trouble.ts'
 import { findStranded } from '../stranded-services.ts'
 import type { ClusterLink } from './cluster-link.ts'
@@ -15,13 +15,13 @@ export interface Outages {
 }
 
 export async function findOutages(link: ClusterLink, nodeId: string): Promise<Outages> {
-  const nodes = await link.get<Node[]>('/nodes')
+  const nodes = await link.get('/nodes')
   const isAlone = !nodes.some(
     ({ ID, Spec, Status }) => ID !== nodeId && Spec?.Availability === 'active' && Status?.State === 'ready',
   )
-  const services = new Map((await link.get<Service[]>('/services')).map(service => [service.ID, service]))
+  const services = new Map((await link.get('/services')).map(service => [service.ID, service]))
   const filters = JSON.stringify({ node: [nodeId], 'desired-state': ['running'] })
-  const tasks = new Map((await link.get<Task[]>('/tasks', { filters })).map(task => [task.ServiceID, task]))
+  const tasks = new Map((await link.get('/tasks', { filters })).map(task => [task.ServiceID, task]))
   const drained = nodes.filter(({ ID }) => ID === nodeId)
   const stranded = isAlone ? [] : await link.until('a manager to answer', api => findStranded(api, nodeId, drained))
   const [fixed, ending]: [string[], string[]] = [[], []]
@@ -50,7 +50,7 @@ async function managerNotes(link: ClusterLink, nodes: readonly Node[], nodeId: s
 }
 
 export async function hasAutolock(link: ClusterLink): Promise<boolean> {
-  return (await link.get<Swarm>('/swarm')).Spec?.EncryptionConfig?.AutoLockManagers === true
+  return (await link.get('/swarm')).Spec?.EncryptionConfig?.AutoLockManagers === true
 }
 
 /** The volumes of services that are on the node. */

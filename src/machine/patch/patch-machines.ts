@@ -65,7 +65,7 @@ async function patchCluster(
   parts: WaitParts,
 ): Promise<boolean> {
   const { link } = parts
-  const nodes = await link.get<Node[]>('/nodes')
+  const nodes = await link.get('/nodes')
   const machineOf = ({ ID }: Node): KnownMachine | undefined => members.find(({ NodeID }) => NodeID === ID)
   const unfinished = nodes.filter(isMarked).flatMap(node => machineOf(node) ?? [])
   refuseStrangers(chosen, nodes, members)
@@ -111,7 +111,7 @@ async function patchInTurn(patches: readonly Patch[], unfinished: readonly Known
   const left = new Map(patches.map(patch => [patch.machine, patch]))
   for (;;) {
     // The leader may have changed.
-    const [next] = upgradeOrder([...left.keys()], await parts.link.get<Node[]>('/nodes'))
+    const [next] = upgradeOrder([...left.keys()], await parts.link.get('/nodes'))
     const resumed = unfinished.find(machine => left.has(machine))
     const patch = next && left.get(resumed ?? next)
     if (patch === undefined) return

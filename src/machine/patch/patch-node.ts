@@ -1,5 +1,3 @@
-import type { StickyVolumeList } from '../../api/engine/sticky-volume-json.ts'
-import type { Node } from '../../api/engine/swarm-json.ts'
 import { counted } from '../../api/swarm/trouble/new-trouble.ts'
 import { storedVolumeSettings } from '../../api/swarm/volume/volume-labels.ts'
 import { withUnfinishedNote } from '../../base/unfinished.ts'
@@ -110,7 +108,7 @@ async function reboot(machine: KnownMachine, parts: MachineParts): Promise<void>
 
 /** A reboot must cost neither the quorum nor data, whatever troubles are ignored. */
 async function refuseHarm(name: string, nodeId: string, { link }: WaitParts): Promise<void> {
-  const managers = (await link.get<Node[]>('/nodes')).filter(({ Spec }) => Spec?.Role === 'manager')
+  const managers = (await link.get('/nodes')).filter(({ Spec }) => Spec?.Role === 'manager')
   const others = managers.filter(({ ID }) => ID !== nodeId)
   if (
     managers.length > 2 &&
@@ -118,7 +116,7 @@ async function refuseHarm(name: string, nodeId: string, { link }: WaitParts): Pr
     others.filter(isNodeReady).length * 2 <= managers.length
   )
     throw machineProblem(`${name}: the other managers would have no quorum during its reboot. Repair them first`)
-  const volume = volumesOn(await link.get<StickyVolumeList>('/shoal/volumes'), nodeId).find(
+  const volume = volumesOn(await link.get('/shoal/volumes'), nodeId).find(
     ({ Labels, Copies }) => storedVolumeSettings(Labels).failoverMs !== undefined && Copies.length > 0,
   )
   if (volume !== undefined)
@@ -130,7 +128,7 @@ async function refuseHarm(name: string, nodeId: string, { link }: WaitParts): Pr
 
 async function rebootNode(machine: KnownMachine, parts: WaitParts): Promise<void> {
   const { link } = parts
-  const key = (await hasAutolock(link)) ? await link.get<{ readonly UnlockKey: string }>('/swarm/unlockkey') : undefined
+  const key = (await hasAutolock(link)) ? await link.get('/swarm/unlockkey') : undefined
   await link.avoid(machine)
   await reboot(machine, parts)
   if (key === undefined) return

@@ -3,7 +3,7 @@ import { pipeline } from 'node:stream/promises'
 import { constants, createGzip } from 'node:zlib'
 import type { ImageInspect } from '../../api/engine/engine-json.ts'
 import { familiarKey, parseReference, referenceKey } from '../../api/engine/image-reference.ts'
-import type { BlobList, PushImageResponse } from '../../api/engine/pushed-image-json.ts'
+import type { PushImageResponse } from '../../api/engine/pushed-image-json.ts'
 import { ShoalError } from '../../base/errors.ts'
 import type { ApiClient } from '../../client/api-client.ts'
 import { sha256Digest } from '../../system/sha256.ts'
@@ -42,10 +42,10 @@ export async function pushImage(reference: string, parts: PushParts): Promise<Pu
   if (parsed.digest !== undefined)
     throw new ShoalError('invalid-argument', 'bad-usage', `cannot push ${reference} by its digest; give it a tag`)
   const ofSource = { signal, isUnversioned: true }
-  const image = await source.json<ImageInspect>('GET', `/images/${name}/json`, ofSource)
+  const image = await source.json('GET', `/images/${name}/json`, ofSource)
   const layers = [...new Set(image.RootFS?.Layers ?? [])]
   const findMissing = async (Digests: readonly string[]): Promise<readonly string[]> =>
-    (await askSwarm<BlobList>(target, 'POST', '/swarm/blobs/missing', { body: { Digests }, signal })).Digests
+    (await askSwarm(target, 'POST', '/swarm/blobs/missing', { body: { Digests }, signal })).Digests
   // The id is the digest of the configuration, except in containerd's store, where it is that of a manifest.
   let config = image.Id ?? ''
   const missing = await findMissing([config, ...layers])
@@ -65,7 +65,7 @@ export async function pushImage(reference: string, parts: PushParts): Promise<Pu
     if ((await findMissing([config])).length > 0) sentBytes += await sendBlob(config, [bytes], parts)
   }
   const body = { Name: name, Config: config }
-  const recorded = await askSwarm<PushImageResponse>(target, 'POST', '/swarm/images', { body, signal })
+  const recorded = await askSwarm(target, 'POST', '/swarm/images', { body, signal })
   return { ...recorded, name, layers: layers.length, sentLayers: wanted.length, sentBytes }
 }
 

@@ -1,3 +1,4 @@
+import type { Answer, Path } from '../../api/engine/answers.ts'
 import type { PushedImageJson } from '../../api/engine/pushed-image-json.ts'
 import type { Clock } from '../../base/clock.ts'
 import { ShoalError } from '../../base/errors.ts'
@@ -9,9 +10,14 @@ const COPY_BASE_MS = 30_000
 const COPY_BYTES_PER_MS = 5_000
 
 /** A request for pushed images. @throws ShoalError `managers-outdated` if the daemon has no such route */
-export async function askSwarm<T>(target: ApiClient, method: string, path: string, request: ApiRequest): Promise<T> {
+export async function askSwarm<M extends string, P extends string>(
+  target: ApiClient,
+  method: M,
+  path: Path<M, P>,
+  request: ApiRequest,
+): Promise<Answer<M, P>> {
   try {
-    return await target.json<T>(method, path, { ...request, isUnversioned: true })
+    return await target.json<M, P>(method, path, { ...request, isUnversioned: true })
   } catch (cause) {
     if (!isUnknownRoute(cause)) throw cause
     const message = 'the target cannot store images: it runs dockerd or a version before Shoal 0.1.0; upgrade it'

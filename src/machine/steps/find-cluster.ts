@@ -34,8 +34,8 @@ export async function findCluster(
     if (known.membersOf(name).length > 0) manager = logins.keep(await openManager(name, known.membersOf(name), parts))
   }
   const api = manager?.api()
-  const read = async (): Promise<readonly [Swarm?, Node[]?]> =>
-    api === undefined ? [] : [await api.get<Swarm>('/swarm'), await api.get<Node[]>('/nodes')]
+  const read = async (): Promise<readonly [Swarm?, (readonly Node[])?]> =>
+    api === undefined ? [] : [await api.get('/swarm'), await api.get('/nodes')]
   const [swarm, nodes = []] = await waitFor('a leader of the cluster', NODE_LIMIT_MS, parts, read)
   refuse(
     hosts.flatMap(({ host, membership }) =>

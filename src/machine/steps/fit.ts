@@ -1,4 +1,3 @@
-import type { SystemInfo } from '../../api/engine/engine-json.ts'
 import { TOO_OLD } from '../../base/host-remedies.ts'
 import type { SshHost } from '../ssh/ssh-host.ts'
 import type { HostFacts } from './host-facts.ts'
@@ -33,7 +32,7 @@ export function fitProblems({ name, facts }: SeenHost, besideDocker: boolean): r
 
 /** What the daemon says of programs that are too old. The host is fit without them. */
 export async function oldPrograms(host: SshHost): Promise<readonly string[]> {
-  const { Warnings } = await host.api().get<SystemInfo>('/info')
+  const { Warnings } = await host.api().get('/info')
   return (Warnings ?? []).filter(text => text.includes(TOO_OLD)).map(text => text.replace(/^WARNING: /, ''))
 }
 

@@ -38,6 +38,6 @@ export async function startDaemon(host: SshHost, parts: MachineParts): Promise<v
   const what = `the daemon of ${host.hostname} ("journalctl -u shoal" there has its log)`
   await waitFor(what, NODE_LIMIT_MS, parts, async () => {
     await host.run('systemctl -q is-active shoal.service')
-    return host.api().get<object>('/version')
+    return host.api().get('/version')
   })
 }

@@ -1,5 +1,5 @@
 import type { SwarmInfo } from '../../api/engine/engine-json.ts'
-import type { Node, Swarm } from '../../api/engine/swarm-json.ts'
+import type { Node } from '../../api/engine/swarm-json.ts'
 import { ENCRYPTED_NETWORKS } from '../../api/swarm/defaults.ts'
 import { messageOf } from '../../base/errors.ts'
 import { familyOf } from '../../base/ip-address.ts'
@@ -66,7 +66,7 @@ export async function joinCluster(
   { address, role, port }: { readonly address: string; readonly role: Role; readonly port: number },
   manager: SshHost,
 ): Promise<void> {
-  const [{ JoinTokens }, nodes] = [await manager.api().get<Swarm>('/swarm'), await manager.api().get<Node[]>('/nodes')]
+  const [{ JoinTokens }, nodes] = [await manager.api().get('/swarm'), await manager.api().get('/nodes')]
   await post(host, '/swarm/join', {
     ...addresses(address, port),
     RemoteAddrs: nodes.filter(isNodeReady).flatMap(({ ManagerStatus }) => ManagerStatus?.Addr ?? []),
@@ -76,12 +76,12 @@ export async function joinCluster(
 
 export async function waitUntilReady(manager: SshHost, id: string, name: string, parts: MachineParts): Promise<Node> {
   return waitFor(`node ${name} to be ready`, NODE_LIMIT_MS, parts, async () => {
-    const node = await manager.api().get<Node>(`/nodes/${id}`)
+    const node = await manager.api().get(`/nodes/${id}`)
     return isNodeReady(node) ? node : undefined
   })
 }
 
-async function post(host: SshHost, path: string, body: object): Promise<void> {
+async function post(host: SshHost, path: '/swarm/init' | '/swarm/join', body: object): Promise<void> {
   try {
     await host.api().post(path, body)
   } catch (error) {

@@ -6,7 +6,6 @@ import assert from 'node:assert/strict'
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test, type TestContext } from 'node:test'
-import type { FollowJson } from '../../../src/features/git-sync/model/json.ts'
 import { ApiClient } from '../../../src/client/api-client.ts'
 import { listener, WebReceiver } from '../../support/channel-servers.ts'
 import { dispose } from '../../support/dispose.ts'
@@ -82,7 +81,7 @@ async function followStack(): Promise<void> {
 async function untilSynced(commit: string): Promise<void> {
   const api = new ApiClient({ kind: 'unix', path: lab.socket(MANAGER) })
   await until(`shop is at ${commit}`, async () => {
-    const { State, Deployed, Reason } = await api.get<FollowJson>('/shoal/stacks/shop/follow')
+    const { State, Deployed, Reason } = await api.get('/shoal/stacks/shop/follow')
     assert.deepEqual([State, Deployed?.ID], ['synced', commit], Reason)
   })
 }
@@ -183,10 +182,7 @@ async function upgradeHostByHost(t: TestContext): Promise<void> {
       repository.push('An override', { 'compose.override.yml': stackFile(round) })
       await until('the followed stack keeps to the file that the release deployed it from', async () => {
         const api = new ApiClient({ kind: 'unix', path: lab.socket(MANAGER) })
-        assert.match(
-          (await api.get<FollowJson>('/shoal/stacks/shop/follow')).Reason,
-          /is deployed from compose.yaml, but/,
-        )
+        assert.match((await api.get('/shoal/stacks/shop/follow')).Reason, /is deployed from compose.yaml, but/)
       })
       repository.save({ 'compose.override.yml': null })
       await checkFeatures()

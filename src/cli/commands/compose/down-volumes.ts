@@ -1,7 +1,6 @@
 /** The volumes of `compose down`: which ones go, and what is said about those that stay. */
 import type { Volume } from '../../../api/engine/engine-json.ts'
-import type { StickyVolumeList } from '../../../api/engine/sticky-volume-json.ts'
-import type { Node, Service, Task } from '../../../api/engine/swarm-json.ts'
+import type { Service, Task } from '../../../api/engine/swarm-json.ts'
 import { DATA_FOLDER_LABEL, STACK_LABEL } from '../../../api/swarm/stack.ts'
 import { isNamedBy } from '../../../api/swarm/volume/sticky-mounts.ts'
 import { ShoalError } from '../../../base/errors.ts'
@@ -31,8 +30,8 @@ export async function findVolumes(folder: FolderStack, leaving: readonly Service
   const { context, stack, services } = folder
   const api = context.api()
   const [{ Volumes }, tasks] = await Promise.all([
-    api.get<StickyVolumeList>('/shoal/volumes'),
-    api.get<readonly Task[]>('/tasks', { filters: ofStack(stack) }),
+    api.get('/shoal/volumes'),
+    api.get('/tasks', { filters: ofStack(stack) }),
   ])
   const used = [
     ...Volumes.map(({ Name, NodeID }) => ({ name: Name, node: NodeID })),
@@ -42,7 +41,7 @@ export async function findVolumes(folder: FolderStack, leaving: readonly Service
   const unused = leaving
     .flatMap(({ Spec }) => volumesIn(Spec?.TaskTemplate))
     .filter(name => !used.some(each => each.name === name))
-  const nodes = unused.length === 0 ? [] : await api.get<readonly Node[]>('/nodes')
+  const nodes = unused.length === 0 ? [] : await api.get('/nodes')
   const ready = nodes.filter(({ Status }) => Status?.State === 'ready')
   const all = [...used, ...unused.flatMap(name => ready.map(({ ID: node = '' }) => ({ name, node })))]
   const whyKept = ({ Name: name = '', Labels }: Volume): string | undefined => {
@@ -58,7 +57,7 @@ export async function findVolumes(folder: FolderStack, leaving: readonly Service
   }
   const found: PlacedVolume[] = []
   for (const { name, node } of new Map(all.map(each => [`${each.name} ${each.node}`, each])).values()) {
-    const volume = await api.get<Volume>(routeOf(name), { node }).catch((error: unknown) => {
+    const volume = await api.get(routeOf(name), { node }).catch((error: unknown) => {
       // The volume of another stack may be on a node that is down.
       if ((error instanceof ShoalError && error.kind === 'not-found') || !name.startsWith(`${stack}_`)) return undefined
       throw error
@@ -84,7 +83,7 @@ export async function removeVolumes(context: CliContext, volumes: readonly Place
     for (let count = 2; await exists(context, aside, node); count++) aside = `${name}.removed-${count}`
     await removeVolume(context, volume)
     if (!(await exists(context, aside, node))) continue
-    const host = (await context.api().get<Node>(`/nodes/${node}`)).Description?.Hostname ?? node
+    const host = (await context.api().get(`/nodes/${node}`)).Description?.Hostname ?? node
     print(
       context,
       `  Its data is kept for a week. To get it back: shoal volume use ${name} --node ${host} --source ${aside}`,
@@ -134,7 +133,7 @@ async function removeVolume(context: CliContext, { name, node }: PlacedVolume): 
 
 async function exists(context: CliContext, name: string, node: string): Promise<boolean> {
   try {
-    await context.api().get<Volume>(routeOf(name), { node })
+    await context.api().get(routeOf(name), { node })
     return true
   } catch (error) {
     if (error instanceof ShoalError && error.kind === 'not-found') return false
@@ -142,6 +141,6 @@ async function exists(context: CliContext, name: string, node: string): Promise<
   }
 }
 
-function routeOf(volume: string): string {
+function routeOf(volume: string): `/shoal/volumes/${string}` {
   return `/shoal/volumes/${encodeURIComponent(volume)}`
 }

@@ -1,5 +1,4 @@
 /** The commands that prepare the folder's images for the next deployment. */
-import type { DistributionInspect } from '../../../api/engine/engine-json.ts'
 import type { Service } from '../../../api/engine/swarm-json.ts'
 import { messageOf } from '../../../base/errors.ts'
 import { IMAGE_LABEL } from '../../../compose/convert/convert-service.ts'
@@ -47,9 +46,7 @@ export const COMPOSE_PULL = command({
       const { image = '', pull_policy: policy } = services[name] ?? {}
       if (Object.values(services).some(each => each.build && each.image === image)) return 'skipped, since it is built'
       if (policy === 'never') return 'skipped, since its pull_policy is never'
-      const found = await context
-        .api()
-        .json<DistributionInspect>('GET', `/distribution/${image}/json`, await registryAuth(context, image))
+      const found = await context.api().json('GET', `/distribution/${image}/json`, await registryAuth(context, image))
       const fullName = `${stack}_${clusterKey(stack, name)}`
       const running = deployed.find(({ Spec }) => Spec?.Name === fullName)
       if (imageIn(running?.Spec).digest === found.Descriptor?.digest) return `${image} is up to date`

@@ -1,5 +1,5 @@
 /** Stops, removes and restarts services in the order of their `depends_on`. */
-import type { Service, ServiceSpec, Task, Node } from '../../../api/engine/swarm-json.ts'
+import type { Service, ServiceSpec } from '../../../api/engine/swarm-json.ts'
 import { firstToStop } from '../../../api/swarm/labels/stop-order.ts'
 import { poll } from '../../../base/async/poll.ts'
 import { ShoalError } from '../../../base/errors.ts'
@@ -69,9 +69,9 @@ export async function stopInOrder(
       ended.add(service)
     }
     const [tasks, nodes = []] = await Promise.all([
-      api.get<readonly Task[]>('/tasks', { filters: ofStack(stack) }),
+      api.get('/tasks', { filters: ofStack(stack) }),
       // A deployer may not list nodes.
-      api.get<readonly Node[]>('/nodes').catch(ignoring('permission-denied')),
+      api.get('/nodes').catch(ignoring('permission-denied')),
     ])
     const down = new Set(nodes.filter(({ Status }) => Status?.State === 'down').map(({ ID }) => ID))
     const stopping = new Set(tasks.filter(({ NodeID }) => !down.has(NodeID)).map(({ ServiceID }) => ServiceID))

@@ -1,4 +1,4 @@
-import type { Node, Service, Task } from '../../../api/engine/swarm-json.ts'
+import type { Service, Task } from '../../../api/engine/swarm-json.ts'
 import { humanDuration } from '../../../base/duration.ts'
 import { print } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
@@ -43,11 +43,11 @@ export const COMPOSE_PS = command({
     const { context, stack } = folder
     const services = folder.services.length === 0 && words.length === 0 ? [] : servicesNamed(folder, words)
     const [tasks, nodes] = await Promise.all([
-      context.api().get<readonly Task[]>('/tasks', { filters: ofStack(stack) }),
+      context.api().get('/tasks', { filters: ofStack(stack) }),
       // A deployer may not list nodes.
       context
         .api()
-        .get<readonly Node[]>('/nodes')
+        .get('/nodes')
         .catch(() => []),
     ])
     const rowOf = (service: Service, task: Task) => ({

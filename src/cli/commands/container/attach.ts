@@ -1,4 +1,3 @@
-import type { ContainerInspectResponse } from '../../../api/engine/engine-json.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import { command } from '../../command/command.ts'
 import { text, toggle } from '../../command/flag.ts'
@@ -16,7 +15,7 @@ export const CONTAINER_ATTACH = command({
   },
   run: async (context, { words: [name = ''], flags }) => {
     const path = pathOf(name)
-    const { Config: config, State: state } = await context.api().get<ContainerInspectResponse>(`${path}/json`)
+    const { Config: config, State: state } = await context.api().get(`${path}/json`)
     const problem =
       state?.Running !== true
         ? `is not running; start it with 'start -a'`

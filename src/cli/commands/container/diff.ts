@@ -1,4 +1,3 @@
-import type { FilesystemChange } from '../../../api/engine/engine-json.ts'
 import { print } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
 import { pathOf } from '../../container/path-of.ts'
@@ -12,7 +11,7 @@ export const CONTAINER_DIFF = command({
   words: [1, 1],
   flags: {},
   run: async (context, { words: [name = ''] }) => {
-    const changes = await context.api().get<readonly FilesystemChange[] | null>(`${pathOf(name)}/changes`)
+    const changes = await context.api().get(`${pathOf(name)}/changes`)
     print(context, (changes ?? []).map(({ Kind, Path }) => `${KINDS[Kind ?? 0] ?? ''} ${Path ?? ''}`).join('\n'))
   },
 })

@@ -78,6 +78,6 @@ async function converse(
     detachKeys: options.detachKeys,
   })
   if (end === 'detached') return void context.stderr.write('read escape sequence\n')
-  const { ExitCode: status } = await api.get<{ readonly ExitCode?: number | null }>(`/exec/${id}/json`)
+  const { ExitCode: status } = await api.get(`/exec/${id}/json`)
   context.setExitCode(status ?? 0)
 }

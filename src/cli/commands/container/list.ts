@@ -1,4 +1,3 @@
-import type { ContainerSummary } from '../../../api/engine/engine-json.ts'
 import { print, printError } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
 import { integer, text, texts, toggle } from '../../command/flag.ts'
@@ -22,7 +21,7 @@ export const CONTAINER_LIST = command({
     size: toggle('Show the size of containers on disk', { short: 's' }),
   },
   run: async (context, { flags }) => {
-    const containers = await context.api().get<readonly ContainerSummary[]>('/containers/json', {
+    const containers = await context.api().get('/containers/json', {
       all: flags.all,
       limit: flags.latest ? 1 : flags.last,
       size: flags.size || flags.format?.includes('.Size'),

@@ -23,7 +23,7 @@ export const CONTAINER_LOGS = command({
     const [path, nowMs] = [pathOf(name), context.clock.nowMs()]
     let container: ContainerInspectResponse
     try {
-      container = await context.api().get<ContainerInspectResponse>(`${path}/json`)
+      container = await context.api().get(`${path}/json`)
     } catch (error) {
       const { ID = '' } = await serviceInstead(context, name, error)
       return delegate(context, (await import('../service/logs.ts')).SERVICE_LOGS, [ID], flags)

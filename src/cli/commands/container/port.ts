@@ -1,4 +1,4 @@
-import type { ContainerInspectResponse, PortBinding } from '../../../api/engine/engine-json.ts'
+import type { PortBinding } from '../../../api/engine/engine-json.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import { print } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
@@ -11,7 +11,7 @@ export const CONTAINER_PORT = command({
   words: [1, 2],
   flags: {},
   run: async (context, { words: [name = '', wanted] }) => {
-    const { NetworkSettings: network } = await context.api().get<ContainerInspectResponse>(`${pathOf(name)}/json`)
+    const { NetworkSettings: network } = await context.api().get(`${pathOf(name)}/json`)
     const published = Object.entries(network?.Ports ?? {}).sort(([one], [other]) => compareNatural(one, other))
     if (wanted === undefined)
       return print(

@@ -5,7 +5,7 @@ import { text, toggle } from '../../command/flag.ts'
 import { forEach } from '../../command/for-each.ts'
 import { badUsage } from '../../command/parse.ts'
 import { stayAttached } from '../../terminal/stay-attached.ts'
-import { pathOf } from '../../container/path-of.ts'
+import { pathOf, type ContainerPath } from '../../container/path-of.ts'
 
 export const CONTAINER_START = command({
   usage: '[OPTIONS] CONTAINER [CONTAINER...]',
@@ -20,7 +20,7 @@ export const CONTAINER_START = command({
   },
   run: async (context, { words, flags }) => {
     const query = { checkpoint: flags.checkpoint, 'checkpoint-dir': flags['checkpoint-dir'] }
-    const start = (path: string): Promise<unknown> => context.api().post(`${path}/start`, undefined, query)
+    const start = (path: ContainerPath): Promise<unknown> => context.api().post(`${path}/start`, undefined, query)
     if (!flags.attach && !flags.interactive)
       return forEach(context, words, async name => {
         await start(pathOf(name))
@@ -43,6 +43,6 @@ export const CONTAINER_START = command({
   },
 })
 
-async function inspect(context: CliContext, path: string): Promise<ContainerInspectResponse> {
-  return context.api().get<ContainerInspectResponse>(`${path}/json`)
+async function inspect(context: CliContext, path: ContainerPath): Promise<ContainerInspectResponse> {
+  return context.api().get(`${path}/json`)
 }

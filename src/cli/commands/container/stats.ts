@@ -1,4 +1,4 @@
-import type { ContainerStatsResponse, ContainerSummary } from '../../../api/engine/engine-json.ts'
+import type { ContainerStatsResponse } from '../../../api/engine/engine-json.ts'
 import { messageOf, ShoalError } from '../../../base/errors.ts'
 import { print, type CliContext } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
@@ -56,7 +56,7 @@ export const CONTAINER_STATS = command({
 /** The containers on the command line; else all, including new ones. */
 async function namesOf(context: CliContext, words: readonly string[], { all }: Options): Promise<readonly string[]> {
   if (words.length > 0) return words
-  const containers = await context.api().get<readonly ContainerSummary[]>('/containers/json', { all })
+  const containers = await context.api().get('/containers/json', { all })
   return containers.map(({ Id }) => Id ?? '')
 }
 
@@ -64,9 +64,7 @@ async function namesOf(context: CliContext, words: readonly string[], { all }: O
 async function measure(context: CliContext, names: readonly string[]): Promise<Measurement> {
   const { signal } = context
   const answers = await Promise.allSettled(
-    names.map(name =>
-      context.api().json<ContainerStatsResponse>('GET', `${pathOf(name)}/stats`, { query: { stream: false }, signal }),
-    ),
+    names.map(name => context.api().json('GET', `${pathOf(name)}/stats`, { query: { stream: false }, signal })),
   )
   signal.throwIfAborted()
   const failures = answers.flatMap(answer => (answer.status === 'rejected' ? [messageOf(answer.reason)] : []))

@@ -1,4 +1,3 @@
-import type { ContainerTopResponse } from '../../../api/engine/engine-json.ts'
 import { print } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
 import { renderTable } from '../../output/table.ts'
@@ -14,11 +13,9 @@ export const CONTAINER_TOP = command({
   endsAtWord: true,
   flags: {},
   run: async (context, { words: [name = '', ...options] }) => {
-    const { Titles: titles, Processes: processes } = await context
-      .api()
-      .get<ContainerTopResponse>(`${pathOf(name)}/top`, {
-        ps_args: options.length === 0 ? undefined : options.join(' '),
-      })
+    const { Titles: titles, Processes: processes } = await context.api().get(`${pathOf(name)}/top`, {
+      ps_args: options.length === 0 ? undefined : options.join(' '),
+    })
     print(context, renderTable(titles ?? [], processes ?? [], COLUMN_MIN))
   },
 })

@@ -1,4 +1,3 @@
-import type { ImageHistoryResponseItem } from '../../../api/engine/engine-json.ts'
 import { print } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
 import { text, toggle } from '../../command/flag.ts'
@@ -23,7 +22,7 @@ export const IMAGE_HISTORY = command({
   },
   run: async (context, { words: [image = ''], flags }) => {
     const query = { platform: platformQuery(flags.platform) }
-    const steps = await context.api().get<readonly ImageHistoryResponseItem[]>(`${imagePath(image)}/history`, query)
+    const steps = await context.api().get(`${imagePath(image)}/history`, query)
     const listing = listHistory(steps, context.clock.nowMs(), { noTrunc: flags['no-trunc'], isHuman: flags.human })
     print(context, renderListOf(listing, flags))
   },

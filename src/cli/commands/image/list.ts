@@ -1,4 +1,3 @@
-import type { ImageSummary } from '../../../api/engine/engine-json.ts'
 import { print } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
 import { filterQuery, filters } from '../../command/flag-lists.ts'
@@ -29,7 +28,7 @@ export const IMAGE_LIST = command({
     const references = [...(flags.filter['reference'] ?? []), ...(name === undefined ? [] : [name])]
     const filter = references.length === 0 ? flags.filter : { ...flags.filter, reference: references }
     const query = { all: flags.all || undefined, filters: filterQuery(filter) }
-    const images = await context.api().get<readonly ImageSummary[]>('/images/json', query)
+    const images = await context.api().get('/images/json', query)
     if (flags.tree) {
       const other = ['quiet', 'no-trunc', 'digests', 'format'].find(flag => given.has(flag))
       if (other !== undefined) throw badUsage(`--tree and --${other} cannot be combined`)

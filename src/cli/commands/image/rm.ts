@@ -7,11 +7,6 @@ import { forEach } from '../../command/for-each.ts'
 import { platformQuery } from '../../registry/platform-query.ts'
 import { imagePath } from './image-path.ts'
 
-interface Removed {
-  readonly Untagged?: string
-  readonly Deleted?: string
-}
-
 export const IMAGE_REMOVE = command({
   usage: '[OPTIONS] IMAGE [IMAGE...]',
   examples: ['shoal rmi registry.example.com/shop/web:1.0.0'],
@@ -31,7 +26,7 @@ export const IMAGE_REMOVE = command({
     }
     await forEach(context, words, async name => {
       try {
-        const removed = await context.api().json<readonly Removed[]>('DELETE', imagePath(name), { query })
+        const removed = await context.api().json('DELETE', imagePath(name), { query })
         return removed
           .map(({ Untagged, Deleted }) =>
             Deleted === undefined ? `Untagged: ${Untagged ?? ''}` : `Deleted: ${Deleted}`,

@@ -1,4 +1,3 @@
-import type { Node, Swarm } from '../../../api/engine/swarm-json.ts'
 import { cloudInit, downloadsOf, type CloudInitOptions } from '../../../machine/cloud-init.ts'
 import { openManager } from '../../../machine/cluster.ts'
 import { KnownMachines } from '../../../machine/known-machines.ts'
@@ -57,7 +56,7 @@ async function readJoin(
   const known = new KnownMachines(context.environment)
   const cluster = asked ?? onlyCluster(known)
   await using manager = await openManager(cluster, known.membersOf(cluster), machineParts(context))
-  const [{ JoinTokens }, nodes] = [await manager.api().get<Swarm>('/swarm'), await manager.api().get<Node[]>('/nodes')]
+  const [{ JoinTokens }, nodes] = [await manager.api().get('/swarm'), await manager.api().get('/nodes')]
   return {
     token: (role === 'manager' ? JoinTokens?.Manager : JoinTokens?.Worker) ?? '',
     managers: nodes.flatMap(({ ManagerStatus }) => ManagerStatus?.Addr ?? []),

@@ -79,8 +79,8 @@ export const MACHINE_RMI = command({
     const target = await connect(context, flags.to)
     const request = { query: { force: flags.force }, signal: context.signal }
     for (const word of words) {
-      const path = `/swarm/images/${encodeURIComponent(word)}`
-      const { Removed } = await askSwarm<{ readonly Removed: readonly string[] }>(target, 'DELETE', path, request)
+      const path = `/swarm/images/${encodeURIComponent(word)}` as const
+      const { Removed } = await askSwarm(target, 'DELETE', path, request)
       for (const name of Removed) print(context, `Removed: ${name}`)
     }
   },

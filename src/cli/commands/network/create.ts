@@ -1,4 +1,4 @@
-import type { NetworkCreateRequest, NetworkCreateResponse } from '../../../api/engine/engine-json.ts'
+import type { NetworkCreateRequest } from '../../../api/engine/engine-json.ts'
 import { print, printError } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
 import { commaTexts, pairs } from '../../command/flag-lists.ts'
@@ -47,7 +47,7 @@ export const NETWORK_CREATE = command({
       Options: flags.opt,
       Labels: flags.label,
     }
-    const { Id = '', Warning = '' } = await context.api().post<NetworkCreateResponse>('/networks/create', request)
+    const { Id = '', Warning = '' } = await context.api().post('/networks/create', request)
     if (Warning !== '') printError(context, `WARNING: ${Warning}`)
     print(context, Id)
   },

@@ -7,7 +7,7 @@ export const NETWORK_DISCONNECT = command({
   words: [2, 2],
   flags: { force: toggle('Also disconnect a container that no longer exists', { short: 'f' }) },
   run: async (context, { words: [network = '', container = ''], flags }) => {
-    const path = `/networks/${encodeURIComponent(network)}/disconnect`
+    const path = `/networks/${encodeURIComponent(network)}/disconnect` as const
     await context.api().post(path, { Container: container, Force: flags.force })
   },
 })

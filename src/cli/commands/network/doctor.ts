@@ -1,4 +1,3 @@
-import type { NetworkDiagnosis } from '../../../api/engine/network-examination.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import { print } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
@@ -16,7 +15,7 @@ export const NETWORK_DOCTOR = command({
   run: async (context, { words: [target], flags: { format = 'text' } }) => {
     if (format !== 'text' && format !== 'json')
       throw new ShoalError('invalid-argument', 'bad-format', `invalid --format ${format}: use text or json`)
-    const diagnosis = await context.api().json<NetworkDiagnosis>('GET', '/shoal/network/doctor', {
+    const diagnosis = await context.api().json('GET', '/shoal/network/doctor', {
       query: { target },
       signal: context.signal,
     })

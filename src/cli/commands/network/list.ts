@@ -1,4 +1,3 @@
-import type { Network } from '../../../api/engine/engine-json.ts'
 import { print } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
 import { filterQuery, filters } from '../../command/flag-lists.ts'
@@ -19,7 +18,7 @@ export const NETWORK_LIST = command({
   },
   run: async (context, { flags }) => {
     const query = { filters: filterQuery(flags.filter) }
-    const networks = await context.api().get<readonly Network[]>('/networks', query)
+    const networks = await context.api().get('/networks', query)
     const format = listFormat(context.environment, flags, 'networksFormat')
     print(context, renderListOf(listNetworks(networks, { noTrunc: flags['no-trunc'] }), { ...flags, format }))
   },

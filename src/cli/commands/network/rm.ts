@@ -1,4 +1,3 @@
-import type { Network } from '../../../api/engine/engine-json.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import { confirm } from '../../ask.ts'
 import type { CliContext } from '../../cli-context.ts'
@@ -17,7 +16,7 @@ export const NETWORK_REMOVE = command({
   flags: { force: toggle('Ignore missing networks', { short: 'f' }) },
   run: async (context, { words, flags }) => {
     await forEach(context, words, async name => {
-      const path = `/networks/${encodeURIComponent(name)}`
+      const path = `/networks/${encodeURIComponent(name)}` as const
       if ((await isIngress(context, path)) && !(await confirm(context, INGRESS_QUESTION))) return undefined
       try {
         await context.api().delete(path)
@@ -31,9 +30,9 @@ export const NETWORK_REMOVE = command({
 })
 
 /** False for a network that cannot be inspected: its removal reports the error. */
-async function isIngress(context: CliContext, path: string): Promise<boolean> {
+async function isIngress(context: CliContext, path: `/networks/${string}`): Promise<boolean> {
   try {
-    return (await context.api().get<Network>(path)).Ingress === true
+    return (await context.api().get(path)).Ingress === true
   } catch (error) {
     if (error instanceof ShoalError && error.code === 'api-error') return false
     throw error

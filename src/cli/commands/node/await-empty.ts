@@ -1,4 +1,3 @@
-import type { Node, Task } from '../../../api/engine/swarm-json.ts'
 import { someNames } from '../../../api/swarm/trouble/new-trouble.ts'
 import { poll } from '../../../base/async/poll.ts'
 import { ShoalError } from '../../../base/errors.ts'
@@ -12,8 +11,8 @@ const ON_NODE: readonly string[] = ['assigned', 'accepted', 'preparing', 'ready'
 export async function awaitEmpty(context: CliContext, nodeId: string): Promise<void> {
   let said = ''
   const isEmpty = async (): Promise<boolean> => {
-    const { Spec, Status } = await context.api().get<Node>(`/nodes/${nodeId}`)
-    const tasks = await context.api().get<readonly Task[]>('/tasks', { filters: JSON.stringify({ node: [nodeId] }) })
+    const { Spec, Status } = await context.api().get(`/nodes/${nodeId}`)
+    const tasks = await context.api().get('/tasks', { filters: JSON.stringify({ node: [nodeId] }) })
     const left = tasks.filter(task => task.ServiceID && ON_NODE.includes(task.Status?.State ?? ''))
     if (left.length === 0 || Status?.State === 'down') return true
     if (Spec?.Availability !== 'drain')

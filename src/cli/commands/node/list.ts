@@ -1,17 +1,9 @@
-import type { Node } from '../../../api/engine/swarm-json.ts'
 import { print } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
 import { filtersOf } from '../../command/filter-query.ts'
 import { text, texts, toggle } from '../../command/flag.ts'
 import { FORMAT_HELP, renderList } from '../../output/list.ts'
 import { listNodes } from '../../output/node-list.ts'
-
-interface Info {
-  readonly Swarm?: {
-    readonly NodeID?: string
-    readonly Cluster?: { readonly TLSInfo?: { readonly TrustRoot?: string } }
-  }
-}
 
 export const NODE_LIST = command({
   usage: '[OPTIONS]',
@@ -27,8 +19,8 @@ export const NODE_LIST = command({
   },
   run: async (context, { flags }) => {
     const [nodes, info] = await Promise.all([
-      context.api().get<readonly Node[]>('/nodes', { filters: filtersOf(flags.filter) }),
-      context.api().get<Info>('/info'),
+      context.api().get('/nodes', { filters: filtersOf(flags.filter) }),
+      context.api().get('/info'),
     ])
     const root = info.Swarm?.Cluster?.TLSInfo?.TrustRoot
     print(context, renderList(listNodes(nodes, info.Swarm?.NodeID ?? '', root), flags))

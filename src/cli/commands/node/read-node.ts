@@ -5,7 +5,7 @@ import { readSelf } from '../../swarm/read-swarm.ts'
 /** @param ref name, ID, or `self` for the node of this daemon */
 export async function readNode(context: CliContext, ref: string): Promise<Node> {
   const id = ref === 'self' ? (await readSelf(context)).nodeId : ref
-  return context.api().get<Node>(`/nodes/${encodeURIComponent(id)}`)
+  return context.api().get(`/nodes/${encodeURIComponent(id)}`)
 }
 
 /** Updates a node; fails if it was changed since it was read. */

@@ -1,4 +1,3 @@
-import type { Task } from '../../../api/engine/swarm-json.ts'
 import { print } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
 import { filtersOf } from '../../command/filter-query.ts'
@@ -14,9 +13,7 @@ export const NODE_PS = command({
   run: async (context, { words, flags }) => {
     const refs = words.length === 0 ? ['self'] : words
     const ids = await Promise.all(refs.map(async ref => (await readNode(context, ref)).ID ?? ''))
-    const tasks = await context
-      .api()
-      .get<readonly Task[]>('/tasks', { filters: filtersOf(flags.filter, { node: ids }) })
+    const tasks = await context.api().get('/tasks', { filters: filtersOf(flags.filter, { node: ids }) })
     print(context, renderList(await listTasks(context, tasks, taskListOptions(flags)), flags))
   },
 })

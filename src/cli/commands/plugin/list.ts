@@ -1,4 +1,3 @@
-import type { Plugin } from '../../../api/engine/plugin-json.ts'
 import { print } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
 import { filterQuery, filters } from '../../command/flag-lists.ts'
@@ -18,7 +17,7 @@ export const PLUGIN_LIST = command({
     quiet: toggle('Only show IDs', { short: 'q' }),
   },
   run: async (context, { flags }) => {
-    const plugins = await context.api().get<readonly Plugin[]>('/plugins', { filters: filterQuery(flags.filter) })
+    const plugins = await context.api().get('/plugins', { filters: filterQuery(flags.filter) })
     const format = listFormat(context.environment, flags, 'pluginsFormat')
     print(context, renderListOf(listPlugins(plugins, flags['no-trunc']), { ...flags, format }))
   },

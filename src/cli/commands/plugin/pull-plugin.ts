@@ -1,4 +1,3 @@
-import type { PluginPrivilege } from '../../../api/engine/plugin-json.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import { confirm } from '../../ask.ts'
 import { print, type CliContext } from '../../cli-context.ts'
@@ -28,7 +27,7 @@ export async function pullPlugin(
   const headers = { 'x-registry-auth': encodeCredentials(await storedCredentials(context, remote)) }
   const [api, request] = [context.api(), { headers, signal: context.signal }]
   const privileges =
-    (await api.json<readonly PluginPrivilege[] | null>('GET', '/plugins/privileges', {
+    (await api.json('GET', '/plugins/privileges', {
       ...request,
       query: { remote },
     })) ?? []

@@ -1,5 +1,4 @@
 import { familiarKey, parseReference, referenceKey } from '../../../api/engine/image-reference.ts'
-import type { Plugin } from '../../../api/engine/plugin-json.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import { confirm } from '../../ask.ts'
 import { print } from '../../cli-context.ts'
@@ -16,7 +15,7 @@ export const PLUGIN_UPGRADE = command({
   flags: { ...PULL_FLAGS, 'skip-remote-check': toggle('Do not ask when REMOTE differs from the installed reference') },
   run: async (context, { words: [name = '', asked], flags, given }) => {
     refuseTrust(context, flags['disable-content-trust'], given)
-    const { Name, Enabled, PluginReference } = await context.api().get<Plugin>(`${pluginPath(name)}/json`)
+    const { Name, Enabled, PluginReference } = await context.api().get(`${pluginPath(name)}/json`)
     if (Enabled)
       throw new ShoalError(
         'conflict',

@@ -54,9 +54,7 @@ async function loginAgain(context: CliContext, address: string): Promise<boolean
 }
 
 async function login(context: CliContext, credentials: Credentials): Promise<void> {
-  const { Status = 'Login Succeeded', IdentityToken = '' } = await context
-    .api()
-    .post<{ readonly Status?: string; readonly IdentityToken?: string }>('/auth', credentials)
+  const { Status = 'Login Succeeded', IdentityToken = '' } = await context.api().post('/auth', credentials)
   const { password: _password, ...others } = credentials
   const store = new CredentialStore(context.environment)
   if (await store.set(IdentityToken === '' ? credentials : { ...others, identitytoken: IdentityToken }))

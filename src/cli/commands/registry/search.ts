@@ -1,3 +1,4 @@
+import type { ImageSearchResult } from '../../../api/engine/answers.ts'
 import { print } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
 import { filterQuery, filters } from '../../command/flag-lists.ts'
@@ -9,12 +10,6 @@ import { storedCredentials } from '../../registry/pull-image.ts'
 
 const DESCRIPTION_WIDTH = 45
 
-interface Found {
-  readonly name?: string
-  readonly description?: string
-  readonly star_count?: number
-  readonly is_official?: boolean
-}
 type FoundRow = Readonly<Record<'Name' | 'Description' | 'StarCount' | 'IsOfficial', string>>
 
 export const SEARCH = command({
@@ -28,7 +23,7 @@ export const SEARCH = command({
     'no-trunc': toggle('Do not truncate descriptions'),
   },
   run: async (context, { words: [term = ''], flags }) => {
-    const found = await context.api().json<readonly Found[]>('GET', '/images/search', {
+    const found = await context.api().json('GET', '/images/search', {
       query: { term, limit: flags.limit || undefined, filters: filterQuery(flags.filter) },
       headers: { 'x-registry-auth': encodeCredentials(await storedCredentials(context, term)) },
       signal: context.signal,
@@ -40,7 +35,7 @@ export const SEARCH = command({
 })
 
 function listFound(
-  found: readonly Found[],
+  found: readonly ImageSearchResult[],
   { noTrunc, isJson }: { readonly noTrunc: boolean; readonly isJson: boolean },
 ): Listing<FoundRow> {
   return {

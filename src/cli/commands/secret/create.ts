@@ -50,7 +50,7 @@ export const CONFIG_CREATE = command({
 })
 
 async function create(context: CliContext, kind: 'secrets' | 'configs', spec: SecretSpec | ConfigSpec): Promise<void> {
-  const { ID } = await context.api().post<{ readonly ID: string }>(`/${kind}/create`, spec)
+  const { ID } = await context.api().post(`/${kind}/create`, spec)
   if (kind === 'secrets') warnOfCertificate(context, spec.Data ?? '')
   print(context, ID)
 }

@@ -22,7 +22,7 @@ function inspectCommand<Found>(kind: 'secret' | 'config', describe: (found: Foun
     },
     run: async (context, { words, flags: { format, pretty } }) => {
       const get = async (name: string): Promise<Found> =>
-        context.api().get<Found>(`/${kind}s/${encodeURIComponent(name)}`)
+        context.api().get(`/${kind}s/${encodeURIComponent(name)}`) as Promise<Found>
       if (pretty && format !== undefined && format !== 'pretty')
         throw badUsage('--pretty and --format are mutually exclusive')
       if (pretty || format === 'pretty') await forEach(context, words, async name => describe(await get(name)))

@@ -1,4 +1,3 @@
-import type { Config, Secret } from '../../../api/engine/swarm-json.ts'
 import { print } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
 import { filterQuery, filters } from '../../command/flag-lists.ts'
@@ -19,7 +18,7 @@ export const SECRET_LIST = command({
   words: [0, 0],
   flags: FLAGS,
   run: async (context, { flags }) => {
-    const secrets = await context.api().get<readonly Secret[]>('/secrets', { filters: filterQuery(flags.filter) })
+    const secrets = await context.api().get('/secrets', { filters: filterQuery(flags.filter) })
     const format = listFormat(context.environment, flags, 'secretFormat')
     print(context, renderListOf(listSecrets(secrets, context.clock.nowMs()), { ...flags, format }))
   },
@@ -31,7 +30,7 @@ export const CONFIG_LIST = command({
   words: [0, 0],
   flags: FLAGS,
   run: async (context, { flags }) => {
-    const configs = await context.api().get<readonly Config[]>('/configs', { filters: filterQuery(flags.filter) })
+    const configs = await context.api().get('/configs', { filters: filterQuery(flags.filter) })
     const format = listFormat(context.environment, flags, 'configFormat')
     print(context, renderListOf(listConfigs(configs, context.clock.nowMs()), { ...flags, format }))
   },

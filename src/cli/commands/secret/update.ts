@@ -1,4 +1,3 @@
-import type { Config, Secret } from '../../../api/engine/swarm-json.ts'
 import { print } from '../../cli-context.ts'
 import { command, type Command } from '../../command/command.ts'
 import { readData, warnOfCertificate } from './create.ts'
@@ -16,7 +15,7 @@ function updateCommand(kind: 'secret' | 'config'): Command {
     run: async (context, { words: [name = '', file = ''] }) => {
       const Data = await readData(context, file)
       const api = context.api()
-      const { ID, Version, Spec } = await api.get<Secret | Config>(`/${kind}s/${encodeURIComponent(name)}`)
+      const { ID, Version, Spec } = await api.get(`/${kind}s/${encodeURIComponent(name)}`)
       await api.json('POST', `/${kind}s/${ID}/update`, {
         query: { version: Version?.Index ?? 0 },
         body: { ...Spec, Data },

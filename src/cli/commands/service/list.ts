@@ -1,4 +1,3 @@
-import type { Service } from '../../../api/engine/swarm-json.ts'
 import { print } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
 import { filtersOf } from '../../command/filter-query.ts'
@@ -16,9 +15,7 @@ export const SERVICE_LIST = command({
     quiet: toggle('Only show IDs', { short: 'q' }),
   },
   run: async (context, { flags }) => {
-    const services = await context
-      .api()
-      .get<readonly Service[]>('/services', { status: true, filters: filtersOf(flags.filter) })
+    const services = await context.api().get('/services', { status: true, filters: filtersOf(flags.filter) })
     print(context, renderList(listServices(services), flags))
   },
 })

@@ -69,7 +69,7 @@ async function namesOf(context: CliContext, kind: NameKind): Promise<readonly st
     return Object.keys(model.services)
   }
   const [path, read] = LISTS[kind]
-  const answer = await context.api().get<Named[] | Partial<Record<'Volumes' | 'Channels', Named[] | null>>>(path)
+  const answer = (await context.api().get(path)) as Named[] | Partial<Record<'Volumes' | 'Channels', Named[] | null>>
   const items = Array.isArray(answer) ? answer : (answer.Volumes ?? answer.Channels ?? [])
   return items.flatMap(read).filter(name => name !== undefined)
 }

@@ -1,4 +1,3 @@
-import type { StackDiff } from '../../../api/engine/stack-json.ts'
 import { print } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
 import { text } from '../../command/flag.ts'
@@ -21,7 +20,7 @@ export const STACK_DIFF = command({
     }
     const query = { from: revisionNumber(from), to: revisionNumber(to) }
     await requireStackApi(context)
-    const diff = await context.api().get<StackDiff>(pathOf(name, 'diff'), query)
+    const diff = await context.api().get(pathOf(name, 'diff'), query)
     if (flags.format === 'json') return print(context, JSON.stringify(diff))
     print(context, `From revision ${diff.From} to ${diff.To} of the stack ${name}:`)
     print(context, showChanges(diff.Changes) || 'Nothing changed.')

@@ -1,6 +1,6 @@
 import { printableLine } from '../../../base/text/printable.ts'
 import { shortId } from '../../../features/git-sync/model/json.ts'
-import type { StackOrigin, StackRevision } from '../../../api/engine/stack-json.ts'
+import type { StackOrigin } from '../../../api/engine/stack-json.ts'
 import { humanDuration } from '../../../base/duration.ts'
 import { print } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
@@ -15,7 +15,7 @@ export const STACK_HISTORY = command({
   flags: { format: text(FORMAT_HELP) },
   run: async (context, { words, flags }) => {
     await requireStackApi(context)
-    const revisions = await context.api().get<readonly StackRevision[]>(pathOf(words[0] ?? '', 'revisions'))
+    const revisions = await context.api().get(pathOf(words[0] ?? '', 'revisions'))
     const hasCommits = revisions.some(({ Commit, Origin }) => Commit !== undefined || Boolean(Origin?.Commit))
     const hasPeople = revisions.some(({ Origin }) => Origin?.Person)
     const rows = revisions.map(

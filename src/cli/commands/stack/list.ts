@@ -1,6 +1,5 @@
 import { STACK_LABEL } from '../../../api/swarm/stack.ts'
 import type { PreviewJson } from '../../../features/previews/model.ts'
-import type { Service } from '../../../api/engine/swarm-json.ts'
 import { humanDuration } from '../../../base/duration.ts'
 import { hasCode } from '../../../base/errors.ts'
 import { print, type CliContext } from '../../cli-context.ts'
@@ -18,7 +17,7 @@ export const STACK_LIST = command({
   run: async (context, { flags }) => {
     const filters = JSON.stringify({ label: [STACK_LABEL] })
     const counts = new Map<string, number>()
-    for (const { Spec } of await context.api().get<readonly Service[]>('/services', { filters })) {
+    for (const { Spec } of await context.api().get('/services', { filters })) {
       const name = Spec?.Labels?.[STACK_LABEL] ?? ''
       counts.set(name, (counts.get(name) ?? 0) + 1)
     }

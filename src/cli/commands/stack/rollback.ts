@@ -22,7 +22,7 @@ export const STACK_ROLLBACK = command({
     await requireStackApi(context)
     if (flags['dry-run']) {
       const body = revision === undefined ? {} : { Revision: revision }
-      const plan = await context.api().post<StackPlan>(pathOf(name, 'rollback'), body, { plan: true })
+      const plan = (await context.api().post(pathOf(name, 'rollback'), body, { plan: true })) as StackPlan
       return showPlan(context, plan, undefined)
     }
     await awaitJobs(context, name)

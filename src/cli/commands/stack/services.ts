@@ -1,5 +1,4 @@
 import { STACK_LABEL } from '../../../api/swarm/stack.ts'
-import type { Service } from '../../../api/engine/swarm-json.ts'
 import { print } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
 import { text, texts, toggle } from '../../command/flag.ts'
@@ -20,7 +19,7 @@ export const STACK_SERVICES = command({
   run: async (context, { words, flags }) => {
     const [name = ''] = words
     const filters = filtersOf([...flags.filter, `label=${STACK_LABEL}=${name}`])
-    const services = await context.api().get<readonly Service[]>('/services', { status: true, filters })
+    const services = await context.api().get('/services', { status: true, filters })
     if (services.length === 0) throw nothingFound(name)
     print(context, renderList(listServices(services), flags))
   },

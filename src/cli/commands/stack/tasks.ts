@@ -1,5 +1,4 @@
 import { STACK_LABEL } from '../../../api/swarm/stack.ts'
-import type { Task } from '../../../api/engine/swarm-json.ts'
 import { print } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
 import { filtersOf } from '../../command/filter-query.ts'
@@ -15,7 +14,7 @@ export const STACK_TASKS = command({
   run: async (context, { words, flags }) => {
     const [name = ''] = words
     const filters = filtersOf([...flags.filter, `label=${STACK_LABEL}=${name}`])
-    const tasks = await context.api().get<readonly Task[]>('/tasks', { filters })
+    const tasks = await context.api().get('/tasks', { filters })
     if (tasks.length === 0) throw nothingFound(name)
     print(context, renderList(await listTasks(context, tasks, taskListOptions(flags)), flags))
   },

@@ -5,12 +5,6 @@ import { badUsage } from '../../command/parse.ts'
 import { renderTable } from '../../output/table.ts'
 import { ADDRESS_FLAGS } from './address-flags.ts'
 
-interface ContactJson {
-  readonly Addr: string
-  readonly NodeID: string
-  readonly Error: string
-}
-
 /** The arguments are addresses of managers, of which one has to answer. */
 export const SWARM_ANNOUNCE = command({
   usage: '[OPTIONS] [HOST:PORT...]',
@@ -23,7 +17,7 @@ export const SWARM_ANNOUNCE = command({
   run: async (context, { words: remotes, flags: { 'advertise-addr': advertiseAddr } }) => {
     if (remotes.length === 0 && advertiseAddr === undefined)
       throw badUsage('addresses of managers or --advertise-addr are required')
-    const contacts = await context.api().post<readonly ContactJson[]>('/shoal/swarm/announce', undefined, {
+    const contacts = await context.api().post('/shoal/swarm/announce', undefined, {
       remoteAddrs: remotes.join(','),
       ...(advertiseAddr === undefined ? {} : { advertiseAddr }),
     })

@@ -1,5 +1,4 @@
 import type { SwarmSpec } from '../../../api/engine/engine-json.ts'
-import type { Node } from '../../../api/engine/swarm-json.ts'
 import { print, type CliContext } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
 import { text, toggle, type FlagValues } from '../../command/flag.ts'
@@ -55,7 +54,7 @@ function changedConfig(config: CaConfig, flags: FlagValues<typeof FLAGS>): CaCon
 /** Prints the progress: the rotation waits for nodes that are down. */
 async function untilRotated(context: CliContext, isQuiet: boolean): Promise<void> {
   for (let printed = ''; ; await context.clock.sleep(POLL_MS, context.signal)) {
-    const [swarm, nodes] = await Promise.all([readSwarm(context), context.api().get<readonly Node[]>('/nodes')])
+    const [swarm, nodes] = await Promise.all([readSwarm(context), context.api().get('/nodes')])
     const waiting = nodes.filter(
       ({ Description }) => JSON.stringify(Description?.TLSInfo) !== JSON.stringify(swarm.TLSInfo),
     )

@@ -27,7 +27,7 @@ export const SWARM_INIT = command({
     const pool = flags['default-addr-pool'].flatMap(text => text.split(','))
     const nodeId = await context
       .api()
-      .post<string>('/swarm/init', {
+      .post('/swarm/init', {
         ListenAddr: flags['listen-addr'] ?? DEFAULT_LISTEN_ADDRESS,
         AdvertiseAddr: flags['advertise-addr'] ?? '',
         DataPathAddr: flags['data-path-addr'] ?? '',

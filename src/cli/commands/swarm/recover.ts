@@ -1,5 +1,5 @@
 import { chooseSurvivor } from '../../../api/swarm/choose-survivor.ts'
-import type { SurveyedManager, SurveyResponse } from '../../../api/generated/recovery.ts'
+import type { SurveyedManager } from '../../../api/generated/recovery.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import { print, type CliContext } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
@@ -26,7 +26,7 @@ export const SWARM_RECOVER = command({
         "reading folders needs no daemon: run 'shoal swarm recover --show FOLDER…' without anything before it",
       )
     if (words.length > 0) throw badUsage(`'swarm recover' takes no arguments: ${words.join(' ')}`)
-    const survey = await context.api().get<SurveyResponse>('/shoal/swarm/managers')
+    const survey = await context.api().get('/shoal/swarm/managers')
     print(
       context,
       renderTable(
@@ -67,7 +67,7 @@ export const SWARM_RECOVER = command({
 
 async function restart(context: CliContext): Promise<void> {
   // Without addresses, the manager keeps those that the other nodes know.
-  const nodeId = await context.api().post<string>('/swarm/init', { ForceNewCluster: true, Spec: {} })
+  const nodeId = await context.api().post('/swarm/init', { ForceNewCluster: true, Spec: {} })
   print(
     context,
     `\nThis host (${nodeId}) is the cluster's only manager now, with the state of its log. Former managers that come ` +

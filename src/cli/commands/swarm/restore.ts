@@ -1,4 +1,3 @@
-import type { StateSummary } from '../../../api/swarm/state-summary.ts'
 import { print } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
 import { duration, toggle } from '../../command/flag.ts'
@@ -35,21 +34,17 @@ export const SWARM_RESTORE = command({
     const headers = passphraseHeader(await readPassphrase(context, flags['passphrase-file']))
     const { NodeID, Summary } = await context
       .api()
-      .json<{ readonly NodeID: string; readonly Summary: StateSummary }>(
-        'POST',
-        flags.trial ? '/shoal/swarm/trial-restore' : '/shoal/swarm/restore',
-        {
-          body,
-          signal: context.signal,
-          headers: { 'content-type': 'application/octet-stream', ...headers },
-          query: {
-            listenAddr: flags['listen-addr'] ?? DEFAULT_LISTEN_ADDRESS,
-            advertiseAddr: flags['advertise-addr'],
-            dataPathAddr: flags['data-path-addr'],
-            workerGraceSeconds: graceSeconds,
-          },
+      .json('POST', flags.trial ? '/shoal/swarm/trial-restore' : '/shoal/swarm/restore', {
+        body,
+        signal: context.signal,
+        headers: { 'content-type': 'application/octet-stream', ...headers },
+        query: {
+          listenAddr: flags['listen-addr'] ?? DEFAULT_LISTEN_ADDRESS,
+          advertiseAddr: flags['advertise-addr'],
+          dataPathAddr: flags['data-path-addr'],
+          workerGraceSeconds: graceSeconds,
         },
-      )
+      })
     print(
       context,
       `${describeState(Summary)}\n\nSwarm restored: current node (${NodeID}) is now its only manager.\n\nWorkers ` +

@@ -14,7 +14,7 @@ export const DISK_USAGE = command({
     verbose: toggle('Show the disk usage of each image, container, volume and cache entry', { short: 'v' }),
   },
   run: async (context, { flags: { format, verbose } }) => {
-    const usage = await context.api().json<DiskUsage>('GET', '/system/df', { signal: context.signal })
+    const usage = (await context.api().json('GET', '/system/df', { signal: context.signal })) as DiskUsage
     const nowMs = context.clock.nowMs()
     print(
       context,

@@ -1,4 +1,3 @@
-import type { SystemInfo } from '../../../api/engine/engine-json.ts'
 import { print, printError } from '../../cli-context.ts'
 import { clientVersion } from '../../client-version.ts'
 import { command } from '../../command/command.ts'
@@ -14,7 +13,7 @@ export const INFO = command({
   run: async (context, { flags: { format = '' } }) => {
     const client = clientVersion(context)
     if (format === '') print(context, `Client:\n Version:    ${client.Version}\n\nServer:`)
-    const info = await context.api().get<SystemInfo>('/info')
+    const info = await context.api().get('/info')
     if (format !== '') return print(context, renderObject({ ...info, ClientInfo: { ...client, Plugins: [] } }, format))
     print(context, `${infoText(info)}\n`)
     for (const warning of info.Warnings ?? []) printError(context, warning)

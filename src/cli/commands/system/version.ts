@@ -1,4 +1,3 @@
-import type { SystemVersion } from '../../../api/engine/engine-json.ts'
 import { print } from '../../cli-context.ts'
 import { clientVersion } from '../../client-version.ts'
 import { command } from '../../command/command.ts'
@@ -16,7 +15,7 @@ export const VERSIONS = command({
     if (format === '') print(context, `${clientVersionText(Client)}\n`)
     // The client's version needs no daemon.
     else if (/^\{\{\s*\.Client\.\w+\s*\}\}$/.test(format)) return print(context, renderObject({ Client }, format))
-    const Server = await context.api().get<SystemVersion>('/version')
+    const Server = await context.api().get('/version')
     // The daemon's fields are also at the top level: `{{.Version}}`.
     print(context, format === '' ? serverVersionText(Server) : renderObject({ ...Server, Client, Server }, format))
   },

@@ -1,5 +1,4 @@
-import type { TaskPlacement } from '../../../api/engine/placement-json.ts'
-import type { Service, Task } from '../../../api/engine/swarm-json.ts'
+import type { Task } from '../../../api/engine/swarm-json.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import { print, type CliContext } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
@@ -16,7 +15,7 @@ export const TASK_WHY = command({
   flags: { format: text(FORMAT_HELP) },
   run: async (context, { words: [ref = ''], flags: { format } }) => {
     const id = (await findTask(context, ref)) ?? ref
-    const placement = await context.api().get<TaskPlacement>(`/shoal/tasks/${encodeURIComponent(id)}/placement`)
+    const placement = await context.api().get(`/shoal/tasks/${encodeURIComponent(id)}/placement`)
     if (format === undefined) print(context, `${ref} ${placement.Summary}`)
     const nodes = [...placement.Nodes].sort((a, b) => compareNatural(a.Hostname, b.Hostname))
     const rows = nodes.map(({ ID, Hostname, Fits, Lacks }) => ({
@@ -36,14 +35,12 @@ export const TASK_WHY = command({
 
 /** The task with the name `service.slot` in `service ps`, or the first pending one of a service. */
 async function findTask(context: CliContext, ref: string): Promise<string | undefined> {
-  const services = await context.api().get<readonly Service[]>('/services')
+  const services = await context.api().get('/services')
   const named = services
     .map(service => ({ service, name: service.Spec?.Name ?? '' }))
     .find(({ name }) => ref === name || (ref.startsWith(`${name}.`) && !ref.slice(name.length + 1).includes('.')))
   if (named === undefined) return undefined
-  const tasks = await context
-    .api()
-    .get<readonly Task[]>('/tasks', { filters: JSON.stringify({ service: [named.service.ID] }) })
+  const tasks = await context.api().get('/tasks', { filters: JSON.stringify({ service: [named.service.ID] }) })
   const slot = ref.slice(named.name.length + 1)
   const [first] = tasks
     .filter(task => slot === '' || slotOf(task) === slot)

@@ -1,4 +1,4 @@
-import type { ClusterVolumeSpec, Topology, Volume } from '../../../api/engine/engine-json.ts'
+import type { ClusterVolumeSpec, Topology } from '../../../api/engine/engine-json.ts'
 import { poll } from '../../../base/async/poll.ts'
 import { printError, type CliContext } from '../../cli-context.ts'
 import { pairs } from '../../command/flag-lists.ts'
@@ -44,7 +44,7 @@ export function clusterSpecOf(flags: FlagValues<typeof CLUSTER_FLAGS>): ClusterV
 export async function awaitCreation(context: CliContext, id: string): Promise<void> {
   const { clock, signal } = context
   const check = async (): Promise<true | string | undefined> => {
-    const { ClusterVolume, Status } = await context.api().get<Volume>(`/volumes/${encodeURIComponent(id)}`)
+    const { ClusterVolume, Status } = await context.api().get(`/volumes/${encodeURIComponent(id)}`)
     if (ClusterVolume?.Info?.VolumeID !== undefined) return true
     return typeof Status?.['Error'] === 'string' ? Status['Error'] : undefined
   }

@@ -1,4 +1,3 @@
-import type { Volume } from '../../../api/engine/engine-json.ts'
 import { print } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
 import { pairs } from '../../command/flag-lists.ts'
@@ -21,7 +20,7 @@ export const VOLUME_CREATE = command({
   },
   run: async (context, { words: [name], flags, given }) => {
     const isOfCluster = Object.keys(CLUSTER_FLAGS).some(flag => given.has(flag))
-    const { Name = '', ClusterVolume } = await context.api().post<Volume>('/volumes/create', {
+    const { Name = '', ClusterVolume } = await context.api().post('/volumes/create', {
       Name: name ?? flags.name ?? '',
       Driver: flags.driver ?? 'local',
       DriverOpts: flags.opt,

@@ -1,4 +1,3 @@
-import type { VolumeListResponse } from '../../../api/engine/engine-json.ts'
 import { print, printError } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
 import { filterQuery, filters } from '../../command/flag-lists.ts'
@@ -19,7 +18,7 @@ export const VOLUME_LIST = command({
   },
   run: async (context, { flags }) => {
     const query = { filters: filterQuery(flags.filter) }
-    const { Volumes, Warnings } = await context.api().get<VolumeListResponse>('/volumes', query)
+    const { Volumes, Warnings } = await context.api().get('/volumes', query)
     for (const warning of Warnings ?? []) printError(context, `WARNING: ${warning}`)
     const format = listFormat(context.environment, flags, 'volumesFormat')
     print(

@@ -1,4 +1,3 @@
-import type { Volume } from '../../../api/engine/engine-json.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import { print } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
@@ -10,7 +9,7 @@ export const VOLUME_UPDATE = command({
   words: [1, 1],
   flags: { availability: text('Availability of the cluster volume: active, pause or drain') },
   run: async (context, { words: [name = ''], flags }) => {
-    const { Name = name, ClusterVolume } = await context.api().get<Volume>(`/volumes/${encodeURIComponent(name)}`)
+    const { Name = name, ClusterVolume } = await context.api().get(`/volumes/${encodeURIComponent(name)}`)
     if (ClusterVolume?.ID === undefined)
       throw new ShoalError(
         'not-implemented',

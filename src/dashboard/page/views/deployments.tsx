@@ -1,5 +1,4 @@
 import type { VNode } from 'preact'
-import type { StackDiff } from '../../../api/engine/stack-json.ts'
 import type { Phase } from '../../model/cluster-state.ts'
 import { changedValues, changeSummary, type Deployment } from '../../model/deployments.ts'
 import { stackPath } from '../../model/stacks.ts'
@@ -74,7 +73,7 @@ function Outcome({ deployment }: { readonly deployment: Deployment }): VNode {
 
 /** The difference from the revision before, in a line that opens to the values. */
 function Changes({ stack, revision }: { readonly stack: string; readonly revision: number }): VNode | null {
-  const { value, error } = useGet<StackDiff>(`${stackPath(stack, 'diff')}?to=${revision}`)
+  const { value, error } = useGet(`${stackPath(stack, 'diff')}?to=${revision}`)
   if (value === undefined) return error === undefined ? null : <p class="dim">Its changes cannot be read: {error}</p>
   const { From, Changes: changes } = value
   // The managers keep an old revision that a rollback needs, and drop the ones after it.

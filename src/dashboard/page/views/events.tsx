@@ -1,6 +1,5 @@
 import type { VNode } from 'preact'
 import { useState } from 'preact/hooks'
-import type { AuditEntry } from '../../../api/dashboard/access.ts'
 import type { EventRow } from '../../../api/dashboard/live.ts'
 import { foldRepeats } from '../../model/events.ts'
 import { timeOfDay } from '../../model/words.ts'
@@ -26,7 +25,7 @@ export function EventsView(): VNode {
   const { state, nowMs } = useDashboard()
   const [filter, setFilter] = useState<keyof typeof FILTERS>('all')
   const [text, setText] = useState('')
-  const audit = useGet<AuditEntry[]>(`/shoal/audit?limit=${REQUESTS_MAX}`, Math.floor(nowMs / REFRESH_MS))
+  const audit = useGet(`/shoal/audit?limit=${REQUESTS_MAX}`, Math.floor(nowMs / REFRESH_MS))
   const requests = (audit.value ?? []).map(({ Time, Who, Via, Action, Object: id, Status }): Row => {
     const object = (state.services.get(id) ?? state.nodes.get(id))?.name ?? id
     const outcome = Status >= 400 ? `, refused with status ${Status}` : ''

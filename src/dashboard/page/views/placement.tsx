@@ -1,5 +1,5 @@
 import type { VNode } from 'preact'
-import type { NodePlacement, TaskPlacement } from '../../../api/engine/placement-json.ts'
+import type { NodePlacement } from '../../../api/engine/placement-json.ts'
 import type { Slot } from '../../model/overview.ts'
 import { counted, sentence } from '../../model/words.ts'
 import { linkTo, useDashboard, useGet } from '../dashboard.ts'
@@ -16,7 +16,7 @@ function distance({ Lacks }: NodePlacement): number {
 /** What each node lacks for a pending task. */
 export function Placement({ slot: { task } }: { readonly slot: Slot }): VNode {
   const { overview, nowMs } = useDashboard()
-  const { value, error } = useGet<TaskPlacement>(`/shoal/tasks/${task.id}/placement`, Math.floor(nowMs / REFRESH_MS))
+  const { value, error } = useGet(`/shoal/tasks/${task.id}/placement`, Math.floor(nowMs / REFRESH_MS))
   const nodes = value?.Nodes.toSorted((one, other) => distance(one) - distance(other)) ?? []
   const isUnplaced = nodes.length > 0 && !nodes.some(({ Fits }) => Fits)
   return (

@@ -1,6 +1,6 @@
 import type { VNode } from 'preact'
 import { useState } from 'preact/hooks'
-import type { Config, Secret, Service } from '../../../api/engine/swarm-json.ts'
+import type { Config, Secret } from '../../../api/engine/swarm-json.ts'
 import { consumersOf, decodeData, isManaged, type Consumer } from '../../model/secrets.ts'
 import { counted } from '../../model/words.ts'
 import { linkTo, useDashboard, useGet, useMay } from '../dashboard.ts'
@@ -15,9 +15,9 @@ export function SecretsView(): VNode {
   const onChange = (): void => setChanges(count => count + 1)
   const lastEvent = state.events.findLast(({ kind }) => kind === 'secret' || kind === 'config' || kind === 'service')
   const trigger = `${changes} ${lastEvent?.atMs}`
-  const secrets = useGet<Secret[]>('/secrets', trigger)
-  const configs = useGet<Config[]>('/configs', trigger)
-  const services = useGet<Service[]>('/services', trigger)
+  const secrets = useGet('/secrets', trigger)
+  const configs = useGet('/configs', trigger)
+  const services = useGet('/services', trigger)
   const error = secrets.error ?? configs.error ?? services.error
   const heading = (text?: string): VNode => (
     <Heading title="Secrets and configs" text={text}>
@@ -131,7 +131,7 @@ function Usage({ consumers, changedAt }: UsageProps): VNode {
 /** The content of a config. @param name its id */
 export function ConfigView({ name }: { readonly name: string }): VNode {
   const isAdmin = useMay('admin')
-  const { value, error } = useGet<Config>(`/configs/${encodeURIComponent(name)}`)
+  const { value, error } = useGet(`/configs/${encodeURIComponent(name)}`)
   if (error !== undefined) return <Missing what={`config ${name}`} />
   if (value === undefined) return <Heading title="Config" />
   return (

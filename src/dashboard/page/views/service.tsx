@@ -42,7 +42,7 @@ function ServicePage({ summary }: { readonly summary: ServiceSummary }): VNode {
   const { service, running, wanted } = summary
   const { update, updateRule } = service
   const { isStale } = useDashboard()
-  const { value: whole } = useGet<Service>(useMay('viewer') ? `/services/${service.id}` : undefined, service.version)
+  const { value: whole } = useGet(useMay('viewer') ? `/services/${service.id}` : undefined, service.version)
   return (
     <>
       <Heading

@@ -1,6 +1,6 @@
 import type { VNode } from 'preact'
 import { useState } from 'preact/hooks'
-import type { StackFile, StackFileRequest } from '../../../api/dashboard/actions.ts'
+import type { StackFileRequest } from '../../../api/dashboard/actions.ts'
 import type { StackDeployed, StackPlan } from '../../../api/engine/stack-json.ts'
 import { stackPath } from '../../model/stacks.ts'
 import { linkTo, useDashboard, useGet, useMay } from '../dashboard.ts'
@@ -36,18 +36,21 @@ export function StackFileView({ name }: { readonly name: string }): VNode {
 /** A stack's file: edit it, see the plan, deploy exactly that plan. @param stack empty: a new one */
 function StackEditor({ stack }: { readonly stack: string }): VNode {
   const { session, showDialog, showNotice } = useDashboard()
-  const running = useGet<StackFile>(stack === '' ? undefined : stackPath(stack, 'file'))
+  const running = useGet(stack === '' ? undefined : stackPath(stack, 'file'))
   const [edited, setEdited] = useDraft(stack)
   const [name, setName] = useState(stack)
   const [isPruned, setPruned] = useState(false)
   const [error, setError] = useState('')
   const text = edited ?? running.value?.File ?? (stack === '' ? EXAMPLE : '')
-  const post = async <T,>(query: string, more: Partial<StackFileRequest> = {}): Promise<T> =>
-    request<T>(session, 'POST', stackPath(name.trim(), 'file') + query, {
+  const post = async <T extends StackPlan | StackDeployed>(
+    query: '' | '?plan=1',
+    more: Partial<StackFileRequest> = {},
+  ): Promise<T> =>
+    request(session, 'POST', `${stackPath(name.trim(), 'file')}${query}`, {
       File: text,
       Prune: isPruned,
       ...more,
-    })
+    }) as Promise<T>
   const deploy = async (PlanID: string): Promise<void> => {
     await refuseDuringMigration(session, name.trim())
     const { Name, Revision } = await post<StackDeployed>('', { PlanID, OnFailure: 'rollback' })

@@ -1,5 +1,4 @@
 import type { VNode } from 'preact'
-import type { Stack } from '../../../api/engine/stack-json.ts'
 import { StackBackups } from '../../../features/cluster-backups/page.tsx'
 import { FollowLine, useFollows } from '../../../features/git-sync/page.tsx'
 import { Addresses, useAddresses } from '../../../features/ingress/page.tsx'
@@ -28,7 +27,7 @@ function StackPage({ stack }: { readonly stack: StackSummary }): VNode {
   const { name, services, running, wanted, worst } = stack
   const { session, isStale } = useDashboard()
   const [isAdmin, isAtManager] = [useMay('admin'), useMay('viewer')]
-  const { value, error, refresh } = usePoll<Stack>(session, isAtManager ? stackPath(name) : undefined, POLL_MS)
+  const { value, error, refresh } = usePoll(session, isAtManager ? stackPath(name) : undefined, POLL_MS)
   const deployments = deploymentsOf(value?.Revisions ?? [])
   const [newest, earlier] = deployments
   const follow = useFollows().find(({ Stack }) => Stack === name)

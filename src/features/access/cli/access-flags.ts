@@ -1,5 +1,4 @@
 import type { GateJson } from '../../../api/engine/access-json.ts'
-import type { StackSummary } from '../../../api/engine/stack-json.ts'
 import { isInScope } from '../../../api/swarm/stack-scope.ts'
 import { parseDurationWithDaysNs } from '../../../base/duration.ts'
 import { printError, type CliContext } from '../../../cli/cli-context.ts'
@@ -50,7 +49,7 @@ export function originOrWarn(context: CliContext, { Origin }: GateJson): string 
 export async function warnOfWildcardStacks(context: CliContext, patterns: readonly string[]): Promise<void> {
   const wildcards = patterns.filter(pattern => pattern.endsWith('*'))
   if (wildcards.length === 0) return
-  const stacks = await context.api().get<readonly StackSummary[]>('/shoal/stacks')
+  const stacks = await context.api().get('/shoal/stacks')
   const matched = stacks.map(({ Name }) => Name).filter(name => isInScope(wildcards, name))
   const now = matched.length === 0 ? 'No such stack exists yet' : `These exist now: ${matched.join(', ')}`
   printError(context, `${wildcards.join(', ')} admits every stack whose name begins so, not only previews. ${now}.`)

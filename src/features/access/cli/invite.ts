@@ -1,4 +1,3 @@
-import type { Invitation } from '../../../api/dashboard/access.ts'
 import { print } from '../../../cli/cli-context.ts'
 import { command } from '../../../cli/command/command.ts'
 import { text, toggle } from '../../../cli/command/flag.ts'
@@ -26,7 +25,7 @@ export const INVITE = command({
     if (name === undefined) throw badUsage('give the name of the invited person, or --revoke-all')
     const Seconds = flags.for
     const Role = flags.role ?? 'viewer'
-    const { Link, Until } = await context.api().post<Invitation>(INVITATIONS_PATH, { Name: name, Role, Seconds })
+    const { Link, Until } = await context.api().post(INVITATIONS_PATH, { Name: name, Role, Seconds })
     print(context, Link)
     context.stderr.write(`Anyone with this link is ${name}, with the role ${Role}, until ${Until}.\n`)
   },

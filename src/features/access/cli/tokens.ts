@@ -1,4 +1,4 @@
-import { TOKEN_PREFIX, type CreatedToken, type TokenJson } from '../../../api/engine/access-json.ts'
+import { TOKEN_PREFIX } from '../../../api/engine/access-json.ts'
 import { humanDuration } from '../../../base/duration.ts'
 import { print, printError } from '../../../cli/cli-context.ts'
 import { command } from '../../../cli/command/command.ts'
@@ -22,7 +22,7 @@ export const TOKEN_CREATE = command({
   run: async (context, { words: [Name = ''], flags }) => {
     if (flags.stack.length === 0 && flags.role === undefined) throw badUsage('give --stack NAME, or --role')
     const request = { Name, Role: flags.role, Stacks: splitCommas(flags.stack), Seconds: flags.for }
-    const token = await context.api().post<CreatedToken>(TOKENS_PATH, request)
+    const token = await context.api().post(TOKENS_PATH, request)
     print(context, token.Token)
     const rights = token.Role === 'deployer' ? `may deploy ${token.Stacks.join(', ')}` : `is ${token.Role}`
     printError(context, `Its holder ${rights} until ${token.ExpiresAt.slice(0, 16).replace('T', ' ')} UTC.`)
@@ -37,7 +37,7 @@ export const TOKEN_LIST = command({
   words: [0, 0],
   flags: { format: text(FORMAT_HELP), quiet: toggle('Only show IDs', { short: 'q' }) },
   run: async (context, { flags }) => {
-    const rows = (await context.api().get<readonly TokenJson[]>(TOKENS_PATH)).map(token => {
+    const rows = (await context.api().get(TOKENS_PATH)).map(token => {
       const leftMs = Date.parse(token.ExpiresAt) - context.clock.nowMs()
       const Expires = leftMs > 0 ? `in ${humanDuration(leftMs).toLowerCase()}` : 'expired'
       return { ...token, Stacks: token.Stacks.join(','), Expires }

@@ -1,4 +1,4 @@
-import type { GateJson, TrustJson } from '../../../api/engine/access-json.ts'
+import type { TrustJson } from '../../../api/engine/access-json.ts'
 import { print } from '../../../cli/cli-context.ts'
 import { command } from '../../../cli/command/command.ts'
 import { text, texts, toggle } from '../../../cli/command/flag.ts'
@@ -43,7 +43,7 @@ export const TRUST_ADD = command({
       },
       ...{ Claims: parsePairs('--claim', flags.claim, 'first'), Stacks: splitCommas(flags.stack), Seconds: flags.for },
     }
-    const trust = await context.api().post<TrustJson & GateJson>(TRUSTS_PATH, request)
+    const trust = await context.api().post(TRUSTS_PATH, request)
     const origin = originOrWarn(context, trust)
     print(context, `Jobs of ${trust.Issuer} with ${formatClaims(trust)} may deploy ${trust.Stacks.join(', ')}.`)
     await warnOfWildcardStacks(context, trust.Stacks)
@@ -57,7 +57,7 @@ export const TRUST_LIST = command({
   words: [0, 0],
   flags: { format: text(FORMAT_HELP), quiet: toggle('Only show names', { short: 'q' }) },
   run: async (context, { flags }) => {
-    const trusts = await context.api().get<readonly TrustJson[]>(TRUSTS_PATH)
+    const trusts = await context.api().get(TRUSTS_PATH)
     const rows = trusts.map(trust => ({
       ...trust,
       Seconds: String(trust.Seconds),

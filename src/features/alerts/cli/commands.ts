@@ -13,13 +13,11 @@ import {
   INVALID_CHANNEL_NAME_MESSAGE,
   isChannelName,
   type AddChannelRequest,
-  type AddChannelResponse,
   type AlertJson,
   type AlertsOverviewJson,
   type ChannelJson,
   type MuteJson,
   type MuteRequest,
-  type TestChannelResponse,
 } from '../model.ts'
 
 const CHANNELS_PATH = '/shoal/alerts/channels'
@@ -50,7 +48,7 @@ export const ALERT_ADD = command({
       Logs: flags.logs,
       Replace: flags.replace,
     }
-    const { Kind, SigningKey, Warnings } = await context.api().post<AddChannelResponse>(CHANNELS_PATH, request)
+    const { Kind, SigningKey, Warnings } = await context.api().post(CHANNELS_PATH, request)
     for (const warning of Warnings) printError(context, warning)
     print(context, `Added ${Name} (${Kind}). To try it: shoal alert test ${Name}`)
     if (SigningKey !== undefined) print(context, `Its signing key, which is not shown again: ${SigningKey}`)
@@ -84,7 +82,7 @@ export const ALERT_TEST = command({
     const names = words.length > 0 ? words : (await fetchAlertsOverview(context)).Channels.map(({ Name }) => Name)
     if (names.length === 0) throw new ShoalError('not-found', 'no-such-channel', NO_CHANNEL_HINT)
     await forEach(context, names, async name => {
-      const { Node, Error: error } = await context.api().post<TestChannelResponse>(`${CHANNELS_PATH}/${name}/test`, {})
+      const { Node, Error: error } = await context.api().post(`${CHANNELS_PATH}/${name}/test`, {})
       if (error === undefined) return `${name}: delivered from ${Node}`
       throw new ShoalError('unavailable', 'channel-failed', `${name}: not delivered from ${Node}: ${error}`)
     })
@@ -94,7 +92,7 @@ export const ALERT_TEST = command({
 const NO_CHANNEL_HINT = 'No channel yet, so nobody is notified. To add one: shoal alert add NAME ADDRESS'
 
 function fetchAlertsOverview(context: CliContext): Promise<AlertsOverviewJson> {
-  return context.api().get<AlertsOverviewJson>('/shoal/alerts')
+  return context.api().get('/shoal/alerts')
 }
 
 function validateChannelNames(names: readonly string[]): void {
@@ -235,7 +233,7 @@ export const ALERT_MUTE = command({
     const time = unknown.find(word => parseDurationWithDaysNs(word) !== undefined)
     if (time !== undefined) throw badUsage(`the time needs its flag: --for ${time}`)
     await forEach(context, words.length === 0 ? [''] : words, async Match => {
-      const { Until } = await context.api().post<MuteJson>(MUTES_PATH, { Match, Seconds } satisfies MuteRequest)
+      const { Until } = await context.api().post(MUTES_PATH, { Match, Seconds } satisfies MuteRequest)
       if (Channels.some(({ Name }) => Name === Match))
         printError(context, `The channel ${Match} still gets messages: this mutes the alerts about that name.`)
       else if (unknown.includes(Match))

@@ -6,7 +6,7 @@ import { orReason } from '../../../api/swarm/labels/label-values.ts'
 import { nameInStack } from '../../../api/swarm/stack.ts'
 import { hasCode, messageOf, ShoalError } from '../../../base/errors.ts'
 import { print, type CliContext } from '../../../cli/cli-context.ts'
-import { BACKUPS_PATH, restoreCommand, type BackupOverviewJson } from '../model.ts'
+import { BACKUPS_PATH, restoreCommand } from '../model.ts'
 import { followRun, runFailed } from './follow-run.ts'
 
 type Spec = NonNullable<StackRequest['Services']>[number]
@@ -58,7 +58,7 @@ export function withRestoreHint(error: unknown, stack: string, backupId: string 
 
 async function isProtected(context: CliContext, stack: string): Promise<boolean> {
   try {
-    const { Plan, Stacks } = await context.api().get<BackupOverviewJson>(BACKUPS_PATH)
+    const { Plan, Stacks } = await context.api().get(BACKUPS_PATH)
     return Plan !== undefined && Stacks.some(({ Stack, Volumes }) => Stack === stack && Volumes > 0)
   } catch (error) {
     // An older daemon lacks the route, or refuses it to a deployer.

@@ -8,7 +8,7 @@ import { badUsage } from '../../../cli/command/parse.ts'
 import { readSettingsFile } from '../../../cli/swarm/read-settings.ts'
 import { CryptoRandom } from '../../../platform/clock/crypto-random.ts'
 import { replaceFile } from '../../../system/replace-file.ts'
-import { BACKUPS_PATH, type BackupLinesJson, type BackupOverviewJson, type EnableBackupsJson } from '../model.ts'
+import { BACKUPS_PATH, type BackupLinesJson, type EnableBackupsJson } from '../model.ts'
 import { followRun } from './follow-run.ts'
 
 export const BACKUP_ENABLE = command({
@@ -60,7 +60,7 @@ export const BACKUP_ENABLE = command({
         'a restore needs nothing else.',
     )
     await followRun(context, 'create', {})
-    const { Stacks } = await context.api().get<BackupOverviewJson>(BACKUPS_PATH)
+    const { Stacks } = await context.api().get(BACKUPS_PATH)
     for (const what of Stacks.flatMap(({ LeftOut }) => LeftOut)) print(context, `Left out: ${printableLine(what)}`)
   },
 })

@@ -15,13 +15,13 @@ export async function followRun(
   order: BackupOrderJson,
 ): Promise<BackupRunJson> {
   const { clock, signal } = context
-  const { ID } = await context.api().post<{ readonly ID: string }>(`${BACKUPS_PATH}/${verb}`, order)
+  const { ID } = await context.api().post(`${BACKUPS_PATH}/${verb}`, order)
   const progress = new LiveLines({ stdout: context.stderr }, context.stderr.isTTY !== true && verb !== 'restore')
   let [printed, answeredMs] = [0, clock.monotonicMs()]
   for (; ; await clock.sleep(POLL_MS, signal)) {
     const run = await context
       .api()
-      .get<BackupRunJson>(`${BACKUPS_PATH}/runs/${ID}`)
+      .get(`${BACKUPS_PATH}/runs/${ID}`)
       .catch((error: unknown) => {
         if (clock.monotonicMs() - answeredMs < OUTAGE_TIMEOUT_MS) return undefined
         throw runFailed(`${messageOf(error)}; the cluster may go on with it, see "shoal backup status"`)

@@ -6,7 +6,7 @@ import { command } from '../../../cli/command/command.ts'
 import { text, toggle } from '../../../cli/command/flag.ts'
 import { badUsage } from '../../../cli/command/parse.ts'
 import { readSettingsFile } from '../../../cli/swarm/read-settings.ts'
-import { BACKUPS_PATH, type BackupLinesJson, type BackupOrderJson } from '../model.ts'
+import { BACKUPS_PATH, type BackupOrderJson } from '../model.ts'
 import { followRun, runFailed } from './follow-run.ts'
 
 export const BACKUP_CREATE = command({
@@ -50,7 +50,7 @@ export const BACKUP_RESTORE = command({
     const Settings = file === undefined ? undefined : await readSettingsFile(context, file)
     if (Settings !== undefined) parseBackupSettings(Settings)
     const order: BackupOrderJson = { Stack: flags.stack, Backup: flags.backup, Trial: flags.trial, Settings }
-    const { Lines, Backup, ReplacesData } = await context.api().post<BackupLinesJson>(`${BACKUPS_PATH}/plan`, order)
+    const { Lines, Backup, ReplacesData } = await context.api().post(`${BACKUPS_PATH}/plan`, order)
     print(context, Lines.map(printableLine).join('\n'))
     if (flags['dry-run']) return
     if (

@@ -8,7 +8,7 @@ import { text } from '../../../cli/command/flag.ts'
 import { INSPECT_FORMAT, renderObject } from '../../../cli/output/format.ts'
 import { FORMAT_HELP, renderList } from '../../../cli/output/list.ts'
 import { readSettingsFile } from '../../../cli/swarm/read-settings.ts'
-import { BACKUPS_PATH, shortId, stackTitle, type BackupEntryJson, type BackupOverviewJson } from '../model.ts'
+import { BACKUPS_PATH, shortId, stackTitle, type BackupOverviewJson } from '../model.ts'
 
 export const BACKUP_STATUS = command({
   usage: '[OPTIONS]',
@@ -16,7 +16,7 @@ export const BACKUP_STATUS = command({
   words: [0, 0],
   flags: { format: text(INSPECT_FORMAT) },
   run: async (context, { flags: { format } }) => {
-    const overview = await context.api().get<BackupOverviewJson>(BACKUPS_PATH)
+    const overview = await context.api().get(BACKUPS_PATH)
     print(
       context,
       format === undefined || format === 'table'
@@ -73,7 +73,7 @@ export const BACKUP_LS = command({
   flags: { format: text(FORMAT_HELP) },
   run: async (context, { words: [file], flags }) => {
     const Settings = file === undefined ? undefined : await readSettingsFile(context, file)
-    const entries = await context.api().post<BackupEntryJson[]>(`${BACKUPS_PATH}/search`, { Settings })
+    const entries = await context.api().post(`${BACKUPS_PATH}/search`, { Settings })
     const rows = entries.map(({ ID, Time, Reason, Whole, Stacks, Failures, Size, Cluster }) => ({
       ID: shortId(ID),
       Time: timeText(Date.parse(Time)),

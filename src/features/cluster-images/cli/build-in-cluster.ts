@@ -1,5 +1,5 @@
 import { parseReference } from '../../../api/engine/image-reference.ts'
-import type { BuilderJson, StoredImageJson } from '../../../api/engine/pushed-image-json.ts'
+import type { StoredImageJson } from '../../../api/engine/pushed-image-json.ts'
 import { Limiter } from '../../../base/async/limiter.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import { printError, type CliContext } from '../../../cli/cli-context.ts'
@@ -34,7 +34,7 @@ export async function buildInCluster(
   options: ClusterBuildOptions = {},
 ): Promise<ReadonlyMap<string, StoredImage>> {
   if (given.length === 0) return new Map()
-  const nodes = await callImageApi<readonly BuilderJson[]>(context, 'GET', '/swarm/builders')
+  const nodes = await callImageApi(context, 'GET', '/swarm/builders')
   const isDeployer = nodes.some(({ Confined }) => Confined)
   const builds = given.map(build => applyBuildOptions(build, isDeployer ? { ...options, isTagged: false } : options))
   const images = [...new Set(builds.map(({ image }) => image))]

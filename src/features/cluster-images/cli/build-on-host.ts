@@ -1,4 +1,3 @@
-import type { ImageInspect } from '../../../api/engine/engine-json.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import { buildImage } from '../../../cli/build/build-image.ts'
 import { print, type CliContext } from '../../../cli/cli-context.ts'
@@ -16,7 +15,7 @@ export async function buildOnHost(
   context: CliContext,
   builds: readonly StackBuild[],
 ): Promise<ReadonlyMap<string, StoredImage>> {
-  const hasOtherNodes = (await context.api().get<readonly unknown[]>('/nodes')).length > 1
+  const hasOtherNodes = (await context.api().get('/nodes')).length > 1
   // A name without a slash, such as STACK_SERVICE, would be pushed to the default registry.
   const withoutRegistry = builds.find(({ image }) => !image.includes('/'))
   if (hasOtherNodes && withoutRegistry !== undefined)
@@ -38,7 +37,7 @@ export async function buildOnHost(
     if (!(await buildImage(context, path, given, stdin))) throw new BuildFailed(image, 'the manager')
     if (hasOtherNodes && !isPushedByBuild) await pushImage(context, image)
     if (hasOtherNodes) continue
-    const { Id = '', Config } = await context.api().get<ImageInspect>(`/images/${image}/json`)
+    const { Id = '', Config } = await context.api().get(`/images/${image}/json`)
     local.set(image, { reference: Id, platforms: [], ports: Object.keys(Config?.ExposedPorts ?? {}) })
   }
   return local

@@ -1,4 +1,3 @@
-import type { ImageInspect } from '../../../api/engine/engine-json.ts'
 import { familiarRepository, parseReference, referenceKey } from '../../../api/engine/image-reference.ts'
 import {
   BUILDER_LABEL,
@@ -138,7 +137,7 @@ export class ClusterBuilds implements AsyncDisposable {
     const tag = [build.image, ...(build.flags.tag ?? [])]
     const { path, flags, stdin } = toBuildRequest(build, { platform: [platform], tag })
     if (!(await buildImage(context, path, flags, stdin))) throw new BuildFailed(build.image, Hostname)
-    const { Id = '' } = await context.api().get<ImageInspect>(`/images/${build.image}/json`)
+    const { Id = '' } = await context.api().get(`/images/${build.image}/json`)
     return { Node: ID, Image: Id, Inputs: '' }
   }
 

@@ -1,5 +1,5 @@
 import type { Readable } from 'node:stream'
-import type { StoredImageJson, StoreFolderRequest } from '../../../api/engine/pushed-image-json.ts'
+import type { StoreFolderRequest } from '../../../api/engine/pushed-image-json.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import type { CliContext } from '../../../cli/cli-context.ts'
 import { hasRemoteCode } from '../../../client/api-client.ts'
@@ -27,7 +27,7 @@ export async function storeArchiveAsImage(context: CliContext, { stack, name, op
     hash.update(chunk)
   }
   const request: StoreFolderRequest = { Name: name, Stack: stack, Layer: `sha256:${hash.digest('hex')}` }
-  const store = () => callImageApi<StoredImageJson | undefined>(context, 'POST', '/swarm/folders', request)
+  const store = () => callImageApi(context, 'POST', '/swarm/folders', request)
   const stored = (await store()) ?? (await uploadArchive(context, request, open()).then(store))
   if (stored === undefined)
     throw new ShoalError('unavailable', 'push-incomplete', `the manager has lost the files of ${name}; try again`)

@@ -1,3 +1,4 @@
+import type { Answer, Path } from '../../../api/engine/answers.ts'
 import { withTag } from '../../../api/engine/image-reference.ts'
 import type { StoredImageJson } from '../../../api/engine/pushed-image-json.ts'
 import { versionNeeded } from '../../../api/swarm/capability.ts'
@@ -27,14 +28,14 @@ export function toStoredImageAndWarn(context: CliContext, name: string, answer: 
 }
 
 /** Calls a cluster image endpoint. @throws ShoalError `managers-outdated` if a manager is too old to support it */
-export async function callImageApi<T>(
+export async function callImageApi<M extends string, P extends string>(
   { api, signal }: CliContext,
-  method: string,
-  path: string,
+  method: M,
+  path: Path<M, P>,
   body?: object,
-): Promise<T> {
+): Promise<Answer<M, P>> {
   try {
-    return await api().json<T>(method, path, { body, signal, isUnversioned: true })
+    return await api().json<M, P>(method, path, { body, signal, isUnversioned: true })
   } catch (cause) {
     if (!hasCode(cause, 'api-error')) throw cause
     const [need, remoteMessage] = [versionNeeded('cluster-builds'), messageOf(cause)]

@@ -1,3 +1,4 @@
+import type { Answer, Path } from '../../../api/engine/answers.ts'
 import { versionNeeded } from '../../../api/swarm/capability.ts'
 import { hasCode, ShoalError } from '../../../base/errors.ts'
 import { printError, type CliContext } from '../../../cli/cli-context.ts'
@@ -6,9 +7,14 @@ import { FOLLOWS_PATH, type FollowJson } from '../model/json.ts'
 import { keepsStacks } from '../../../cli/stack/stack-services.ts'
 
 /** Calls a git sync API route. @throws ShoalError `managers-outdated` if the daemon lacks the route */
-export async function callFollowApi<T>(context: CliContext, method: string, path: string, body?: unknown): Promise<T> {
+export async function callFollowApi<M extends string, P extends string>(
+  context: CliContext,
+  method: M,
+  path: Path<M, P>,
+  body?: unknown,
+): Promise<Answer<M, P>> {
   try {
-    return await context.api().json<T>(method, path, { body, signal: context.signal })
+    return await context.api().json<M, P>(method, path, { body, signal: context.signal })
   } catch (error) {
     if (!isUnknownRoute(error)) throw error
     const message = `following a repository needs ${versionNeeded('followed-stacks')} on all managers`

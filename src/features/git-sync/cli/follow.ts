@@ -51,7 +51,7 @@ export const STACK_FOLLOW = command({
     // Validate locally, so that a URL with a password is never sent.
     parseGitSource(repository)
     const request = { Repository: repository, ...optionsFromFlags(flags), ...(await readCredentials(context, flags)) }
-    const answer = await callFollowApi<FollowResponse>(context, 'PUT', pathOf(stack, 'follow'), request)
+    const answer = await callFollowApi(context, 'PUT', pathOf(stack, 'follow'), request)
     print(context, flags.format === 'json' ? JSON.stringify(answer) : formatSetupInstructions(answer))
     if (flags.format !== 'json') await warnIfUnreachable(context, answer)
   },
@@ -60,7 +60,7 @@ export const STACK_FOLLOW = command({
 /** Waits for the leader's first poll. Its failure is only a warning: the key or the branch may be added later. */
 async function warnIfUnreachable(context: CliContext, { Stack, Checks }: FollowResponse): Promise<void> {
   const checked = async (): Promise<FollowJson | undefined> => {
-    const follow = await callFollowApi<FollowJson>(context, 'GET', pathOf(Stack, 'follow'))
+    const follow = await callFollowApi(context, 'GET', pathOf(Stack, 'follow'))
     return follow.State !== 'pending' || follow.Checks > Checks ? follow : undefined
   }
   const follow = await poll(checked, { ...FIRST_POLL_WAIT, clock: context.clock, signal: context.signal })
@@ -73,7 +73,7 @@ export const STACK_UNFOLLOW = command({
   words: [1, 1],
   flags: { force: toggle('Do not ask for confirmation', { short: 'f' }) },
   run: async (context, { words: [stack = ''], flags }) => {
-    const { Repository, AgeRecipient } = await callFollowApi<FollowJson>(context, 'GET', pathOf(stack, 'follow'))
+    const { Repository, AgeRecipient } = await callFollowApi(context, 'GET', pathOf(stack, 'follow'))
     const loss = `The keys of ${stack} are deleted for good. Files encrypted only for ${AgeRecipient} are lost.`
     printError(context, loss)
     if (!flags.force && !(await confirm(context, 'Go on?')))

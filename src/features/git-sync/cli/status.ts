@@ -15,8 +15,7 @@ export const STACK_STATUS = command({
   words: [0, 1],
   flags: { format: text(FORMAT_HELP) },
   run: async (context, { words: [stack], flags }) => {
-    const one =
-      stack === undefined ? undefined : await callFollowApi<FollowJson>(context, 'GET', pathOf(stack, 'follow'))
+    const one = stack === undefined ? undefined : await callFollowApi(context, 'GET', pathOf(stack, 'follow'))
     if (one !== undefined && flags.format === undefined) return print(context, formatStatus(context, one))
     const rows = (one === undefined ? await listFollows(context) : [one]).map(follow => ({
       Stack: follow.Stack,

@@ -14,7 +14,7 @@ export const SERVICE_UPDATES = command({
   words: [0, 0],
   flags: { format: text(FORMAT_HELP) },
   run: async (context, { flags }) => {
-    const services = await context.api().get<readonly ImageUpdateStatusJson[]>('/shoal/image-updates')
+    const services = await context.api().get('/shoal/image-updates')
     const nowMs = context.clock.nowMs()
     const rows = services
       .toSorted((a, b) => a.Service.localeCompare(b.Service))

@@ -54,9 +54,7 @@ const NODES_SHOWN = 3
 
 async function runCheck(context: CliContext, host: string | undefined): Promise<IngressCheckReport> {
   try {
-    return await context
-      .api()
-      .json<IngressCheckReport>('POST', '/shoal/ingress/check', { query: { host }, signal: context.signal })
+    return await context.api().json('POST', '/shoal/ingress/check', { query: { host }, signal: context.signal })
   } catch (error) {
     if (!isUnknownRoute(error)) throw error
     const ingress = await fetchIngressStatus(context)

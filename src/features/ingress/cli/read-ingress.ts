@@ -13,7 +13,7 @@ import { keepsStacks } from '../../../cli/stack/stack-services.ts'
 export async function fetchIngressStatus(context: CliContext, connect = false): Promise<IngressStatus> {
   if (!(await keepsStacks(context)))
     throw new ShoalError('not-implemented', 'not-supported', 'only Shoal managers have an HTTP ingress')
-  return context.api().get<IngressStatus>('/shoal/ingress', { connect })
+  return context.api().get('/shoal/ingress', { connect })
 }
 
 /** Narrows the ingress status to one host name: its exact routes, or else those of a matching wildcard. */

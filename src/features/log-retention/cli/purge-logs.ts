@@ -5,7 +5,6 @@ import { printError } from '../../../cli/cli-context.ts'
 import { command } from '../../../cli/command/command.ts'
 import { forEach } from '../../../cli/command/for-each.ts'
 import { isUnknownRoute } from '../../../client/api-client.ts'
-import type { LogPurgeResult } from '../model.ts'
 
 const EXIT_INCOMPLETE = 1
 
@@ -18,7 +17,7 @@ export const SERVICE_PURGE_LOGS = command({
     forEach(context, words, async ref => {
       const { Service, SpaceReclaimed, RunningTasks, Warnings } = await context
         .api()
-        .json<LogPurgeResult>('DELETE', `/shoal/logs/${encodeURIComponent(ref)}`)
+        .json('DELETE', `/shoal/logs/${encodeURIComponent(ref)}`)
         .catch((error: unknown) => {
           if (!isUnknownRoute(error)) throw error
           const message = `logs are kept only by ${versionNeeded('log-search')}`

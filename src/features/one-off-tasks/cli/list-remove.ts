@@ -1,11 +1,9 @@
-import type { Node } from '../../../api/engine/swarm-json.ts'
 import { humanDuration } from '../../../base/duration.ts'
 import { print, printError } from '../../../cli/cli-context.ts'
 import { command } from '../../../cli/command/command.ts'
 import { text, toggle } from '../../../cli/command/flag.ts'
 import { forEach } from '../../../cli/command/for-each.ts'
 import { FORMAT_HELP, renderList } from '../../../cli/output/list.ts'
-import type { OneOffJson } from '../model.ts'
 
 const COMMAND_COLUMN_WIDTH_MAX = 40
 
@@ -15,8 +13,8 @@ export const TASK_LIST = command({
   words: [0, 0],
   flags: { format: text(FORMAT_HELP), quiet: toggle('Only show names', { short: 'q' }) },
   run: async (context, { flags }) => {
-    const tasks = await context.api().get<readonly OneOffJson[]>('/shoal/one-offs')
-    const nodes = await context.api().get<readonly Node[]>('/nodes')
+    const tasks = await context.api().get('/shoal/one-offs')
+    const nodes = await context.api().get('/nodes')
     const rows = tasks
       .toSorted((a, b) => a.CreatedAt.localeCompare(b.CreatedAt))
       .map(({ ID, Name, Service, NodeID, Command, State, ExitCode, CreatedAt, Error: error }) => ({

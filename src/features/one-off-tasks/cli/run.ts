@@ -9,7 +9,7 @@ import { runExitCode } from '../../../cli/output/run-exit-code.ts'
 import { consoleSize } from '../../../cli/terminal/window.ts'
 import { isUnknownRoute } from '../../../client/api-client.ts'
 import { hasText } from '../../../client/error-text.ts'
-import type { OneOffJson, OneOffRequestJson } from '../model.ts'
+import type { OneOffRequestJson } from '../model.ts'
 import { OneOffClient, OneOffSession, type Outcome } from './session.ts'
 
 const EXIT_CLI_FAILURE = 125
@@ -41,8 +41,8 @@ export const TASK_RUN = command({
     const body = buildRunRequest(context, input)
     const streams = { hasTerminal: input.flags.tty, hasInput: input.flags.interactive }
     try {
-      const path = `/shoal/services/${encodeURIComponent(input.words[0] ?? '')}/run`
-      const created = await context.api().post<OneOffJson>(path, body)
+      const path = `/shoal/services/${encodeURIComponent(input.words[0] ?? '')}/run` as const
+      const created = await context.api().post(path, body)
       await using session = new OneOffSession(context, new OneOffClient(context, created), streams)
       if (body.Image !== undefined && created.Image !== body.Image)
         throw new ShoalError(

@@ -53,7 +53,7 @@ export class OneOffSession implements AsyncDisposable {
   readonly #abort = new AbortController()
   readonly #renewing: Promise<void>
   /** API route of the container. */
-  #path = ''
+  #path: `/containers/${string}` = '/containers/'
   #mayBeRunning = false
 
   constructor(context: CliContext, task: OneOffClient, streams: StreamOptions) {
@@ -196,7 +196,7 @@ export class OneOffSession implements AsyncDisposable {
   }
 
   async #state(): Promise<ContainerInspectResponse['State']> {
-    return (await this.#context.api().get<ContainerInspectResponse>(`${this.#path}/json`)).State
+    return (await this.#context.api().get(`${this.#path}/json`)).State
   }
 }
 
@@ -218,7 +218,7 @@ function hasEnded({ State }: OneOffJson): boolean {
 export class OneOffClient {
   readonly name: string
   readonly #context: CliContext
-  readonly #path: string
+  readonly #path: `/shoal/one-offs/${string}`
 
   constructor(context: CliContext, { ID, Name }: OneOffJson) {
     this.#context = context
@@ -271,7 +271,7 @@ export class OneOffClient {
     let last: unknown
     const attempt = async (): Promise<OneOffJson | undefined> => {
       try {
-        return await this.#context.api().json<OneOffJson>('POST', `${this.#path}/${action}`, { signal })
+        return await this.#context.api().json('POST', `${this.#path}/${action}`, { signal })
       } catch (error) {
         signal.throwIfAborted()
         if (error instanceof ShoalError && error.kind === 'not-found') throw oneOffError(`${this.name} was removed`)

@@ -107,7 +107,7 @@ export class ServiceTunnel implements Disposable {
 
   async #runningTasks(): Promise<readonly Task[]> {
     const filters = JSON.stringify({ service: [this.#service] })
-    const tasks = await this.#context.api().json<readonly Task[]>('GET', '/tasks', {
+    const tasks = await this.#context.api().json('GET', '/tasks', {
       query: { filters },
       signal: AbortSignal.any([this.#context.signal, AbortSignal.timeout(TASK_WAIT_MS)]),
     })

@@ -1,4 +1,3 @@
-import type { IngressStatus } from '../../ingress/model.ts'
 import { versionNeeded } from '../../../api/swarm/capability.ts'
 import { isWildcard } from '../../../api/swarm/http/certificate-names.ts'
 import { ShoalError } from '../../../base/errors.ts'
@@ -12,19 +11,17 @@ export async function reservePreview(
   request: PreviewRequest,
   isDryRun: boolean,
 ): Promise<PreviewJson> {
-  return requirePreviewSupport(
-    context.api().post<PreviewJson>(isDryRun ? '/shoal/previews/plan' : '/shoal/previews', request),
-  )
+  return requirePreviewSupport(context.api().post(isDryRun ? '/shoal/previews/plan' : '/shoal/previews', request))
 }
 
 /** @throws ShoalError `managers-outdated`, `api-error` */
 export async function listPreviews(context: CliContext): Promise<readonly PreviewJson[]> {
-  return requirePreviewSupport(context.api().get<readonly PreviewJson[]>('/shoal/previews'))
+  return requirePreviewSupport(context.api().get('/shoal/previews'))
 }
 
 /** Lists the wildcard host names that have a route. Certificates of wildcards without a route are not renewed. */
 export async function fetchWildcardHosts(context: CliContext): Promise<readonly Wildcard[]> {
-  const { Routes } = await requirePreviewSupport(context.api().get<IngressStatus>('/shoal/ingress'))
+  const { Routes } = await requirePreviewSupport(context.api().get('/shoal/ingress'))
   return Routes.flatMap(({ Host, TLS }) => (isWildcard(Host) ? { domain: Host.slice(2), tls: TLS } : []))
 }
 

@@ -1,4 +1,4 @@
-import type { StickyVolumeJson, StickyVolumeList } from '../../../api/engine/sticky-volume-json.ts'
+import type { StickyVolumeJson } from '../../../api/engine/sticky-volume-json.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import { print, type CliContext } from '../../../cli/cli-context.ts'
 import { LiveLines } from '../../../cli/output/live-lines.ts'
@@ -25,7 +25,7 @@ async function showProgressUntil(
   for (let respondedMs = clock.monotonicMs(); ; await clock.sleep(POLL_MS, signal)) {
     const list = await context
       .api()
-      .json<StickyVolumeList>('GET', '/shoal/volumes', { signal })
+      .json('GET', '/shoal/volumes', { signal })
       .catch((error: unknown) => {
         if (signal.aborted || clock.monotonicMs() - respondedMs > OUTAGE_TIMEOUT_MS) throw error
       })
@@ -106,7 +106,7 @@ export async function awaitDataSwitch(context: CliContext, chosen: readonly Stic
  * @throws ShoalError `volume-transfer-failed` if some cannot
  */
 export async function awaitDrain(context: CliContext, nodeId: string): Promise<void> {
-  const { Volumes } = await context.api().get<StickyVolumeList>('/shoal/volumes')
+  const { Volumes } = await context.api().get('/shoal/volumes')
   const ids = Volumes.filter(({ NodeID, Services }) => NodeID === nodeId && Services.length > 0).map(({ ID }) => ID)
   const isSettled = ({ NodeID, Stuck, State, Services }: StickyVolumeJson): boolean =>
     NodeID !== nodeId || Stuck !== undefined || State === 'away' || State === 'lost' || Services.length === 0

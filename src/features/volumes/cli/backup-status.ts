@@ -18,7 +18,7 @@ export const VOLUME_BACKUP_STATUS = command({
   words: [0],
   flags: { format: text(FORMAT_HELP) },
   run: async (context, { words, flags }) => {
-    const all = await context.api().get<BackupStatusJson[]>('/shoal/backups')
+    const all = await context.api().get('/shoal/backups')
     const unknown = words.find(word => !all.some(({ Name }) => Name === word))
     if (unknown !== undefined) throw new ShoalError('not-found', 'no-such-volume', `no sticky volume ${unknown}`)
     const nowMs = context.clock.nowMs()
@@ -59,7 +59,7 @@ export async function pollBackupStatusUntil<T>(
   for (let answeredMs = clock.monotonicMs(); ; await clock.sleep(POLL_MS, signal)) {
     const statuses = await context
       .api()
-      .get<BackupStatusJson[]>('/shoal/backups')
+      .get('/shoal/backups')
       .catch((error: unknown) => {
         if (clock.monotonicMs() - answeredMs < OUTAGE_TIMEOUT_MS) return undefined
         throw jobFailedError(`${messageOf(error)}; the job may go on, see \`shoal volume backup-status\``)

@@ -26,7 +26,7 @@ export const VOLUME_BACKUP = command({
     to: text('Same as --repository'),
   },
   run: async (context, { words: [name = ''], flags, given }) => {
-    const path = `/shoal/volumes/${encodeURIComponent(name)}/backup`
+    const path = `/shoal/volumes/${encodeURIComponent(name)}/backup` as const
     if (flags.cancel) {
       const other = [...given].find(flag => flag !== 'cancel' && flag !== 'from')
       if (other !== undefined) throw badUsage(`--cancel excludes --${other}`)
@@ -39,7 +39,7 @@ export const VOLUME_BACKUP = command({
       true,
     )
     const body: StartBackupJson = { ...repository, Keep: flags.keep, Init: flags.init }
-    const { JobID } = await context.api().post<{ JobID: string }>(path, body)
+    const { JobID } = await context.api().post(path, body)
     if (flags.detach) return
     const done = await waitForBackup(context, name, JobID, flags.quiet)
     const { ID = '', Repository = '', Size = 0, Added = 0, Warning = '' } = done[0]?.Last ?? {}

@@ -4,7 +4,7 @@ import { command } from '../../../cli/command/command.ts'
 import { text, toggle } from '../../../cli/command/flag.ts'
 import { FORMAT_HELP, renderListOf } from '../../../cli/output/list.ts'
 import { timeText } from '../../../cli/output/time-text.ts'
-import type { BackupJson, FindBackupsJson } from '../model.ts'
+import type { FindBackupsJson } from '../model.ts'
 import { resolveRepositorySettings, REPOSITORY_FLAGS } from './backup-repository.ts'
 import { shortBackupId } from './backup-status.ts'
 
@@ -25,7 +25,7 @@ export const VOLUME_BACKUPS = command({
       Volume: name,
       Node: flags.node,
     }
-    const backups = await context.api().post<BackupJson[]>('/shoal/backups/search', body)
+    const backups = await context.api().post('/shoal/backups/search', body)
     const rows = backups.map(backup => ({
       ID: shortBackupId(backup.ID),
       Time: timeText(Math.floor(Date.parse(backup.Time) / 1000)),

@@ -1,5 +1,3 @@
-import type { StickyVolumeList } from '../../../api/engine/sticky-volume-json.ts'
-import type { Service } from '../../../api/engine/swarm-json.ts'
 import { FOLLOW_LABEL } from '../../../api/swarm/volume/volume-labels.ts'
 import { command } from '../../../cli/command/command.ts'
 import { toggle } from '../../../cli/command/flag.ts'
@@ -15,9 +13,9 @@ export const VOLUME_FOLLOW = command({
   run: async (context, { words, flags }) => {
     if (flags.all === words.length > 0) throw badUsage('name services, or give --all')
     const api = context.api()
-    const loose = flags.all ? (await api.get<StickyVolumeList>('/shoal/volumes')).Loose : []
+    const loose = flags.all ? (await api.get('/shoal/volumes')).Loose : []
     await forEach(context, [...words, ...new Set(loose.map(({ Service }) => Service))], async ref => {
-      const { ID = '', Version, Spec } = await api.get<Service>(`/services/${encodeURIComponent(ref)}`)
+      const { ID = '', Version, Spec } = await api.get(`/services/${encodeURIComponent(ref)}`)
       const spec = { ...Spec, Labels: { ...Spec?.Labels, [FOLLOW_LABEL]: 'always' } }
       await api.post(`/services/${ID}/update`, spec, { version: Version?.Index })
       return ref

@@ -1,4 +1,4 @@
-import type { MoveVolumeJson, StickyVolumeList } from '../../../api/engine/sticky-volume-json.ts'
+import type { MoveVolumeJson } from '../../../api/engine/sticky-volume-json.ts'
 import { print } from '../../../cli/cli-context.ts'
 import { command } from '../../../cli/command/command.ts'
 import { text, toggle } from '../../../cli/command/flag.ts'
@@ -31,8 +31,8 @@ export const VOLUME_MOVE = command({
       throw badUsage(`--${Action} takes no --to`)
     if (flags.force && Action === 'cancel') throw badUsage('--force and --cancel exclude each other')
     const body: MoveVolumeJson = { From: flags.from, To: flags.to, Action, Force: flags.force }
-    const path = `/shoal/volumes/${encodeURIComponent(name)}/move`
-    const { Volumes } = await context.api().post<StickyVolumeList>(path, body)
+    const path = `/shoal/volumes/${encodeURIComponent(name)}/move` as const
+    const { Volumes } = await context.api().post(path, body)
     const isMoving = Volumes.some(({ Move }) => Move !== undefined)
     if (isMoving && !flags.detach) return awaitMove(context, Volumes)
     const isArrival = !isMoving && Action !== 'cancel' && Action !== 'forget' && Volumes.length > 0

@@ -37,7 +37,7 @@ export const VOLUME_RESTORE = command({
       Force,
     }
     const post = async (sent: RestoreRequestJson): Promise<RestorePlanJson> => {
-      const plan = await context.api().post<RestorePlanJson>(`/shoal/volumes/${encodeURIComponent(name)}/restore`, sent)
+      const plan = await context.api().post(`/shoal/volumes/${encodeURIComponent(name)}/restore`, sent)
       for (const warning of plan.Warnings ?? []) context.stderr.write(`Warning: ${warning}\n`)
       return plan
     }

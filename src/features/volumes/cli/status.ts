@@ -1,4 +1,3 @@
-import type { StickyVolumeList } from '../../../api/engine/sticky-volume-json.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import { print } from '../../../cli/cli-context.ts'
 import { command } from '../../../cli/command/command.ts'
@@ -20,7 +19,7 @@ export const VOLUME_STATUS = command({
   words: [0],
   flags: { format: text(FORMAT_HELP), quiet: toggle('Only show names', { short: 'q' }) },
   run: async (context, { words, flags }) => {
-    const all = await context.api().get<StickyVolumeList>('/shoal/volumes')
+    const all = await context.api().get('/shoal/volumes')
     const isSelected = ({ Name }: { readonly Name: string }): boolean => words.length === 0 || words.includes(Name)
     const list = {
       Volumes: all.Volumes.filter(isSelected),

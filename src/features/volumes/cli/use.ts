@@ -1,4 +1,4 @@
-import type { StickyVolumeList, UseVolumeJson } from '../../../api/engine/sticky-volume-json.ts'
+import type { UseVolumeJson } from '../../../api/engine/sticky-volume-json.ts'
 import { command } from '../../../cli/command/command.ts'
 import { text, toggle } from '../../../cli/command/flag.ts'
 import { badUsage } from '../../../cli/command/parse.ts'
@@ -18,9 +18,7 @@ export const VOLUME_USE = command({
     if (!flags.node) throw badUsage('--node is required; `shoal volume status` lists the nodes that have the volume')
     if (flags.empty && flags.source !== undefined) throw badUsage('--empty and --source exclude each other')
     const body: UseVolumeJson = { Node: flags.node, Source: flags.source, Empty: flags.empty, Force: flags.force }
-    const { Volumes } = await context
-      .api()
-      .post<StickyVolumeList>(`/shoal/volumes/${encodeURIComponent(name)}/use`, body)
+    const { Volumes } = await context.api().post(`/shoal/volumes/${encodeURIComponent(name)}/use`, body)
     await awaitDataSwitch(context, Volumes)
   },
 })

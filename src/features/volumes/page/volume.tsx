@@ -98,7 +98,7 @@ function Backups({ volume, backup }: Pick<VolumeSummary, 'volume' | 'backup'>): 
   const [found, setFound] = useState<{ readonly backups?: readonly BackupJson[]; readonly text?: string }>({})
   const read = (): void => {
     setFound({ text: 'Reading the repository…' })
-    request<BackupJson[]>(session, 'POST', '/shoal/backups/search', { Volume: volume.Name, From: volume.Node }).then(
+    request(session, 'POST', '/shoal/backups/search', { Volume: volume.Name, From: volume.Node }).then(
       all =>
         setFound(
           all.length === 0

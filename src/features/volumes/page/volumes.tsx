@@ -13,7 +13,6 @@ import {
   ProblemList,
   Prose,
 } from '../../../dashboard/page/problem-list.tsx'
-import type { BackupStatusJson } from '../model.ts'
 
 const POLL_MS = 3_000
 const ROWS_MAX = 200
@@ -29,8 +28,8 @@ interface Volumes {
 
 export function useVolumes(): Volumes {
   const { session, troubles } = useDashboard()
-  const volumes = usePoll<StickyVolumeList>(session, '/shoal/volumes', POLL_MS)
-  const backups = usePoll<BackupStatusJson[]>(session, '/shoal/backups', POLL_MS)
+  const volumes = usePoll(session, '/shoal/volumes', POLL_MS)
+  const backups = usePoll(session, '/shoal/backups', POLL_MS)
   const list = backups.value && volumes.value
   const summaries = list === undefined ? [] : volumeSummaries(list, backups.value ?? [], troubles.value?.Troubles ?? [])
   return { list, summaries, error: volumes.error ?? backups.error, refresh: backups.refresh }

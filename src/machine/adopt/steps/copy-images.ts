@@ -73,7 +73,7 @@ export async function copyImage(
 }
 
 async function inspect(api: ApiClient, name: string): Promise<ImageInspect | undefined> {
-  return ifFound(api.get<ImageInspect>(`/images/${name.split('/').map(encodeURIComponent).join('/')}/json`))
+  return ifFound(api.get(`/images/${name.split('/').map(encodeURIComponent).join('/')}/json`))
 }
 
 /** Ids differ where dockerd keeps its images in containerd. */

@@ -1,6 +1,6 @@
 /** Settings of the cluster and its nodes, networks and configs in Shoal. Each function keeps what exists. */
 import type { Network } from '../../../api/engine/engine-json.ts'
-import type { Config, Node, Swarm } from '../../../api/engine/swarm-json.ts'
+import type { Config, Node } from '../../../api/engine/swarm-json.ts'
 import type { ApiClient } from '../../../client/api-client.ts'
 import type { AdoptParts, Clusters } from '../adopt-host.ts'
 import { hostnameOf } from '../plan/placement.ts'
@@ -13,8 +13,8 @@ const COPIED_LABEL = 'shoal.adopt.node'
 
 /** A swarm on slow hosts or links has a longer heartbeat period; without it, Shoal would mark its nodes down. */
 export async function copyHeartbeat({ docker, shoal }: Clusters): Promise<void> {
-  const HeartbeatPeriod = (await docker.get<Swarm>('/swarm')).Spec?.Dispatcher?.HeartbeatPeriod ?? 0
-  const { Spec, Version } = await shoal.get<Swarm>('/swarm')
+  const HeartbeatPeriod = (await docker.get('/swarm')).Spec?.Dispatcher?.HeartbeatPeriod ?? 0
+  const { Spec, Version } = await shoal.get('/swarm')
   if (HeartbeatPeriod > (Spec?.Dispatcher?.HeartbeatPeriod ?? 0))
     await shoal.post('/swarm/update', { ...Spec, Dispatcher: { HeartbeatPeriod } }, { version: Version?.Index })
 }
@@ -22,7 +22,7 @@ export async function copyHeartbeat({ docker, shoal }: Clusters): Promise<void> 
 /** Waits until all nodes are ready in Shoal, and gives them the labels and availability that they have in Docker. */
 export async function copyNodes(shoal: ApiClient, nodes: readonly Node[], parts: AdoptParts): Promise<void> {
   await waitFor(parts, parts.timeoutMs, async () => {
-    const twins = await shoal.get<readonly Node[]>('/nodes')
+    const twins = await shoal.get('/nodes')
     const pending: string[] = []
     for (const node of nodes) {
       const twin = twins.find(each => hostnameOf(each) === hostnameOf(node) && each.Status?.State === 'ready')
@@ -39,7 +39,7 @@ export async function copyNodes(shoal: ApiClient, nodes: readonly Node[], parts:
 
 /** Subnets are kept, since applications name them in their lists of trusted addresses. */
 export async function copyNetworks(shoal: ApiClient, networks: readonly Network[]): Promise<void> {
-  const names = new Set((await shoal.get<readonly Network[]>('/networks')).map(({ Name }) => Name))
+  const names = new Set((await shoal.get('/networks')).map(({ Name }) => Name))
   for (const { Name, Driver, Internal, Attachable, EnableIPv4, EnableIPv6, IPAM, Options, Labels } of networks) {
     if (names.has(Name)) continue
     names.add(Name)
@@ -51,6 +51,6 @@ export async function copyNetworks(shoal: ApiClient, networks: readonly Network[
 }
 
 export async function copyConfigs(shoal: ApiClient, configs: readonly Config[]): Promise<void> {
-  const names = new Set((await shoal.get<readonly Config[]>('/configs')).map(({ Spec }) => Spec?.Name))
+  const names = new Set((await shoal.get('/configs')).map(({ Spec }) => Spec?.Name))
   for (const { Spec } of configs) if (!names.has(Spec?.Name)) await shoal.post('/configs/create', Spec)
 }

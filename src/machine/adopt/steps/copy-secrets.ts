@@ -1,8 +1,7 @@
 /** Secrets in Shoal. Their data is only ever in memory, in the SSH connection and in the body of one request. */
 import { Readable } from 'node:stream'
 import { finished } from 'node:stream/promises'
-import type { ImageInspect } from '../../../api/engine/engine-json.ts'
-import type { Secret, Task } from '../../../api/engine/swarm-json.ts'
+import type { Secret } from '../../../api/engine/swarm-json.ts'
 import type { AdoptHost, AdoptParts, Clusters } from '../adopt-host.ts'
 import { SOURCE_LABEL } from '../plan/obstacles.ts'
 import { hostnameOf } from '../plan/placement.ts'
@@ -78,9 +77,9 @@ async function startReader(
     body: Readable.from([Buffer.alloc(EMPTY_TAR_BYTES)]),
   })
   await finished(imported.resume())
-  const image = await host.docker.get<ImageInspect>(`/images/${SECRET_READER}/json`)
+  const image = await host.docker.get(`/images/${SECRET_READER}/json`)
   const folders = await host.run(PROGRAM_FOLDERS)
-  const { ID } = await docker.post<{ readonly ID: string }>('/services/create', {
+  const { ID } = await docker.post('/services/create', {
     Name: SECRET_READER,
     TaskTemplate: {
       ContainerSpec: {
@@ -103,7 +102,7 @@ async function startReader(
   })
   let pid = 0
   await waitFor(parts, parts.timeoutMs, async () => {
-    const [task] = await docker.get<readonly Task[]>('/tasks', { filters: JSON.stringify({ service: [ID] }) })
+    const [task] = await docker.get('/tasks', { filters: JSON.stringify({ service: [ID] }) })
     const { State, Err = '', ContainerStatus } = task?.Status ?? {}
     if (State === 'failed' || State === 'rejected')
       throw refusal(`the task that reads secrets failed (${Err}): use --secret NAME=FILE`)

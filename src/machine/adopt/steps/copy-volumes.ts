@@ -1,5 +1,5 @@
 /** Copies volumes between the two engines of each host. The data never leaves its host. */
-import type { ContainerSummary, SystemInfo, Volume } from '../../../api/engine/engine-json.ts'
+import type { ContainerSummary, Volume } from '../../../api/engine/engine-json.ts'
 import { ADOPTED_ROOT_FILE } from '../../../base/docker-root.ts'
 import { messageOf } from '../../../base/errors.ts'
 import type { ApiClient } from '../../../client/api-client.ts'
@@ -12,7 +12,7 @@ import { TEXT as COPY_VOLUME } from '../../scripts/copy-volume.sh.js'
 
 /** Makes Shoal's containers that mount dockerd's data root get Shoal's, which has the current data of moved volumes. */
 export async function recordDockerRoots(hosts: readonly AdoptHost[]): Promise<void> {
-  const rootOf = async (api: ApiClient): Promise<string> => (await api.get<SystemInfo>('/info')).DockerRootDir ?? ''
+  const rootOf = async (api: ApiClient): Promise<string> => (await api.get('/info')).DockerRootDir ?? ''
   await inParallel(hosts, async ({ docker, shoal, run }) =>
     run(
       withArguments(
@@ -99,7 +99,7 @@ export async function keepAnonymousVolumes(
   services: readonly PlannedService[],
 ): Promise<void> {
   await inParallel(hosts, async ({ docker }) => {
-    for (const container of await docker.get<readonly ContainerSummary[]>('/containers/json')) {
+    for (const container of await docker.get('/containers/json')) {
       const service = services.find(({ id }) => id === container.Labels?.[SERVICE_ID_LABEL])
       const Mounts = service === undefined ? [] : anonymousVolumes(container, service)
       const name = `shoal-adopt-kept-${containerName(container)}`
@@ -120,15 +120,15 @@ async function forEachCopy(
   await inParallel(hosts, async host => {
     const target = host[source === 'docker' ? 'shoal' : 'docker']
     for (const name of names) {
-      const volume = await ifFound(host[source].get<Volume>(pathOf(name)))
+      const volume = await ifFound(host[source].get(pathOf(name)))
       if (volume === undefined) continue
       const [user] = [...(await usersOf(host.docker, name)), ...(await usersOf(host.shoal, name))]
       if (user !== undefined)
         throw refusal(`container ${containerName(user)} on ${host.hostname} uses the volume ${name}: stop it`)
       const { Driver, Options: DriverOpts, Labels } = volume
       const twin =
-        (await ifFound(target.get<Volume>(pathOf(name)))) ??
-        (await target.post<Volume>('/volumes/create', { Name: name, Driver, DriverOpts, Labels }))
+        (await ifFound(target.get(pathOf(name)))) ??
+        (await target.post('/volumes/create', { Name: name, Driver, DriverOpts, Labels }))
       if (hasOwnData(volume) !== hasOwnData(twin))
         throw refusal(`the volume ${name} on ${host.hostname} has other options in each engine: remove the unused one`)
       if (hasOwnData(volume)) await copy(host, name, folderOf(volume), folderOf(twin))
@@ -146,6 +146,6 @@ async function usersOf(api: ApiClient, name: string, { all = false } = {}): Prom
   return api.get('/containers/json', { all, filters: JSON.stringify({ volume: [name] }) })
 }
 
-function pathOf(name: string): string {
+function pathOf(name: string): `/volumes/${string}` {
   return `/volumes/${encodeURIComponent(name)}`
 }

@@ -1,6 +1,5 @@
 /** Stops and starts the services of a move in either cluster, and waits for the effect. */
-import type { ContainerSummary } from '../../../api/engine/engine-json.ts'
-import type { Node, Service, ServiceSpec, Task, TaskState } from '../../../api/engine/swarm-json.ts'
+import type { ServiceSpec, Task, TaskState } from '../../../api/engine/swarm-json.ts'
 import { type ApiClient, isOutOfSequence } from '../../../client/api-client.ts'
 import type { AdoptParts, Clusters, EngineName } from '../adopt-host.ts'
 import type { MoveRecord } from '../move-record.ts'
@@ -22,7 +21,7 @@ export async function parkInDocker({ docker }: Clusters, services: readonly Plan
 }
 
 export async function unparkInDocker({ docker }: Clusters, record: MoveRecord): Promise<void> {
-  const nodes = await docker.get<readonly Node[]>('/nodes')
+  const nodes = await docker.get('/nodes')
   for (const saved of record.services)
     await updateService(docker, saved.id, spec => {
       if (!isParked(spec)) return undefined
@@ -32,7 +31,7 @@ export async function unparkInDocker({ docker }: Clusters, record: MoveRecord): 
 }
 
 export async function removeFromShoal({ shoal }: Clusters, record: MoveRecord): Promise<void> {
-  for (const { ID = '', Spec } of await shoal.get<readonly Service[]>('/services'))
+  for (const { ID = '', Spec } of await shoal.get('/services'))
     if (record.services.some(({ name }) => name === Spec?.Name)) await ifFound(shoal.delete(`/services/${ID}`))
 }
 
@@ -47,15 +46,15 @@ export async function waitUntilStopped(
   const graceNs = Math.max(0, ...services.map(({ spec }) => spec.TaskTemplate?.ContainerSpec?.StopGracePeriod ?? 0))
   await waitFor(parts, parts.timeoutMs + graceNs / 1e6, async () => {
     // The tasks of a removed service have nothing that names it.
-    const others = (await clusters[engine].get<readonly Service[]>('/services'))
+    const others = (await clusters[engine].get('/services'))
       .filter(({ Spec }) => !names.includes(Spec?.Name ?? ''))
       .map(({ ID }) => ID)
-    const tasks = (await clusters[engine].get<readonly Task[]>('/tasks')).filter(
+    const tasks = (await clusters[engine].get('/tasks')).filter(
       task => (task.ServiceID ?? '') !== '' && !others.includes(task.ServiceID) && mayRun(task),
     )
     if (tasks.length > 0) return tasks.map(({ ID = '' }) => `task ${ID} has not stopped`)
     const running = await inParallel(clusters.hosts, async host =>
-      (await host[engine].get<readonly ContainerSummary[]>('/containers/json'))
+      (await host[engine].get('/containers/json'))
         .map(({ Labels }) => Labels?.[SERVICE_NAME_LABEL] ?? '')
         .filter(name => names.includes(name))
         .map(name => `${name} still runs on ${host.hostname}`),
@@ -85,8 +84,8 @@ export async function waitForPorts({ hosts }: Clusters, record: MoveRecord, part
 export async function waitUntilRunning(api: ApiClient, record: MoveRecord, parts: AdoptParts): Promise<void> {
   const firstSeenMs = new Map<string | undefined, number>()
   await waitFor(parts, parts.timeoutMs + STABLE_MS, async () => {
-    const services = await api.get<readonly Service[]>('/services')
-    const tasks = await api.get<readonly Task[]>('/tasks')
+    const services = await api.get('/services')
+    const tasks = await api.get('/tasks')
     const nowMs = parts.clock.monotonicMs()
     return record.services.flatMap(({ name, running, replicas = running }) => {
       const id = services.find(({ Spec }) => Spec?.Name === name)?.ID
@@ -118,7 +117,7 @@ async function updateService(
   change: (spec: ServiceSpec) => ServiceSpec | undefined,
 ): Promise<void> {
   for (let tries = 1; ; tries++) {
-    const { Spec, Version } = await api.get<Service>(`/services/${id}`)
+    const { Spec, Version } = await api.get(`/services/${id}`)
     const spec = change(Spec ?? {})
     try {
       if (spec !== undefined) await api.post(`/services/${id}/update`, spec, { version: Version?.Index })

@@ -8,7 +8,6 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
-import type { AlertsOverviewJson } from '../../../../src/features/alerts/model.ts'
 import { ApiClient } from '../../../../src/client/api-client.ts'
 import { listener, MailReceiver, Port, succeed, WebReceiver } from '../../../support/channel-servers.ts'
 import { dispose } from '../../../support/dispose.ts'
@@ -205,7 +204,7 @@ test('updates, drains and elections send nothing; a crash loop reaches channels 
   await replaceLeader()
   isStormy = false
   await eventually('all messages are delivered', WAIT_MS, async () => {
-    const { Channels } = await api().get<AlertsOverviewJson>('/shoal/alerts')
+    const { Channels } = await api().get('/shoal/alerts')
     return Channels.every(({ Waiting, Error: error }) => Waiting === 0 && error === undefined) || undefined
   })
   const ids = hooks.bodies('/hook').map(({ data }) => data.id.slice(0, 8))

@@ -5,7 +5,7 @@ import { once } from 'node:events'
 import { mkdirSync, readdirSync, utimesSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { after, before, test } from 'node:test'
-import type { BuilderJson, PushedImageJson } from '../../../../src/api/engine/pushed-image-json.ts'
+import type { PushedImageJson } from '../../../../src/api/engine/pushed-image-json.ts'
 import { storeArchiveAsImage } from '../../../../src/features/cluster-images/cli/store-archive.ts'
 import { ApiClient } from '../../../../src/client/api-client.ts'
 import { SystemClock } from '../../../../src/platform/clock/system-clock.ts'
@@ -91,7 +91,7 @@ async function untilReads(hosts: readonly number[], service: string, path: strin
 
 async function untilBuilderAnswers(): Promise<void> {
   await eventually('the builder answers', WAIT_MS, async () => {
-    const builder = (await api().get<readonly BuilderJson[]>('/swarm/builders')).find(({ Labelled }) => Labelled)
+    const builder = (await api().get('/swarm/builders')).find(({ Labelled }) => Labelled)
     if (builder?.Available !== true) return undefined
     return (await api().hijack(`/swarm/builders/${builder.ID}/grpc`, {}, 'h2c')).destroy()
   })

@@ -6,7 +6,7 @@ import { dirname, join } from 'node:path'
 import { after, before, test } from 'node:test'
 import { CONTROL_RPC } from '../../../../src/api/generated/buildkit/methods.ts'
 import { make } from '../../../../src/api/codec/codec.ts'
-import type { BuilderJson, PushedImageJson } from '../../../../src/api/engine/pushed-image-json.ts'
+import type { BuilderJson } from '../../../../src/api/engine/pushed-image-json.ts'
 import { streamOf } from '../../../../src/base/rpc.ts'
 import { SocketClient } from '../../../../src/platform/rpc/socket-client.ts'
 import { sha256Digest } from '../../../../src/system/sha256.ts'
@@ -143,7 +143,7 @@ test('a deployer builds and mounts, and its images take no name from other stack
   await up(shop, 'shop', services)
   assert.equal(await read('shop_web', '/base', '/file', '/pages/index', '/tools/tool'), 'base\nmore\npage\ntools')
   assert.match(await imageOf('shop_base'), /^shop__busybox:latest@sha256:/)
-  const listed = await shop.api.get<readonly PushedImageJson[]>('/swarm/images')
+  const listed = await shop.api.get('/swarm/images')
   assert.deepEqual(
     listed
       .filter(({ Repository }) => !Repository.startsWith('shop_'))

@@ -4,7 +4,6 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, symlinkSync, watch, w
 import { homedir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
-import type { ContainerInspectResponse, SystemInfo } from '../../../../src/api/engine/engine-json.ts'
 import { unpackDebianPackages } from '../../../support/debian-suite.ts'
 import { dispose } from '../../../support/dispose.ts'
 import { Peer } from '../../../support/peer.ts'
@@ -91,7 +90,7 @@ for (const [index, name] of ENGINES.entries()) {
   // The comments name functions in container/docker of github.com/google/cadvisor at 6a0c4f25.
   test(`${name} meets the preconditions of cAdvisor`, { timeout: WAIT_MS }, async t => {
     const engine = new Engine(peer, name)
-    const { ServerVersion = '', Driver = '', DockerRootDir = '' } = await engine.api.get<SystemInfo>('/info')
+    const { ServerVersion = '', Driver = '', DockerRootDir = '' } = await engine.api.get('/info')
     // ValidateInfo: exactly one version, from 1.0.0.
     assert.deepEqual(
       [...ServerVersion.matchAll(/(\d+)\.\d+\.\d+/g)].map(([, major]) => Number(major) >= 1),
@@ -105,7 +104,7 @@ for (const [index, name] of ENGINES.entries()) {
     t.after(() => watcher.close())
     const inspected = new Promise(resolve => {
       watcher.on('change', (_, cgroup) => /[a-z0-9]{64}/.exec(String(cgroup))?.[0] === id && resolve(cgroup))
-    }).then(() => engine.api.get<ContainerInspectResponse>(`/containers/${id}/json`))
+    }).then(() => engine.api.get(`/containers/${id}/json`))
     await engine.docker('start db')
     const { State, Name, Config } = await inspected
     assert.deepEqual([State?.Running, Name, Config?.Labels], [true, '/db', { team: 'a' }])

@@ -8,7 +8,6 @@ import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
 import type { Service, Task } from '../../../../src/api/engine/swarm-json.ts'
-import type { TroublesJson } from '../../../../src/api/engine/trouble-json.ts'
 import { ApiClient } from '../../../../src/client/api-client.ts'
 import { dispose } from '../../../support/dispose.ts'
 import { Lab } from '../../../support/lab.ts'
@@ -111,9 +110,9 @@ class Table {
   /** Reads all services and their running tasks, and checks what must hold at any moment. */
   async observe(): Promise<readonly Row[]> {
     const filters = { label: [`com.docker.stack.namespace=${this.#stack}`] }
-    const services = await api.get<readonly Service[]>('/services', { filters: JSON.stringify(filters) })
+    const services = await api.get('/services', { filters: JSON.stringify(filters) })
     const wanted = JSON.stringify({ ...filters, 'desired-state': ['running'] })
-    const tasks = await api.get<readonly Task[]>('/tasks', { filters: wanted })
+    const tasks = await api.get('/tasks', { filters: wanted })
     return CELLS.map(cell => {
       const service = services.find(({ Spec }) => Spec?.Name === this.nameOf(cell)) ?? assert.fail(cell.key)
       const versions = tasks
@@ -208,12 +207,7 @@ for (const [round, [what, interfere]] of Object.entries(INTERFERENCES).entries()
     const table = new Table(round)
     context.after(async () => {
       await lab.ok(1, 'stack', 'rm', `t${round}`)
-      await eventually(
-        'no tasks',
-        WAIT_MS,
-        async () => (await api.get<Task[]>('/tasks')).length === 0 || undefined,
-        500,
-      )
+      await eventually('no tasks', WAIT_MS, async () => (await api.get('/tasks')).length === 0 || undefined, 500)
     })
     await table.deploy(() => 'good')
     const isUp = async (): Promise<true | undefined> =>
@@ -288,7 +282,7 @@ for (const [round, [what, interfere]] of Object.entries(INTERFERENCES).entries()
       'each failure is a trouble',
       WAIT_MS,
       async () => {
-        const said = JSON.stringify((await api.get<TroublesJson>('/shoal/troubles')).Troubles)
+        const said = JSON.stringify((await api.get('/shoal/troubles')).Troubles)
         const paused = CELLS.filter(cell => table.actionOf(cell) === 'pause')
         assert.deepEqual(
           paused.filter(cell => !said.includes(table.nameOf(cell))),

@@ -3,8 +3,6 @@ import assert from 'node:assert/strict'
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { after, before, describe, test } from 'node:test'
-import type { Service } from '../../../../src/api/engine/swarm-json.ts'
-import type { TroublesJson } from '../../../../src/api/engine/trouble-json.ts'
 import { ApiClient } from '../../../../src/client/api-client.ts'
 import { dispose } from '../../../support/dispose.ts'
 import type { IngressReport } from '../../../support/ingress-load-main.ts'
@@ -97,7 +95,7 @@ async function statusOf(
   name: string,
   host = 1,
 ): Promise<{ readonly State?: string | null; readonly Message?: string | null }> {
-  return (await api(host).get<Service>(`/services/${name}_web`)).UpdateStatus ?? {}
+  return (await api(host).get(`/services/${name}_web`)).UpdateStatus ?? {}
 }
 
 async function untilState(name: string, state: string, host = 1): Promise<void> {
@@ -110,7 +108,7 @@ async function untilState(name: string, state: string, host = 1): Promise<void> 
 }
 
 async function troublesOf(name: string): Promise<readonly string[]> {
-  const { Troubles } = await api(1).get<TroublesJson>('/shoal/troubles')
+  const { Troubles } = await api(1).get('/shoal/troubles')
   return Troubles.filter(({ Subject }) => Subject.Name.startsWith(name)).map(each => `${each.Title}: ${each.Cause}`)
 }
 
@@ -251,7 +249,7 @@ describe('side by side', { concurrency: 3 }, () => {
 
 test('a new leader finishes the judgement', async () => {
   succeeded(await deploy('leader', 'v1', { replicas: 1 }))
-  const leader = Number((await api(1).get<TroublesJson>('/shoal/troubles')).Cluster?.Leader.slice(1))
+  const leader = Number((await api(1).get('/shoal/troubles')).Cluster?.Leader.slice(1))
   const other = (leader % HOSTS.length) + 1
   await underLoad('leader', async () => {
     succeeded(await lab.shoal(1, 'service', 'update', '-d', '--env-add', 'STATUS=500', 'leader_web'))

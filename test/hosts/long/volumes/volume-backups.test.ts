@@ -52,7 +52,7 @@ async function plainRestic(name: string, ...args: readonly string[]): Promise<st
 
 async function statusOf(name: string, holds: (status: BackupStatusJson) => unknown): Promise<BackupStatusJson> {
   return eventually(`backups of ${name}: ${holds.toString()}`, WAIT_MS, async () => {
-    const all = await new ApiClient({ kind: 'unix', path: lab.socket(1) }).get<BackupStatusJson[]>('/shoal/backups')
+    const all = await new ApiClient({ kind: 'unix', path: lab.socket(1) }).get('/shoal/backups')
     const status = all.find(({ Name }) => Name === name)
     assert(status !== undefined && holds(status), JSON.stringify(status))
     return status

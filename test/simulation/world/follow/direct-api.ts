@@ -1,5 +1,6 @@
 import type { IncomingMessage } from 'node:http'
 import { Readable } from 'node:stream'
+import type { Answer, Path } from '../../../../src/api/engine/answers.ts'
 import type { Clock } from '../../../../src/base/clock.ts'
 import { ShoalError } from '../../../../src/base/errors.ts'
 import { ApiClient, apiError, type ApiRequest as ClientRequest } from '../../../../src/client/api-client.ts'
@@ -43,12 +44,17 @@ export class DirectApi extends ApiClient {
     ])
   }
 
-  override async json<T>(method: string, path: string, request: ClientRequest = {}): Promise<T> {
+  override async json<M extends string, P extends string>(
+    method: M,
+    path: Path<M, P>,
+    request: ClientRequest = {},
+  ): Promise<Answer<M, P>> {
     this.#signal.throwIfAborted()
     try {
       const { handler, params } = this.#router.find(method, path) ?? notFound(path)
       const reply = await handler(serverRequest(request, params, this.#signal))
-      return (reply.kind === 'array' ? [...reply.items] : reply.kind === 'json' ? reply.body : undefined) as T
+      const body = reply.kind === 'array' ? [...reply.items] : reply.kind === 'json' ? reply.body : undefined
+      return body as Answer<M, P>
     } catch (error) {
       if (!(error instanceof ShoalError) || this.#signal.aborted) throw error
       const { status, body } = errorReply(error)

@@ -15,7 +15,7 @@ export const CONTAINER_COMMIT = command({
   run: async (context, { words: [name = '', reference = ''], flags }) => {
     // A colon before the last slash belongs to the registry's port.
     const [, repo, tag] = /^(.*?)(?::([^:/]*))?$/.exec(reference) ?? []
-    const made = await context.api().post<{ readonly Id: string }>('/commit', undefined, {
+    const made = await context.api().post('/commit', undefined, {
       container: name.replace(/^\//, ''),
       repo,
       tag,

@@ -1,4 +1,3 @@
-import type { ContainerUpdateResponse } from '../../../../api/engine/engine-json.ts'
 import { printError } from '../../../cli-context.ts'
 import { command } from '../../../command/command.ts'
 import { size, text } from '../../../command/flag.ts'
@@ -24,7 +23,7 @@ export const CONTAINER_UPDATE = command({
       ...(flags.restart === undefined ? {} : { RestartPolicy: restartPolicyOf(flags.restart) }),
     }
     await forEach(context, words, async name => {
-      const { Warnings: warnings } = await context.api().post<ContainerUpdateResponse>(`${pathOf(name)}/update`, body)
+      const { Warnings: warnings } = await context.api().post(`${pathOf(name)}/update`, body)
       for (const warning of warnings ?? []) printError(context, `WARNING: ${warning}`)
       return name
     })

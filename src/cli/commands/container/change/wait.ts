@@ -1,4 +1,3 @@
-import type { ContainerWaitResponse } from '../../../../api/engine/engine-json.ts'
 import { command } from '../../../command/command.ts'
 import { forEach } from '../../../command/for-each.ts'
 import { pathOf } from '../../../container/path-of.ts'
@@ -11,7 +10,7 @@ export const CONTAINER_WAIT = command({
   run: (context, { words }) =>
     forEach(context, words, async name => {
       const { signal } = context
-      const end = await context.api().json<ContainerWaitResponse>('POST', `${pathOf(name)}/wait`, { signal })
+      const end = await context.api().json('POST', `${pathOf(name)}/wait`, { signal })
       return String(end.StatusCode ?? 0)
     }),
 })

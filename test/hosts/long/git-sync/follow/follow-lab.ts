@@ -60,7 +60,7 @@ export class FollowLab implements AsyncDisposable {
   }
 
   async get<T>(path: string): Promise<T> {
-    return new ApiClient({ kind: 'unix', path: this.lab.socket(this.host) }).get<T>(path)
+    return new ApiClient({ kind: 'unix', path: this.lab.socket(this.host) }).get(path) as Promise<T>
   }
 
   /** @returns what the command has printed, which must end with this status */

@@ -112,7 +112,7 @@ export class AdoptLab implements AsyncDisposable {
               RemoteAddrs: [`${nodes[0]?.address ?? ''}:${swarmPort}`],
               JoinToken: role === 'manager' ? tokens?.Manager : tokens?.Worker,
             }))
-      tokens ??= (await api.get<Swarm>('/swarm')).JoinTokens
+      tokens ??= (await api.get('/swarm')).JoinTokens
     }
   }
 }

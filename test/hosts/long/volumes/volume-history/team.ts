@@ -2,7 +2,6 @@
 import assert from 'node:assert/strict'
 import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
-import type { StickyVolumeList } from '../../../../../src/api/engine/sticky-volume-json.ts'
 import type { Task } from '../../../../../src/api/engine/swarm-json.ts'
 import { eventually } from '../../../../support/until.ts'
 import { WAIT_MS } from '../../../../support/volume-lab.ts'
@@ -122,7 +121,7 @@ export class Team {
     const hostOf = ({ NodeID }: Task): number =>
       Number(nodes.find(({ ID }) => ID === NodeID)?.Description?.Hostname?.[1])
     const filters = JSON.stringify({ service: [service], 'desired-state': ['running', 'ready'] })
-    const tasks = replicas === 0 ? [] : await hosts.api().get<readonly Task[]>('/tasks', { filters })
+    const tasks = replicas === 0 ? [] : await hosts.api().get('/tasks', { filters })
     assert.equal(tasks.length, replicas)
     const waiting = tasks.filter(task => task.Status?.State !== 'running' || !hosts.running.includes(hostOf(task)))
     const reasons = waiting.map(({ Status }) => (Status?.State === 'pending' ? (Status.Err ?? '') : ''))
@@ -142,7 +141,7 @@ export class Team {
     const replicas = this.file.isDeployed ? this.file.replicas : 0
     let waits = { text: '', sinceMs: 0 }
     return eventually(`${this.service} runs, or says why not`, WAIT_MS, async () => {
-      const { Volumes } = await this.hosts.api().get<StickyVolumeList>('/shoal/volumes')
+      const { Volumes } = await this.hosts.api().get('/shoal/volumes')
       assert(Volumes.every(({ Move }) => Move === undefined))
       const tasks = await this.runningTasks(this.service, replicas)
       if ('waits' in tasks) {
@@ -152,9 +151,7 @@ export class Team {
       }
       waits = { text: '', sinceMs: 0 }
       const filters = JSON.stringify({ volume: [this.volume], label: [`com.docker.stack.namespace=${this.stack}`] })
-      const lists = this.hosts.running.map(host =>
-        this.hosts.api(host).get<readonly { Id: string }[]>('/containers/json', { filters }),
-      )
+      const lists = this.hosts.running.map(host => this.hosts.api(host).get('/containers/json', { filters }))
       const ids = (await Promise.all(lists)).flat().map(({ Id }) => Id)
       assert.deepEqual(ids.sort(), tasks.map(({ container }) => container).sort())
       return tasks
