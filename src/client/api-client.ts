@@ -4,6 +4,7 @@ import type { Duplex, Readable } from 'node:stream'
 import { TUNNELLED_H2C } from '../api/engine/access-json.ts'
 import type { Answer, Path } from '../api/engine/answers.ts'
 import { WARNING_HEADER } from '../api/engine/warning-header.ts'
+import type { ErrorCode } from '../base/error-code.ts'
 import { ShoalError, type ErrorKind } from '../base/errors.ts'
 import { connectError } from './connect-error.ts'
 import { describeEndpoint, type Endpoint } from './endpoint.ts'
@@ -369,7 +370,7 @@ export function apiError(status: number, text: string, from: Endpoint, path: str
 }
 
 /** Whether the daemon answered with this error code. Also looks through an `api-error` that rewords its cause. */
-export function hasRemoteCode(error: unknown, code: string): boolean {
+export function hasRemoteCode(error: unknown, code: ErrorCode): boolean {
   if (error instanceof RemoteError) return error.remoteCode === code
   return error instanceof ShoalError && error.code === 'api-error' && hasRemoteCode(error.cause, code)
 }

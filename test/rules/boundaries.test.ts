@@ -3,7 +3,8 @@ import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
 import type { Node } from '../../src/api/engine/swarm-json.ts'
-import type { ApiClient } from '../../src/client/api-client.ts'
+import { hasCode, ShoalError } from '../../src/base/errors.ts'
+import { hasRemoteCode, type ApiClient } from '../../src/client/api-client.ts'
 import type { IngressStatus } from '../../src/features/ingress/model.ts'
 import { ADMIN, ruledRoute, rulesWith } from '../../src/http/access/route-rules.ts'
 import { list, map, object } from '../../src/http/json/shape.ts'
@@ -15,6 +16,16 @@ import { readSources } from './tidy.ts'
 interface Body {
   readonly Name?: string
   readonly Ports?: readonly { readonly Target?: number }[] | null
+}
+
+export function codesAreKnown(error: unknown): ShoalError {
+  hasCode(error, 'no-such-image')
+  // @ts-expect-error The code is mistyped.
+  hasCode(error, 'no-such-imgae')
+  // @ts-expect-error The daemon's code is mistyped.
+  hasRemoteCode(error, 'no-such-imgae')
+  // @ts-expect-error The code does not exist.
+  return new ShoalError('not-found', 'no-such-thing', 'no such thing')
 }
 
 export async function shapesMatchTheirTypes(request: ApiRequest): Promise<void> {
