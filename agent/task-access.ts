@@ -8,8 +8,8 @@ import { TaskGroup } from '../src/base/async/task-group.ts'
 import { ManagerConnectionPool } from './manager-connection-pool.ts'
 
 /**
- * Answers one connection that a manager's daemon has asked for: `open` begins it, with what this side says, and gives
- * what the other one does. Resolves when it is over.
+ * Serves one relay connection that a manager's daemon has requested. `open` starts it: it takes the outgoing stream and
+ * returns the incoming one. Resolves when the connection has ended.
  */
 export type TaskAccessHandler = (
   open: (parts: AsyncIterable<RelayPart>) => AsyncIterable<RelayPart>,
@@ -23,7 +23,10 @@ export interface TaskAccessListenerParts {
   readonly logger: Logger
 }
 
-/** Connects to the managers that this node is summoned by. What is under way outlives the session that it came by. */
+/**
+ * Dials back to each manager that requests a relay connection (a summons). Open connections outlive the session that
+ * delivered the request.
+ */
 export class TaskAccessListener implements AsyncDisposable {
   readonly #parts: TaskAccessListenerParts
   readonly #group: TaskGroup
@@ -54,13 +57,13 @@ export class TaskAccessListener implements AsyncDisposable {
         signal,
       )
     } catch (err) {
-      // Whoever asked is told by its own side, or is gone.
+      // The requester gets the error from its own end of the connection, or has disconnected.
       this.#parts.logger.debug('a connection to a manager broke', { manager: managerAddr, err })
     }
   }
 }
 
-/** The parts, after a first one that names their connection. */
+/** Prepends a part that carries the relay id, which identifies the connection. */
 export async function* withRelayId(relayId: string, parts: AsyncIterable<RelayPart>): AsyncIterable<RelayPart> {
   yield make('RelayPart', { relayId })
   yield* parts

@@ -2,14 +2,14 @@ import type { Logger } from '../src/base/logger.ts'
 import { messageOf } from '../src/base/errors.ts'
 import type { KvStore, KvWrite } from '../src/base/storage.ts'
 
-/** Writes to a store that may be on a full disk. What fails is kept in memory, and goes with the next write. */
+/** Writes to a store that may be on a full disk. Failed writes stay in memory and are retried with the next write. */
 export class WriteBehind {
   readonly #kv: KvStore
   readonly #logger: Logger
   /** The newest write of each key, until it has succeeded. */
   readonly #unwritten = new Map<string, KvWrite>()
   #problem: string | undefined
-  /** While writes fail, they run one at a time: an older value that is repeated must not overtake a newer one. */
+  /** While writes fail, they run one at a time, so that a retried older value cannot overwrite a newer one. */
   #lastRepeat: Promise<unknown> | undefined
 
   constructor(kv: KvStore, logger: Logger) {

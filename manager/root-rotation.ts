@@ -50,7 +50,7 @@ export class RootRotation implements AsyncDisposable {
     this.#group.run('renew certificates', signal => this.#work(signal))
   }
 
-  /** Digest of the key that must have signed this node's certificate; empty: any key will do. */
+  /** Digest of the key that must have signed this node's certificate. Empty if any key is accepted. */
   issuerFor(nodeId: string): Uint8Array {
     return this.#asked.has(nodeId) ? this.#signer : new Uint8Array()
   }
@@ -136,9 +136,9 @@ function nodesToRenew(view: StoreView): readonly string[] {
 }
 
 /**
- * Replaces the present root by the new one if every node has a certificate of it, and creates new join tokens, since
- * they have the root's digest.
- * @returns whether it did
+ * Replaces the current root with the new one once it has signed every node's certificate. Also creates new join tokens,
+ * because they contain the root's digest.
+ * @returns whether the rotation was finished
  */
 function finishRotation(tx: StoreTx, joinToken: (rootCertPem: string) => string): boolean {
   const cluster = tx.cluster()

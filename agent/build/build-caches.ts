@@ -22,12 +22,12 @@ export interface PruneOptions {
   readonly keepBytes: number
   /** Removes only what is beyond this size. */
   readonly maxUsedBytes?: number
-  /** Removes only until so much of the disk is free. */
+  /** Stops removing once this much disk space is free. */
   readonly minFreeBytes?: number
   readonly filters: Filters
 }
 
-/** All that builds keep for later ones: results of steps, folders of RUN --mount=type=cache, and clients' folders. */
+/** The whole build cache: step results, folders of RUN --mount=type=cache, and copies of clients' contexts. */
 export class BuildCaches {
   readonly #mounts: CacheMounts
   readonly #steps: StepRecords
@@ -46,7 +46,7 @@ export class BuildCaches {
     return [...(await this.#mounts.list()), ...this.#steps.list(), ...this.#folders.list()]
   }
 
-  /** Keeps the cache within its limits. @param folder any on its disk */
+  /** Keeps the cache within its limits. @param folder any folder on the cache's disk */
   async collectGarbage(folder: string, settings: GarbageSettings): Promise<void> {
     if (!settings.isEnabled) return
     const { bsize, blocks, bavail } = await statfs(folder)
@@ -65,7 +65,7 @@ export class BuildCaches {
     await this.#folders.remove(new Set(ids))
   }
 
-  /** @param folder any on the cache's disk */
+  /** @param folder any folder on the cache's disk */
   async prune(
     folder: string,
     options: PruneOptions,
@@ -88,7 +88,7 @@ export class BuildCaches {
 }
 
 interface Choice extends Omit<PruneOptions, 'filters'> {
-  /** Ids, or their beginnings; undefined for all. */
+  /** Ids or id prefixes; undefined selects all records. */
   readonly ids: readonly string[] | undefined
   readonly unusedSinceMs: number
   readonly freeBytes: number
@@ -98,7 +98,7 @@ interface Choice extends Omit<PruneOptions, 'filters'> {
 export function chooseCaches(records: readonly BuildCacheRecord[], choice: Choice): readonly BuildCacheRecord[] {
   const { all, unusedSinceMs } = choice
   const ids = choice.ids === undefined ? undefined : new Set(choice.ids)
-  // Layers of images stay on the disk without their records, too.
+  // Removing a shared record frees nothing, because an image still uses its layer.
   const sizeOf = ({ Shared, Size }: BuildCacheRecord): number => (Shared ? 0 : Size)
   let usedBytes = records.reduce((sum, record) => sum + sizeOf(record), 0)
   const targetBytes = targetOf(usedBytes, choice)

@@ -1,6 +1,6 @@
 import { ShoalError } from '../../src/base/errors.ts'
 
-/** @param what completes "may not use" */
+/** The error for a feature that deployers' builds may not use. @param what the feature, as the message names it */
 export function notForDeployers(what: string, remedy = ''): ShoalError {
   const message = `a deployer's build may not use ${what}${remedy === '' ? '' : `; ${remedy}`}`
   return new ShoalError('permission-denied', 'out-of-scope', message)

@@ -11,8 +11,8 @@ export interface Dialect extends LanguageRules {
    */
   readonly copiesAsRoot: boolean
   /**
-   * COPY refuses a path above the context, sources without a match, and several for a name without "/". Wildcards match
-   * nothing below a link.
+   * COPY refuses a path outside the context, a source that matches nothing, and several sources for a destination that
+   * does not end in "/". Wildcards do not follow symlinks.
    */
   readonly checksCopySources: boolean
   /** COPY works as unpacking a tar: directories and files replace each other, and `user.*` attributes are lost. */
@@ -21,7 +21,7 @@ export interface Dialect extends LanguageRules {
   readonly downloadsAnew: boolean
   /** `COPY --link` copies onto the files below, as any other COPY. */
   readonly ignoresLink: boolean
-  /** WORKDIR creates a directory of root, not of the current USER. */
+  /** A directory that WORKDIR creates is owned by root, not by the current USER. */
   readonly workdirAsRoot: boolean
   /** RUN is an ordinary container with the image's volumes and labels, so what it writes to a VOLUME is lost. */
   readonly runsInContainer: boolean

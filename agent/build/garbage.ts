@@ -2,10 +2,10 @@ import type { BuildCacheRecord } from '../../src/api/engine/build-request.ts'
 
 /** Sizes that the build cache keeps to, as dockerd's `builder.gc` names them. */
 export interface CacheLimits {
-  /** Never removed below this size. */
+  /** Garbage collection does not shrink the cache below this size. */
   readonly reservedBytes: number
   readonly maxUsedBytes: number
-  /** Free space of the disk below which more is removed. */
+  /** More records are removed while the disk has less free space than this. */
   readonly minFreeBytes: number
 }
 
@@ -32,7 +32,7 @@ export function limitsOf(diskBytes: number, given: Partial<CacheLimits>): CacheL
   }
 }
 
-/** A collection of garbage that has happened. */
+/** The state at the time of a garbage collection. */
 export interface Collection {
   readonly records: number
   readonly nowMs: number
@@ -59,7 +59,7 @@ export function chooseGarbage(
 ): readonly BuildCacheRecord[] {
   const left = new Set(byLastUse(records.filter(({ InUse }) => !InUse)))
   const chosen: BuildCacheRecord[] = []
-  // Layers of images stay on the disk without their records, too.
+  // Removing a shared record frees nothing, because an image still uses its layer.
   const sizeOf = ({ Shared, Size }: BuildCacheRecord): number => (Shared ? 0 : Size)
   let usedBytes = records.reduce((sum, record) => sum + sizeOf(record), 0)
   const remove = (toBytes: () => number, isWanted: (record: BuildCacheRecord) => boolean): void => {

@@ -1,6 +1,6 @@
 import type { BuildRequest } from '../../src/api/engine/build-request.ts'
 
-/** What git sends to the server of a repository, by the configuration of this name. */
+/** An Authorization header for a git server, and the git config key that makes git send it. */
 export interface GitAuthorization {
   /** "http.https://example.com/.extraHeader" */
   readonly setting: string
@@ -8,8 +8,8 @@ export interface GitAuthorization {
 }
 
 /**
- * The authorization for a repository over HTTP, of the secrets that BuildKit's clients know: GIT_AUTH_HEADER, or a
- * token in GIT_AUTH_TOKEN. With ".HOST" at their end they are for one server only.
+ * Reads the credentials for an HTTP repository from BuildKit's standard secrets: GIT_AUTH_HEADER, or a token in
+ * GIT_AUTH_TOKEN. A ".HOST" suffix limits a secret to one server.
  */
 export async function gitAuthorization(
   remote: string,

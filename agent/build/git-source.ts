@@ -24,7 +24,7 @@ export interface GitOptions {
 const TRANSPORTS = 'http:https:ssh:git'
 const COMMIT = /^(?:[0-9a-f]{40}|[0-9a-f]{64})$/
 
-/** Whether a text is the whole id of a commit. */
+/** Whether the text is a full commit hash. */
 export function isCommit(text: string): boolean {
   return COMMIT.test(text)
 }
@@ -32,7 +32,7 @@ export function isCommit(text: string): boolean {
 /**
  * Checks a repository out into a new folder.
  * @returns the commit
- * @throws `git-failed` (unavailable) with git's words, `git-missing` (failed-precondition)
+ * @throws `git-failed` (unavailable) with git's error output, `git-missing` (failed-precondition)
  */
 export async function checkOut(address: GitAddress, folder: string, options: GitOptions): Promise<string> {
   const { remote, ref, checksum, submodules } = address
@@ -42,7 +42,7 @@ export async function checkOut(address: GitAddress, folder: string, options: Git
   await git.run('remote', 'add', 'origin', remote)
   const wanted = ref === '' ? 'HEAD' : ref
   const shallow = await git.try('fetch', '-q', '--depth=1', 'origin', wanted)
-  // Servers without the smart protocol give no single commits: then all branches and tags are fetched.
+  // Servers without the smart protocol cannot serve a shallow fetch, so fall back to all branches and tags.
   if (shallow !== '') await git.run('fetch', '-q', '--tags', 'origin', '+refs/heads/*:refs/remotes/origin/*')
   const found = shallow === '' ? 'FETCH_HEAD' : await git.find(wanted)
   if (found === undefined) throw failed(remote, `repository does not contain ref ${wanted}, output: ${shallow}`)
@@ -62,7 +62,7 @@ export async function checkOut(address: GitAddress, folder: string, options: Git
   return commit
 }
 
-/** Leaves the name of what was checked out in `.git`, for `git describe`, and no password. */
+/** Records the checked-out ref in `.git`, for `git describe`, and removes every trace of the password. */
 async function tidyGitDir(
   git: Git,
   folder: string,
@@ -76,7 +76,7 @@ async function tidyGitDir(
   await rm(join(folder, '.git', 'FETCH_HEAD'), { force: true })
 }
 
-/** git in one folder: it reads no configuration of this host, asks nobody and runs no hooks. */
+/** Runs git in one folder, without the host's git configuration, prompts or hooks. */
 class Git {
   readonly #folder: string
   readonly #options: GitOptions
@@ -86,7 +86,7 @@ class Git {
     this.#options = options
   }
 
-  /** @returns what it prints */
+  /** @returns git's standard output */
   async run(...args: readonly string[]): Promise<string> {
     const { code, stdout, stderr } = await this.#call(args)
     if (code === 127)
@@ -99,7 +99,7 @@ class Git {
     return stdout
   }
 
-  /** @returns why it failed; '' if it did not */
+  /** @returns git's error output, or '' on success */
   async try(...args: readonly string[]): Promise<string> {
     const { code, stderr } = await this.#call(args)
     return code === 0 ? '' : stderr || `status ${code}`

@@ -5,9 +5,9 @@ import { parseReference, referenceKey } from '../../src/api/engine/image-referen
 const RESERVED: readonly string[] = ['context', 'scratch']
 
 /**
- * What a name stands for if `--build-context` defines it: for the name of a stage, which it replaces, and for the image
- * of a FROM, COPY --from or RUN --mount=from. Images are the same with and without `docker.io/library/` and `:latest`.
- * @param platform "linux/arm64", for which `NAME::linux/arm64` goes before NAME
+ * Finds the `--build-context` that overrides a name: a stage's, or the image of a FROM, COPY --from or RUN
+ * --mount=from. Image names match with or without `docker.io/library/` and `:latest`.
+ * @param platform such as "linux/arm64", for which `NAME::linux/arm64` takes precedence over NAME
  */
 export function findNamedContext(
   contexts: ReadonlyMap<string, NamedContext> | undefined,

@@ -5,16 +5,16 @@ import type { PollAssignmentsResponse, ReportVolumeRequest } from '../../src/api
 import { ShoalError } from '../../src/base/errors.ts'
 import type { RpcClient, RpcDialer } from '../../src/base/rpc.ts'
 
-/** A node's calls about its cluster volumes. */
+/** The RPCs that a node makes to the leader about its cluster volumes. */
 export interface VolumeLeader {
-  /** Waits a few seconds for assignments of another revision than `known`. */
+  /** Long poll: waits a few seconds for assignments whose revision differs from `known`. */
   poll(known: string, signal: AbortSignal): Promise<PollAssignmentsResponse>
   report(report: Draft<ReportVolumeRequest>, signal: AbortSignal): Promise<void>
 }
 
 /**
- * Calls the manager of the agent's last session over a connection of its own: at a shutdown the session ends before
- * the volumes are given up.
+ * Calls the manager of the agent's last session. Uses a separate connection, because on shutdown the session ends
+ * before the volumes are released.
  */
 export class LeaderLink implements VolumeLeader, AsyncDisposable {
   readonly #dialer: RpcDialer

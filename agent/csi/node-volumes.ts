@@ -16,7 +16,7 @@ import type { Mounter } from './volume-mounter.ts'
 
 /** Interval of checks for stopped containers. */
 const RETRY_MS = 250
-/** While no manager answers. */
+/** Backoff between polls while no manager responds. */
 const POLL_BACKOFF = { baseMs: 250, maxMs: 2_000 }
 
 export interface NodeVolumesParts {
@@ -186,7 +186,10 @@ export class NodeVolumes implements AsyncDisposable {
     }
   }
 
-  /** A volume without an assignment was removed by force, or this node was. */
+  /**
+   * What must be released now, if anything. A mounted volume has no assignment after a forced removal of the volume or
+   * of this node.
+   */
   #dueRelease(id: string): 'volume' | 'claim' | undefined {
     const assignment = this.#assignments?.get(id)
     if (assignment === undefined) return this.#parts.mounter.ids().includes(id) ? 'volume' : undefined
@@ -194,7 +197,7 @@ export class NodeVolumes implements AsyncDisposable {
     return assignment.claim?.isRevoked === true ? 'claim' : undefined
   }
 
-  /** Repeats its report until a poll shows that the leader has stored it. */
+  /** Releases a volume or claim, and repeats the report until a poll shows that the leader has stored it. */
   async #release(id: string, signal: AbortSignal): Promise<void> {
     const { leader, clock, random, logger } = this.#parts
     const backoff = new Backoff({ ...CSI_BACKOFF, random })
@@ -216,11 +219,14 @@ export class NodeVolumes implements AsyncDisposable {
     this.#releasing.delete(id)
   }
 
-  /** @returns undefined while a container is in the way, or if there is nothing to report */
+  /**
+   * @returns the report for the leader; undefined while a container blocks the release, or if there is nothing to
+   * report
+   */
   async #giveUp(id: string, signal: AbortSignal): Promise<Parameters<VolumeLeader['report']>[0] | undefined> {
     const [due, assignment] = [this.#dueRelease(id), this.#assignments?.get(id)]
     if (due === undefined) return undefined
-    // Holds first: one that ends during the listing may have started its container.
+    // Read the holds before listing containers: a hold that ends during the listing may have started its container.
     const starting = [...this.#holds].filter(hold => hold.assignments.some(one => one.id === id))
     const users = [...starting.map(({ taskId }) => taskId), ...(await this.#parts.runningTasks(id))]
     const publication = assignment?.publication?.number

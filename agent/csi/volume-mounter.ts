@@ -49,7 +49,10 @@ interface OpenPlugin {
 export class VolumeMounter implements Mounter {
   readonly #parts: VolumeMounterParts
   readonly #records = new Map<string, VolumeAssignment>()
-  /** By volume id. They last while the plugin has the socket that it made at that time. */
+  /**
+   * Calls that the plugin has refused, by volume id. Forgotten when the plugin recreates its socket (`socketMs` is its
+   * ctime).
+   */
   readonly #refusals = new Map<string, { readonly socketMs: number; readonly refusals: CsiRefusals }>()
 
   constructor(parts: VolumeMounterParts) {
@@ -89,7 +92,7 @@ export class VolumeMounter implements Mounter {
     await mkdir(stagingTargetPath === '' ? dirname(path) : hostPath(stagingTargetPath), { recursive: true })
     if (stagingTargetPath !== '') await call(NODE_RPC.nodeStageVolume, request)
     await call(NODE_RPC.nodePublishVolume, { ...request, targetPath, readonly: access?.sharing === 'readonly' })
-    // A plain folder would take the task's data onto this host's disk.
+    // Without a mount, the task would write its data to this host's disk.
     if (!this.#parts.mounts.under(path).includes(path))
       throw unfit(`the plugin ${driver} reported success, but nothing is mounted at ${path}`)
     return path

@@ -6,8 +6,9 @@ const ENTRIES_MAX = 50
 const BYTES_MAX = 1 << 20
 
 /**
- * Removes a small tree in one go: each call on another thread takes many times as long. Follows no link.
- * @returns false if it is not small, or something could not be removed; the rest is then left to the caller
+ * Removes a small tree synchronously, which is many times faster than calls through the thread pool. Does not follow
+ * symlinks.
+ * @returns false if the tree is not small, or something could not be removed; the caller must then remove the rest
  */
 export function removeSmall(path: string): boolean {
   const folders = [Buffer.from(path)]

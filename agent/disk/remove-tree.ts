@@ -7,13 +7,14 @@ const BATCH = 16
 
 interface Level {
   readonly identity: string
-  /** Folders in it that are left. The walk is in the last one. */
+  /** Subfolders that remain to be removed. The walk is currently inside the last one. */
   readonly folders: Buffer[]
 }
 
 /**
- * Removes a file or a tree of any depth, which `fs.rm` cannot: it uses whole paths, and a container can make them
- * longer than Linux takes. Follows no link, holds one folder open, and needs no room on the disk. None is fine.
+ * Removes a file or a tree of any depth. `fs.rm` cannot: it uses full paths, which a container can make longer than
+ * Linux allows. Follows no symlinks, holds one folder open, and needs no free disk space. A missing path is not an
+ * error.
  */
 export async function removeTree(path: string | Buffer): Promise<void> {
   if (await removeFile(path)) return
@@ -49,7 +50,7 @@ async function removeFiles(folder: FileHandle): Promise<Level> {
   const names = await readdir(inside(folder, ''), 'buffer')
   const folders: Buffer[] = []
   for (let at = 0; at < names.length; at += BATCH) {
-    // All end before the folder is closed: its descriptor's number may then stand for another one.
+    // Wait for all deletions before the folder is closed, because its descriptor number may then be reused.
     const results = await Promise.allSettled(
       names.slice(at, at + BATCH).map(async name => (await removeFile(inside(folder, name))) || folders.push(name)),
     )

@@ -11,12 +11,12 @@ const EXPANDED_BYTES_MAX = 64 * 1024 * 1024
 /** Limit on the steps of interpreting a Dockerfile, during which the daemon does nothing else. */
 const STEPS_MAX = 100_000_000
 
-/** Steps that things take, by their rough times. */
+/** The approximate cost of each kind of work, in abstract steps (not build steps). */
 export const STEPS = { character: 4, entry: 32, word: 128, property: 192, instruction: 4096 } as const
 
 /**
- * What interpreting one Dockerfile may cost. Variables can double with each line and are repeated by each stage and
- * RUN, so the size of the file bounds neither memory nor time.
+ * Limits the memory and time spent on one Dockerfile. Variables can double with each line and are repeated by each
+ * stage and RUN, so the file's size bounds neither.
  */
 export class Budget {
   #bytes = 0

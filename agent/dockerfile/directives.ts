@@ -2,7 +2,7 @@ import { dockerfileError } from './dockerfile-error.ts'
 
 const NAMES: readonly string[] = ['syntax', 'escape', 'check']
 
-/** Directives such as "# check=skip=all", which stand before anything else, one a line. @throws `bad-dockerfile` */
+/** Reads parser directives such as "# check=skip=all", which open the file, one per line. @throws `bad-dockerfile` */
 export function directivesOf(lines: readonly string[]): ReadonlyMap<string, string> {
   const found = new Map<string, string>()
   for (const line of lines) {
@@ -15,7 +15,7 @@ export function directivesOf(lines: readonly string[]): ReadonlyMap<string, stri
   return found
 }
 
-/** The first word of a directive that is no matter of the parser, and may follow a line with "#!"; '' for none. */
+/** The first word of the `syntax` or `check` directive, which may follow a "#!" line; '' if there is none. */
 export function directiveOf(name: 'syntax' | 'check', text: string): string {
   const lines = text.replace(/^\ufeff/, '').split(/\r?\n/, NAMES.length + 1)
   const value = directivesOf(lines[0]?.startsWith('#!') === true ? lines.slice(1) : lines).get(name)

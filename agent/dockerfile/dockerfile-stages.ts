@@ -19,7 +19,7 @@ export interface ReadDockerfile {
 }
 
 /**
- * Reads all instructions, for what describes a Dockerfile without building it.
+ * Reads all instructions and groups them into stages.
  * @param onNode is called with each instruction before the next one is read, since that may fail
  * @throws `bad-dockerfile`
  */

@@ -1,6 +1,6 @@
 import type { ImageConfig } from '../../src/api/engine/engine-json.ts'
 
-/** The environment of an image by name. Of two entries with one name, the later one counts. */
+/** An image's environment variables by name. For a duplicate name, the later entry wins. */
 export function environmentOf({ Env }: ImageConfig): ReadonlyMap<string, string> {
   const environment = new Map<string, string>()
   for (const entry of Env ?? []) {

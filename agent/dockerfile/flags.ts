@@ -29,7 +29,7 @@ export class Flags {
     return this.#values.get(name) ?? []
   }
 
-  /** An empty value is none. */
+  /** The value of a flag; undefined if it is absent or empty. */
   one(name: string): string | undefined {
     return this.all(name)[0] || undefined
   }

@@ -3,7 +3,7 @@ import { pathNames } from './path-names.ts'
 
 /** A git repository as ADD and build contexts name it: "https://example.com/site.git#v1:docs". */
 export interface GitAddress {
-  /** For git itself, without what is behind "#" and "?". */
+  /** The URL to pass to git, without the query and fragment. */
   readonly remote: string
   /** Branch, tag or commit; '' for the default branch. */
   readonly ref: string
@@ -19,7 +19,7 @@ const SCP_STYLE = /^([\w.-]+@[\w.-]+:[^?#]+)(?:\?([^#]*))?(?:#(.*))?$/
 const SWITCHES: readonly string[] = ['keep-git-dir', 'submodules']
 
 /**
- * Undefined for what names no repository. An HTTP address names one if its path ends with ".git".
+ * Parses a repository address; undefined if the text is not one. An HTTP URL is one if its path ends with ".git".
  * @throws `bad-dockerfile` for options that do not exist or contradict each other
  */
 export function parseGitAddress(text: string): GitAddress | undefined {

@@ -6,7 +6,7 @@ import { BUILDKIT_LANGUAGE } from './language-rules.ts'
 import type { DockerfileNode } from './parse-dockerfile.ts'
 import type { BuildTarget } from './platform-arguments.ts'
 
-/** What a Dockerfile is described for. */
+/** The build settings for which a Dockerfile is linted or outlined. */
 export interface DescribedBuild extends BuildTarget {
   readonly buildArgs: Readonly<Record<string, string | undefined>>
 }
@@ -19,13 +19,13 @@ export interface GlobalArgument {
   readonly declared: ArgNode
 }
 
-/** The arguments before any stage, and the declared ones with their places. */
+/** The arguments in effect before the first stage, and the ARG instructions that declare them. */
 export interface GlobalArguments {
   readonly args: BuildArguments
   readonly declared: ReadonlyMap<string, GlobalArgument>
 }
 
-/** @param onNode is told each instruction before it may fail @throws `bad-substitution`, `dockerfile-too-large` */
+/** @param onNode is called before each instruction is evaluated @throws `bad-substitution`, `dockerfile-too-large` */
 export function globalArguments(
   globals: readonly ArgNode[],
   build: DescribedBuild,
@@ -42,7 +42,7 @@ export function globalArguments(
       const uses = new Set<string>()
       const variables = watched(args.globals(), (used, value) => value !== undefined && uses.add(used))
       args.declareGlobals([[name, fallback]], escape, variables)
-      // What its earlier value used counts for it.
+      // An argument that refers to its own earlier value inherits that value's dependencies.
       const earlier = uses.has(name) ? [...(declared.get(name)?.uses ?? [])] : []
       args.budget.work(earlier.length * STEPS.entry)
       const value = (build.buildArgs[name] ?? fallback) === undefined ? undefined : args.globals().get(name)

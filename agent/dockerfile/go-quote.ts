@@ -10,7 +10,7 @@ const NAMED: Readonly<Record<string, string>> = {
   '\\': '\\',
 }
 
-/** Formats a list of strings as Go's %q does, which histories have. */
+/** Formats a list of strings as Go's %q does, for image histories. */
 export function goQuotedList(words: readonly string[]): string {
   return `[${words.map(word => `"${word.replace(/["\\]|[^\p{L}\p{M}\p{N}\p{P}\p{S} ]/gu, escaped)}"`).join(' ')}]`
 }

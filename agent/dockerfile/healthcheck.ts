@@ -5,7 +5,7 @@ import { Flags } from './flags.ts'
 import type { DockerfileNode } from './parse-dockerfile.ts'
 import { jsonWords, splitFirstWord } from './split-instruction.ts'
 
-/** Fields by their flags. */
+/** Maps the duration flags to HealthConfig fields. */
 const TIMES = {
   interval: 'Interval',
   timeout: 'Timeout',
@@ -15,7 +15,7 @@ const TIMES = {
 const FLAGS = Object.fromEntries([...Object.keys(TIMES), 'retries'].map(name => [name, 'value' as const]))
 
 const MILLISECOND_NS = 1e6
-/** Far more than any duration takes. */
+/** Far longer than the text of any real duration. */
 const DURATION_LENGTH_MAX = 100
 
 /** Reads the arguments of HEALTHCHECK. Options that are missing or 0 are left out. @throws `bad-dockerfile` */
@@ -67,7 +67,7 @@ export function healthComment(health: HealthConfig): string {
   return `&{[${(health.Test ?? []).join(' ')}] ${times.join(' ')} ${health.Retries ?? 0}}`
 }
 
-/** The same with the names of its fields, for BuildKit's history. */
+/** As Go prints the struct with its field names, for BuildKit's history. */
 export function healthFields(health: HealthConfig): string {
   const times = Object.values(TIMES).map(name => `${name}:${goDuration(health[name] ?? 0)}`)
   return `{Test:[${(health.Test ?? []).join(' ')}] ${times.join(' ')} Retries:${health.Retries ?? 0}}`

@@ -5,7 +5,7 @@ import { ShellLexer, type LexerMode } from './shell-lexer.ts'
 /** A here-document: <<EOF … EOF. */
 export interface Heredoc {
   readonly name: string
-  /** Its text; after "<<-" without the tabs that lines begin with. */
+  /** The text, with leading tabs stripped if the marker is "<<-". */
   readonly content: string
   /** Its text as written. */
   readonly raw: string
@@ -13,7 +13,7 @@ export interface Heredoc {
   readonly expand: boolean
 }
 
-/** What announces a here-document. */
+/** The `<<EOF` that introduces a here-document. */
 export interface HeredocMarker extends Pick<Heredoc, 'name' | 'expand'> {
   readonly stripsTabs: boolean
 }
@@ -36,7 +36,7 @@ export function heredocOf({ name, expand, stripsTabs }: HeredocMarker, raw: stri
   return { name, content: stripsTabs ? raw.replace(/(^|\n)\t+/g, '$1') : raw, raw, expand }
 }
 
-/** Undefined for what only a real shell can read. */
+/** Splits text into shell words. Undefined for syntax that only a real shell understands. */
 function lex(text: string, mode: Partial<LexerMode>): ReturnType<ShellLexer['read']> | undefined {
   try {
     return new ShellLexer(text, undefined, { escape: '\\', splits: true, ...mode }, new Budget()).read()

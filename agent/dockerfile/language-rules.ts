@@ -1,16 +1,19 @@
 /** Where Docker's classic builder gives instructions another meaning than BuildKit. Each field names a deviation. */
 export interface LanguageRules {
-  /** An ENV, also of the base image, wins over an ARG of the same name that comes after it. */
+  /** An ENV, even the base image's, overrides a later ARG of the same name. */
   readonly envBeatsArg: boolean
   /** ARG expands all defaults of its line before it sets any, and one without a default erases the earlier value. */
   readonly resetsArg: boolean
-  /** Proxy arguments are variables that need no ARG: only as they are spelled, also for instructions, below an ENV. */
+  /**
+   * Proxy arguments act as variables without an ARG. They are set only in the letter case given, are also expanded in
+   * instructions, and are overridden by ENV.
+   */
   readonly proxiesAreArguments: boolean
   /** The history of RUN has the arguments that it sees, sorted, instead of all declared ones in their order. */
   readonly sortsRunArguments: boolean
   /**
-   * The configuration is that of a committed container: HEALTHCHECK keeps the options that it omits, WORKDIR is
-   * cleaned, a command without words stays so, and CMD leaves ArgsEscaped alone.
+   * The configuration behaves like a committed container's: HEALTHCHECK inherits omitted options, WORKDIR is
+   * normalized, an empty command stays empty, and CMD leaves ArgsEscaped alone.
    */
   readonly commitsConfig: boolean
 }

@@ -10,7 +10,7 @@ import { pathNames } from './path-names.ts'
 import { locationOf, type SourceLocation } from './source-location.ts'
 import { baseIndexes, reachableStages, targetIndex } from './stage-graph.ts'
 
-/** What a build of a target takes, in the JSON of BuildKit's clients (`docker build --call outline`). */
+/** The parameters of a target's build, in the JSON of BuildKit's clients (`docker build --call outline`). */
 export interface Outline {
   readonly name?: string
   readonly description?: string
@@ -77,13 +77,13 @@ export function listTargets(text: string): readonly Target[] {
   }))
 }
 
-/** What a stage leaves to those on top of it. */
+/** The state that stages based on this one inherit. */
 interface Outlined {
   readonly stage: StageConfig
   readonly args: BuildArguments
 }
 
-/** Collects what stages use. Each name is listed once, as the stage nearest to the target has it. */
+/** Collects the arguments and mounts of stages. Each name is listed once; the stage nearest to the target wins. */
 class Outlining {
   readonly #globals: GlobalArguments
   readonly #given: DescribedBuild['buildArgs']
@@ -99,7 +99,7 @@ class Outlining {
   }
 
   result(): Pick<Outline, 'args' | 'secrets' | 'ssh'> {
-    // Also goes through the arguments in defaults, which are added meanwhile.
+    // The loop also visits the arguments that defaults use, as it adds them to the set.
     for (const name of this.#usedGlobals) {
       const argument = this.#globals.declared.get(name)
       if (argument === undefined) continue

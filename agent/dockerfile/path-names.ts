@@ -1,4 +1,4 @@
-/** The names of a path without "." and "..", which leads no higher than its beginning. */
+/** Splits a path into segments, resolving "." and "..". A ".." cannot climb above the start. */
 export function pathNames(path: string): readonly string[] {
   const names: string[] = []
   for (const name of path.split('/')) {

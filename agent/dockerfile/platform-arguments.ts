@@ -1,10 +1,10 @@
 /** Platforms and target of a build, as far as a Dockerfile sees them. */
 export interface BuildTarget {
-  /** "linux/amd64" of the machine that builds. */
+  /** The builder's platform, such as "linux/amd64". */
   readonly buildPlatform: string
-  /** The same for the image. */
+  /** The image's platform. */
   readonly targetPlatform: string
-  /** Name of the wanted stage; '' for a last one without a name. */
+  /** The target stage's name; '' for an unnamed last stage. */
   readonly stage: string
 }
 

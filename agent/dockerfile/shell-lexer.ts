@@ -2,16 +2,16 @@ import { ShoalError } from '../../src/base/errors.ts'
 import { STEPS, tooLarge, tooManyBytes, WORD_BYTES_MAX, type Budget } from './budget.ts'
 import { ShellPattern } from './shell-pattern.ts'
 
-/** Values by name. Each one that is used is asked for, so a caller can tell which ones are. */
+/** Variable lookup. get() is called for every variable that is used, so callers can track usage. */
 export interface Variables {
   get(name: string): string | undefined
-  /** Of the build that they belong to; without one, each word has its own. */
+  /** The build's budget. Without it, each word gets a fresh one. */
   readonly budget?: Budget | undefined
 }
 
 export interface LexerMode {
   readonly escape: string
-  /** Also gives the words between blanks outside quotes. */
+  /** Also splits the text into words, at unquoted whitespace. */
   readonly splits?: boolean
   /** Quotes are plain text. */
   readonly ignoresQuotes?: boolean
@@ -55,7 +55,10 @@ export class ShellLexer {
     return { text, words: this.#words.filter(word => word !== ''), isQuoted: this.#isQuoted }
   }
 
-  /** @param end '' for that of the text @param keepsEscapes for patterns, which resolve them themselves */
+  /**
+   * @param end the terminator, or '' for the end of the text
+   * @param keepsEscapes set for patterns, which resolve escapes themselves
+   */
   #until(end: string, keepsEscapes: boolean): string {
     const { escape, ignoresQuotes = false, keepsQuoting = false, splits = false } = this.#mode
     let text = ''
@@ -186,7 +189,7 @@ export class ShellLexer {
     return new ShellPattern(text, this.#budget, why => this.#bad(`invalid pattern (${text}) in substitution: ${why}`))
   }
 
-  /** BuildKit takes the replacement of all matches as a template of Go: $0 is the match, and other names are empty. */
+  /** In ${x//p/y}, BuildKit treats y as a Go regexp template: $0 is the match, and other names are empty. */
   #filled(template: string, match: string): string {
     this.#budget.work(template.length * STEPS.character)
     let length = 0

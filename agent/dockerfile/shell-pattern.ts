@@ -5,8 +5,8 @@ const MANY = Symbol('*')
 type Token = string | typeof ANY | typeof MANY
 
 /**
- * A pattern of ${x#p}, ${x%p} or ${x/p/y}: "*" and "?", which match no line feed. It is no regular expression, because
- * those can take exponential time and cannot be stopped.
+ * A glob of ${x#p}, ${x%p} or ${x/p/y}; "*" and "?" do not match a newline. Not compiled to a RegExp, which can take
+ * exponential time and cannot be interrupted.
  */
 export class ShellPattern {
   readonly #tokens: readonly Token[]
@@ -58,7 +58,7 @@ export class ShellPattern {
     return Array.from(value)
   }
 
-  /** End of the shortest or longest match that begins at `start`. Follows all places in the pattern at once. */
+  /** The end of the shortest or longest match from `start`. Simulates an NFA whose states are pattern positions. */
   #endOf(tokens: readonly Token[], chars: readonly string[], start: number, longest: boolean): number | undefined {
     let places: number[] = []
     const reach = (place: number): void => {

@@ -2,7 +2,7 @@ import type { DockerfileNode } from './parse-dockerfile.ts'
 
 /** A place in a Dockerfile, in the JSON of BuildKit's clients: a range for each line. */
 export interface SourceLocation {
-  /** Always that of the only source, 0, which this JSON leaves out. */
+  /** Always 0, as there is only one source, and so omitted from the JSON. */
   readonly sourceIndex?: number
   readonly ranges: readonly SourceRange[]
 }
@@ -12,7 +12,7 @@ export interface SourceRange {
   readonly end: { readonly line: number }
 }
 
-/** An instruction with more lines has one range for all, since each finding and argument repeats its place. */
+/** A longer instruction gets a single range, since every finding and argument repeats its location. */
 const RANGES_MAX = 100
 
 export function locationOf({ line, endLine }: Pick<DockerfileNode, 'line' | 'endLine'>): SourceLocation {

@@ -19,7 +19,7 @@ export function targetIndex(stages: readonly ReadStage[], target: string): numbe
   return index
 }
 
-/** For each stage the earlier one that it is based on, if any. @param names of the bases, expanded */
+/** For each stage, the index of the earlier stage that it is based on, if any. @param names the expanded FROM names */
 export function baseIndexes(stages: readonly ReadStage[], names: readonly string[]): readonly (number | undefined)[] {
   const earlier = new Map<string | undefined, number>()
   return stages.map(({ from }, index) => {
@@ -41,7 +41,7 @@ export function reachableStages(
   const add = (sources: readonly string[]): void => {
     for (const source of sources) found.add(indexIn(names, source) ?? wanted)
   }
-  // A Set also goes through what is added meanwhile.
+  // Iterating a Set also visits the entries that the loop adds.
   for (const index of found) {
     for (const { instruction } of stages[index]?.instructions ?? []) add(sourcesOf(instruction))
     const base = bases[index]
@@ -54,7 +54,7 @@ export function reachableStages(
   return found
 }
 
-/** Its mistakes are left to the stage that runs it. */
+/** The sources of an ONBUILD trigger. Errors in it are left for the stage that runs it. */
 function sourcesOfTrigger(trigger: string): readonly string[] {
   return nodeOf(trigger, 0).flags.flatMap(flag => mountValues(flag.replace(/^--(mount=)?/, '')).get('from') ?? [])
 }

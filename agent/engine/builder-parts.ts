@@ -9,7 +9,10 @@ import type { Snapshotter } from './snapshot/snapshotter.ts'
 import type { StepExecutor } from './step/step-executor.ts'
 import type { StepLimits } from './step/step-limits.ts'
 
-/** A builder on top of this engine. The engine keeps the images that it uses, and calls restore() after its own. */
+/**
+ * A builder on top of this engine. The engine keeps the images that builds use, and calls restore() after restoring its
+ * own state.
+ */
 export interface EngineBuilder extends Builder {
   /** Name of a running build that uses this image, if any. */
   userOf(imageId: string): string | undefined
@@ -37,6 +40,6 @@ export interface BuilderParts {
   readonly architecture: string
   /** The builder's own data folder. */
   readonly root: string
-  /** The engine's folders with mapped owners, as containers see them; undefined without userns-remap. */
+  /** ID-mapped views of the engine's folders, as containers see them; undefined without userns-remap. */
   readonly mapped?: MappedFolders | undefined
 }

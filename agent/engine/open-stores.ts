@@ -32,7 +32,7 @@ import { SubpathMounts } from './volume/subpath-mounts.ts'
 /** Folders of the data root that containers see parts of. */
 const SEEN_FOLDERS = ['layers', 'snapshots', 'volumes', 'containers', 'build']
 
-/** What the engine keeps on disk, and the means that all its parts share. */
+/** The engine's on-disk stores, and the services that all its components share. */
 export type EngineStores = Awaited<ReturnType<typeof openStores>>
 type Basics = Awaited<ReturnType<typeof openBasics>>
 
@@ -104,7 +104,7 @@ async function openBasics(options: LocalEngineOptions) {
   return { architecture, runtimes, launcher, events, tasks, appArmor, trees }
 }
 
-/** Together, because plugins provide volumes, and volumes keep plugins in use. */
+/** Creates plugins and volumes together, because plugins provide volumes, and volumes keep plugins in use. */
 function createVolumes(
   options: LocalEngineOptions,
   parts: Basics & {

@@ -4,7 +4,9 @@ import { Limiter } from '../../src/base/async/limiter.ts'
 
 /** Limit that keeps every processor busy. */
 const AT_ONCE = Math.max(8, 2 * availableParallelism())
-/** Work that exceeds this gives up its place: it waits for something external, such as a file server. */
+/**
+ * Work that takes longer stops counting towards the limit: it is waiting for something external, such as a file server.
+ */
 const TURN_MS = 5_000
 
 /**
@@ -20,7 +22,7 @@ export class StartLimiter {
     this.#places = new Limiter(atOnce)
   }
 
-  /** Runs `work` when a place is free, unless the signal has aborted by then. */
+  /** Runs `work` once the limit allows it, unless the signal has aborted by then. */
   async run<T>(work: () => Promise<T>, signal?: AbortSignal): Promise<T> {
     return new Promise<T>((resolve, reject) => {
       this.#places

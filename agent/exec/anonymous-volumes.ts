@@ -2,8 +2,9 @@ import type { ContainerInspectResponse } from '../../src/api/engine/engine-json.
 import type { Task } from '../../src/api/generated/objects.ts'
 
 /**
- * Warns of a mount that misses the image's own VOLUME by a level. The program then writes into an anonymous volume,
- * which goes with the task: `postgres:17` declares /var/lib/postgresql/data, and `postgres:18` the folder above.
+ * Warns when a mount is above or below the image's VOLUME instead of at it. The program then writes to an anonymous
+ * volume, which is deleted with the task: `postgres:17` declares /var/lib/postgresql/data, and `postgres:18` its
+ * parent.
  */
 export function anonymousVolumeWarning(task: Task, { Mounts }: ContainerInspectResponse): string | undefined {
   const asked = (task.spec?.container?.mounts ?? []).map(mount => ({ ...mount, target: clean(mount.target) }))
@@ -12,7 +13,7 @@ export function anonymousVolumeWarning(task: Task, { Mounts }: ContainerInspectR
   for (const { Type, Destination = '' } of Mounts ?? []) {
     const path = clean(Destination)
     if (Type !== 'volume' || asked.some(({ target }) => target === path)) continue
-    // A bind mount inside a volume is mostly a file of settings.
+    // A bind mount inside a volume is usually a configuration file.
     const near = kept.find(({ type, target }) => isBelow(path, target) || (type !== 'bind' && isBelow(target, path)))
     if (near === undefined) continue
     const lost = isBelow(path, near.target) ? 'there' : `there, outside ${near.target},`

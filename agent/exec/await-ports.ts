@@ -14,12 +14,12 @@ import { withoutMask } from '../../src/base/ip-address.ts'
 const INTERVAL_MIN_MS = 20
 const INTERVAL_MAX_MS = 500
 const HELD_INTERVAL_MS = 50
-/** Other tasks that are asked whether they listen. */
+/** Maximum number of other tasks that are probed to learn which ports the service listens on. */
 const ASKED_MAX = 3
 /** The default ports of application servers. Compose needs no `expose`, so many files declare no port. */
 const USUAL_PORTS = [80, 3000, 4000, 5000, 8000, 8080, 9000]
 
-/** Looks at the ports of tasks from a network that their clients come from. */
+/** Probes the ports of tasks from a network that their clients use. */
 export interface PortProbe {
   accepts(networkId: string, address: string, port: number, signal: AbortSignal): Promise<boolean>
   /** Where the process listens, as `ADDRESS:PORT`. */
@@ -38,11 +38,11 @@ export interface PortWait {
 }
 
 /**
- * For a task without a health check: waits until it accepts connections on each port of its routes, or of the routing
- * mesh, on which another task of its service accepts them. For a service of `shoal up` that has neither, these are its
- * exposed ports and the usual ones: a proxy may call them. Without another task, the only clients to protect are those
- * that the HTTP ingress holds.
- * @returns the ports, if the task replaces another and has opened none in time; else none
+ * Readiness check for a task without a health check: waits until it accepts connections on each candidate port that
+ * another task of its service has open. Candidates are the ports of its HTTP routes or of the routing mesh. For a
+ * `shoal up` service with neither, they are its exposed ports and USUAL_PORTS, which a proxy may use. If there is no
+ * other task, it waits only if the HTTP ingress holds requests for the service.
+ * @returns the closed ports, if the task replaces another and has opened none in time; otherwise an empty list
  */
 export async function awaitPorts(wait: PortWait, signal: AbortSignal): Promise<readonly number[]> {
   const { task, probe, clock } = wait
@@ -50,7 +50,7 @@ export async function awaitPorts(wait: PortWait, signal: AbortSignal): Promise<r
   const joined = wait.tables().filter(each => task.networks.some(({ networkId }) => networkId === each.networkId))
   const table =
     joined.find(({ ingress }) => ingress) ?? (isComposeService(task.serviceAnnotations) ? joined[0] : undefined)
-  // Not from the table, which may get the task's endpoint later.
+  // Take the address from the task, because the table may get the task's endpoint later.
   const own = task.networks.find(({ networkId }) => networkId === table?.networkId)
   const service = table?.services.find(({ serviceId }) => serviceId === task.serviceId)
   if (table === undefined || own === undefined || service === undefined || listenTimeoutMs === 0) return []
@@ -103,7 +103,9 @@ export function notListening(task: Task, ports: readonly number[], listeners: re
   )
 }
 
-/** Ports of the mesh count only for replacements: further replicas start as in Docker. */
+/**
+ * The ports to wait for. Routing mesh ports count only for replacement tasks: additional replicas start as in Docker.
+ */
 function portsOf({ httpLabels, ports }: NetworkService, { restart }: Task): readonly number[] {
   const published = ports.filter(({ protocol }) => protocol === 'tcp').map(({ targetPort }) => targetPort)
   const read = orReason(() => readHttpRoutes(httpLabels, { ports: published }))

@@ -34,7 +34,7 @@ export async function runHooks(
     })
     const output = await outputOf(execs, id, signal)
     const { ExitCode: exitCode } = await execs.inspect(id)
-    // Viewers see the errors of tasks, but not their commands.
+    // Leave the command out of the message: the viewer role may see a task's errors, but not its commands.
     const name = hooks.length === 1 ? 'the hook' : `hook ${index + 1} of ${hooks.length}`
     if (exitCode !== 0)
       throw new ShoalError('unknown', 'hook-failed', `${name} ended with ${String(exitCode)}: ${plainOutput(output)}`)

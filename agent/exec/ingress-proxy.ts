@@ -5,6 +5,6 @@ import type { Secret } from '../../src/api/generated/objects.ts'
 export interface IngressProxy {
   /** Serves the routes of the ingress network's table; resolves when requests go only to the tasks that it lists. */
   apply(table: NetworkTable, secrets: ReadonlyMap<string, Secret>): Promise<void>
-  /** The HTTP ingress has been turned off, or this network is about to go. */
+  /** Called when the HTTP ingress has been turned off, or the given network is about to be removed. */
   stop(networkId?: string): Promise<void>
 }

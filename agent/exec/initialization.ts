@@ -1,6 +1,6 @@
 /**
- * The start of a replica with data. A server that is killed while it creates its data takes the half-made files for
- * complete at its next start, and one that is killed in recovery never finishes it.
+ * Waits for a stateful replica to initialise. A server that is killed while it creates its data treats the partial
+ * files as complete at its next start, and one that is killed during recovery never finishes it.
  */
 import type { ContainerInspectResponse } from '../../src/api/engine/engine-json.ts'
 import type { Task } from '../../src/api/generated/objects.ts'
@@ -14,11 +14,11 @@ import { verdictOf, type Verdict } from './container-health.ts'
 import type { Activity, ReadActivity } from '../engine/container/process-activity.ts'
 
 const POLL_MS = 100
-/** Also the time before the first report, so that a quick start costs the managers no write. */
+/** Interval of activity samples. Also delays the first report, so that a quick start costs the managers no write. */
 const SAMPLE_MS = 2_000
 /** A server that has done no work for this long is not initialising. */
 const IDLE_MS = 60_000
-/** Bytes in one sample that are more than answering and logging a health check. */
+/** I/O bytes per sample from which a server counts as busy: more than serving and logging a health check takes. */
 const BUSY = { disk: 2 ** 19, all: 2 ** 23 }
 /** The official images' script, which creates the data with a temporary server and then becomes the real one. */
 const SETUP_SCRIPT = /^\S*sh \S*docker-entrypoint\.sh /
@@ -45,8 +45,8 @@ function isDatabaseWithPort(task: Task, container: ContainerInspectResponse): bo
 }
 
 /**
- * Waits until the container is ready or has ended. A failing health check ends the wait only in an update, which has a
- * version to return to, or on a throwaway copy, and only once the server is no longer at work.
+ * Waits until the container is ready or has exited. A failing health check ends the wait only during an update, which
+ * can roll back, or on a throwaway copy, and only once the server is idle.
  */
 export async function awaitInitialization(start: Initialization, signal: AbortSignal): Promise<Verdict> {
   const { task, clock } = start
@@ -71,7 +71,7 @@ export async function awaitInitialization(start: Initialization, signal: AbortSi
     sample = await start.readActivity(container.Id ?? '')
     sampledMs = nowMs
     if (hasWorked(before, sample, listens)) busyMs = nowMs
-    // An import may wait for something else. The usual images open their port only after it.
+    // A data import may be idle while it waits for something else. Common images open their port only after it.
     const isInitializing = nowMs - busyMs < IDLE_MS || (!listens && (!mayFail || serverIn(container) !== undefined))
     if (!isInitializing && verdict === 'unhealthy' && mayFail) return verdict
     await start.report(isInitializing || (verdict === 'unhealthy' ? false : undefined), container)
@@ -87,7 +87,10 @@ async function isInSetup(
   return [...(await readActivity(container.Id ?? '')).values()].some(({ command }) => SETUP_SCRIPT.test(command))
 }
 
-/** Compares only processes of both samples, which leaves out health checks. A parent counts for its ended children. */
+/**
+ * Compares only processes that are in both samples, which excludes health checks. A parent's counters include its
+ * exited children.
+ */
 function hasWorked(before: Activity, now: Activity, listens: boolean): boolean {
   const grown = (kind: keyof typeof BUSY): number =>
     [...now].reduce((sum, [pid, counters]) => sum + counters[kind] - (before.get(pid) ?? counters)[kind], 0)

@@ -6,7 +6,7 @@ import type { Task } from '../../src/api/generated/objects.ts'
  * task must wait, and other errors if it cannot run here.
  */
 export interface VolumeGate {
-  /** Gives the volumes their data. @param labelsOf labels for a volume that does not exist yet */
+  /** Populates the task's volumes with their data. @param labelsOf labels for a volume that does not exist yet */
   prepare(task: Task, labelsOf: (name: string) => Labels, signal: AbortSignal): Promise<void>
   /** Resolves if the container may start now, with a warning if there is one. */
   admit(task: Task, containerId: string, signal: AbortSignal): Promise<string | undefined>

@@ -1,4 +1,4 @@
-/** The programs of this host, compared with the table of needs. */
+/** Checks the programs installed on this host against the table of required programs. */
 import { hasCode } from '../../src/base/errors.ts'
 import { PROGRAMS, type ProgramName } from '../../src/base/host-needs.ts'
 import { installRemedy, tooOld } from '../../src/base/host-remedies.ts'
@@ -9,7 +9,7 @@ import type { KernelProcesses } from './kernel.ts'
 const VERSION_ARGUMENT = { crun: '--version', runc: '--version', haproxy: '-v', restic: 'version' } as const
 type Versioned = keyof typeof VERSION_ARGUMENT
 
-/** Undefined when the program is missing or does not work; empty when it names no version. */
+/** The program's version. Undefined if the program is missing or fails; empty if it prints no version. */
 export async function askVersion(
   processes: Pick<KernelProcesses, 'run'>,
   name: Versioned,
@@ -34,7 +34,7 @@ export async function whyTooOld(
   return version ? tooOld(name, version, hostFamily(), hostSystem()) : undefined
 }
 
-/** Such as `run "dnf install git-core"`. */
+/** Installation advice for this host, such as `run "dnf install git-core"`. */
 export function howToInstall(name: ProgramName): string {
   return installRemedy(name, hostFamily(), hostSystem())
 }

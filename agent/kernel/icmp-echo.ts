@@ -3,7 +3,7 @@ import type { NetnsPath } from './netns.ts'
 /** Sends and receives ICMP and ICMPv6 echoes. */
 export interface Echoes {
   /**
-   * Opens raw sockets in a namespace. `heard` receives all echo requests and replies that arrive there, from any
+   * Opens raw sockets in a namespace. `onEcho` receives all echo requests and replies that arrive there, from any
    * sender.
    * @throws `socket-failed` (internal)
    */

@@ -7,8 +7,8 @@ export function splitMountOptions(options: string): readonly string[] {
 }
 
 /**
- * Options as messages may show them. Words without a value that follow a password are hidden with it: they may be its
- * rest, after a comma that was not doubled.
+ * Masks passwords in mount options, for messages. Options without a value that follow a password are masked too: they
+ * may be the rest of a password whose comma was not doubled.
  */
 export function withoutPasswords(options: string): string {
   return options

@@ -25,7 +25,7 @@ export interface ContainerConnectionsParts {
 /** `docker network connect` and `disconnect`, and the repair of those that a crash interrupted. */
 export class ContainerConnections {
   readonly #parts: ContainerConnectionsParts
-  /** By container: two changes must not read and write its list of endpoints at once. */
+  /** One lock per container, so that two changes cannot read and write its list of endpoints concurrently. */
   readonly #byContainer = new KeyedMutex()
 
   constructor(parts: ContainerConnectionsParts) {

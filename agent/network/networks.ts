@@ -26,13 +26,13 @@ export interface Networks {
   overlayRevisions(): ReadonlyMap<string, number>
   /** Public keys of this host for encrypted overlays. Absent: not supported. */
   encryption?(): HostEncryption
-  /** MTU of the narrowest way to another host of an overlay; undefined without such hosts. */
+  /** Smallest path MTU to the other hosts of the overlays; undefined if there are none. */
   pathMtu?(): number | undefined
   /** Warnings for `docker info` about problems that cut containers off. */
   warnings?(): readonly string[]
   /** Restores host settings that other programs have changed. The kernel has no event for them, so call it often. */
   repairHost?(): Promise<void>
-  /** Why this host passes no outside client on to containers. */
+  /** Why this host cannot forward external clients to containers; undefined if it can. */
   hostProblem?(): string | undefined
   /** Diagnoses connections between containers of this host and others. */
   examine?(request: NetworkExaminationRequest, signal: AbortSignal): Promise<NetworkExamination>

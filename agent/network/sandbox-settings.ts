@@ -31,7 +31,7 @@ export class SandboxSettings {
     this.#parts = parts
   }
 
-  /** Of a container with a network namespace of its own. */
+  /** Settings for a container with its own network namespace. */
   ofSandbox(record: SandboxRecord): ContainerSandbox {
     const { container } = record
     const visible = record.endpoints.filter(endpoint => !endpoint.isHidden)
@@ -59,7 +59,7 @@ export class SandboxSettings {
     }
   }
 
-  /** Of a container in the host's network namespace. */
+  /** Settings for a container in the host's network namespace. */
   ofHost(container: NetworkedContainer): ContainerSandbox {
     const host = this.#parts.hostResolver()
     const hasOwn = container.dns.length + container.dnsSearch.length + container.dnsOptions.length > 0
@@ -78,8 +78,8 @@ export class SandboxSettings {
   }
 
   /**
-   * Of a container in another container's network namespace.
-   * @throws `no-sandbox` (conflict) when that one does not run
+   * Settings for a container in another container's network namespace.
+   * @throws `no-sandbox` (conflict) if the other container is not running
    */
   ofShared({ mode }: NetworkedContainer): ContainerSandbox {
     const ref = mode.slice('container:'.length)

@@ -11,7 +11,7 @@ const CONNECTIONS_MAX = 256
 /** The offer's key authenticates both ends, so no certificate is involved. */
 const TLS = { minVersion: 'TLSv1.3', ciphers: 'TLS_AES_128_GCM_SHA256' } as const
 
-/** What both ends of a connection know. */
+/** A TLS pre-shared key and its identity. */
 export interface PortKey {
   readonly id: string
   readonly key: string | Uint8Array
@@ -19,7 +19,7 @@ export interface PortKey {
 
 /** Disposal ends the offer and its connections. */
 export interface PortOffer extends Disposable {
-  /** Undefined if no port could be opened. */
+  /** The address and port to connect to; undefined if no port could be opened. */
   readonly place: Promise<{ readonly address: string; readonly port: number } | undefined>
 }
 
@@ -54,7 +54,7 @@ export class NodePort {
     })
   }
 
-  /** Hands `serve` the connections of those who know the key. */
+  /** Calls `serve` with each connection that authenticates with this key. */
   offer({ id, key }: PortKey, serve: (connection: Duplex) => void): PortOffer {
     const connections = new Set<Duplex>()
     const offer: Offer = {
@@ -84,7 +84,7 @@ export class NodePort {
     }
   }
 
-  /** Takes a connection that came another way than by the port. */
+  /** Runs the TLS handshake on a connection, which need not have arrived through the port. */
   accept(connection: Duplex): void {
     this.#tls.emit('connection', connection)
   }
@@ -111,9 +111,9 @@ export class NodePort {
 }
 
 /**
- * Claims an offer over a connection to its node.
- * @param ends gives up the handshake
- * @param life ends the connection later on
+ * Claims an offer by a TLS handshake over a connection to the offering node.
+ * @param handshakeSignal aborts the handshake
+ * @param connectionSignal closes the connection at any time
  */
 export async function claimOffer(
   socket: Duplex,

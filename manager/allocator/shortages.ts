@@ -40,7 +40,7 @@ export function endpointShortage(allocation: Allocation, service: Service): stri
   return networkShortage(allocation, ids) || takenIp(allocation, service)
 }
 
-/** The first address that the service asks for and did not get. */
+/** Describes the first virtual IP that the service requested and did not get. Empty if there is none. */
 function takenIp(allocation: Allocation, service: Service): string {
   for (const { target } of networksOf(service.spec)) {
     const held = service.endpoint?.virtualIps.find(vip => vip.networkId === target)
@@ -56,7 +56,7 @@ function takenIp(allocation: Allocation, service: Service): string {
   return ''
 }
 
-/** The shortage of the first of these networks that has one. */
+/** Why no address can be allocated on one of these networks. Empty if all have free addresses. */
 export function networkShortage(allocation: Allocation, networkIds: readonly string[]): string {
   for (const id of networkIds) {
     if (isPredefinedNetwork(id)) continue

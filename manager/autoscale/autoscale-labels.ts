@@ -85,7 +85,7 @@ export function baseOf(spec: ServiceSpec | undefined): {
   return { cores: nanoCpus / 1e9, memoryBytes }
 }
 
-/** Autoscalers use different names for the bounds. */
+/** The label name to read for a replica bound: some autoscalers use the long form, others the short one. */
 function named(labels: Labels, long: string, short: string): string {
   const name = `swarm.autoscaler.${long}`
   return labels[name] === undefined ? `swarm.autoscaler.${short}` : name

@@ -21,9 +21,9 @@ const QUERY_TIMEOUT_MS = 5_000
 const SIDE_BY_SIDE_MAX = 32
 /** Tasks that a node measures for one heartbeat. */
 const MEASURED_PER_NODE_MAX = 500
-/** Time for tasks to start and for nodes to report their usage: missing data is no problem before. */
+/** Time for tasks to start and for nodes to report their usage. Missing data is reported only after it. */
 const EARLY_MS = 60_000
-/** A later change time was written by a leader with a wrong clock, and is ignored. */
+/** A change time further in the future than this came from a leader with a wrong clock, and is ignored. */
 const CLOCK_ERROR_MS = 60_000
 
 /** State of one service during this leadership. */

@@ -24,8 +24,8 @@ const OWN_PORTS = [80, 443]
 export type PlannedServices = ReadonlyMap<string, Service>
 
 /**
- * Checks a service's labels with routes of the HTTP ingress.
- * @param before the present version of the service, whose faults stay allowed
+ * Validates the labels that define a service's HTTP ingress routes.
+ * @param before the current version of the service; faults that it already has are tolerated
  * @throws ShoalError `invalid-spec`
  */
 export function checkHttpRoutes(
@@ -43,7 +43,7 @@ export function checkHttpRoutes(
   if (found.length === 0) return
   const known = new Set([
     ...(before === undefined ? [] : faults(view, before, routes, new Map())),
-    // Those of the previous spec too, so that a rollback can return to it.
+    // Also tolerate the previous spec's unsupported labels, so that a rollback can return to it.
     ...[before?.spec, before?.previousSpec].flatMap(each =>
       each === undefined ? [] : unsupported(view, each, routes),
     ),
@@ -63,8 +63,8 @@ export function checkIngressPorts(view: StoreView, spec: ClusterSpec): void {
 }
 
 /**
- * Checks a change of the cluster that serves the routers without `traefik.enable`, which nothing has checked so far.
- * @throws ShoalError `invalid-spec` when one of them has a route or a certificate of a service that is served
+ * Checks a cluster update that starts exposing services without `traefik.enable`, whose routes were never validated.
+ * @throws ShoalError `invalid-spec` when such a route or its certificate conflicts with an exposed service
  */
 export function checkExposure(view: StoreView, next: Cluster): void {
   const cluster = view.cluster()
@@ -114,7 +114,7 @@ function faults(view: StoreView, service: Service, known: ServiceRoutes, planned
   ]
 }
 
-/** Labels have a secret's name in the cluster, which for a stack's own secret is not that in the file. */
+/** Labels must use a secret's cluster-wide name, so this suggests the stack prefix if that is missing. */
 function missingSecret(view: StoreView, spec: ServiceSpec, name: string): string {
   const stack = spec.annotations?.labels[STACK_LABEL]
   const isInStack = stack !== undefined && view.findByName('secret', `${stack}_${name}`) !== undefined
@@ -122,7 +122,7 @@ function missingSecret(view: StoreView, spec: ServiceSpec, name: string): string
   return `secret ${name} does not exist, which a label for HTTP names${hint}`
 }
 
-/** Undefined if the ingress does not read the service's labels. */
+/** The service's routes, or the error in its labels. Undefined if the ingress ignores the service. */
 export function servedRoutes(
   view: StoreView,
   spec: ServiceSpec,

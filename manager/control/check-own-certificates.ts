@@ -7,7 +7,7 @@ import { invalidSpec } from '../../src/api/swarm/validate-annotations.ts'
 import { serverCertificateFault, serverCertificateValidity } from '../../src/ca/server-certificate.ts'
 import type { StoreView } from '../store/object-store.ts'
 
-/** Why a secret that routes name cannot be their certificate; undefined when each can. */
+/** Why one of the routes' TLS secrets is unusable as their certificate. Undefined if all are usable. */
 export function ownCertificateFault(view: StoreView, routes: readonly HttpRoute[]): string | undefined {
   for (const [name, hosts] of hostsOfSecrets(routes)) {
     const fault = faultOf(view.findByName('secret', name)?.spec, hosts)
@@ -16,7 +16,7 @@ export function ownCertificateFault(view: StoreView, routes: readonly HttpRoute[
   return undefined
 }
 
-/** For secrets that routes name, and whose certificates are not valid now. */
+/** Warns about the routes' TLS secrets whose certificates have expired or are not valid yet. */
 export function ownCertificateWarnings(
   view: StoreView,
   routes: readonly HttpRoute[],
@@ -30,9 +30,9 @@ export function ownCertificateWarnings(
 }
 
 /**
- * Checks a secret with new data.
+ * Checks a secret whose data has changed.
  * @param before the secret before the change
- * @throws ShoalError `invalid-spec` when it is the certificate of a route, and cannot be that any more
+ * @throws ShoalError `invalid-spec` when a route uses it as its certificate and the new data is unsuitable
  */
 export function checkNewCertificate(
   view: StoreView,

@@ -1,4 +1,4 @@
-/** Every change of routes makes HAProxy load those of all services, so no service may make that slow. */
+/** Limits what one service adds to HAProxy's load time, because any route change reloads all services' routes. */
 import { htpasswdLines, readHtpasswd, savedText } from '../../src/api/swarm/http/htpasswd.ts'
 import type { HttpRoute } from '../../src/api/swarm/http/http-route.ts'
 import { BCRYPT_COST_MAX, effortOf } from '../../src/api/swarm/http/password-hash.ts'
@@ -10,7 +10,7 @@ import type { StoreView } from '../store/object-store.ts'
 
 /** HAProxy computes each hash once while it loads: this many of the highest cost take eight seconds. */
 const SLOW_HASHES_MAX = 32
-/** Each route has its own copy of the rules. */
+/** Limit on middleware values, summed over the routes because each route has its own copy of the rules. */
 const VALUES_MAX = 50_000
 const SETTING_BYTES_MAX = 4_000_000
 
@@ -34,7 +34,7 @@ export function loadFaults(view: StoreView, routes: readonly HttpRoute[]): reado
 }
 
 /**
- * Checks new data of a secret with users. Taking users out is always allowed.
+ * Checks the hashing cost of an htpasswd secret's new data. Removing users is always allowed.
  * @throws ShoalError `invalid-spec`
  */
 export function checkNewUsers(view: StoreView, before: Secret, secret: Secret | undefined): void {

@@ -18,8 +18,8 @@ import { refuseImpossible } from './refuse-impossible.ts'
 import { sharingProblemsOf } from './volume-sharing.ts'
 
 /**
- * Checks a spec that a service is to get, in whatever way, against the cluster.
- * @param before the present version of the service
+ * Validates a service's new spec against the cluster, whichever operation sets it.
+ * @param before the current version of the service
  * @returns the spec with every network given by id
  * @throws see the features' hooks, checkService, refuseImpossible, checkHttpRoutes, checkPowers
  */

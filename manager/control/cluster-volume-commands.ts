@@ -43,7 +43,7 @@ export function updateClusterVolume(tx: StoreTx, { id, version, spec }: UpdateOb
  */
 export function removeClusterVolume(tx: StoreTx, ref: string, force: boolean): void {
   const volume = findObject(tx, 'clustervolume', ref)
-  // A deletion waits for tasks that are stopping. Force waits for nothing, so only silent nodes may still have some.
+  // A normal deletion waits for stopping tasks. Force does not wait, so any task on a ready node blocks it.
   const users = usersOf(tx, volume.id).filter(task =>
     force
       ? tx.get('node', task.nodeId)?.status?.state === 'ready'

@@ -18,7 +18,7 @@ import { findDependencies } from '../start-order/dependencies.ts'
 import type { StoreView } from '../store/object-store.ts'
 import { nameOf } from '../store/stack-objects.ts'
 
-/** Templates with these fields differ between services, and between all tasks. */
+/** Template fields whose values differ per service (PER_SERVICE) or per task (PER_TASK). */
 export const PER_SERVICE = /\.Service\b|\.Task\.(?:ID|Name)\b/
 const PER_TASK = /\.Task\.(?:ID|Name)\b/
 
@@ -31,7 +31,7 @@ export interface DatabaseProblem {
   readonly remedy: string
 }
 
-/** A service's writable mount. `database`: the one whose files it holds. */
+/** A service's writable mount, and the database whose files it holds, if any. */
 interface Writer {
   readonly service: Service
   readonly mount: Mount
@@ -73,7 +73,7 @@ export function databaseProblems(
   })
 }
 
-/** The database whose files a service mounts. Its tasks tell what a built or renamed image runs. */
+/** The database whose files a service mounts. For a built or renamed image, task statuses identify it. */
 function databaseOfService(view: StoreView, service: Service): Database<DataMount> | undefined {
   const container = containerOf(service)
   if (dataMountsOf(container).length === 0) return undefined
@@ -174,7 +174,7 @@ function pairProblem(
   const isSamePath = a.mount.target === b.mount.target
   const isSameSubpath = (a.mount.volume?.subpath ?? '') === (b.mount.volume?.subpath ?? '')
   if (areFilesKnown ? a.database.files !== b.database.files : !isSameSubpath) return undefined
-  // Built images are named after their services. Within one file, two of them are two programs.
+  // Built images are named after their services. Two built images in one stack file count as different programs.
   const isSameImage =
     repositoryOf(own) === repositoryOf(theirs) || ((isRenamed || !isOfSameStack) && [a, b].every(isBuilt))
   const isTwin = isSamePath && isSameImage && haveSameCommand(own, theirs)
@@ -196,7 +196,7 @@ function pairProblem(
   }
 }
 
-/** Whether two mounts are certain to be the same storage. If only chance brings them together, the node refuses. */
+/** Whether two mounts are certainly the same storage. Clashes that depend on placement are caught by the node. */
 function haveSameStorage(a: Writer, b: Writer): boolean {
   if (a.mount.source !== b.mount.source || PER_SERVICE.test(a.mount.source)) return false
   // The first task of a job has its node's id as its slot.

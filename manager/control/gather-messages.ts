@@ -5,9 +5,9 @@ import type { Clock } from '../../src/base/clock.ts'
 const EVENTS_MAX = 8
 
 /**
- * Joins the messages that follow another one within `gatherMs`. A single change is sent at once; in a burst of writes,
- * a message for each would wake every manager and its daemon, which costs a quarter of a write. Reads on while it
- * holds a message, so that gathering does not make the watch lag.
+ * Batches watch messages that arrive within `gatherMs` of the last one sent. An isolated change is sent at once. In a
+ * burst, one message per write would wake every manager and its daemon, at a quarter of the write's cost. Keeps reading
+ * while it holds a batch, so that the watch does not lag.
  */
 export async function* gatherMessages(
   messages: AsyncIterable<WatchMessage>,
@@ -39,12 +39,12 @@ export async function* gatherMessages(
   }
 }
 
-/** The first part of a version (0) would hide the version before it, from which the client can resume. */
+/** A partial message (version 0) is never joined: it would overwrite the version that the client resumes from. */
 function canJoin(held: WatchMessage, more: WatchMessage): boolean {
   return more.version !== 0 && held.events.length + more.events.length <= EVENTS_MAX
 }
 
-/** Undefined after the time, at the end and after a failure: the caller reads those from `next` later. */
+/** The next value, or undefined on timeout, end or error. The caller learns which by awaiting `next` later. */
 function valueWithin<T>(next: Promise<IteratorResult<T>>, delayMs: number, clock: Clock): Promise<T | undefined> {
   return new Promise(resolve => {
     const timer = clock.after(delayMs, () => resolve(undefined))

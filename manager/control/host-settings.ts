@@ -6,9 +6,9 @@ import { ShoalError } from '../../src/base/errors.ts'
 import type { StoreView } from '../store/object-store.ts'
 
 /**
- * Adds the host settings that the service has to a spec without any, because Docker's clients do not know them; empty
+ * Keeps the service's host settings if the new spec omits them, because Docker's clients do not know the field. Empty
  * settings remove them (D-975).
- * @param before the present spec of the service
+ * @param before the current spec of the service
  */
 export function withHostSettings(spec: ServiceSpec, before?: ServiceSpec): ServiceSpec {
   const { task } = spec
@@ -35,7 +35,7 @@ function networksOf(
 }
 
 /**
- * Refuses powers over hosts that the cluster does not allow, except those that the service has already (D-976).
+ * Rejects host privileges ("powers") that the cluster does not allow, unless the service already has them (D-976).
  * @throws ShoalError `power-not-allowed` (permission-denied)
  */
 export function checkPowers(view: StoreView, spec: ServiceSpec, before?: ServiceSpec): void {

@@ -16,7 +16,7 @@ import { ownCertificateWarnings } from './check-own-certificates.ts'
 
 const LINES_SHOWN = 5
 
-/** Where the HTTP ingress does not serve a stored service as its labels suggest. Told at every change. */
+/** Warns, on every change of a service, where the HTTP ingress does not serve it as its labels suggest. */
 export function httpWarnings(
   view: StoreView,
   service: Service,
@@ -64,7 +64,7 @@ function userWarnings(view: StoreView, name: string): readonly string[] {
   return [`secret ${name}: nobody can log in by line ${shown}; write each user as htpasswd -nB NAME prints it`]
 }
 
-/** Routes and certificates that the service does not get, and services that do not get theirs because of it. */
+/** Warns about routes and certificates that the service loses to others, and certificates that others lose to it. */
 function rivalWarnings(view: StoreView, service: Service, routes: ServiceRoutes): readonly string[] {
   const cluster = view.cluster()
   const own = routes.claimant(service, cluster)

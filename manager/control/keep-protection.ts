@@ -13,8 +13,8 @@ interface Circumstances {
 }
 
 /**
- * Makes a user's change, and judges its result as a whole, since routes can pass from one service to another.
- * @throws ShoalError `invalid-spec` if it would expose a private site
+ * Applies a user's change, then checks all routes together, because a route can pass from one service to another.
+ * @throws ShoalError `invalid-spec` if the change would expose a private site
  */
 export function keepingProtection<T>(
   tx: StoreTx,
@@ -40,8 +40,8 @@ export function keepingProtection<T>(
 }
 
 /**
- * The services whose removal is in no revision of the stack yet. `docker stack deploy --prune` renames a service in two
- * requests, and removes first.
+ * Services that were removed since the stack's last revision. `docker stack deploy --prune` renames a service in two
+ * requests, and sends the removal first.
  */
 function justRemoved(view: StoreView, stack: string): readonly Service[] {
   return (view.get('stack', stack)?.revisions.at(-1)?.services ?? []).flatMap(spec => {

@@ -34,7 +34,7 @@ export function pausedStatus({ updateStatus: status, spec }: Service, isPause: b
     progressAtMs: nowMs,
     // Otherwise the failures that paused it would pause it again at once.
     ...(pausedByUser !== true && { failuresAcceptedAtMs: nowMs }),
-    // Other verdicts are outdated: no responses are counted during a pause.
+    // Keep only the acceptance: the error-rate results are stale, as no responses are counted during a pause.
     ...(isAccepted && { responses: { failing: [], doubted: 0, isOldFailing: false, isAccepted } }),
   }
 }

@@ -131,7 +131,7 @@ async function checkSigner(
     throw refused('nobody could sign certificates: there must be an external CA for the root certificate, or its key')
 }
 
-/** Refuses a rotation while nodes do not renew their certificates on request: it would never end. */
+/** Refuses a rotation while some nodes are too old to renew their certificates on request: it would never end. */
 function refuseOldNodes(view: StoreView): void {
   const old = view.list('node').filter(node => node.description !== undefined && !supports(node, 'root-rotation'))
   if (old.length > 0)

@@ -41,7 +41,7 @@ type History = Pick<Service, 'previousSpec' | 'previousSpecVersion' | 'previousS
 export function historyAfter(view: StoreView, service: Service, next: ServiceSpec | undefined, nowMs: number): History {
   const known = lastGoodOf(service)
   if (isJobMode(serviceMode(service))) return asPrevious(service, true)
-  // Scaling and labels change no verdict.
+  // Scaling and label changes say nothing about whether the spec is good.
   if (known?.spec === undefined && haveSameTasks(service.spec, next)) return asPrevious(service, true)
   const { spec, specVersion } = service
   const isGood = hasRunWell(view, service, nowMs)
@@ -49,12 +49,12 @@ export function historyAfter(view: StoreView, service: Service, next: ServiceSpe
 }
 
 /**
- * Whether the present spec is one to return to. The orchestrator stores that, but clients stop waiting a moment before
- * it does, and may deploy again at once.
+ * Whether the current spec is a valid rollback target. The orchestrator records that, but clients stop waiting just
+ * before it does, and may deploy again at once.
  */
 export function hasRunWell(view: StoreView, service: Service, nowMs: number): boolean {
   const lastGood = lastGoodOf(service)
-  // Version 0.3.0 and earlier store no verdict on a service's first version.
+  // Shoal 0.3.0 and earlier do not record whether a service's first version ran well.
   const isJudged = (service.rollout ?? service.updateStatus) !== undefined
   if (lastGood === undefined ? isJudged : haveSameTasks(lastGood.spec, service.spec)) return true
   const tasks = view.tasksOfService(service.id).filter(task => isUpToDate(service, task, view.get('node', task.nodeId)))
@@ -62,7 +62,7 @@ export function hasRunWell(view: StoreView, service: Service, nowMs: number): bo
   const isProven = tasks.some(task => isTaskServing(task) && (task.status?.appliedAtMs ?? 0) + monitorMs <= nowMs)
   const isSound = !tasks.some(hasFailedByItself)
   if (lastGood === undefined) return isProven || (isSound && !tasks.some(isUnplaced))
-  // A first version has no rival, so it need not have served for long.
+  // A first version has no earlier one to fall back to, so it need not serve for the whole monitor period.
   if (lastGood.spec === undefined && service.updateStatus === undefined) return isSound && tasks.some(isTaskServing)
   const { state, allReplacedAtMs = 0, responses } = service.updateStatus ?? {}
   const hasErrors = responses !== undefined && responses.doubted + responses.failing.length > 0
@@ -98,7 +98,10 @@ function asksToRetry({ updateStatus, spec }: Service, { registryAuthFrom }: Upda
   return updateStatus?.state.endsWith('paused') === true && !isDeployment
 }
 
-/** Pauses that Docker does not have advise a plain rollback, which scaling must not turn into a change of replicas. */
+/**
+ * Whether scaling must leave `previousSpec` alone. Shoal's own kinds of pause tell the user to roll back, and that
+ * rollback must undo the update, not just the scaling.
+ */
 function keepsPreviousSpec({ updateStatus }: Service): boolean {
   const { state, pausedByUser, isPastPause, responses } = updateStatus ?? {}
   return (

@@ -29,8 +29,8 @@ function blobOf({ id, spec }: Blob): StackBlob {
 }
 
 /**
- * The present content, with the versions of secrets and configs that the services use. Data that was stored since has
- * never run, so a rollback must not bring it.
+ * The stack's current content, with the secret and config versions that its services use. Newer versions have never
+ * run, so a rollback must not restore them.
  */
 export function contentInUse(view: StoreView, name: string): RevisionContent & Pick<StackRevision, 'blobVersions'> {
   const content = currentContent(view, name)

@@ -1,4 +1,4 @@
-/** How the revision of a stack ends. It follows from the stored rollouts of the services that it awaits. */
+/** Derives the outcome of a stack revision from the stored rollouts of the services that it waits for. */
 import type { Outcome, Service, Stack, StackRevision } from '../../src/api/generated/objects.ts'
 import { replicasOf } from '../../src/api/swarm/defaults.ts'
 import { haveSameTasks, lastGoodOf } from '../../src/api/swarm/last-good.ts'
@@ -15,7 +15,7 @@ import { hasVersionOf } from './revision-content.ts'
 
 type Verdict = Pick<Outcome, 'state'> & Partial<Pick<Outcome, 'reason' | 'service' | 'taskId'>>
 
-/** The state of a revision. Managers up to 0.3.0 end none, and only mark those that are not known to be good. */
+/** The state of a revision. Managers up to 0.3.0 record no outcome, and only flag revisions not known to be good. */
 export function stateIn({ revisions }: Stack, revision: StackRevision): Outcome['state'] {
   const { outcome, unapproved, unconfirmed } = revision
   if (unapproved === true) return outcome?.state === 'superseded' ? 'superseded' : 'failed'
@@ -78,12 +78,12 @@ function markOf(view: StoreView, service: Service, nowMs: number): boolean | und
   return service.spec?.replicated === undefined || replicasOf(service.spec) > 0
 }
 
-/** A migration proves nothing by running for the monitor period. */
+/** Whether the service is a migration that has not succeeded yet. Outlasting the monitor period is not enough. */
 function isOpenMigration(view: StoreView, service: Service): boolean {
   return rolloutOf(service).state !== 'succeeded' && isMigration(view, service)
 }
 
-/** A version that had no task in its revision may be tried later, and one that was tried may still prove itself. */
+/** Updates `unproven`: since the revision ended, a service's version may have been tried, or have run well. */
 export function withLaterProofs(view: StoreView, revision: StackRevision): StackRevision {
   const marks = Object.entries(revision.unproven).flatMap(([name, wasTried]) => {
     const service = view.findByName('service', name)
@@ -97,8 +97,8 @@ export function withLaterProofs(view: StoreView, revision: StackRevision): Stack
 }
 
 /**
- * The stack's newest revision as it ends if something replaces it now, which also cancels its rollback. Call it before
- * the change, since a service forgets its rollout then.
+ * The stack's newest revision with the outcome that it gets if it is replaced now, which also cancels its automatic
+ * rollback. Call this before the change, which resets the services' rollouts.
  */
 export function replacedRevision(
   view: StoreView,

@@ -5,7 +5,7 @@ export function isSameContent(a: unknown, b: unknown): boolean {
   return isSameData(withoutEmpty(a), withoutEmpty(b))
 }
 
-/** Drops empty values. The modes of a service (`global: {}`) differ by their keys, see there. */
+/** Recursively drops empty values. That includes a service mode such as `global: {}`: compare modes separately. */
 export function withoutEmpty(value: unknown): unknown {
   if (value === '' || value === undefined || value === null) return undefined
   if (typeof value !== 'object') return value

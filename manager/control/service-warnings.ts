@@ -16,7 +16,7 @@ import { firstStartWarnings } from './database-sharing.ts'
 import { httpWarnings } from './http-warnings.ts'
 import { mayCollide, volumeUses, type VolumeUse } from './volume-sharing.ts'
 
-/** What a new or changed service will do that its author may not expect, without what its previous spec did too. */
+/** Warns of surprising behaviour of a new or changed service. Most warnings are skipped if they applied before. */
 export function serviceWarnings(
   view: StoreView,
   hooks: readonly AdmissionHooks[],
@@ -86,7 +86,7 @@ function replicaWarning(uses: readonly (readonly [VolumeUse, readonly VolumeUse[
   return [`${what}; the label ${FOLLOW_LABEL}=never lets replicas start anywhere, with an empty volume`]
 }
 
-/** A mount that looks like one of the sticky volume of its name, and gets other data. */
+/** Warns of a mount that has the name of a sticky volume, but may not get that volume's data. */
 function looseWarning(view: StoreView, { service, mount, isSticky, labels }: VolumeUse): readonly string[] {
   const { source } = mount
   if (service.spec?.replicatedJob !== undefined && isPerSlot(mount))
@@ -99,7 +99,7 @@ function looseWarning(view: StoreView, { service, mount, isSticky, labels }: Vol
   return [`${where}, but is not sticky in this service: tasks on other nodes get an empty volume of their own`]
 }
 
-/** Changes of mounts after which the program no longer finds its files. Templates count as those of the first slot. */
+/** Warns of mount changes that separate the program from its data. Name templates are expanded for slot 1. */
 function changedMounts(view: StoreView, before: Service, service: Service): readonly string[] {
   const [old = [], mounts = []] = [before, service].map(each =>
     (each.spec?.task?.container?.mounts ?? [])

@@ -1,4 +1,4 @@
-/** Services that mount one volume: what is refused, because it would corrupt data or misdirect backups. */
+/** Rejects ways of sharing a volume between services that would corrupt data or misdirect backups. */
 import { isDeepStrictEqual } from 'node:util'
 import { type Labels } from '../../src/api/swarm/labels/label-values.ts'
 import type { Service } from '../../src/api/generated/objects.ts'
@@ -46,7 +46,7 @@ export function sharingProblems(view: StoreView, serviceId: string, leftBehind: 
   return service === undefined ? [] : sharingProblemsOf(view, service, leftBehind)
 }
 
-/** The same for a version of a service that is not stored. */
+/** Like sharingProblems(), for a version of a service that is not stored. */
 export function sharingProblemsOf(view: StoreView, service: Service, leftBehind: readonly string[] = []): string[] {
   const ofLabels = volumeUses(view, service).flatMap(([use, others]) => [
     ...singleWriterProblems(use, others),
@@ -69,7 +69,7 @@ export function refuseBadSharing(
   if (reason !== undefined) throw invalidSpec(reason)
 }
 
-/** Whether both write the same files, and neither says that this is meant. */
+/** Whether both mounts write the same files, and neither explicitly allows several writers. */
 export function mayCollide(a: VolumeUse, b: VolumeUse): boolean {
   const isOpen = (use: VolumeUse): boolean =>
     use.isSticky &&
@@ -100,7 +100,7 @@ function singleWriterProblems(use: VolumeUse, others: readonly VolumeUse[]): rea
   return reasons.map(reason => `volume ${use.mount.source} has one writer (${SINGLE_WRITER_LABEL}), but ${reason}`)
 }
 
-/** A volume has one set of copies and one repository. */
+/** Reports conflicting copy or backup labels: a volume has only one set of copies and one backup repository. */
 function settingsProblem(view: StoreView, use: VolumeUse, other: VolumeUse): string | undefined {
   if (!use.isSticky || !other.isSticky) return undefined
   const [own, theirs] = [use, other].map(({ service, labels }) => {

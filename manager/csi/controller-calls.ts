@@ -15,7 +15,7 @@ export interface ControllerPlugin {
 }
 
 /**
- * Makes the calls of a step, as far as the plugin's capabilities ask for them.
+ * Makes the CSI calls for a step, skipping those that the plugin's capabilities make unnecessary.
  * @throws ShoalError `csi-call-failed`, `csi-plugin-unfit`
  */
 export async function callController(

@@ -2,16 +2,16 @@ import type { ClusterVolumeFailure, ClusterVolumeInfo, Publication } from '../..
 import type { ClusterVolume } from '../../src/api/generated/objects.ts'
 import type { StoreTx } from '../store/object-store.ts'
 
-/** A call that the state of a volume asks of its controller plugin. `forget` removes the object without a call. */
+/** A controller plugin call that a volume's state requires. `forget` removes the object without a call. */
 export type ControllerStep =
   | { readonly kind: 'create' | 'delete' | 'forget' }
   | { readonly kind: 'publish' | 'unpublish'; readonly publication: Publication }
 
 export interface StepResult {
   readonly failure?: ClusterVolumeFailure
-  /** Of `create`. */
+  /** Set by a successful `create` step. */
   readonly info?: ClusterVolumeInfo
-  /** Of `publish`. */
+  /** Set by a successful `publish` step. */
   readonly context?: Readonly<Record<string, string>>
 }
 
@@ -34,7 +34,7 @@ export function dueSteps(volume: ClusterVolume): readonly ControllerStep[] {
 export function stepsAtRisk({ state, idleSinceMs }: Publication): readonly ('publish' | 'unpublish')[] {
   if (state === 'pending-publish') return ['unpublish']
   if (state !== 'pending-controller-unpublish') return []
-  // Only a completed attachment becomes idle. Any other may have been given up during its call.
+  // Only a completed attachment becomes idle. Otherwise its publish call may still be in flight.
   return idleSinceMs > 0 ? ['publish'] : ['publish', 'unpublish']
 }
 
@@ -43,7 +43,7 @@ export function keyOfStep(step: ControllerStep): string {
   return 'publication' in step ? `${step.kind} ${step.publication.number}` : step.kind
 }
 
-/** Stores the result of a step, unless the volume has moved on while the call was under way. */
+/** Stores the result of a step, unless the volume's state changed during the call. */
 export function storeResult(tx: StoreTx, volumeId: string, step: ControllerStep, result: StepResult): void {
   const volume = tx.get('clustervolume', volumeId)
   if (volume === undefined) return

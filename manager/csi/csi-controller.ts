@@ -35,7 +35,7 @@ const HELD = {
 /** What the leader needs to call controller plugins. */
 export interface CsiAccess {
   readonly call: CallCsi
-  /** As RaftNode.confirmRead. */
+  /** Confirms that this manager still leads; see RaftNode.confirmRead. */
   readonly confirmRead: (signal: Cancellation) => Promise<void>
 }
 
@@ -53,9 +53,9 @@ export class CsiController implements AsyncDisposable {
   readonly #parts: CsiControllerParts
   readonly #tasks: TaskGroup
   readonly #calls = new Limiter(CALLS_AT_ONCE_MAX)
-  /** By id of the volumes that have due steps. */
+  /** Wakes the worker of each volume that has due steps, by volume id. */
   readonly #workers = new Map<string, Wakeup>()
-  /** By id of the volumes that have due steps. */
+  /** The calls that the plugin has refused, by volume id. */
   readonly #refusals = new Map<string, CsiRefusals>()
   /** Ids of the volumes whose first CreateVolume may have been sent, also by an earlier leader, and has no result. */
   readonly #unanswered = new Set<string>()
@@ -146,7 +146,7 @@ export class CsiController implements AsyncDisposable {
     if ('publication' in step && this.#isHeld(`${step.kind} ${id} ${step.publication.csiNodeId}`))
       return { failure: { message: HELD[step.kind], isUncertain: false } }
     const plugin = this.#pluginOf(volume, signal)
-    // No later error disproves a creation that timed out: the plugin may still be at it.
+    // After a CreateVolume timeout the volume may exist despite later errors: the plugin may still be creating it.
     const mayExist = step.kind === 'create' && (volume.failure?.isUncertain ?? this.#unanswered.has(id))
     if (typeof plugin === 'string') return { failure: { message: plugin, isUncertain: mayExist } }
     const refusals = this.#refusals.get(id) ?? new CsiRefusals()
@@ -179,7 +179,7 @@ export class CsiController implements AsyncDisposable {
     return this.#parts.clock.monotonicMs() < (this.#heldUntilMs.get(key) ?? 0)
   }
 
-  /** Before CreateVolume is sent: if its result is lost with this leader, the next one must not forget the volume. */
+  /** Records the attempt before CreateVolume is sent, so that a new leader knows that the volume may exist. */
   async #noteCreation(id: string, signal: AbortSignal): Promise<void> {
     const { store } = this.#parts
     this.#unanswered.add(id)

@@ -39,7 +39,7 @@ export function assignmentsOf(view: StoreView, nodeId: string): PollAssignmentsR
   }
 }
 
-/** Stores a node's report. One about an earlier publication or claim, or about another node's, has no effect. */
+/** Stores a node's report. Ignores reports about an earlier publication or claim, or about another node's. */
 export function storeReport(tx: StoreTx, nodeId: string, report: ReportVolumeRequest): void {
   const volume = tx.get('clustervolume', report.id)
   const own = volume?.publications.find(one => one.number === report.publication && one.nodeId === nodeId)
@@ -60,8 +60,8 @@ export function storeReport(tx: StoreTx, nodeId: string, report: ReportVolumeReq
 }
 
 /**
- * A task can reach its node before the news that a publication has ended. Started with the older answer, it would keep
- * the node from ever unmounting.
+ * The tasks that may start with the volume. A task can reach its node before the node learns that a publication has
+ * ended. If it started on that stale assignment, the node could never unmount the volume.
  */
 function startableTasks(view: StoreView, nodeId: string, volumeId: string): readonly string[] {
   return view

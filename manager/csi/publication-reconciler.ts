@@ -70,7 +70,7 @@ function nextVolume(view: StoreView, volume: ClusterVolume, users: readonly Task
   const isDown = (nodeId: string): boolean => view.get('node', nodeId)?.status?.state === 'down'
   const publications = volume.publications.map(one => {
     if (view.get('node', one.nodeId) === undefined) return moveTo(one, 'pending-controller-unpublish')
-    // A node that shuts down gets both requests at once: it has only seconds to answer.
+    // Skip the linger time: a node that is shutting down has only seconds to release the claim and unmount.
     if (isDown(one.nodeId) && !users.some(task => task.nodeId === one.nodeId)) return unused(one, nowMs, 0)
     if (!usedOn.has(one.nodeId)) return unused(one, nowMs, LINGER_MS)
     return one.idleSinceMs === 0 || one.state !== 'published' ? one : { ...one, idleSinceMs: 0 }
@@ -107,7 +107,10 @@ function moveTo(publication: Publication, state: Publication['state']): Publicat
   return publication.state === state ? publication : { ...publication, state, error: '' }
 }
 
-/** A task's state does not prove that its container has stopped: the managers reject, orphan and remove tasks too. */
+/**
+ * Keeps a claim whose task has ended, marked as revoked. Task state does not prove that the container has stopped,
+ * because managers also reject, orphan and remove tasks.
+ */
 function keptClaim(
   claim: VolumeClaim | undefined,
   publications: readonly Publication[],

@@ -27,7 +27,7 @@ export function recallClusterVolumes(tx: StoreTx, nowMs: number): void {
   }
 }
 
-/** Ends the recall where a task of the backup's time still runs, which proves that the volume has stayed there. */
+/** Cancels the recall on nodes where a task from before the backup still runs: the volume has not moved. */
 export function confirmPublications(
   view: StoreView,
   volume: ClusterVolume,

@@ -5,8 +5,8 @@ import { describeHolder, nodePluginOf, volumeNameOf } from '../store/cluster-vol
 import type { StoreView } from '../store/object-store.ts'
 
 /**
- * The users of a volume whose status changes: all are evicted when it is drained or removed, so that the orchestrator
- * replaces them, and those that have not started show why they cannot get it.
+ * Status updates for the tasks that use a volume. All are evicted when it is drained or removed, so that the
+ * orchestrator replaces them. Tasks that have not started show why the volume is unavailable.
  */
 export function changedTasks(
   view: StoreView,

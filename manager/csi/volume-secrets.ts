@@ -9,7 +9,7 @@ export function secretsOf(view: StoreView, { spec }: ClusterVolume): readonly (r
   })
 }
 
-/** As CSI's requests take them. */
+/** The volume's secrets as the key-value map that CSI requests take. */
 export function secretValuesOf(view: StoreView, volume: ClusterVolume): Readonly<Record<string, string>> {
   return Object.fromEntries(
     secretsOf(view, volume).map(([key, { spec }]) => [key, Buffer.from(spec?.data ?? []).toString('utf8')]),

@@ -16,9 +16,9 @@ export interface AssignmentStreamParts {
   readonly clock: Clock
   readonly view: () => StoreView
   readonly sessionCount: () => number
-  /** Shared by all streams; a message costs 1. */
+  /** Paces the incremental messages of all streams. Each message costs 1. */
   readonly rounds: StoreRounds
-  /** The same for the first message of each stream, which costs the node's number of tasks. */
+  /** Paces the first, complete message of each stream. Its cost is the node's number of tasks. */
   readonly completeRounds: StoreRounds
   readonly tables: NetworkTableCache
   readonly incrementalTables: IncrementalTables

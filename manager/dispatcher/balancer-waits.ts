@@ -116,7 +116,7 @@ export class BalancerWaits {
     return (this.#applied.get(nodeId)?.revisions.get(networkId) ?? -1) >= revision
   }
 
-  /** New tables are on their way to the nodes. */
+  /** Call this after new tables were sent to the nodes. */
   tablesChanged(): void {
     for (const wait of this.#waits) this.#decide(wait)
   }

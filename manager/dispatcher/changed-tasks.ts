@@ -73,7 +73,7 @@ export function shareTask(sent: Map<string, Assignment>, task: Task): void {
   if (known !== undefined && isSameTask(known, task)) sent.set(key, { task })
 }
 
-/** A change that the task's node has to know. Most changes are statuses that the node itself reported. */
+/** Whether the task's node must be told of this change. Most changes are statuses that it reported itself. */
 export function concernsNode(task: Task, old: Task | undefined): boolean {
   if (task.nodeId === '') return false
   if (

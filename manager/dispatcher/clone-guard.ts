@@ -16,13 +16,13 @@ export interface Applicant {
 }
 
 /**
- * Tells a clone of a node's disk from the node's own host under a new address or name: only beside a clone does the
- * old session stay alive.
+ * Distinguishes a host cloned from a node's disk from the original host under a new address or name. Only with a clone
+ * does the old session stay alive.
  */
 export class CloneGuard {
   readonly #store: ObjectStore
   readonly #clock: Clock
-  /** When another host first asked for the place of a session. */
+  /** When another host first tried to take over each session. */
   readonly #challengedAtMs = new WeakMap<NodeSession, number>()
 
   constructor({ store, clock }: { readonly store: ObjectStore; readonly clock: Clock }) {
@@ -30,7 +30,7 @@ export class CloneGuard {
     this.#clock = clock
   }
 
-  /** @param session the node's present session, which the applicant would replace */
+  /** @param session the node's current session, which the registering host would replace */
   judge(
     nodeId: string,
     applicant: Applicant,

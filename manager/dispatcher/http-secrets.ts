@@ -4,7 +4,7 @@ import { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
 import type { Secret } from '../../src/api/generated/objects.ts'
 import type { StoreView } from '../store/object-store.ts'
 
-/** Finds the secrets that the nodes of the HTTP ingress need: certificates, and users that may enter. */
+/** Finds the secrets that HTTP ingress nodes need: certificates, and user lists for basic authentication. */
 export class HttpSecrets {
   readonly #routes = new ServiceRoutes()
   #last: { readonly view: StoreView; readonly secrets: readonly Secret[] } | undefined
@@ -27,7 +27,7 @@ export class HttpSecrets {
   }
 }
 
-/** Whether the secret has a certificate of the authority, or the answer to a challenge. */
+/** Whether the secret holds an ACME certificate, or the response to an ACME challenge. */
 function isServed({ certificate, spec }: Secret): boolean {
   return (
     certificate !== undefined &&

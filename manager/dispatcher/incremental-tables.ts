@@ -7,7 +7,7 @@ interface Parts {
   readonly to: NetworkTable
 }
 
-/** The difference to a later table. Holding that table would chain all of them to the oldest one in use. */
+/** The diff to a later table. It uses weak references, or the oldest table in use would keep all later ones alive. */
 interface Known {
   readonly fromServices: NetworkTable['services']
   readonly toEndpoints: WeakRef<NetworkTable['endpoints']>

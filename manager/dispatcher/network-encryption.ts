@@ -23,7 +23,7 @@ export function networkEncryption(
   return { address: '', peers, renewBeforeMs }
 }
 
-/** The same for one node: its own address, and the other nodes as peers. */
+/** A network's encryption as one node sees it: its own address, and the other nodes as peers. */
 export function encryptionFor({ id }: Node, encryption: NetworkEncryption): NetworkEncryption {
   return {
     ...encryption,

@@ -107,7 +107,7 @@ export class NetworkTablePacer implements Disposable {
     })
   }
 
-  /** False when most of its nodes have lost their session or left the network. */
+  /** Whether the round can still end: false once most of its nodes have lost their session or left the network. */
   #canEnd({ open, openMax }: Round): boolean {
     let gone = open.size
     for (const { nodeId, networks } of this.#parts.sessions())

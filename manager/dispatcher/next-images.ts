@@ -11,7 +11,7 @@ export function withNextImages(view: StoreView, task: Task): Task {
   const node = view.get('node', task.nodeId)
   const references = nextImagesOf(service, task, node)
   if (references.length === 0 || !supports(node, 'cluster-builds')) return task
-  // Older nodes fetch only the pushed ones, and need no login.
+  // Older nodes prefetch only pushed images, which need no login.
   const logins = supports(node, 'early-pulls') ? references.map(image => loginFor(image, service.spec?.task)) : []
   return { ...task, nextImages: { references, logins, specVersion: service.specVersion } }
 }

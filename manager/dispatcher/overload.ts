@@ -9,13 +9,13 @@ const DELAYED_SHARE_MIN = 0.1
 const DEADLINES_MAX = 6
 
 /**
- * Detects an overloaded cluster by nodes that get through, but late. A silent node is then more likely slow than dead,
- * and moving its tasks would slow the others further (D-959).
+ * Detects an overloaded cluster from late heartbeats and registrations. A silent node is then more likely slow than
+ * dead, and moving its tasks would slow the others further (D-959).
  */
 export class Overload {
   readonly #clock: Clock
   readonly #nodeCount: () => number
-  /** By node, the oldest first. */
+  /** When each node was last late, oldest first. */
   readonly #delayedAtMs = new Map<string, number>()
 
   constructor(clock: Clock, nodeCount: () => number) {

@@ -7,8 +7,8 @@ const NODES_PER_ROUND_MAX = 200
 const WAIT_MAX_MS = 6_000
 
 /**
- * Admits the registrations of a large cluster in rounds, as fast as the store's queue moves. If thousands came at
- * once, their heartbeats would time out, and all would begin anew.
+ * Admits a large cluster's registrations in rounds, as fast as the store's queue moves. If thousands of nodes
+ * registered at once, their heartbeats would time out and all would register again.
  */
 export class RegistrationPacer {
   readonly #clock: Clock

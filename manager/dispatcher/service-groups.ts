@@ -13,8 +13,8 @@ export function groupOf(annotations: Annotations | undefined): Pick<NetworkServi
 }
 
 /**
- * The aliases that all clients of a network resolve. A stack that is only a guest there keeps its short names to
- * itself, or it would get the connections for another stack's `db` whenever that service is missing.
+ * The aliases that all clients of a network can resolve. A stack on someone else's shared network does not publish its
+ * short names, or it would get the connections for another stack's `db` whenever that service is missing.
  */
 export function publicAliases(
   network: Network,

@@ -1,7 +1,7 @@
 import type { Clock } from '../../src/base/clock.ts'
 import type { ObjectStore } from '../store/object-store.ts'
 
-/** So many nodes may all be served at once. */
+/** Clusters with up to this many nodes need no pacing. */
 const UNPACED_NODES_MAX = 500
 
 export interface StoreRoundsParts {
@@ -19,7 +19,7 @@ export class StoreRounds {
   #last: Promise<unknown> = Promise.resolve()
   #cost = 0
 
-  /** @param costMax ends a round */
+  /** @param costMax the total cost at which a round ends */
   constructor(parts: StoreRoundsParts, costMax: number) {
     this.#parts = parts
     this.#costMax = costMax

@@ -46,7 +46,7 @@ export class UnknownNodes implements Disposable {
     for (const nodeId of nodeIds) if (!hasSession(nodeId)) this.#startTimer(nodeId)
   }
 
-  /** Begins the deadline anew for a node that waits to register. */
+  /** Restarts the deadline of a node that is queued for registration. */
   heard(nodeId: string): void {
     const timer = this.#timers.get(nodeId)
     if (timer === undefined) return

@@ -15,7 +15,7 @@ import type { ProblemHooks } from '../troubles/finding.ts'
 import type { Rpc } from './rpc.ts'
 import type { TroubleSource } from './trouble-source.ts'
 
-/** What a manager lends to its features. */
+/** The dependencies that a manager provides to its features. */
 export interface FeatureParts {
   readonly nodeId: string
   readonly store: ObjectStore
@@ -23,13 +23,13 @@ export interface FeatureParts {
   readonly random: Random
   readonly logger: Logger
   readonly managers: () => readonly WeightedPeer[]
-  /** Absent: nobody looks for troubles. */
+  /** Absent if trouble detection does not run. */
   readonly troubles?: TroubleSource | undefined
   /** On the leader: logs from the nodes, as encoded SubscribeLogsMessages. */
   readonly readLogs?: (request: SubscribeLogsRequest, signal: AbortSignal) => AsyncIterable<Uint8Array>
 }
 
-/** With what a feature needs on a manager that may have no leader. */
+/** Adds the dependencies of feature code that runs on every manager, even without a leader. */
 export interface ManagerParts extends FeatureParts {
   /** Dials other managers. */
   readonly dialer: RpcDialer
@@ -38,7 +38,7 @@ export interface ManagerParts extends FeatureParts {
   readonly hasLeader: () => boolean
 }
 
-/** A loop with side effects or a memory. Disposal may come without start(). */
+/** A background loop with side effects or in-memory state. It may be disposed without having been started. */
 export interface LeaderService extends AsyncDisposable {
   start(): void
 }
@@ -55,7 +55,7 @@ export interface FeatureWork {
 export interface ManagerFeature<Work extends FeatureWork = FeatureWork> extends AdmissionHooks, ProblemHooks {
   /** The name of the feature's folder. */
   readonly name: string
-  /** The types that it owns in the store. */
+  /** The resource types that the feature owns in the store. */
   readonly kinds?: readonly Pick<ResourceKind<unknown>, 'type'>[]
   /**
    * Called once for each manager.
@@ -64,7 +64,7 @@ export interface ManagerFeature<Work extends FeatureWork = FeatureWork> extends 
   rpcs?(parts: ManagerParts, work: () => Work): readonly Rpc[]
   /** Called whenever this manager begins to lead. */
   lead?(parts: FeatureParts): Work
-  /** Called once for each manager. The service runs for its whole life, whoever leads. */
+  /** Called once on each manager. The service runs as long as the manager does, whether or not it leads. */
   attend?(parts: ManagerParts): LeaderService
 }
 

@@ -36,7 +36,7 @@ export interface Rpc {
   readonly handler: RpcHandler<unknown, unknown>
 }
 
-/** A method of any kind. */
+/** Declares an RPC, unary or streaming. */
 export function rpc<Req, Res>(method: RpcMethod<Req, Res>, policy: RpcPolicy, handler: RpcHandler<Req, Res>): Rpc {
   return { method, policy, handler: handler as RpcHandler<unknown, unknown> }
 }

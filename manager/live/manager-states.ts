@@ -4,7 +4,7 @@ import type { Node } from '../../src/api/generated/objects.ts'
 import type { Clock } from '../../src/base/clock.ts'
 import type { Managers } from './changed-rows.ts'
 
-/** Interval between questions to the leader. */
+/** Interval at which the leader is polled. */
 const POLL_MS = 1_000
 const TEXTS = {
   leader: ['is the leader now', 'change'],
@@ -37,13 +37,13 @@ export class ManagerStates {
     return this.#current
   }
 
-  /** Asks the leader if it is time. Never rejects. @param isUrgent the leader has changed */
+  /** Polls the leader if a poll is due. Never rejects. @param isUrgent the leader has changed */
   async refresh(isUrgent: boolean): Promise<void> {
     if (isUrgent) this.#askedAtMs = -Infinity
     if (this.#isAsking || this.#clock.monotonicMs() - this.#askedAtMs < POLL_MS) return
     this.#isAsking = true
     this.#askedAtMs = this.#clock.monotonicMs()
-    // Without an answer the last one stays; the feed reports a missing leader by itself.
+    // On failure, keep the last response. The feed reports a missing leader separately.
     const nodes = await this.#list().catch(() => undefined)
     this.#isAsking = false
     if (nodes !== undefined) this.#note(nodes)

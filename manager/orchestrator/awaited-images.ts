@@ -32,7 +32,7 @@ export function awaitedImages(
   return { message: waitsForImage(names.length > NAMED_NODES_MAX ? 'its nodes' : names.join(', ')) }
 }
 
-/** At most one more than a message names. */
+/** The nodes that are still pulling images. The search stops once there are too many to name in a message. */
 function fetchingNodes(plan: ServicePlan, pending: readonly UpdateSlot[]): readonly Node[] {
   const nodes = new Set<Node>()
   for (const { dirty } of pending) {
@@ -51,7 +51,7 @@ function isFetching({ service }: ServicePlan, task: Task, node: Node): boolean {
   return node.status?.state !== 'down' && nextImagesOf(service, task, node).length > 0 && supports(node, 'early-pulls')
 }
 
-/** Whether the task's node has the image for a successor, which cannot pull it before it has the task's place. */
+/** Whether the task's node has its successor's image. The successor cannot pull it before it is placed there. */
 export function nextImageOf(plan: ServicePlan, task: Task): 'present' | 'fetching' | 'missing' {
   const { specVersion, updateStatus: status } = plan.service
   const [node, fetched] = [plan.node(task.nodeId), task.status?.fetched]

@@ -54,7 +54,7 @@ function hasRecovered(plan: ServicePlan, clean: readonly Task[], monitorMs: numb
   return false
 }
 
-/** Tasks with the update's template that earlier updates made. */
+/** Tasks that have the current update's template, but were created by earlier updates. */
 export interface Inherited {
   /** Tasks that do not serve yet, made by an earlier update, or as replacements of failed or lost ones. */
   readonly waiting: readonly Task[]
@@ -99,7 +99,7 @@ function startingOnPausedNodes(plan: ServicePlan): readonly Task[] {
   return starting
 }
 
-/** Whether a task of the update lost its node. Its replacement then counts as the step, and is judged in its place. */
+/** Whether a task of the update was stopped, as when it loses its node. Its replacement is then monitored instead. */
 function wasStopped(task: Task): boolean {
   return !occupiesSlot(task) && !hasFailedByItself(task) && stateOf(task) !== 'complete'
 }

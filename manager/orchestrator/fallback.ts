@@ -45,7 +45,7 @@ export class Fallback {
   }
 
   /**
-   * False for the last of these tasks that the plan has not stopped. A restarting task is no substitute for it.
+   * False for the last fallback task that the plan has not stopped. A restarting task is no substitute for it.
    * @param outgoing the ids of tasks that are about to stop
    */
   mayStop(task: Task, outgoing?: ReadonlySet<string>): boolean {
@@ -108,8 +108,8 @@ export function hasLastGoodSpec(plan: ServicePlan, task: Task): boolean {
 }
 
 /**
- * Whether a task has served for `monitorMs`, or an update made it and it ended successfully. Otherwise it schedules a
- * decision for the time when it may have.
+ * Whether a task has served for `monitorMs`, or was created by an update and completed successfully. If it only needs
+ * more time, schedules another decision for then.
  */
 export function hasProvedItself(plan: ServicePlan, task: Task, monitorMs: number): boolean {
   const isSurvivor = (task.meta?.createdAtMs ?? 0) < (plan.service.updateStatus?.startedAtMs ?? 0)

@@ -37,11 +37,11 @@ export function isLeaving(plan: ServicePlan, task: Task, slot: Slot): boolean {
   )
 }
 
-/** Whether a task that has to leave its node may first initialise its data, or see a migration through. */
+/** Whether a task that has to leave its node may first finish initialising its data, or wait for a migration. */
 export function mayFinish(plan: ServicePlan, task: Task): boolean {
   if (!isDisplaced(plan, task) || !isStarted(task)) return false
   if (plan.isMigration) return plan.waitsUntil(leavingSinceMs(plan, task) + DRAIN_FINISH_LIMIT_MS)
-  // A server's own deadlines begin only afterwards, so this one counts from the start of the work.
+  // The task's drain deadlines start only after this wait, so this limit counts from when the work began.
   const work = task.leavingSinceMs === undefined ? [task].filter(isInitializing).concat(plan.migrations) : []
   return work.some(({ meta }) => plan.waitsUntil((meta?.createdAtMs ?? 0) + DRAIN_FINISH_LIMIT_MS))
 }
@@ -62,7 +62,7 @@ export function leaveNode(plan: ServicePlan, task: Task, slot: Slot, successor: 
     plan.gate.stopNow(task)
 }
 
-/** Lets a task stay whose node suits it again, and drops its successor. */
+/** Cancels a task's departure when its node is eligible again, and stops its successor. */
 export function cancelLeaving(plan: ServicePlan, task: Task, slot: Slot): void {
   const { leavingSinceMs: sinceMs, ...staying } = task
   if (sinceMs === undefined || isDisplaced(plan, task)) return
@@ -70,7 +70,7 @@ export function cancelLeaving(plan: ServicePlan, task: Task, slot: Slot): void {
   for (const other of slot.live) if (other.restart?.besideSinceMs === sinceMs) plan.gate.stopNow(other)
 }
 
-/** Stores the time at the first call. */
+/** When the task began to leave its node. The first call records that time in the task. */
 function leavingSinceMs(plan: ServicePlan, given: Task): number {
   const task = plan.task(given.id) ?? given
   if (task.leavingSinceMs === undefined) plan.update({ ...task, leavingSinceMs: plan.nowMs })

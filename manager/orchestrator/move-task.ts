@@ -57,7 +57,7 @@ function limitOf(plan: ServicePlan, made: Task): number {
 }
 
 function takeOver(plan: ServicePlan, old: Task, made: Task): void {
-  // A task made for a move without this time did not replace the old one.
+  // `runningAtMs` marks the move as successful. Without it, the rebalancer counts the move as failed.
   if (made.restart !== undefined) plan.update({ ...made, restart: { ...made.restart, runningAtMs: plan.nowMs } })
   plan.gate.stopFor(old, made)
 }

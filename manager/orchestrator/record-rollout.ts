@@ -36,12 +36,15 @@ import { explainUpdate } from './update-status.ts'
 const FAILURES_MAX = 3
 /** How long a task may lack a node, since others may be stopping. */
 const NO_PLACE_MS = 10_000
-/** A service's first tasks cause no decision when they start, so a running rollout looks again by itself. */
+/** A running rollout polls, because the start of a service's first tasks does not trigger the reconciler. */
 const LOOK_AGAIN_MS = 5_000
 
 type Verdict = Pick<Outcome, 'state'> & Partial<Pick<Outcome, 'reason' | 'taskId'>>
 
-/** The last step of a decision. A failure is final, but a service that recovers gets another rollout that succeeds. */
+/**
+ * Stores the rollout's outcome; call it last in a decision. A failure is final, but a service that recovers gets a new,
+ * successful rollout.
+ */
 export function recordRollout(plan: ServicePlan): void {
   if (plan.isFull) return
   if (lacksRollout(plan.service)) plan.updateService({ ...plan.service, rollout: plan.newRollout() })
@@ -56,7 +59,7 @@ export function recordRollout(plan: ServicePlan): void {
     plan.wakeAt(plan.nowMs + Math.min(LOOK_AGAIN_MS, Math.max(500, configOf(plan.service).monitorMs)))
 }
 
-/** Undefined while the rollout goes on. */
+/** The rollout's outcome, or undefined while it is still running. */
 function judge(plan: ServicePlan, rollout: Outcome): Verdict | undefined {
   const { service } = plan
   if (rollout.isRolledBack) return isRolling(service) ? undefined : { state: 'failed' }
@@ -136,7 +139,7 @@ function mayGetRoom(plan: ServicePlan): boolean {
   return plan.tasks().some(makesRoom) || plan.nodes().some(node => isReconnecting(node) || isRecent(node.readySinceMs))
 }
 
-/** The progress deadline of a rollout without an update, which has one of its own. */
+/** Enforces the progress deadline of a rollout that has no rolling update. Updates enforce their own. */
 function findStall(plan: ServicePlan, open: readonly Task[], rollout: Outcome, isJob: boolean): Failure | undefined {
   const live = open.filter(task => isTaskDesired(task) && isTaskLive(task))
   if (isRolling(plan.service) || live.some(isJob ? isStarted : isInitializing)) return undefined

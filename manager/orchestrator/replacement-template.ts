@@ -34,7 +34,10 @@ export function templateForNewSlot(plan: ServicePlan): Service {
   return good === undefined ? plan.service : templateFor(plan, good)
 }
 
-/** A global service's new nodes may be those that only the new constraints admit. */
+/**
+ * Whether an update's new version is still unproven. Never true for a global service, whose new nodes may satisfy only
+ * the new constraints.
+ */
 function isOnTrial(plan: ServicePlan): boolean {
   return plan.service.spec?.replicated !== undefined && isMovingForward(plan.service) && plan.fallback.isNeeded
 }

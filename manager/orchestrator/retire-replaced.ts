@@ -9,9 +9,9 @@ import type { ServicePlan } from './service-plan.ts'
 import { followsStop } from './stop-gate.ts'
 
 /**
- * Stops the old tasks whose slots have been taken over. Those that the gate keeps go on standby instead, and get
- * their traffic back at the first sign of trouble.
- * New tasks go on standby while their errors keep the update paused.
+ * Stops the old tasks whose slots have been taken over. Old tasks that StopGate keeps go on standby instead, and get
+ * their traffic back as soon as the new version shows a failure. New tasks go on standby while their errors keep the
+ * update paused.
  */
 export function retireReplaced(plan: ServicePlan, split: readonly UpdateSlot[]): void {
   const erring = erringTasks(plan, split)
@@ -29,8 +29,8 @@ export function retireReplaced(plan: ServicePlan, split: readonly UpdateSlot[]):
 }
 
 /**
- * Ends the wait of a task that an earlier update prepared, since the current one may never reach its slot. It is
- * dropped, unless it brings back the version to fall back on.
+ * Resolves a task that an earlier update left waiting for its predecessor, since the current update may never reach its
+ * slot. The task is stopped, unless it restores the fallback version.
  */
 function settleSuperseded(plan: ServicePlan, { dirty }: UpdateSlot): void {
   for (const task of dirty) {
@@ -54,7 +54,8 @@ function erringTasks(plan: ServicePlan, split: readonly UpdateSlot[]): ReadonlyS
 }
 
 /**
- * Offers the old tasks of a slot to the gate. Of two new tasks the running one stays, unless it is leaving its node.
+ * Asks StopGate to stop a slot's old tasks. If the slot has two new tasks, the running one stays, unless it is leaving
+ * its node.
  * @returns an old task that has been replaced, but must not stop yet
  */
 function retireInSlot(plan: ServicePlan, { slot, clean, dirty }: UpdateSlot): Task | undefined {
@@ -62,8 +63,9 @@ function retireInSlot(plan: ServicePlan, { slot, clean, dirty }: UpdateSlot): Ta
   const kept = staying.find(isTaskHealthy) ?? staying[0]
   for (const task of staying) if (task !== kept) plan.gate.stopNow(task)
   if (hasFailedUpdate(plan.service) && dirty.some(task => plan.fallback.has(task))) {
-    // The old task keeps its slot, so that a restart does not hand it to the failed version. A drain's successor has
-    // that version only if the old one can no longer start. It stays, since the drain would make it again at once.
+    // The old task keeps its slot, so that a restart does not hand the slot to the failed version. A successor created
+    // by a drain stays: it has the failed version only if the old one can no longer start, and the drain would recreate
+    // it at once.
     for (const task of clean) if (task.restart?.besideSinceMs === undefined) plan.gate.stopNow(task)
     return undefined
   }

@@ -6,7 +6,7 @@ import { compareClaims } from '../store/volume-records.ts'
 
 /** What scaling must know about the sticky volumes of a service. */
 export interface SlotData {
-  /** Each slot has a volume of its own name, so the lowest numbers count, as in a StatefulSet. */
+  /** Each slot has its own volume name, so scaling keeps the lowest slot numbers, as a StatefulSet does. */
   readonly isPerSlot: boolean
   /**
    * By slot number: its volume with the strongest claim. A volume that is added later becomes primary in whichever slot

@@ -45,8 +45,8 @@ function withWaitsFor({ waitsFor: _, status, ...task }: Task, waitsFor: string |
 }
 
 /**
- * Replaces the tasks, as `docker service update --force` does, after an update of a service that the labels name for
- * it. Does nothing while an update of the service itself is running or paused.
+ * Restarts the service, like `docker service update --force`, after an update of a dependency for which its labels
+ * request that. Does nothing while the service's own update is running or paused.
  */
 export function followUpdates(plan: ServicePlan): void {
   const { service, order } = plan

@@ -17,7 +17,7 @@ import type { ServicePlan } from './service-plan.ts'
 import type { Slot } from './slots.ts'
 import { configOf, isScheduledRun } from './update-config.ts'
 
-/** The first task of a slot causes no decision when it starts, so a drain that waits for one looks again. */
+/** A drain polls while it waits for a slot's first task, whose start does not trigger the reconciler. */
 const LOOK_AGAIN_MS = 2_000
 
 /**
@@ -64,8 +64,8 @@ export class StopGate {
   }
 
   /**
-   * Stops a task that no wait could save: it has ended or does not serve, its slot has a better one, its node or its
-   * data is gone, or its deadline has passed.
+   * Stops a task unconditionally, when waiting would not help: it has ended or does not serve, its slot has a better
+   * task, its node or data is gone, or its deadline has passed.
    */
   stopNow(task: Task): void {
     this.#plan.desire(task, 'shutdown')
@@ -107,7 +107,10 @@ export class StopGate {
     return inheritsPlace && (plan.isDirty(successor) || nextImageOf(plan, task) === 'present')
   }
 
-  /** Until the new version has proved itself, it gets one step's slots, and never the last task of the old one. */
+  /**
+   * Whether an unproven version may replace this task. It gets one batch of slots, and never the old version's last
+   * task, unless a single replica must stop first.
+   */
   #mayRisk(task: Task, leavesGap: boolean): boolean {
     const { service, fallback } = this.#plan
     const { total, onTrial } = this.#count()
@@ -130,7 +133,7 @@ interface SlotCounts {
   readonly broken: number
   /** Slots that have only the new version. */
   onTrial: number
-  /** Where a version runs, and so has its image: see versionOnNode(). */
+  /** Keys from versionOnNode() for each spec version that runs on a node, which therefore has its image. */
   readonly nodesWithVersion: ReadonlySet<string>
 }
 

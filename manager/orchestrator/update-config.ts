@@ -1,7 +1,10 @@
 import { updateConfigOf, type EffectiveUpdateConfig } from '../../src/api/swarm/defaults.ts'
 import type { Service } from '../../src/api/generated/objects.ts'
 
-/** A rollback has its own config. Nobody waits for an image update, so a pause would leave the service broken. */
+/**
+ * The config of the current update or rollback. Unattended image updates always roll back on failure: nobody watches
+ * them, so a pause would leave the service broken.
+ */
 export function configOf(service: Service): EffectiveUpdateConfig {
   const state = service.updateStatus?.state
   const isRollback = state === 'rollback-started' || state === 'rollback-paused'

@@ -1,4 +1,4 @@
-/** What holds an update beside the states of its tasks: their responses, and the pause that a label asks for. */
+/** Conditions other than task states that hold up an update: HTTP error rates, and a pause requested by label. */
 import { isMovingForward } from '../../src/api/swarm/checked-update.ts'
 import type { EffectiveUpdateConfig } from '../../src/api/swarm/defaults.ts'
 import type { FailingTask, Task } from '../../src/api/generated/objects.ts'
@@ -11,12 +11,12 @@ import { monitorMsOf } from './update-status.ts'
 /** Time for the first new tasks to get requests, and for the nodes to report on them. */
 const FIRST_LOOK_MS = 3_000
 
-/** The new tasks that have failed by their responses. */
+/** The new tasks that count as failed because of their HTTP error rate. */
 export function failingTasks(plan: ServicePlan): readonly FailingTask[] {
   return isChecked(plan) ? (plan.service.updateStatus?.responses?.failing ?? []) : []
 }
 
-/** Whether the responses of some new tasks are mostly errors, although they have not failed for that yet. */
+/** Whether some new tasks respond mostly with errors, but do not count as failed yet. */
 export function hasDoubtedTasks(plan: ServicePlan): boolean {
   return isChecked(plan) && (plan.service.updateStatus?.responses?.doubted ?? 0) > 0
 }
@@ -32,7 +32,7 @@ export function awaitedResponses(plan: ServicePlan, config: EffectiveUpdateConfi
   return isTooMany(failing.length + doubted) ? 'update waits for good responses of its new tasks' : undefined
 }
 
-/** Without a health check all tasks would be replaced before the first response is counted. */
+/** How long to wait for the first responses. Without a health check, all tasks would be replaced before any arrive. */
 export function firstLookMs(plan: ServicePlan): number {
   const [kind = 'NONE'] = plan.service.spec?.task?.container?.healthcheck?.test ?? []
   return kind === 'NONE' && plan.isJudgedByResponses ? FIRST_LOOK_MS : 0

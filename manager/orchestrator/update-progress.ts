@@ -40,7 +40,7 @@ export function complete(
     return
   }
   const isRollback = status.state === 'rollback-started'
-  // These reasons for a rollback leave no failed task that could tell them.
+  // Keep these rollback reasons in the message, because no failed task records them.
   const isUntold =
     isRollback && (httpErrorsIn(status.message) ?? stallIn(status.message) ?? obstacleIn(status.message)) !== undefined
   const skipped = plan.tasks().filter(task => occupiesSlot(task) && plan.isDirty(task) && isPaused(plan, task)).length

@@ -22,7 +22,7 @@ export class VersionReaper implements Reconciler {
     for (const kind of KINDS) for (const blob of view.list(kind)) if (isEarlierVersion(blob)) yield `${kind}/${blob.id}`
   }
 
-  /** Versions that the service, stack or task used before the change, perhaps as the last one. */
+  /** The earlier versions that the changed service, stack or task used, since it may have been their last user. */
   *keysOf(change: StoreChange, view: StoreView): Iterable<string> {
     if (change.kind === 'service' && change.old !== undefined)
       for (const { task } of reachableSpecsOf(change.old)) yield* earlierVersionsIn(view, task)

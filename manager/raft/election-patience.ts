@@ -4,18 +4,18 @@ const FACTOR_MAX = 4
 const MARGIN = 4
 /** How long a delay counts. */
 const MEMORY_MS = 30_000
-/** A full garbage collection nearly stops a manager, for up to a second for so many objects. */
+/** A full garbage collection stalls a manager for up to a second per this many objects. */
 const OBJECTS_PER_FACTOR = 100_000
 const FACTOR_OF_LARGE_MAX = 10
 
-/** The least multiple of the configured timeout: the pauses of a large state come without near misses. */
+/** The minimum election timeout multiplier for a state of this size, whose GC pauses come without warning. */
 export function factorOfState(objectCount: number): number {
   return Math.min(FACTOR_OF_LARGE_MAX, 1 + Math.floor(objectCount / OBJECTS_PER_FACTOR))
 }
 
 /**
- * Stretches the election timeout while managers run late, so that a busy leader stays the leader (D-744). Only near
- * misses count: a longer silence is an outage, after which a failover must not be slower.
+ * Stretches the election timeout while managers run late, so that a busy leader stays the leader (D-744). Only delays
+ * within the timeout count: a longer silence is an outage, which must not slow the next failover.
  */
 export class ElectionPatience {
   #factor = 1

@@ -106,7 +106,7 @@ export class ReadyLoop {
     peers.setMembers(base.table.members)
   }
 
-  /** The core may have work. */
+  /** Starts processing Readys, unless the loop is running. Call it whenever the Raft core may have work. */
   wake(): void {
     if (this.#isWorking || this.#options.signal.aborted) return
     this.#isWorking = true

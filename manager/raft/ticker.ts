@@ -4,7 +4,7 @@ import type { Clock, Timer } from '../../src/base/clock.ts'
 import { ElectionPatience, factorOfState } from './election-patience.ts'
 import type { RaftClock } from './raft-timing.ts'
 
-/** Heartbeats of a resting leader within one election timeout. */
+/** Heartbeats that an idle leader sends within one election timeout. */
 const RESTING_BEATS = 3
 
 export interface TickerOptions {
@@ -17,14 +17,14 @@ export interface TickerOptions {
 }
 
 /**
- * Ticks the core. While nothing happens it wakes the process less often, and gives several ticks at once (D-745). While
+ * Ticks the Raft core. While idle, it wakes the process less often and delivers several ticks at once (D-745). While
  * managers run late, it stretches the election timeout (D-744).
  */
 export class Ticker implements Disposable {
   readonly #options: TickerOptions
   readonly #patience = new ElectionPatience()
   #timer: Timer | undefined
-  /** The ticks that the timer stands for. */
+  /** The number of ticks that the pending timer covers. */
   #planned = 1
   #plannedAtMs = 0
   #leaderHeardAtMs = 0
@@ -37,7 +37,7 @@ export class Ticker implements Disposable {
     this.#plan(1)
   }
 
-  /** Call it after each Ready. A write ends a leader's rest: its next heartbeat tells the followers of the commit. */
+  /** Call after each Ready. A write ends a leader's idle mode, so that its next heartbeat announces the commit. */
   notice(): void {
     const { log, role, leader, leaderTransferee } = this.#options.node.raft
     if (log.lastIndex === this.#lastIndex && leader !== 0 && leaderTransferee === 0) return
@@ -91,7 +91,7 @@ export class Ticker implements Disposable {
       const factor = Math.max(this.#patience.factor(clock.monotonicMs()), factorOfState(objectCount()))
       node.setTickCounts({
         electionTicks: electionTicks * factor,
-        // One heartbeat for all the ticks of a rest.
+        // Send only one heartbeat for a batch of idle ticks.
         heartbeatTicks: node.raft.role === 'leader' ? Math.max(heartbeatTicks, due) : heartbeatTicks,
       })
       for (let tick = 0; tick < due; tick++) node.tick()

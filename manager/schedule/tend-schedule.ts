@@ -6,7 +6,7 @@ import type { StoreView } from '../store/object-store.ts'
 import { tryScheduleLabels, type ScheduleSettings } from './schedule-labels.ts'
 import { isMeantToEnd, noteRun, startRun } from './scheduled-run.ts'
 
-/** A plan from further in the future was written by a leader with a wrong clock. Clocks of managers differ by less. */
+/** Maximum clock skew between managers. A planning time further in the future came from a wrong clock. */
 const CLOCK_ERROR_MS = 60_000
 /** Image of swarm-cronjob, in any registry. */
 const OTHER_SCHEDULER = /(?:^|\/)swarm-cronjob(?:[:@]|$)/
@@ -75,7 +75,7 @@ function runDue(
     return withStatus(service, { ...next, message: missedRun(dueText) })
   if (settings.skipsRunning && view.tasksOfService(service.id).some(task => !hasStopped(task)))
     return withStatus(service, { ...next, message: overlappedRun(dueText) })
-  // The restart of a server would end the pause, and carry the paused version to further replicas.
+  // Restarting a long-running service would end the pause, and spread the paused version to more replicas.
   if (
     service.updateStatus?.state.endsWith('paused') === true &&
     !isMeantToEnd(service.spec) &&

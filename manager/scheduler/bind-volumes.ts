@@ -36,7 +36,7 @@ export function bindVolumes(
     const all = view.volumesNamed(name)
     const known = all.find(({ nodeId }) => nodeId === node.id)
     const isJoining = known?.users.some(each => isSameUser(each, user)) !== true
-    // Removed services lose their claims on all nodes at once, or one that returns would find only its leftovers.
+    // Drop a removed service's claims on all nodes at once. Otherwise, if recreated, it would find only leftovers.
     const stays = (each: VolumeUser): boolean =>
       !isSameUser(each, user) && (!isJoining || view.findByName('service', each.service) !== undefined)
     for (const other of all)
@@ -44,7 +44,7 @@ export function bindVolumes(
         writes.push(update({ ...other, users: other.users.filter(stays) }))
     if (known === undefined) {
       const hasData = isRunning || inventories.holdersOf(name).includes(node.id)
-      // The version makes the id new when a task outlives its volume.
+      // The store version keeps the id unique if the same task needs a new record after its volume was removed.
       const volume = newVolume(`${task.id}-${view.version}-${index}`, name, node, hasData)
       writes.push({
         action: 'create',

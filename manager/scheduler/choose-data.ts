@@ -1,8 +1,8 @@
 /**
- * The rule of sticky volumes: a task does not start on a volume that is empty, older or another's, unless a user has
- * named that volume. Where the facts do not decide, it waits and says what was found: a database on the wrong data
- * looks healthy, takes writes and displaces its good backups. File times are no evidence, since an empty database
- * may be newer than the real one.
+ * The rule of sticky volumes: a task never starts on an empty, outdated or unrelated volume, unless a user chose it. If
+ * the choice is ambiguous, the task waits and reports what was found, because a database on the wrong data looks
+ * healthy, takes writes and displaces its good backups. File times are not used: an empty database may be newer than
+ * the real one.
  */
 import type { Volume, VolumeUser } from '../../src/api/generated/objects.ts'
 import { FOLLOW_LABEL } from '../../src/api/swarm/volume/volume-labels.ts'
@@ -10,28 +10,28 @@ import { compareClaims, isPrimary, isSameUser } from '../store/volume-records.ts
 
 const HOSTS_SHOWN = 5
 
-/** A node with a volume of some name. */
+/** A node that has a volume with the name in question. */
 export interface Home extends Pick<Volume, 'nodeId' | 'hostname' | 'isSecondary' | 'meta'> {
   readonly users: VolumeUser[]
-  /** Absent: it has no record yet. */
+  /** The volume's record in the store, if it has one yet. */
   readonly volume?: Volume
 }
 
-/** What the cluster knows about one volume of a task. Functions are asked only when their answer matters. */
+/** What the cluster knows about one volume of a task. The function fields are evaluated only when needed. */
 export interface DataFacts {
   readonly name: string
   readonly user: VolumeUser
   /** Number of the service's tasks that run at the same time. */
   readonly replicas: number
-  /** Those with a record, or with a task of the present plan. */
+  /** Homes that have a volume record, or a task placed by the current plan. */
   readonly recorded: readonly Home[]
-  /** Those that nodes have without a record. */
+  /** Homes that nodes report, but that have no volume record. */
   readonly found: () => readonly (Home & { readonly isEmpty: boolean; readonly isReady: boolean })[]
   /** Copies that have outlived their volume's record. */
   readonly orphanedCopies: () => readonly { readonly name: string; readonly hostname: string }[]
-  /** Host names of the nodes whose volumes are not known; `isRestored`: not since the cluster was restored. */
+  /** Nodes that have not reported their volumes. `isRestored`: the node has not been seen since a cluster restore. */
   readonly unheard: () => readonly { readonly hostname: string; readonly isRestored: boolean }[]
-  /** Whether the task only reads the volume, or shares it with others: one of its own would be useless. */
+  /** Whether the task only reads the volume or shares it, so that a new private volume would be useless. */
   readonly isShared: () => boolean
   readonly isActive: (user: VolumeUser) => boolean
   readonly meetsConstraints: (home: Home) => boolean
@@ -40,7 +40,7 @@ export interface DataFacts {
 export interface DataChoice {
   /** The task must run on one of these. Empty: any node will do, and it gets a new volume there. */
   readonly homes: readonly Home[]
-  /** The task waits: what was found, and the command that decides. */
+  /** Set if the task must wait for a user's choice: what was found, and the command that resolves it. */
   readonly doubt?: string
 }
 
@@ -58,7 +58,7 @@ function chooseRecorded(facts: DataFacts): DataChoice {
   const isOfSibling = ({ users }: Home): boolean => users.some(each => each.service === user.service && isActive(each))
   const isInUse = ({ users }: Home): boolean => users.some(isActive)
   if (!facts.isShared() && recorded.some(isOfSibling)) {
-    // A further replica. Each node has a volume of its own, which the service's creation warns of.
+    // An additional replica. Each node has its own volume, as a warning said when the service was created.
     const free = [
       ...recorded.filter(home => !isOfSibling(home)).sort(compareClaims),
       ...facts.found().filter(({ isEmpty, isReady }) => isReady && !isEmpty),
@@ -102,7 +102,7 @@ function eachGetsReplica({ replicas, isShared }: DataFacts, candidates: readonly
   return candidates.length === 1 || (candidates.length <= replicas && !isShared())
 }
 
-/** Those that the constraints admit. If there are none, the task waits at the others and names the contradiction. */
+/** The homes that meet the constraints. If none does, returns all, so that the task waits and reports the conflict. */
 function allowed({ meetsConstraints }: DataFacts, homes: readonly Home[]): readonly Home[] {
   return homes.some(meetsConstraints) ? homes.filter(meetsConstraints) : homes
 }

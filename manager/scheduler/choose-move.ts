@@ -17,7 +17,7 @@ interface Place {
   readonly load: NodeLoad
   /** Path of the branch at each level; the first is the root. */
   readonly paths: readonly string[]
-  /** Its tasks of the services that count for the balance. */
+  /** The node's number of tasks, counting only the services that matter for the balance. */
   readonly total: number
 }
 

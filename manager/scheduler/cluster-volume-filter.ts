@@ -4,7 +4,7 @@ import { onNodes, type Filter } from './filter.ts'
 import type { NodeLoad } from './node-load.ts'
 
 export const CLUSTER_VOLUME_FILTER = 'cluster-volumes'
-/** Templates with the node's name give each node a reason of its own. */
+/** Limits the reasons shown, because a volume name template can give each node a different one. */
 const REASONS_MAX = 3
 
 /** Nodes that can have a volume for each cluster mount of the task. */

@@ -15,7 +15,7 @@ import {
 } from '../store/cluster-volume-users.ts'
 import type { StoreView } from '../store/object-store.ts'
 
-/** Why a node cannot have a volume. isOfNode: other nodes may. */
+/** Why a node cannot use a volume. `isOfNode`: the reason is specific to this node. */
 export interface VolumeObstacle {
   readonly reason: string
   readonly isOfNode: boolean
@@ -179,7 +179,7 @@ function stateObstacle({ spec, info, isRemoved, failure }: ClusterVolume, mount:
   return spec.access?.sharing === 'readonly' && !mount.readOnly ? ofVolume('can only be mounted read-only') : undefined
 }
 
-/** Whether the node has all segments of the volume's topology. CSI compares their keys in any case. */
+/** Whether the node has all segments of the volume's topology. CSI's keys are case-insensitive. */
 function isWithin(node: Topology | undefined, volume: Topology): boolean {
   const own = new Map(Object.entries(node?.segments ?? {}).map(([key, value]) => [key.toLowerCase(), value]))
   return Object.entries(volume.segments).every(([key, value]) => own.get(key.toLowerCase()) === value)

@@ -56,7 +56,7 @@ export function createExclusionCheck(filters: readonly Filter[], stage: Stage): 
     if (old === undefined || load === undefined) return false
     if (!isTaskDesired(old)) return restart?.excludesPredecessor === true
     if (isKeptFromVolumes(old, filters, stage)) return true
-    // It no longer counts as a replica there: see Run.asIfStopping().
+    // The old task no longer counts as a replica on its node: see Run.asIfStopping().
     if (restart?.waitForPredecessor) return isFitWithout([{ ...old, desiredState: 'shutdown' }], filters, stage.loads)
     if (!filters.some(filter => OWN_FILTERS.has(filter.name) && !filter.isFit(load))) return false
     // A task that was created for one node fits only there.
@@ -85,7 +85,7 @@ function leavingTasks(serviceId: string, { view, placed }: Stage): readonly Task
   return tasks.filter(task => !isTaskDesired(task) || replaced.has(task.id))
 }
 
-/** Whether one of their nodes has room once these tasks are gone. */
+/** Whether one of these tasks' nodes passes the filters once the tasks are gone. */
 function isFitWithout(
   tasks: readonly Task[],
   filters: readonly Filter[],

@@ -5,7 +5,7 @@ import { Neighbours } from './neighbours.ts'
 import type { NodeLoad } from './node-load.ts'
 import { ServiceConstraints } from './service-constraints.ts'
 
-/** Input of filters besides the node. @param loads loads of all nodes, with the tasks to be counted */
+/** Builds the cluster state that filters need. @param loads loads of all nodes, with the tasks to be counted */
 export function surroundingsOf(view: StoreView, loads: ReadonlyMap<string, NodeLoad>): Surroundings {
   return {
     view,

@@ -15,7 +15,7 @@ export interface Filter {
   readonly lacks: (load: NodeLoad) => readonly Lack[]
 }
 
-/** Input of filters besides the node. */
+/** The cluster state that filters need besides the node itself. */
 export interface Surroundings {
   readonly view: StoreView
   readonly clusterVolumes: ClusterVolumeUsage

@@ -1,4 +1,4 @@
-/** What nodes have reported about a volume's name, beyond the records. */
+/** Uses the nodes' volume reports to find data that has no record in the store. */
 import { supports } from '../../src/api/swarm/capability.ts'
 import type { Node, Volume } from '../../src/api/generated/objects.ts'
 import { volumeName } from '../../src/api/swarm/volume/volume-labels.ts'
@@ -14,10 +14,10 @@ export function hostOf(node: Node): string {
   return node.description?.hostname ?? node.id
 }
 
-/** The nodes that may have volumes which this leader does not know of. Those that are simply down do not count. */
+/** Nodes that may have volumes unknown to this leader. Down nodes count only if they are flagged as having some. */
 export function unheardNodes(view: StoreView, inventories: VolumeInventories): readonly Node[] {
   const nodes = view.list('node').filter(node => supports(node, 'sticky-volumes'))
-  // A host that has joined anew speaks for its former entry.
+  // If a host has rejoined as a new node, its report also covers its old node entry.
   const heard = new Set(nodes.filter(({ id }) => inventories.hasReported(id)).map(hostOf))
   return nodes.filter(
     node =>
@@ -51,12 +51,12 @@ export function whyClosed(view: StoreView, inventories: VolumeInventories, volum
   )
 }
 
-/** Other data that could stand in for a volume that is not available. */
+/** Hints for the user about other data that could replace an unavailable volume. */
 function offers(view: StoreView, inventories: VolumeInventories, volume: Volume): readonly string[] {
   const name = volumeName(volume)
   const recorded = new Set(view.volumesNamed(name).map(({ nodeId }) => nodeId))
   const same = inventories.holdersOf(name).filter(id => !recorded.has(id) && !inventories.isEmpty(name, id))
-  // The newest first. A copy is newer than all that was replaced; what is kept for good may be a copy.
+  // Newest first. If the volume has copies, skip replaced data, which is older. Data without an expiry may be a copy.
   const earlier = inventories
     .setAsideFrom(name)
     .filter(({ expiresAtMs }) => expiresAtMs === 0 || volume.copies.length === 0)

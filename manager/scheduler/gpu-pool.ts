@@ -46,7 +46,7 @@ export class GpuPool {
     return wanted > free ? [{ reason: `GPUs: ${wanted} wanted, ${free} free`, wanted, free }] : []
   }
 
-  /** Chooses the cards for a demand that lacks nothing: those that it names, then the least used. */
+  /** Chooses the cards for a demand that can be met: first the requested ids, then the least used cards. */
   choose(demand: GpuDemand): readonly GenericResource[] {
     const named = this.#named(demand.ids)
     const leastUsed = this.#available(demand).toSorted((a, b) => a.sharingTasks - b.sharingTasks)

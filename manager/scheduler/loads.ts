@@ -3,7 +3,7 @@ import { isTerminal, serviceMode, stateOf } from '../../src/api/swarm/task-state
 import type { StoreView } from '../store/object-store.ts'
 import { NodeLoad } from './node-load.ts'
 
-/** The nodes that have these tasks, with the failures of tasks that the scheduler placed. */
+/** The load of every node, counting these tasks and the failures of those that the scheduler placed. */
 export function loadsOf(view: StoreView, tasks: Iterable<Task>, nowMs: number): Map<string, NodeLoad> {
   const loads = new Map(view.list('node').map(node => [node.id, new NodeLoad(node)]))
   for (const task of tasks) {

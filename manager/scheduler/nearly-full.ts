@@ -28,9 +28,12 @@ export class Replacements {
     this.#view = view
   }
 
-  /** Scheduled runs, and the global tasks of a node that was down, name no predecessor. */
+  /**
+   * Whether the task replaces another. Also checks the slot's history, because scheduled runs and the global tasks of a
+   * node that was down name no predecessor.
+   */
   has(task: Task): boolean {
-    // It may be what makes room in a volume.
+    // A one-off task may be the cleanup that frees space in a volume.
     if (isOneOff(task)) return true
     return (task.restart?.predecessorId ?? '') !== '' || this.#slotsOf(task.serviceId).has(slotOf(task))
   }
@@ -53,7 +56,7 @@ export function isNearlyFull({ node }: NodeLoad): boolean {
   return node.description?.diskPressure?.isNearlyFull === true
 }
 
-/** The filters of that last resort. */
+/** The filters without the disk space check, for a replacement that fits on no other node. */
 export function allowingNearlyFull(filters: readonly Filter[]): readonly Filter[] {
   return filters.filter(({ name }) => name !== NEARLY_FULL_FILTER)
 }

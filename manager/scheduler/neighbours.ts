@@ -61,7 +61,7 @@ export class Neighbours {
   }
 }
 
-/** Nodes without the label do not share a place. */
+/** The node's topology domain for the label. Each node without the label is its own domain. */
 function placeOf(node: Node, label: string): string {
   const value = nodeReader(label)?.(node) ?? ''
   return value === '' ? `node ${node.id}` : `value ${value}`

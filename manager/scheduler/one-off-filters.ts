@@ -8,11 +8,11 @@ import type { VolumeInventories } from '../store/volume-inventories.ts'
 import { onNodes, type Filter } from './filter.ts'
 import { hostOf } from './found-data.ts'
 
-/** Each task has a new volume of such a name. */
+/** Template fields that give each task a new volume. */
 const PER_TASK = /\.Task\.(?:ID|Name)\b/
 
 /**
- * What a one-off task asks of a node besides its service's conditions.
+ * The filters that a one-off task needs in addition to its service's.
  * @param sticky names of the volumes that have their own filter
  */
 export function oneOffFilters(
@@ -25,7 +25,7 @@ export function oneOffFilters(
   const isPinned = task.oneOff?.isPinned === true
   const whyNot = (node: Node): readonly string[] =>
     localVolumesOn(task, node).flatMap(name => {
-      // It would make the move fail.
+      // A task on the volume would make the move fail.
       if (view.volumesNamed(name).some(({ nodeId, move }) => nodeId === node.id && move !== undefined))
         return `volume ${name} is being moved or restored`
       if (sticky.includes(name) || inventories.isForeign(name)) return []

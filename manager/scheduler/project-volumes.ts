@@ -11,11 +11,14 @@ import type { StoreView } from '../store/object-store.ts'
 export interface TiedServices {
   /** The names of all their sticky volumes. */
   readonly volumes: readonly string[]
-  /** Whether a node meets the constraints of all. */
+  /** Whether a node meets the constraints of all these services. */
   readonly suits: (node: Node) => boolean
 }
 
-/** Undefined if no other service is tied to this one, or no node suits all: tasks that cannot start then say why. */
+/**
+ * The services that share volumes with this one. Undefined if there are none, or if no node suits them all; tasks that
+ * cannot start then report why.
+ */
 export function tiedTo(view: StoreView, service: Service): TiedServices | undefined {
   const { annotations } = service.spec ?? {}
   if (!isComposeService(annotations)) return undefined

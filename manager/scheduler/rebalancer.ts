@@ -109,14 +109,14 @@ class Run {
     return { loads, surroundings: surroundingsOf(this.#view, loads), passingIds: new Set([...passing, '']) }
   }
 
-  /** The tasks of jobs and crash loops come and go. Healthy tasks that made room for them would never come to rest. */
+  /** False for jobs and crash loops. Their tasks come and go, so balancing around them would never converge. */
   #isSteady(service: Service): boolean {
     const hasJustEnded = (task: Task): boolean =>
       ['failed', 'rejected', 'complete'].includes(stateOf(task)) && this.#nowMs - changedAtMs(task) < STEADY_MS
     return !hasRuns(service) && !this.#view.tasksOfService(service.id).some(hasJustEnded)
   }
 
-  /** Schedules another check for that time, if it is still to come. @returns whether it is */
+  /** Schedules another check at `atMs` if that is in the future. @returns whether it is in the future */
   #waitsUntil(atMs: number): boolean {
     if (atMs <= this.#nowMs) return false
     this.wakeAtMs = Math.min(this.wakeAtMs, atMs)

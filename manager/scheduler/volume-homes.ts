@@ -22,7 +22,7 @@ import { tiedTo, type TiedServices } from './project-volumes.ts'
 /** One sticky volume of a task. */
 export interface VolumeNeed extends DataChoice {
   readonly name: string
-  /** Only for a volume that no node has yet. */
+  /** The services that must share a node with this one. Set only for a volume that no node has yet. */
   readonly tied?: TiedServices | undefined
 }
 
@@ -60,7 +60,7 @@ export class VolumeHomes {
     })
   }
 
-  /** The further filters of a one-off task; none for others. */
+  /** The additional filters of a one-off task. Empty for other tasks. */
   oneOffFiltersOf(task: Task): readonly Filter[] {
     if (!isOneOff(task)) return []
     const sticky = this.needsOf(task).map(({ name }) => name)
@@ -85,7 +85,7 @@ export class VolumeHomes {
   /** Admits the nodes where the task finds all its data; undefined without sticky volumes. */
   filterOf(needs: readonly VolumeNeed[]): Filter | undefined {
     if (needs.length === 0) return undefined
-    // Data that the task has already decides its node.
+    // If any of the task's volumes already exists, that volume decides the node.
     const isPlaced = needs.some(({ homes }) => homes.length > 0)
     const lacks = (nodeId: string): readonly string[] =>
       needs.flatMap(need => {

@@ -9,7 +9,7 @@ import { isSameContent } from '../control/same-content.ts'
 import { about, stackChange } from './stack-change.ts'
 
 type BlobSpec = SecretSpec | ConfigSpec
-/** Limit of config data shown per object, so that an answer can have changes of many configs. */
+/** Limit on the config data shown per object, so that one response can hold changes to many configs. */
 const SHOWN_BYTES_MAX = 64 * 2 ** 10
 
 /** Creates a secret or config, or updates the data and labels of the existing one with its name. */

@@ -21,7 +21,7 @@ import { askedSpec, nameOf } from '../store/stack-objects.ts'
 interface Surroundings {
   /** The stack's present services. */
   readonly existing: readonly Service[]
-  /** The ids of those that its file no longer has. */
+  /** Ids of the services that are no longer in the stack file. */
   readonly leftBehind: readonly string[]
   /** The version of a secret or config that a service is to get. */
   readonly blobIdOf: (use: BlobUse) => string | undefined
@@ -61,7 +61,7 @@ export function applyServices(
         : updateOne(tx, service, withForces(resolved, service), { nowMs, routes, planned }),
     )
   })
-  // Only now, since dependencies and volumes may pass from one service to another.
+  // Validate only after all services are applied, since dependencies and volumes may move between them.
   return changes.map(change => {
     const service = change.action === 'none' ? undefined : tx.get('service', change.id)
     if (service === undefined) return change

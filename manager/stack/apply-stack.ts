@@ -95,7 +95,7 @@ export function applyStack(
     ),
   )
   if (revision !== undefined) markRestored(tx, services)
-  // Only now, since a service and its certificate may get another host name together.
+  // Check certificates last, since a service and its certificate may change their host name together.
   for (const { kind, action, name } of changes)
     if (kind === 'secret' && action === 'update')
       about(`secret ${name}`, () => checkNewCertificate(tx, name, secretsBefore.get(name.toLowerCase()), nowMs))
@@ -114,7 +114,7 @@ export function applyStack(
   }
 }
 
-/** Says so if a service does not get the target's version, or is stopped instead of being brought back. */
+/** Adds a warning if a service does not get the target revision's version, or if the rollback stops it. */
 function withRollbackWarnings(change: StackChange, { revision, substitutes }: RollbackTarget): StackChange {
   const source = (change.kind === 'service' && substitutes.get(change.name)) || revision
   const [before = 0, after] = [change.before, change.after].map(spec => spec?.service?.replicated?.replicas)
@@ -143,7 +143,7 @@ function keepManualChanges(view: StoreView, request: ChangeStackRequest, spec: S
   return isScaled && spec.replicated !== undefined ? { ...spec, replicated } : spec
 }
 
-/** The updates of a rollback are neither judged by their responses nor paused by a label. */
+/** Marks the services that a rollback changed, so that their updates skip error-rate checks and labelled pauses. */
 function markRestored(tx: StoreTx, before: readonly Service[]): void {
   for (const { id, specVersion } of before) {
     const service = tx.get('service', id)

@@ -78,7 +78,7 @@ function policyOf(
   }
 }
 
-/** The request's services that it has changed, or that are still on their way. A retry reopens failed ones. */
+/** The services that the request changed, or that are still rolling out. A retry restarts failed rollouts. */
 function awaitedServices(
   tx: StoreTx,
   changes: readonly StackChange[],
@@ -94,7 +94,7 @@ function awaitedServices(
   })
 }
 
-/** Released clients judge a deployment themselves, and may do so before the leader. */
+/** The newest revision with its final outcome. Older clients detect failure themselves, possibly before the leader. */
 function lastRevision(
   tx: StoreTx,
   { name, afterFailure }: ChangeStackRequest,

@@ -59,7 +59,7 @@ export function forecastNodes(
   }))
 }
 
-/** Jobs do not count: they finish first, or run again. */
+/** Whether the task would have to leave the node. Jobs do not count: they finish first, or run again. */
 function mustLeave(view: StoreView, task: Task, node: Node): boolean {
   const service = view.get('service', task.serviceId)
   if (service === undefined || !occupiesNode(task) || !isTaskDesired(task)) return false

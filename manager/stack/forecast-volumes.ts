@@ -11,7 +11,7 @@ import { hostOfVolume } from '../store/volume-records.ts'
 export interface TaskForecast {
   readonly ending: readonly Task[]
   readonly staying: readonly Task[]
-  /** With the nodes that they would get; '' for one that has to wait. */
+  /** New tasks, each with the node that it would get, or with '' if it would have to wait. */
   readonly starting: readonly Task[]
 }
 

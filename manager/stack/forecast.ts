@@ -78,7 +78,7 @@ function replaceTasks(tx: StoreTx, serviceId: string, nowMs: number): Omit<TaskF
   return { ending, staying }
 }
 
-/** The numbers that scaling keeps or adds. They decide which volumes the tasks get. */
+/** The slot numbers that scaling keeps or adds. They decide which volumes the tasks get. */
 function slotsAfter(view: StoreView, service: Service, live: readonly Task[], size: number): Set<number> {
   const data = slotData(view, service)
   const kept = new Set(

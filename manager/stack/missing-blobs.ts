@@ -4,7 +4,7 @@ import type { StoreView } from '../store/object-store.ts'
 import { nameOf } from '../store/stack-objects.ts'
 
 /**
- * A stack names its secrets and configs without ids, so a missing one would be refused as a malformed reference.
+ * Reports missing secrets and configs by name. A stack sends no ids, so the later error would be "malformed reference".
  * @throws ShoalError `invalid-spec`
  */
 export function refuseMissingBlobs(view: StoreView, content: StackContent): void {

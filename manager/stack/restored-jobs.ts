@@ -31,16 +31,16 @@ export function withoutRerun(view: StoreView, revision: StackRevision, spec: Ser
   return heldJob(spec)
 }
 
-/** A job of `shoal up` that does not run until its next deployment. */
+/** Scales a `shoal up` job to zero until its next deployment, and saves its replica count in a label. */
 export function heldJob(spec: ServiceSpec): ServiceSpec {
   const { name = '', labels } = spec.annotations ?? {}
-  // A revision of an earlier version lacks the first label, without which others would wait for the job.
+  // Revisions from older Shoal versions lack COMPOSE_SERVICE_LABEL. Without it, dependents would wait for the job.
   const key = nameInStack(stackOf(spec.annotations) ?? '', name)
   const held = { [COMPOSE_SERVICE_LABEL]: key, ...labels, [HELD_REPLICAS_LABEL]: String(replicasOf(spec)) }
   return { ...spec, annotations: { name, labels: held }, replicated: { replicas: 0 } }
 }
 
-/** Gives a job the replicas back that a rollback has taken from it. A file without a number would leave it none. */
+/** Restores the replica count that a rollback took from a job. A file without `replicas` would leave it at zero. */
 export function withHeldReplicas(spec: ServiceSpec, present: Service | undefined): ServiceSpec {
   const replicas = Number(present?.spec?.annotations?.labels[HELD_REPLICAS_LABEL])
   const isOpen = spec.replicated !== undefined && spec.replicated.replicas === undefined

@@ -21,7 +21,7 @@ export const OUTSIDE_CHANGE = { client: '', cause: 'outside-change', message: NO
 export type RevisionNote = Pick<StackRevision, 'client' | 'cause' | 'message' | 'file' | 'awaited'> &
   Pick<StackRevision, 'commit' | 'origin' | 'unconfirmed' | 'onFailure' | 'rollbackTo' | 'inputs'>
 
-/** Whether all managers know stacks: one that does not stops when it gets one (D-981). */
+/** Whether all managers support stack objects. An older manager stops when it receives one (D-981). */
 export function areStacksKept(view: StoreView): boolean {
   return managersWithout(view, 'stacks').length === 0
 }
@@ -39,7 +39,7 @@ export function addRevision(
 ): void {
   if (!areStacksKept(tx)) return
   const stack = tx.get('stack', name)
-  // Scaling or an image update does not make the stack another project's, but is not its last deployer's work.
+  // After scaling or an image update, keep the stack's project, but do not credit the last person who deployed it.
   const project = note.client === '' || note.client === IMAGE_UPDATES ? last?.origin : undefined
   const revision: StackRevision = {
     ...note,
@@ -69,7 +69,7 @@ function trimmed(stack: Stack): Stack {
 }
 
 /**
- * The services that were changed or have failed outside any revision; undefined if the stack is as its newest one says.
+ * The services that changed or failed outside any revision. Undefined if the stack matches its newest revision.
  * @param rollbacks whether a service's own rollback counts. It is recorded only before the next deployment.
  */
 export function unrecordedChanges(

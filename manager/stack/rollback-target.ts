@@ -1,4 +1,4 @@
-/** Where the rollback of a stack leads, for the leader and for every client. */
+/** Chooses the revision that a stack rolls back to, whether the leader or a client starts the rollback. */
 import type { Stack, StackRevision } from '../../src/api/generated/objects.ts'
 import { HELD_REPLICAS_LABEL, IMAGE_UPDATES, STOPPED_LABEL } from '../../src/api/swarm/stack.ts'
 import { ShoalError } from '../../src/base/errors.ts'
@@ -7,7 +7,7 @@ import { stateIn } from '../control/revision-outcome.ts'
 import { nameOf } from '../store/stack-objects.ts'
 import { isAwaited } from './restored-jobs.ts'
 
-/** Whoever leaves a failed deployment in place for so long relies on the part of it that works. */
+/** A failed deployment left in place this long counts as accepted: its user relies on the part that works. */
 const ACCEPTED_MS = 3_600_000
 
 export interface RollbackTarget {
@@ -41,7 +41,7 @@ export function rollbackTarget(stack: Stack): RollbackTarget | undefined {
   return { revision, substitutes: new Map(substitutes) }
 }
 
-/** `revision` with the services started that `latest` runs. A stop and a start are no deployment to go back from. */
+/** `revision`, with its stopped services started if `latest` runs them. A rollback must not merely undo a start. */
 function startedAsIn(latest: StackRevision, revision: StackRevision): StackRevision {
   const services = revision.services.map(spec => {
     const { [STOPPED_LABEL]: stopped, [HELD_REPLICAS_LABEL]: _, ...labels } = spec.annotations?.labels ?? {}
@@ -55,7 +55,7 @@ function startedAsIn(latest: StackRevision, revision: StackRevision): StackRevis
 
 function isGood(stack: Stack, revision: StackRevision): boolean {
   const state = stateIn(stack, revision)
-  // A change to one service may succeed beside others that are broken. Their code must not start without its migration.
+  // A revision can succeed while other services are broken. Reject it if all are, or if an awaited migration is.
   const broken = revision.services.filter(spec => revision.unproven[nameOf({ spec })] === true)
   if (broken.some(spec => broken.length === revision.services.length || isAwaited(revision, spec))) return false
   // A rollback restores what has run well, and needs no new proof.

@@ -3,8 +3,8 @@ import { revisionCause, ROLLOUT_LEASE_MS } from '../../src/api/swarm/stack.ts'
 import type { Clock } from '../../src/base/clock.ts'
 
 /**
- * The stacks whose rollout a client follows now, so that other clients can wait. Only in the leader's memory: the next
- * report tells a new leader, and a client that dies blocks nobody for long.
+ * Tracks the stacks whose rollout a client is watching, so that other clients can wait. Kept only in the leader's
+ * memory: the client's next report informs a new leader, and a dead client's lease soon expires.
  */
 export class RolloutLeases {
   readonly #clock: Clock

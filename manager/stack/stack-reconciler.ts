@@ -84,7 +84,7 @@ export class StackReconciler implements Reconciler {
     for (const name of new Set(names)) if (name !== undefined) yield name
   }
 
-  /** Takes the newest revision to its end. @returns undefined if other changes may be recorded now */
+  /** Advances the newest revision towards its outcome. @returns undefined if other changes may be recorded now */
   #follow(view: StoreView, stack: Stack, last: StackRevision, nowMs: number): Decision | undefined {
     const revisions = stack.revisions.map(revision => withLaterProofs(view, revision))
     if (revisions.some((revision, at) => revision !== stack.revisions[at])) return write({ ...stack, revisions })
@@ -138,7 +138,7 @@ function awaitedWork(view: StoreView, after: StoreView, name: string): string | 
   return undefined
 }
 
-/** Judges a revision afresh that an older manager has left open. Its own client rolls it back, if any does. */
+/** Starts tracking a revision that an older manager left unfinished. Any rollback stays up to its client. */
 function adopt(view: StoreView, stack: Stack, last: StackRevision, nowMs: number): Decision | undefined {
   if (last.outcome !== undefined || last.unapproved === true) return undefined
   const services = stackObjects(view, stack.id).services.filter(service => hasVersionOf(view, last, service))
@@ -155,7 +155,7 @@ function adopt(view: StoreView, stack: Stack, last: StackRevision, nowMs: number
   }
 }
 
-/** A revision stays failed. If its services start after all, as after a resume, another one records that. */
+/** Adds a revision when a failed one's services start after all, as after a resume. The failed one stays failed. */
 function recovery(view: StoreView, stack: Stack, last: StackRevision, nowMs: number): Decision | undefined {
   const { id: name } = stack
   if (last.outcome === undefined || ['running', 'succeeded'].includes(last.outcome.state) || !areStacksKept(view))

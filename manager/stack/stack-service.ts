@@ -54,7 +54,7 @@ export class StackService {
     })
   }
 
-  /** The plan for a change of nodes. */
+  /** Predicts which services would lose tasks if nodes got these specs. */
   forecastNodes(request: ForecastNodesRequest, inventories = NO_INVENTORIES): ForecastNodesResponse {
     return { stranded: this.#store.rehearse(tx => forecastNodes(tx, request, inventories)) }
   }
@@ -66,7 +66,7 @@ export class StackService {
     const ids = this.#newIds(request)
     const { name } = request
     return this.#store.update(tx => {
-      // The repeat of a request that was answered before: its list of changes is no longer known.
+      // A retry of a request that already succeeded. Its list of changes is no longer known.
       if (tx.claim(request.requestId, name) !== undefined)
         return { planId: '', revision: newestRevision(tx, name), changes: [] }
       const { changes } = this.#change(tx, request, ids, nowMs)
@@ -78,7 +78,7 @@ export class StackService {
     }, signal)
   }
 
-  /** Renews or releases the lease of the client that follows a revision. Its opinion of the outcome does not count. */
+  /** Renews or releases the lease of the client that watches a revision. The outcome that it reports is ignored. */
   async reportRollout({ name, revision, state }: ReportRolloutRequest): Promise<ReportRolloutResponse> {
     const stack = this.#store.view().get('stack', name)
     if (state === 'watching' && stack !== undefined) this.#leases.renew(name, revision)

@@ -28,7 +28,7 @@ export interface Surroundings {
 }
 
 export function isMet(condition: DependencyCondition, service: Service, around: Surroundings): boolean {
-  // Compose does not wait for a service without replicas, and a rollback leaves a job of `shoal up` so.
+  // Compose does not wait for a service with zero replicas, which is how a rollback leaves a `shoal up` job.
   if (isComposeService(service.spec?.annotations) && service.spec?.replicated?.replicas === 0) return true
   if (condition === 'completed') return hasCompleted(service, around)
   const endsWell = isMeantToEnd(service)

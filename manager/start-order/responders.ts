@@ -1,4 +1,4 @@
-/** Whose responses through the HTTP ingress decide about an update. */
+/** Finds the services whose HTTP ingress responses decide whether an update is healthy. */
 import type { Service } from '../../src/api/generated/objects.ts'
 import { checksResponses, hasUnfinishedUpdate, isMovingForward } from '../../src/api/swarm/checked-update.ts'
 import { hasHttpIngress } from '../../src/api/swarm/http/ingress-settings.ts'

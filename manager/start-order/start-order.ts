@@ -20,8 +20,8 @@ import { findAwaited, jobsBehind } from './find-awaited.ts'
 const JOBS_FOLLOW_MS = 3_000
 
 /**
- * The dependencies of one service during one decision (D-985). Texts follow "waits for". Created only for services that
- * have dependencies.
+ * Evaluates one service's dependencies during one decision (D-985). Returned texts complete the phrase "waits for".
+ * Created only for services that have dependencies.
  */
 export class StartOrder {
   readonly #service: Service
@@ -47,7 +47,7 @@ export class StartOrder {
     )
   }
 
-  /** @param around isCurrent: whether a task has the service's present version */
+  /** Returns undefined for a service without dependencies. */
   static of(service: Service, around: Omit<Surroundings, 'lookAgainAt'>): StartOrder | undefined {
     return dependenciesOf(service).length === 0 ? undefined : new StartOrder(service, around)
   }
@@ -85,7 +85,7 @@ export class StartOrder {
     return Math.max(0, ...ends)
   }
 
-  /** A job that the present version waits for in vain. */
+  /** A job that the current version waits for, but that has ended without completing. */
   get failedJob(): Service | undefined {
     if (this.#isRollback || this.#started.has(this.#service.specVersion) || !this.#find(false)) return undefined
     const { view } = this.#around
@@ -99,7 +99,7 @@ export class StartOrder {
     return [...own, ...jobsBehind(this.#around.view, own)]
   }
 
-  /** See followedMsOf(). */
+  /** When the last dependency update that restarts this service ended; 0 if there was none. */
   get followedMs(): number {
     return followedMsOf(this.#around.view, this.#service)
   }
@@ -107,7 +107,7 @@ export class StartOrder {
   /** Whether the update that made the task has waited already. It has not if it replaced a task that never started. */
   #hasWaited(task: Task): boolean {
     if (task.restart?.byUpdate !== true) return false
-    // With a short task history the predecessor is deleted at once. The task then shows itself whether it still waits.
+    // With a short task history the predecessor is deleted at once. Then use the task's own state.
     const first = this.#around.view.get('task', task.restart.predecessorId) ?? task
     return wasOnNode(first) && first.waitsFor === undefined
   }

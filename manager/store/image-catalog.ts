@@ -53,7 +53,7 @@ export function recordImage(tx: StoreTx, pushed: PushedImage): void {
   const same = before.filter(({ digest }) => digest === pushed.digest)
   const isUsed = usedIn(tx)
   const known = same.find(isOfTag)
-  // What a user has pushed stays the user's.
+  // An image that a user pushed never becomes owned by a stack.
   const owner = known !== undefined && known.owner === undefined ? undefined : pushed.owner
   if (known?.superseded === false && known.owner === undefined) return
   // The record of an unused image is written again, which renews its time.
@@ -61,7 +61,7 @@ export function recordImage(tx: StoreTx, pushed: PushedImage): void {
   const others = before
     .filter(image => !isOfTag(image) || image.digest !== pushed.digest)
     .map(image => (isOfTag(image) ? { ...image, superseded: true } : image))
-  // The versions of a stack crowd out none that a user has pushed.
+  // A stack's builds never evict versions that a user pushed.
   const isRival = (image: PushedImage): boolean => isOfTag(image) && (owner === undefined || image.owner !== undefined)
   const expired = others.filter(image => isRival(image) && !isUsed(image)).slice(0, -SUPERSEDED_MAX)
   const kept = others.filter(image => !expired.includes(image))
@@ -162,15 +162,15 @@ function serviceSpecs(view: StoreView): readonly ServiceSpec[] {
   return view.list('service').flatMap(reachableSpecsOf)
 }
 
-/** Those, and the specs in the revisions of stacks. */
+/** The specs that services run or would roll back to, and the specs in stack revisions. */
 export function reachableSpecs(view: StoreView): readonly ServiceSpec[] {
   const revisions = view.list('stack').flatMap(stack => stack.revisions)
   return [...serviceSpecs(view), ...revisions.flatMap(({ services }) => services)]
 }
 
 /**
- * Tells for many images whether one of those specs or a task refers to them, reading the store once. A task may have a
- * spec that its service has forgotten, after several updates in a row.
+ * Returns a test for whether a reachable spec or a task uses an image, reading the store only once. Tasks count too,
+ * because after several updates in a row a task may have a spec that its service no longer stores.
  */
 export function usedIn(view: StoreView): (image: PushedImage) => boolean {
   const tasks = view

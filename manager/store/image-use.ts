@@ -6,12 +6,12 @@ import type { AdmissionHooks } from './admission-hooks.ts'
 import type { StoreView } from './object-store.ts'
 import { versionsOf } from './pushed-versions.ts'
 
-/** A node takes it for the id of any of its images, or for the beginning of one. */
+/** References that a node would treat as an image id or id prefix, which could match any of its images. */
 const IMAGE_ID = /^(sha256:)?[0-9a-f]{1,64}$/
 
 /**
- * Whether a deployer's service in this stack may run or mount an image, or its build start from it. It may use the
- * stack's own pushed images, those without a stack, and names that the cluster leaves to registries.
+ * Checks that a deployer may run, mount or build from an image in this stack. It may use the stack's own pushed images,
+ * pushed images without a stack, and names that the cluster leaves to registries.
  * @throws ShoalError `out-of-scope` (permission-denied), `invalid-reference`
  */
 export function checkImageUse(
@@ -32,7 +32,9 @@ export function checkImageUse(
     )
 }
 
-/** By its name alone. Of the stacks `shop` and `shop_eu`, the second has `shop_eu_web`. */
+/**
+ * Whether the image name belongs to another stack. The longest prefix wins: `shop_eu`, not `shop`, has `shop_eu_web`.
+ */
 export function isOfOtherStack(
   view: StoreView,
   hooks: readonly AdmissionHooks[],

@@ -1,4 +1,4 @@
-/** A manager stops when it gets a kind of object that its version does not know. These checks keep the two apart. */
+/** Keeps new kinds of objects away from old managers, which stop when they receive a kind that they do not know. */
 import {
   capabilityFor,
   supports,
@@ -11,7 +11,7 @@ import type { Node } from '../../src/api/generated/objects.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import type { ObjectKind, StoreTx, StoreView } from './object-store.ts'
 
-/** Kinds that were stored before the cluster object noted what managers need. */
+/** Kinds that predate `Cluster.managerCapability`, with the ability that each requires. */
 const UNNOTED_KINDS: readonly (readonly [ObjectKind, Ability])[] = [
   ['stack', 'stacks'],
   ['volume', 'sticky-volumes'],
@@ -19,8 +19,8 @@ const UNNOTED_KINDS: readonly (readonly [ObjectKind, Ability])[] = [
 ]
 
 /**
- * The managers, present or designated, that lack an ability. One that has not reported its version yet has what
- * refuseOldManager() has assumed of it. Otherwise each join would turn off sticky volumes and revisions for a while.
+ * The current or designated managers that lack an ability. A manager that has not reported its version yet is assumed
+ * to have what refuseOldManager() required. Otherwise each join would briefly disable sticky volumes and revisions.
  */
 export function managersWithout(view: StoreView, ability: Ability): readonly Node[] {
   const isAssumed = capabilityFor(ability) <= Math.max(UNNUMBERED_MAX, view.cluster()?.managerCapability ?? 0)
@@ -33,7 +33,8 @@ export function isOrBecomesManager({ role, spec }: Node): boolean {
 }
 
 /**
- * Notes that all managers need an ability from now on. It is for good, because the log holds removed objects too.
+ * Records that all managers need an ability from now on. This is permanent, because the Raft log also holds removed
+ * objects.
  * @param what the subject of the message: "objects of the type alert"
  * @throws ShoalError `managers-outdated` (failed-precondition) while a manager lacks it
  */

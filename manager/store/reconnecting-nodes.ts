@@ -1,8 +1,8 @@
 import type { Node } from '../../src/api/generated/objects.ts'
 
 /**
- * Time for healthy nodes to find a new leader, which work that needs them waits for (D-962). A node takes five seconds
- * to notice that the old leader is silent.
+ * How long operations wait for healthy nodes to find a new leader (D-962). A node takes five seconds to notice that the
+ * old leader is silent.
  */
 export const RECONNECT_MS = 8_000
 export const RECONNECT_POLL_MS = 100

@@ -63,7 +63,7 @@ function actualHostname({ hostname, spec, status }: Task): string | undefined {
   return hostname ?? (status?.container?.containerId.slice(0, SHORT_ID_LENGTH) || undefined)
 }
 
-/** "shop-db-1" */
+/** A Compose-style container name, such as "shop-db-1". */
 function defaultHostname({ serviceAnnotations, slot, nodeId }: Task): string {
   const name = `${serviceAnnotations?.name}-${slot > 0 ? slot : nodeId.slice(0, SHORT_ID_LENGTH)}`
   return name
@@ -73,7 +73,7 @@ function defaultHostname({ serviceAnnotations, slot, nodeId }: Task): string {
     .replace(/^-/, '')
 }
 
-/** The records of services that had the volume in the task's place, and whose host names no present service uses. */
+/** Host names left by a renamed service: recorded for the same slot and mount path, and used by no current service. */
 function leftByRename(view: StoreView, task: Task, volume: Volume): Volume['hostnames'] {
   const present = volume.users.map(
     ({ service }) => view.findByName('service', service)?.spec?.annotations?.labels[COMPOSE_SERVICE_LABEL],

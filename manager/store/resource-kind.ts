@@ -18,18 +18,18 @@ export interface ResourceRow<N extends MessageName> {
   /** The payload's message in proto/. */
   readonly message: N
   readonly countMax: number
-  /** Of one encoded payload. */
+  /** Maximum size of one encoded payload. */
   readonly bytesMax: number
 }
 
 export interface Stored<T> {
   readonly name: string
   readonly meta: Meta | undefined
-  /** Has the fields of later versions too, and so has a copy made by spreading. */
+  /** The payload. It keeps fields from newer Shoal versions, even when copied with a spread. */
   readonly value: T
 }
 
-/** Typed access to the objects of one type. Names are those of secrets, and case-sensitive. */
+/** Typed access to the objects of one type. Names follow the rules for secret names, and are case-sensitive. */
 export interface ResourceKind<T> {
   readonly type: string
   get(view: StoreView, name: string): Stored<T> | undefined

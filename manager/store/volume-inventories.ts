@@ -2,7 +2,7 @@
 export interface SetAside {
   readonly nodeId: string
   readonly name: string
-  /** 0: never. */
+  /** When the data expires; 0 means never. */
   readonly expiresAtMs: number
 }
 
@@ -14,13 +14,13 @@ export interface VolumeInventories {
   /** Whether that node's volume has no files. */
   isEmpty(name: string, nodeId: string): boolean
   setAsideFrom(name: string): readonly SetAside[]
-  /** Whether some node has it with a driver or options. */
+  /** Whether some node has a volume of this name with a driver or driver options. */
   isForeign(name: string): boolean
   /** Calls back after each report, until the result is disposed. */
   watch(callback: () => void): Disposable
 }
 
-/** For answers from the records alone. */
+/** Empty inventories, for callers that rely on the store's volume records alone. */
 export const NO_INVENTORIES: VolumeInventories = {
   hasReported: () => true,
   holdersOf: () => [],

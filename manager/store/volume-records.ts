@@ -5,7 +5,7 @@ import { isTaskDesired, isTaskLive } from '../../src/api/swarm/task-state.ts'
 import type { StoreView } from './object-store.ts'
 import { managersWithout } from './outdated-managers.ts'
 
-/** Whether all managers know volumes: one that does not stops when it gets one. */
+/** Whether all managers support volume objects. An older manager stops when it receives one. */
 export function areVolumesKept(view: StoreView): boolean {
   return managersWithout(view, 'sticky-volumes').length === 0
 }
@@ -58,7 +58,7 @@ export function hostOfVolume(view: Pick<StoreView, 'get'>, volume: Pick<Volume, 
   return view.get('node', volume.nodeId)?.description?.hostname ?? volume.hostname
 }
 
-/** The secret that a backup label means: that of the service's stack comes first. */
+/** Resolves a backup label to a secret name. A secret in the service's stack takes precedence. */
 export function backupSecretName(view: StoreView, label: string, stack: string | undefined): string {
   return label !== '' && stack && view.findByName('secret', `${stack}_${label}`) ? `${stack}_${label}` : label
 }
@@ -74,7 +74,7 @@ export function isNodeAway(node: Node | undefined): boolean {
   return state === 'down' || (node?.hasUnknownVolumes === true && state !== 'ready')
 }
 
-/** For advice: a copy on a lost node is no way out. */
+/** Drops the copies on unavailable nodes, so that advice to the user does not suggest them. */
 export function withReachableCopies(view: StoreView, volume: Volume): Volume {
   return { ...volume, copies: volume.copies.filter(({ nodeId }) => !isNodeAway(view.get('node', nodeId))) }
 }

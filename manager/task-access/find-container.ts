@@ -11,9 +11,8 @@ export interface FoundContainer {
 }
 
 /**
- * The container of a task by what users call it: its id or a unique beginning of it, the task's name or a beginning of
- * that down to "service.slot", which means the newest task there, a running one before others. Undefined: no such
- * container.
+ * Finds a task's container by id, unique id prefix, task name, or name prefix down to "service.slot". A slot means its
+ * newest task, preferring a running one. Undefined if there is no such container.
  * @throws ShoalError `ambiguous-reference` (invalid-argument), `task-without-container` (not-found)
  */
 export function findContainer(view: StoreView, ref: string): FoundContainer | undefined {
@@ -29,7 +28,7 @@ function findById(view: StoreView, id: string): FoundContainer | undefined {
 }
 
 function findByName(view: StoreView, name: string): FoundContainer | undefined {
-  // Both are shown by docker inspect, and what it found before stays what it finds.
+  // A service's name must not match a container, so that `docker inspect NAME` still finds the service.
   if (!name.includes('.') || view.findByName('service', name) !== undefined) return undefined
   const [task] = tasksNamed(view, name).toSorted((a, b) => rankOf(view, b) - rankOf(view, a) || ageOf(b) - ageOf(a))
   if (task === undefined) return undefined
@@ -42,7 +41,7 @@ function findByName(view: StoreView, name: string): FoundContainer | undefined {
   return placeOf(task)
 }
 
-/** Service names may have dots too: each of them may be where the slot begins. */
+/** Service names may contain dots, so each dot is tried as the start of the slot. */
 function tasksNamed(view: StoreView, name: string): readonly Task[] {
   const dots = [...name.matchAll(/\./g)].map(({ index }) => index)
   const serviceIds = dots.flatMap(at => view.findByName('service', name.slice(0, at))?.id ?? [])
@@ -52,7 +51,7 @@ function tasksNamed(view: StoreView, name: string): readonly Task[] {
   return tasks.filter(task => isOfService(task) && isNamed(task, name))
 }
 
-/** "web.1", "web.1.k3x" and the whole name, but not "web.1" for web.10. */
+/** Matches "web.1", "web.1.k3x" and the full task name. "web.1" does not match the task web.10. */
 function isNamed({ annotations }: Task, name: string): boolean {
   const own = annotations?.name ?? ''
   if (!own.startsWith(name)) return false

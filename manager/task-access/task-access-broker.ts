@@ -10,14 +10,14 @@ import type { ObjectStore } from '../store/object-store.ts'
 import { isReconnecting, RECONNECT_MS, RECONNECT_POLL_MS } from '../store/reconnecting-nodes.ts'
 import { findContainer, type FoundContainer } from './find-container.ts'
 
-/** Summons that may wait for a node to take them. */
+/** Maximum number of queued summonses (requests to connect to a manager) per node. */
 const SUMMONS_PER_NODE_MAX = 1_000
-/** Wait for a node that is not down but does not listen: it registers again when its description changes. */
+/** How long to wait for a live node that is not listening. Nodes re-register when their description changes. */
 const LISTENER_WAIT_MS = 1_000
 
 /**
- * Finds the node that has a task's container and tells it to connect to the manager that asks. The leader's: each node
- * listens there. What they say to each other does not pass here (TaskAccessRelay).
+ * Finds the node that has a task's container, and tells it to connect to the requesting manager. Runs on the leader,
+ * where every node listens. The data itself flows through TaskAccessRelay.
  */
 export class TaskAccessBroker implements Disposable {
   readonly #store: ObjectStore
@@ -37,7 +37,7 @@ export class TaskAccessBroker implements Disposable {
     this.#managers = parts.managers
   }
 
-  /** What the calling node is summoned for, from now on. A new call takes over from the last one. */
+  /** Streams future summonses to the calling node. A new call replaces the node's previous one. */
   async *listen(context: RpcContext): AsyncIterable<Summons> {
     const nodeId = callerOf(context)
     context.signal.throwIfAborted()

@@ -8,7 +8,7 @@ import { createLatch } from '../../src/base/async/latch.ts'
 import type { Random } from '../../src/base/random.ts'
 import { splitFirst, streamOf, type RpcContext, type RpcHandler } from '../../src/base/rpc.ts'
 
-/** Connections to other nodes at a time: streams of logs and terminals that people have open. */
+/** Maximum concurrent connections to other nodes, such as open log streams and terminals. */
 const RELAYS_MAX = 1_000
 /** How long a node that was summoned may take to connect. */
 const ANSWER_TIMEOUT_MS = 5_000
@@ -39,8 +39,8 @@ interface Relay {
 }
 
 /**
- * Joins this host's daemon to nodes that were summoned here. Each side is read only as fast as the other one takes, so
- * nothing is held but what the transport does.
+ * Relays streams between this host's daemon and the nodes that were summoned to this manager. Backpressure applies in
+ * both directions, so only the transport buffers data.
  */
 export class TaskAccessRelay {
   readonly #parts: TaskAccessRelayParts
@@ -51,7 +51,8 @@ export class TaskAccessRelay {
   }
 
   /**
-   * What the node says, after a part that tells which one it is; only that if it is this host.
+   * The daemon's end of a relay. Yields a part that identifies the node, then the node's data, unless the node is this
+   * host.
    * @throws ShoalError `too-many-relays` (resource-exhausted), `node-unreachable` (unavailable), as
    * TaskAccessBroker.summon()
    */
@@ -90,8 +91,8 @@ export class TaskAccessRelay {
   }
 
   /**
-   * What this host's daemon says to the calling node.
-   * @throws ShoalError `no-such-relay` (not-found): whoever asked is gone, or has been answered
+   * The node's end of a relay. Yields the data that this host's daemon sends to the calling node.
+   * @throws ShoalError `no-such-relay` (not-found): the requester is gone, or a node has already connected
    */
   async *answer(requests: AsyncIterable<RelayPart>, { identity }: RpcContext): AsyncIterable<RelayPart> {
     const { first, rest } = await splitFirst(requests)
@@ -102,7 +103,7 @@ export class TaskAccessRelay {
     relay.answer({ nodeId: identity.nodeId, parts: rest })
     yield* relay.asked
     yield make('RelayPart', { end: true })
-    // The end of this call would cut off what the node still says.
+    // Keep the call open: ending it would cut off the data that the node is still sending.
     await relay.over
   }
 

@@ -13,7 +13,7 @@ import { serverCertificateValidity } from '../../src/ca/server-certificate.ts'
 import { MINUTE_MS, SECOND_MS, unchanged, type Finding, type Scene } from './finding.ts'
 
 /**
- * Number of failed ACME orders (about 40 s) before a problem is reported. The first failures are often due to DNS
+ * Number of failed ACME orders (about 40 s) before a trouble is reported. The first failures are often due to DNS
  * records that were only just created.
  */
 const FAILURES_MIN = 3
@@ -29,7 +29,7 @@ const CLUSTER_WIDE_CAUSES: readonly RefusalCause[] = [
   'provider',
   'limit',
 ]
-/** Remaining fraction of a certificate's lifetime at which the problem is critical. Renewal is due much earlier. */
+/** Remaining fraction of a certificate's lifetime at which the trouble is critical. Renewal is due much earlier. */
 const CRITICAL_LIFETIME_FRACTION = 1 / 20
 
 /** Finds ingress certificates that cannot be issued or renewed, or that expire soon. */
@@ -136,7 +136,7 @@ function notRenewed(scene: Scene, status: HttpCertificate, acme: AcmeSettings): 
   const { host, failures, notBeforeMs, notAfterMs } = status
   const [cause, leftMs] = [refusalCauseOf(status), notAfterMs - scene.nowMs]
   const isLate = notAfterMs > 0 && leftMs < (notAfterMs - notBeforeMs) * CRITICAL_LIFETIME_FRACTION
-  // Changing the ACME settings resets the failure count, so an open problem is kept even below the threshold.
+  // Changing the ACME settings resets the failure count, so an open trouble is kept even below the threshold.
   if (failures < FAILURES_MIN && cause !== 'limit' && !isLate)
     return failures === 0 ? [] : unchanged(scene, troubleId('certificate', host))
   const end = notAfterMs === 0 ? '' : `The present one ${leftMs > 0 ? 'ends' : 'ended'} at ${timeText(notAfterMs)}.`

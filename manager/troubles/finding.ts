@@ -11,48 +11,48 @@ export const HOUR_MS = 60 * MINUTE_MS
 /** How long a one-time event stays listed, so that last night's events are still visible in the morning. */
 export const EVENT_MS = 12 * HOUR_MS
 
-/** A problem as observed in one evaluation. ProblemTracker decides whether it is listed for users. */
+/** One observation of a trouble in one evaluation. The tracker decides whether it is listed for users. */
 export interface Finding extends TroubleDraft {
-  /** When the problem began, taken from the store so that all leaders agree. Default: when it was first detected. */
+  /** When the trouble began, taken from the store so that all leaders agree. Default: when it was first detected. */
   readonly sinceMs?: number | undefined
   /**
-   * How long the problem must last before it is listed, like `for` in Prometheus. With Infinity it is never listed: it
-   * is expected, and only explains other problems.
+   * How long the trouble must last before it is listed, like `for` in Prometheus. With Infinity it is never listed: it
+   * is expected, and only explains other troubles.
    */
   readonly graceMs?: number
-  /** How long the problem stays listed after it was last detected, like `keep_firing_for` in Prometheus. */
+  /** How long the trouble stays listed after it was last detected, like `keep_firing_for` in Prometheus. */
   readonly holdMs?: number
   /** Whether the grace period keeps running through gaps that are shorter than the hold time. */
   readonly mayFlap?: boolean
-  /** Ids of the problems that could be the cause. The first that exists is listed instead of this problem. */
+  /** Ids of the troubles that could be the cause. The first that exists is listed instead of this trouble. */
   readonly causedBy?: readonly string[]
-  /** Whether the problem is probably over. It then stays listed, but raises no new alert. */
+  /** Whether the trouble is probably over. It then stays listed, but raises no new alert. */
   readonly isRecovering?: boolean
-  /** Whether users notice the problem. Such a problem is never hidden behind a cause that is not listed. */
+  /** Whether users notice the trouble. Such a trouble is never hidden behind a cause that is not listed. */
   readonly isSymptom?: boolean
   /** Label under which the root cause's text lists this subject and others with the same label: "LABEL: a, b." */
   readonly effect?: string
 }
 
-/** The input of problem detectors: the cluster state, the time, and the open problems. */
+/** The input of trouble detectors: the cluster state, the time, and the open troubles. */
 export interface Scene {
   readonly view: StoreView
   readonly nowMs: number
-  /** The open problems by id: listed now, or folded into their root cause. */
+  /** The open troubles by id: listed now, or folded into their root cause. */
   readonly open: ReadonlyMap<string, Trouble>
 }
 
-/** How a feature takes part in the leader's search for problems. The hooks run in list order. */
+/** How a feature takes part in the leader's search for troubles. The hooks run in list order. */
 export interface ProblemHooks {
-  /** The feature's own problems, for `shoal status`, the dashboard and alerts. */
+  /** The feature's own troubles, for `shoal status`, the dashboard and alerts. */
   findProblems?(scene: Scene): readonly Finding[]
-  /** Says which data has no backup. That is no trouble, so it sends no alert. */
+  /** A note on which data has no backup. It is not a trouble, so it raises no alert. */
   protectionNote?(view: StoreView): string | undefined
-  /** Rewrites or drops the problems that the core and all features have found. */
+  /** Rewrites or drops the findings of the core and of all features. */
   adjustProblems?(scene: Scene, findings: readonly Finding[], routes: ServiceRoutes): readonly Finding[]
 }
 
-/** Repeats an open problem as a finding, for detectors that cannot evaluate it right now. Empty if it is not open. */
+/** Repeats an open trouble as a finding, for detectors that cannot evaluate it right now. Empty if it is not open. */
 export function unchanged({ open }: Scene, id: string): readonly Finding[] {
   const trouble = open.get(id)
   if (trouble?.subject === undefined) return []

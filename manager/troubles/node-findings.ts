@@ -22,7 +22,7 @@ export interface ManagerReachability {
   readonly isReachable: boolean
 }
 
-/** Detects problems of nodes and managers. @param reports the latest heartbeat reports, by node id */
+/** Detects troubles of nodes and managers. @param reports the latest heartbeat reports, by node id */
 export function nodeFindings(
   scene: Scene,
   managers: readonly ManagerReachability[],
@@ -43,7 +43,7 @@ export function nodeFindings(
   ]
 }
 
-/** Ids of the node problems that would explain why something cannot run on that node. */
+/** Ids of the node troubles that would explain why something cannot run on that node. */
 export function nodeOutageIds(nodeId: string): readonly string[] {
   return [troubleId('node-down', nodeId), troubleId('patch-unfinished', nodeId)]
 }
@@ -136,7 +136,7 @@ function cloneFindings({ nowMs }: Scene, node: Node): readonly Finding[] {
   ]
 }
 
-/** The tasks of these nodes still count as running, so nothing else would show that they are missing. */
+/** Reports nodes not seen since a restore. Their tasks still count as running, so nothing else would show it. */
 function unseenFindings({ view }: Scene, nodes: readonly Node[]): readonly Finding[] {
   const unseen = nodes.filter(node => node.expectedUntilMs > 0 && node.status?.state === 'unknown')
   if (unseen.length === 0) return []
@@ -193,7 +193,7 @@ function quorumText(managers: readonly ManagerReachability[]): string {
 
 /**
  * Reports an unfinished `shoal machine patch`. During the grace period the finding is not listed, but explains the
- * problems of whatever waits for the node.
+ * troubles of whatever waits for the node.
  */
 function patchFindings(node: Node): readonly Finding[] {
   const mark = readPatchMark(node.spec?.annotations?.labels)

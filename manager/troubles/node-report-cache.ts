@@ -36,7 +36,7 @@ export class NodeReportCache {
 
   /**
    * Sums the nodes' HTTP response counts, and chooses the services to watch.
-   * @param failing services that stay watched, since only successful responses show that their problem is over
+   * @param failing services that stay watched, since only successful responses show that their trouble is over
    */
   read(
     heartbeatPeriodMs: number,

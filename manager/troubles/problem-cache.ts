@@ -28,14 +28,14 @@ export interface ProblemCacheDeps {
   readonly managers: () => readonly ManagerReachability[]
   /** The time without a leader, and why there is none; undefined while there is one. */
   readonly leaderless: () => { readonly ms: number; readonly reason: string } | undefined
-  /** Fetches the leader's problem list. Undefined unless another manager is the leader. */
+  /** Fetches the leader's trouble list. Undefined unless another manager is the leader. */
   readonly listFromLeader: (signal: AbortSignal) => Promise<ListTroublesResponse | undefined>
 }
 
 /**
- * Each manager's in-memory list of cluster problems ("troubles" in the API). Followers copy the leader's list, so that
- * a new leader can continue it and a manager without a leader can show it. Keeping it in Raft would need a quorum and
- * free disk space, and would prevent a downgrade to 0.1.0.
+ * Each manager's in-memory list of the cluster's troubles. Followers copy the leader's list, so that a new leader can
+ * continue it and a manager without a leader can show it. Keeping it in Raft would need a quorum and free disk space,
+ * and would prevent a downgrade to 0.1.0.
  */
 export class ProblemCache implements TroubleSource {
   readonly #deps: ProblemCacheDeps
@@ -85,18 +85,18 @@ export class ProblemCache implements TroubleSource {
     )
   }
 
-  /** The RPC that lists problems. It skips the round trip that confirms leadership: the list is seconds old anyway. */
+  /** The RPC that lists troubles. It skips the round trip that confirms leadership: the list is seconds old anyway. */
   get rpc(): Rpc {
     return unaryRpc(TROUBLES_RPC.list, { ...MANAGER_WRITE, withoutLeader: 'stale' }, () => this.answer())
   }
 
-  /** The problem list for users. Without a leader: the lost quorum, followed by the last known problems. */
+  /** The trouble list for users. Without a leader: the lost quorum, followed by the last known troubles. */
   answer(): ListTroublesResponse {
     this.#monitor?.refresh()
     const lost = this.lostQuorum()
     if (lost === undefined) return { ...this.#response, list: this.list() }
     const { troubles: copied, omitted } = this.list()
-    // Drop problems of removed services: the copied list may be older than this manager's store.
+    // Drop troubles of removed services: the copied list may be older than this manager's store.
     const view = this.#deps.store.view()
     const troubles = copied.filter(({ subject }) => subject?.type !== 'service' || view.get('service', subject.id))
     const managers = this.#deps.managers()

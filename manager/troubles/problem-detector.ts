@@ -22,7 +22,7 @@ import { summarizeServiceTasks, type ServiceTaskSummary } from './task-summary.t
 import { updateFindings } from './update-findings.ts'
 import { volumeFindings } from './volume-findings.ts'
 
-/** Runs all problem detectors. Follows the store's commits, and rereads only the tasks of changed services. */
+/** Runs all trouble detectors. Follows the store's commits, and rereads only the tasks of changed services. */
 export class ProblemDetector {
   readonly #crashes = new CrashHistory()
   readonly #summaries = new Map<string, ServiceTaskSummary>()
@@ -55,7 +55,7 @@ export class ProblemDetector {
     }
   }
 
-  /** Returns all current findings, causes before effects. @param scene has the view last passed to follow() */
+  /** Returns all current findings, causes before effects. @param context has the view last passed to follow() */
   find(
     scene: Scene,
     managers: readonly ManagerReachability[],

@@ -14,9 +14,9 @@ import { SETTLE_MS, ProblemTracker } from './problem-tracker.ts'
 
 export const TROUBLES_MAX = 200
 const POLL_INTERVAL_MS = 5 * SECOND_MS
-/** Maximum age of the problem list that a reader gets. */
+/** Maximum age of the trouble list that a reader gets. */
 const LIST_AGE_MAX_MS = SECOND_MS
-/** Evaluation interval of a healthy, unchanged cluster, where only a passing deadline can cause a problem. */
+/** Evaluation interval of a healthy, unchanged cluster, where only a passing deadline can cause a trouble. */
 const IDLE_POLL_INTERVAL_MS = MINUTE_MS
 
 export interface ProblemMonitorDeps {
@@ -38,7 +38,7 @@ interface Evaluation {
   readonly atMs: number
 }
 
-/** Periodically evaluates the cluster's problems while this manager is the leader. Writes nothing to the store. */
+/** Periodically evaluates the cluster's troubles while this manager is the leader. Writes nothing to the store. */
 export class ProblemMonitor implements LeaderService {
   readonly reports: NodeReportCache
   readonly #deps: ProblemMonitorDeps
@@ -77,7 +77,7 @@ export class ProblemMonitor implements LeaderService {
     })
   }
 
-  /** Evaluates the problems and passes the list to `onList`, unless the last list is still fresh. */
+  /** Evaluates the troubles and passes the list to `onList`, unless the last list is still fresh. */
   refresh(): void {
     const [view, managers, atMs] = [this.#view, this.#deps.managers(), this.#deps.clock.monotonicMs()]
     if (view === undefined) return
@@ -120,7 +120,7 @@ export class ProblemMonitor implements LeaderService {
       this.#inventories(),
     )
     const troubles = this.#tracker.update(findings, nowMs)
-    // If this leader initialized the cluster, there are no earlier problems to rediscover.
+    // If this leader initialized the cluster, there are no earlier troubles to rediscover.
     const isNewCluster = inherited.length === 0 && (view.cluster()?.meta?.createdAtMs ?? 0) >= this.#startedWallMs
     onList({
       list: {

@@ -6,25 +6,25 @@ import { SECOND_MS, type Finding } from './finding.ts'
 /** Time that a new leader needs to hear from all nodes, and to see whether a crash loop continues. */
 export const SETTLE_MS = 45 * SECOND_MS
 const HOLD_MS = 10 * SECOND_MS
-/** How long effects may outlast their root cause before they are listed as separate problems. */
+/** How long effects may outlast their root cause before they are listed as separate troubles. */
 const LINGER_MS = 60 * SECOND_MS
 const EXPLAINED_MAX = 100
 /** Maximum length of a chain of causes. Chains arise from services that wait for each other. */
 const CHAIN_MAX = 16
 
 interface Entry {
-  /** The problem, before its effects are appended to its cause text. */
+  /** The trouble, before its effects are appended to its cause text. */
   readonly trouble: Trouble
   /** The latest finding; undefined if inherited from the previous leader and not detected since. */
   readonly finding: Finding | undefined
-  /** Whether the problem has been listed for users. */
+  /** Whether the trouble has been listed for users. */
   readonly isOpen: boolean
   readonly keptUntilMs: number
   readonly explained: { readonly by: string; readonly untilMs: number } | undefined
 }
 
 /**
- * Debounces findings into a stable list with one problem per root cause. A problem is listed from the end of its grace
+ * Debounces findings into a stable list with one trouble per root cause. A trouble is listed from the end of its grace
  * period until its hold time has passed.
  */
 export class ProblemTracker {
@@ -43,17 +43,17 @@ export class ProblemTracker {
       })
   }
 
-  /** Whether no problem is tracked, so that the list cannot change by time alone. */
+  /** Whether no trouble is tracked, so that the list cannot change by time alone. */
   get isEmpty(): boolean {
     return this.#entries.size === 0
   }
 
-  /** Whether the problem is tracked: listed, folded into its cause, or still in its grace period. */
+  /** Whether the trouble is tracked: listed, folded into its cause, or still in its grace period. */
   has(id: string): boolean {
     return this.#entries.has(id)
   }
 
-  /** Whether the problem is probably over: recovering, or no longer detected and only held or inherited. */
+  /** Whether the trouble is probably over: recovering, or no longer detected and only held or inherited. */
   isEnding(id: string): boolean {
     const finding = this.#found.get(id)
     return finding === undefined || finding.isRecovering === true
@@ -63,7 +63,7 @@ export class ProblemTracker {
     return new Map([...this.#entries].flatMap(([id, { isOpen, trouble }]) => (isOpen ? [[id, trouble] as const] : [])))
   }
 
-  /** Applies one evaluation. @returns the listed problems: critical ones first, then in the order of the findings */
+  /** Applies one evaluation. @returns the listed troubles: critical ones first, then in the order of the findings */
   update(findings: readonly Finding[], nowMs: number): readonly Trouble[] {
     const found = new Map(findings.map(finding => [troubleId(finding.kind, finding.key), finding]))
     this.#found = found
@@ -89,7 +89,7 @@ export class ProblemTracker {
     const before = this.#entries.get(id)
     const wasOpen = before?.isOpen === true
     const sinceMs = (wasOpen ? undefined : finding.sinceMs) ?? before?.trouble.sinceMs ?? nowMs
-    // A problem that users already know of must not be hidden behind a cause that is not listed.
+    // A trouble that users already know of must not be hidden behind a cause that is not listed.
     const mayExplain = (other: string): boolean => {
       const entry = this.#entries.get(other)
       if (finding.isSymptom !== true) return !wasOpen || entry?.isOpen === true
@@ -109,7 +109,7 @@ export class ProblemTracker {
     }
   }
 
-  /** The id of the root cause; empty if no other problem explains this entry. */
+  /** The id of the root cause; empty if no other trouble explains this entry. */
   #rootCauseOf({ explained }: Entry): string {
     let root = explained?.by ?? ''
     for (let steps = 0; steps < CHAIN_MAX; steps++) root = this.#entries.get(root)?.explained?.by ?? root

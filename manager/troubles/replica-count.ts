@@ -25,7 +25,7 @@ export interface ReplicaCount {
   readonly wanted: number
   /** The last task of each desired replica that has terminated and was not replaced. */
   readonly ended: readonly Task[]
-  /** The counts as text for a problem's title: "1 of 3 replicas serving". */
+  /** The counts as text for a trouble's title: "1 of 3 replicas serving". */
   readonly figure: string
 }
 

@@ -16,7 +16,7 @@ import { explainFailure, taskDetails, type Explanation } from './task-failure.ts
 import { serviceOutageIds } from './task-findings.ts'
 import type { ServiceTaskSummary } from './task-summary.ts'
 
-/** Delays for reporting missing replicas. Longer than those of more specific problems, which are thus listed first. */
+/** Delays for reporting missing replicas. Longer than those of more specific troubles, which are thus listed first. */
 const OUTAGE = { graceMs: 40 * SECOND_MS, tellAfterMs: 2 * MINUTE_MS }
 /**
  * Delays for reporting a slow start: a first start, or one beside serving replicas. They count per task, so a long

@@ -24,7 +24,7 @@ export function responseFindings(
     if (service === undefined || areErrorsExpected(service, routes)) return []
     const id = troubleId('http-errors', service.id)
     const causedBy = [troubleId('update-paused', service.id), ...serviceOutageIds(service.id)]
-    // Keep an open problem while there are no requests: lack of traffic does not prove recovery.
+    // Keep an open trouble while there are no requests: lack of traffic does not prove recovery.
     if (total === 0) return unchanged(scene, id).map(each => ({ ...each, causedBy, holdMs: 0 }))
     const isOpen = scene.open.has(id)
     if (isOpen ? errors < total * ERROR_SHARE : errors < Math.max(ERRORS_MIN, total * 2 * ERROR_SHARE)) return []

@@ -1,4 +1,4 @@
-/** What the nodes find when they check their way to the sites, and an ingress network that stays unencrypted. */
+/** Reports sites that fail the nodes' reachability checks, and an ingress network that stays unencrypted. */
 import { nodeName } from '../../src/api/dashboard/rows.ts'
 import type { Node } from '../../src/api/generated/objects.ts'
 import type { NodeReport, SiteFault } from '../../src/api/generated/troubles.ts'
@@ -9,7 +9,7 @@ import { awaitedNodes, wantsEncryption } from '../store/ingress-encryption.ts'
 import type { StoreView } from '../store/object-store.ts'
 import { MINUTE_MS, nodeSubject, SECOND_MS, serviceSubject, type Finding, type Scene } from './finding.ts'
 
-/** Longer than a node takes to check again, so that a fault must be seen twice. */
+/** Longer than the nodes' check interval, so that a fault must be seen twice. */
 const GRACE_MS = 45 * SECOND_MS
 
 export function siteFindings({ view }: Scene, reports: ReadonlyMap<string, NodeReport>): readonly Finding[] {

@@ -24,7 +24,7 @@ import { updateTroubleIds } from './update-findings.ts'
 /** Grace period for pending tasks that wait for another service, or for their volume's data to arrive. */
 const LONG_WAIT_GRACE_MS = 30 * MINUTE_MS
 
-/** Ids of the problems that would explain why a service does not work. */
+/** Ids of the troubles that would explain why a service does not work. */
 export function serviceOutageIds(serviceId: string): readonly string[] {
   return (['tasks-stopped', 'run-failed', 'crash-loop', 'tasks-pending', 'replicas-missing'] as const).map(kind =>
     troubleId(kind, serviceId),
@@ -130,7 +130,7 @@ function failedRun(scene: Scene, summary: ServiceTaskSummary, loops: readonly Cr
   return known.length > 0 && hasSucceededBefore(service, scene.view.tasksOfService(service.id)) ? [] : known
 }
 
-/** Reports a run that has lasted a day, or an hour if it has cost the next run its turn. */
+/** Reports a run that has lasted a day, or an hour if it caused the next run to be skipped. */
 function stuckRun({ view, nowMs }: Scene, { service, running }: ServiceTaskSummary): readonly Finding[] {
   const isBlocking = isOverlappedRun(service.schedule?.message ?? '')
   const limitMs = isBlocking ? HOUR_MS : 24 * HOUR_MS

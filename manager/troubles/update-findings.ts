@@ -55,7 +55,7 @@ export function updateFindings(
   return [...summaries.flatMap(summary => pausedUpdateFindings(scene, summary, lastFailure)), ...stacks, ...rollbacks]
 }
 
-/** Ids of the update problems that would explain this task's failure. */
+/** Ids of the update troubles that would explain this task's failure. */
 export function updateTroubleIds(service: Service, failed: Task): readonly string[] {
   const isOfFailedVersion = failed.specVersion > service.specVersion
   return [troubleId('update-paused', service.id), ...(isOfFailedVersion ? [rollbackId(service)] : [])]
@@ -65,7 +65,7 @@ function startedMs({ updateStatus }: Service): number {
   return updateStatus?.startedAtMs ?? 0
 }
 
-/** The problem id of a rollback. It includes the start time, so that each rollback raises its own alert. */
+/** The trouble id of a rollback. It includes the start time, so that each rollback raises its own alert. */
 function rollbackId(service: Service): string {
   return troubleId('rolled-back', `${service.id}@${startedMs(service)}`)
 }
@@ -169,7 +169,7 @@ function rollbackFindings(scene: Scene, service: Service, lastFailure: LastFailu
   ]
 }
 
-/** Strips the list of effects from a cause text. Problems inherited from another leader include that list. */
+/** Strips the list of effects from a cause text. Troubles inherited from another leader include that list. */
 function withoutEffects(cause: string): string {
   return cause.replace(/ Also rolled back: .*/, '')
 }

@@ -8,7 +8,7 @@ import type { StoreView } from '../store/object-store.ts'
 import { HOUR_MS, MINUTE_MS, SECOND_MS, unchanged, type Finding, type Scene } from './finding.ts'
 import { nodeOutageIds } from './node-findings.ts'
 
-/** Number of failed volume copies before a problem is reported. Copies are retried within seconds. */
+/** Number of failed volume copies before a trouble is reported. Copies are retried within seconds. */
 const COPY_FAILURES_MIN = 3
 /** Recognises interruptions that versions before 0.4.0 stored without `isInterruption`. */
 const LEGACY_INTERRUPTION = /^(?:cancelled on request|its node .* is down|it is being moved or restored)$/
@@ -23,7 +23,7 @@ export function volumeFindings(scene: Scene): readonly Finding[] {
   ]
 }
 
-/** Groups volumes that fail for the same reason into one problem. */
+/** Groups volumes that fail for the same reason into one trouble. */
 export function groupByCause(findings: readonly Finding[]): readonly Finding[] {
   const firstOf = new Map<string, string>()
   return findings.map(finding => {

@@ -9,7 +9,7 @@ import { groupBy } from '../../src/base/group-by.ts'
 const SUSPICION_TTL_S = 10
 /** Error rate at which the old version counts as failing too. */
 const OLD_VERSION_ERROR_RATE = 0.2
-/** A proxy's errors do not tell a backend that fails from one that does not listen yet, so they may last longer. */
+/** A longer warm-up behind a proxy, whose errors look the same for a failing backend and one not listening yet. */
 const INDIRECT_WARM_UP_MS = 30_000
 /** Error rates above which a new task is suspected. A proxy's responses include those that old tasks have served. */
 const ERROR_RATE_MAX = { direct: 0.5, indirect: 0.25 }

@@ -129,8 +129,8 @@ export class ErrorRateAnalyzer implements LeaderService {
 }
 
 /**
- * Counts the responses of the services in front of an updated one as those of its tasks: from before the update for
- * the old tasks, and since their start for the new ones.
+ * Attributes the responses of the proxies in front of an updated service to its tasks. Old tasks get the responses from
+ * before the update, and each new task gets those since its start.
  */
 function attributed(
   view: StoreView,

@@ -4,7 +4,7 @@ import { ShoalError } from './errors.ts'
 export interface AcmeAccount {
   /** URL of the authority's directory. */
   readonly directory: string
-  /** Where the authority writes to; may be empty. */
+  /** Contact address for the CA; may be empty. */
   readonly email: string
   readonly keyPem: string
   /** External account binding (RFC 8555, 7.3.4), with the key in base64url. */
@@ -33,10 +33,10 @@ export interface CertificateOrder {
 }
 
 export interface DnsProvider {
-  /** Its code in lego. */
+  /** The provider's name in lego. */
   readonly name: string
   readonly variables: Readonly<Record<string, string>>
-  /** Empty: those of the host. */
+  /** DNS resolvers to use. Empty: the host's. */
   readonly resolvers: readonly string[]
 }
 
@@ -74,7 +74,7 @@ export class CertificateRefusal extends ShoalError {
   }
 }
 
-/** Real: src/platform/acme/acme-authority.ts. */
+/** An ACME client. Implemented in src/platform/acme/acme-authority.ts. */
 export interface CertificateAuthority {
   /** A new account key, and the digest that HTTP-01 challenges are answered with. */
   createKey(): Promise<{ readonly keyPem: string; readonly thumbprint: string }>

@@ -1,4 +1,4 @@
-/** Makes and reads single frames of Zstandard (RFC 8878). Real: src/platform/files/zstd.ts. */
+/** Compresses and decompresses single Zstandard frames (RFC 8878). Implemented in src/platform/files/zstd.ts. */
 export interface Compressor {
   compress(bytes: Uint8Array): Promise<Buffer>
   /**

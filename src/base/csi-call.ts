@@ -2,7 +2,7 @@ import { ShoalError, type ErrorKind } from './errors.ts'
 import type { RpcMethod } from './rpc.ts'
 
 /**
- * One call to the CSI plugin at a Unix socket. Real: src/platform/rpc/call-csi.ts.
+ * One call to the CSI plugin at a Unix socket. Implemented in src/platform/rpc/call-csi.ts.
  * @throws ShoalError `csi-call-failed`, with the kind of the gRPC status
  */
 export type CallCsi = <Req, Res>(
@@ -29,7 +29,9 @@ export function isUncertain(error: unknown): boolean {
 /** INVALID_ARGUMENT or OUT_OF_RANGE, ALREADY_EXISTS, and UNIMPLEMENTED. */
 const FINAL: readonly ErrorKind[] = ['invalid-argument', 'already-exists', 'not-implemented']
 
-/** Answers that CSI forbids to provoke again: the request or the plugin has to change first. One for each volume. */
+/**
+ * Remembers errors after which CSI forbids a retry until the request or the plugin changes. One instance per volume.
+ */
 export class CsiRefusals {
   /** By method and key. */
   readonly #last = new Map<string, { readonly request: string; readonly error: ShoalError }>()

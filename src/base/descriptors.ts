@@ -3,8 +3,9 @@ import { handleOf } from './node-internals.ts'
 /** A stream that can have its input read from a descriptor by another process. */
 export interface DescriptorTaker {
   /**
-   * Resolves when no more is read there: at the end, or at once if that is not possible. The caller then reads on. All
-   * that it wrote before comes first; meanwhile it writes nothing, and keeps the descriptor open.
+   * Lets the other process read from `fd`, after all that the caller has written so far. Meanwhile the caller must
+   * write nothing and keep `fd` open. Resolves when that process stops reading, or at once if it cannot; the caller
+   * then resumes reading.
    */
   takeInput(fd: number): Promise<void>
 }
@@ -40,15 +41,15 @@ export interface LentBody {
 }
 
 export interface BodyLender {
-  /** Stops reading here. Undefined if the rest cannot be read elsewhere; the stream then goes on. */
+  /** Stops reading in this process. Undefined if the body cannot be handed over; the stream then continues as usual. */
   lend(): LentBody | undefined
 }
 
-/** A stream that another process makes, which can write it to a connection itself. */
+/** A stream produced by another process, which can write it directly to a connection. */
 export interface ChunkSender {
   /**
-   * Writes all of it as chunks (RFC 9112, 7.1), without the empty one at the end. The caller then destroys the stream.
-   * Undefined if it has been read from.
+   * Writes the whole stream as HTTP chunks (RFC 9112, 7.1), without the final empty chunk. The caller then destroys the
+   * stream. Returns undefined if reading has already begun.
    */
   sendChunks(fd: number, signal: AbortSignal): Promise<void> | undefined
 }

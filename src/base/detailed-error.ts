@@ -2,13 +2,13 @@ import type { ErrorCode } from './error-code.ts'
 import { ShoalError, type ErrorKind } from './errors.ts'
 
 export interface DetailedStatus {
-  /** gRPC's number. Clients refuse an answer whose status is another one. */
+  /** The gRPC status code. Clients reject a response whose own status differs from it. */
   readonly code: number
   /** The google.rpc.Status, encoded. */
   readonly bytes: Uint8Array
 }
 
-/** An error whose client reads more than a message. */
+/** An error with structured gRPC status details in addition to its message. */
 export class DetailedError extends ShoalError {
   readonly status: DetailedStatus
 

@@ -1,6 +1,6 @@
 /** What Shoal needs of a host. The daemon, `machine add`, the packages and the install script read it. */
 
-/** Systems by their package manager. */
+/** A distribution family, named after its package manager. */
 export type Family = 'apt' | 'dnf'
 
 /**
@@ -15,7 +15,7 @@ export interface HostProgram {
   readonly need: Need
   /** Completes "needed for …". */
   readonly purpose: string
-  /** The oldest version that is used. */
+  /** The minimum supported version. */
   readonly least?: string
   /** Its package in each family that has one. */
   readonly apt: string
@@ -44,7 +44,7 @@ const TABLE = {
   zstd: { need: 'required', purpose: 'archives in its format', apt: 'zstd', dnf: 'zstd' },
   bzip2: { need: 'required', purpose: 'archives in its format', apt: 'bzip2', dnf: 'bzip2' },
   igzip: { need: 'recommended', purpose: 'faster pulls', apt: 'isal' },
-  // Older ones lack Lua's filters and HTTP client.
+  // Older HAProxy versions lack Lua filters and the HTTP client.
   haproxy: { need: 'recommended', purpose: 'the HTTP ingress', least: '2.6', apt: 'haproxy', dnf: 'haproxy' },
   restic: { need: 'recommended', purpose: 'backups of volumes', least: '0.14', apt: 'restic', dnf: 'restic' },
   rsync: { need: 'recommended', purpose: 'copying volumes between nodes', apt: 'rsync', dnf: 'rsync' },
@@ -75,15 +75,15 @@ export const MODULES = {
 export type ModuleName = keyof typeof MODULES
 
 /**
- * The package with the modules that small images leave out, to be followed by the release of the running kernel: the
- * bare name may bring those of a newer one. Among apt's systems only Ubuntu has it, before Linux 7.0.
+ * Name prefix of the package with the kernel modules that minimal images omit. Append the running kernel's release,
+ * since the bare name may install a newer kernel's modules. Among apt systems only Ubuntu has it, before Linux 7.0.
  */
 export const EXTRA_MODULES: Readonly<Record<Family, string>> = {
   apt: 'linux-modules-extra-',
   dnf: 'kernel-modules-extra-',
 }
 
-/** Sorted names of the packages with one need. */
+/** Sorted names of the packages at the given level of need. */
 export function packagesFor(family: Family, need: Need): readonly string[] {
   return [...new Set(Object.values(PROGRAMS).flatMap(row => (row.need === need ? (row[family] ?? []) : [])))].sort()
 }

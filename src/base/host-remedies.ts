@@ -1,8 +1,8 @@
-/** What to tell the owner of a host that lacks something of the table of needs. */
+/** Installation advice for a host that lacks a requirement from host-needs.ts. */
 import { EXTRA_MODULES, installCommand, PROGRAMS, type Family, type ProgramName } from './host-needs.ts'
 import { isAtLeast } from './version-order.ts'
 
-/** In each sentence on a program that is too old. */
+/** A phrase that occurs in every message about an outdated program. */
 export const TOO_OLD = 'is too old for'
 
 /** Supported systems on which the family's usual command does not bring a usable program. */
@@ -10,7 +10,7 @@ export type System = 'ubuntu-22.04' | 'rhel' | 'rhel-rebuild' | 'amazon-linux'
 
 const EPEL_RPM = 'https://dl.fedoraproject.org/pub/epel/epel-release-latest-$(rpm -E %rhel).noarch.rpm'
 const HAPROXY_OF_RHEL = 'run "dnf install --best haproxy" with the repositories of release 9.7 or later'
-/** Each serves whether the program is missing or too old. docs/reference/systems.md has the same. */
+/** Each remedy works for both a missing and an outdated program. Keep in sync with docs/reference/systems.md. */
 const REMEDIES: Readonly<Record<System, Partial<Record<ProgramName, string>>>> = {
   'ubuntu-22.04': {
     // The last branch that Debian's maintainers of HAProxy build for this release.
@@ -28,7 +28,7 @@ const REMEDIES: Readonly<Record<System, Partial<Record<ProgramName, string>>>> =
 export function systemOf(osRelease: string): System | undefined {
   const words = (key: string): readonly string[] =>
     new RegExp(`^${key}=["']?([^"'\\n]*)`, 'm').exec(osRelease)?.[1]?.split(' ') ?? []
-  // Also in the systems that are made from it.
+  // UBUNTU_CODENAME is also set in distributions derived from Ubuntu.
   if (words('UBUNTU_CODENAME').includes('jammy')) return 'ubuntu-22.04'
   if (words('ID').includes('amzn')) return 'amazon-linux'
   if (words('ID').includes('rhel')) return 'rhel'
@@ -45,8 +45,8 @@ export function installRemedy(name: ProgramName, family: Family | undefined, sys
 }
 
 /**
- * A sentence with the remedy; undefined if the version will do.
- * @param version empty if the program names none, as the crun of Ubuntu 22.04
+ * A message with the remedy if the version is too old; otherwise undefined.
+ * @param version empty if the program prints none, like crun on Ubuntu 22.04
  */
 export function tooOld(
   name: ProgramName,

@@ -1,5 +1,5 @@
 /**
- * Queries one number from Prometheus: a scalar, or a vector with one series. Real:
+ * Queries one number from Prometheus: a scalar, or a vector with one series. Implemented in
  * src/platform/metrics/query-prometheus.ts.
  * @throws ShoalError `metric-unavailable` with a message for the user
  */

@@ -29,7 +29,7 @@ export interface SecretAnswer {
 }
 
 /**
- * Requests a secret's value from a plugin on this host; resolves or rejects within seconds. Real:
+ * Requests a secret's value from a plugin on this host; resolves or rejects within seconds. Implemented in
  * src/daemon/manager/secret-plugins.ts.
  * @throws ShoalError with a message for the user
  */

@@ -1,8 +1,8 @@
 const TIMESTAMP = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d)(?::(\d\d)(?::(\d\d)(\.\d+)?)?)?)?(Z|[+-]\d\d:\d\d)?$/i
 
 /**
- * Parses a time as Docker takes it from people: RFC 3339, cut off after any part from the day on. Without a zone it is
- * local time. `Date.parse` alone would find a date in "foo 2030", and take February 30.
+ * Parses a user-supplied time as Docker does: RFC 3339, optionally truncated after the day or any later part. Without a
+ * zone it is local time. `Date.parse` alone would accept "foo 2030" and February 30.
  * @returns milliseconds since the epoch; undefined for anything else
  */
 export function parseTimestampMs(text: string): number | undefined {

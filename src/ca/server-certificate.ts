@@ -28,7 +28,7 @@ export function serverCertificateFault(pem: string, hosts: readonly string[]): s
   return `its certificate is not for ${other}, but for ${names}`
 }
 
-/** When the certificate of such a file is valid; undefined for other files. */
+/** The validity period of a PEM file that has a certificate and a private key; undefined for other files. */
 export function serverCertificateValidity(
   pem: string,
 ): { readonly notBeforeMs: number; readonly notAfterMs: number } | undefined {
@@ -37,7 +37,7 @@ export function serverCertificateValidity(
   return { notBeforeMs: Date.parse(certificate.validFrom), notAfterMs: Date.parse(certificate.validTo) }
 }
 
-/** At Debian's security level, which excludes SHA-1 and short keys in the whole chain. */
+/** OpenSSL's error for the file at Debian's security level, which bans SHA-1 and short keys in the whole chain. */
 function refusalOfOpenSsl(pem: string): string | undefined {
   try {
     createSecureContext({ cert: splitPemCertificates(pem).join(''), key: pem, ciphers: 'DEFAULT:@SECLEVEL=2' })

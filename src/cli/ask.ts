@@ -12,7 +12,7 @@ export async function confirm(context: CliContext, question: string): Promise<bo
   return answer.toLowerCase() === 'y'
 }
 
-/** A line from standard input, trimmed; empty at its end. */
+/** Prompts for a line of standard input. @returns the trimmed line; empty at the end of the input */
 export async function ask(context: CliContext, question: string): Promise<string> {
   context.stdout.write(question)
   let text = ''
@@ -29,7 +29,7 @@ export async function ask(context: CliContext, question: string): Promise<string
   return text.trim()
 }
 
-/** The same, without echo on a terminal. */
+/** Like `ask`, but a terminal does not echo the input. */
 export async function askHidden(context: CliContext, question: string): Promise<string> {
   const { stdin, stdout } = context
   stdout.write(question)
@@ -39,7 +39,7 @@ export async function askHidden(context: CliContext, question: string): Promise<
     for await (const chunk of chunksOf(context))
       for (const character of chunk) {
         if (character === '\r' || character === '\n' || character === END) return text.trim()
-        // A terminal in raw mode sends ctrl-C as a character, not as a signal. Windows cannot send one either.
+        // A raw terminal sends ctrl-C as a character. The event is emitted because Windows cannot send signals.
         if (character === INTERRUPT) process.emit('SIGINT', 'SIGINT')
         else if (character === BACKSPACE || character === DELETE) text = Array.from(text).slice(0, -1).join('')
         else text += character

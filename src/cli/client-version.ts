@@ -5,10 +5,10 @@ import { API_VERSION } from '../client/api-client.ts'
 import type { CliContext } from './cli-context.ts'
 import { currentContext } from '../client/resolve-endpoint.ts'
 
-/** Node's names of architectures, in the names of Go. */
+/** Maps Node's architecture names to Go's. */
 const ARCHITECTURES: Readonly<Record<string, string>> = { x64: 'amd64', ia32: '386' }
 
-/** The client's half of `version`, in Docker's names. */
+/** The "Client" section of `shoal version`, with Docker's field names. */
 export function clientVersion(context: CliContext) {
   return {
     Platform: { Name: 'Shoal' },

@@ -85,7 +85,7 @@ export const GROUPS: Readonly<Record<string, string>> = {
   ...FEATURE_GROUP_SUMMARIES,
 }
 
-/** The top help page and the long groups, with the commands that a new user needs first. */
+/** Help sections of the top level and of large groups. The commands that a new user needs come first. */
 const SECTIONS: Table['sections'] = {
   '': [
     ['Deploy and operate:', ['up', 'compose', 'machine', 'status', 'service', 'stack', 'dashboard']],

@@ -2,7 +2,7 @@ import { getSystemErrorMap } from 'node:util'
 import { messageOf } from '../base/errors.ts'
 
 const FILE_CALLS = new Set(['open', 'read', 'write', 'close', 'fsync', 'rename'])
-/** Of the connection that the data comes from. */
+/** Codes of read and write errors that come from the network connection, not from the file. */
 const NETWORK_CODES = new Set(['ECONNRESET', 'ETIMEDOUT', 'EHOSTUNREACH'])
 
 /** The message of an error. Those of the file system read as in the docker CLI: "open a.tar: permission denied". */
@@ -13,7 +13,7 @@ export function explainFileError(error: unknown): string {
   return `${syscall} ${path}: ${reason[0] === 'EISDIR' ? 'is a directory' : reason[1]}`
 }
 
-/** Gives an error of the file system the path that the user named: reads and writes have none, or a temporary one. */
+/** Sets the user's path on a file system error, which otherwise has no path or that of a temporary file. */
 export function withPath(error: unknown, path: string): unknown {
   const { syscall = '', code = '' } = (error ?? {}) as NodeJS.ErrnoException
   if (!FILE_CALLS.has(syscall) || NETWORK_CODES.has(code)) return error

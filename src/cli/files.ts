@@ -27,7 +27,7 @@ export async function openFile(path: string): Promise<ReadStream> {
   return file.createReadStream()
 }
 
-/** Fails now for a path that could not be written after a long download. */
+/** Checks that a path is writable, so that a command fails before a long download and not after it. */
 export async function checkTarget(path: string): Promise<void> {
   const found = await stat(path).catch(() => undefined)
   if (found?.isDirectory() === true) throw isFolder(path)

@@ -4,7 +4,7 @@ import { findLauncher } from '../client/launcher.ts'
 /** Commands that deploy/bin/shoal runs as other programs. */
 export const HOST_PROGRAMS: readonly string[] = ['daemon', 'down', 'demo']
 
-/** @throws ShoalError `not-supported` where the command line is installed alone */
+/** @throws ShoalError `not-supported` if only the CLI is installed, without the package for hosts */
 export function needWholeShoal(command: string): void {
   if (findLauncher() !== undefined) return
   throw new ShoalError(

@@ -1,9 +1,9 @@
-/** Where the files of this computer differ from those in images and containers, as on Windows. */
+/** Handles differences between the local file system, as on Windows, and that of images and containers. */
 import { lstatSync, symlinkSync } from 'node:fs'
 import path, { type PlatformPath } from 'node:path'
 import { errnoOf } from './file-error.ts'
 
-/** Of a system's paths: `path.posix`, `path.win32`, or `path` for this computer. */
+/** A platform's path functions: `path.posix`, `path.win32`, or `path` for this computer. */
 export type PathRules = Pick<PlatformPath, 'basename' | 'dirname' | 'isAbsolute' | 'relative' | 'sep'>
 
 const PERMISSIONS = 0o777
@@ -14,7 +14,7 @@ export function withSlashes(text: string, rules: PathRules = path): string {
   return text.replaceAll(rules.sep, '/')
 }
 
-/** The path from a folder to something in it, with slashes; undefined for what is outside, as on another drive. */
+/** The path of `inner` relative to `folder`, with slashes; undefined if it is outside, as on another drive. */
 export function pathWithin(folder: string, inner: string, rules: PathRules = path): string | undefined {
   const way = rules.relative(folder, inner)
   return rules.isAbsolute(way) || way.split(rules.sep)[0] === '..' ? undefined : withSlashes(way, rules)
@@ -25,12 +25,12 @@ export function linuxMode(mode: number, rules: PathRules = path): number {
   return rules.sep === '/' ? mode : (mode & ~PERMISSIONS) | (mode & 0o755) | 0o111
 }
 
-/** Whether a file of this computer can have a name that one of Linux has. */
+/** Whether a Linux file name is also valid on this computer. */
 export function isLocalName(name: string, rules: PathRules = path): boolean {
   return rules.sep === '/' || !NO_WINDOWS_NAME.test(name)
 }
 
-/** @returns a warning if Windows does not make the link */
+/** Creates a symbolic link. @returns a warning if the link was skipped, which happens only on Windows */
 export function makeLink(target: string | Buffer, place: string | Buffer): string | undefined {
   if (process.platform !== 'win32') return void symlinkSync(target, place)
   // Windows would log in to the server of a target such as //HOST/SHARE.
@@ -44,11 +44,11 @@ export function makeLink(target: string | Buffer, place: string | Buffer): strin
   return `skipped ${String(place)}: Windows makes symbolic links only in Developer Mode`
 }
 
-/** Finds files of one transfer whose names differ only in case, where the file system takes them for one. */
+/** Detects files of one transfer whose names collide on a case-insensitive file system. */
 export class CaseClashes {
   readonly #places = new Map<string, string>()
 
-  /** Call it before the file is written. @returns a message if that would replace an earlier one */
+  /** Records a file before it is written. @returns an error message if it would overwrite an earlier one */
   add(place: string): string | undefined {
     const folded = place.normalize().toLowerCase()
     const earlier = this.#places.get(folded)

@@ -5,8 +5,9 @@ import { errnoOf } from './file-error.ts'
 const PING_MS = 5_000
 
 /**
- * Node.js says only "aborted" when the server closes an open response, as it does when a token expires or is revoked.
- * @returns a message with the answer to a new request; undefined for other errors
+ * Explains Node's bare "aborted", which means that the server closed an open response, as it does when a token expires
+ * or is revoked.
+ * @returns a message that includes the API error of a new request, if any; undefined for other errors
  */
 export async function explainLostStream(context: CliContext, error: unknown): Promise<string | undefined> {
   if (errnoOf(error) !== 'ECONNRESET' || messageOf(error) !== 'aborted') return undefined

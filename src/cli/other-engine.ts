@@ -5,7 +5,7 @@ import { hasText } from '../client/error-text.ts'
 import { currentContext } from '../client/resolve-endpoint.ts'
 import type { CliContext } from './cli-context.ts'
 
-/** @returns a further line for a command that found no local daemon, although the user has a cluster; else empty */
+/** @returns a hint to append to the error if no local daemon was found but the user has a cluster; else empty */
 export async function unselectedClusterHint(context: CliContext, error: unknown): Promise<string> {
   if (!hasCode(error, 'cannot-connect')) return ''
   const { code } = ((error as Error).cause ?? {}) as NodeJS.ErrnoException
@@ -16,7 +16,7 @@ export async function unselectedClusterHint(context: CliContext, error: unknown)
 
 /**
  * Docker Desktop makes its own context the current one, which `shoal` then uses too.
- * @returns a further line for the error of a command that such an engine lacks; else empty
+ * @returns a hint to append to the error if that engine does not support the command; else empty
  */
 export async function otherEngineHint(context: CliContext, error: unknown): Promise<string> {
   const isLacking = isUnknownRoute(error) || (hasCode(error, 'not-supported') && hasText(error, 'needsShoal'))

@@ -3,7 +3,7 @@ import type { Query } from '../client/api-client.ts'
 import { confirm } from './ask.ts'
 import { print, type CliContext } from './cli-context.ts'
 
-/** Prunable objects: the API route, and the field of its answer with the removed names. */
+/** For each kind of object: the API route, the response field with the removed names, and the heading to print. */
 const KINDS = {
   containers: ['/containers/prune', 'ContainersDeleted', 'Deleted Containers:'],
   networks: ['/networks/prune', 'NetworksDeleted', 'Deleted Networks:'],

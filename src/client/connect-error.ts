@@ -10,7 +10,7 @@ const SYSTEMD_UNIT = '/usr/lib/systemd/system/shoal.service'
 /** Adds a hint to the error of a daemon that was not reached; other errors stay as they are. */
 export function connectError(error: Error, endpoint: Endpoint): Error {
   const { code = '', path, syscall } = error as NodeJS.ErrnoException
-  // A file that was being sent.
+  // An error with a path concerns a file that was being sent, not the connection.
   if (path !== undefined) return error
   const where = describeEndpoint(endpoint)
   const withHint = (message: string, kind: 'unavailable' | 'permission-denied' = 'unavailable'): Error =>
@@ -52,7 +52,7 @@ export function connectError(error: Error, endpoint: Endpoint): Error {
   return error
 }
 
-/** Where the command line is installed alone, a socket is that of Docker Desktop or the like. */
+/** The hint for a CLI-only installation, where any local socket belongs to Docker Desktop or the like. */
 function laptopHint(where: string, code: string): string {
   const cause = where === DEFAULT_HOST ? 'No daemon is selected' : `Cannot connect to ${where} (${code})`
   return (

@@ -14,7 +14,7 @@ export interface TcpEndpoint {
   readonly host: string
   readonly port: number
   readonly tls?: TlsMaterial
-  /** Set for a manager's HTTPS gate; empty while it is being asked for one. */
+  /** The bearer token for a manager's HTTPS gate. Empty during the token exchange. */
   readonly token?: string
 }
 
@@ -90,7 +90,7 @@ function parseSsh(text: string, rest: string): Endpoint {
     throw badHost(text, 'a password does not belong there: ssh asks for it, or use a key')
   const [, address, name, port, path] = ADDRESS.exec(rest.slice(at + 1)) ?? []
   const host = address ?? name
-  // ssh would parse them as options.
+  // ssh would parse a host or user that begins with "-" as an option.
   if (host === undefined || host.startsWith('-') || user?.startsWith('-') === true || user === '')
     throw badHost(text, 'use ssh://USER@HOST, with :PORT where it is not 22')
   return {

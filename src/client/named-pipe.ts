@@ -1,8 +1,8 @@
 import type { Duplex } from 'node:stream'
 
 /**
- * A named pipe cannot be closed in one direction: Node closes all of it soon after end(), which would cut off the
- * output of `run -i`. Docker's pipes carry messages, and take an empty one for the end of the input.
+ * A named pipe cannot be half-closed: Node closes it completely soon after end(), which would cut off the output of
+ * `run -i`. Docker's pipes are in message mode, and treat an empty message as the end of the input.
  */
 export function endByEmptyMessage<Pipe extends Duplex>(pipe: Pipe): Pipe {
   // The other side may have closed the pipe already.

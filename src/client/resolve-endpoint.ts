@@ -85,7 +85,7 @@ export async function resolveEndpoint(surroundings: Surroundings): Promise<Endpo
   )
 }
 
-/** Chains the other managers that `shoal machine` knows of a cluster's context. */
+/** Builds the chain of fallback endpoints from the cluster's other managers that `shoal machine` knows. */
 function otherManagers(store: ContextStore, cluster: string, first: Endpoint): { readonly fallback?: Endpoint } {
   return store.list().reduceRight((chain, { Metadata, Endpoints }) => {
     const { Cluster, Role } = (Metadata['ShoalMachine'] ?? {}) as { readonly Cluster?: string; readonly Role?: string }

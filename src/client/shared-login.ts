@@ -11,8 +11,8 @@ const KEEPALIVE = ['ServerAliveInterval=5', 'ServerAliveCountMax=3']
 const PERSIST_SECONDS = 3
 
 /**
- * For a command with many requests at once: all connections to an `ssh://` endpoint share the login of the first one.
- * Windows' OpenSSH cannot do that, and a user who has set it up keeps their own.
+ * Multiplexes all connections to an `ssh://` endpoint over one login (ControlMaster), for commands with many concurrent
+ * requests. Not on Windows, whose OpenSSH lacks it, nor if the user has configured a ControlPath.
  */
 export async function shareLogin(endpoint: Endpoint): Promise<{ readonly endpoint: Endpoint } & Disposable> {
   if (endpoint.kind !== 'ssh') return { endpoint, [Symbol.dispose]: () => undefined }

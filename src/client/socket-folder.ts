@@ -2,7 +2,7 @@ import { mkdtempSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 
-/** A socket's path has at most 104 bytes on macOS, and ssh adds 17 to it. ssh also reads blanks and % in it. */
+/** Usable temporary folders. macOS limits socket paths to 104 bytes; ssh adds 17, and interprets spaces and %. */
 const USABLE = /^[\w./+-]{1,64}$/
 
 /** Makes a private, temporary folder for a socket of OpenSSH with a short name. */

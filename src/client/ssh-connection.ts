@@ -7,7 +7,7 @@ import { shellQuote } from './shell-quote.ts'
 type SshEndpoint = Extract<Endpoint, { readonly kind: 'ssh' }>
 
 const CONNECT_SECONDS = 30
-/** The limit when another manager can be asked instead. */
+/** A shorter connect timeout, used when there is another manager to fall back to. */
 const FAILOVER_SECONDS = 5
 /** Limit for ssh's error output in messages. */
 const COMPLAINT_CHARACTERS_MAX = 2000

@@ -11,7 +11,7 @@ export interface Target {
   /** As the user wrote it. */
   readonly address: string
   readonly endpoint: Endpoint
-  /** By a flag of this command, which may well mean another daemon than the variables. */
+  /** The daemon was selected with --host or --context, so the token variables may be meant for another one. */
   readonly isChosen: boolean
   readonly ca: Buffer | undefined
 }
@@ -24,7 +24,7 @@ export async function logIn(environment: Environment, target: Target): Promise<E
   const { address, endpoint, isChosen } = target
   const [name] = ['SHOAL_TOKEN', 'SHOAL_ID_TOKEN'].filter(each => variable(environment, each) !== undefined)
   if (endpoint.kind !== 'tcp' || !/^https:/i.test(address.trim()) || endpoint.tls?.cert !== undefined) {
-    // The job would run with other rights than it was given.
+    // Do not silently ignore a token: the CI job would run with different rights than it was given.
     if (name === undefined || isChosen) return endpoint
     throw badToken(`${name} is set, but ${address} takes no token: set SHOAL_HOST to the dashboard's https:// address`)
   }
@@ -36,7 +36,7 @@ export async function logIn(environment: Environment, target: Target): Promise<E
   return { ...gate, token: (await new ApiClient(gate).json('POST', EXCHANGE_PATH, request)).Token }
 }
 
-/** Its certificate is always verified, whatever the variables for Docker's TLS say. */
+/** The gate's endpoint. Its certificate is always verified, whatever Docker's TLS variables say. */
 function gateOf({ address, ca: given }: Target, { host, port, tls }: TcpEndpoint): TcpEndpoint {
   const ca = given ?? tls?.ca
   const hasPort = /:\d+\/?$/.test(address.trim())
@@ -49,7 +49,7 @@ function tokenIn(environment: Environment, name: string): string {
   throw badToken(`${name} has more than a token, such as quotes, blanks or a second line`)
 }
 
-/** GitHub Actions and Forgejo issue one to jobs that are allowed to ask. */
+/** Requests the CI job's OIDC token, which GitHub Actions and Forgejo issue to jobs with that permission. */
 async function githubToken(environment: Environment, audience: string): Promise<string> {
   const address = variable(environment, 'ACTIONS_ID_TOKEN_REQUEST_URL')
   if (address === undefined) throw badToken('SHOAL_TOKEN is empty; is the secret available to this job?')

@@ -7,7 +7,7 @@ export const HTTP_KEY = 'x-shoal-http'
 export interface HttpLabel {
   readonly name: string
   readonly value: string
-  /** Of its key, below the service. */
+  /** The path of the label's key in the file, relative to the service. */
   readonly path: KeyPath
 }
 

@@ -1,7 +1,7 @@
-/** Paths of the user's computer as sources of bind mounts, which are paths of the nodes. */
+/** Messages for bind mounts whose source is a path on the user's computer, although nodes resolve it. */
 const REMEDY = 'Give a path of the nodes, or bring the files there in a config, a volume or the image'
 
-/** Why no node can mount a path of Windows; undefined for other paths. */
+/** Returns an error message for a Windows path, which no node can mount; undefined for other paths. */
 export function windowsPathFault(source: string): string | undefined {
   return /^([a-z]:[\\/]|\\)/i.test(source) ? `${source} is a path of Windows, which no node has. ${REMEDY}` : undefined
 }

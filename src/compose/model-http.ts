@@ -1,6 +1,6 @@
 import type { TextMap, Texts } from './model-parts.ts'
 
-/** `x-shoal-http` of a service: the labels `shoal.http.*` by the rest of their names. */
+/** `x-shoal-http` of a service. Each key is the name of a `shoal.http.*` label without that prefix. */
 export interface HttpModel extends HttpSetModel {
   readonly routes?: Readonly<Record<string, HttpSetModel>>
 }

@@ -179,7 +179,7 @@ export interface MountModel {
 export interface RelativeSource {
   /** As the file has it, with variables replaced. */
   readonly path: string
-  /** The file says `rw` or `read_only: false`, in place of saying nothing. */
+  /** True if the file explicitly says `rw` or `read_only: false`. */
   readonly asksToWrite: boolean
 }
 

@@ -95,7 +95,10 @@ export interface SecretModel extends ExternalModel {
   readonly file?: string
   /** Name of a variable in the client's environment. */
   readonly environment?: string
-  /** A program on the client, with its arguments. It counts before `file` and `environment`, which Compose needs. */
+  /**
+   * A program to run on the client, with its arguments. Overrides `file` and `environment`, one of which Compose
+   * requires.
+   */
   readonly 'x-command'?: Texts
   /** Whether data in sops format is decrypted. The loader sets it when it has done so. */
   readonly 'x-sops'?: boolean

@@ -29,7 +29,7 @@ import { createStackFilesBackend } from './stack-files/stack-files-backend.ts'
 import { createTaskAccess } from './task-access/task-access.ts'
 import { VERSION } from './version.ts'
 
-/** Below Prometheus's default timeout of 10 s. */
+/** Timeout for the manager call during a metrics scrape. Below Prometheus's default timeout of 10 s. */
 const SCRAPE_MS = 5_000
 
 /** What the API needs besides the host and its membership. */

@@ -99,7 +99,7 @@ function keptLogSupport(live: LiveConfig): KeptLogSupport {
   }
 }
 
-/** Also sets this process's OOM score, on which that of tasks depends. */
+/** Returns a cached reader of container defaults. Also sets this process's OOM score, on which tasks' scores depend. */
 async function createDefaults(config: DaemonConfig): Promise<(now: DaemonConfig) => ContainerDefaults> {
   const oomScoreOffset = protectFromOomKiller(config.oomScoreAdjust)
   const { blocks, bsize } = await statfs(config.dataRoot)

@@ -13,7 +13,7 @@ export interface DiskFigures {
 }
 
 const LOOK_MS = 2_000
-/** A container's folders and records need this much; on a small file system, SHARE of it counts. */
+/** Free space that a new container's folders and records need, capped at SHARE of a small file system. */
 const BYTES_MIN = 32 * 2 ** 20
 const INODES_MIN = 200
 const SHARE = 0.02
@@ -37,7 +37,7 @@ export class DiskWatch {
     this.#parts = parts
   }
 
-  /** Without figures, because the managers store each change of the text. Undefined while there is room. */
+  /** Why the disk is full; undefined while it has room. It has no numbers, because managers store each change of it. */
   get problem(): string | undefined {
     return this.#problem
   }

@@ -6,7 +6,7 @@ const QUESTION =
   'Stop everything on this host? [y/N] '
 
 /**
- * Users of Compose type `down` after `up`, so it asks on a terminal. Scripts are not asked.
+ * Asks for confirmation on a terminal, because Compose users type `down` to undo `up`. Scripts are not asked.
  * @throws ShoalError `not-confirmed`
  */
 export async function confirmDown(): Promise<void> {

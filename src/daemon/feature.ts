@@ -13,9 +13,9 @@ import type { SwarmNode } from '../node/swarm-node.ts'
 import type { OwnAgent } from './api/live-backend.ts'
 import type { LiveConfig } from './config/live-config.ts'
 
-/** What a daemon lends to its features. */
+/** The dependencies that a daemon provides to its features. */
 export interface FeatureParts extends SharedServices {
-  /** managerCaller() makes RPCs through it. */
+  /** This host's cluster membership. Pass it to managerCaller() to make RPCs. */
   readonly swarm: SwarmNode
   /** Services, nodes and the other objects of Docker's API. */
   readonly control: ControlBackend
@@ -28,7 +28,7 @@ export interface FeatureParts extends SharedServices {
   readonly engine: LocalEngine
   readonly sockets: NetnsSockets
   readonly live: Pick<LiveConfig, 'current'>
-  /** Of this daemon's own gate; undefined if it has none. */
+  /** The origin of the dashboard that this daemon's gate serves; undefined if it has no gate. */
   readonly dashboardOrigin: () => string | undefined
   readonly clock: Clock
   readonly random: Random
@@ -45,7 +45,7 @@ export interface FeatureApi {
 /** Creates a feature's backend, and returns its routes. Called once, before the API listens. */
 export type DaemonFeature = (parts: FeatureParts) => FeatureApi
 
-/** All features as one. */
+/** Creates all features and combines their APIs into one. */
 export function createFeatures(features: readonly DaemonFeature[], parts: FeatureParts): Required<FeatureApi> {
   const all = features.map(feature => feature(parts))
   return {

@@ -1,4 +1,4 @@
-/** Compares this host with the table of needs: what stops the daemon, and what `docker info` warns of. */
+/** Checks this host against Shoal's requirements. Some failures stop the daemon; others are `docker info` warnings. */
 import { existsSync, readFileSync, statSync } from 'node:fs'
 import { arch, release } from 'node:os'
 import { whyTooOld } from '../../agent/kernel/host-programs.ts'
@@ -27,7 +27,7 @@ export function refuseUnfitSystem(): void {
 
 /** @throws `host-unfit` (failed-precondition) */
 export async function refuseOldNftables(nft: Pick<Nft, 'list'>): Promise<void> {
-  // Without nftables in the kernel the networks say what is missing, if they need it.
+  // Ignore a kernel without nftables here: the network code reports that if it needs nftables.
   const [first] = await nft.list(undefined, 'list tables\n').catch(() => [])
   const refusal = first?.metainfo && tooOld('libnftables', first.metainfo.version, hostFamily())
   if (refusal !== undefined) throw unfit(refusal)
@@ -67,7 +67,7 @@ function moduleLists(): readonly string[] {
 
 function missingModules(): string | undefined {
   const lists = moduleLists()
-  // Without them, a module that is built in cannot be told from one that is missing.
+  // Without the module lists, a built-in module cannot be told from a missing one.
   if (!lists.every(existsSync)) return undefined
   const listed = lists.map(path => readFileSync(path, 'latin1')).join('\n')
   const missing = Object.entries(MODULES)

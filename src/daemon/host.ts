@@ -58,7 +58,7 @@ export async function openHost(
   mkdirSync(config.execRoot, { recursive: true, mode: 0o711 })
   const kv = own(await claimDataRoot(config.dataRoot, config.execRoot))
   const kernel = createLinuxKernel()
-  // A read passes through the daemon and two managers, and would wait for a turn in each beside busy containers.
+  // Cuts latency: a read passes through the daemon and two managers, each competing with busy containers for CPU.
   kernel.processes.preferShortTurns(process.pid)
   own(new IdleCollector(clock))
   own(new HeapTrimmer(new V8Heap(), clock, mallocTrim()))

@@ -12,7 +12,7 @@ import type { Host } from './host.ts'
 import type { DiskPressureControl } from './node-feature.ts'
 import { ScheduledBackups } from './recovery/scheduled-backups.ts'
 
-/** This host's part in a cluster. */
+/** The daemon's components for cluster membership. */
 export interface Member {
   readonly swarm: SwarmNode
   /** Undefined outside a cluster. */
@@ -24,7 +24,10 @@ export interface Member {
   readonly diskState: () => DiskState | undefined
 }
 
-/** Nothing of it runs before swarm.restore(). @param onAgentLoaded called before each agent is created */
+/**
+ * Creates the components, which stay idle until swarm.restore().
+ * @param onAgentLoaded called before each agent is created
+ */
 export function createMember(host: Host, onAgentLoaded: () => void): Member {
   const { live, kernel, metrics, clock, random, logger, own } = host
   const config = live.current

@@ -10,7 +10,7 @@ import { SETTINGS } from './config/settings/settings.ts'
 const MIB = 1024 * 1024
 /** The default: a base for the system, the daemon and a manager, and a share for what grows with the containers. */
 const RESERVE = { baseBytes: 320 * MIB, share: 0.05, bytesMax: 2048 * MIB, shareMax: 0.5 }
-/** A lower limit waits until containers use at most this share of it, so that it kills none of them. */
+/** A lower limit is applied only once containers use at most this share of it, so that it kills none of them. */
 const FITTING_SHARE = 0.9
 const CHECK_MS = 10_000
 
@@ -53,7 +53,7 @@ export class MemoryReserve {
     this.#problem = await this.#setLimit().catch(messageOf)
   }
 
-  /** @returns why the limit must wait */
+  /** @returns why the limit cannot be applied yet, if so */
   async #setLimit(): Promise<string | undefined> {
     const { cgroups, host } = this.#kernel
     const config = this.#config()

@@ -14,7 +14,7 @@ import type { RpcDialer } from '../base/rpc.ts'
 import type { KvStore } from '../base/storage.ts'
 import { callCsi } from '../platform/rpc/call-csi.ts'
 
-/** Time at a shutdown for giving up the volumes, which otherwise wait for this node's return. */
+/** How long a shutdown waits to release cluster volumes, which otherwise stay blocked until this node returns. */
 const RELEASE_WAIT_MS = 10_000
 
 export interface NodeCsiParts {
@@ -31,13 +31,13 @@ export interface NodeCsi extends AsyncDisposable {
   /** Adds the CSI plugins to the node's description. */
   describe(description: NodeDescription): Promise<NodeDescription>
   wrapController(task: Task, controller: Controller): Controller
-  /** After the tasks were removed, because the node leaves the cluster. */
+  /** Unmounts all volumes when the node leaves the cluster. Call it after the tasks were removed. */
   leave(): Promise<void>
-  /** After the tasks have stopped, because the machine shuts down. */
+  /** Waits for the volumes' release when the machine shuts down. Call it after the tasks have stopped. */
   goDown(): Promise<void>
 }
 
-/** @param managerAddress of the agent's last session */
+/** @param managerAddress returns the manager address of the agent's last session */
 export async function createNodeCsi(
   { engine, kernel, kv, clock, random, logger }: NodeCsiParts,
   dialer: RpcDialer,

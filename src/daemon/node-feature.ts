@@ -31,7 +31,7 @@ export interface NodeFeature {
   routes?(deps: AgentDeps, guard: () => void): readonly Route[]
 }
 
-/** Disposal may come without start(). */
+/** A feature's background service on a node. It may be disposed without having been started. */
 export interface NodeService extends AsyncDisposable {
   start(): void
 }

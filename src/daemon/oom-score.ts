@@ -2,16 +2,16 @@ import { readFileSync, writeFileSync } from 'node:fs'
 
 const OWN_SCORE = '/proc/self/oom_score_adj'
 /**
- * The kernel then takes one of our processes only if it is larger than every task by half of the memory. That one is
- * the cause of the shortage, and containers outlive it.
+ * With this margin, the OOM killer picks a Shoal process only if it exceeds every task by half of the host's memory.
+ * That process is then the cause of the shortage, and containers survive it.
  */
 const ADVANTAGE = 500
 
 /**
- * Makes the kernel's OOM killer prefer tasks to this process, and to the manager, monitors and proxy, which inherit its
+ * Makes the OOM killer pick tasks before this process, and before the manager, monitors and proxy, which inherit its
  * score. Containers do not inherit it.
  * @param given the setting `oom-score-adjust`; 0 leaves the score as it is
- * @returns what to add to the scores of tasks, where the host does not allow a lower one
+ * @returns the offset to add to tasks' scores if this process may not lower its own
  */
 export function protectFromOomKiller(given: number | undefined, path = OWN_SCORE): number {
   if (given !== undefined) {
@@ -19,7 +19,7 @@ export function protectFromOomKiller(given: number | undefined, path = OWN_SCORE
     return 0
   }
   const own = Number(readFileSync(path, 'utf8'))
-  // The service manager has seen to it.
+  // The service manager has already lowered the score.
   if (own < 0) return 0
   try {
     writeFileSync(path, String(-ADVANTAGE))

@@ -20,7 +20,7 @@ function mayStore({ method, rule }: RuledRoute): boolean {
 }
 
 function withWarning(route: RuledRoute, control: Pick<ControlBackend, 'list'>): RuledRoute {
-  // The route reports a missing manager in its own words.
+  // Ignore errors here: the route itself reports a missing manager.
   const read = async (signal: AbortSignal): Promise<number | undefined> =>
     control.list('cluster', {}, signal).then(
       ([cluster]) => cluster?.managerCapability ?? 0,

@@ -25,7 +25,7 @@ export interface NewMachine {
   readonly host: SshHost
   /** Absent: a manager until the cluster has three. A member keeps its role. */
   readonly role?: Role | undefined
-  /** Of a machine that a driver has created. */
+  /** Set for a machine that a driver has created. */
   readonly origin?: Omit<MachineOrigin, 'SSH'> | undefined
   readonly privateAddress?: string | undefined
 }
@@ -49,8 +49,8 @@ interface Seen extends NewMachine, SeenHost {
 }
 
 /**
- * Takes hosts to nodes of a cluster. Each step looks first and acts only if it must, and no progress is recorded: a
- * second run resumes, repairs or adds.
+ * Turns hosts into nodes of a cluster. Every step is idempotent and no progress is recorded, so a second run resumes,
+ * repairs or adds.
  * @returns the name of the cluster's context; undefined if there is none
  * @throws ShoalError `machine-problems`, `machine-timeout`
  */
@@ -85,7 +85,7 @@ export async function addMachines(
 }
 
 /**
- * Refuses what would keep machines of these names out of their cluster, before they exist.
+ * Checks, before any machine is created, that machines with these names and this role could join the cluster.
  * @throws ShoalError `machine-problems`
  */
 export async function checkCluster(
@@ -135,7 +135,7 @@ async function withPrivateAddress(
   return { ...seen, facts: await awaitPrivateAddress(host, privateAddress, parts) }
 }
 
-/** A new host gets the version of the command line, which may be behind or ahead of its cluster. */
+/** Warns if new hosts, which get the CLI's version of Shoal, will differ from the cluster's leader. */
 function reportOtherVersions(seen: readonly Seen[], cluster: TargetCluster | undefined, parts: MachineParts): void {
   const leader = cluster?.existing?.nodes.find(({ ManagerStatus }) => ManagerStatus?.Leader)
   const version = leader?.Description?.Engine?.EngineVersion?.replace(/\+.*/, '') ?? VERSION
@@ -144,7 +144,7 @@ function reportOtherVersions(seen: readonly Seen[], cluster: TargetCluster | und
   for (const { name, facts } of seen) if (facts.shoalVersion === '') parts.report(name, 'fit', text)
 }
 
-/** A name that another node or context has. */
+/** Returns an error message if another node, machine or context already has this host's name. */
 function takenName(
   { name, ssh, membership }: Seen,
   cluster: TargetCluster | undefined,

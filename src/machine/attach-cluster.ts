@@ -28,7 +28,7 @@ export async function attachCluster(manager: SshHost, asked: string | undefined,
   const machines = nodes.map((node): KnownMachine => {
     const origin = originOfNode(node) ?? { SSH: node.Status?.Addr ?? '', Driver: SSH_DRIVER, HasDockerd: hasDockerd }
     const { user, ...place } = parseSshTarget(origin.SSH)
-    // Colleagues have logins of their own where the founder had the same one as here.
+    // Where the cluster's creator used the same SSH user as on this manager, substitute the caller's user.
     const own = user === undefined || user === foundersUser ? manager.target.user : user
     const target = node === self ? manager.target : { ...place, ...(own !== undefined && { user: own }) }
     const SSH = before.find(({ NodeID }) => NodeID === node.ID && node !== self)?.SSH ?? describeTarget(target)

@@ -14,7 +14,7 @@ import { describeTarget, parseSshTarget } from './ssh/ssh-target.ts'
 const ORIGIN_LABEL = 'shoal.machine'
 export const CLUSTER_NAME_LABEL = 'shoal.machine.cluster'
 export const DEFAULT_CLUSTER_NAME = 'swarm'
-/** For a node to start or to catch up, also on a slow machine. */
+/** Timeout for a node to start or catch up, long enough for a slow machine. */
 export const NODE_LIMIT_MS = 180_000
 
 export async function readMembership(host: SshHost): Promise<SwarmInfo> {
@@ -29,7 +29,7 @@ export function nameOfNode({ ID = '', Description }: Node): string {
   return Description?.Hostname ?? ID
 }
 
-/** Reads and writes a node until no other change comes between; writes nothing if the spec stays the same. */
+/** Updates a node's spec, and retries on errors such as version conflicts. Writes nothing if it is unchanged. */
 export async function changeNode(
   manager: ApiClient,
   id: string,
@@ -67,7 +67,7 @@ export function originOfNode({ Spec }: Node): MachineOrigin | undefined {
   }
 }
 
-/** The name under which a cluster is known here, or was named by its founder. */
+/** The cluster's local context name, or else the name that it was created with. */
 export function nameOfCluster({ ID, Spec }: Swarm, known: KnownMachines): string {
   const here = known.clusters().find(({ id }) => id === ID)?.name
   return here ?? Spec?.Labels?.[CLUSTER_NAME_LABEL] ?? DEFAULT_CLUSTER_NAME
@@ -101,7 +101,7 @@ export async function openManager(
   throw machineProblem([`no manager of the cluster "${cluster}" answers`, ...reasons.slice(0, 5)].join('\n'))
 }
 
-/** Keeps the cluster's context on a known manager; removes it with the last machine. */
+/** Points the cluster's context at a known manager, or removes the context if no machine is left. */
 export async function repointCluster(name: string, known: KnownMachines): Promise<void> {
   const cluster = known.clusters().find(each => each.name === name)
   const members = known.membersOf(name)

@@ -32,7 +32,7 @@ export async function createMachines(
     const target = targetOf(machine)
     const Options = isNew ? machine.options : (before?.Options ?? machine.options)
     const origin = { Driver, Options, ...(price !== undefined && { Price: price }) }
-    // At once, so that `rm` finds what costs money even if a later step fails.
+    // Record the machine immediately, so that `rm` can delete the billed machine even if a later step fails.
     await known.save({ ...before, Name: name, SSH: describeTarget(target), ...origin })
     if ((isNew || before === undefined) && (await knownHosts.run(async () => forgetHostKey(target, parts))))
       report(name, 'create', `removed the host key of an earlier machine at ${target.host} from known_hosts`)
@@ -41,7 +41,7 @@ export async function createMachines(
   })
 }
 
-/** After a failure: which of the machines cost money without being of use yet. Empty if none does. */
+/** After a failure, a message that lists the machines that are billed but in no cluster. Empty if there are none. */
 export function describeBilled({ driverName, quoted }: Orders, { environment, signal }: MachineParts): string {
   if (driverName === 'local') return ''
   const known = new KnownMachines(environment)
@@ -52,7 +52,7 @@ export function describeBilled({ driverName, quoted }: Orders, { environment, si
   return [
     idle.length > 0 &&
       `Billed at ${driverName}, and in no cluster: ${idle.join(', ')}. To delete: shoal machine rm ${idle.join(' ')}`,
-    // An interrupted driver cannot ask what it has left.
+    // After an interrupt, the driver cannot check what it has created.
     signal.aborted &&
       order !== undefined &&
       `More may have been created: shoal machine ls --left-over --driver ${driverName}${region}`,

@@ -48,7 +48,7 @@ export function refuseStrandedData(name: string, problems: readonly string[], pa
   for (const problem of problems) parts.report(name, 'remove', `going on although ${problem}`)
 }
 
-/** The nodes that a command has drained, as they were before. */
+/** Drains nodes, and remembers their previous specs so that the drain can be undone. */
 export class DrainedNodes {
   readonly #manager: ApiClient | undefined
   readonly #parts: MachineParts

@@ -16,7 +16,7 @@ const TESTED_MEMBERS_MAX = 16
 
 export interface FormOptions {
   readonly openFirewall?: boolean
-  /** These count for a new cluster. */
+  /** The ports and address pools apply only when a new cluster is created. */
   readonly swarmPort?: number | undefined
   readonly dataPathPort?: number | undefined
   readonly addressPools?: readonly string[]
@@ -28,11 +28,11 @@ export interface Joiner {
   readonly address: string
   readonly role: Role | undefined
   readonly origin: MachineOrigin
-  /** Present: it is a member already. */
+  /** Set if the host is already a member. */
   readonly nodeId: string | undefined
 }
 
-/** Tests ports, founds or joins the cluster, and records each machine in its node's label and in a context. */
+/** Tests ports, creates or joins the cluster, and records each machine in its node's label and in a context. */
 export async function formCluster(
   joiners: readonly Joiner[],
   cluster: TargetCluster,
@@ -87,7 +87,9 @@ function portsOfCluster({ existing }: TargetCluster, fresh: readonly Joiner[], o
   }
 }
 
-/** Nodes that were not named. One that cannot be reached by SSH is reported, and left out. */
+/**
+ * Logs in to existing nodes that the command did not name, for port tests. Unreachable ones are reported and skipped.
+ */
 async function otherMembers(
   joiners: readonly Joiner[],
   nodes: readonly Node[],
@@ -116,7 +118,7 @@ async function record(joiner: Joiner, manager: SshHost, cluster: string, parts: 
   const Name = joiner.host.hostname
   const NodeID = joiner.nodeId ?? (await readMembership(joiner.host)).NodeID ?? ''
   const node = await waitUntilReady(manager, NodeID, Name, parts)
-  // A colleague who names the machine by its login must not make its provider unknown.
+  // Keep the recorded provider when someone adds the machine again by its SSH address alone.
   const { Driver, Options, Price } =
     joiner.origin.Options === undefined ? (originOfNode(node) ?? joiner.origin) : joiner.origin
   const origin = { ...joiner.origin, Driver, ...(Options && { Options }), ...(Price !== undefined && { Price }) }

@@ -7,7 +7,7 @@ import type { DriverOptions } from './drivers/driver.ts'
 import { SHOAL_SOCKET } from './ssh/ssh-host.ts'
 import { parseSshTarget } from './ssh/ssh-target.ts'
 
-/** How a machine is reached and who provides it. Its node's labels have the same. */
+/** How a machine is reached and who provides it. Also stored in a label of its node. */
 export interface MachineOrigin {
   /** `USER@HOST:PORT` */
   readonly SSH: string
@@ -23,7 +23,7 @@ export interface KnownMachine extends MachineOrigin {
   /** Name of its cluster's context; absent: it has joined none. */
   readonly Cluster?: string
   readonly NodeID?: string
-  /** As last seen: managers are asked first. */
+  /** The last known role, used to try managers first. */
   readonly Role?: 'manager' | 'worker'
 }
 
@@ -34,7 +34,7 @@ export interface KnownCluster {
   readonly url: string
 }
 
-/** Machines and clusters as contexts of the docker CLI, which keeps metadata that it does not know. */
+/** Stores machines and clusters as docker CLI contexts. The docker CLI preserves their extra metadata. */
 export class KnownMachines {
   readonly #folder: string
   readonly #contexts: ContextStore

@@ -18,7 +18,7 @@ const POLL_MS = 500
 const PARALLEL_MAX = 16
 
 /**
- * Polls until `look` returns a value. Its errors count as "not yet", since daemons restart and leaders change.
+ * Polls until `probe` returns a value. Its errors are retried, since daemons restart and leaders change.
  * @param what completes "timed out waiting for …"
  * @throws ShoalError `machine-timeout` with the last error
  */
@@ -45,7 +45,7 @@ export async function waitFor<T>(
 }
 
 /**
- * Runs a step for all items in parallel and to its end, so that one run reports the problems of all hosts.
+ * Runs a step for all items in parallel and waits for all, even if some fail, so that every error is reported.
  * @throws ShoalError `machine-problems` with every message
  */
 export async function onAll<Item, Result>(

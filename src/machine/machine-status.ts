@@ -10,7 +10,7 @@ import { clockOffset } from './steps/clock.ts'
 import { installedVersion } from './steps/host-facts.ts'
 
 export interface MachineStatus {
-  /** In docker-machine's words, which scripts compare. */
+  /** The state names of docker-machine, which scripts depend on. */
   readonly State: 'Running' | 'Starting' | 'Stopping' | 'Stopped' | 'Timeout' | 'Error'
   /** `leader`, `manager`, `worker`, or the state of its membership. */
   readonly Role: string
@@ -42,7 +42,7 @@ export async function machineStatus(
   }
 }
 
-/** Undefined if it runs, or if the provider cannot be asked: colleagues may have no credentials. */
+/** The provider's view of the machine. Undefined if it is running or the query fails, as without credentials. */
 async function askProvider(
   { Name, Driver, Options = {} }: KnownMachine,
   parts: MachineParts,

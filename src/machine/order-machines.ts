@@ -26,7 +26,7 @@ export interface OrderOptions extends AddOptions {
   readonly packages: Packages
 }
 
-/** Orders that the provider is expected to fill. */
+/** Validated requests for machines, each with the provider's quote. */
 export interface Orders {
   readonly driverName: string
   readonly driver: MachineDriver
@@ -34,8 +34,8 @@ export interface Orders {
 }
 
 /**
- * Finds out all that can be known before a machine is billed, and reports the quotes. It changes nothing.
- * @throws ShoalError `machine-problems`, and the driver's refusals
+ * Runs every check that is possible before a machine is billed, and reports the quotes. Creates nothing.
+ * @throws ShoalError `machine-problems`, and the driver's errors
  */
 export async function orderMachines(
   names: readonly string[],
@@ -55,13 +55,13 @@ export async function orderMachines(
       parts.report(name, 'order', text)
   if (warning !== undefined) parts.report(names[0] ?? '', 'order', warning)
   const systems = quotes.flatMap(({ system }) => system ?? [])
-  // Machines that exist may be the cluster's managers, and be stopped.
+  // Check the cluster only if all machines are new: existing ones may be its managers, and may be stopped.
   if (systems.length === names.length) await checkCluster(names, wish.role, wish, parts)
   for (const system of systems) await findPackage(system, wish.packages)
   return { driverName, driver, quoted }
 }
 
-/** A known machine stays where it is. Without `--region`, a new one goes where its cluster is. */
+/** A known machine keeps its location. Without `--region`, a new one gets the location of its cluster's machines. */
 function optionsOf(
   name: string,
   { driver, options, clusterName, isAlone }: OrderOptions,
@@ -79,7 +79,7 @@ function pick(options: DriverOptions, names: readonly string[]): DriverOptions {
   return Object.fromEntries(Object.entries(options).filter(([name]) => names.includes(name)))
 }
 
-/** The name of a user's own image may not tell its system; then either kind of package will do for now. */
+/** Checks that there is a package for the image. If its name reveals no distribution, either deb or rpm passes. */
 async function findPackage({ architecture, image }: NonNullable<Quote['system']>, packages: Packages): Promise<void> {
   if (DNF_SYSTEMS.test(image)) await packages.check(architecture, 'dnf')
   else

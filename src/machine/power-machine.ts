@@ -9,7 +9,7 @@ import { SshHost } from './ssh/ssh-host.ts'
 import { describeTarget, parseSshTarget } from './ssh/ssh-target.ts'
 import { startDaemon } from './steps/install.ts'
 
-/** With systemd's start time, since a system container keeps its host's boot id. */
+/** Prints an id of the current boot. Includes systemd's start time, as a system container has its host's boot id. */
 const BOOT_ID = 'cat /proc/sys/kernel/random/boot_id; systemctl show -p UserspaceTimestampMonotonic'
 
 /** Starts, stops or powers off a machine through its provider. */

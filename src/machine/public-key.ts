@@ -4,8 +4,8 @@ import { runTool } from './ssh/run-tool.ts'
 import { sshSettings } from './ssh/ssh-config.ts'
 
 /**
- * The key for new machines: the named one, else the first of the SSH agent, else the first that ssh would offer.
- * A key that ssh does not offer is only warned of, since a `Host` or `Match` section may add it for the new address.
+ * Chooses the SSH key for new machines: `file`, else the agent's first key, else the first that ssh would offer. A key
+ * that ssh does not offer only causes a warning, since a `Host` or `Match` section may add it for the new address.
  */
 export async function choosePublicKey(
   file: string | undefined,

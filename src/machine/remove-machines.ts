@@ -19,7 +19,7 @@ const VOLUME_POLL_MS = 500
 export interface RemoveOptions {
   /** Go on when a host or its cluster does not answer. */
   readonly isForced: boolean
-  /** Gets what would happen, before the first change. */
+  /** Asks the user to confirm the plan, before the first change. */
   readonly confirm: (plan: readonly string[]) => Promise<boolean>
 }
 
@@ -28,7 +28,7 @@ interface RemoveParts extends MachineParts {
   readonly known: KnownMachines
 }
 
-/** Why these nodes cannot be taken from a cluster that goes on; undefined if they can. */
+/** Why removing these nodes would endanger the remaining cluster's quorum; undefined if it is safe. */
 export function majorityProblem(nodes: readonly Node[], ids: readonly (string | undefined)[]): string | undefined {
   const staying = nodes.filter(({ ID }) => !ids.includes(ID))
   const isManager = ({ Spec }: Node): boolean => Spec?.Role === 'manager'
@@ -93,7 +93,7 @@ async function attempt<T>(name: string, parts: RemoveParts, step: () => Promise<
   }
 }
 
-/** The last step needs the host or its provider, and must not be the first to notice that it is unreachable. */
+/** Checks up front that the host or its provider is reachable, so that the removal does not fail at its last step. */
 async function checkAccess({ Name, SSH, Cluster, Driver, Options = {} }: KnownMachine, parts: RemoveParts) {
   if (Driver !== SSH_DRIVER) await (await openDriver(Driver, parts)).find(Name, Options, parts.signal)
   else if (Cluster !== undefined)
@@ -103,7 +103,7 @@ async function checkAccess({ Name, SSH, Cluster, Driver, Options = {} }: KnownMa
     })
 }
 
-/** @param members the nodes to drain; none if their cluster ends */
+/** @param members the nodes to drain; empty if the whole cluster is removed */
 async function removeAll(
   going: readonly KnownMachine[],
   members: readonly Node[],
@@ -112,7 +112,7 @@ async function removeAll(
 ): Promise<void> {
   const drained = new DrainedNodes(manager, parts)
   const removeEach = async (): Promise<void> => {
-    // All at once, so that no task moves from one of them to the next.
+    // Drain all nodes first, so that no task moves to a node that is removed next.
     for (const node of members) await drained.add(node)
     for (const machine of going) {
       const { Name, NodeID } = machine
@@ -161,7 +161,7 @@ function describeRemoval({ Name, Driver, Cluster }: KnownMachine): string {
   return `${Name} leaves the cluster ${Cluster}; volumes that follow no service stay on it.`
 }
 
-/** The data of services that goes with machines of a driver, a sentence each. A drain moves only what is in use. */
+/** A message for each service volume that would be deleted with its machine. A drain moves only volumes in use. */
 export function volumesLost(
   going: readonly Pick<KnownMachine, 'Name' | 'NodeID' | 'Driver'>[],
   volumes: readonly Pick<StickyVolumeJson, 'Name' | 'NodeID' | 'Services'>[],
@@ -200,7 +200,7 @@ async function awaitVolumes({ Name }: KnownMachine, node: Node, manager: ApiClie
   }
 }
 
-/** Waits until its tasks have ended, and demotes it. */
+/** Waits until the node's tasks have ended, and demotes the node. */
 async function retire({ Name }: KnownMachine, node: Node, manager: ApiClient, parts: MachineParts): Promise<void> {
   const { ID = '' } = node
   if (node.Status?.State === 'ready') {

@@ -26,7 +26,7 @@ export async function findStranded(manager: ApiClient, nodeId: string, drained: 
     const task = Spec?.Mode?.Replicated ? tasks.find(({ ServiceID }) => ServiceID === ID) : undefined
     if (task === undefined) continue
     const lacksRoom = plan?.Stranded.some(({ Name, NodeIDs }) => Name === Spec?.Name && NodeIDs.includes(nodeId))
-    // Older managers have no plan, and it omits the tasks that are leaving already.
+    // Also check the placement: older managers return no plan, and a plan omits tasks that are already leaving.
     if (
       lacksRoom ||
       !(await canMove(

@@ -26,7 +26,7 @@ export function isNewer(version: string, other: string): boolean {
   return numbers(version).localeCompare(numbers(other), 'en', { numeric: true }) > 0
 }
 
-/** Installs the package node by node, and stops at the first that does not come back. Containers go on. */
+/** Installs the package node by node, and stops at the first that does not become ready. Containers keep running. */
 export async function upgradeMachines(
   machines: readonly KnownMachine[],
   packageFiles: readonly string[],
@@ -57,7 +57,10 @@ export async function upgradeMachines(
   }
 }
 
-/** Checks all machines, and builds missing packages. Managers build, so that a worker cannot supply their program. */
+/**
+ * Checks all machines, and builds missing packages. Builds on a manager where possible, so that managers never run code
+ * that a worker built.
+ */
 async function preparePackages(order: readonly KnownMachine[], packages: Packages, parts: MachineParts): Promise<void> {
   const checked = await onAll(order, async machine => ({
     machine,

@@ -5,13 +5,13 @@ import { OWN_INTERFACES } from './host-address.ts'
 
 type Interfaces = Readonly<Record<string, readonly NetworkInterfaceInfo[] | undefined>>
 
-/** Every node gets the addresses of all others. */
+/** Limits the addresses per host, because every node receives those of all others. */
 const ADDRESSES_MAX = 16
 const LINK_LOCAL = /^(169\.254\.|fe[89ab])/
 
 /**
- * What other nodes must know of this host's links: the addresses that its packets may come from, and the MTU of the
- * link that has the data path address, or of a narrower way to other nodes.
+ * What other nodes must know about this host's links: the source addresses that its packets may have, and the MTU of
+ * the data path's link, or the path MTU to other nodes if that is lower.
  */
 export function hostLinks(
   dataAddress: string,

@@ -4,7 +4,7 @@ import { systemOf, type System } from '../base/host-remedies.ts'
 
 const OS_RELEASE = '/etc/os-release'
 
-/** This host's package manager, for remedies. Each system can have the other's program too. */
+/** This host's package manager, for remedies. Checks os-release too, since a host can have both apt-get and dnf. */
 export function hostFamily(): Family | undefined {
   const isRedHats = /^ID(?:_LIKE)?=.*\b(?:rhel|fedora)\b/m.test(osRelease())
   if (!isRedHats && existsSync('/usr/bin/apt-get')) return 'apt'

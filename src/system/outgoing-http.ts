@@ -11,9 +11,9 @@ const SILENCE_TIMEOUT_MS = 60_000
 const REDIRECTS_MAX = 10
 
 /**
- * An agent for the URL's server.
- * @param proxies undefined: those of the environment
- * @param options `ca` replaces the host's authorities
+ * An HTTP agent for the URL's server.
+ * @param proxies defaults to the proxy environment variables
+ * @param options `ca` replaces the host's trusted CAs
  */
 export async function agentFor(
   url: URL,
@@ -35,7 +35,8 @@ export async function agentFor(
     // For a server's IP address, the library would check the certificate against "localhost".
     checkServerIdentity: (_, certificate) => checkServerIdentity(url.hostname.replace(/^\[|\]$/g, ''), certificate),
   }
-  // The agent's own options are for the proxy. It would also pass the proxy's refusal on as the server's answer.
+  // Override connect(), because the agent applies its options only to the proxy, and would return the proxy's refusal
+  // as the server's response.
   agent.connect = async (request, target) => {
     let status = 0
     request.once('proxyConnect', ({ statusCode }: { readonly statusCode: number }) => (status = statusCode))
@@ -51,11 +52,11 @@ export interface OutgoingRequest {
   readonly headers?: Readonly<Record<string, string>>
   readonly body?: string | undefined
   readonly signal?: AbortSignal
-  /** Default: those of the environment. */
+  /** Defaults to the proxy environment variables. */
   readonly proxies?: Proxies
 }
 
-/** In place of `fetch`, which knows neither proxies nor the host's authorities. Follows no redirect. */
+/** Replaces `fetch`, which uses neither proxies nor the host's trusted CAs. Does not follow redirects. */
 export async function fetchOutside(
   url: URL,
   { body, headers, proxies, ...options }: OutgoingRequest = {},

@@ -10,7 +10,10 @@ export interface Proxies {
 }
 
 const PRIVATE_RANGES = '10.0.0.0/8,172.16.0.0/12,192.168.0.0/16,100.64.0.0/10,169.254.0.0/16,127.0.0.0/8,fc00::/7,::1'
-/** Behind a proxy, neither the name server nor the firewall may answer at all. */
+/**
+ * Timeout of the probe for a direct connection. Behind a proxy, DNS queries and connection attempts may get no response
+ * at all.
+ */
 const NEAR_TIMEOUT_MS = 2_000
 
 export function proxiesIn(env: Readonly<Record<string, string | undefined>>): Proxies {
@@ -18,7 +21,7 @@ export function proxiesIn(env: Readonly<Record<string, string | undefined>>): Pr
   return { http: read('HTTP_PROXY'), https: read('HTTPS_PROXY'), none: read('NO_PROXY') }
 }
 
-/** The same settings for another program. */
+/** The proxy settings as environment variables for a child process. */
 export function proxyEnvironment({ http = '', https = '', none = '' }: Proxies = {}): Record<
   'http_proxy' | 'https_proxy' | 'no_proxy',
   string

@@ -21,8 +21,8 @@ const OWNER_ONLY = 0o600
 const CAN_SYNC_FOLDERS = process.platform !== 'win32'
 
 /**
- * Only flushes wait for the disk, so only they run on another thread: on a busy machine each change of threads takes
- * many times as long as a call that changes the page cache.
+ * Only flushes wait for the disk, so only they use the thread pool. On a busy machine a thread switch takes many times
+ * as long as a call that only touches the page cache.
  */
 const flushData = promisify(fdatasync)
 const flush = promisify(fsync)
@@ -64,7 +64,7 @@ export function replaceFileSync(
   const fresh = path + UNFINISHED
   const fd = openSync(fresh, 'w', mode)
   try {
-    // Unlike writeSync(), it fails when a full disk takes only a part.
+    // Unlike writeSync(), writeFileSync() throws on a partial write to a full disk.
     writeFileSync(fd, data)
     if (sync) fsyncSync(fd)
   } catch (error) {
@@ -109,9 +109,9 @@ export async function replaceFileFrom(
 }
 
 /**
- * Writes the first contents of a file, and flushes it with its folder and those above, which are new as well: all at
- * once, since the kernel then writes its journal once. A power failure before that may leave an empty file. After an
- * error there is no file.
+ * Creates a file, and flushes it together with its folder and the new ancestor folders in `above`. The flushes run
+ * concurrently, so that the kernel commits its journal only once. A power failure before then may leave an empty file.
+ * After an error there is no file.
  */
 export async function createFile(path: string, text: string, above: readonly string[]): Promise<void> {
   const fresh = path + UNFINISHED

@@ -5,11 +5,14 @@ import { Readable } from 'node:stream'
 export const STDERR_CHARACTERS_MAX = 4_000
 
 export interface ProgramOptions {
-  /** Absent: that of this process. */
+  /** Defaults to this process's environment. */
   readonly environment?: Readonly<Record<string, string | undefined>>
-  /** Absent: that of this process. */
+  /** The working directory. Defaults to this process's. */
   readonly folder?: string
-  /** More output ends the program with SIGTERM. What is kept of it is longer than this. */
+  /**
+   * Output beyond this limit stops the program with SIGTERM. The captured output then exceeds the limit, which shows
+   * that it was cut off.
+   */
   readonly stdoutBytesMax?: number
   /** Default: UTF-8. */
   readonly stdoutEncoding?: BufferEncoding
@@ -50,7 +53,7 @@ export async function runProgram(
   const child = spawn(program, args, { env: environment, cwd: folder, stdio })
   const stop = (): void => {
     if (child.pid !== undefined) child.kill()
-    // Its own children may keep the pipes open.
+    // The program's own children may keep the pipes open.
     child.stdout?.destroy()
     child.stderr?.destroy()
   }
@@ -63,7 +66,7 @@ export async function runProgram(
     if ((stdoutBytes += chunk.length) > stdoutBytesMax) stop()
   })
   child.stderr?.on('data', (chunk: Buffer) => (stderr = (stderr + chunk.toString()).slice(-STDERR_CHARACTERS_MAX)))
-  // A program that ends early explains that by its status.
+  // A write error is not reported: if the program exits early, its exit status says why.
   child.stdin?.on('error', () => source?.destroy())
   if (child.stdin) source?.pipe(child.stdin)
   signal?.addEventListener('abort', stop)

@@ -5,7 +5,7 @@ export function createSha256(): Hash {
   return createHash('sha256')
 }
 
-/** Text is hashed as UTF-8. Without an object for the hash, which would outlive the young generation. */
+/** Text is hashed as UTF-8. The one-shot API avoids a Hash object, which would outlive V8's young generation. */
 export function sha256(data: string | Uint8Array): Buffer {
   return hash('sha256', data, 'buffer')
 }

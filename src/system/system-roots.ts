@@ -10,14 +10,14 @@ const ROOT_BUNDLES: readonly string[] = [
   '/etc/ssl/cert.pem',
 ]
 
-/** The authorities that outgoing connections trust, in PEM. They are read anew, so an addition needs no restart. */
+/** The CA certificates that outgoing connections trust, in PEM. Read on each call, so adding one needs no restart. */
 export async function systemRoots(paths = ROOT_BUNDLES): Promise<string> {
   const added = ['SSL_CERT_FILE', 'NODE_EXTRA_CA_CERTS'].flatMap(name => process.env[name] || [])
   const bundles = await Promise.all([hostRoots(paths), ...added.map(path => readFile(path, 'utf8').catch(() => ''))])
   return bundles.join('\n')
 }
 
-/** Node's own authorities stand in if the host has none. */
+/** The host's CA bundle, or Node's built-in roots if there is none. */
 async function hostRoots(paths: readonly string[]): Promise<string> {
   for (const path of paths) {
     const text = await readFile(path, 'utf8').catch(() => '')

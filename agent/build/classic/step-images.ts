@@ -5,7 +5,7 @@ import type { BuildCache } from './build-cache.ts'
 import { addStepImage, type StepText } from './step-image.ts'
 import type { Stage } from './stage.ts'
 
-/** The stage after a step that an image of an earlier build has the result of, and whether there is one. */
+/** Looks for an image of an earlier build with this step's result. On a hit, returns the stage after the step. */
 export async function takeFromCache(
   stage: Stage,
   after: StageConfig,

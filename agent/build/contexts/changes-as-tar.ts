@@ -9,19 +9,19 @@ import { attributesOf, badList, hasContents, isHardLink, modifiedNanosOf } from 
 import type { Listing } from './listing.ts'
 import type { Pace } from './pace.ts'
 
-/** Contents are asked for ahead of their turn, up to these limits. A larger file is asked for alone. */
+/** Limits on prefetching file contents. A file above the byte limit is requested on its own. */
 const AHEAD_BYTES = 4 * 1024 * 1024
 const AHEAD_FILES = 1_024
 const BURST_FILES = 64
-/** By so much a file that is held in memory may have grown since it was listed. */
+/** How much a file that is buffered in memory may have grown since it was listed. */
 const GROWTH_BYTES = 32 * 1024
-/** Small pieces go to the unpacking program together. */
+/** Small pieces are batched to this size before they go to the unpacker. */
 const CHUNK_BYTES = 64 * 1024
 const SECOND_NANOS = 1_000_000_000n
 const EMPTY_DIGEST = sha256('')
 
 /**
- * Fetches the files that have to be written, and notes their checksums in the new list.
+ * Streams the changed files as a tar, fetching their contents and recording their checksums in the new list.
  * @throws `build-files-failed`
  */
 export async function* changesAsTar(changes: ListChanges, listing: Listing, pace: Pace): AsyncIterable<Uint8Array> {
@@ -49,13 +49,15 @@ export async function* changesAsTar(changes: ListChanges, listing: Listing, pace
   yield Buffer.concat([...chunk, TAR_END])
 }
 
-/** Holds little for each file: what waits here outlives the young generation, and makes the heap grow. */
+/**
+ * Requests contents ahead of use. Keeps little per file, as queued objects reach V8's old generation and grow the heap.
+ */
 function* askedAhead(fetches: Iterator<Fetch, undefined>, listing: Listing): Generator<FileContents, undefined> {
   const queue: FileContents[] = []
   const sizes: number[] = []
   let aheadBytes = 0
   for (let fetch = fetches.next().value; ; aheadBytes -= sizes.shift() ?? 0) {
-    // In bursts, since each write to the client costs more than a request in it.
+    // Request in bursts: a write to the client costs more than a request within it.
     if (queue.length <= AHEAD_FILES - BURST_FILES)
       for (; fetch !== undefined && queue.length < AHEAD_FILES; fetch = fetches.next().value) {
         const { size } = fetch
@@ -70,7 +72,7 @@ function* askedAhead(fetches: Iterator<Fetch, undefined>, listing: Listing): Gen
   }
 }
 
-/** A file without contents of its own. */
+/** The tar entry of a directory, link, special file or empty file. */
 function bare(file: ChangedFile, list: FileList): readonly Uint8Array[] {
   const { stat, at } = file
   if (hasContents(stat)) list.setContents(at, EMPTY_DIGEST, false)
@@ -83,14 +85,14 @@ function bare(file: ChangedFile, list: FileList): readonly Uint8Array[] {
   return [headerOf(file, 0)]
 }
 
-/** As with BuildKit, what arrives counts, not the listed size: a file that the client cannot read arrives empty. */
+/** The tar entry of a buffered file. As in BuildKit, the received size wins: an unreadable file arrives empty. */
 function small(file: ChangedFile, bytes: Uint8Array, list: FileList): readonly Uint8Array[] {
   if (bytes.length > file.stat.size + GROWTH_BYTES) throw changedMeanwhile(file)
   list.setContents(file.at, sha256(bytes), bytes.length !== file.stat.size)
   return [headerOf(file, bytes.length), bytes, tarPadding(bytes.length)]
 }
 
-/** Its header leaves before its end is known. So one that grows, such as a log, ends at its listed size. */
+/** The tar entry of a streamed file. The header goes first, so a growing file (a log) is cut at its listed size. */
 async function* large(file: ChangedFile, contents: FileContents, list: FileList): AsyncIterable<Uint8Array> {
   const hash = createSha256()
   let size = 0

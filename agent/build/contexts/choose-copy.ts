@@ -1,7 +1,7 @@
 /** What a kept copy of a folder was used for. Selections are digests. */
 export interface CopyUse {
   readonly selection: string
-  /** Those that it served before. */
+  /** Selections that this copy served earlier. */
   readonly former: readonly string[]
   /** Some of the selection's paths. */
   readonly paths: readonly string[]
@@ -9,10 +9,10 @@ export interface CopyUse {
 }
 
 /**
- * The copy that a build should bring up to date; undefined for a new one. A copy has only the files of its last build,
- * so builds that select different files would take turns in sending them. An edited Dockerfile or .dockerignore
- * therefore takes over the most similar copy, and a selection that comes back after that gets one of its own.
- * @param copies of the folder, with `isFree` unless a build uses it
+ * Chooses the copy that a build should update; undefined means a new one. A copy holds only the files of its last
+ * build, so builds with different selections would keep evicting each other's files. A new selection (an edited
+ * Dockerfile or .dockerignore) takes over the most similar copy, but a displaced selection that returns gets its own.
+ * @param copies the folder's copies, with `isFree` unless a build is using one
  */
 export function chooseCopy<T extends CopyUse & { readonly isFree: boolean }>(
   copies: readonly T[],

@@ -16,7 +16,7 @@ const TYPE_BITS = {
 /** The folder itself is not part of its list. */
 const FOLDER: IndexedFile = { path: '', mode: TYPE_BITS.directory | CONTEXT_MODE, content: '', attributes: new Map() }
 
-/** A list as the build cache sees it. */
+/** Adapts a FileList for the build cache, which can then compute checksums without reading the files. */
 export class FileIndex implements KnownFiles {
   readonly checksums: Map<string, string>
   readonly #root: string

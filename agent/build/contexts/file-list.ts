@@ -2,21 +2,21 @@ import { comparePaths, statOf, type ListedFile } from './listed-file.ts'
 import { RecordFile } from './record-file.ts'
 
 const DIGEST_BYTES = 32
-/** The SHA-256, and whether the contents had the listed size. */
+/** Each record starts with the SHA-256, and a flag that is set if the contents did not have the listed size. */
 const HEAD_BYTES = DIGEST_BYTES + 1
 const NO_HEAD = Buffer.alloc(HEAD_BYTES)
-/** Distance between the files whose paths are held in memory. */
+/** Spacing of the sparse in-memory index that find() searches. */
 const MARK_BYTES = 8 * 1024
 
 export interface KnownFile extends ListedFile {
-  /** Its place in the list. */
+  /** The record's byte offset in the list. */
   readonly at: number
   readonly record: Buffer
 }
 
 /** The files in a copy of a client's folder, in the client's order, with the SHA-256 of their contents. */
 export class FileList implements Disposable {
-  /** Whether setContents() has put a file in doubt. */
+  /** Whether setContents() has marked any file to be fetched again. */
   hasDoubts = false
   readonly #file: RecordFile
   #marks: readonly { readonly path: string; readonly at: number }[] | undefined
@@ -33,7 +33,7 @@ export class FileList implements Disposable {
     this.#file.keepAs(path)
   }
 
-  /** @returns the file's place, for setContents() */
+  /** @returns the record's offset, for setContents() */
   add({ message }: ListedFile): number {
     const at = this.#file.end
     this.#file.append(NO_HEAD, message)
@@ -44,7 +44,7 @@ export class FileList implements Disposable {
     this.#file.append(record)
   }
 
-  /** @param isInDoubt the contents do not fit the entry, so the next build asks for them again */
+  /** @param needsRefetch the contents do not match the entry, so the next build requests them again */
   setContents(at: number, digest: Uint8Array, isInDoubt: boolean): void {
     this.hasDoubts ||= isInDoubt
     this.#file.overwrite(at, isInDoubt ? Buffer.concat([digest, Buffer.of(1)]) : digest)
@@ -59,7 +59,7 @@ export class FileList implements Disposable {
     }
   }
 
-  /** Nothing may be added after the first search. */
+  /** Finds a file by path. The first call builds the index, so nothing may be added afterwards. */
   find(path: string): KnownFile | undefined {
     const marks = (this.#marks ??= this.#mark())
     let [low, high] = [0, marks.length]

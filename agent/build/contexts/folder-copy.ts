@@ -11,13 +11,13 @@ import { Listing } from './listing.ts'
 import type { Pace } from './pace.ts'
 import { RecordFile } from './record-file.ts'
 
-/** What is known of a copy beside its list. */
+/** A copy's metadata, apart from its file list. */
 export interface CopyState {
   /** Sum of the sizes of its files. */
   readonly bytes: number
-  /** In which the next list is asked for. */
+  /** The shards in which to request the next listing. */
   readonly shards: Shards
-  /** Digest of a listing that needs no change; '' for none. */
+  /** The digest of the client's listing that this copy matches exactly; '' for none. */
   readonly listing: string
   /** Checksums that builds have asked for, by file and name. */
   readonly checksums: readonly (readonly [file: string, checksum: string])[]
@@ -25,7 +25,7 @@ export interface CopyState {
 
 export const EMPTY_COPY: CopyState = { bytes: 0, shards: [], listing: '', checksums: [] }
 
-/** The files of a client's folder on this host, and their list. Memory holds neither. */
+/** A local copy of a client's folder, and its file list. Both are on disk, not in memory. */
 export class FolderCopy {
   readonly root: string
   readonly #directory: string
@@ -33,7 +33,7 @@ export class FolderCopy {
   readonly #pace: Pace
   readonly #beforeChange: () => Promise<void>
 
-  /** @param beforeChange called before files and list stop to agree */
+  /** @param beforeChange called before the files are modified, which makes the list temporarily wrong */
   constructor(directory: string, parts: ContextParts, pace: Pace, beforeChange: () => Promise<void>) {
     this.root = join(directory, 'files')
     this.#directory = directory
@@ -42,7 +42,7 @@ export class FolderCopy {
     this.#beforeChange = beforeChange
   }
 
-  /** Makes an empty one. */
+  /** Creates an empty copy. */
   async create(): Promise<void> {
     await mkdir(this.#directory, { recursive: true, mode: 0o700 })
     await mkdir(this.root)
@@ -90,7 +90,7 @@ export class FolderCopy {
     return { bytes: changes.bytes, shards, listing: changes.after.hasDoubts ? '' : digest, checksums: [] }
   }
 
-  /** A link is removed itself. */
+  /** Removes a file or a tree, without following symlinks. */
   async #remove(path: string): Promise<void> {
     await unlink(path).catch(async (error: NodeJS.ErrnoException) => {
       if (error.code === 'EISDIR') await this.#parts.layers.trees.remove(path)

@@ -18,7 +18,7 @@ const ID_LENGTH = 25
 const FORMAT = 2
 /** Kept copies of one folder. Further builds at the same time get one that is removed at their end. */
 const COPIES_MAX = 8
-/** Of each of the lists in the facts. */
+/** Limit on each list in CopyMetadata: paths, former selections and checksums. */
 const NOTED_MAX = 100
 
 interface Facts extends CopyUse, CopyState {
@@ -67,7 +67,7 @@ export class KeptFolders implements ClientFolders {
     let isIntact = !isNew
     const copy = new FolderCopy(join(this.#root, id), this.#parts, this.#pace, async () => {
       isIntact = false
-      // A daemon that ends in the middle leaves a copy without facts, which is deleted at its next start.
+      // A crash during the update leaves a copy without metadata, which the next start deletes.
       await rm(this.#factsPath(id), { force: true })
     })
     try {
@@ -76,7 +76,7 @@ export class KeptFolders implements ClientFolders {
       if (isKept) await this.#write(id, updated)
       return this.#lend(id, copy, updated, isKept)
     } catch (error) {
-      // A list that is lost must not fail the next build too.
+      // After a system call error, such as a missing list, delete the copy so that the next build does not fail too.
       const isLost = (error as NodeJS.ErrnoException).syscall !== undefined
       await this.#release(id, () => (isIntact && !isLost ? undefined : this.#delete(id)))
       throw error
@@ -101,7 +101,7 @@ export class KeptFolders implements ClientFolders {
     for (const id of [...this.#records.keys()]) if (ids.has(id) && !this.#inUse.has(id)) await this.#delete(id)
   }
 
-  /** Marks a copy as used, before anything is awaited. @returns its facts for this use */
+  /** Chooses a copy and marks it in use, synchronously. @returns its metadata, updated for this use */
   #take({ key, name, selection: asked }: ClientFolder): {
     readonly id: string
     readonly facts: Facts

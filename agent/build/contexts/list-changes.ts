@@ -18,37 +18,37 @@ import type { OfferedFile } from './listing.ts'
 import type { Pace } from './pace.ts'
 import { RecordFile } from './record-file.ts'
 
-/** Offsets in what precedes a message: a Fetch, and the file's place in the new list. */
+/** Layout of the header of a write record: the fields of a Fetch, and the file's offset in the new list. */
 const HEAD = { part: 0, id: 1, size: 5, at: 11, bytes: 17 } as const
 const NUMBER_BYTES = 6
 
 /** A file that has to be written. */
 export interface ChangedFile extends ListedFile {
-  /** Its place in the new list. */
+  /** The file's offset in the new list. */
   readonly at: number
 }
 
-/** Contents that have to be asked for. */
+/** File contents to request from the client. */
 export interface Fetch extends Pick<OfferedFile, 'part' | 'id'> {
   readonly size: number
 }
 
-/** A directory above the present file. */
+/** An ancestor directory of the current file. */
 interface Level {
   readonly file: OfferedFile
   isWritten: boolean
 }
 
 /**
- * Compares what a client lists with the list of a copy, both in their order, and notes on disk what has to be done to
- * the copy: first removals, then writes.
+ * Diffs a client's sorted listing against a copy's list, and records on disk how to update the copy: first removals,
+ * then writes.
  */
 export class ListChanges implements Disposable {
   readonly after: FileList
   /** Sum of the sizes of the files. */
   bytes = 0
   entries = 0
-  /** Whether files have come or gone. */
+  /** Whether any path was added or removed. */
   hasOtherPaths = false
   hasHardLinks = false
 
@@ -57,14 +57,14 @@ export class ListChanges implements Disposable {
   readonly #head = Buffer.alloc(HEAD.bytes)
   readonly #levels: Level[] = []
   readonly #before: Iterator<KnownFile, undefined>
-  /** The next file of the list before. */
+  /** The next file of the old list. */
   #known: KnownFile | undefined
   #lastPath = ''
-  /** What was in a removed directory went with it: its path may lead elsewhere now. */
+  /** The last removed path. Entries below it are skipped: they are gone, and their paths may now lead elsewhere. */
   #lastRemoved: string | undefined
   #hasNewContents = false
 
-  /** @param directory for the notes */
+  /** @param directory where the temporary record files go */
   constructor(before: FileList, directory: string) {
     this.#before = before.files()
     this.#known = this.#before.next().value
@@ -81,7 +81,7 @@ export class ListChanges implements Disposable {
     return this.#writes.end + this.#removals.end === 0
   }
 
-  /** @throws `build-files-failed` for a list that no walk of a folder gives, `context-too-large` */
+  /** @throws `build-files-failed` if the listing is not a valid walk of a folder, `context-too-large` */
   async compare(files: Iterable<OfferedFile>, pace: Pace): Promise<void> {
     for (const file of files) {
       if (typeOfMode(file.stat.mode) === undefined) continue
@@ -100,12 +100,12 @@ export class ListChanges implements Disposable {
     }
   }
 
-  /** Paths whose directories are real ones, as long as nothing is written. */
+  /** The paths to remove. Their parents are real directories, not symlinks, as long as nothing has been written. */
   *removals(): Iterable<string> {
     for (const path of this.#removals.records()) yield path.toString()
   }
 
-  /** A directory stands before what is new in it. One that is only to get its time back may stand anywhere. */
+  /** The files to write. A directory precedes its new contents; one that only needs its mtime back may be anywhere. */
   *writes(): Generator<ChangedFile, undefined> {
     for (const record of this.#writes.records()) {
       const message = record.subarray(HEAD.bytes)
@@ -121,7 +121,7 @@ export class ListChanges implements Disposable {
     }
   }
 
-  /** Checks the place of a file, and counts it. */
+  /** Validates a file's path and its order in the listing, and counts it. */
   #enter({ stat }: OfferedFile): void {
     const { path } = stat
     if (comparePaths(this.#lastPath, path) >= 0) throw badList(`"${path}" is out of order`)
@@ -167,7 +167,7 @@ export class ListChanges implements Disposable {
     this.#restoreTimeAbove(known.stat.path)
   }
 
-  /** A change in a directory moves its time here, where the client's may be the same as before. */
+  /** Rewrites the parent directory: a change inside updates its mtime here, though the client's may be unchanged. */
   #restoreTimeAbove(path: string): void {
     const level = this.#levels.findLast(({ file }) => isBelow(path, file.stat.path))
     if (level === undefined || level.isWritten) return
@@ -184,7 +184,7 @@ export class ListChanges implements Disposable {
   }
 }
 
-/** Other files are replaced when they are written. A directory stays, with all attributes that it had. */
+/** Whether the old entry must be removed first. A write replaces a file, but keeps a directory and its attributes. */
 function isInTheWay({ stat: known }: KnownFile, { stat }: OfferedFile): boolean {
   if (!isDirectory(known) || !isDirectory(stat)) return isDirectory(known) || isDirectory(stat)
   const attributes = attributesOf(stat)

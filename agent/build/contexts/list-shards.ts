@@ -1,6 +1,6 @@
 /**
- * A client lists a folder on one thread, at some 25 µs for each file, which is most of a cached build. So a large
- * folder is asked for in shards at once: groups of directories from the last list, and the rest.
+ * A client lists a folder on one thread, at about 25 µs a file, which dominates a cached build. So a large folder is
+ * listed in parallel shards: groups of directories from the last list, and the rest.
  */
 import type { FileSelection, Shards } from '../../../src/api/engine/client-folders.ts'
 import type { FileList } from './file-list.ts'
@@ -12,9 +12,9 @@ const SHARDS = 8
 const ENTRIES_MIN = 4_000
 /** The client compares each file with these patterns, which travel as headers. */
 const DIRECTORIES_MAX = 400
-/** Paths that mean themselves as patterns, in all versions of the clients. */
+/** Paths that every client version matches literally when they are used as patterns. */
 const LITERAL = /^[\w@./-]{1,80}$/
-/** With more changed files, a second list costs little beside their transfer. */
+/** With more changed files than this, listing again without shards costs little next to their transfer. */
 const CHANGED_MAX = 10_000
 
 interface Directory {
@@ -50,15 +50,15 @@ export async function shardsOf(
 }
 
 /**
- * Includes would add to those of a shard, and a path that begins with "!" takes away from the others. An exception
- * with a wildcard makes the client read excluded directories, so also those of the shards.
+ * Whether a selection can be sharded. Its includes would widen each shard, and a path that begins with "!" would narrow
+ * the others. A negated exclude with a wildcard makes the client walk excluded directories, including the shards.
  */
 function canShard({ includes, excludes, paths }: FileSelection): boolean {
   const isWide = (pattern: string): boolean => /^\s*!.*[*?[\]^\\]/s.test(pattern.replace(/\/\*{1,2}$/, ''))
   return includes.length === 0 && !paths.some(path => /^\s*!/.test(path)) && !excludes.some(isWide)
 }
 
-/** Of those that fit and are in none that does. */
+/** The largest directories that satisfy `fits` and are not inside another one that does. */
 async function largestDirectories(
   list: FileList,
   pace: Pace,
@@ -91,7 +91,7 @@ async function largestDirectories(
 /** Whether a changed file may be a hard link of one in another shard. The client reports links only within each. */
 export async function mayHideLinks(changes: Pick<ListChanges, 'after' | 'writes'>, pace: Pace): Promise<boolean> {
   const changed = new Map<number, string>()
-  // Equal sums of other times and sizes only cost a second list.
+  // A collision of keys only costs a second listing.
   const keyOf = ({ stat }: ListedFile): number => (stat.modifiedNanos % 2 ** 52) + stat.size
   for (const file of changes.writes()) {
     if (isHardLink(file.stat) || changed.size === CHANGED_MAX) return true

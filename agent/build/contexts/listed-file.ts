@@ -13,7 +13,7 @@ const NO_ATTRIBUTES: ReadonlyMap<string, Buffer> = new Map()
 /** A file as a client has listed it. */
 export interface ListedFile {
   readonly stat: ClientFile
-  /** The FilePacket. Clients mostly send an unchanged file in the same bytes. */
+  /** The encoded FilePacket. An unchanged file usually has the same encoding. */
   readonly message: Buffer
 }
 
@@ -55,7 +55,7 @@ export function isHardLink({ mode, linkName }: ClientFile): boolean {
   return isRegularMode(mode) && linkName !== ''
 }
 
-/** A regular file under its first name. */
+/** Whether this is a regular file, and not a hard link to an earlier one. */
 export function hasContents({ mode, linkName }: ClientFile): boolean {
   return isRegularMode(mode) && linkName === ''
 }

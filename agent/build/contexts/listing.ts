@@ -14,7 +14,7 @@ import { RecordFile } from './record-file.ts'
 
 const FILES_MAX = 1_000_000
 
-/** A file, and where its contents are asked for. */
+/** A listed file, with the listing's part and the id by which its contents are requested. */
 export interface OfferedFile extends ListedFile {
   readonly part: number
   readonly id: number
@@ -26,13 +26,13 @@ interface Part {
   readonly transfer: FileTransfer
 }
 
-/** A part in a merge, at its next file. */
+/** The position of one part while the parts are merged. */
 interface Head {
   file: OfferedFile
   readonly rest: Iterator<OfferedFile, undefined>
 }
 
-/** What a client lists for one build: a part for each shard, and one for the other files. It waits on disk. */
+/** A client's file listing for one build, spooled to disk: one part for each shard, and one for the other files. */
 export class Listing implements Disposable {
   readonly #parts: readonly Part[]
   #files = 0

@@ -3,12 +3,12 @@ import type { Clock } from '../../../src/base/clock.ts'
 /** Files that are handled in one turn of the event loop: a few milliseconds. */
 const FILES_PER_TURN = 1_000
 /**
- * What waits for a file's contents outlives the young generation, about 1 KiB, and V8 lets a busy process's heap grow
- * to four times its size before it collects that.
+ * Each fetch leaves about 1 KiB in V8's old generation, and V8 lets a busy process's heap grow fourfold before it
+ * collects that. So force a collection at this interval.
  */
 const FETCHES_PER_COLLECTION = 20_000
 
-/** Keeps the work on large folders from taking the daemon's time and memory. */
+/** Keeps work on large folders from blocking the event loop or inflating the heap. */
 export class Pace {
   readonly #clock: Pick<Clock, 'sleep'>
   readonly #collectHeap: () => void

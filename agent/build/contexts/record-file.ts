@@ -8,29 +8,29 @@ const FIRST_READ_BYTES = 4 * 1024
 const READ_BYTES_MAX = 64 * 1024
 
 /**
- * A sequence of records that may be too long for memory. A short one never reaches the disk. Calls block: they move
- * small pieces to and from the page cache, which takes less time than the way through libuv's pool.
+ * A sequence of records that spills to disk if it gets long. I/O is synchronous, because small reads and writes of the
+ * page cache are faster than a trip through libuv's thread pool.
  */
 export class RecordFile implements Disposable {
   #path: string
   #isKept = false
   #fd: number | undefined
   #writtenBytes = 0
-  /** What follows the written bytes. */
+  /** The buffer of bytes that are not on disk yet. */
   #tail: Buffer | undefined
   #tailBytes = 0
   readonly #onWritten: ((bytes: Buffer) => void) | undefined
 
   /**
-   * An empty one. Its file is removed on dispose.
-   * @param onWritten sees the bytes that leave the memory; `tail` has the others
+   * Creates an empty sequence, whose file is removed on dispose.
+   * @param onWritten receives the bytes that are flushed to disk; `tail` has the rest
    */
   constructor(path: string, onWritten?: (bytes: Buffer) => void) {
     this.#path = path
     this.#onWritten = onWritten
   }
 
-  /** One that keepAs() has left. */
+  /** Opens a file that keepAs() saved. */
   static open(path: string): RecordFile {
     const file = new RecordFile(path)
     file.#isKept = true
@@ -48,7 +48,7 @@ export class RecordFile implements Disposable {
     return this.#tail?.subarray(0, this.#tailBytes) ?? Buffer.alloc(0)
   }
 
-  /** Adds one record of two parts. */
+  /** Appends one record: `first` followed by `second`. */
   append(first: Uint8Array, second?: Uint8Array): void {
     const length = first.length + (second?.length ?? 0)
     if (this.#tail === undefined || this.#tailBytes + LENGTH_BYTES + length > this.#tail.length) {
@@ -68,7 +68,7 @@ export class RecordFile implements Disposable {
     else this.#write(fd => writeSync(fd, bytes, 0, bytes.length, at + LENGTH_BYTES))
   }
 
-  /** Nothing may be appended meanwhile. @param from where a record begins */
+  /** Iterates over the records. Nothing may be appended meanwhile. @param from the offset of a record */
   *records(from = 0): Generator<Buffer, undefined> {
     let readBytes = FIRST_READ_BYTES
     for (let at = from; at < this.end;) {
@@ -86,12 +86,12 @@ export class RecordFile implements Disposable {
     }
   }
 
-  /** The room that a record takes. */
+  /** A record's stored size, including its length prefix. */
   static bytesOf(record: Uint8Array): number {
     return LENGTH_BYTES + record.length
   }
 
-  /** Writes all of it to a file that stays. */
+  /** Saves all records to a file that survives dispose. */
   keepAs(path: string): void {
     this.#flush()
     renameSync(this.#path, path)

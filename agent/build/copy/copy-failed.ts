@@ -11,7 +11,7 @@ export interface Copy extends CopyInstruction {
   readonly dialect: Dialect
 }
 
-/** An error about a source, in the words of the builder that the client expects. */
+/** An error about a source, worded as the classic builder or as BuildKit would, depending on the dialect. */
 export function sourceFailed({ kind, dialect }: Copy, message: string, classic = message, cause?: unknown): ShoalError {
   return copyFailed(dialect.checksCopySources ? `${kind.toUpperCase()} failed: ${classic}` : message, cause)
 }

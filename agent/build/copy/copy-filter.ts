@@ -32,7 +32,7 @@ export function copyFilter(exclude: readonly string[], include?: string): CopyFi
 class Patterns {
   readonly hasExceptions: boolean
   readonly #patterns: readonly { readonly regexp: RegExp; readonly isException: boolean }[]
-  /** Which patterns matched the directory that was asked for last, since a walk asks for its entries in a row. */
+  /** Cached matches of the latest parent directory, since a walk visits a directory's entries consecutively. */
   #last: { readonly path: string; readonly hits: readonly boolean[] } = { path: '', hits: [] }
 
   constructor(texts: readonly string[], kind: 'include' | 'exclude') {
@@ -69,7 +69,7 @@ class Patterns {
   }
 }
 
-/** Whether a directory may be above what the pattern matches. */
+/** Returns a test for whether a directory may contain a match of the pattern. */
 function prefixMatcher(parts: readonly string[]): (path: string) => boolean {
   const depth = parts.findIndex(part => part.includes('**'))
   const patterns = parts.slice(0, depth).map(part => pathPattern(part))

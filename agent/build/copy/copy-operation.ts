@@ -25,7 +25,7 @@ export function copyOperation(written: CopyInstruction, scope: Scope): Operation
   checkRemote(copy)
   const paths = copy.sources.filter(source => !isRemote(source))
   const destination = absoluteDestination(copy.destination, stage.config.WorkingDir)
-  // Names of owners stand in the files below. With --chmod BuildKit does not link either.
+  // --link is ignored if owner names must be looked up in lower layers, and with --chmod, as in BuildKit.
   const isLinked = copy.link && !dialect.ignoresLink && mode === undefined && (chown === undefined || !hasNames(chown))
   const documents = copy.heredocs.map(({ name }) => `<<${name}`)
   const words = [kind.toUpperCase(), ...(parents ? ['--parents'] : []), ...flagsOf(copy)]
@@ -41,7 +41,7 @@ export function copyOperation(written: CopyInstruction, scope: Scope): Operation
       try {
         const sources = await sourcesOf(copy, destination, tree, session, each => held.push(each))
         const checksum = checksumOfAll(sources, copy)
-        // The layer of COPY --link may come onto any other, also one that has the same files.
+        // No file sharing with --link: its layer may be stacked on any other, even one that has the same files.
         const plan = { copy, sources, destination, mode, shares: isLinked ? undefined : tree }
         const told = [kind.toUpperCase(), ...flagsOf(copy), checksum, 'in', `${copy.destination} `]
         return {
@@ -60,7 +60,7 @@ export function copyOperation(written: CopyInstruction, scope: Scope): Operation
   }
 }
 
-/** Patterns of --exclude are taken as written. A flag with an empty value is none. */
+/** Expands variables, except in --exclude patterns. A flag with an empty value counts as absent. */
 function expanded(instruction: CopyInstruction, { stage, args, escape, dialect }: Scope): Copy {
   const variables = visibleVariables(stage.config, args)
   const expand = (word: string): string => expandWord(word, variables, escape)

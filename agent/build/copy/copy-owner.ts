@@ -10,9 +10,9 @@ export interface Owner {
 export const ROOT: Owner = { uid: 0, gid: 0 }
 
 /**
- * Reads "user" or "user:group", names or numbers, with the files of an image. A number alone is also the group, and a
- * name alone has its own. An unknown user is root, and an unknown group is left out.
- * @throws `unknown-owner` for unknown names where `copiesAsRoot`
+ * Resolves "user" or "user:group" (names or numbers) with the image's /etc/passwd and /etc/group. A uid alone is also
+ * the gid; a name alone gets its primary group. An unknown user is root, and an unknown group is ignored.
+ * @throws `unknown-owner` for unknown names if `copiesAsRoot` is set
  */
 export function ownerOf(text: string, root: string, { copiesAsRoot }: Pick<Dialect, 'copiesAsRoot'>): Owner {
   const [user = '', group] = text.split(/:(.*)/s)

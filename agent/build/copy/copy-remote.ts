@@ -36,8 +36,8 @@ export function checkRemote(copy: Copy): void {
 }
 
 /**
- * What an ADD names by its address. One that a checksum or a commit fixes is fetched only when the step runs.
- * @param hold gets what must stay until the step is over
+ * The source for a URL or repository of ADD. If a checksum or commit pins it, it is fetched only when the step runs.
+ * @param hold registers a resource to dispose of when the step ends
  * @throws `copy-failed`, `source-denied`
  */
 export async function remoteSource(

@@ -2,16 +2,16 @@ import type { CopyFilter } from './copy-filter.ts'
 
 /** One source of a COPY or ADD, as far as the cache key needs it. */
 export interface CopySource extends SourceSummary {
-  /** Finds or fetches its files. Not called for a step that the cache has. */
+  /** Finds or fetches the source's files. Not called on a cache hit. */
   readonly items: () => AsyncIterable<CopyItem>
 }
 
 export interface SourceSummary {
-  /** Covers everything that a copy carries. */
+  /** Covers all contents and metadata that a copy preserves. */
   readonly checksum: string
-  /** How many items it has: a wildcard stands for any number. */
+  /** The number of items. A wildcard can match any number. */
   readonly count: number
-  /** Whether its last item is one. */
+  /** Whether the last item is a directory. */
   readonly isDirectory: boolean
   /** As TreeChecksum.fitsTar. */
   readonly fitsTar: boolean
@@ -19,7 +19,7 @@ export interface SourceSummary {
 
 /** A file or directory to copy. */
 export interface CopyItem {
-  /** On this host, links resolved. */
+  /** The path on this host, with symlinks resolved. */
   readonly path: string
   /** Name of a file in the destination, if that is a directory. */
   readonly name: string

@@ -10,7 +10,7 @@ import type { DownloadedFile } from './kept-downloads.ts'
 import { safeName, UNNAMED } from './local-sources.ts'
 
 export interface DownloadAddress {
-  /** As in the Dockerfile; it names the file. */
+  /** The URL as written in the Dockerfile, which determines the file's name. */
   readonly written: string
   readonly url: string
   /** "sha256:…" */

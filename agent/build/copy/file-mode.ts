@@ -1,10 +1,10 @@
 import { copyFailed } from './copy-failed.ts'
 
-/** What --chmod says. */
+/** A parsed --chmod value. */
 export interface FileMode {
   /** Computes new permissions from the present ones. */
   readonly apply: (mode: number, isFolder: boolean) => number
-  /** Undefined for a symbolic mode, which leaves the directories alone that a copy makes for its destination. */
+  /** Undefined for a symbolic mode, which does not apply to destination directories that a copy creates. */
   readonly octal: number | undefined
 }
 
@@ -48,7 +48,7 @@ export function parseFileMode(text: string): FileMode {
   }
 }
 
-/** @param isExecutable what "X" asks for: of the file before any change */
+/** @param isExecutable whether "X" applies, judged by the file's mode before any change */
 function applyChange(mode: number, { mask, action, permissions }: Change, isExecutable: boolean): number {
   const shift = SHIFTS[permissions]
   if (shift !== undefined) return withBits(mode, action, mask & 0o777, ((mode >> shift) & 7) * 0o111)

@@ -10,8 +10,8 @@ import { statOf } from './source-tree.ts'
 import { TimeSlicer } from './time-slicer.ts'
 
 /**
- * What a path of a COPY or ADD names below `root`. Links are followed, and stay in it. `--exclude` applies to what is
- * in a directory, never to what the path itself names.
+ * Finds the files and directories that a source of COPY or ADD names. Symlinks are resolved within `root`. `--exclude`
+ * applies to a directory's contents, never to the named path itself.
  * @throws `copy-failed`
  */
 export async function* findItems(source: string, root: string, copy: Copy): AsyncIterable<CopyItem> {
@@ -41,7 +41,7 @@ function splitSource(source: string, copy: Copy): { readonly path: string; reado
   return { path: posix.resolve('/', above), include: posix.resolve('/', rest).slice(1) || undefined }
 }
 
-/** --parents copies links as they are, so nothing behind one is found. */
+/** Whether the path exists without crossing a symlink: --parents copies symlinks instead of following them. */
 function hasWithoutLinks(root: string, folder: string, path: string): boolean {
   let at = resolveInOwnRoot(root, folder)
   for (const name of path.split('/')) {
@@ -51,7 +51,7 @@ function hasWithoutLinks(root: string, folder: string, path: string): boolean {
   return statOf(at) !== undefined
 }
 
-/** Links are followed up to the first part with a wildcard, and that directory must exist. */
+/** Expands wildcards. Symlinks are followed only before the first wildcard, and that directory must exist. */
 async function* matchesOf(path: string, root: string, copy: Copy): AsyncIterable<string> {
   const parts = path.split('/')
   const first = parts.findIndex(isPattern)

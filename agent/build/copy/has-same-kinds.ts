@@ -6,8 +6,8 @@ import { statOf } from './source-tree.ts'
 const BATCH = 128
 
 /**
- * Whether a copy of one directory into another would put no directory in the place of another kind of file, and no
- * file in that of a directory. Walks the target, which is mostly empty.
+ * Whether copying `source` into `target` would replace no file with a directory, and no directory with a file. Walks
+ * the target, which is usually empty.
  */
 export async function hasSameKinds(source: string, target: string): Promise<boolean> {
   for await (const entry of await opendir(pathOf(target), { encoding: 'latin1', bufferSize: BATCH })) {

@@ -16,7 +16,7 @@ export interface DownloadedFile extends AsyncDisposable, Pick<Downloaded, 'diges
 
 export interface DownloadRequest {
   readonly url: string
-  /** The file must have it. A kept file with it is taken without the server. */
+  /** The expected digest. A cached file that matches it is used without contacting the server. */
   readonly digest: string | undefined
   readonly authorization: () => Promise<string | undefined>
   /** Whether the cache is used at all. */
@@ -26,15 +26,15 @@ export interface DownloadRequest {
 }
 
 /**
- * Downloads of ADD. One that can be recognized later, by its checksum or its ETag, is kept as a layer with a record of
- * the build cache, and goes as those do.
+ * The cache of ADD's downloads. A download that can be validated later, by checksum or ETag, is stored as a layer with
+ * a build cache record, and is evicted like any other record.
  */
 export class KeptDownloads {
   readonly #records: Pick<StepRecords, 'find' | 'add' | 'pin'>
   readonly #layers: LayerStore
   readonly #stack: string | undefined
 
-  /** @param stack of a deployer's build */
+  /** @param stack set for a deployer's build, whose cache keys are scoped to its stack */
   constructor(records: Pick<StepRecords, 'find' | 'add' | 'pin'>, layers: LayerStore, stack?: string) {
     this.#stack = stack
     this.#records = records
@@ -57,7 +57,7 @@ export class KeptDownloads {
     return fresh ?? kept ?? this.get({ ...request, isKept: false })
   }
 
-  /** Undefined when the file with this ETag is still the server's. */
+  /** Downloads the file. Undefined if the server reports that `cachedEtag` is still current. */
   async #fetch(key: string, request: DownloadRequest, known: string | undefined): Promise<DownloadedFile | undefined> {
     const { url, web, signal } = request
     const work = await this.#layers.temporaryDirectory()

@@ -10,11 +10,15 @@ const KNOWN_MAX = 10_000
 /** Computes the checksum of a file's contents. */
 export type ContentChecksum = (path: string, sizeBytes: number) => Promise<string>
 
-/** Checksums of what is in layers. A layer never changes, and its directory is named after its digest. */
+/** Caches checksums of layers' contents. A layer never changes, and its directory is named after its digest. */
 export class LayerChecksums {
   readonly #known = new Map<string, string>()
 
-  /** For large files. @param root where the layers are mounted, whose directories these are, bottom first */
+  /**
+   * Returns a caching checksum function, for large files.
+   * @param root where the layers are mounted
+   * @param directories the layers' directories, bottom first
+   */
   of(root: string, directories: readonly string[]): ContentChecksum {
     return async (path, sizeBytes) => {
       const layer = path.startsWith(`${root}/`) ? await topmostWith(path.slice(root.length), directories) : undefined
@@ -23,7 +27,7 @@ export class LayerChecksums {
     }
   }
 
-  /** Computes something about these layers once. */
+  /** Memoizes a value that depends only on these layers and on `what`. */
   async remember(directories: readonly string[], what: string, compute: () => Promise<string>): Promise<string> {
     const key = sha256Hex(JSON.stringify([directories, what]))
     const known = this.#known.get(key) ?? (await compute())

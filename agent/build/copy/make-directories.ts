@@ -17,7 +17,7 @@ export interface NewDirectories {
 
 /**
  * Creates a directory and its parents; existing ones stay unchanged.
- * @returns those that it made
+ * @returns the directories that it created
  * @throws `not-a-directory`
  */
 export async function makeDirectories(path: string, how: NewDirectories): Promise<readonly string[]> {

@@ -11,9 +11,9 @@ import { topmostWith } from './layer-checksums.ts'
 const SHARED_BYTES_MIN = 32 * 1024 * 1024
 
 interface SharedFile {
-  /** In its layer. */
+  /** The file's path in its source layer. */
   readonly source: string
-  /** Below the root of the step. */
+  /** The destination path, under the step's mounted root. */
   readonly target: string
 }
 
@@ -28,8 +28,8 @@ export interface SharedFilesParts {
 }
 
 /**
- * Large files that a COPY takes over from another layer by a hard link, since layers never change. The step has empty
- * files in their places until its root is unmounted, because an overlay links only what is in it.
+ * Hard-links large files from another layer instead of copying them, which is safe because layers never change. Empty
+ * placeholders stand in until the step's root is unmounted, since a link cannot cross an overlay mount.
  */
 export class SharedFiles {
   readonly #parts: SharedFilesParts
@@ -39,7 +39,7 @@ export class SharedFiles {
     this.#parts = parts
   }
 
-  /** @returns whether the file need not be copied */
+  /** Writes a placeholder if the file can be shared. @returns true if so; otherwise the caller must copy the file */
   async take(source: string, target: string, stat: Stats): Promise<boolean> {
     const { root } = this.#parts
     if (stat.size < SHARED_BYTES_MIN || !source.startsWith(`${root}/`)) return false
@@ -54,13 +54,13 @@ export class SharedFiles {
     return true
   }
 
-  /** Notes a hard link to a file that may have been taken. */
+  /** Records that `target` is a hard link to `first`, if `first` is a shared file. */
   repeat(first: string, target: string): void {
     const file = this.#files.find(each => each.target === first)
     if (file !== undefined) this.#files.push({ ...file, target })
   }
 
-  /** Puts the files into the new layer. @param stepRoot where it was mounted while they were taken */
+  /** Replaces the placeholders in the new layer. @param stepRoot where the layer was mounted during the copy */
   async place(upper: string, stepRoot: string): Promise<void> {
     for (const { source, target } of this.#files) {
       const path = join(upper, target.slice(stepRoot.length))
@@ -79,7 +79,7 @@ export class SharedFiles {
     return ino === stat.ino && size === stat.size ? join(directory, path) : undefined
   }
 
-  /** Whether the image has the same file already. Two names of it would look like hard links to programs. */
+  /** Whether a lower layer already has this inode. Sharing it again would look like a hard link in containers. */
   async #isBelow({ ino, size }: Stats): Promise<boolean> {
     for (const { directory, layer } of this.#parts.below) {
       if (layer.sizeBytes < size) continue
@@ -90,7 +90,7 @@ export class SharedFiles {
   }
 }
 
-/** Where the file system allows no link, or no further one. */
+/** The fallback for when the file system refuses a hard link. */
 async function copyWhole(source: string, target: string, mounts: SharedFilesParts['mounts']): Promise<void> {
   const stat = await lstat(pathOf(source))
   await copyFile(pathOf(source), pathOf(target))

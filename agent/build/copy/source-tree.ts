@@ -57,7 +57,7 @@ export class SourceTree implements AsyncDisposable {
     return new TreeChecksum({ mounts: parts.kernel.mounts, trees, signal, index: this.#source.index, checksumOf })
   }
 
-  /** Answers a question about the files once, for as long as they stay the same. */
+  /** Memoizes a value computed from the files, for as long as they stay the same. */
   async remember(question: readonly unknown[], answer: (root: string) => Promise<string>): Promise<string> {
     const key = JSON.stringify(question)
     const compute = async (): Promise<string> => answer(await this.root())
@@ -70,7 +70,7 @@ export class SourceTree implements AsyncDisposable {
   }
 }
 
-/** Of the file itself, also of a link. Undefined when it is missing. */
+/** lstat(), returning undefined for a missing file. */
 export function statOf(path: string): Stats | undefined {
   try {
     return lstatSync(pathOf(path), { throwIfNoEntry: false })

@@ -6,8 +6,8 @@ const SLICE_BYTES = 1 << 21
 export const FILE_BYTES = 1 << 14
 
 /**
- * Splits long work into turns of the event loop. Contexts and layers are the daemon's own files, so calls that read
- * them may block for a short time: through libuv's pool each takes 20 times as much processor time.
+ * Splits long work into turns of the event loop. Contexts and layers are the daemon's own files, so short synchronous
+ * reads are acceptable: through libuv's thread pool, each takes 20 times as much CPU time.
  */
 export class TimeSlicer {
   readonly #signal: AbortSignal | undefined
@@ -25,7 +25,7 @@ export class TimeSlicer {
 
   async next(): Promise<void> {
     this.#bytes = 0
-    // Any call on another thread ends the turn, and sooner than a timer.
+    // A trivial thread pool call yields to the event loop, and resumes sooner than a timer.
     await access('/')
     this.#signal?.throwIfAborted()
   }

@@ -4,7 +4,7 @@ import { parsePlatform, platformText, type Platform } from '../../engine/image/p
 const LEVELS = ['manifest', 'manifest-descriptor', 'index', 'index-descriptor'] as const
 export type AnnotationLevel = (typeof LEVELS)[number]
 
-/** One of `--annotation`. */
+/** One `--annotation` value. */
 export interface Annotation {
   readonly level: AnnotationLevel
   /** "linux/arm64"; undefined for all. */
@@ -31,7 +31,7 @@ export function readAnnotations(attrs: Readonly<Record<string, string>>): readon
     })
 }
 
-/** The member `annotations` of a document or descriptor, in order of keys. Those for its platform take precedence. */
+/** The `annotations` field of a document or descriptor, sorted by key. Platform-specific ones take precedence. */
 export function annotationsAt(
   all: readonly Annotation[],
   level: AnnotationLevel,
@@ -44,7 +44,7 @@ export function annotationsAt(
   return entries.length === 0 ? {} : { annotations: Object.fromEntries(entries.sort(([a], [b]) => (a < b ? -1 : 1))) }
 }
 
-/** @throws `bad-parameter` (invalid-argument) for an annotation that would be nowhere */
+/** @throws `bad-parameter` (invalid-argument) for an annotation of a platform or index that the output lacks */
 export function checkAnnotations(all: readonly Annotation[], platforms: readonly Platform[], hasIndex: boolean): void {
   const bad = (message: string): ShoalError => new ShoalError('invalid-argument', 'bad-parameter', message)
   for (const each of all) {

@@ -7,15 +7,15 @@ const TYPE_AT = 156
 const EXTENDED = 'x'.charCodeAt(0)
 
 /**
- * The same tar, byte for byte, except that no entry is newer than the epoch. For the layers of builds: their numbers
- * are octal or in pax records.
+ * Clamps a tar's timestamps to the epoch, leaving everything else as it is. Only for the layers of builds, whose
+ * numbers are octal or in pax records.
  * @param epoch seconds since 1970
  */
 export async function* clampTimes(tar: AsyncIterable<Uint8Array>, epoch: number): AsyncIterable<Uint8Array> {
   let rest: Buffer = Buffer.alloc(0)
-  /** Contents that pass as they are. */
+  /** How many more bytes to pass through unchanged. */
   let passing = 0
-  /** Of the next entry, from its extended header. */
+  /** The next entry's size, from its pax header. */
   let largeSize: number | undefined
   for await (const chunk of tar) {
     const bytes = Buffer.concat([rest, chunk])
@@ -52,7 +52,7 @@ function clampHeader(header: Buffer, epoch: number): void {
   header.write(`${sum.toString(8).padStart(6, '0')}\0`, CHECKSUM[0], 'latin1')
 }
 
-/** Changes times in place, filled up with zeros. @returns the entry's size, if a record has it */
+/** Clamps the times in pax records in place, padded with zeros. @returns the entry's size, if a record has it */
 function clampRecords(records: Buffer, epoch: number): number | undefined {
   const text = records.toString('latin1')
   let size: number | undefined

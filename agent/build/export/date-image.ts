@@ -8,8 +8,8 @@ interface DateParts {
 }
 
 /**
- * The image with no time after the epoch in its history and, with `rewritesTimes`, in its layers. What it has of its
- * base stays as it is, so that registries and hosts still share those layers.
+ * Clamps the times in an image's history to the epoch and, with `rewritesTimes`, those in its layers. The base image's
+ * part stays unchanged, so that registries and hosts still share its layers.
  * @param epoch seconds since 1970
  */
 export async function dateImage(

@@ -20,10 +20,10 @@ import type { Provenance } from './provenance.ts'
 
 /** Small files are sent together up to this size. */
 const MESSAGE_BYTES = 1 << 18
-/** Promises the client one transfer for all platforms, without which it deletes nothing. */
+/** Tells the client that one transfer covers all platforms. Without this header it deletes no stale files. */
 const WHOLE_TRANSFER = { 'buildkit-exporter-multi-platform': '1' }
 
-/** Writes the files of the result into a folder of the client, or as a tar: of several platforms, each in a folder. */
+/** Exports the result's files to a folder on the client, or as a tar. Several platforms get a subfolder each. */
 export async function exportFiles(
   { all, isByPlatform, provenance }: BuiltImages,
   output: FilesOutput,
@@ -60,7 +60,7 @@ async function rootOf({ diffIds }: BuiltImage, { snapshotter, store, random }: E
   return StepRoot.open(`export-${createHexId(random).slice(0, 12)}`, layers, { snapshotter, layers: store.layers })
 }
 
-/** A statement about all regular files, beside them. */
+/** Writes a provenance statement about all regular files into the exported root. */
 async function addProvenance(
   { platform }: BuiltImage,
   { root, name, provenance }: { readonly root: string; readonly name: string; readonly provenance: Provenance },

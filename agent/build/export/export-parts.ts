@@ -13,7 +13,7 @@ export interface ExportParts extends Pick<
 /** What the client writes into its --metadata-file, and reads the image's id from. */
 export type ExportAnswer = Readonly<Record<string, string>>
 
-/** What clients read of an image, whatever output it went to. */
+/** The response fields that describe an image, for every type of output. */
 export function imageAnswer(id: string, names: readonly string[], descriptor: Descriptor | undefined): ExportAnswer {
   return {
     'containerimage.digest': descriptor?.digest ?? id,

@@ -12,9 +12,9 @@ const TITLES = { image: 'exporting to image', folder: 'exporting to client direc
 export interface ResultParts extends ExportParts {
   /** The build's SOURCE_DATE_EPOCH. */
   readonly epoch: number | undefined
-  /** Gets what releases a new layer when the build has ended. */
+  /** Registers a function that unpins a new layer when the build ends. */
   readonly hold: (release: () => Promise<void>) => void
-  /** Gets the id of an image that stays in the store. */
+  /** Marks an image to stay in the store after the build. */
   readonly keep: (imageId: string) => void
 }
 

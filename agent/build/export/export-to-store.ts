@@ -10,7 +10,7 @@ import { pushLayout } from './push-layout.ts'
 
 type StoreParts = ExportParts & { readonly keep: (imageId: string) => void }
 
-/** Names the image in this host's store. Registries get all platforms, and how they were built. */
+/** Tags the image in this host's store and, if requested, pushes all platforms with their provenance. */
 export async function exportToStore(
   images: BuiltImages,
   output: StoreOutput,
@@ -20,7 +20,7 @@ export async function exportToStore(
 ): Promise<ExportAnswer> {
   const { names, isPushed, isStored } = output
   const own = ownImage(images, parts.architecture)
-  // Refused before any name changes.
+  // Validate the output before any tag changes.
   if (isPushed) shapeOf(images, output)
   if (isStored) await store(own, output.isByDigest ? [] : names, step, parts)
   if (!isPushed) {

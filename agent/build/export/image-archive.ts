@@ -5,10 +5,10 @@ import { documentOf, type Blob, type Descriptor } from './layer-blobs.ts'
 
 /** An image, or several with an index above them. */
 export interface ArchiveContent {
-  /** Manifest or index, which gets the names. */
+  /** The top-level manifest or index, which the tags point to. */
   readonly top: Descriptor
   readonly blobs: readonly Blob[]
-  /** Adds manifest.json with these digests, which `docker load` of any age reads. */
+  /** Adds a manifest.json with these digests, which every version of `docker load` can read. */
   readonly forDocker?: { readonly config: string; readonly layers: readonly string[] }
 }
 

@@ -13,7 +13,7 @@ export interface ExportedFile extends TarMember {
   readonly type: FileType
   /** Its path on this host. */
   readonly source: string
-  /** The first name of a file that has several. */
+  /** For a hard link, the name under which the file was first exported. */
   readonly firstName: string | undefined
 }
 
@@ -25,15 +25,16 @@ export interface FilesOptions {
 }
 
 /**
- * All files of folders that nobody changes meanwhile, as one tree: a directory before its files, names in byte order.
- * @param prefix of all names, with its slash
+ * Walks several folders as one merged tree: a directory before its files, names in byte order. The folders must not
+ * change meanwhile.
+ * @param prefix prepended to all names, including its slash
  * @throws `bad-parameter` (invalid-argument) when several folders have the same file
  */
 export function filesOf(roots: readonly string[], prefix: string, options: FilesOptions): AsyncIterable<ExportedFile> {
   return filesBelow(roots, prefix, options, new Map())
 }
 
-/** @param seen inodes of files with several names, and the first of these names */
+/** @param seen maps the inodes of hard-linked files to their first names */
 async function* filesBelow(
   folders: readonly string[],
   prefix: string,
@@ -86,7 +87,7 @@ async function entriesOf(folders: readonly string[]): Promise<Iterable<readonly 
 /** A small file is read at once. */
 export function contentsOf({ source, size }: Pick<ExportedFile, 'source' | 'size'>): Buffer[] | AsyncIterable<Buffer> {
   if (size <= READ_BYTES) return size === 0 ? [] : [readFileSync(pathOf(source))]
-  // Opened only when it is read, which closes it again.
+  // Open lazily, so that a file that is never read leaks no descriptor.
   return { [Symbol.asyncIterator]: () => createReadStream(pathOf(source), { highWaterMark: READ_BYTES }).iterator() }
 }
 

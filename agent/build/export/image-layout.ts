@@ -12,11 +12,11 @@ const STATEMENT = 'application/vnd.in-toto+json'
 const ARTIFACT = 'application/vnd.docker.attestation.manifest.v1+json'
 const UNKNOWN = { architecture: 'unknown', os: 'unknown' }
 
-/** All that registries and archives have of a build's result besides its layers. */
+/** Everything that a registry or archive stores for a build's result, except the layers. */
 export interface ImageLayout {
-  /** The manifest or index that gets the names. */
+  /** The top-level manifest or index, which the tags point to. */
   readonly top: Document
-  /** Those that the index lists. */
+  /** The manifests that the index lists. */
   readonly manifests: readonly Document[]
   /** Configurations and attestations. */
   readonly blobs: readonly Document[]
@@ -28,7 +28,11 @@ interface Shape {
   readonly provenance: Provenance | undefined
 }
 
-/** A single image without attestations is there as itself. @throws `bad-parameter` (invalid-argument) */
+/**
+ * Decides whether the output has an index, OCI media types and provenance. A single image without attestations needs no
+ * index.
+ * @throws `bad-parameter` (invalid-argument)
+ */
 export function shapeOf(images: BuiltImages, format: ImageFormat): Shape {
   const isAttested = images.provenance?.isInlineOnly === false || images.isByPlatform || format.hasInlineAttestations
   const provenance = isAttested ? images.provenance : undefined
@@ -46,7 +50,7 @@ export function shapeOf(images: BuiltImages, format: ImageFormat): Shape {
   return { hasIndex, provenance, hasOciTypes: hasOciTypes ?? needsOciTypes }
 }
 
-/** Manifests and index in the form of BuildKit's. @throws as shapeOf() */
+/** Builds the manifests and the index as BuildKit does. @throws as planLayout() */
 export function layOut(
   images: BuiltImages,
   format: ImageFormat,

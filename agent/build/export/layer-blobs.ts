@@ -16,7 +16,7 @@ export const COMPRESSION_OPTIONS: OptionTable = {
 export interface Compression {
   readonly type: keyof typeof LEVEL_MAX
   readonly level: number | undefined
-  /** Also of layers that came compressed, which otherwise keep their digests. */
+  /** Recompresses even layers that arrived compressed, which otherwise keep their digests. */
   readonly isForced: boolean
 }
 
@@ -53,7 +53,7 @@ export function readCompression(attrs: Readonly<Record<string, string>>): Compre
   return { type, level, isForced: switchOf(attrs['force-compression']) ?? false }
 }
 
-/** Whether the layer goes out as `docker push` sends it. */
+/** Whether the layer is exported as the same gzip blob that `docker push` would send. */
 export async function isAsUsual(
   diffId: string,
   { type, level, isForced }: Compression,
@@ -62,7 +62,7 @@ export async function isAsUsual(
   return (type === 'gzip' && level === undefined) || (!isForced && (await store.layers.compression(diffId)) === 'gzip')
 }
 
-/** Dispose removes a temporary file. */
+/** Opens a layer in the requested compression. Dispose removes any temporary file. */
 export async function openLayer(
   diffId: string,
   compression: Compression,

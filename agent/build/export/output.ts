@@ -12,29 +12,29 @@ import {
 import { readAnnotations, type Annotation } from './annotations.ts'
 import { COMPRESSION_OPTIONS, readCompression, type Compression } from './layer-blobs.ts'
 
-/** What a build makes of its result. */
+/** One `--output` of a build. */
 export type Output = StoreOutput | ArchiveOutput | FilesOutput
 
 interface AnyOutput {
-  /** Its place among the client's outputs. */
+  /** The output's index in the client's list. */
   readonly id: number
   /** Seconds since 1970, instead of the build's SOURCE_DATE_EPOCH. */
   readonly epoch: number | undefined
 }
 
-/** How registries and archives get an image. */
+/** Options for writing an image to a registry or an archive. */
 export interface ImageFormat extends AnyOutput {
   /** Full names: "docker.io/library/site:latest". */
   readonly names: readonly string[]
   readonly compression: Compression
-  /** Undefined: where the image needs them. */
+  /** Whether to use OCI media types. Undefined: only if the image needs them. */
   readonly hasOciTypes: boolean | undefined
   readonly annotations: readonly Annotation[]
-  /** Also has the provenance that clients ask for by default. */
+  /** Includes the inline-only provenance that clients request by default. */
   readonly hasInlineAttestations: boolean
   /** Attestations are OCI artifacts, not images. */
   readonly hasArtifacts: boolean
-  /** Files of the build's own layers are not newer than the epoch. */
+  /** Clamps file times in the build's own layers to the epoch. */
   readonly rewritesTimes: boolean
 }
 
@@ -51,7 +51,7 @@ export interface StoreOutput extends ImageFormat {
 export interface ArchiveOutput extends ImageFormat {
   readonly kind: 'archive'
   readonly format: 'oci' | 'docker'
-  /** False: its files go into a folder of the client. */
+  /** If false, the layout is written to a folder on the client. */
   readonly isTar: boolean
 }
 
@@ -61,7 +61,7 @@ export interface FilesOutput extends AnyOutput {
   readonly isSplit: boolean | undefined
   /** The client removes other files from its folder. */
   readonly deletes: boolean
-  /** Before the names of attestations. */
+  /** A prefix for the file names of attestations. */
   readonly attestationPrefix: string
 }
 
@@ -84,7 +84,7 @@ const FORMAT_OPTIONS: OptionTable = {
   // BuildKit has dropped these, and old clients still send them.
   buildinfo: 'text',
   'buildinfo-attrs': 'text',
-  // The client's own.
+  // The client handles these itself.
   'prefer-image-digest': 'switch',
   context: 'text',
   load: 'switch',
@@ -102,7 +102,7 @@ const STORE_OPTIONS: OptionTable = {
 }
 const ARCHIVE_OPTIONS: OptionTable = { ...FORMAT_OPTIONS, tar: 'switch', unpack: 'switch', store: 'switch' }
 
-/** By the type of the output. */
+/** The accepted options, by output type. */
 export const OUTPUT_OPTIONS = new Map<string, OptionTable>([
   ['image', STORE_OPTIONS],
   ['oci', ARCHIVE_OPTIONS],

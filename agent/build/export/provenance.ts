@@ -40,9 +40,9 @@ export interface ProvenanceRequest {
   readonly isDetailed: boolean
   readonly builderId: string
   readonly isReproducible: boolean
-  /** What clients ask for by default: only for images in registries and indexes. */
+  /** Attached only to images in registries and indexes. This is what clients request by default. */
   readonly isInlineOnly: boolean
-  /** Among exported files. */
+  /** The statement's file name in a `local` or `tar` output. */
   readonly filename: string
 }
 
@@ -62,7 +62,7 @@ export function readProvenance(options: Readonly<Record<string, string>>): Prove
     const given = Object.fromEntries(fields.map(field => field.split(/=(.*)/s)).map(([k = '', v = '']) => [k, v]))
     if (switchOf(given['disabled']) === true || given['mode'] === 'disabled') continue
     if (type !== 'provenance') throw notSupported(type === 'sbom' ? '--sbom' : `--attest type=${type}`)
-    // The build argument takes "1".
+    // As a build argument, the value may be a plain boolean such as "1".
     if (switchOf(text) === false) continue
     if (switchOf(text) === undefined) checkOptions(given, PARAMETERS, '--provenance')
     request = {
@@ -119,7 +119,7 @@ function predicateOf(facts: BuildFacts, { isDetailed, builderId, isReproducible 
         startedOn: new Date(startedMs).toISOString(),
         finishedOn: new Date(endedMs).toISOString(),
         buildkit_metadata: {},
-        // Local files are no dependencies that a digest could name.
+        // Local files have no digest, so with them the list of dependencies is incomplete.
         buildkit_completeness: { request: isDetailed, resolvedDependencies: locals.length === 0 },
         ...(isReproducible ? { buildkit_reproducible: true } : {}),
       },

@@ -16,9 +16,9 @@ export interface PushTarget {
 }
 
 /**
- * Pushes layers, and then the documents that describe them, with the client's credentials. It reads no name of this
- * host's store, which another build may give to another image meanwhile.
- * @returns what the name has in the registry now
+ * Pushes layers, and then the documents that describe them, with the client's credentials. Does not look up local tags,
+ * which a concurrent build may move.
+ * @returns the descriptor of the pushed manifest or index
  * @throws `push-failed`
  */
 export async function pushLayout(

@@ -12,14 +12,14 @@ export type Effect =
   | {
       readonly kind: 'config'
       readonly stage: StageConfig
-      /** Its entry in the history, in the classic builder's words. */
+      /** The history entry in the classic builder's format. */
       readonly createdBy: string
-      /** The same in BuildKit's words; undefined where it writes none. */
+      /** The history entry in BuildKit's format; undefined if BuildKit writes none. */
       readonly history: string | undefined
     }
 
 /**
- * The meaning of an instruction within a stage, for both APIs.
+ * Interprets an instruction within a stage, for both the classic and the BuildKit API.
  * @throws `bad-substitution`, `bad-dockerfile`, `dockerfile-too-large`
  */
 export function interpret(instruction: Instruction, scope: Scope): Effect {

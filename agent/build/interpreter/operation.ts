@@ -5,24 +5,24 @@ import type { Layer } from '../../engine/image/layer-store.ts'
 import type { BuildSession } from '../build-session.ts'
 import type { Dialect } from '../dialect.ts'
 
-/** What an instruction is interpreted with. */
+/** The context in which an instruction is interpreted. */
 export interface Scope {
   readonly stage: StageConfig
-  /** Later instructions change them, so an operation reads them only while it is made. */
+  /** Later instructions mutate the arguments, so an operation may read them only while it is being created. */
   readonly args: BuildArguments
   /** The escape character: "\\" or "`". */
   readonly escape: string
   readonly dialect: Dialect
   readonly request: BuildRequest
-  /** Of the stage's programs, such as "arm64". */
+  /** The stage's CPU architecture, such as "arm64". */
   readonly architecture: string
 }
 
 /** An instruction that may change files, with its variables expanded. Making one reads no file. */
 export interface Operation {
-  /** Its entry in the image's history, in BuildKit's words. */
+  /** The image's history entry in BuildKit's format. */
   readonly history: string
-  /** Everything that it reads beside its own stage. A client sends no other files. */
+  /** Everything that the operation reads outside its own stage. The client sends no other files. */
   readonly inputs: readonly Input[]
   /** Reads what the result depends on. @param sources has the files of `inputs` */
   prepare(session: BuildSession, sources: Sources): Promise<PreparedStep>
@@ -31,7 +31,7 @@ export interface Operation {
 export interface Input {
   /** A stage by number or name, a named context or an image; undefined for the build context. */
   readonly from: string | undefined
-  /** As written, also with wildcards. */
+  /** The paths as written in the Dockerfile, possibly with wildcards. */
   readonly paths: readonly string[]
 }
 
@@ -41,20 +41,20 @@ export type Sources = (from: string | undefined) => Promise<SourceFiles>
 export interface SourceFiles {
   /** Layers, bottom first, or the one folder. */
   readonly directories: readonly string[]
-  /** Cache key of the layers; undefined for a folder, where only the contents tell. */
+  /** Cache key of the layers; undefined for a folder, which must be checksummed instead. */
   readonly key: string | undefined
   readonly index?: KnownFiles | undefined
 }
 
 /** An operation whose inputs are known. Dispose releases them. */
 export interface PreparedStep extends AsyncDisposable {
-  /** Everything that the result depends on, beside the files below and the dialect. It makes the cache key. */
+  /** The cache key's inputs: everything that the result depends on, except the lower layers and the dialect. */
   readonly facts: readonly unknown[]
   /** The step runs on an empty file system, and its layer fits on any other: `COPY --link`. */
   readonly isLinked: boolean
-  /** Its entry in the image's history, in the classic builder's words. */
+  /** The image's history entry in the classic builder's format. */
   readonly createdBy: string
-  /** `createdBy` and the configuration tell all that matters, so the history of an image can serve as its cache. */
+  /** Whether `createdBy` and the configuration fully identify the step, so that an image's history can be its cache. */
   readonly isToldByHistory: boolean
   /** @returns its layer; undefined when no file changed */
   run(below: FilesBelow, onMessage: OnMessage): Promise<Layer | undefined>
@@ -67,5 +67,5 @@ export interface FilesBelow {
   readonly imageId: string
 }
 
-/** Takes a message of a step. Resolves when there is room for the next one. */
+/** Receives a step's message. Resolves when it is ready for the next one (backpressure). */
 export type OnMessage = (message: BuildMessage) => Promise<void>

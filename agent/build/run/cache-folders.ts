@@ -18,12 +18,12 @@ const ID_LENGTH = 25
 export interface CacheKey {
   /** Namespace and id. */
   readonly id: string
-  /** What it began with: '' for nothing, else its owner or the checksum of its first files. */
+  /** Identifies the initial state: '' for the default, otherwise the owner or the checksum of the seed files. */
   readonly base: string
 }
 
 interface CacheFacts {
-  /** For people. In folders without a key, which versions up to 0.2 made, it selects the cache. */
+  /** The display name. It also selects the cache in folders without a key, which versions up to 0.2 created. */
   readonly name: string
   readonly key?: CacheKey
   readonly createdMs: number
@@ -34,19 +34,19 @@ interface CacheFacts {
 export interface CacheFolder {
   readonly id: string
   facts: CacheFacts
-  /** Steps that have it mounted. */
+  /** How many steps have the folder mounted. */
   users: number
-  /** Its one user shares it with nobody. */
+  /** Whether the current user has exclusive access. */
   isExclusive: boolean
-  /** No step gets it any more, and it goes with its last user. */
+  /** The folder is offered to no new step, and is deleted when its last user leaves. */
   isDiscarded: boolean
-  /** Of its directory, in a folder without a key. */
+  /** The owner of the data directory. Set only for folders without a key. */
   readonly owner?: FileOwner | undefined
-  /** Known while no step has used it since. */
+  /** The cached size, cleared after each use. */
   sizeBytes?: number | undefined
-  /** Settled when its directory exists with its first contents. */
+  /** Settles once the data directory exists with its initial contents. */
   made?: Promise<void> | undefined
-  /** Serializes writes of the facts. */
+  /** Serializes writes of the metadata. */
   readonly writing: Mutex
 }
 
@@ -74,7 +74,7 @@ export class CacheFolders {
     }
   }
 
-  /** Those that steps may get, the last used first. */
+  /** The folders that are not discarded, most recently used first. */
   all(): readonly CacheFolder[] {
     return [...this.#folders.values()].filter(each => !each.isDiscarded).sort((a, b) => b.facts.usedMs - a.facts.usedMs)
   }
@@ -112,11 +112,11 @@ export class CacheFolders {
     if (--folder.users === 0 && folder.isDiscarded) await this.#remove(folder)
   }
 
-  /** Takes the folder out of use at once. Steps that have it keep it to their end. */
+  /** Takes the folder out of use at once. Steps that have it mounted keep it until they end. */
   async discard(folder: CacheFolder): Promise<void> {
     folder.isDiscarded = true
     const isUsed = folder.users > 0
-    // Without its facts, the next start removes what a crash leaves.
+    // Remove the metadata first, so that after a crash the next start deletes the rest.
     await folder.writing.run(() => rm(this.#factsPath(folder.id), { force: true }))
     if (!isUsed) await this.#remove(folder)
   }
@@ -137,7 +137,7 @@ export class CacheFolders {
     )
   }
 
-  /** Each build ends with a look at all sizes, and a package cache has many files. */
+  /** The size is cached, since every build ends by checking all sizes and a package cache has many files. */
   async #sizeOf(folder: CacheFolder): Promise<number> {
     const { facts, users } = folder
     const bytes = folder.sizeBytes ?? (await diskUsage(this.#dataPath(folder.id)))
@@ -171,7 +171,7 @@ export async function ownerOf(path: string): Promise<FileOwner | undefined> {
   return found === undefined ? undefined : { uid: found.uid, gid: found.gid, mode: found.mode & 0o7777 }
 }
 
-/** Makes a cache's directory under another name first, so that one without its first contents is never used. */
+/** Fills a cache's directory under a temporary name, so that a half-filled one is never used. */
 async function makeData(path: string, fill: FillCache): Promise<void> {
   if ((await ownerOf(path)) !== undefined) return
   const unfinished = `${path}.new`

@@ -1,4 +1,4 @@
-/** What has to be undone, last first. Each is tried, so that a failed unmount keeps no lock. */
+/** A stack of cleanups, run in reverse order. All run even if one fails, so a failed unmount leaks no lock. */
 export class Cleanups implements AsyncDisposable {
   #steps: (() => PromiseLike<void>)[] = []
 
@@ -11,7 +11,7 @@ export class Cleanups implements AsyncDisposable {
     return resource
   }
 
-  /** Hands all over to a new owner. */
+  /** Transfers all cleanups to a new stack, leaving this one empty. */
   move(): Cleanups {
     const moved = new Cleanups()
     moved.#steps = this.#steps.splice(0)

@@ -12,7 +12,7 @@ const SECRETS_TMPFS = 'nosuid,nodev,mode=0700,size=4m'
 
 /** Fetches secrets and SSH agents from the client for one step. Secrets are never written to disk. */
 export class ClientMounts {
-  /** Secrets as variables. */
+  /** Secrets that are passed as environment variables, as NAME=value. */
   readonly env: string[] = []
   readonly #session: BuildSession
   readonly #undo: Cleanups

@@ -7,7 +7,7 @@ export class CommandFailed extends ShoalError {
   /** What follows the status in a message; '' unless the reason is known. */
   readonly reason: string
 
-  /** @param memoryLimit describes the limit, when the kernel ended a process of the command for lack of memory */
+  /** @param memoryLimit describes the limit, if a process of the command was OOM-killed */
   constructor(command: readonly string[], exitCode: number, memoryLimit?: string) {
     const reason = memoryLimit === undefined ? '' : `: out of memory: ${memoryLimit}`
     super(

@@ -2,16 +2,16 @@ import { readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { ShoalError } from '../../../src/base/errors.ts'
 
-/** Programs that the kernel starts by an interpreter. */
+/** Where the kernel lists its interpreters for foreign binary formats. */
 const BINFMT_FOLDER = '/proc/sys/fs/binfmt_misc'
-/** QEMU's names of processors that differ from those of images. */
+/** Maps QEMU's architecture names to OCI's, where they differ. */
 const ARCHITECTURES: Readonly<Record<string, string>> = { aarch64: 'arm64', i386: '386', x86_64: 'amd64' }
-/** Processors run these beside their own. */
+/** The 32-bit architecture that each 64-bit one also runs natively. */
 const ALSO_NATIVE: Readonly<Record<string, string>> = { amd64: '386', arm64: 'arm' }
 
 /**
- * Architectures whose programs run on this host by QEMU, also in containers: the interpreter has to be open (flag F),
- * because it is not in their file systems. Debian's qemu-user-static registers it so.
+ * The architectures that QEMU emulates in containers on this host. The interpreter must be preloaded (flag F), because
+ * containers' file systems lack it. Debian's qemu-user-static registers it that way.
  */
 export async function emulatedArchitectures(folder = BINFMT_FOLDER): Promise<readonly string[]> {
   const names = await readdir(folder).catch(() => [])

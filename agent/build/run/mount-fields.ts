@@ -48,13 +48,13 @@ const READERS = new Map<string, Reader>(
 )
 /** Keys that need no value. */
 const SWITCHES = ['readonly', 'ro', 'readwrite', 'rw', 'required']
-/** Keys of some types only. The type has to come first. */
+/** Keys that only some mount types accept. `type` must come before them. */
 const TYPES_OF_KEY: Readonly<Record<string, readonly string[]>> = { required: ['secret', 'ssh'], size: ['tmpfs'] }
 const NUMBER_MAX = 0xffff_ffff
 
 /**
- * Reads the fields in their order; the last of a key counts.
- * @param expand gets each value by itself, so that a variable cannot add a field
+ * Parses the fields in order; for a repeated key, the last value wins.
+ * @param expand expands each value separately, so that a variable cannot add a field
  * @throws `bad-mount` (invalid-argument)
  */
 export function readMountFields(option: string, expand: (word: string) => string): MountFields {

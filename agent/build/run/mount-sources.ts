@@ -39,13 +39,13 @@ export class MountSources {
     return checksum
   }
 
-  /** Mounts the files apart from all other steps, which never see what this one writes there. */
+  /** Mounts a private view of the files, so that other steps never see what this one writes there. */
   async open(mount: ReadingMount, undo: Cleanups, mapped?: MappedFolders): Promise<string> {
     const { directories } = await this.#sources(mount.from)
     return pathIn(undo.use(await openDirectories(this.#session, directories, mapped)).root, mount)
   }
 
-  /** Copies the first contents of a cache. @returns the owner of their directory */
+  /** Copies the seed files of a cache. @returns the owner of their directory */
   async copy(mount: CacheMount, destination: string): Promise<FileOwner> {
     await using undo = new Cleanups()
     const source = await this.open(mount, undo)

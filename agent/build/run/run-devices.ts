@@ -2,7 +2,7 @@ import { ShoalError } from '../../../src/base/errors.ts'
 import type { CdiFile } from '../../engine/runtime/cdi-specs.ts'
 import { optionFields, switchOf } from './option-fields.ts'
 
-/** RUN --device: "vendor.com/kind=name", all of a kind with "=*", its first without a name, or a class. */
+/** A RUN --device request: "vendor.com/kind=name", "=*" for all of a kind, a kind alone for its first, or a class. */
 export interface WantedDevice {
   readonly name: string
   readonly required: boolean
@@ -37,7 +37,8 @@ export function parseDevice(option: string): WantedDevice {
 
 /**
  * The full names of the devices that a step gets.
- * @param entitlements "device" grants all, "device=NAME" some, "device=NAME,alias=OTHER" these under another name
+ * @param entitlements "device" grants all devices, "device=NAME" the matching ones, and "device=NAME,alias=OTHER" also
+ * gives them another name
  * @throws `no-such-device` (invalid-argument), `entitlement-denied` (permission-denied)
  */
 export function grantedDevices(
@@ -70,7 +71,7 @@ function grantOf(entitlement: string): readonly { readonly name: string; readonl
   return first === undefined ? [] : [{ name: first.text, alias: more.find(({ key }) => key === 'alias')?.value }]
 }
 
-/** Sorted by name. Of two with one name, the later folder's counts. */
+/** All CDI devices, sorted by name. For a duplicate name, the spec in the later folder wins. */
 function knownDevices(specs: readonly CdiFile[]): readonly KnownDevice[] {
   const all = specs.flatMap(({ spec }) =>
     (spec?.devices ?? []).map(device => ({

@@ -2,9 +2,9 @@ import type { RunMount } from './mount-option.ts'
 import type { RunPlan } from './run-plan.ts'
 
 /**
- * What the result of a RUN depends on. As in BuildKit, that leaves out the values of secrets and proxies, the contents
- * of caches, the addresses of extra hosts, and limits on memory and processors.
- * @param checksums of the mounts that read files
+ * The inputs of a RUN's cache key. As in BuildKit, they exclude the values of secrets and proxies, the contents of
+ * caches, the addresses of extra hosts, and memory and CPU limits.
+ * @param checksums the checksums of the mounts that have source files
  */
 export function runFacts(plan: RunPlan, checksums: ReadonlyMap<RunMount, string>): readonly unknown[] {
   const { User, WorkingDir, Hostname } = plan.config
@@ -17,11 +17,11 @@ export function runFacts(plan: RunPlan, checksums: ReadonlyMap<RunMount, string>
   ]
 }
 
-/** The name of a stage does not count, only its files. */
+/** A mount's part of the cache key. The source stage's name is left out: only its files matter. */
 function mountFacts(mount: RunMount, cacheNamespace: string): unknown {
   if (mount.kind === 'bind') return { ...mount, from: undefined }
   if (mount.kind !== 'cache') return mount
   const { kind, target, source, readOnly, owner, id, sharing } = mount
-  // BuildKit's rule: an id of the user's choice may change without a new run.
+  // As in BuildKit, changing a custom cache id does not invalidate the step.
   return { kind, target, source, readOnly, owner, id: id === target && sharing === 'shared' ? cacheNamespace : null }
 }

@@ -6,7 +6,10 @@ import { CommandFailed } from './command-failed.ts'
 import type { ReadyStep } from './ready-step.ts'
 import { clipped, stepOutput } from './step-output.ts'
 
-/** Runs a command as BuildKit does: it is no container of the host. @returns its layer; undefined for no change */
+/**
+ * Runs a command as BuildKit does, in a sandbox that is not listed as a container.
+ * @returns its layer; undefined if nothing changed
+ */
 export async function runInSandbox({
   plan,
   below,

@@ -10,7 +10,7 @@ import { runInSandbox } from './run-in-sandbox.ts'
 import { prepareMounts } from './run-mounts.ts'
 import { planRun, type RunInstruction } from './run-plan.ts'
 
-/** RUN. A changed label or port reruns nothing. */
+/** The operation for RUN. Labels and ports are not in its cache key, so changing them reruns nothing. */
 export function runOperation(instruction: RunInstruction, scope: Scope): Operation {
   const { stage, dialect, architecture } = scope
   const plan = planRun(instruction, scope)

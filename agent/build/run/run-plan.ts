@@ -16,7 +16,7 @@ export type RunInstruction = Extract<Instruction, { readonly kind: 'run' }>
 export interface RunPlan {
   readonly command: readonly string[]
   readonly config: Pick<ContainerConfig, 'Cmd' | 'Env' | 'User' | 'WorkingDir' | 'Hostname'>
-  /** The variables without the proxies, which are no part of the cache key. */
+  /** The environment that goes into the cache key: everything except the proxy variables. */
   readonly keyedEnv: readonly string[]
   readonly hostConfig: HostConfig
   readonly mounts: readonly RunMount[]
@@ -26,7 +26,7 @@ export interface RunPlan {
   readonly script: Script | undefined
   /** Text of the step in the classic builder's history, where it serves as the cache key. */
   readonly createdBy: string
-  /** The same in BuildKit's history, which has no options. */
+  /** Text of the step in BuildKit's history, which omits the flags. */
   readonly history: string
 }
 
@@ -39,7 +39,7 @@ export interface Script {
 export const SCRIPT_FOLDER = '/dev/pipes'
 const HOSTNAME = 'buildkitsandbox'
 
-/** Entitlements are checked here, so also for a step whose result is in the cache. @throws `entitlement-denied` */
+/** Plans a RUN. Entitlements are checked here, so that cached steps need them too. @throws `entitlement-denied` */
 export function planRun(instruction: RunInstruction, { stage, args, escape, dialect, request }: Scope): RunPlan {
   const { confinement } = request
   if (confinement !== undefined) checkConfined(instruction)

@@ -1,9 +1,9 @@
 import type { Clock } from '../../../src/base/clock.ts'
 import { splitFrames, type OutputPiece } from './split-frames.ts'
 
-/** A step writes at most this much in a second, so that one that never stops takes a small part of the daemon. */
+/** Reading pauses for `ms` after every `bytes` of output, so that a step with endless output cannot hog the daemon. */
 const PACE = { bytes: 1024 * 1024, ms: 25 }
-/** What is shown of a long output, together just within BuildKit's 2 MiB. */
+/** A long output is clipped to a head and a tail, which together stay just within BuildKit's 2 MiB. */
 const HEAD_BYTES = 1790 * 1024
 const TAIL_BYTES = 256 * 1024
 /** Small pieces of the tail are joined up to this length. */

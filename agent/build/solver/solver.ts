@@ -10,7 +10,7 @@ export interface Step {
   /** Digest of everything that the result depends on, keyOf(). */
   readonly key: string
   readonly description: string
-  /** Asks beyond this host for the step's layer; null when it changed no file. */
+  /** Looks the step up in imported caches. Returns its layer, null if it changed no file, or undefined on a miss. */
   readonly find?: () => Promise<string | null | undefined>
   /** Runs the step. @returns its layer; undefined when no file changed */
   readonly run: (onMessage: OnMessage) => Promise<Layer | undefined>
@@ -18,18 +18,18 @@ export interface Step {
 
 export interface StepCaller {
   readonly signal: AbortSignal
-  /** Limits the steps of its build that run at once. Builds share none, so one that is stuck holds up no other. */
+  /** Limits the build's concurrent steps. Each build has its own limiter, so a stuck one blocks no other. */
   readonly places?: Limiter
   /** --no-cache: runs the step again. */
   readonly noCache: boolean
   /** Keeps new results for later builds. The classic builder keeps images instead. */
   readonly keeps: boolean
   /**
-   * Gets what releases the result's layer, at the latest when nothing of the build needs it any more: its record may go
-   * or be replaced meanwhile.
+   * If set, the result's layer is pinned, because its record may be pruned or replaced meanwhile. Receives the unpin
+   * function, to call once the build no longer needs the layer.
    */
   readonly hold?: (release: () => Promise<void>) => void
-  /** Gets the messages of the step, also when another build runs it. */
+  /** Receives the step's messages, even if another build runs the step. */
   readonly onMessage: OnMessage
 }
 
@@ -51,15 +51,12 @@ interface Running {
 }
 
 /**
- * Limit on messages that wait for a build that follows another one's step, also on those from before it came. It loses
- * the rest, so that a slow client holds up no other.
+ * Limit on the messages queued for a build that follows another build's step, including replayed ones. The excess is
+ * dropped, so that a slow client blocks no other.
  */
 const FOLLOWER_QUEUE_MAX = 1_000
 
-/**
- * Runs the steps of all builds: each once, also when several builds need it at the same time, and not at all when an
- * earlier result is known.
- */
+/** Runs the steps of all builds. Concurrent builds share one run of a step, and a cached step does not run at all. */
 export class Solver {
   readonly #records: StepRecords
   /** By key, and by whether the result is kept. */
@@ -84,7 +81,7 @@ export class Solver {
     }
   }
 
-  /** Undefined when the build was cancelled that ran the step. */
+  /** Gets the result from a cache, another build or a new run. Undefined if that other build was cancelled. */
   async #find(
     step: Step,
     caller: StepCaller,

@@ -71,7 +71,7 @@ export class StepRecords {
     return held.record
   }
 
-  /** Keeps a layer from being deleted. @returns what releases it; undefined when it is gone */
+  /** Keeps a layer from being deleted. @returns the unpin function; undefined if the layer is already gone */
   async pin(layer: string): Promise<(() => Promise<void>) | undefined> {
     const release = await this.#store.pin([layer])
     if ((await this.#store.layers.get(layer)) !== undefined) return release
@@ -79,7 +79,7 @@ export class StepRecords {
     return undefined
   }
 
-  /** @param keeps false: only returns the record */
+  /** @param keeps if false, the record is returned without being stored */
   async add(record: Pick<StepRecord, 'key' | 'layer' | 'description'>, keeps: boolean): Promise<StepRecord> {
     const nowMs = this.#clock.nowMs()
     const { layer } = record

@@ -1,14 +1,11 @@
 import { sha256Hex } from '../../../src/system/sha256.ts'
 
-/**
- * Part of every key. It rises when the same instruction gives another result than before, so that what earlier
- * versions have cached is not found.
- */
+/** Part of every cache key. Increment it when an instruction's result changes, to invalidate older caches. */
 const RULES_VERSION = 2
 
 /** A file system of a build. */
 export interface Tree {
-  /** Covers the steps that made it and their results: a step that ran again has another. */
+  /** Covers the steps that made the tree and their layers, so a rerun with a different result changes it. */
   readonly key: string
   /** Ids, bottom first. */
   readonly layers: readonly string[]

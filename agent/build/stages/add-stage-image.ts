@@ -31,7 +31,7 @@ export async function addStageImage(
   return (await store.add(bytes, {}, 'built')).id
 }
 
-/** `--platform` names the image's platform also where its stage has another: cross-compilers end that way. */
+/** `--platform` sets the image's platform even if the final stage has another, as happens in cross-compilation. */
 function platformOf(own: Platform, wanted: string): Platform {
   if (wanted === '') return own
   const { architecture, variant } = parsePlatform(wanted, { os: 'linux', architecture: own.architecture })

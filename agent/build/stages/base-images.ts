@@ -64,7 +64,7 @@ export class BaseImages implements AsyncDisposable {
       }
     } catch (error) {
       step.end(messageOf(error))
-      // A mistyped stage is taken for an image, and a network's error names only the registry.
+      // Add the image's name: it may be a mistyped stage, and a network error names only the registry.
       if (!(error instanceof ShoalError) || this.#session.signal.aborted || error.message.includes(given)) throw error
       throw new ShoalError(error.kind, error.code, `${given}: ${error.message}`, { cause: error })
     }

@@ -19,10 +19,7 @@ export interface StagedBuildParts {
   readonly steps: BuildSteps
 }
 
-/**
- * Builds as BuildKit's clients expect it: only the stages that the target needs, side by side.
- * @returns the id of an image without a name
- */
+/** Builds as BuildKit does: only the stages that the target needs, in parallel. @returns the id of an untagged image */
 export async function buildStages(dockerfile: DockerfileStages, parts: StagedBuildParts): Promise<string> {
   const { args, context, solver, steps } = parts
   const failed = new AbortController()

@@ -5,7 +5,10 @@ export type HistoryEntry = NonNullable<ImageConfigFile['history']>[number]
 /** Comment of history entries, by which tools recognize BuildKit's format. */
 const COMMENT = 'buildkit.dockerfile.v0'
 
-/** Entry of an instruction that changes the configuration only. @param createdMs undefined: as its neighbours */
+/**
+ * Entry of an instruction that changes only the configuration.
+ * @param createdMs if undefined, datedHistory() fills it in
+ */
 export function configEntry(createdBy: string, createdMs: number | undefined): HistoryEntry {
   return {
     ...(createdMs === undefined ? {} : { created: new Date(createdMs).toISOString() }),
@@ -26,8 +29,8 @@ export function filesEntry(createdBy: string, createdMs: number, hasLayer: boole
 }
 
 /**
- * Dates entries without a time like their neighbours, so that an unchanged build gives the same image id: as the entry
- * before them, or as the first later one when nothing new was dated yet.
+ * Gives undated entries a neighbour's time, so that an unchanged build gets the same image id. They take the time of
+ * the preceding step, or that of the next dated entry if no step of this build precedes them.
  */
 export function datedHistory(history: readonly HistoryEntry[]): readonly HistoryEntry[] {
   const firstUndated = history.findIndex(({ created }) => created === undefined)

@@ -3,7 +3,7 @@ import type { Instruction } from '../../dockerfile/instruction.ts'
 import { findNamedContext } from '../named-contexts.ts'
 import type { DockerfileStage } from './read-stages.ts'
 
-/** A stage whose name `--build-context` defines is that context: nothing of the stage itself is built. */
+/** Replaces each stage that a `--build-context` overrides, so that none of its own instructions are built. */
 export function withNamedContexts(
   stages: readonly DockerfileStage[],
   contexts: BuildRequest['contexts'],
@@ -15,7 +15,7 @@ export function withNamedContexts(
   )
 }
 
-/** What makes a base of a folder: its files, and no configuration. */
+/** A synthetic COPY that turns a folder context into a base image with files but no configuration. */
 export function copyOfFolder(name: string, line: number): Instruction {
   return {
     original: `COPY --from=${name} . /`,

@@ -49,7 +49,7 @@ export function targetStage(stages: readonly DockerfileStage[], target: string):
   return found
 }
 
-/** Of two stages with one name, the later one. */
+/** Finds a stage by name. If two share the name, the later one wins. */
 export function stageNamed(stages: readonly DockerfileStage[], name: string): DockerfileStage | undefined {
   const wanted = name.toLowerCase()
   return stages.findLast(stage => stage.name === wanted)

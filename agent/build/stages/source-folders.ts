@@ -23,7 +23,7 @@ export class SourceFolders implements AsyncDisposable {
     this.#paths.set(source, wanted)
   }
 
-  /** Begins to fetch all, beside the first steps. A failure belongs to the step that needs the folder. */
+  /** Starts fetching all folders while the first steps run. The step that needs a folder reports its failure. */
   prefetch(): void {
     for (const source of this.#paths.keys()) this.open(source).catch(() => undefined)
   }
@@ -36,7 +36,7 @@ export class SourceFolders implements AsyncDisposable {
   }
 }
 
-/** A folder that is on this host already, whole, and that its owner disposes. */
+/** Wraps a complete local folder as a source, without taking over its disposal. */
 export function lentFolder({ root, index }: ContextFolder): FolderSource {
   const folder = { root, ...(index === undefined ? {} : { index }), [Symbol.asyncDispose]: async () => undefined }
   return { kind: 'folder', open: async () => folder }

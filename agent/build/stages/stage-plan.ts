@@ -16,22 +16,22 @@ export interface StagePlan {
   readonly files: StageFiles | StageSteps
 }
 
-/** The file system of an image or a finished stage, and how it came about. */
+/** The file system and history of an image or a finished stage. */
 export interface StageFiles {
   readonly tree: Tree
   readonly history: readonly HistoryEntry[]
 }
 
-/** What makes the files of a stage. */
+/** The base and the steps that produce a stage's files. */
 export interface StageSteps {
   readonly base: StagePlan
-  /** Its FROM, as written. */
+  /** The stage's FROM line, as written. */
   readonly title: string
   /** Prefix of the names of steps: "build " or "". */
   readonly label: string
-  /** Its steps run again: --no-cache. */
+  /** Whether the stage's steps bypass the cache (--no-cache). */
   readonly noCache: boolean
-  /** So do those of its base. Later steps may depend on what these leave outside their layers. */
+  /** Whether a base stage bypasses the cache. Later steps may depend on what it leaves outside its layers. */
   readonly isBaseRebuilt: boolean
   readonly steps: readonly (FileStep | { readonly history: string })[]
 }

@@ -21,7 +21,7 @@ import { targetPlatform } from './target-platform.ts'
 export interface PlannerParts {
   readonly request: BuildRequest
   readonly args: BuildArguments
-  /** Of this machine. */
+  /** The host's architecture. */
   readonly architecture: string
   readonly context: FolderSource
   readonly images: Pick<BaseImages, 'get'>
@@ -29,8 +29,8 @@ export interface PlannerParts {
 }
 
 /**
- * Interprets the stages that a target needs, before any step runs. So a mistake in the last line costs no build, and
- * the paths that the client must send are known.
+ * Interprets the stages that a target needs before any step runs, so that a mistake in the last line fails fast and the
+ * paths that the client must send are known.
  */
 export class StagePlanner {
   readonly #parts: PlannerParts
@@ -44,14 +44,14 @@ export class StagePlanner {
     this.#stages = withNamedContexts(dockerfile.stages, parts.request.contexts)
   }
 
-  /** @returns the target, and all stages that it needs, itself too */
+  /** @returns the target, and all stages that it needs, including itself */
   async plan(): Promise<{ readonly target: StagePlan; readonly all: readonly StagePlan[] }> {
     const { args, request } = this.#parts
     const wanted = targetStage(this.#stages, request.target)
     args.setTarget(targetPlatform(request.platform, this.#parts.architecture), request.target || (wanted.name ?? ''))
     for (const { args: declared, line } of this.#dockerfile.globals)
       await atLine(line, () => args.declareGlobals(declared, this.#dockerfile.escape))
-    // All at once, so that their images are pulled side by side.
+    // Plan all stages at once, so that their images are pulled in parallel.
     const needed = neededStages(this.#stages, wanted, word => this.#expandGlobal(word))
     await Promise.all([wanted, ...needed].map(stage => this.#stage(stage)))
     return { target: await this.#stage(wanted), all: await Promise.all(this.#plans.values()) }

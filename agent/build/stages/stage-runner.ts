@@ -12,7 +12,7 @@ import type { SourceFolders } from './source-folders.ts'
 import type { FileStep, StageFiles, StagePlan, StageSteps } from './stage-plan.ts'
 import { StepError } from './step-error.ts'
 
-/** Steps of one build that run at once. Many wait for the network, so a small host has more than processors. */
+/** Limit on a build's concurrent steps. Many wait for the network, so a small host runs more than it has CPUs. */
 const STEPS_AT_ONCE_MAX = Math.max(4, availableParallelism())
 
 export interface RunnerParts {
@@ -28,7 +28,7 @@ export interface RunnerParts {
 export class StageRunner implements AsyncDisposable {
   readonly #parts: RunnerParts
   readonly #stages = new Map<StageSteps, Promise<StageFiles>>()
-  /** By key: stages that begin alike share these steps, also with --no-cache. */
+  /** Step results by key. Stages that begin with the same steps share them, even with --no-cache. */
   readonly #results = new Map<string, Promise<StepResult>>()
   readonly #places = new Limiter(STEPS_AT_ONCE_MAX)
   readonly #unpins: (() => Promise<void>)[] = []
@@ -38,7 +38,7 @@ export class StageRunner implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    // A stage may still begin its base.
+    // Iterate the live map: a stage may still add its base to it.
     for (const stage of this.#stages.values()) await stage.catch(() => undefined)
     for (const unpin of this.#unpins) await unpin()
   }
@@ -74,7 +74,7 @@ export class StageRunner implements AsyncDisposable {
     return { tree, history }
   }
 
-  /** Shows a step from when the stages that it reads are built, so that its time and its errors are its own. */
+  /** Runs a step with progress reporting. Waits for its source stages first, so its duration and errors are its own. */
   async #shown<T>(
     { instruction, sources }: FileStep,
     begin: (title: string) => BuildStep,
@@ -105,7 +105,7 @@ export class StageRunner implements AsyncDisposable {
     const { exchange } = request
     const own = { ...session, request: { ...request, noCache: stage.noCache } }
     await using prepared = await operation.prepare(own, from => this.#sourceFiles(sources.get(from)))
-    // The files of another stage may differ from run to run. What they are made of is noted there.
+    // Another stage's files may differ between runs, so leave them out: that stage records its own inputs.
     const readsStages = sources.size > 0 && [...sources.values()].every(source => !('open' in source))
     request.noteInput?.([stage.label, instruction.line, operation.history, readsStages ? [] : prepared.facts])
     const { key: parentKey, layers } = prepared.isLinked ? EMPTY_TREE : below

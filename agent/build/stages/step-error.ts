@@ -13,7 +13,7 @@ export class StepError extends ShoalError {
   }
 }
 
-/** Gives a failure the line of its instruction, unless it has that of another. */
+/** Attaches the instruction's line to a failure, unless the failure already has a line. */
 export async function atLine<T>(line: number, work: () => T | Promise<T>): Promise<T> {
   try {
     return await work()
@@ -22,7 +22,7 @@ export async function atLine<T>(line: number, work: () => T | Promise<T>): Promi
   }
 }
 
-/** BuildKit's words, which tools look for. */
+/** Uses BuildKit's wording, because tools match on it. */
 function textOf(cause: unknown): string {
   return cause instanceof CommandFailed
     ? `process ${JSON.stringify(cause.command.join(' '))} did not complete successfully: exit code: ${cause.exitCode}` +

@@ -21,7 +21,7 @@ export function readCheckOptions(text: string): CheckOptions {
   return options
 }
 
-/** Names of rules that do not exist are taken, since a newer BuildKit may have them. */
+/** Unknown rule names are ignored rather than refused, since a newer BuildKit may have them. */
 function knownNames(list: string): readonly string[] {
   const names = new Set(list.split(',').map(name => name.trim()))
   return ['all', ...Object.keys(RULES)].filter(name => names.has(name))

@@ -12,16 +12,16 @@ export interface Finding {
   readonly location: SourceLocation
 }
 
-/** Reports a finding. A detail that takes work is a function, which is not called for one that is left out. */
+/** Reports a finding. Pass an expensive detail as a function, which is not called if the finding is dropped. */
 export type Report = (rule: RuleName, node: DockerfileNode, detail: string | (() => string)) => void
 
-/** A word with this many other letters is taken for a typing mistake. */
+/** The largest edit distance that still counts as a typo. */
 const MISTYPED_LETTERS = 2
-/** Limits on the search for one: comparing two names takes the product of their lengths. */
+/** Limits on the search for a suggestion: comparing two names costs the product of their lengths. */
 const CANDIDATES_MAX = 1000
 const NAME_LENGTH_MAX = 100
 
-/** " (did you mean NAME?)" or ''. @param prefix stands before the name */
+/** " (did you mean NAME?)" or ''. @param prefix goes before the suggested name */
 export function hintFor(name: string, names: Iterable<string>, prefix: string): string {
   if (name.length > NAME_LENGTH_MAX) return ''
   const candidates: string[] = []

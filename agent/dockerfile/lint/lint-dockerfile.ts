@@ -36,11 +36,13 @@ export interface LintResult {
   readonly findings: readonly Finding[]
   /** Why the Dockerfile can't be built: a mistake in it, or findings with `# check=error=true`. */
   readonly error?: { readonly message: string; readonly location: SourceLocation }
-  /** The same error, unless it comes from within a stage, where it may depend on a base image that is yet to come. */
+  /**
+   * The error to fail a build with early. Excludes errors inside a stage, which may depend on an unpulled base image.
+   */
   readonly refusal?: ShoalError
 }
 
-/** Checks a Dockerfile by BuildKit's rules. Mistakes are part of the result. */
+/** Checks a Dockerfile by BuildKit's rules. Errors in it are returned, not thrown. */
 export function lintDockerfile(text: string, context: LintContext): LintResult {
   return new Linting(context).run(text)
 }
@@ -96,7 +98,7 @@ class Linting {
     }
   }
 
-  /** Turns to an instruction, whose comments may skip rules. */
+  /** Makes this the current instruction, and returns a reporter that honours its `# check=` comment. */
   #at(node: DockerfileNode): Report {
     this.#node = node
     return this.#reportWith(withComments(this.#options, node.comments))
@@ -124,7 +126,7 @@ class Linting {
     this.#lintStages(read, names, globals, escape)
   }
 
-  /** @param names of the bases */
+  /** @param names the expanded FROM name of each stage */
   #lintStages({ stages }: ReadDockerfile, names: readonly string[], globals: GlobalArguments, escape: string): void {
     const context = this.#context
     const bases = baseIndexes(stages, names)
@@ -136,7 +138,7 @@ class Linting {
       if (bases[index] === undefined) checkImageName(names[index] ?? '')
       for (const { node, instruction } of instructions) {
         this.#node = node
-        // The builder expands the source of COPY, which BuildKit refuses.
+        // Skip names with variables: unlike BuildKit, Shoal's builder expands them in COPY --from.
         for (const name of sourcesOf(instruction))
           if (!stageNames.has(name.toLowerCase()) && !name.includes('$')) checkImageName(name)
       }
@@ -172,7 +174,7 @@ class Linting {
   }
 }
 
-/** Bases have to be valid also without --build-arg. A default may fail on purpose, as ${x:?} does. */
+/** FROM names must be valid even without --build-arg. Errors are ignored, as ${x:?} fails on purpose. */
 function lintDefaults(
   { globals, stages }: ReadDockerfile,
   build: DescribedBuild,

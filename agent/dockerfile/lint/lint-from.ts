@@ -5,7 +5,7 @@ import { expandWord, watched } from '../expand-word.ts'
 import type { GlobalArguments } from '../global-arguments.ts'
 import { hintFor, type Report } from './finding.ts'
 
-/** Reads "linux/arm64" or "arm64". @throws for what is no platform */
+/** Parses "linux/arm64" or "arm64". @throws if the text is not a platform */
 export type ReadPlatform = (text: string) => { readonly os: string; readonly architecture: string }
 
 export interface FromLint {
@@ -27,7 +27,7 @@ export function lintFrom(from: FromNode, lint: FromLint): string {
   return base
 }
 
-/** Why a name is no image's; undefined if it may be. */
+/** Why a name is not a valid image reference; undefined if it is valid. */
 export function referenceProblem(name: string): string | undefined {
   if (name.length > REFERENCE_LENGTH_MAX) return 'repository name must not be more than 255 characters'
   try {

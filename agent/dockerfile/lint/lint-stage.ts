@@ -17,23 +17,23 @@ import { commandOf, hintFor, type Report } from './finding.ts'
 /** What later stages take over from a stage, or from its base image. */
 export interface LintedStage {
   readonly config: ImageConfig
-  /** The configuration of its base image is not known, so neither are all variables. */
+  /** The base image's configuration is unknown, so it may define more variables. */
   readonly isUnknown: boolean
-  /** It has used such a variable, so what looks like a mistake may be none. */
+  /** The stage has used a variable that the unknown base may define, so apparent errors may be false. */
   readonly isGuessed?: boolean
   readonly args?: BuildArguments
   readonly hasWorkdir?: boolean
 }
 
 export interface StageLint {
-  /** The global ones. */
+  /** The global build arguments. */
   readonly args: BuildArguments
   readonly escape: string
   /** Whether a .dockerignore without exceptions ("!") leaves this path of the context out. */
   readonly isIgnored?: (path: string) => boolean
   /** @throws for a RUN --mount that the builder would refuse */
   readonly checkMount?: (option: string, expand: (word: string) => string) => unknown
-  /** Is told each instruction before it is checked. */
+  /** Called before each instruction is checked. Returns the reporter for it. */
   readonly at: (node: DockerfileNode) => Report
 }
 
@@ -94,7 +94,7 @@ class StageWalk {
     const command = commandOf(node)
     const { kind } = instruction
     if (kind === 'cmd' || kind === 'entrypoint' || kind === 'healthcheck') this.#once(kind, node, report)
-    // The shell of an unknown base image may be its own, but hardly one is.
+    // An unknown base image could set its own SHELL, but hardly any does.
     if ((kind === 'cmd' || kind === 'entrypoint') && instruction.command.shell && !this.#stage.config.Shell?.length)
       report(
         'JSONArgsRecommended',
@@ -177,7 +177,7 @@ class StageWalk {
     }
   }
 
-  /** @param report is told undefined variables, each once */
+  /** @param report receives each undefined variable once */
   #variables(node: DockerfileNode, report: Report | undefined): Variables {
     const { config } = this.#stage
     const told = new Set<string>()

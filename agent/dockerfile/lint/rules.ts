@@ -1,4 +1,4 @@
-/** A check of Dockerfiles: BuildKit's name for it and what it says in general. */
+/** A Dockerfile lint rule, as BuildKit defines it. */
 export interface LintRule {
   readonly description: string
   /** Only runs when a Dockerfile asks for it: `# check=experimental=NAME`. */

@@ -29,7 +29,7 @@ const COUNTERS: Readonly<Record<1 | 2, readonly Counter[]>> = {
 /** memory.stat has about 2 kB. */
 const FILE_BYTES_MAX = 8192
 
-/** Reads the same cgroups again and again. Their files stay open, because opening one costs more than reading it. */
+/** Polls the usage of cgroups. Their files stay open, because opening one costs more than reading it. */
 export class CgroupUsages {
   readonly #cgroups: Pick<KernelCgroups, 'version' | 'filePath'>
   readonly #buffer = Buffer.alloc(FILE_BYTES_MAX)
@@ -40,11 +40,11 @@ export class CgroupUsages {
     this.#cgroups = cgroups
   }
 
-  /** Undefined for cgroups that are gone. Closes the files of all that are not named. */
+  /** The usage of each cgroup, or undefined if it is gone. Closes the files of cgroups that are not in the list. */
   read(cgroups: readonly string[]): readonly (CgroupUsage | undefined)[] {
     const wanted = new Set(cgroups)
     for (const cgroup of this.#files.keys()) if (!wanted.has(cgroup)) this.#close(cgroup)
-    // The second attempt opens the cgroup that a restarted container has under the same path.
+    // Retry once, which reopens the files: a restarted container has a new cgroup at the same path.
     return cgroups.map(cgroup => this.#readOne(cgroup) ?? this.#readOne(cgroup))
   }
 

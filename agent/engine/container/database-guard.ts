@@ -5,7 +5,7 @@ import { isTask, isUp, type ContainerRecord } from './record/container-record.ts
 import type { ContainerTable } from './record/container-table.ts'
 
 export class DatabaseInUse extends ShoalError {
-  /** The container that has the files. */
+  /** The container that is already using the database's files. */
   readonly containerId: string
 
   constructor({ id, name }: ContainerRecord, database: Database) {
@@ -20,8 +20,8 @@ export class DatabaseInUse extends ShoalError {
 }
 
 /**
- * Keeps a second database server off the files of a running one, if either is a task. The managers refuse most such
- * services, but only the host knows an image's own command, and standalone containers.
+ * Prevents a second database server from starting on a running one's files, if either is a task. The managers refuse
+ * most such services, but only the host knows an image's default command, and sees standalone containers.
  */
 export class DatabaseGuard {
   readonly #table: Pick<ContainerTable, 'all'>

@@ -21,10 +21,10 @@ export interface DockerFilesOptions {
 }
 
 /**
- * The files of dockerd that monitoring agents read. cAdvisor needs `image/overlay2/layerdb/mounts/ID/mount-id` and
- * `overlay2/ID/diff` in the data root; both are in the container's snapshot, and go with it. Log shippers on the host
- * read dockerd's `containers/ID`. Each container has its own link there, because a dockerd that is installed later must
- * not share a folder with us.
+ * Emulates the files of dockerd that monitoring agents read. cAdvisor needs `image/overlay2/layerdb/mounts/ID/mount-id`
+ * and `overlay2/ID/diff` in the data root; both live in the container's snapshot, and are removed with it. Log shippers
+ * on the host read dockerd's `containers/ID`. Each container has its own link there, because a dockerd that is
+ * installed later must not share a folder with us.
  */
 export class DockerFiles {
   readonly #options: DockerFilesOptions

@@ -5,7 +5,9 @@ import { isSameFile, type BindSources } from './create/bind-sources.ts'
 import type { ContainerMount } from './record/container-record.ts'
 import type { ContainerTable } from './record/container-table.ts'
 
-/** Names the running containers that got a folder of dockerd at their start, and would get ours now. */
+/**
+ * Warns of running containers that still mount a folder in dockerd's data root, which a restart would redirect to ours.
+ */
 export function staleBindWarnings(
   table: ContainerTable,
   binds: BindSources,

@@ -32,23 +32,22 @@ import { unpackTar, type UnpackOptions } from './unpack-tar.ts'
 
 type TreeMounts = Pick<KernelMounts, 'attribute' | 'setAttribute' | 'makeNode'>
 
-/** Smaller uploads are read here first: a connection that is lent to the program cannot be used again. */
+/** Smaller uploads are read in this process: a connection that is handed to the helper cannot be reused. */
 export const SMALL_ARCHIVE_BYTES = 1 << 16
-/** A smaller file is packed at once: a program would take longer to start. */
+/** A smaller file is packed in this process: the helper would take longer to start. */
 const SMALL_FILE_BYTES = 1 << 22
-/** Smaller trees are worked on at once: a program would take longer to start. */
+/** Smaller trees are handled in this process: the helper would take longer to start. */
 const SMALL_TREE_ENTRIES = 30
 
 /**
- * Work on whole trees of files, for copies, commits, exports, builds and images alike: packing, unpacking, comparing
- * and measuring them. Left to programs where there are some, since calls through libuv's pool take 20 times as much
- * processor time.
+ * Packs, unpacks, compares and measures whole file trees, for copies, commits, exports, builds and images. Uses the
+ * native helper programs if available, since calls through libuv's thread pool take 20 times as much CPU time.
  */
 export class FileTrees {
   readonly #mounts: TreeMounts
   readonly #programs: TreePrograms | undefined
   readonly #smallTreeEntries: number
-  /** Arguments for packing, by the stream that nobody has read yet. */
+  /** The helper's arguments for each stream from pack(), so that an unread one can be piped helper to helper. */
   readonly #packing = new WeakMap<object, readonly string[]>()
 
   constructor(mounts: TreeMounts, programs?: TreePrograms, smallTreeEntries = SMALL_TREE_ENTRIES) {
@@ -57,7 +56,7 @@ export class FileTrees {
     this.#smallTreeEntries = smallTreeEntries
   }
 
-  /** As packTree(): a tar of `start`, which this owns, and what is below it. */
+  /** Like packTree(): a tar of `start` and everything below it. Takes ownership of `start`. */
   pack(start: PinnedFile, options: PackTreeOptions): Readable {
     const { root, name, selection = 'all' } = options
     const programs = this.#programs
@@ -70,12 +69,12 @@ export class FileTrees {
     })
   }
 
-  /** A tar of a directory with the entries of another one in it, which isLarge(). */
+  /** A tar of a directory with another directory's entries grafted into it. Use it only if that one isLarge(). */
   packGrafted(directory: string, graft: Graft): Readable {
     return this.#packed(this.#requirePrograms(), graftArguments(directory, graft))
   }
 
-  /** As unpackTar(), but by the program at any size: it is confined, and reads pax records byte for byte. */
+  /** Like unpackTar(), but uses the helper at any size: it is confined, and reads pax records byte for byte. */
   async unpack(
     tar: AsyncIterable<Uint8Array>,
     directory: PinnedFile,
@@ -97,9 +96,10 @@ export class FileTrees {
   }
 
   /**
-   * As unpack(), of an upload whose rest the program can read from the client's connection. It may end without padding.
-   * @param limit of the archive's length, and the error beyond it
-   * @returns the archive if that is not possible; nothing is unpacked then
+   * Like unpack(), but lets the helper read the upload directly from the client's connection. The tar may lack its
+   * final padding.
+   * @param limit the archive's maximum length, and the error for exceeding it
+   * @returns undefined once unpacked, or the untouched archive if the connection cannot be handed over
    */
   async unpackUpload(
     upload: AsyncIterable<Uint8Array>,
@@ -118,7 +118,7 @@ export class FileTrees {
     return undefined
   }
 
-  /** Whether it is an unread stream of pack(), which unpackLayer() takes over without reading it here. */
+  /** Whether `tar` is an unread stream from pack(), which can be unpacked without passing through this process. */
   isPacked(tar: AsyncIterable<Uint8Array>): boolean {
     return this.#packing.has(tar) && !(tar as Readable).readableDidRead
   }
@@ -151,7 +151,7 @@ export class FileTrees {
     return this.isPacked(tar) ? this.#pipe(programs, argv, tar, more) : programs.unpack(argv, tar, more)
   }
 
-  /** The tar of a layer that was kept as parts. */
+  /** Reassembles a layer's tar from its unpacked files and its parts file. */
   joinLayer(contents: string, parts: string): AsyncIterable<Uint8Array> {
     return this.#programs?.output('--join', contents, parts) ?? Readable.from([])
   }
@@ -204,7 +204,7 @@ export class FileTrees {
     return Number(await this.#outputOf(this.#programs, '--usage', directory))
   }
 
-  /** Removes a tree, also one deeper than the longest path. None is fine. */
+  /** Removes a tree, even one deeper than PATH_MAX. A missing tree is not an error. */
   async remove(path: string): Promise<void> {
     if (removeSmall(path)) return
     const isSmall = await this.#walk(
@@ -234,13 +234,13 @@ export class FileTrees {
     }
   }
 
-  /** The files below a directory, in batches; undefined where reading them here is faster, or the only way. */
+  /** Lists a directory tree with the helper, in batches. Undefined if the caller should walk the tree itself. */
   async list(directory: string): Promise<AsyncIterable<readonly ListedFile[]> | undefined> {
     const isArgument = typeof pathOf(directory) === 'string'
     return isArgument && (await this.isLarge(directory)) ? this.#programs?.list(directory) : undefined
   }
 
-  /** A walk that only reads begins here, and is left to the program when there is much. */
+  /** Starts a read-only walk in this process, and switches to the helper if the tree turns out to be large. */
   async #walk<T>(
     here: (onEntry: () => void) => Promise<T>,
     argv: readonly string[],
@@ -268,7 +268,7 @@ export class FileTrees {
 
 async function countEntries(directory: string, onEntry: () => void): Promise<void> {
   const directories: string[] = []
-  // Not the whole list at once: `onEntry` ends the count long before that of a huge directory.
+  // Stream the entries: `onEntry` throws long before a huge directory has been listed.
   for await (const entry of await opendir(pathOf(directory), { encoding: 'latin1' }).catch(() => [])) {
     onEntry()
     if (entry.isDirectory()) directories.push(nameOfLatin1(entry.name))
@@ -278,7 +278,7 @@ async function countEntries(directory: string, onEntry: () => void): Promise<voi
 
 const KINDS = { A: 'added', C: 'modified', D: 'deleted' } as const
 
-/** "A/path" and the like, each ended by a zero byte. */
+/** Parses NUL-terminated records such as "A/path". */
 function readChanges(output: Buffer): readonly Change[] {
   return output
     .toString('latin1')

@@ -7,7 +7,7 @@ const READ_BYTES = 1 << 18
 
 /** A file that is read while it is written. The writer reports its length, and never waits for the reader. */
 export class GrowingFile {
-  /** Opens it for reading, under the name that it has by then. */
+  /** Opens the file for reading, under its current name. */
   readonly open: () => Promise<FileHandle>
   #length = 0
   #path: string | undefined
@@ -21,7 +21,7 @@ export class GrowingFile {
     return this.#length
   }
 
-  /** Where the whole file is; undefined while it grows. */
+  /** The finished file's path; undefined while it grows. */
   get path(): string | undefined {
     return this.#path
   }
@@ -37,12 +37,12 @@ export class GrowingFile {
     this.grow(length)
   }
 
-  /** Waits until it has so many bytes, or has ended with fewer. */
+  /** Waits until the file has `length` bytes, or has ended with fewer. */
   async reach(length: number, signal: AbortSignal): Promise<void> {
     while (this.#length < length && this.#path === undefined) await abortable(this.#change.opened, signal)
   }
 
-  /** Its lengths as lines, for agent/trees/follow.c. A slow reader misses some, but never the last. */
+  /** Streams the file's length as lines, for agent/trees/follow.c. A slow reader skips some, but never the last. */
   lengths(signal: AbortSignal): Readable {
     let told = 0
     const lines: Readable = new Readable({

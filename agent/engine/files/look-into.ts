@@ -1,8 +1,8 @@
 import { Readable } from 'node:stream'
 
 /**
- * Reads the beginning of a stream, more than `bytes` if there are more, and gives back all of it. A Readable stays one,
- * since each generator on the way costs as much as reading the data.
+ * Peeks at more than `bytes` of a stream, if it has that many, and returns a source that still yields everything. A
+ * Readable stays a Readable, since each wrapping generator costs as much as reading the data.
  */
 export async function lookInto(
   stream: AsyncIterable<Uint8Array>,
@@ -41,7 +41,7 @@ export async function lookInto(
   const source = async function* (): AsyncIterable<Uint8Array> {
     try {
       yield* head.splice(0)
-      // Reported by the stream's reader, as one that breaks later is.
+      // An error during the peek is thrown to the stream's reader, like any later error.
       if (failure !== undefined) throw failure.reason
       for (let next = await iterator.next(); next.done !== true; next = await iterator.next()) yield next.value
     } finally {

@@ -11,7 +11,7 @@ export interface PackTreeOptions {
   readonly selection?: Selection
 }
 
-/** Arguments of agent/trees/pack.c. Undefined when a path is no UTF-8, which arguments of a process have to be. */
+/** Arguments of agent/trees/pack.c. Undefined if a path is not UTF-8, which Node requires of process arguments. */
 export function packArguments(
   start: PinnedFile,
   { root, name, selection = 'all' }: PackTreeOptions,
@@ -36,14 +36,14 @@ export function packArguments(
   return argv.every(text => typeof pathOf(text) === 'string') ? argv : undefined
 }
 
-/** The entries of one directory in the place of those of another, which is empty. */
+/** Packs the entries of `source` as if they were in the empty directory `destination`. */
 export interface Graft {
-  /** Below the start, without links and without a slash at either end. */
+  /** Relative to the packed directory, without symlinks and without a slash at either end. */
   readonly destination: string
   readonly source: string
-  /** Of all these entries; undefined keeps theirs. */
+  /** The owner for all grafted entries; undefined keeps their own. */
   readonly owner: { readonly uid: number; readonly gid: number } | undefined
-  /** Permissions of all these entries; undefined keeps theirs. */
+  /** The permissions for all grafted entries; undefined keeps their own. */
   readonly mode?: number | undefined
 }
 
@@ -52,7 +52,7 @@ export function canGraft({ destination, source }: Graft): boolean {
   return [destination, source].every(path => typeof pathOf(path) === 'string')
 }
 
-/** Arguments of agent/trees/pack.c for all that is in a directory of the daemon. */
+/** Arguments of agent/trees/pack.c for packing one of the daemon's own directories, with a graft. */
 export function graftArguments(start: string, { destination, source, owner, mode }: Graft): readonly string[] {
   const ids = owner === undefined ? 'g' : `g${owner.uid}:${owner.gid}`
   return [
@@ -71,13 +71,13 @@ export function graftArguments(start: string, { destination, source, owner, mode
 /** See KIND in agent/trees/unpack.c. */
 export type LayerKind = 'layer' | 'layer-in-place' | 'layer-of-files'
 
-/** The archive's tar is kept as parts, or whole where those do not suffice (parts.c). */
+/** Where a layer's tar is saved: as parts to reassemble it from, or whole if those do not suffice (parts.c). */
 export interface KeptTar {
   readonly parts: string
   readonly whole: string
 }
 
-/** Arguments of agent/trees/unpack.c for a copy into a directory. Undefined when a mount's path is no UTF-8. */
+/** Arguments of agent/trees/unpack.c for a copy into a directory. Undefined if a mount's path is not UTF-8. */
 export function unpackArguments(
   directory: PinnedFile,
   { root, noOverwriteDirNonDir, owner }: Omit<UnpackOptions, 'mounts'>,
@@ -100,7 +100,7 @@ export function unpackArguments(
   return argv.every(text => typeof pathOf(text) === 'string') ? argv : undefined
 }
 
-/** The same for a layer. */
+/** Arguments of agent/trees/unpack.c for a layer. */
 export function layerArguments(
   kind: LayerKind,
   contents: string,
@@ -110,7 +110,7 @@ export function layerArguments(
   return [contents, 'w', '', kind, '', '', '', kept?.parts ?? '', kept?.whole ?? '', String(entriesMax)]
 }
 
-/** A pinned file as another process finds it. */
+/** Rewrites a pinned file's /proc/self path so that another process can open it. */
 export function pathOutside(path: string): string {
   return path.replace(/^\/proc\/self\//, `/proc/${process.pid}/`)
 }

@@ -6,7 +6,7 @@ import { nameOfLatin1 } from './file-name.ts'
 import { refusal } from './unpack-errors.ts'
 
 export interface UnpackReport {
-  /** SHA-256 of a layer's tar, in hexadecimal; of another '-'. */
+  /** The SHA-256 of a layer's tar, in hexadecimal; '-' for other archives. */
   readonly digest: string
   readonly tarBytes: number
   /** Bytes of the unpacked files. */
@@ -26,7 +26,7 @@ export interface FollowedTar {
 /** A record of agent/trees/list.c. */
 export interface ListedFile {
   readonly path: string
-  /** 0: the file, and all below it, is left to the caller. */
+  /** 0 means that the helper skipped the file and everything below it, which the caller must read itself. */
   readonly mode: number
   /** "UID:GID" */
   readonly owner: string
@@ -39,7 +39,7 @@ interface UnpackOptions {
   readonly refusal?: typeof refusal
 }
 
-/** The monitor's programs for trees of files: agent/trees/{follow,list,pack,parts,tree,unpack}.c. */
+/** Runs the monitor's helper programs for file trees: agent/trees/{follow,list,pack,parts,tree,unpack}.c. */
 export class TreePrograms {
   readonly #monitorPath: string
   readonly #processes: Pick<KernelProcesses, 'run' | 'filter'>
@@ -74,9 +74,9 @@ export class TreePrograms {
   }
 
   /**
-   * Runs `--unpack` on a tar, or on the output of another program, which then reaches it without a way through this
-   * process.
-   * @throws what `refusal` makes of the program's reason
+   * Runs `--unpack` on a tar stream or, given another helper's arguments, on that helper's output through a direct
+   * pipe.
+   * @throws the helper's error, converted by `refusal`
    */
   async unpack(
     argv: readonly string[],
@@ -98,7 +98,7 @@ export class TreePrograms {
     return report(result, options.refusal)
   }
 
-  /** As unpack(), of the body of a request, which it gives back. */
+  /** Like unpack(), but the helper reads a request body from its connection, which is handed back afterwards. */
   async unpackLent(argv: readonly string[], lent: LentBody, options: UnpackOptions): Promise<UnpackReport> {
     try {
       const result = await this.#processes.run([this.#monitorPath, '--unpack-body', ...argv], {
@@ -112,10 +112,10 @@ export class TreePrograms {
     }
   }
 
-  /** As unpack(). None of the file's bytes pass through this process. */
+  /** Like unpack(), for a file that may still grow. None of its bytes pass through this process. */
   async unpackFile(argv: readonly string[], tar: FollowedTar, options: UnpackOptions): Promise<UnpackReport> {
     const limits = [tar.bytesFree, tar.ratioMax].map(limit => String(Math.min(limit, Number.MAX_SAFE_INTEGER)))
-    // Positions, then the report.
+    // The helper prints its read position line by line, and finally the report.
     let lastLine = ''
     let rest = ''
     const result = await this.#processes.run(

@@ -1,7 +1,7 @@
 import { isDiskFull, messageOf, ShoalError } from '../../../src/base/errors.ts'
 import { diskFull } from '../../disk/durable-file.ts'
 
-/** Why an archive cannot be unpacked: by unpackTar(), or by the first word that agent/trees/refuse.c prints. */
+/** Unpack errors by kind. The kind comes from unpackTar(), or is the first word that agent/trees/refuse.c prints. */
 const REFUSALS: Readonly<Record<string, (text: string, cause?: unknown) => ShoalError>> = {
   outside: name =>
     new ShoalError(

@@ -7,8 +7,8 @@ import { shortDigest } from './progress.ts'
 const BLOB = /^blobs\/(sha256)\/([0-9a-f]{64})$/
 
 /**
- * Layers of an archive that are unpacked while it arrives, so that their files are written once. Which image they
- * belong to stands at the archive's end. Dispose drops what no image has taken.
+ * Unpacks an archive's layers while it streams in, so that their files are written only once. The manifest that assigns
+ * them to images comes last. Dispose drops the layers that no image has claimed.
  */
 export class ArrivingLayers implements AsyncDisposable {
   readonly #options: Pick<LoadOptions, 'store' | 'quiet' | 'progress' | 'signal'>
@@ -20,7 +20,7 @@ export class ArrivingLayers implements AsyncDisposable {
     this.#options = options
   }
 
-  /** Unpacks a member, unless its name says that the layer is here. @throws `disk-full` */
+  /** Unpacks a tar entry, unless its name is the digest of a layer that the store has. @throws `disk-full` */
   async take({ name, path, sizeBytes }: TarMember, contents: AsyncIterable<Uint8Array>): Promise<void> {
     const { store, signal } = this.#options
     const diffId = BLOB.exec(name)?.slice(1).join(':')
@@ -33,15 +33,15 @@ export class ArrivingLayers implements AsyncDisposable {
       this.#sizes.set(path, sizeBytes)
     } catch (error) {
       signal.throwIfAborted()
-      // It may be no layer at all.
+      // The entry may not be a layer at all, so keep the error until an image claims it.
       if (!hasCode(error, 'malformed-image')) throw error
       this.#unpacked.set(path, { refusal: error })
     }
   }
 
   /**
-   * Adds the layer to the store if it was unpacked. Only now it is reported: some clients leave at the first line of
-   * the answer, which must not come before the whole archive has arrived.
+   * Adds the layer to the store if it was unpacked. Progress is reported only now: some clients disconnect at the first
+   * line of the response, so it must wait for the whole archive.
    * @throws `malformed-image`
    */
   async keep(path: string, diffId: string): Promise<boolean> {

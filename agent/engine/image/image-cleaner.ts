@@ -12,20 +12,20 @@ export interface ImageCleanerParts {
 
 export interface ImageChoice {
   readonly kind: Exclude<MarkKind, 'built'>
-  /** Images that were used since stay. */
+  /** Images that were used at or after this time are kept. */
   readonly unusedSinceMs: number
   /** Names or ids of images that stay. */
   readonly needed: readonly string[]
 }
 
 export interface CleanedImage {
-  /** As users know it; the short id if it has none. */
+  /** The image's familiar name, or its short id if it has none. */
   readonly name: string
-  /** Of the files of the layers that went with it. */
+  /** The size of the layers that were removed with the image. */
   readonly bytes: number
 }
 
-/** Removes images that can be had again, to make room. */
+/** Frees disk space by removing images that can be pulled or built again. */
 export class ImageCleaner {
   readonly #parts: ImageCleanerParts
 
@@ -33,7 +33,7 @@ export class ImageCleaner {
     this.#parts = parts
   }
 
-  /** Removes one image for each that is read, least recently used first. */
+  /** Removes images lazily, one per iteration, least recently used first. */
   async *clean(choice: ImageChoice): AsyncIterable<CleanedImage> {
     const { store } = this.#parts
     const needed = new Set(choice.needed.flatMap(ref => this.#idsOf(ref)))
@@ -42,7 +42,7 @@ export class ImageCleaner {
     const marked = store.all().filter(({ id }) => store.marks.get(id)?.kind === choice.kind)
     for (const first of marked.sort((a, b) => usedMs(a) - usedMs(b))) {
       const turnMs = usedMs(first)
-      // The steps before it have had their turn while it still kept them.
+      // Also retry the image's parent steps, which were skipped earlier because it still depended on them.
       for (const image of store.familyOf(first)) {
         const cleaned = usedMs(image) <= turnMs ? await this.#remove(image, isFree) : undefined
         if (cleaned === undefined) break

@@ -5,7 +5,10 @@ export class FrameBuffer {
   #buffer: Buffer | undefined
   #size = 0
 
-  /** @param stream undefined: without a frame header @param time ASCII text before the details */
+  /**
+   * @param stream the stream's number, or undefined for no frame header
+   * @param time an ASCII timestamp, written before the details
+   */
   add(stream: number | undefined, time: string, details: Buffer | undefined, line: Buffer): void {
     const length = time.length + (details?.length ?? 0) + line.length
     const buffer = this.#withRoomFor(FRAME_HEADER_BYTES + length)
@@ -15,7 +18,7 @@ export class FrameBuffer {
     this.#size += line.copy(buffer, this.#size)
   }
 
-  /** Returns the collected bytes, if any, and begins anew. */
+  /** Returns the collected bytes, if any, and empties the buffer. */
   take(): readonly Buffer[] {
     const buffer = this.#buffer
     if (buffer === undefined) return []

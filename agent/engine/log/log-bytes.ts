@@ -1,7 +1,7 @@
 import { readdir, stat } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
 
-/** Size of a log file with its rotated ones. Files that a rotation or a removal takes meanwhile count as empty. */
+/** The size of a log file and its rotated files. Files that disappear meanwhile count as empty. */
 export async function logBytes(path: string): Promise<number> {
   const names = await readdir(dirname(path)).catch(() => [])
   const files = await Promise.allSettled(

@@ -40,7 +40,8 @@ export interface OtlpPlan {
 }
 
 /**
- * No message quotes an address or a header: they may have credentials, and viewers see the errors of tasks.
+ * Parses the options. Errors never quote an address or a header: those may hold credentials, and viewers can see task
+ * errors.
  * @throws `invalid-log-option` (invalid-argument)
  */
 export function planOtlp(options: LogOptionValues, resource: OtlpPlan['resource']): OtlpPlan {
@@ -73,7 +74,10 @@ export function planOtlp(options: LogOptionValues, resource: OtlpPlan['resource'
   }
 }
 
-/** By OpenTelemetry's semantic conventions. @param tag replaces the service's name; empty for none */
+/**
+ * Resource attributes by OpenTelemetry's semantic conventions.
+ * @param tag replaces the service's name; empty for none
+ */
 export function otlpResource(container: LoggedContainer, tag: string): OtlpPlan['resource'] {
   const task = loggedTask(container.labels)
   const all = {

@@ -109,7 +109,7 @@ async function post(
   }
 }
 
-/** The status has decided by then, so a body that is too long or breaks off only counts as empty. */
+/** Reads the response body. The status decides the outcome, so an oversized or truncated body counts as empty. */
 async function bodyOf(answer: IncomingMessage): Promise<Buffer> {
   let body = Buffer.alloc(0)
   try {
@@ -123,7 +123,7 @@ async function bodyOf(answer: IncomingMessage): Promise<Buffer> {
   return answer.headers['content-type']?.startsWith(PROTOBUF) === true ? body : Buffer.alloc(0)
 }
 
-/** @throws LogServerBusy if the lines are to be sent again */
+/** Logs refused lines. @throws LogServerBusy if the batch should be retried */
 function judge({ status, headers, body }: Answer, lines: number, { container, clock, logger }: OtlpParts): void {
   const refused = (count: number, reason: string): void =>
     logger.warn('an OTLP receiver refused lines; they are not sent again', { container, lines: count, reason })

@@ -5,7 +5,7 @@ export interface RetryPace {
   readonly firstMs: number
   /** Factor between consecutive delays. */
   readonly growth: number
-  /** Number of attempts after which the delay stops growing. Retries never end, since the log file keeps the output. */
+  /** After this many attempts, every delay is the maximum. Retries never end, since the log file keeps the output. */
   readonly triesMax: number
   /** Takes up to half off each delay. */
   readonly jitter?: Random

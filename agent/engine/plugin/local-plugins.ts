@@ -25,7 +25,7 @@ export interface LocalPluginsOptions
   readonly events: EventLog
   readonly random: Random
   readonly logger: Logger
-  /** Whether a volume has the plugin as its driver, or a running container a mount in its folder, as with CSI. */
+  /** Whether a volume has the plugin as its driver, or a running container mounts a path in its folder, as with CSI. */
   readonly isInUse: (name: string, folder: string) => boolean
 }
 
@@ -38,7 +38,7 @@ export class LocalPlugins implements AsyncDisposable {
   readonly #store: PluginStore
   readonly #registry: PluginRegistry
   readonly #supervisor: PluginSupervisor
-  /** By the plugin's name. */
+  /** One lock for each plugin name. */
   readonly #locks = new KeyedMutex()
 
   constructor(options: LocalPluginsOptions) {
@@ -198,7 +198,7 @@ export class LocalPlugins implements AsyncDisposable {
     })
   }
 
-  /** Runs work on the plugin's current record, after other changes of it. */
+  /** Runs `work` on the plugin's current record, under the plugin's lock. */
   async #change(ref: string, work: (record: PluginRecord) => Promise<void>): Promise<void> {
     const { name } = this.#store.get(ref)
     await this.#locks.run(name, () => work(this.#store.get(name)))

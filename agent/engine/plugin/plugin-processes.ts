@@ -49,7 +49,7 @@ export class PluginProcesses {
     }
   }
 
-  /** The running process that an earlier start left. */
+  /** Reconnects to the plugin's process, if it is still running from an earlier start. */
   async adopt({ id }: PluginRecord): Promise<Launched | undefined> {
     const adopted = await this.#options.launcher.adopt(id)
     return adopted.kind === 'running' ? adopted.launched : undefined
@@ -104,7 +104,7 @@ export class PluginProcesses {
     for (const folder of [places.sockets, places.state]) await mkdir(folder, { recursive: true, mode: 0o700 })
     const spec = pluginSpec(record, places, kernel)
     if (record.config.PropagatedMount !== '') {
-      // A shared mount of its own carries the plugin's mounts to the host. It stays across a crash, with all in it.
+      // A shared bind mount propagates the plugin's mounts to the host. It survives a crash, with all mounts in it.
       const path = places.propagatedMount
       await mkdir(path, { recursive: true, mode: 0o755 })
       if (!kernel.mounts.under(path).includes(path)) kernel.mounts.bind(path, path)
@@ -129,7 +129,7 @@ export class PluginProcesses {
     }
   }
 
-  /** @returns why the socket does not accept connections */
+  /** @returns undefined once the socket accepts connections; otherwise the reason why it does not */
   async #awaitSocket(
     socket: string,
     launched: Launched,

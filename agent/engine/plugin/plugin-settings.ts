@@ -13,8 +13,8 @@ export interface Assignment {
 }
 
 /**
- * Adds words of `plugin set`, NAME[.FIELD][=VALUE], to the earlier assignments.
- * @throws `invalid-plugin-setting` (invalid-argument), in dockerd's words
+ * Merges the arguments of `plugin set`, NAME[.FIELD][=VALUE], into the earlier assignments.
+ * @throws `invalid-plugin-setting` (invalid-argument), with dockerd's messages
  */
 export function assign(
   config: PluginConfig,
@@ -62,7 +62,7 @@ function parseAssignment(config: PluginConfig, word: string): Assignment {
   const field = asked === '' ? (settable[0] ?? '') : asked
   if (field !== FIELDS[kind] || !settable.includes(field))
     throw invalid(`${JSON.stringify(field === '' ? name : `${name}.${field}`)} is not settable`)
-  // Without a default there is no privilege for it that the user could have granted.
+  // A mount or device without a default was not among the privileges that the user granted.
   if (kind === 'mount' && config.Mounts?.find(each => each.Name === name)?.Source === null)
     throw invalid('plugin config has no mount source')
   if (kind === 'device' && config.Linux.Devices?.find(each => each.Name === name)?.Path === null)
@@ -70,7 +70,7 @@ function parseAssignment(config: PluginConfig, word: string): Assignment {
   return { kind, name, value: rest.join('=') }
 }
 
-/** In the order in which a name is looked up. */
+/** All entries of the configuration, in the order in which a name is looked up. */
 function entriesOf({ Env, Mounts, Linux, Args }: PluginConfig): readonly (readonly [Kind, PluginSettable])[] {
   return [
     ...(Env ?? []).map(entry => ['env', entry] as const),

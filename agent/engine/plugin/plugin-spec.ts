@@ -10,7 +10,7 @@ import { buildSpec, type OciMount, type OciSpec } from '../runtime/oci-spec.ts'
 import { settingsOf } from './plugin-settings.ts'
 import type { PluginRecord } from './plugin-store.ts'
 
-/** Where the parts of a plugin are on the host. */
+/** A plugin's paths on the host. */
 export interface PluginPlaces {
   readonly rootfs: string
   readonly sockets: string
@@ -21,7 +21,7 @@ export interface PluginPlaces {
 
 /** The folder in which a plugin creates its socket. */
 const SOCKETS = '/run/docker/plugins'
-/** Exists on every host of dockerd, so plugins such as vieux/sshfs keep their state there. */
+/** This folder exists on every dockerd host, so plugins such as vieux/sshfs keep their state there. */
 const DOCKERS_STATE = '/var/lib/docker/plugins'
 const PATH = 'PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin'
 

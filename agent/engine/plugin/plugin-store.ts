@@ -112,7 +112,7 @@ export class PluginStore {
   contentFolder({ id, content }: PluginRecord): string {
     return join(this.folder(id), content)
   }
-  /** What plugins get that keep their state in dockerd's /var/lib/docker/plugins. */
+  /** The folder that replaces dockerd's /var/lib/docker/plugins for plugins that keep their state there. */
   stateFolder(): string {
     return join(this.#options.root, 'state')
   }
@@ -168,7 +168,7 @@ export class PluginStore {
       if (name.startsWith(CONTENT_PREFIX) && name !== content) await this.#delete(join(this.folder(id), name))
   }
 
-  /** Unmounts first: what a plugin has mounted is data on other disks and servers. */
+  /** Unmounts first, so that the deletion cannot reach data on the disks and servers that the plugin mounted. */
   async #delete(path: string): Promise<void> {
     await this.unmount(path)
     await this.#options.trees.remove(path)

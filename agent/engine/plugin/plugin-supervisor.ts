@@ -25,7 +25,7 @@ interface Watch {
 /** Time for a plugin to listen on its socket, unless `plugin enable --timeout` sets another. */
 export const START_MS = 30_000
 const RESTART_MS_MIN = 100
-/** Also the run time after which the delay begins anew. */
+/** The longest restart delay. A plugin that has run this long also resets its backoff. */
 const RESTART_MS_MAX = 10_000
 /** A pause up to this long after a crash counts as part of the start, so requests wait instead of failing. */
 const AWAITED_PAUSE_MS_MAX = 1_000

@@ -4,7 +4,7 @@ import { smallText, type HttpConnections, type HttpReply } from './http-connecti
 import type { RegistryCredentials } from './registry-config.ts'
 import { CredentialsMissing, RegistryRefusal, refusalOf } from './registry-error.ts'
 
-/** Lifetime of tokens that have none. Tokens are renewed before they expire. */
+/** The default and minimum lifetime of a token. Tokens are renewed before they expire. */
 const TOKEN_LIFE_DEFAULT_S = 60
 const TOKEN_MARGIN_MS = 10_000
 

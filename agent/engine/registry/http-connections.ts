@@ -94,7 +94,9 @@ export class HttpConnections implements AsyncDisposable {
     await Promise.all([...this.#agents.values()].map(agent => agent.destroy()))
   }
 
-  /** The proxy resolves the name again, and may get other addresses. */
+  /**
+   * Checks the target of a proxied request. Best effort: the proxy resolves the name again, maybe to other addresses.
+   */
   async #checkProxied({ protocol, hostname, port }: URL, signal: AbortSignal | undefined): Promise<void> {
     const { checkTarget, lookup } = this.#options
     if (checkTarget === undefined) return
@@ -145,7 +147,7 @@ function connector(
     const found = family === 0 ? lookup.all(hostname) : Promise.resolve([{ address: hostname, family }])
     found
       .then(async addresses => {
-        // Here, so that it holds for redirects and token servers, and for the very addresses that are used.
+        // Checked at connect time, to cover redirects, token servers and the exact addresses that are used.
         await checkTarget?.({ host: hostname, port, addresses: addresses.map(({ address }) => address) })
         return connectFirst(addresses, port, CONNECT_TIMEOUT_MS)
       })

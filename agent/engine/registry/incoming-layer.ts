@@ -21,10 +21,10 @@ export class IncomingLayer implements AsyncDisposable {
   readonly #file: GrowingFile
   readonly #restarted = new AbortController()
   #shownBytes = 0
-  /** Undefined if the layer is left to keep(). Fails only by the signal, or with `disk-full`. */
+  /** The early unpack's result; undefined if keep() must do the work. Rejects only on abort, or with `disk-full`. */
   readonly unpacked: Promise<UnpackedLayer | undefined>
 
-  /** @param places limits the layers that are unpacked at once */
+  /** @param limiter limits the layers that are unpacked at once */
   constructor(diffId: string, layer: Descriptor, repository: string, places: Limiter, around: Surroundings) {
     this.#diffId = diffId
     this.#layer = layer
@@ -36,22 +36,22 @@ export class IncomingLayer implements AsyncDisposable {
     this.unpacked = this.#unpack(places)
   }
 
-  /** So many bytes of the blob are in its file. */
+  /** Reports how many bytes of the blob are in its file. */
   grow(bytes: number): void {
     this.#file.grow(bytes)
   }
 
-  /** The download starts over: what was unpacked so far may not be of the blob that is verified in the end. */
+  /** Reports that the download restarted. What was unpacked so far may not match the blob that is finally verified. */
   restart(): void {
     if (this.#file.length > 0) this.#restarted.abort()
   }
 
-  /** The blob is verified. */
+  /** Reports that the blob is complete and verified. */
   end(path: string): void {
     this.#file.end(path, this.#layer.size)
   }
 
-  /** Adds the layer to the store. @param path of the verified blob @throws RegistryRefusal, `disk-full` */
+  /** Adds the layer to the store. @param path the verified blob's file @throws RegistryRefusal, `disk-full` */
   async keep(path: string): Promise<void> {
     const { store, progress, signal } = this.#around
     const blob = this.#blob
@@ -67,7 +67,7 @@ export class IncomingLayer implements AsyncDisposable {
           ? new RegistryRefusal(200, 'LAYER', `failed to register layer: ${(error as Error).message}`)
           : error
     }
-    // A small layer is unpacked before its download is verified, and clients expect this step.
+    // A small layer is unpacked before its download is verified, but clients still expect an "Extracting" line.
     if (this.#shownBytes < this.#layer.size) this.#onRead(this.#layer.size)
     progress.update(shortDigest(this.#layer.digest), 'Pull complete')
   }
@@ -79,7 +79,7 @@ export class IncomingLayer implements AsyncDisposable {
   async #unpack(places: Limiter): Promise<UnpackedLayer | undefined> {
     const signal = AbortSignal.any([this.#around.signal, this.#restarted.signal])
     try {
-      // A layer that waits for its download must not take the place of one that has bytes.
+      // Wait for the first byte before entering the limiter, so that a queued download blocks no other layer.
       await this.#file.reach(1, signal)
       return await places.run(async () => {
         signal.throwIfAborted()
@@ -90,7 +90,7 @@ export class IncomingLayer implements AsyncDisposable {
     } catch (error) {
       this.#around.signal.throwIfAborted()
       if (hasCode(error, 'disk-full')) throw error
-      // These bytes were not verified, and the limit of the tar's size was that of a part. The whole blob decides.
+      // Not final: the bytes were unverified, and the size limit was for a partial blob. keep() retries with all of it.
       return undefined
     }
   }
@@ -99,7 +99,7 @@ export class IncomingLayer implements AsyncDisposable {
     return (await this.#around.store.layers.get(this.#diffId)) !== undefined
   }
 
-  /** Clients show one bar for a layer, and that is the download's until it ends. */
+  /** Reports extraction progress, but only after the download: clients show one bar for each layer. */
   readonly #onRead = (bytes: number): void => {
     if (this.#file.path === undefined) return
     this.#shownBytes = bytes

@@ -20,7 +20,7 @@ export class PartialBlob implements AsyncDisposable {
     this.#hash = digester(digest)
   }
 
-  /** Takes over what an earlier download has left. */
+  /** Opens a download, resuming from whatever an earlier attempt left in the file. */
   static async open(
     path: string,
     digest: string,
@@ -40,7 +40,7 @@ export class PartialBlob implements AsyncDisposable {
     return this.#length
   }
 
-  /** Whether the bytes so far are the blob. */
+  /** Whether the bytes so far match the blob's digest. */
   isRight(): boolean {
     return this.#hash.digest() === this.#digest
   }
@@ -52,7 +52,7 @@ export class PartialBlob implements AsyncDisposable {
     const before = this.#length
     for (const chunk of chunks) this.#count(chunk)
     const { bytesWritten } = await writing
-    // A short write has no error; the next one tells the reason.
+    // A short write reports no error. Writing the rest either succeeds or throws the cause.
     if (before + bytesWritten < this.#length) await file.appendFile(Buffer.concat(chunks).subarray(bytesWritten))
   }
 

@@ -5,11 +5,12 @@ import type { RepositoryClient } from './repository-client.ts'
 
 export type ImageManifest = Manifest & { readonly kind: 'image' }
 
-/** Indexes may hold indexes. The limit keeps a registry from leading a pull on for ever. */
+/** Indexes can be nested. The limit stops a registry from making a pull loop forever. */
 const INDEXES_MAX = 16
 
 /**
- * The manifest of the platform's image in an index, at any depth; undefined if it has none. An image stands for itself.
+ * Finds the platform's image manifest in an index, at any depth; undefined if there is none. An image manifest is
+ * returned as it is.
  * @throws RegistryRefusal, RegistryUnreachable
  */
 export async function platformManifest(

@@ -17,7 +17,7 @@ import { clientError } from './registry-error.ts'
 import type { RegistryImagesOptions } from './registry-images.ts'
 import { RepositoryClient } from './repository-client.ts'
 
-/** Repositories in registries, for builds and image updates, whose documents are no images of this host's store. */
+/** Direct registry access for builds and image updates, which handle manifests and blobs outside the image store. */
 export class Repositories {
   readonly #options: RegistryImagesOptions
 

@@ -1,6 +1,6 @@
 /** Separate from Docker's profile, which a dockerd on the same host replaces at each start. */
 export const DEFAULT_PROFILE = 'shoal-default'
-/** The labels of containers. With no-new-privileges, crun may stack the profile on its own: `crun//&shoal-default`. */
+/** Matches containers' AppArmor labels. With no-new-privileges, crun may stack profiles: `crun//&shoal-default`. */
 const PEERS = `"{,*//&}${DEFAULT_PROFILE}{,//&*}"`
 
 /** Patterns for all paths in a folder that do not begin with `name`, since AppArmor has no negation. */

@@ -33,7 +33,7 @@ export function compactFilter(bytes: Buffer): Buffer {
   const writer = new FilterWriter(program)
   const starts = rangeStarts(program)
   let next: number | undefined
-  // The first one stands for all that the filter does not name.
+  // The first entry is the default case, for all architectures that the filter does not name.
   for (const architecture of [unnamed(architectures), ...architectures]) {
     const ranges = rangesOf(program, architecture, starts)
     if (ranges === undefined) return bytes
@@ -118,7 +118,7 @@ function rangesOf(
   return ranges
 }
 
-/** The instruction that ends the filter or reads an argument of the call; undefined if bits of a number decide. */
+/** Runs the filter up to the instruction that returns or reads an argument. Undefined if it meets a bit operation. */
 function decide(program: readonly FilterInstruction[], architecture: number, call: number): number | undefined {
   let value = architecture
   for (let at = 1; ; at += 1) {
@@ -140,8 +140,7 @@ function isSame(program: readonly FilterInstruction[], a: number, b: number): bo
 }
 
 /**
- * Writes a filter from its end, since BPF jumps only forwards. A place is the number of instructions from there to the
- * end.
+ * Writes a filter backwards, since BPF only jumps forwards. A position counts the instructions from there to the end.
  */
 class FilterWriter {
   readonly #source: readonly FilterInstruction[]
@@ -202,7 +201,7 @@ class FilterWriter {
     return place
   }
 
-  /** An end is repeated where the last one is too far away: that is no longer than a jump. */
+  /** Emits a return. It is duplicated if the previous one is out of reach, which costs no more than a jump. */
   #end(instruction: FilterInstruction): number {
     const known = this.#ends.get(instruction.k)
     if (known !== undefined && this.#reversed.length - known < BRANCH_MAX) return known

@@ -10,7 +10,7 @@ const COMPILE_WAIT_MS = 1_000
 export class FilterCache {
   readonly #clock: Clock
   readonly #filters = new Map<string, string>()
-  /** Starts that compile a filter. Never reject. */
+  /** Container starts that are compiling a filter, by key. These promises never reject. */
   readonly #compiling = new Map<string, Promise<void>>()
 
   constructor(clock: Clock) {
@@ -18,8 +18,8 @@ export class FilterCache {
   }
 
   /**
-   * Starts a container with the filter for its rules in base64, or without one: the runtime then compiles it and leaves
-   * it at `path`. Of several starts with new rules the first compiles, and the others wait for it.
+   * Calls `start` with the cached filter for these rules, in base64. On a miss it gets undefined, and the runtime
+   * compiles the filter to `path`. Concurrent starts with the same new rules wait for the first one.
    */
   async start<T>(rules: unknown, path: string, start: (filter: string | undefined) => Promise<T>): Promise<T> {
     const key = sha256Hex(JSON.stringify(rules))

@@ -4,7 +4,7 @@ import type { Kernel } from '../../kernel/kernel.ts'
 const MIB = 1024 * 1024
 /** What builds leave free: a tenth of the memory, within these bounds. */
 const RESERVE = { share: 0.1, bytesMin: 128 * MIB, bytesMax: 2048 * MIB }
-/** Steps get this much also on a full host, so that small ones still run. */
+/** Steps get this much even on a full host, so that small ones still run. */
 const BUDGET_BYTES_MIN = 64 * MIB
 
 /** Files of the memory controller, by the version of cgroups. */
@@ -16,8 +16,8 @@ export const MEMORY_FILES = {
 type MemoryKernel = Pick<Kernel, 'cgroups' | 'host'>
 
 /**
- * The memory that a cgroup may have now: what it has, and what is available but a reserve. Limits of the cgroups above
- * it count as the host's memory does.
+ * The memory that a cgroup may use now: its current usage plus what is available, minus a reserve. The limits of its
+ * ancestor cgroups are treated like the host's total memory.
  * @param reservedBytes undefined for the default
  */
 export function memoryBudget(kernel: MemoryKernel, cgroup: string, reservedBytes: number | undefined): number {
@@ -34,7 +34,7 @@ export function memoryBudget(kernel: MemoryKernel, cgroup: string, reservedBytes
   return Math.floor(Math.max(heldBytes(kernel, cgroup) + Math.max(spareBytes, 0), BUDGET_BYTES_MIN) / MIB) * MIB
 }
 
-/** Memory of a cgroup that the kernel cannot take back, as it can cached files. */
+/** A cgroup's memory usage without reclaimable page cache. */
 export function heldBytes({ cgroups }: MemoryKernel, cgroup: string): number {
   const { usage, cache } = MEMORY_FILES[cgroups.version]
   const cached = [...(cgroups.read(cgroup, 'memory', 'memory.stat') ?? '').matchAll(cache)]

@@ -11,10 +11,10 @@ export class MountStubs {
   readonly #root: string
   /** Paths in the root, children before their parents. */
   readonly #stubs: readonly string[]
-  /** The directories above them that the root has, in the same order. */
+  /** The stubs' ancestor directories that already exist, in the same order. */
   readonly #parents: readonly (readonly [path: string, stat: Stats])[]
 
-  /** Before the start. */
+  /** Records which targets are missing. Must run before the step starts. */
   constructor(root: string, targets: readonly string[]) {
     const found = new Map<string, Stats | undefined>()
     for (const target of targets.map(each => resolved(root, each)).filter(path => statOf(path) === undefined))
@@ -25,12 +25,15 @@ export class MountStubs {
     this.#parents = paths.flatMap(([path, stat]) => (stat === undefined ? [] : [[path, stat] as const]))
   }
 
-  /** Makes the directories that may stay, which crun would make sticky. @param owner root, as the command sees it */
+  /**
+   * Creates the parent directories that may outlive the step, because crun would set their sticky bit.
+   * @param owner the host ids of the step's root user
+   */
   makeParents(owner: Owner | undefined): void {
     const parents = new Set(this.#stubs.map(stub => dirname(stub)))
     for (const name of ['/dev', ...this.#stubs.filter(stub => parents.has(stub)).reverse()]) {
       const path = `${this.#root}${name}`
-      // Below a file the runtime fails, with its own message.
+      // If the parent is not a directory, leave it to the runtime to report the error.
       if (statOf(path) !== undefined || statOf(dirname(path))?.isDirectory() !== true) continue
       mkdirSync(path)
       chmodSync(path, 0o755)
@@ -38,7 +41,7 @@ export class MountStubs {
     }
   }
 
-  /** Removes those that are still empty. Their parents keep their times. */
+  /** Removes the stubs that are still empty. Their parents keep their timestamps. */
   remove(): void {
     for (const stub of this.#stubs) {
       const [path, stat] = ownFile(this.#root, stub)
@@ -66,7 +69,7 @@ export function modeAt(root: string, target: string): number | undefined {
   return stat?.isDirectory() === true ? stat.mode & 0o7777 : undefined
 }
 
-/** Has no status where the command has put a link in the way. */
+/** A file's host path and stat. The stat is undefined if the command has put a symlink in the path. */
 function ownFile(root: string, name: string): readonly [path: string, stat: Stats | undefined] {
   const path = `${root}${name}`
   return [path, resolved(root, name) === path ? statOf(path) : undefined]
@@ -80,7 +83,7 @@ function removeIfEmpty(directory: string): void {
   }
 }
 
-/** The root itself for a loop of links, on which nothing can be mounted. */
+/** Resolves a path in the root. Returns the root itself for a symlink loop, on which nothing can be mounted. */
 function resolved(root: string, path: string): string {
   try {
     return resolveInOwnRoot(root, path)

@@ -24,7 +24,7 @@ import { ociMounts } from './step-mounts.ts'
 import type { StepNetwork, StepNetworks } from './step-networks.ts'
 import type { EndedStep, StepRequest } from './step-request.ts'
 
-/** Begins the id of each step. No container's id has such letters. */
+/** The prefix of step ids. Container ids are hexadecimal, so the two cannot collide. */
 const ID_PREFIX = 'step'
 const SIGKILL = 9
 /** Compilers and linkers open many files, and do not raise their limit. */
@@ -44,7 +44,7 @@ export interface StepExecutorOptions {
   readonly defaults: () => ContainerDefaults
   readonly architecture: string
   readonly deviceFolders: readonly string[]
-  /** Of steps that name none. */
+  /** The parent cgroup for steps that do not specify one. */
   readonly cgroupParent: string
 }
 
@@ -68,7 +68,7 @@ export class StepExecutor {
     this.#options = options
   }
 
-  /** Ends the steps that a killed daemon left. Their snapshots and networks then go with those of no container. */
+  /** Kills the steps that a killed daemon left. Their snapshots and networks are then cleaned up as orphans. */
   async restore(): Promise<void> {
     const { launcher, cgroupParent } = this.#options
     const names = await readdir(dirname(launcher.directory(ID_PREFIX))).catch(() => [])
@@ -169,7 +169,7 @@ export class StepExecutor {
     const mounts = ociMounts([...files, ...step.mounts], rootfs, kernel.mounts)
     step.stubs.makeParents(mapped === undefined ? undefined : rootOf(mapped.ids))
     const appArmorProfile = await processes.appArmorProfile(step)
-    // A name without a value unsets the variable that containers have.
+    // HOSTNAME without a value unsets the variable, which containers get by default.
     const config = { ...step.config, Env: ['HOSTNAME', ...(step.config.Env ?? []), ...secretEnv] }
     const userns = namespaces.userNamespace(step, sandbox)
     try {

@@ -10,9 +10,9 @@ import { MEMORY_FILES, memoryBudget } from './memory-budget.ts'
 
 /** `builder.resources` of daemon.json. Absent ones have defaults. */
 export interface StepResources {
-  /** Of all steps together; 0 for no limit. Default: what is available. */
+  /** The memory limit of all steps together; 0 for none. Default: the available memory. */
   readonly memoryBytes?: number
-  /** What the default of `memoryBytes` leaves free. */
+  /** How much memory the default of `memoryBytes` leaves free. */
   readonly reservedMemoryBytes?: number
   /** Weight of all steps together, where a container has 1024. */
   readonly cpuShares?: number
@@ -20,7 +20,7 @@ export interface StepResources {
   readonly processes?: number
 }
 
-/** The limits of a step that is about to run. Dispose follows its end. */
+/** The limits of a step that is about to run. Dispose of it when the step has ended. */
 export interface AdmittedStep extends Disposable {
   readonly hostConfig: HostConfig
   /** Which memory limit the step had, and how to change it. */
@@ -39,17 +39,17 @@ export interface StepLimitsOptions {
 
 const CPU_SHARES_DEFAULT = 128
 const PROCESSES_MAX = 32_768
-/** Where memory runs out in spite of all limits, the kernel ends a step before anything else. */
+/** If memory runs out despite the limits, the OOM killer picks a step before anything else. */
 const OOM_SCORE = 1000
-/** How often the memory limit follows what services and others use. */
+/** How often the memory limit is adjusted to what the rest of the host uses. */
 const FOLLOW_MS = 500
 /** The cgroup stays for this many rounds without a step, since the next step of a build comes soon. */
 const IDLE_ROUNDS_MAX = 4
 const CONTROLLERS = ['memory', 'cpu', 'pids'] as const
 
 /**
- * Keeps builds from harming their host. All steps share one cgroup, since limits of their own would add up to more than
- * the host has. It exists while steps run.
+ * Keeps builds from harming their host. All steps share one cgroup, since separate limits would add up to more than the
+ * host has. The cgroup exists only while steps run.
  */
 export class StepLimits {
   readonly #options: StepLimitsOptions
@@ -64,7 +64,7 @@ export class StepLimits {
     this.#options = options
   }
 
-  /** @param asked what the build's client asks for. It holds within the limits of all steps. */
+  /** @param asked the limits that the build's client requests, which apply within the shared ones */
   async admit(asked: HostConfig): Promise<AdmittedStep> {
     const { cgroup, settings, kernel } = this.#options
     this.#steps++
@@ -73,7 +73,7 @@ export class StepLimits {
     const { cpuShares = CPU_SHARES_DEFAULT, processes = Math.min(kernel.host.tasksMax >> 2, PROCESSES_MAX) } =
       settings()
     const aloneBytes = isShared ? 0 : this.#wantedBytes()
-    // Outside of the common cgroup a step has all of its limits for itself.
+    // Outside the shared cgroup, the step gets the shared limits as its own.
     const placed = isShared
       ? { CgroupParent: cgroup }
       : { Memory: asked.Memory || aloneBytes, CpuShares: asked.CpuShares || cpuShares }
@@ -127,7 +127,7 @@ export class StepLimits {
           await kernel.cgroups.remove(cgroup)
           return true
         }
-        // Version 1 refuses a limit below what the steps have taken meanwhile. The next round tries again.
+        // cgroup v1 refuses a limit below the current usage. The next round retries.
         await this.#limitMemory().catch(() => undefined)
         return false
       })

@@ -3,7 +3,7 @@ import type { OciMount } from '../runtime/oci-spec.ts'
 import { modeAt } from './mount-stubs.ts'
 import type { StepMount } from './step-request.ts'
 
-/** Of several mounts on one target the last counts. */
+/** Converts a step's mounts to OCI mounts. If several have the same target, the last one wins. */
 export function ociMounts(
   mounts: readonly StepMount[],
   rootfs: string,

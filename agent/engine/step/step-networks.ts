@@ -9,9 +9,9 @@ import type { MappedFolders } from '../files/mapped-folders.ts'
 import type { LayerStore } from '../image/layer-store.ts'
 import type { StepMount, StepRequest } from './step-request.ts'
 
-/** How long a network waits for another step. */
+/** How long an idle network is kept for another step. */
 const IDLE_MS = 500
-/** No step gets an older one, so that changes of the host's name servers arrive. */
+/** An older network is not reused, so that steps pick up changes to the host's DNS servers. */
 const AGE_MS_MAX = 30_000
 
 export interface StepNetworksOptions {
@@ -30,7 +30,7 @@ export interface StepNetwork {
 
 interface Attached extends StepNetwork {
   readonly id: string
-  /** What it was made of. */
+  /** The settings that the network was created with. Only a step with the same key may reuse it. */
   readonly key: string
   readonly folder: string
   readonly sinceMs: number
@@ -39,19 +39,20 @@ interface Attached extends StepNetwork {
 type Wanted = Pick<StepRequest, 'config' | 'hostConfig'> & { readonly id: string }
 
 /**
- * The network namespaces of steps. Making and removing one costs as much as a short step, so the next step gets the
- * same, unless it could tell: after privileges, or after a TCP connection, whose port stays taken for a while.
+ * A pool of network namespaces for steps. Creating and removing one costs as much as a short step, so it is reused
+ * unless the last step may have left traces: it was privileged, or opened a TCP connection, whose port stays taken for
+ * a while.
  */
 export class StepNetworks {
   readonly #options: StepNetworksOptions
-  /** With what ends the wait of each. */
+  /** Idle networks, each with the controller that cancels its idle timer. */
   readonly #idle = new Map<Attached, AbortController>()
 
   constructor(options: StepNetworksOptions) {
     this.#options = options
   }
 
-  /** @param work leaves no process in the namespace */
+  /** @param work must leave no process in the namespace */
   async use<T>(step: Wanted, work: (network: StepNetwork) => Promise<T>): Promise<T> {
     const { networks, clock } = this.#options
     const { NetworkMode, ExtraHosts, Privileged } = step.hostConfig
@@ -121,8 +122,8 @@ export class StepNetworks {
 }
 
 /**
- * Has no address of the step's own, so that nothing of this host gets into an image by it.
- * @param ofContainer what a container would get, where "host-gateway" is resolved
+ * A step's /etc/hosts. It omits the step's own address, so that nothing about this host leaks into an image.
+ * @param containerHosts the file that a container would get, in which "host-gateway" is resolved
  */
 function stepHosts(hostname: string, extraHosts: readonly string[], ofContainer: string): string {
   const known = ofContainer.split('\n').map(line => line.split('\t'))

@@ -5,12 +5,12 @@ export interface StepRequest {
   /** Directories, bottom first. */
   readonly layers: readonly string[]
   readonly config: Pick<ContainerConfig, 'Cmd' | 'Env' | 'User' | 'WorkingDir' | 'Hostname'>
-  /** Variables that no file has once the command runs. They override those of `config`. */
+  /** Secret variables, which remain in no file once the command runs. They override those of `config`. */
   readonly secretEnv: readonly string[]
   /** Limits, network, extra hosts, privileges and devices. */
   readonly hostConfig: HostConfig
   readonly mounts: readonly StepMount[]
-  /** Reads the output to its end, framed as in Docker's API. The command waits while it does not read. */
+  /** Consumes the output, framed as in Docker's API. The command blocks while its output is not being read. */
   readonly read: (output: AsyncIterable<Uint8Array>) => Promise<void>
 }
 
@@ -20,14 +20,14 @@ export interface StepMount {
   /** Path on this host, with the owners that the command sees; undefined for a new tmpfs. */
   readonly source: string | undefined
   readonly readOnly: boolean
-  /** Of a tmpfs; absent for half of the host's memory. */
+  /** The size of a tmpfs. Defaults to half of the host's memory. */
   readonly sizeBytes?: number
 }
 
 /** A command that has ended. Dispose removes what is left of its changes. */
 export interface EndedStep extends AsyncDisposable {
   readonly exitCode: number
-  /** The kernel ended one of its processes for lack of memory. */
+  /** Whether one of the command's processes was OOM-killed. */
   readonly oomKilled: boolean
   /** Id of the snapshot with its changes, which is not mounted. */
   readonly snapshot: string

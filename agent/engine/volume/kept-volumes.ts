@@ -5,7 +5,7 @@ import type { EventLog } from '../event-log.ts'
 import type { VolumeFiles } from './volume-files.ts'
 import type { VolumeRecord, VolumeRecords } from './volume-records.ts'
 
-/** Beside the data of a volume that a service of a cluster has used. It stays when the host leaves the cluster. */
+/** A marker file next to the data of a volume that a service has used. It stays when the host leaves the cluster. */
 export const MARK_FILE = 'owner.json'
 /** Label of a volume with data that was replaced or removed: the time of its deletion, or `never`. */
 export const EXPIRES_LABEL = 'shoal.set-aside.expires'
@@ -13,7 +13,7 @@ const KEPT_MS = 7 * 24 * 3_600_000
 /** Leaves room for a suffix in a file name. */
 const BASE_LENGTH_MAX = 230
 
-/** Answers with those of the names that a cluster still needs; with all, if it cannot be asked. */
+/** Returns the volumes among `names` that the cluster still needs, or all of them if it cannot be reached. */
 export type FindNeeded = (names: readonly string[]) => Promise<readonly string[]>
 
 export interface KeptVolumesOptions {
@@ -27,7 +27,7 @@ export interface KeptVolumesOptions {
   readonly logger: Logger
 }
 
-/** The volumes that hold data of services: no prune takes them, and what a removal takes is set aside. */
+/** Protects volumes that hold services' data: prunes skip them, and removed data is set aside instead of deleted. */
 export class KeptVolumes {
   readonly #options: KeptVolumesOptions
   #findNeeded: FindNeeded | undefined
@@ -36,7 +36,7 @@ export class KeptVolumes {
     this.#options = options
   }
 
-  /** Lets the host's cluster keep further volumes, until the result is disposed. */
+  /** Registers a callback through which the cluster protects further volumes, until the result is disposed. */
   ask(findNeeded: FindNeeded): Disposable {
     this.#findNeeded = findNeeded
     return { [Symbol.dispose]: () => void (this.#findNeeded === findNeeded && (this.#findNeeded = undefined)) }
@@ -46,7 +46,7 @@ export class KeptVolumes {
     return this.#options.files.exists(join(this.#options.root, name, MARK_FILE))
   }
 
-  /** The names of those that only a removal by name may take. */
+  /** The names of the volumes among `records` that a prune must skip. They can only be removed by name. */
   async among(records: readonly VolumeRecord[]): Promise<ReadonlySet<string>> {
     const nowMs = this.#options.clock.nowMs()
     const named = records.filter(({ anonymous }) => !anonymous)
@@ -57,7 +57,7 @@ export class KeptVolumes {
     return new Set([...kept, ...((open.length > 0 && (await this.#findNeeded?.(open))) || [])])
   }
 
-  /** Stores the volume's record again, whose folder somebody may have deleted. */
+  /** Saves the volume's record again, in case somebody has deleted its folder. */
   async rewrite(name: string): Promise<void> {
     const record = this.#options.index.find(name)
     if (record !== undefined) await this.#options.index.save(record)

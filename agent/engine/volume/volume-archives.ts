@@ -81,7 +81,8 @@ export class VolumeArchives {
    */
   async fill(name: string, labels: Readonly<Record<string, string>>, tar: Readable): Promise<void> {
     const { volumes } = this.#parts
-    // An anonymous volume whose owner is no container is removed when the daemon starts, as after a crash.
+    // Stage in an anonymous volume whose owner is not a container, so that the daemon's next start removes it after a
+    // crash.
     const owner = `fill-${++this.#users}`
     const { Name: staging = '' } = await volumes.create({}, owner)
     try {

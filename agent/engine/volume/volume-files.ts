@@ -3,7 +3,7 @@ import { opendir, readdir, rmdir } from 'node:fs/promises'
 import { syncDirectory } from '../../../src/system/replace-file.ts'
 import { makeDirectory, readJson, writeDurably } from '../../disk/durable-file.ts'
 
-/** The file operations of the code that decides about the data of volumes. A simulation has a disk in memory. */
+/** The file operations that volume management uses, so that simulations can substitute an in-memory disk. */
 export interface VolumeFiles {
   exists(path: string): boolean
   /** True also if the folder is missing. */
@@ -16,12 +16,11 @@ export interface VolumeFiles {
   writeJson(path: string, value: unknown): Promise<void>
   /** Creates its parents too. @throws ShoalError `disk-full` */
   makeFolder(path: string, mode: number): Promise<void>
-  /** As makeFolder(), but nothing else runs between this and the operation before it. */
+  /** Like makeFolder(), but synchronous, so that nothing else runs between it and the preceding operation. */
   makeFolderSync(path: string, mode: number): void
   rename(from: string, to: string): void
   /** Removes a file or a small folder, if it exists. */
   remove(path: string): void
-  /** Leaves a folder that has entries. */
   removeIfEmpty(folder: string): Promise<void>
   /** Makes the changes of the folder's entries survive a power failure. */
   syncFolder(folder: string): Promise<void>

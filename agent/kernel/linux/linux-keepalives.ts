@@ -59,7 +59,7 @@ export function keepalive({ client, clientPort, server, serverPort }: TcpConnect
   return Buffer.concat([Buffer.of(0x45, 0, 0, 0, 0, 0, 0, 0, ttl, IPPROTO_TCP, 0, 0), addresses, tcp])
 }
 
-/** RFC 1071, of an even number of bytes. */
+/** The Internet checksum (RFC 1071). The length must be even. */
 function checksum(bytes: Buffer): number {
   let sum = 0
   for (let at = 0; at < bytes.length; at += 2) sum += bytes.readUInt16BE(at)

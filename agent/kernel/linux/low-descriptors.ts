@@ -5,7 +5,7 @@ const FD_SETSIZE = 1024
 /** More than one, because other threads open files while the spares are released. */
 const SPARES = 16
 
-/** Keeps some low descriptors for a library that uses select(2). Create it while the process has few open. */
+/** Reserves low file descriptor numbers for a library that uses select(2). Create it while the process has few open. */
 export class LowDescriptors {
   readonly #spares: number[] = []
 
@@ -23,7 +23,7 @@ export class LowDescriptors {
     for (const fd of this.#spares.splice(0)) closeSync(fd)
   }
 
-  /** @returns whether there is a spare: then all that was opened since release() is low enough */
+  /** @returns whether a spare was obtained, which proves that all descriptors opened since release() are low enough */
   refill(): boolean {
     while (this.#spares.length < SPARES) {
       const fd = openLow()

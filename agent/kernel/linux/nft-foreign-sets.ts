@@ -11,10 +11,10 @@ const GET_SETS = (10 << 8) | 10
 const NFGENMSG_BYTES = 4
 const SET = { table: 1, name: 2, userData: 13 }
 const FAMILIES: Readonly<Record<number, string>> = { 1: 'inet', 2: 'ip', 3: 'arp', 5: 'netdev', 7: 'bridge', 10: 'ip6' }
-/** libnftnl/udata.h: the expressions of a set's keys and values, and in each of them its kind. */
+/** User data types (libnftnl/udata.h) of a set's key and value expressions, and of the expression kind inside each. */
 const TYPEOF = [3, 4]
 const TYPEOF_KIND = 0
-/** The kind that the engine's own sets have, and every library reads. */
+/** The expression kind of the engine's own sets, which every libnftables version can read. */
 const CONCATENATION = 13
 
 const CRASHES = ['SIGSEGV', 'SIGBUS', 'SIGABRT', 'SIGILL']
@@ -37,9 +37,9 @@ interface DescribedSet {
 }
 
 /**
- * Keeps libnftables from sets that would crash it, and the daemon with it. nft stores with each set how its type was
- * written. Libraries up to 1.1.1 crash on what 1.1.2 and later store, in any table, at almost any command. So each kind
- * of description is first read by a process of its own.
+ * Detects other programs' sets that would crash libnftables, and the daemon with it. nft stores each set's type
+ * expression. Versions up to 1.1.1 crash on what 1.1.2 and later store, in any table, on almost any command. So each
+ * kind of expression is first read in a child process.
  */
 export class ForeignSets {
   readonly #libc: NetworkLibc

@@ -4,7 +4,7 @@ import { getPriority, setPriority } from 'node:os'
 /** About nine times the weight of an ordinary process. */
 const NICE = -10
 
-/** As KernelProcesses.raisePriority. */
+/** Implements KernelProcesses.raisePriority. */
 export function raisePriority(pid: number): void {
   try {
     if (getPriority(pid) !== 0) return

@@ -7,10 +7,10 @@ const FLAGS_AT = 8
 const RUNTIME_AT = 24
 const SCHED_OTHER = 0
 const RESET_ON_FORK = 1n
-/** The shortest that Linux takes. */
+/** The shortest time slice that Linux accepts. */
 const TURN_NS = 100_000n
 
-/** As KernelProcesses.preferShortTurns. */
+/** Implements KernelProcesses.preferShortTurns: asks the scheduler for short time slices. */
 export function preferShortTurns(libc: Libc, pid: number): void {
   const attributes = new Uint8Array(ATTRIBUTES_BYTES)
   if (libc.schedGetattr(pid, attributes, ATTRIBUTES_BYTES, 0) !== 0) return

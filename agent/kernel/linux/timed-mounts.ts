@@ -6,12 +6,12 @@ import { HOLDER } from './user-namespaces.ts'
 /** The errno of a call, 0 for success. */
 export type CallResult = number | 'timeout'
 
-/** Added to a timeout for a process that the kernel does not let end. */
+/** Extra wait after the timeout, before giving up on a process that is stuck in the kernel. */
 const GRACE_MS = 2_000
 /** What run() reports for a process that a signal has ended. */
 const SIGNALLED = 137
 
-/** System calls on file systems with a server, each in a process of its own (agent/monitor/mount.c). */
+/** System calls on network file systems, with a timeout. Each runs in its own process (agent/monitor/mount.c). */
 export class TimedMounts {
   readonly #processes: Pick<KernelProcesses, 'run'>
 

@@ -13,7 +13,7 @@ interface Restricted {
   readonly sources: readonly string[]
 }
 
-/** The host's own connections, and answers to them, whose local port may have any number. */
+/** Accepts the host's own connections and their replies, whose local port may have any number. */
 const ALWAYS = ['iifname "lo" accept', 'ct direction reply accept']
 
 /**
@@ -62,7 +62,7 @@ export function accessRules(rules: HostRules, families: readonly Family[]): stri
     .join('')
 }
 
-/** Commands that lead from one result of accessRules() to the next. */
+/** Commands that change the rules from one result of accessRules() to the next. */
 export function changeAccessRules(from: string, to: string): string {
   if (from === to) return ''
   const chainsOf = (text: string): readonly string[] => text.match(/(?<=^add )chain \S+ \S+ \S+/gm) ?? []
@@ -88,7 +88,7 @@ export function bypassingPorts({ ingress, ports, userFamilies = [] }: HostRules)
   ].flatMap(({ protocol, port, sources }) => (sources === undefined ? `${protocol} . ${port}` : []))
 }
 
-/** A container's port is also restricted at its own address, where routes may lead. */
+/** A container's port is also restricted at the container's address, which clients may reach by direct routing. */
 function restrictedPorts({ ports, ingress }: HostRules): readonly Restricted[] {
   return [
     ...ingress.flatMap(({ protocol, port, hostIp, sources }) =>
@@ -123,7 +123,10 @@ function sourceRules(ports: readonly Restricted[], family: Family): readonly str
   return [withinBridge, ...[...byCondition].map(([condition, all]) => `th dport ${setOf(all)} ${condition} drop`)]
 }
 
-/** Packets of containers leave with this host's address, so other nodes would take them for a node's. */
+/**
+ * Rules for the cluster's own ports. Containers' packets to them are dropped on the way out: they leave with this
+ * host's address, so other nodes would trust them.
+ */
 function clusterRules(
   cluster: ClusterPorts | undefined,
   family: Family,

@@ -9,8 +9,8 @@ type Family = 4 | 6
 const SUCCESSORS = { docker0: 'shoal0', docker_gwbridge: 'shoal_gwbridge' }
 
 /**
- * The chain DOCKER-USER of iptables, where Docker's manual has users restrict their containers. As dockerd does, this
- * creates it and leads all forwarded packets through it first (D-774).
+ * The iptables chain DOCKER-USER, where Docker's manual tells users to restrict their containers. Like dockerd, this
+ * class creates the chain and sends all forwarded packets through it first (D-774).
  */
 export class DockerUserChain {
   readonly #kernel: NetworkKernel
@@ -28,7 +28,7 @@ export class DockerUserChain {
     return this.#rules.length > 0
   }
 
-  /** The families in which the user had rules then. */
+  /** The IP families in which the user had rules at the last call of connect(). */
   get families(): readonly Family[] {
     return this.#families.filter(family => this.#rules.some(rule => `${rule.family} ${rule.table}` === tableOf(family)))
   }

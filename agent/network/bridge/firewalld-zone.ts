@@ -2,7 +2,7 @@ import { Mutex } from '../../../src/base/async/mutex.ts'
 import type { Firewalld } from '../../kernel/firewalld.ts'
 
 const ZONE = 'shoal'
-/** Each accepts what is forwarded from its first zone to its second. The engine's own tables still filter it. */
+/** Each policy accepts traffic forwarded from its first zone to its second. The engine's own tables still filter it. */
 const POLICIES = { 'shoal-out': [ZONE, 'ANY'], 'shoal-in': ['ANY', ZONE] } as const
 /** After the user's policies, whose default is -1, and the rules of zones, which have 0. */
 const PRIORITY = 30_000
@@ -11,8 +11,8 @@ const NAME_CONFLICT = 26
 const INVALID_POLICY = 140
 
 /**
- * Lets firewalld forward the packets of the engine's bridges, where it allows nobody else to change its table. The zone
- * and its policies are permanent, since firewalld has no other kind; the bridges are not.
+ * Makes firewalld forward the packets of the engine's bridges, on hosts where only firewalld may change its table. The
+ * zone and its policies are permanent, since firewalld has no runtime-only ones; the bridges' membership is not.
  */
 export class FirewalldZone {
   readonly #firewalld: Firewalld
@@ -23,8 +23,8 @@ export class FirewalldZone {
   }
 
   /**
-   * Makes these the zone's interfaces, but for those that the user has put into another zone.
-   * @param wanted called when earlier changes are over
+   * Sets the zone's interfaces, skipping any that the user has put into another zone.
+   * @param wanted returns the interfaces; called once earlier changes have finished
    * @throws `firewalld-failed`
    */
   async fill(wanted: () => readonly string[]): Promise<void> {
@@ -44,7 +44,10 @@ export class FirewalldZone {
       await this.#firewalld.run([`--zone=${ZONE}`, ...names.map(name => `--${verb}-interface=${name}`)])
   }
 
-  /** A creation that was interrupted is repeated: the last policy gets its target last. */
+  /**
+   * Creates the zone and policies. The last policy's target is set last, so an interrupted run is detected and
+   * repeated.
+   */
   async #create(): Promise<void> {
     const last = await this.#firewalld.run([`--info-policy=${Object.keys(POLICIES).at(-1)}`], [INVALID_POLICY])
     if (last.includes('target: ACCEPT')) return
@@ -53,7 +56,7 @@ export class FirewalldZone {
     for (const [name, [from, to]] of Object.entries(POLICIES)) {
       await save(`--new-policy=${name}`)
       const settings = [`--add-ingress-zone=${from}`, `--add-egress-zone=${to}`, `--set-priority=${PRIORITY}`]
-      // firewall-cmd takes them only one by one.
+      // firewall-cmd accepts only one of these settings per call.
       for (const setting of [...settings, '--set-target=ACCEPT']) await save(`--policy=${name}`, setting)
     }
     await this.#firewalld.run(['--reload'])

@@ -114,7 +114,7 @@ function verdictOf(rule: NftRule): Verdict | undefined {
   return target === undefined ? undefined : { target, isFinal: 'goto' in statement }
 }
 
-/** Whether the rule changes no packet's fate, like the final RETURN that dockerd puts into USER_CHAIN. */
+/** Whether the rule is an unconditional RETURN, like the one that dockerd puts at the end of USER_CHAIN. */
 export function isEmptyRule(rule: NftRule): boolean {
   return verdictOf(rule) === 'return'
 }

@@ -49,7 +49,7 @@ export class HostForwarding {
   }
 
   /**
-   * Call it before writing the rules, and turnOn() after.
+   * Records the other bridges before forwarding is enabled. Call it before writing the rules, and turnOn() after.
    * @param ours names of our bridges
    * @param wasOn forwarding was on until just now, so other engines may be using their bridges
    * @returns whether closedWith() has changed

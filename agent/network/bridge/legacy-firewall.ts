@@ -6,9 +6,9 @@ const COMMANDS = { 4: 'iptables-legacy', 6: 'ip6tables-legacy' } as const
 const DEPTH_MAX = 100
 
 /**
- * Warnings about bridges whose packets `iptables-legacy` drops and about the user's rules that it skips, with the
- * commands that mend it. The daemon does not change these tables: the kernel replaces each as a whole, which would race
- * with other programs.
+ * Warnings about bridges whose packets `iptables-legacy` drops and about user rules that it skips, with commands to fix
+ * them. The daemon does not change these tables: the kernel replaces each as a whole, which would race with other
+ * programs.
  */
 export function legacyWarnings(
   tables: LegacyTables,
@@ -31,7 +31,7 @@ export function legacyWarnings(
   })
 }
 
-/** Whether the user has rules in USER_CHAIN that no rule leads to. */
+/** Whether the user has rules in USER_CHAIN although no rule jumps to that chain. */
 function hasUnusedRules({ rules, chains }: LegacyFilter): boolean {
   const start = chains?.get(USER_CHAIN)
   const first = start === undefined ? undefined : rules[start]

@@ -74,7 +74,8 @@ export class OtherFirewalls {
         dropping.length > 0 ? !options.isNew && dropping.every(chain => chain.isInPlace) : !table.hasOwnChain
       let failure = isRight ? undefined : await this.#run(this.#commands(table, dropping, bridges))
       if (table.name === FIREWALLD && (failure !== undefined || (this.#isZoned && bridges.length === 0))) {
-        // A reload or a restart of firewalld shows in its rules; firewall-cmd is too slow to be asked at each change.
+        // firewall-cmd is too slow to run on each change, so a reload or restart of firewalld is detected from its
+        // rules.
         const isFilled = !options.isNew && bridges.every(name => table.interfaces.has(name))
         failure = isFilled ? undefined : await this.#zone.fill(() => this.#bridges).then(() => undefined, messageOf)
         isZoned = true
@@ -88,7 +89,7 @@ export class OtherFirewalls {
     this.#isZoned = isZoned
   }
 
-  /** Adds a bridge. @returns false if that takes a look at the tables: call open() */
+  /** Adds a bridge. @returns false if the tables must be inspected again: the caller must then call open() */
   async add(bridge: string): Promise<boolean> {
     if (this.#isZoned) return false
     return (await this.#run(this.#opened.map(table => this.#accept(table, [bridge])).join(''))) === undefined

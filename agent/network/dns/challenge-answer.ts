@@ -1,7 +1,7 @@
 /** Answers of the name server for the zones `_acme-challenge.DOMAIN`, which are delegated to the ingress nodes. */
 import { encode, type Answer, type Packet, type Question } from 'dns-packet'
 
-/** Every order has a new value, so resolvers must not keep one. */
+/** Every ACME order has a new challenge value, so resolvers must not cache it. */
 const TTL_SECONDS = 1
 const UDP_BYTES_MAX = 1232
 const AUTHORITATIVE = 1 << 10
@@ -19,7 +19,7 @@ export interface ChallengeZone {
   /** In lower case, without a final dot. */
   readonly name: string
   readonly nameServer: string
-  /** Of its TXT records. */
+  /** The values of the zone's TXT records. */
   readonly values: readonly string[]
 }
 
@@ -38,12 +38,12 @@ export function challengeAnswer(query: Packet, zones: readonly ChallengeZone[]):
   return reply(query, AUTHORITATIVE | (name === zone.name ? 0 : NXDOMAIN), { authorities: [soaOf(zone, zone.name)] })
 }
 
-/** Has no records, and tells the client to ask over TCP. */
+/** An empty response with the TC flag, which tells the client to retry over TCP. */
 export function truncatedAnswer(query: Packet): Buffer {
   return reply(query, TRUNCATED)
 }
 
-/** Records have the name as it was asked: resolvers mix its case against forged answers. */
+/** Records repeat the name exactly as queried, because resolvers randomise its case to detect spoofing. */
 function recordsOf(zone: ChallengeZone, { name, type }: Question): Answer[] {
   if (type === 'TXT') return zone.values.map(data => ({ type, name, ttl: TTL_SECONDS, data }))
   if (type === 'NS') return [{ type, name, ttl: TTL_SECONDS, data: zone.nameServer }]

@@ -8,16 +8,19 @@ import { parseQuery } from './dns-answer.ts'
 import { takeMessage, withLength } from './dns-forwarder.ts'
 
 const DNS_PORT = 53
-/** Answers a second that are longer than their UDP query. Further clients must use TCP, whose source is not forged. */
+/**
+ * Limit per second of UDP responses that are larger than their query (amplification). Further clients must use TCP,
+ * whose source cannot be spoofed.
+ */
 const LONG_ANSWERS_MAX = 20
-/** What every client takes over UDP. */
+/** The largest UDP response that every client accepts. */
 const DATAGRAM_BYTES_MAX = 512
 const CONNECTIONS_MAX = 64
 const CONNECTION_MS = 10_000
 const QUERIES_OF_CONNECTION_MAX = 32
 /** Interval of the search for new addresses, and for ports that have become free. */
 const RETRY_MS = 2_000
-/** Bridges of containers and virtual machines, where other name servers listen and no authority asks. */
+/** Bridges of containers and virtual machines. Other name servers listen there, and no CA's query arrives. */
 const PRIVATE_LINKS = /^(?:docker|shoal_|br-|veth|virbr|lx[cd]br|incusbr|podman|cni)/
 
 export interface ChallengeServerOptions {
@@ -27,8 +30,8 @@ export interface ChallengeServerOptions {
 }
 
 /**
- * The name server that answers DNS-01 challenges, and nothing else. It listens only while it has zones, and on each
- * address by itself: systemd-resolved has port 53 of 127.0.0.53, so that all addresses cannot be bound at once.
+ * A name server that answers only DNS-01 challenges. It listens only while it has zones. It binds each address
+ * separately, because systemd-resolved's 127.0.0.53:53 prevents binding the wildcard address.
  */
 export class ChallengeServer implements Disposable {
   readonly #options: ChallengeServerOptions
@@ -43,7 +46,7 @@ export class ChallengeServer implements Disposable {
     this.#options = options
   }
 
-  /** A text for each address on which it cannot listen. */
+  /** An error message for each address that could not be bound. */
   get faults(): readonly string[] {
     return [...this.#faults.values()].sort()
   }
@@ -91,7 +94,7 @@ export class ChallengeServer implements Disposable {
     udp.on('error', fail)
     udp.on('message', (bytes, peer) => {
       const answer = this.#answer(bytes, 'udp')
-      // A forged source may be one that nothing can be sent to.
+      // Ignore send errors and port 0: the source may be spoofed.
       if (answer !== undefined && peer.port !== 0) udp.send(answer, peer.port, peer.address, () => {})
     })
     udp.bind(port, address, () => isOpen() && tcp.listen(port, address))

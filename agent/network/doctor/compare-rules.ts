@@ -1,6 +1,6 @@
 /** A chain, set or map that differs from what the daemon wrote. */
 export interface RuleDifference {
-  /** "chain forward" */
+  /** Kind and name, such as "chain forward". */
   readonly part: string
   /** Expected contents; empty if the part should not exist. */
   readonly wanted: string

@@ -9,7 +9,7 @@ import { compareRules, type RuleDifference } from './compare-rules.ts'
 export class KernelRules implements Disposable {
   readonly #kernel: Pick<NetworkKernel, 'netns' | 'nft'>
   readonly #scratch: string
-  /** By table and rules, which many containers have in common. */
+  /** Cache of expected listings, keyed by table and rules, which many containers have in common. */
   readonly #listings = new Map<string, string>()
 
   /** @param scratch path at which a temporary namespace is created */

@@ -61,7 +61,7 @@ export class NetworkExaminer {
     this.#parts = parts
   }
 
-  /** @param inTurn runs a function while no other change of networks is in progress */
+  /** @param withLock runs a function while no other change of networks is in progress */
   async examine(
     { Networks = [], Managers = [], IsBrief = false }: NetworkExaminationRequest,
     inTurn: InTurn,
@@ -94,7 +94,7 @@ export class NetworkExaminer {
     }
   }
 
-  /** None for a network that has left this node during the probes. */
+  /** Probes the paths to other nodes. Empty if the network was removed from this node during the probes. */
   async #paths(
     wish: ExaminedNetwork,
     network: OverlayNetwork,
@@ -117,7 +117,7 @@ export class NetworkExaminer {
 
   /**
    * Differences between the kernel and the daemon's state. Networks and containers may disappear between two calls of
-   * `inTurn`.
+   * `withLock`.
    */
   async #compare(
     networks: readonly { readonly network: OverlayNetwork; readonly containers: readonly string[] }[],
@@ -135,10 +135,11 @@ export class NetworkExaminer {
           const state = attachments.state(id)
           if (member === undefined || state === undefined || !isThere()) return []
           const found = await containerFaults(kernel, { ...member, network, state, rules })
-          // A container that stops does not wait for its turn.
+          // A stopping container does not take the lock, so it may be gone by now.
           return attachments.state(id) === undefined ? [] : found
         }
-        // Only a suspect takes a turn: on a busy node each one waits behind starts and tables.
+        // Take the lock only to confirm a fault: on a busy node that means waiting for container starts and table
+        // updates.
         if ((await check()).length > 0) faults.push(...(await inTurn(check)))
       }
     }
@@ -162,7 +163,7 @@ export class NetworkExaminer {
     return [...(old().length > 0 ? [tableFault(network.table, old())] : []), ...asked.flat()]
   }
 
-  /** Only faults that last: a container may start or stop, and names may change, while it is asked. */
+  /** Reports only DNS faults that persist on retry: containers and names may change during a query. */
   async #nameFaults(network: OverlayNetwork, id: string, inTurn: InTurn): Promise<readonly NetworkFault[]> {
     const { attachments, kernel } = this.#parts
     let faults: readonly NetworkFault[] = []

@@ -5,8 +5,8 @@ import { KEY_PORTS } from '../encryption/own-keys.ts'
 import { vxlanPortOf } from './overlay-links.ts'
 
 /**
- * The ports to close to hosts that are no nodes (D-775); undefined if the cluster leaves them open. The tunnels' peers
- * are in the tables of their networks. Any node may use the node port, and only the ingress network lists them all.
+ * The ports to close to hosts outside the cluster (D-775); undefined if the cluster leaves them open. Tunnel peers are
+ * listed in their networks' tables. Any node may use the node port, and only the ingress network lists all nodes.
  */
 export function clusterPorts(tables: readonly OverlayTable[]): ClusterPorts | undefined {
   if (!tables.some(({ closesPorts }) => closesPorts === true)) return undefined
@@ -16,7 +16,7 @@ export function clusterPorts(tables: readonly OverlayTable[]): ClusterPorts | un
   return {
     udp: [...new Set([...tables.map(vxlanPortOf), ...KEY_PORTS])],
     tcp: tables.some(({ ingress }) => ingress) ? [NODE_PORT] : [],
-    // Nodes report their own addresses, which nobody has checked.
+    // Parse the addresses: nodes report their own, and they have not been validated.
     nodes: [...new Set(addresses)]
       .flatMap(text => parseIp(text) ?? [])
       .map(formatIp)

@@ -5,11 +5,11 @@ import { addressesIn } from '../dns/all-addresses.ts'
 import { subnetSet, viewOf, type Family } from './overlay-family.ts'
 
 /**
- * Rules of the ingress sandbox: only hosts open connections on the ingress network, and tasks only answer them (D-269).
- * A frame for a task of this host has come through the tunnel, because the tasks' bridge ports are isolated. So a task
- * gains nothing by taking a host's address. The rules for the routing mesh come first, since every packet passes them.
+ * Rules of the ingress sandbox: only hosts open connections on the ingress network, and tasks only reply (D-269).
+ * Tasks' bridge ports are isolated, so a frame for a local task must have come through the tunnel, and a task gains
+ * nothing by spoofing a host's address. The routing mesh's rules come first, since every packet passes them.
  * @param view one family's view of the table
- * @param mac of this host's sandbox
+ * @param mac the MAC address of this host's sandbox
  */
 export function ingressGuard(view: OverlayTable, mac: string): string {
   const { subnet } = view

@@ -16,7 +16,7 @@ export class IngressReplies {
   readonly #overlays: Overlays
   readonly #logger: Logger
   readonly #replies: ClientReplies
-  /** The table of each container's last change. */
+  /** The table that was last applied to each container. */
   readonly #applied = new WeakMap<SandboxRecord, OverlayTable>()
 
   constructor(options: { readonly kernel: NetworkKernel; readonly overlays: Overlays; readonly logger: Logger }) {

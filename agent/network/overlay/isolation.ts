@@ -2,7 +2,10 @@ import type { OverlayEndpoint, OverlayService, OverlayTable } from '../../../src
 
 /** Network option that isolates stacks (`stack`) or services (`service`) from each other. */
 const OPTION = 'shoal.isolation'
-/** Number of containers without a service. They cannot open connections, but some services can reach them. */
+/**
+ * The number (packet mark) given to containers without a service. They cannot open connections, but some services can
+ * reach them.
+ */
 const NO_SERVICE = 1
 const EVERYBODY = '*'
 
@@ -82,7 +85,7 @@ function declaredBy(service: OverlayService | undefined): readonly string[] {
   return [...(service?.reaches ?? [])].map(id => (id === EVERYBODY ? id : `service ${id}`)).sort()
 }
 
-/** Derived from the key alone, unless another key has the number already. */
+/** Picks an unused number: the hash of the key, incremented on collision. */
 function freeNumber(key: string, taken: ReadonlySet<number>): number {
   let hash = 0x811c9dc5
   for (let at = 0; at < key.length; at += 1) hash = Math.imul(hash ^ key.charCodeAt(at), 0x01000193)

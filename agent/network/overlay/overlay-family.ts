@@ -58,7 +58,7 @@ export function subnetsIn({ subnet, addedSubnets }: Pick<OverlayTable, 'subnet' 
   return addedSubnets ? [subnet, ...addedSubnets.split(',')] : [subnet]
 }
 
-/** The same as an operand of nftables. */
+/** All subnets of one family's view, as an nftables operand. */
 export function subnetSet(view: Pick<OverlayTable, 'subnet' | 'addedSubnets'>): string {
   return view.addedSubnets ? `{ ${subnetsIn(view).join(', ')} }` : view.subnet
 }

@@ -15,7 +15,7 @@ import type { RecordFiles } from '../../disk/record-files.ts'
  */
 export class OverlayRecords {
   readonly #files: RecordFiles<OverlayRecord>
-  /** Bytes that may still be appended; absent: the next write is complete. */
+  /** Bytes that may still be appended, by network id. Without an entry, the next write rewrites the whole table. */
   readonly #room = new Map<string, number>()
   /** Networks whose newest table is not on disk. */
   readonly #behind = new Set<string>()
@@ -31,7 +31,7 @@ export class OverlayRecords {
   }
 
   /**
-   * On a full disk the older record stays: the kernel must get the table all the same.
+   * Stores a table. A full disk is not an error: the older record stays, because the kernel must still get the table.
    * @param previous the previous table, whose entries the kernel has until the new one is programmed
    */
   write(table: OverlayTable, previous: OverlayTable | undefined): void {
@@ -47,7 +47,7 @@ export class OverlayRecords {
   #write(table: OverlayTable, previous: OverlayTable | undefined): void {
     const id = table.networkId
     const room = this.#room.get(id)
-    // If this write fails, the next one is complete.
+    // If this write fails, the next one must rewrite the whole table.
     this.#room.delete(id)
     if (previous !== undefined && room !== undefined) {
       const line = JSON.stringify(tableChanges(differingParts(previous, table)))
@@ -74,7 +74,7 @@ export class OverlayRecords {
     this.#files.remove(id)
   }
 
-  /** After a crash between the two writes, the table may already contain the changes. */
+  /** Applies the appended changes. After a crash during a rewrite, the table may already contain them. */
   #newest(id: string, record: OverlayRecord): OverlayRecord {
     let newest = record
     for (const line of this.#files.appended(id)) {

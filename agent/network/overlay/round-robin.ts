@@ -1,7 +1,7 @@
 /** Up to this many backends share one map. */
 const UNGROUPED_MAX = 128
 const GROUPS = 32
-/** Neighbouring addresses share a group, because tasks that start together get them. */
+/** Consecutive addresses share a group, because tasks that start together get consecutive addresses. */
 const RUN_LENGTH = 32
 
 /** The rules of a chain, and the chains that they lead to. */

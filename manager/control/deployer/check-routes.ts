@@ -5,10 +5,10 @@ import { secretsOf } from '../../../src/api/swarm/http/route-parts.ts'
 import type { ServiceSpec } from '../../../src/api/generated/specs.ts'
 import type { Ownership } from './ownership.ts'
 
-/** A sentence for each way in which a service's routes would get the requests or the secrets of others. */
+/** One message for each way in which a service's routes would receive other stacks' requests or use their secrets. */
 export function routeFaults(owner: Ownership, spec: ServiceSpec): readonly string[] {
   const read = owner.routes.read(spec)
-  // A Traefik of the cluster would act on what the ingress cannot read.
+  // Reject labels that the ingress cannot parse, because a Traefik in the cluster might still act on them.
   if (typeof read === 'string') return [read]
   const takesFrom = takesFromLabel(spec.annotations?.labels ?? {})
   const { routes } = read
@@ -44,7 +44,7 @@ function decidersOf({ middlewares, plain }: HttpRoute): readonly string[] {
   return steps.flatMap(step => (step.kind === 'forwardAuth' ? new URL(step.address).hostname : []))
 }
 
-/** As the ingress finds it: a service of the stack comes first. */
+/** Resolves a service name as the ingress does: a service in the same stack takes precedence. */
 function serviceCalled({ view, stack }: Ownership, name: string) {
   return view.findByName('service', `${stack}_${name}`) ?? view.findByName('service', name)
 }

@@ -17,7 +17,7 @@ import { backupSecretName } from '../../store/volume-records.ts'
 import { routeFaults } from './check-routes.ts'
 import type { Ownership } from './ownership.ts'
 
-/** Others could spell any name. */
+/** The template fields allowed in volume names. Other fields could expand to any name. */
 const NAME_TEMPLATE = /\{\{ *\.(Task\.(Slot|ID)|Node\.(Hostname|ID)) *\}\}/g
 const LOOPBACK = /^(localhost|127\.[\d.]+|0\.0\.0\.0|\[::1?\])(:\d+)?$/
 
@@ -28,7 +28,7 @@ export interface ServiceChange {
   readonly logins: ReadonlySet<string>
 }
 
-/** A sentence for each reference that leaves the deployer's stacks. */
+/** One message for each reference to an object outside the deployer's stacks. */
 export function serviceFaults(owner: Ownership, change: ServiceChange): readonly string[] {
   const { spec } = change
   const { labels = {}, mounts = [] } = spec.task?.container ?? {}
@@ -65,7 +65,7 @@ function networkFaults(owner: Ownership, { spec, before }: ServiceChange): reado
     // The labels of a network cannot be changed, so an admin needs another way to share one that is in use.
     if (!owner.mayUse(network) && !attachmentsOf(before).some(other => other.target === target))
       return `${shown} is not this stack's; an admin can deploy the service once, or create it with ${owner.label}`
-    // There its names and addresses could draw the connections of others.
+    // On a shared network, the service's aliases and addresses could hijack connections to other services.
     const short = nameInStack(owner.stack, name)
     const taken = owner.foreignServices.flatMap(service => namesOn(service, target))
     const alias = [...aliases, hostname].find(each => each !== '' && each !== name && each !== short)
@@ -108,7 +108,7 @@ function volumeFault(owner: Ownership, mount: Mount): string | undefined {
   return isMounted || wasMounted ? `the volume ${source} is used by a service of somebody else, or was` : undefined
 }
 
-/** The settings of a repository name paths and commands of the nodes, so an admin writes them. */
+/** Backups need an admin's secret, because repository settings name paths and commands on the nodes. */
 function backupFaults(owner: Ownership, spec: ServiceSpec): readonly string[] {
   return backupLabelsOf(spec).flatMap(label => {
     const secret = owner.view.findByName('secret', backupSecretName(owner.view, label, owner.stack))
@@ -135,7 +135,7 @@ export function isBackupSecret(view: StoreView, name: string): boolean {
   )
 }
 
-/** A node runs an image that it has without asking for a login. */
+/** Rejects other stacks' private images, which a node would run from its cache without a registry login. */
 function imageFault(owner: Ownership, image: string, { spec, before, logins }: ServiceChange): string | undefined {
   if (imagesOfTask(before?.task).includes(image)) return undefined
   try {

@@ -25,15 +25,15 @@ interface Written {
 }
 
 export interface Asked {
-  /** Absent: an admin, whom nothing confines. */
+  /** Absent for an admin, who is not restricted. */
   readonly deployer?: Deployer | undefined
   /** The services in the request. */
   readonly services?: readonly (ServiceSpec | undefined)[] | undefined
 }
 
 /**
- * Runs a change, and refuses it if it has written what its deployer may not. Since the result is checked and not the
- * request, all ways to it are covered: single objects, stacks and rollbacks.
+ * Runs a change, and rejects it if it wrote something that the deployer may not write. Checking the result instead of
+ * the request covers every path: single objects, stacks and rollbacks.
  * @throws ShoalError `out-of-scope` (permission-denied), which discards the transaction
  */
 export function confine<T>(tx: StoreTx, { deployer, services = [] }: Asked, change: (tx: StoreTx) => T): T {
@@ -49,7 +49,7 @@ export function confine<T>(tx: StoreTx, { deployer, services = [] }: Asked, chan
     if (!(kind in FIELDS)) throw outOfScope(`a deployer cannot change a ${kind}`)
     const before = tx.get(kind as Kind, id)
     if (written.has(`${kind}/${id}`)) return
-    // At once, so that no later error tells of the object.
+    // Check the scope now, so that no later error reveals anything about the object.
     if (before !== undefined) checkInScope(scope, stackOf(before.spec?.annotations))
     written.set(`${kind}/${id}`, { kind: kind as Kind, id, before })
   }
@@ -62,8 +62,8 @@ export function confine<T>(tx: StoreTx, { deployer, services = [] }: Asked, chan
 }
 
 /**
- * Before an update or removal, since one that changes nothing would still answer with the object.
- * @throws ShoalError `out-of-scope`; not-found also for an object of somebody else
+ * Checks the target before an update or removal: a no-op passes confine(), but would still return the object.
+ * @throws ShoalError `out-of-scope`; not-found also for an object outside the deployer's stacks
  */
 export function checkTarget(view: StoreView, deployer: Deployer | undefined, kind: ObjectKind, ref: string): void {
   if (deployer === undefined) return
@@ -72,7 +72,7 @@ export function checkTarget(view: StoreView, deployer: Deployer | undefined, kin
     throw new ShoalError('not-found', 'object-not-found', `${kind} ${ref} not found`)
 }
 
-/** The same transaction, which tells of each write before it is made. */
+/** Wraps the transaction so that it calls `onWrite` before each write. */
 function watched(tx: StoreTx, note: (kind: ObjectKind, id: string) => void): StoreTx {
   return new Proxy(tx, {
     get: (_, name) => {
@@ -115,7 +115,7 @@ function faultsOf(
   return faults.map(fault => `${kind} ${name}: ${fault}`)
 }
 
-/** What an admin has given a service does not keep its deployer from scaling, pausing or restarting it. */
+/** A deployer may scale, pause or restart a service even if an admin gave it settings that deployers cannot set. */
 function isOnlyScaled(before: Service | undefined, after: Service): boolean {
   const plain = ({ spec }: Service): unknown => ({ ...spec, replicated: {}, task: { ...spec?.task, forceUpdate: 0 } })
   return before !== undefined && isDeepStrictEqual(plain(before), plain(after))

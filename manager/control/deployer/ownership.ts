@@ -9,7 +9,7 @@ export interface Labelled {
   readonly spec?: { readonly annotations?: Annotations } | undefined
 }
 
-/** What belongs to a deployer, for the objects of one of its stacks. */
+/** Decides which objects a deployer owns or may use while it changes one of its stacks. */
 export class Ownership {
   readonly view: StoreTx
   readonly stack: string
@@ -34,7 +34,7 @@ export class Ownership {
     return this.isOwn(object) || isInScope(scopeIn(object?.spec?.annotations, SHARED_WITH), this.stack)
   }
 
-  /** By the name alone if there is no such service. */
+  /** Whether the deployer owns the service. If the service does not exist, its name decides. */
   hasService(name: string): boolean {
     const service = this.view.findByName('service', name)
     return service === undefined ? this.nameFault(name) === undefined : this.isOwn(service)
@@ -45,9 +45,9 @@ export class Ownership {
   }
 
   /**
-   * Why a name is not the stack's to take; undefined if it is. `shop_admin_db` is not for `shop` if there is a stack
+   * Why the stack may not use a name; undefined if it may. Stack `shop` may not use `shop_admin_db` if there is a stack
    * `shop_admin`.
-   * @param isBeginning any text may follow
+   * @param isPrefix the name is only a prefix, which any text may follow
    */
   nameFault(name: string, isBeginning = false): string | undefined {
     const prefix = `${this.stack}_`
@@ -64,7 +64,7 @@ export class Ownership {
     return isTaken ? "begins with another stack's name" : undefined
   }
 
-  /** The remedy for an object of somebody else. */
+  /** The hint for error messages about an object that the deployer does not own. */
   get toShare(): string {
     return `an admin can give it ${this.label}`
   }

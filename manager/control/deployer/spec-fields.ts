@@ -2,8 +2,8 @@
 import { ISOLATION_OPTION } from '../../../src/api/swarm/labels/isolation.ts'
 
 /**
- * `allowed` fields that name other objects are checked in check-service.ts. A function returns true, or what is
- * allowed instead. A table decides the fields of a message, or of each message in a list.
+ * The rule for one field. `allowed` fields that name other objects are checked in check-service.ts. A function returns
+ * true, or a description of what is allowed. A table has the rules for a nested message or list of messages.
  */
 export type Decision = 'allowed' | 'refused' | ((value: never) => true | string) | FieldTable
 export interface FieldTable {
@@ -23,7 +23,7 @@ const each = (pattern: RegExp, instead: string) => (values: readonly string[]) =
 }
 const keys = (pattern: RegExp, instead: string) => (texts: Texts) => each(pattern, instead)(Object.keys(texts))
 
-/** Labels that the cluster acts on are allowed by name; all others are only text. */
+/** Labels that the cluster acts on must be on the allowlist `known`. All other labels are allowed. */
 const labels = (known: string) =>
   keys(new RegExp(`^(?!(shoal|swarm|traefik|com\\.docker)\\.)|^(${known})$`, 'i'), 'which needs an admin')
 const STACK_LABELS = 'com\\.docker\\.stack\\.(namespace|image)'
@@ -43,14 +43,14 @@ const SERVICE_LABELS = [
 const annotations = (known: string): FieldTable => ({ name: 'allowed', labels: labels(known) })
 const OBJECT_ANNOTATIONS = annotations(`${STACK_LABELS}|shoal\\.(preview|decrypted|shared-with)`)
 
-/** Those that every container has, for files that drop all and add some. */
+/** The capabilities that containers have by default, allowed for Compose files that drop all and add some back. */
 const DEFAULT_CAPABILITIES = new RegExp(
   '^(CAP_)?(AUDIT_WRITE|CHOWN|DAC_OVERRIDE|FOWNER|FSETID|KILL|MKNOD|NET_BIND_SERVICE|NET_RAW|SETFCAP|SETGID|SETPCAP|' +
     'SETUID|SYS_CHROOT)$',
   'i',
 )
 const TMPFS_OPTION = /^((size|mode|uid|gid|nr_inodes)=\w+%?|r[ow]|(no)?exec|nosuid|nodev|noatime|)$/
-/** A published port takes that port of every node. These are the hosts' own, and the cluster's. */
+/** Ports that the hosts and the cluster use. Publishing one would take it over on every node. */
 const CLUSTER_PORTS = [2375, 2376, 2377, 4787, 4788, 4789, 7443, 7946]
 const isFreePort = (port: number): boolean => (port >= 1024 ? !CLUSTER_PORTS.includes(port) : [80, 443].includes(port))
 
@@ -125,7 +125,7 @@ export const SERVICE_FIELDS: FieldTable = {
       preferences: { spreadDescriptor: 'allowed' },
       platforms: all('allowed', 'architecture os'),
     },
-    // The others connect from the host's network, or to its sockets.
+    // Other log drivers connect from the host's network, or to the host's sockets.
     logDriver: {
       name: oneOf('json-file', 'local', 'none'),
       options: keys(/^(max-(size|file|buffer-size)|compress|mode|tag|(labels|env)(-regex)?)$/, 'which needs an admin'),
@@ -172,7 +172,7 @@ export const NETWORK_FIELDS: FieldTable = {
 export const CONFIG_FIELDS: FieldTable = { annotations: OBJECT_ANNOTATIONS, data: 'allowed', templating: TEMPLATING }
 export const SECRET_FIELDS: FieldTable = { ...CONFIG_FIELDS, driver: 'refused' }
 
-/** What a table refuses of a message, a sentence each. A field at its zero value asks for nothing. */
+/** One error text for each field of `message` that the table rejects. Zero values always pass. */
 export function refusedFields(table: FieldTable, message: object, prefix = ''): readonly string[] {
   return Object.entries(message).flatMap(([field, value]: readonly [string, unknown]) => {
     const decision = (Object.hasOwn(table, field) ? table[field] : undefined) ?? 'refused'

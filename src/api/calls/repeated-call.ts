@@ -10,9 +10,9 @@ export interface RepeatedCallOptions<Req, Res> {
   readonly clock: Clock
   /** Answers each request with one response. */
   readonly stream: RpcMethod<Req, Res>
-  /** For servers without the stream. */
+  /** Fallback for servers that lack the streaming method. */
   readonly unary: RpcMethod<Req, Res>
-  /** Of each call. */
+  /** Timeout of each call. */
   readonly timeoutMs: number
   readonly signal: AbortSignal
 }
@@ -23,7 +23,10 @@ interface OpenStream<Req, Res> {
   readonly end: AbortController
 }
 
-/** Idempotent calls, one at a time, on a lasting stream: a gRPC call costs several times its message (D-746). */
+/**
+ * Sends idempotent calls, one at a time, over a long-lived stream: starting a gRPC call costs several times as much as
+ * sending its message (D-746).
+ */
 export class RepeatedCall<Req, Res> implements Disposable {
   readonly #options: RepeatedCallOptions<Req, Res>
   #open: OpenStream<Req, Res> | undefined

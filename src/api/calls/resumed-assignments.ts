@@ -1,6 +1,7 @@
 /**
- * A node that opens its assignments names those that it has by digest. What it agrees on with the leader is neither
- * sent nor reported again. The digests cover content, not log positions, so they also hold after a restore.
+ * When a node opens its assignment stream, it sends digests of the assignments that it already has. Assignments that
+ * match the leader's are neither sent nor reported again. Digests cover content, not log positions, so they stay valid
+ * after a restore.
  */
 import { memoize } from '../../base/memoize.ts'
 import { sha256Hex } from '../../system/sha256.ts'
@@ -16,7 +17,7 @@ import type { Config, Secret, Task } from '../generated/objects.ts'
 
 const DIGEST_LENGTH = 24
 
-/** These parts are large, and are the same objects for many nodes. */
+/** Memoized, because these parts are large, and many nodes share the same objects. */
 const SHARED = {
   secret: memoize((secret: Secret) => digest(encode('Assignment', { secret }))),
   config: memoize((config: Config) => digest(encode('Assignment', { config }))),

@@ -22,7 +22,7 @@ export const LIST_UNREAD: RpcMethod<ListObjectsRequest, Uint8Array> = {
 
 /**
  * Decodes the response to LIST_UNREAD.
- * @param turn awaited after each batch of objects
+ * @param yieldToEventLoop awaited after each batch of objects
  * @throws ShoalError `malformed-message`
  */
 export async function decodeObjects(bytes: Uint8Array, turn: () => Promise<void>): Promise<ListObjectsResponse> {

@@ -136,7 +136,7 @@ export class EncodedLine {
   dataStart = 0
   dataEnd = 0
   isError = false
-  /** Rare, so read them with decode(). */
+  /** Attributes are rare, so their offsets are not recorded: read them with decode(). */
   hasAttributes = false
   #timestampStart = 0
   #timestampEnd = 0
@@ -153,7 +153,7 @@ export class EncodedLine {
     return decode('LogMessage', this.bytes.subarray(this.start, this.end))
   }
 
-  /** Reads the length and the fields. As in decode(), the last one counts of a field that is there twice. */
+  /** Reads the length and the fields. As in decode(), the last occurrence of a duplicate field wins. */
   read(reader: protobuf.Reader): void {
     const end = readEnd(reader)
     this.start = reader.pos
@@ -197,7 +197,7 @@ export class EncodedLine {
   }
 }
 
-/** Converts a line's context, which is mostly that of the line before. */
+/** Converts a line's context and caches the last result, since consecutive lines usually share a context. */
 export class ContextCache<T> {
   readonly #convert: (context: Uint8Array) => T
   #last: { readonly bytes: Buffer; readonly value: T } | undefined

@@ -1,7 +1,7 @@
 import type { VolumeAccess } from '../generated/cluster-volumes.ts'
 import type { CsiMode, CsiVolumeCapability } from '../generated/csi/csi.ts'
 
-/** Whether the volume is published to one node at a time. A volume for one task is, whatever its scope. */
+/** Whether the volume is published to one node at a time. Always true with sharing `none`, whatever the scope. */
 export function isSingleNode(access: VolumeAccess | undefined): boolean {
   return access?.scope !== 'multi' || access.sharing === 'none'
 }

@@ -1,7 +1,7 @@
 /** Who may do what, in the dashboard and on the API's TCP listener. */
 export const ROLES = ['viewer', 'operator', 'admin'] as const
 export type Role = (typeof ROLES)[number]
-/** A deployer has no place in that order: it may change some stacks, and sees no others. */
+/** `deployer` is outside the ranking of ROLES: it may change some stacks, and sees no others. */
 export type ApiRole = Role | 'deployer'
 
 /** Routes below this path need no session at a gate. Each checks its caller itself. */
@@ -58,7 +58,7 @@ export interface AuditEntry {
 export const AUDIT_KINDS = ['admin', 'operator', 'other'] as const
 export type AuditKind = (typeof AUDIT_KINDS)[number]
 
-/** Entries push out only those of their own kind. */
+/** The retention class of an audit entry. New entries evict only entries of the same kind. */
 export function auditKindOf({ Role, Status }: Pick<AuditEntry, 'Role' | 'Status'>): AuditKind {
   if (Role === 'viewer' || Status === 401 || Status === 403) return 'other'
   return Role === 'deployer' ? 'operator' : Role

@@ -6,7 +6,7 @@
  *     POST /shoal/nodes/{id}/availability
  */
 export interface ActionRequest {
-  /** The object's version that the person saw. If its spec has changed since, the answer is an error. Absent: any. */
+  /** The object version that the user saw. The request fails if the spec has changed since. Absent: no check. */
   readonly Version?: number
 }
 

@@ -61,7 +61,7 @@ function imageChange(old: ServiceSpec, spec: ServiceSpec): string {
   return before === now ? `image ${now} has a new digest` : `image changed from ${before} to ${now}`
 }
 
-/** As describeServiceChange(). */
+/** Describes the change of a node's spec in plain words; empty if there is none. */
 export function describeNodeChange(old: NodeSpec | undefined, spec: NodeSpec | undefined): string {
   if (old === undefined || spec === undefined) return ''
   const roleChange = spec.role === 'manager' ? 'promoted to manager' : 'demoted to worker'

@@ -4,7 +4,7 @@ import { describeNodeChange, describeServiceChange, imageOf } from './describe-s
 import type { EventRow } from './live.ts'
 import { nodeName, shortError } from './rows.ts'
 
-/** Events that a page gets when it opens, and in one message. */
+/** Maximum number of events sent when a page opens, and in any one message. */
 export const EVENTS_MAX = 300
 
 type Text = readonly [text: string, tone: EventRow['tone']]

@@ -11,13 +11,13 @@ export interface LiveRequest {
   readonly logs?: LogsRequest | null
 }
 
-/** From the daemon. Changes are joined for 250 ms. */
+/** Sent by the daemon. Changes are batched for 250 ms. */
 export interface LiveMessage {
   /** In the first message, and when it changes. */
   readonly info?: LiveInfo
   /** The rows of this message replace all earlier ones: at the start, and after the client has lagged. */
   readonly reset?: true
-  /** New or changed. */
+  /** Rows that are new or have changed. */
   readonly nodes?: readonly NodeRow[]
   readonly services?: readonly ServiceRow[]
   readonly tasks?: readonly TaskRow[]
@@ -38,7 +38,7 @@ export interface LiveInfo {
   readonly version: string
   /** A worker has rows of itself and its own tasks alone; a host outside a cluster has none. */
   readonly role: 'manager' | 'worker' | 'none'
-  /** Addresses. */
+  /** The managers' addresses. */
   readonly managers: readonly string[]
 }
 
@@ -57,7 +57,7 @@ export interface NodeRow {
   readonly manager?: 'leader' | 'reachable' | 'unreachable'
   readonly cpus: number
   readonly memoryBytes: number
-  /** Absent: it has room. */
+  /** Absent if the node has enough disk space. */
   readonly disk?: DiskState
   /** Such as `linux/x86_64`. */
   readonly platform: string
@@ -80,13 +80,13 @@ export interface ServiceRow {
   /** Without a digest, if it has a tag. */
   readonly image: string
   readonly mode: 'replicated' | 'global' | 'replicated-job' | 'global-job'
-  /** Of a replicated service. */
+  /** Set only for a replicated service. */
   readonly replicas?: number
-  /** Its tasks are meant to end, as those of a job or a schedule. */
+  /** The service's tasks are expected to exit, as in a job or a scheduled service. */
   readonly hasRuns?: true
-  /** `shoal compose stop` has taken its replicas. */
+  /** `shoal compose stop` has scaled the service down. */
   readonly isStopped?: true
-  /** A further replica might write the same files, and no label says that this is meant. */
+  /** Another replica might write to the same files, and no label declares that this is intended. */
   readonly writesData?: true
   /** Such as `8080:80/tcp`. */
   readonly ports: readonly string[]
@@ -117,15 +117,17 @@ export interface ServiceRow {
 
 /** Bits of a task's flags. */
 export const TASK_WANTED = 1
-/** Its spec is the service's present one: an update would not replace it. */
+/** The task has the service's current spec: an update would not replace it. */
 export const TASK_CURRENT = 2
 export const TASK_OUT_OF_MEMORY = 4
-/** It runs, but gets no requests: it is about to stop, or is the standby of an update. */
+/** The task runs but gets no requests: it is about to stop, or is the standby of an update. */
 export const TASK_OUT_OF_ROTATION = 8
-/** It exited with 0, but was meant to keep running. */
+/** The task exited with 0, but was meant to keep running. */
 export const TASK_EXITED_EARLY = 16
 
-/** An array, since there may be tens of thousands. Ended tasks are there as long as the cluster keeps them. */
+/**
+ * A tuple to save space, since there may be tens of thousands. Finished tasks are listed while the cluster keeps them.
+ */
 export type TaskRow = readonly [
   id: string,
   serviceId: string,
@@ -137,11 +139,11 @@ export type TaskRow = readonly [
   state: string,
   flags: number,
   createdMs: number,
-  /** Time of its state. */
+  /** When the task entered its state. */
   sinceMs: number,
-  /** Its error, or why it waits; empty: neither. */
+  /** The task's error, or the reason why it is waiting; otherwise empty. */
   error: string,
-  /** What the scheduler counts for it while it has not ended. */
+  /** The resources that the scheduler reserves for the task until it ends. */
   reservedCpus: number,
   reservedBytes: number,
 ]
@@ -162,9 +164,9 @@ export type LoadKey = string
 export interface LoadRequest {
   /** Keys whose newest sample is wanted. `node:*` and `service:*` stand for all of their kind. */
   readonly latest: readonly LoadKey[]
-  /** At most ten keys whose history is wanted. That of an hour comes once, and newer samples with `latest`. */
+  /** At most ten keys whose history is wanted. The `1h` history is sent once; newer samples arrive in `latest`. */
   readonly history: readonly LoadKey[]
-  /** Of `history`; absent: `1h`. Longer ones come anew every five minutes. */
+  /** The range of `history`, `1h` by default. Longer ranges are resent every five minutes. */
   readonly range?: LoadRange
 }
 
@@ -175,17 +177,17 @@ export interface LoadMessage {
   readonly latest?: Readonly<Record<LoadKey, LoadSample>>
   /** Oldest first. */
   readonly history?: Readonly<Record<LoadKey, readonly LoadSample[]>>
-  /** Of `history`, if that is longer than an hour. A sample then has the time at which its step begins. */
+  /** The range of `history`, if longer than an hour. A sample's time is then the start of its step. */
   readonly range?: LoadRange
 }
 
 export interface LogsRequest {
-  /** Chosen by the client and repeated in the answers, so that those of an earlier request can be dropped. */
+  /** Chosen by the client and echoed in responses, so that it can drop responses to an earlier request. */
   readonly id: number
-  /** Ids. Lines of all of them are merged. */
+  /** Service and task ids. Their lines are merged. */
   readonly services: readonly string[]
   readonly tasks: readonly string[]
-  /** Earlier lines of each task. */
+  /** Number of past lines to send for each task. */
   readonly tail: number
 }
 

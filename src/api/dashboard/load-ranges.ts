@@ -1,7 +1,7 @@
 const MINUTE_MS = 60_000
 const HOUR_MS = 60 * MINUTE_MS
 
-/** The ranges of a load's history: `steps` samples, `stepMs` apart. Those beyond an hour are means. */
+/** The ranges of load history: `steps` samples, `stepMs` apart. In ranges longer than an hour, samples are averages. */
 export const LOAD_RANGES = {
   '1h': { stepMs: 10_000, steps: 360 },
   '24h': { stepMs: 5 * MINUTE_MS, steps: 288 },
@@ -10,14 +10,14 @@ export const LOAD_RANGES = {
 } as const
 
 export type LoadRange = keyof typeof LOAD_RANGES
-/** Those that nodes keep on disk, for all keys but tasks. */
+/** The ranges that nodes store on disk, for all keys except tasks. */
 export type KeptRange = Exclude<LoadRange, '1h'>
 
 function isLoadRange(value: unknown): value is LoadRange {
   return typeof value === 'string' && Object.hasOwn(LOAD_RANGES, value)
 }
 
-/** Why the history of these keys cannot be had for a range; undefined if it can. */
+/** Why this range is unavailable for these keys; undefined if it is available. */
 export function rangeFault(range: unknown, keys: readonly string[]): string | undefined {
   if (!isLoadRange(range)) return `range must be one of ${Object.keys(LOAD_RANGES).join(', ')}`
   if (range === '1h' || !keys.some(key => key.startsWith('task:'))) return undefined

@@ -1,6 +1,6 @@
 import type { LiveMessage } from './live.ts'
 
-/** Interval in which changes are joined. */
+/** Interval over which changes are batched. */
 export const JOIN_MS = 250
 
 /** What a manager or an agent tells its daemon. With `reset`, it has all rows and the recent events. */

@@ -23,7 +23,7 @@ import {
 } from './live.ts'
 
 const NANO_CPUS = 1e9
-/** An error may quote a long answer of a registry; the task's own route has all of it. */
+/** Errors are truncated because they may quote a long registry response. Inspecting the task gives the full text. */
 const ERROR_LENGTH_MAX = 500
 const UPDATE_STATES: Readonly<Record<Exclude<UpdateState, 'none'>, NonNullable<ServiceRow['update']>['state']>> = {
   updating: 'updating',

@@ -1,11 +1,11 @@
 import type { ApiRole, Role } from '../dashboard/access.ts'
 
-/** Begins every stored token, for the scanners that look for leaked ones. */
+/** Prefix of every stored token, so that secret scanners can recognise leaked ones. */
 export const TOKEN_PREFIX = 'shoal_'
 export const EXCHANGE_PATH = '/shoal/public/token'
 /** `GET` says whether single sign-on is set up; a browser goes to `…/start`, and returns to `…/callback`. */
 export const SIGN_ON_PATH = '/shoal/public/sso'
-/** Clients ask a gate for this in place of `h2c`, which proxies take out of the header `Upgrade`. */
+/** The `Upgrade` value that clients send to a gate instead of `h2c`, which proxies strip. */
 export const TUNNELLED_H2C = 'shoal-tunnel'
 
 /** Body of `POST /shoal/tokens`. With `Stacks` the role is deployer. */
@@ -27,14 +27,14 @@ export interface TokenJson {
   readonly ExpiresAt: string
 }
 
-/** Where the cluster takes tokens. */
+/** The address at which the cluster accepts tokens. */
 export interface GateJson {
   /** `https://HOST`; empty if this manager knows of no gate. */
   readonly Origin: string
 }
 
 export interface CreatedToken extends TokenJson, GateJson {
-  /** It is not stored. */
+  /** The token's secret value, which the cluster does not store. */
   readonly Token: string
 }
 
@@ -61,14 +61,14 @@ export interface ExchangedToken {
   readonly ExpiresAt: string
 }
 
-/** Body of `PUT /shoal/sso`; `GET` answers with it but for the secret. */
+/** Body of `PUT /shoal/sso`. `GET` returns the same without `ClientSecret`. */
 export interface SignOnJson {
   readonly Issuer: string
   readonly ClientID: string
   readonly ClientSecret?: string
   readonly Scopes: readonly string[]
   readonly GroupsClaim: string
-  /** By group. */
+  /** Roles by group name. */
   readonly Roles: Readonly<Record<string, Role>>
   readonly Seconds: number
 }

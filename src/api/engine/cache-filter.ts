@@ -2,7 +2,7 @@ import { namePatterns } from '../../base/text/name-patterns.ts'
 import type { BuildCacheRecord } from './build-request.ts'
 import type { Filters } from './filters.ts'
 
-/** Filters of a prune of the build cache on the cache record itself, other than its age. */
+/** Build cache prune filters that match a record's attributes, other than its age. */
 export const CACHE_FILTERS = ['description', 'id', 'inuse', 'label', 'label!', 'parent', 'private', 'shared', 'type']
 
 /**

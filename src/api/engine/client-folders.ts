@@ -8,18 +8,18 @@ export type ClientFile = SentFile
 export interface FileSelection {
   readonly includes: readonly string[]
   readonly excludes: readonly string[]
-  /** Only these, and what their links lead to: cleaned and sorted. None for the whole folder. */
+  /** Restricts the selection to these paths and their symlink targets; cleaned and sorted. Empty: the whole folder. */
   readonly paths: readonly string[]
 }
 
-/** Groups of directories that a client lists side by side, and beside all other files. */
+/** Groups of directories that a client lists in parallel with each other and with the remaining files. */
 export type Shards = readonly (readonly string[])[]
 
-/** Contents of a file on their way. */
+/** The contents of a file that is being received. */
 export interface FileContents {
-  /** Waits for more of them. Undefined after the last piece. */
+  /** Waits for the next chunks. Undefined after the last one. */
   next(): Promise<readonly Uint8Array[] | undefined>
-  /** Waits for all of them. */
+  /** Waits for the complete contents. */
   whole(): Promise<Uint8Array>
 }
 
@@ -28,16 +28,17 @@ export interface FileTransfer extends Disposable {
   /** Settles at the end of the list. */
   readonly listed: Promise<void>
   /**
-   * Asks for contents at once. They wait in memory until they are read; only a file that is being read may be large.
-   * @param id the file's place in the list
-   * @param bytesMax the rest is dropped
+   * Requests a file's contents now. They are buffered in memory until read, so only a file that is being read may be
+   * large.
+   * @param id the file's index in the list
+   * @param bytesMax bytes beyond this limit are dropped
    */
   ask(id: number, bytesMax: number): FileContents
 }
 
 /**
- * Begins a transfer from a client's folder.
- * @param onListed gets the message for each file, depth first and by the bytes of the names
+ * Starts a transfer from a client's folder.
+ * @param onListed called with each file's message, depth first and in byte order of the names
  */
 export type FolderSender = (selection: FileSelection, onListed: (message: Uint8Array) => void) => FileTransfer
 
@@ -52,6 +53,6 @@ export interface ClientFolder {
 
 /** Folders of clients, kept from build to build. */
 export interface ClientFolders {
-  /** A copy with the selected files and no others, which nothing else uses until its disposal. */
+  /** Returns a copy with exactly the selected files, for exclusive use until it is disposed. */
   use(folder: ClientFolder): Promise<ContextFolder>
 }

@@ -3,7 +3,7 @@
  * missing or rely on process ids, which differ between containers.
  */
 
-/** On a container, the value `false` overrides the rule. */
+/** Set to `false` on a container to allow several servers on the same files. */
 export const SINGLE_WRITER_LABEL = 'shoal.volume.single-writer'
 
 interface Product {

@@ -1,6 +1,6 @@
-/** Begins `Status.Message` of a node that is ready, but gets no new tasks because it cannot store them. */
+/** Prefix of `Status.Message` for a node that is ready, but gets no new tasks because it cannot store them. */
 export const DISK_FULL = 'disk full'
-/** The same for a node that only takes replacements of tasks. */
+/** Prefix of `Status.Message` for a node that accepts only replacement tasks. */
 export const DISK_NEARLY_FULL = 'disk nearly full'
-/** The same for a node that takes all tasks, but whose disk cleaning cannot keep below the high mark. */
+/** Prefix of `Status.Message` for a node that accepts all tasks, but stays above the high watermark despite cleanup. */
 export const DISK_FILLING = 'disk filling'

@@ -3,14 +3,14 @@ export interface UsageSum {
   readonly Size: number
 }
 
-/** `ShoalUsage` of GET /system/df: what Docker's kinds do not show. */
+/** `ShoalUsage` in GET /system/df: disk usage that Docker's categories do not show. */
 export interface OtherUsage {
   /** Also part of the containers' `SizeRw`. */
   readonly Logs: UsageSum
-  /** Of removed tasks; counts files. */
+  /** Kept logs of removed tasks. `Count` is the number of files. */
   readonly KeptLogs: UsageSum
-  /** Of volumes on other nodes. */
+  /** Local copies of volumes that live on other nodes. */
   readonly VolumeCopies: UsageSum
-  /** On a manager; counts blobs. */
+  /** Pushed images stored on a manager. `Count` is the number of blobs. */
   readonly PushedImages: UsageSum
 }

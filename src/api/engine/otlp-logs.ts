@@ -73,7 +73,7 @@ function attributes(writer: protobuf.Writer, field: number, values: OtlpAttribut
   return writer
 }
 
-/** Varints and bytes by their numbers; none if the message is malformed. */
+/** Varint and length-delimited fields by field number; empty if the message is malformed. */
 function fieldsOf(bytes: Uint8Array): ReadonlyMap<number, number | Uint8Array> {
   const reader = protobuf.Reader.create(bytes)
   const fields = new Map<number, number | Uint8Array>()

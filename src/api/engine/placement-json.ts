@@ -32,7 +32,7 @@ export interface NodesPlan {
     readonly Name: string
     /** One for each such task. */
     readonly NodeIDs: readonly string[]
-    /** The number of its other tasks. */
+    /** The number of the service's tasks that are not stranded. */
     readonly Remaining: number
     readonly Reason: string
   }[]

@@ -4,13 +4,13 @@ export interface PushedImageJson {
   /** As users write it: "app". */
   readonly Repository: string
   readonly Tag: string
-  /** Of the manifest: services are pinned to it. */
+  /** The manifest digest, to which services are pinned. */
   readonly Digest: string
   /** Bytes of the uncompressed layers. */
   readonly Size: number
-  /** "linux/amd64"; several with commas. */
+  /** Such as "linux/amd64"; comma-separated if there are several. */
   readonly Platform: string
-  /** The stack that it was made for, and goes with. */
+  /** The stack that the image was made for, and is removed with. */
   readonly Stack?: string
   readonly PushedAt: string
   /** The tag has a newer version. */
@@ -37,11 +37,14 @@ export interface PushImageResponse {
 
 /** The label of nodes that build for the cluster. */
 export const BUILDER_LABEL = 'shoal.builder'
-/** The frontend option of a build for the cluster: the name of its image. Its FROM finds pushed images. */
+/** Frontend option that names the image of a build for the cluster. In such a build, FROM can use pushed images. */
 export const CLUSTER_IMAGE_OPTION = 'shoal.image'
-/** Before a full name with its tag, the option with the name that FROM looks for instead. */
+/**
+ * Prefix of a frontend option. The key continues with a full image name and tag; the value is the name that FROM uses
+ * instead.
+ */
 export const CLUSTER_ALIAS_OPTION = 'shoal.alias:'
-/** In the answer of such a build: the digest of all that it has read. */
+/** Key in the response of a build for the cluster: the digest of all the build's inputs. */
 export const INPUTS_ANSWER = 'shoal.inputs'
 
 /** GET /swarm/builders: an entry for each node. */
@@ -50,25 +53,28 @@ export interface BuilderJson {
   readonly Hostname: string
   /** "amd64" */
   readonly Architecture: string
-  /** The manager that answers. */
+  /** True for the manager that serves this request. */
   readonly Self: boolean
   readonly Manager: boolean
-  /** It has the label of a builder. */
+  /** The node has BUILDER_LABEL. */
   readonly Labelled: boolean
-  /** It is up, not drained, and of a version that builds for the cluster. */
+  /** The node is up, not drained, and its version can build for the cluster. */
   readonly Available: boolean
-  /** Its version may be unable to fetch the results. */
+  /** The node's version may be too old to fetch the built images. */
   readonly Outdated: boolean
-  /** The caller is a deployer. It names its stack in the query of connections, also for the manager's own builder. */
+  /**
+   * The caller is a deployer, and must name its stack in the query string when it connects to any builder, including
+   * this manager's.
+   */
   readonly Confined?: boolean
 }
 
-/** POST /swarm/builds: makes the results of builds, one for each platform, a pushed image of a stack. */
+/** POST /swarm/builds: stores build results, one for each platform, as a pushed image of a stack. */
 export interface StoreBuildRequest {
   readonly Name: string
   readonly Stack: string
   readonly Results: readonly BuildResultJson[]
-  /** Also if an earlier version was built from the same inputs. */
+  /** Store a new version even if an earlier one was built from the same inputs. */
   readonly Fresh: boolean
 }
 export interface BuildResultJson {
@@ -76,11 +82,13 @@ export interface BuildResultJson {
   readonly Node: string
   /** Id of the image. */
   readonly Image: string
-  /** As the build has answered; empty if it did not. */
+  /** The digest of the inputs, from the build's response; empty if it had none. */
   readonly Inputs: string
 }
 
-/** POST /swarm/folders: makes a tar a pushed image of a stack. Answers 204 while the tar is not stored as a blob. */
+/**
+ * POST /swarm/folders: stores a tar as a pushed image of a stack. Returns 204 if the tar's blob is not uploaded yet.
+ */
 export interface StoreFolderRequest {
   readonly Name: string
   readonly Stack: string
@@ -88,11 +96,11 @@ export interface StoreFolderRequest {
   readonly Layer: string
 }
 
-/** The answer to both. */
+/** Response of POST /swarm/builds and POST /swarm/folders. */
 export interface StoredImageJson extends PushImageResponse {
   /** None for a folder. */
   readonly Platforms: readonly { readonly Architecture: string; readonly OS: string }[]
-  /** Those of EXPOSE: "8000/tcp". */
+  /** The image's EXPOSE ports, such as "8000/tcp". */
   readonly Ports: readonly string[]
 }
 

@@ -24,11 +24,11 @@ export interface StackRequest {
   readonly Origin?: StackOrigin
 }
 
-/** Where `shoal up` ran, as it says. Each text may be empty. */
+/** Where `shoal up` ran, as reported by the client. Any string may be empty. */
 export interface StackOrigin {
   /** The remote of the git checkout, without scheme and credentials: "github.com/acme/shop". */
   readonly Repository: string
-  /** Of the Compose file, within the checkout. */
+  /** The Compose file's folder, relative to the checkout. */
   readonly Folder: string
   readonly Commit: string
   /** The checkout has changes that the commit lacks. */
@@ -53,7 +53,7 @@ export interface StackCommit {
   readonly ID: string
   /** The first line of its message. */
   readonly Subject: string
-  /** In a request of git sync: the Compose files, and digests of all that the stack is made from. */
+  /** Only for a followed stack: the Compose files, and digests of all the stack's inputs. */
   readonly Inputs?: { readonly Files?: readonly string[]; readonly Digests?: readonly string[] }
 }
 
@@ -67,7 +67,7 @@ export interface StackDeployRequest extends StackRequest {
   readonly PlanID?: string
   /** The client follows the rollout and reports to /rollout. Other clients wait meanwhile. */
   readonly Watched?: boolean
-  /** What the leader does if the revision fails. With `rollback-or-remove`, a failed first one removes the stack. */
+  /** What the leader does if the revision fails. `rollback-or-remove` removes the stack if its first revision fails. */
   readonly OnFailure?: 'rollback' | 'rollback-or-remove'
 }
 
@@ -180,17 +180,17 @@ export interface StackRevision {
   readonly Commit?: StackCommit
   readonly Origin?: StackOrigin
   readonly Outcome?: RolloutOutcome
-  /** Present until the leader has carried it out, or cannot. */
+  /** The pending failure action. Cleared once the leader has performed it, or cannot. */
   readonly OnFailure?: StackDeployRequest['OnFailure']
-  /** What its rollback waits for, or why there was none. */
+  /** What this revision's rollback is waiting for, or why there was no rollback. */
   readonly RollbackNote?: string
   /** Read it with revisionCause(), since versions before 0.4.0 do not record it. */
   readonly Cause?: 'deployment' | 'manual-rollback' | 'automatic-rollback' | 'outside-change'
-  /** The revision that it restores. */
+  /** For a rollback: the revision that it restores. */
   readonly RollbackTo?: number
-  /** A client has watched it, and it has not succeeded. */
+  /** A client has watched the rollout, and the rollout has not succeeded. */
   readonly Unconfirmed?: boolean
-  /** It has failed or was superseded. */
+  /** The revision has failed or was superseded. */
   readonly Unapproved?: boolean
   readonly Networks: readonly NetworkCreateRequest[]
   /** Without data. The ids are those of the versions that this revision's services use. */

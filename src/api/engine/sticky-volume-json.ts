@@ -4,7 +4,7 @@ import type { Volume } from './engine-json.ts'
 
 export interface VolumeCopyJson {
   readonly Node: string
-  /** The instant that the copy shows. */
+  /** The point in time that the copy's data is from. */
   readonly Time: string
   readonly Bytes: number
 }
@@ -34,28 +34,29 @@ export interface StickyVolumeJson {
   readonly Epoch: number
   /** Made for a further replica; scaling down and new services prefer the primary volume of its name. */
   readonly Secondary?: boolean
-  /** Those that exist. */
+  /** The volume's services that still exist. */
   readonly Services: readonly string[]
   readonly Labels: Readonly<Record<string, string>>
   readonly Copies: readonly VolumeCopyJson[]
   readonly Move?: VolumeTransferJson
   readonly Copying?: VolumeTransferJson
-  /** Why the last move ended where it began. */
+  /** Why the last move failed, leaving the volume on its original node. */
   readonly MoveFailure?: { readonly ID: string; readonly Message: string; readonly Time: string }
   /** How this epoch began, and what was lost with it. PauseMs: from the stop of the tasks to the switch. */
   readonly Origin?: { readonly Message: string; readonly Time: string; readonly PauseMs: number }
   /**
-   * The last time that it continued without its newest data. CopyTime: the instant that the copy shows; absent: it
-   * started empty. When the node From is back, `Unused` lists the data left behind there, under the name SetAsideAs.
+   * The last failover, in which the volume continued without its newest data. `CopyTime` is the time of the copy that
+   * was used; absent if the volume started empty. Once node `From` is back, `Unused` lists the data left there under
+   * the name `SetAsideAs`.
    */
   readonly Failover?: Readonly<{ Time: string; CopyTime?: string; From: string; SetAsideAs: string }>
-  /** Its node is drained: why the data cannot leave it. */
+  /** Why the data cannot be moved off its drained node. */
   readonly Stuck?: string
-  /** The volume that a user has chosen as its data, until its node has taken that over. */
+  /** The volume that a user has chosen as the data source. Set until the node has adopted it. */
   readonly Source?: string
   /** After a move or restore, until its node has put the data in place. Tasks wait for that. */
   readonly Installing?: boolean
-  /** It has moved, and its tasks do not run yet. */
+  /** The volume has moved, and its tasks are not running yet. */
   readonly Restarting?: boolean
   /** What a user should know or do. */
   readonly Problem?: string
@@ -65,7 +66,9 @@ export interface StickyVolumeList {
   readonly Volumes: readonly StickyVolumeJson[]
   /** Volumes of services from an older version, which would start empty on another node. */
   readonly Loose: readonly { readonly Service: string; readonly Name: string }[]
-  /** Data that no service uses. Of: the volume that it is from. Expires: a time or `never`, if it was set aside. */
+  /**
+   * Data that no service uses. `Of` is its original volume. Data that was set aside has `Expires`: a time or `never`.
+   */
   readonly Unused?: readonly Readonly<{ Name: string; Of: string; Node: string; Expires?: string }>[]
   /** Volumes that tasks wait for until a user decides. */
   readonly Undecided?: readonly { readonly Name: string; readonly Problem: string }[]
@@ -80,7 +83,7 @@ export interface MoveVolumeJson {
   readonly To?: string | undefined
   /** Default: live. */
   readonly Action?: (typeof MOVE_ACTIONS)[number]
-  /** The volume's node, which is down, is known to be off. */
+  /** Confirms that the volume's node, which is down, is really powered off. */
   readonly Force?: boolean
 }
 
@@ -90,7 +93,7 @@ export interface UseVolumeJson {
   readonly Source?: string | undefined
   /** Start without data. */
   readonly Empty?: boolean
-  /** The node that has the volume now, which is down, is known to be off. */
+  /** Confirms that the volume's current node, which is down, is really powered off. */
   readonly Force?: boolean
 }
 

@@ -1,9 +1,9 @@
 /** Shoal's extension of the Engine API for troubles: `GET /shoal/troubles`. Times are RFC 3339. */
 
 export interface TroubleJson {
-  /** "KIND/KEY". It stays while the trouble lasts, and is the same when it comes back. */
+  /** "KIND/KEY". Stable while the trouble lasts, and the same if it recurs. */
   readonly ID: string
-  /** docs/reference/monitoring.md lists them. */
+  /** The kinds are listed in docs/reference/monitoring.md. */
   readonly Kind: string
   readonly Severity: 'warning' | 'critical'
   /** `Type`: cluster, node, service, stack, volume, secret, channel, container or host (name). `ID` may be empty. */
@@ -12,7 +12,7 @@ export interface TroubleJson {
   readonly Title: string
   readonly Cause: string
   readonly Remedy: string
-  /** It reports what has happened, such as a rollback, and ends after some hours. */
+  /** The trouble reports a past event, such as a rollback, and expires after some hours. */
   readonly IsEvent: boolean
   /** A task that shows the trouble. */
   readonly TaskID?: string
@@ -27,20 +27,20 @@ export interface ClusterCountsJson {
   readonly RunningTasks: number
   /** The leader's host name; empty if there is none. */
   readonly Leader: string
-  /** Advice about the cluster's settings, which is no trouble. */
+  /** Advice about the cluster's settings that does not count as a trouble. */
   readonly Note?: string
   /** Which data has no backup. */
   readonly BackupNote?: string
 }
 
 export interface TroublesJson {
-  /** Of the host that answers. A worker and a host outside a cluster know only their own troubles. */
+  /** The responding host's role. Workers and standalone hosts know only their own troubles. */
   readonly Role: 'manager' | 'worker' | 'standalone'
   /** Only from a manager. */
   readonly Cluster?: ClusterCountsJson
-  /** Causes before their effects. */
+  /** Sorted so that causes come before their effects. */
   readonly Troubles: readonly TroubleJson[]
-  /** Troubles beyond the limit of the list. */
+  /** The number of troubles left out because of the list's size limit. */
   readonly Omitted: number
   /** A new leader is still checking the cluster, so the list may be incomplete. */
   readonly Incomplete?: boolean

@@ -2,8 +2,8 @@ import { ShoalError } from '../../base/errors.ts'
 import type { Network, NodeDescription } from '../generated/objects.ts'
 
 /**
- * What a node can do is one number, which only grows. A change that other nodes must know of before they rely on it
- * adds a row. `version` is the first one with that number.
+ * A node's capability is a single number that grows with releases. Add a row for any change that other nodes must check
+ * for before relying on it. `version` is the first release with that number.
  */
 const CAPABILITIES = [
   { number: 1, version: '0.1.0-pre.1', adds: ['services'] },
@@ -35,16 +35,16 @@ const CAPABILITIES = [
 
 export type Ability = (typeof CAPABILITIES)[number]['adds'][number]
 
-/** The number of this version. */
+/** The capability of this version. */
 export const CAPABILITY: number = Math.max(...CAPABILITIES.map(({ number }) => number))
-/** The oldest one that managers admit. Raising it retires the code for the numbers below. */
+/** The lowest capability that managers admit. After raising it, the code for lower numbers can be removed. */
 const CAPABILITY_MIN = 1
-/** The highest number of the nodes that report none. */
+/** The highest capability among versions that do not report a number. */
 export const UNNUMBERED_MAX = 3
-/** What all of those call themselves. */
+/** The engine version reported by all versions without a capability number. */
 const UNNUMBERED_VERSION = '0.1.0'
 
-/** How a node describes this version. Managers of 0.1.0 read the booleans instead of the number. */
+/** The fields with which a node advertises this version. Managers of 0.1.0 read the booleans instead of the number. */
 export const OWN_CAPABILITY = {
   capability: CAPABILITY,
   followsRoot: true,
@@ -56,14 +56,14 @@ export const OWN_CAPABILITY = {
 
 type Described = { readonly description?: NodeDescription | undefined }
 
-/** A node's number; 0 if it has never connected. The only reader of the booleans of 0.1.0. */
+/** A node's capability; 0 if it has never connected. No other code reads the booleans of 0.1.0. */
 export function capabilityOf({ description }: Described): number {
   if (description === undefined) return 0
   if (description.capability !== undefined) return description.capability
   const { followsRoot, keepsStacks, keepsVolumes, keepsClusterVolumes, fetchesPushedImages } = description
   if (!followsRoot || keepsStacks !== true) return 1
   if (keepsVolumes !== true || keepsClusterVolumes !== true || fetchesPushedImages !== true) return 2
-  // A leader of 0.1.0 drops the number of a later version.
+  // A later version may lack its number too, because a leader of 0.1.0 drops the field.
   return description.engineVersion === UNNUMBERED_VERSION ? UNNUMBERED_MAX : UNNUMBERED_MAX + 1
 }
 

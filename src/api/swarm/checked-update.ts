@@ -30,8 +30,8 @@ export function awaitsApproval({ updateStatus }: Service): boolean {
 }
 
 /**
- * Whether the responses of the service's tasks through the HTTP ingress decide about its running update.
- * @param routes those that the ingress serves for it
+ * Whether the running update is judged by the responses of the service's tasks through the HTTP ingress.
+ * @param routes the routes that the ingress serves for the service
  */
 export function checksResponses(service: Service, routes: readonly HttpRoute[]): boolean {
   return (

@@ -1,6 +1,6 @@
 import { versionNeeded } from './capability.ts'
 
-/** For the change that raises `Cluster.managerCapability`. */
+/** The warning for a change that raises `Cluster.managerCapability`. */
 export function downgradeWarning(capability: number): string {
   return (
     `with this change, the cluster's managers need ${versionNeeded(capability)} for good: ` +

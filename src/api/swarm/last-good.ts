@@ -14,7 +14,7 @@ import type { ServiceSpec } from '../generated/specs.ts'
 export function lastGoodOf(service: Service): LastGood | undefined {
   const { lastGood, updateStatus, previousSpec, previousSpecVersion } = service
   if (lastGood !== undefined) return lastGood
-  // Managers up to 0.2.0 do not store it.
+  // Managers up to 0.2.0 do not store `lastGood`, so derive it from the update status.
   const isUnfinished = updateStatus?.state === 'updating' || updateStatus?.state === 'paused'
   return isUnfinished ? { ...(previousSpec && { spec: previousSpec }), specVersion: previousSpecVersion } : undefined
 }
@@ -34,7 +34,7 @@ export function withLastGoodSpec(service: Service): Service | undefined {
   return { ...service, spec, specVersion: lastGood.specVersion, lastGood }
 }
 
-/** An earlier spec with the present login, if that is for the same registry. Its own token may have expired. */
+/** Copies the current registry credentials into an earlier spec for the same registry, whose own may have expired. */
 export function withNewestLogin(earlier: ServiceSpec, present: ServiceSpec | undefined): ServiceSpec {
   const { task } = earlier
   const { image = '', registryAuth = '' } = present?.task?.container ?? {}

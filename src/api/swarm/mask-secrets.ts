@@ -1,7 +1,7 @@
 /** Hides a task's secrets in text that the task has printed. */
 import { plainOutput } from '../../base/text/printable.ts'
 
-/** Shorter values are numbers and switches, and masking them would give them away. */
+/** Shorter values are usually numbers or flags, and masking them in ordinary text would reveal them. */
 const SECRET_LENGTH_MIN = 4
 const SECRET_NAME = /pass|pwd|secret|token|key|cred|auth|dsn|salt|private/i
 const URL_PASSWORD = /(:\/\/[^\s/:@]{0,200}:)[^\s/]{1,200}@/g

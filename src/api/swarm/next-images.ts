@@ -3,7 +3,7 @@ import type { Node, Service, Task } from '../generated/objects.ts'
 import { imagesOfTask } from './task-images.ts'
 import { isTaskDesired, isTaskLive } from './task-state.ts'
 
-/** The images that the task's node fetches ahead, since the task's successor will probably need them there. */
+/** The images that the task's node pre-pulls, because the task's replacement will probably need them there. */
 export function nextImagesOf(service: Service, task: Task, node: Node | undefined): readonly string[] {
   if (node?.spec?.availability !== 'active' || service.specVersion === task.specVersion) return []
   // A node that is short of space fetches an image only when a task needs it.

@@ -10,7 +10,7 @@ export type DiskLevel = 'filling' | 'nearly-full' | 'full'
 
 export interface DiskState {
   readonly level: DiskLevel
-  /** As "the disk of /var/lib/shoal is more than 95 % full". */
+  /** Such as "the disk of /var/lib/shoal is more than 95 % full". */
   readonly reason: string
   /** Reported with heartbeats, and not stored. */
   readonly usage?: DiskUsage | undefined

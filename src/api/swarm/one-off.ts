@@ -1,6 +1,6 @@
 import type { Task } from '../generated/objects.ts'
 
-/** A one-off task whose client has been silent for this long has lost it. */
+/** The client of a one-off task counts as gone after this long without contact. */
 export const ONE_OFF_LEASE_MS = 30_000
 
 /**

@@ -4,12 +4,15 @@ import type { ResponseSecond } from '../generated/updates.ts'
 export const RESPONSES_MIN = 10
 /** Older responses do not count. */
 export const RESPONSES_KEPT_S = 120
-/** Tasks in the report of a node. */
+/** Maximum number of tasks in one node's report. */
 export const REPORTED_TASKS_MAX = 500
-/** With much traffic, ten responses would be a matter of chance and milliseconds. */
+/** Minimum time window: under heavy traffic, ten responses would cover only milliseconds and be unrepresentative. */
 const SPAN_MIN_S = 3
 
-/** Merges seconds of equal age, and keeps the newest ones that have enough responses together; the newest first. */
+/**
+ * Merges per-second counts of equal age, and returns enough of the newest to cover RESPONSES_MIN and SPAN_MIN_S, newest
+ * first.
+ */
 export function recentSeconds(seconds: Iterable<ResponseSecond>): readonly ResponseSecond[] {
   const byAge = new Map<number, ResponseSecond>()
   for (const second of seconds)

@@ -3,10 +3,10 @@ import type { KeyLoad, NodeLoad } from '../generated/load.ts'
 
 /** Sampling interval of every node. */
 export const LOAD_INTERVAL_MS = LOAD_RANGES['1h'].stepMs
-/** Samples of one hour. */
+/** The number of samples in one hour. */
 export const LOAD_SAMPLES = LOAD_RANGES['1h'].steps
 
-/** Followed by a node's id, the key that asks the leader for its recent samples of that node. */
+/** This prefix plus a node id requests the leader's recent samples of that node. */
 export const RECENT_KEY_PREFIX = 'recent:node:'
 
 /** A value for each step, newest first; null: not measured. Has no times, because the nodes' clocks may differ. */

@@ -1,18 +1,18 @@
 import { familiarRepository } from '../engine/image-reference.ts'
 import { previewMarkOf } from './labels/preview.ts'
 
-/** STACK_SERVICE, in the letters that the name of an image may have. */
+/** STACK_SERVICE, reduced to the characters that are valid in an image name. */
 export function stackImageName(stack: string, service: string): string {
   const [name, prefix] = [plainName(`${stack}_${service}`), stackImagePrefix(stack)]
   return name.startsWith(prefix) ? name : `${prefix}${plainName(service) || 'x'}`
 }
 
-/** "shop_" */
+/** The prefix of a stack's image names, such as "shop_". */
 export function stackImagePrefix(stack: string): string {
   return `${plainName(stack) || 'x'}_`
 }
 
-/** Whether a repository is named STACK_…. Previews write all signs in the name of their stack as "-". */
+/** Whether a repository is named STACK_…. Previews replace all punctuation in the stack's name with "-". */
 export function isNamedForStack(repository: string, stack: string): boolean {
   const name = familiarRepository(repository)
   const prefix = stackImagePrefix(stack)

@@ -21,7 +21,7 @@ export function scopeIn(annotations: Annotations | undefined, label: string): St
   return (annotations?.labels[label] ?? '').split(/[\s,]+/).filter(pattern => STACK_PATTERN.test(pattern))
 }
 
-/** Whether a stack can be in both. */
+/** Whether some stack name matches both scopes. */
 export function overlaps(one: StackScope, other: StackScope): boolean {
   const fits = (scope: StackScope, patterns: StackScope): boolean =>
     patterns.some(pattern => pattern === '*' || isInScope(scope, pattern.replace(/\*$/, '')))

@@ -13,7 +13,7 @@ export const STACK_IMAGE_LABEL = 'com.docker.stack.image'
  */
 export const COMPOSE_SERVICE_LABEL = 'compose.service'
 
-/** The replicas that a rollback has taken from a job of `shoal up`, and that the next deployment gives back. */
+/** The replica count of a `shoal up` job before a rollback scaled it down. The next deployment restores it. */
 export const HELD_REPLICAS_LABEL = 'compose.held-replicas'
 /** Marks a service whose replicas are held by `shoal compose stop`, and not by a rollback. */
 export const STOPPED_LABEL = 'compose.stopped'
@@ -29,10 +29,10 @@ export function isComposeService(annotations: Annotations | undefined): boolean 
   return annotations?.labels[COMPOSE_SERVICE_LABEL] !== undefined
 }
 
-/** Ends the message of a revision that takes a failed deployment back. */
+/** Suffix of the message of a revision that rolls back a failed deployment. */
 export const AFTER_FAILURE = ' after a failure'
 
-/** The message of a revision with what other clients, or the managers themselves, have changed. */
+/** The message of a revision that records changes made by other clients or by the managers. */
 export const NOTED_MESSAGE = 'noted by the managers'
 
 /** Why a revision was added. Takes the stored form or the API's. */
@@ -53,7 +53,7 @@ function legacyCause(message: string): RevisionCause {
   return message.startsWith('rollback') ? 'manual-rollback' : 'deployment'
 }
 
-/** The client in the revisions of image updates. */
+/** The client name recorded in revisions that automatic image updates create. */
 export const IMAGE_UPDATES = 'image-updates'
 
 /** How long a client counts as watching a rollout after its last report. */

@@ -8,7 +8,9 @@ export function imagesOfTask(spec: TaskSpec | undefined): readonly string[] {
   return [...new Set([image, ...mounted])].filter(name => name !== '')
 }
 
-/** A task's login is that of its own image's registry, and a mounted image may be at another. */
+/**
+ * The credentials for pulling `image`: the task's, but only if `image` is in the same registry as the task's own image.
+ */
 export function loginFor(image: string, spec: TaskSpec | undefined): string {
   const { image: own = '', registryAuth = '' } = spec?.container ?? {}
   if (image === own || registryAuth === '') return registryAuth

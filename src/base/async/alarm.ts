@@ -1,7 +1,10 @@
 import type { Clock } from '../clock.ts'
 import { Wakeup } from './wakeup.ts'
 
-/** A Wakeup for one loop that remembers: a ring while the loop works ends its next wait at once. */
+/**
+ * Wakes a single loop. Unlike with Wakeup, a ring() while the loop is busy is remembered, and ends its next wait at
+ * once.
+ */
 export class Alarm {
   readonly #wakeup: Wakeup
   #hasRung = false

@@ -5,10 +5,10 @@ const FIRST_STEP_MS = 1_000
 const STEP_MS = 250
 
 /**
- * A deadline for another process, which does not count the time in which this one did not run: on a slow or frozen
- * host, a plain timer fires before the answers that have arrived meanwhile are read. It waits in steps, and a step that
- * ends late counts as one step.
- * @param firstStepMs longer for a timer that is usually cancelled by then, so that it never has to fire
+ * A timeout that does not count time in which this process was stalled. On a slow or frozen host, a plain timer fires
+ * before responses that have already arrived are read. This one waits in steps, and a late step counts only for its
+ * nominal length.
+ * @param firstStepMs choose it so that the timer is usually cancelled before its first step fires
  */
 export function afterRunning(
   clock: Pick<Clock, 'after'>,

@@ -5,8 +5,8 @@ const REFUSALS: readonly ErrorKind[] = ['permission-denied', 'unauthenticated', 
 const TLS_REJECTION = /certificate/i
 
 /**
- * Whether the other side is there, but does not accept this one or is not the expected one. Unlike an outage this
- * rarely ends by itself, so it is retried at long intervals.
+ * Whether the peer is reachable, but refuses this node or has the wrong identity. Unlike an outage this rarely resolves
+ * itself, so it is retried at long intervals.
  */
 export function isRejection(error: unknown): boolean {
   if (!(error instanceof ShoalError)) return false

@@ -2,7 +2,9 @@ import { RE2JS } from 're2js'
 import { messageOf, ShoalError } from '../errors.ts'
 import { utf8Sequences, type Range } from './utf8-ranges.ts'
 
-/** A regular expression of Go for `grep -E` in the C locale. It matches the same lines, if they are valid UTF-8. */
+/**
+ * A Go regular expression translated for `grep -E` in the C locale. It matches the same lines, if they are valid UTF-8.
+ */
 export interface GrepPattern {
   /** One character for each byte. */
   readonly source: string
@@ -11,7 +13,7 @@ export interface GrepPattern {
 }
 
 const LENGTH_MAX = 500
-/** Byte positions after counted repetitions are written out. grep's time to compile grows with their square. */
+/** Size limit, in byte positions after expanding counted repetitions. grep's compile time is quadratic in the size. */
 const SIZE_MAX = 20_000
 const TOKEN = new RegExp(
   [
@@ -60,9 +62,9 @@ export function toGrepPattern(text: string, ignoreCase: boolean): GrepPattern {
   return { source: start === '' ? source : `${start}(${source})`, ignoresCase: reader.ignoresCase }
 }
 
-/** Writes each term anew, since the two syntaxes differ in many details. Only for valid expressions. */
+/** Translates a valid Go expression term by term, since the two syntaxes differ in many details. */
 class PatternReader {
-  /** The next one last. */
+  /** The remaining tokens in reverse order, so that pop() returns the next. */
   readonly #tokens: string[]
   readonly #atoms = new Map<string, Term>()
   #hasLetters = false
@@ -141,9 +143,9 @@ function repeated(term: Term = { source: '', size: 0 }, quantifier: string): Ter
   return grouped({ source: term.source + mark, size: term.size * Math.max(1, Number(most || least || 1)) })
 }
 
-/** Asks Go's reader which code points an expression for one character has. */
+/** Uses RE2's compiler to find the code points that a single-character expression matches. */
 function rangesOf(expression: string): readonly Range[] {
-  // With a second choice, which no text has, it compiles even a single letter to a class with all its cases.
+  // An alternative that never matches makes RE2 compile even a single letter to a class with all its cases.
   const { inst } = RE2JS.compile(`${expression}|\\x{d800}`).re2().prog as {
     inst: readonly { runes: ArrayLike<number> }[]
   }
@@ -152,7 +154,10 @@ function rangesOf(expression: string): readonly Range[] {
   )
 }
 
-/** Without ranges, whose meaning `-i` changes. A bracket expression has no escapes, only places for ], ^ and -. */
+/**
+ * Builds a bracket expression without ranges, whose meaning `-i` changes. It has no escapes, so ], ^ and - need special
+ * positions.
+ */
 function asciiClass(codes: readonly number[]): string {
   const all = String.fromCharCode(...codes)
   if (all.length === 1) return all.replace(/[\\.[()*+?{|^$]/, '\\$&')

@@ -1,6 +1,6 @@
 import { parseGoRegexp } from './go-regexp.ts'
 
-/** A regular expression of Go in the syntax of PCRE, for subjects of one line. */
+/** A Go regular expression translated to PCRE, for single-line input. */
 export interface Pcre {
   /** Without spaces and quotes. */
   readonly source: string
@@ -10,7 +10,7 @@ export interface Pcre {
   readonly isSingle: boolean
   /** Length of the shortest match. */
   readonly lengthMin: number
-  /** Names of the capturing groups in their order; empty for one without. */
+  /** Names of the capturing groups in order; '' for an unnamed group. */
   readonly groups: readonly string[]
 }
 
@@ -36,7 +36,7 @@ interface Term {
 }
 
 /**
- * Writes each term anew, since the two syntaxes differ in many details.
+ * Translates a Go expression term by term, since the two syntaxes differ in many details.
  * @returns undefined when `text` is invalid, or has Unicode, the flags `m` or `U`, or rare escapes such as `\Q`
  */
 export function toPcre(text: string): Pcre | undefined {
@@ -96,10 +96,13 @@ function joined(choices: readonly (readonly Term[])[]): Pick<Term, 'source' | 'l
   }
 }
 
-/** In a group of its own: else PCRE's JIT skips ahead to the next literal, without counting that against its limit. */
+/**
+ * Wraps the repetition in a group. Otherwise PCRE's JIT skips ahead to the next literal without counting that against
+ * its limit.
+ */
 function repeated(term: Term | undefined, quantifier: string): Term | undefined {
   if (term === undefined || term.kind === 'anchor' || term.kind === 'flags') return undefined
-  // The two differ in what `(a*)*` captures.
+  // Go and PCRE differ in what `(a*)*` captures.
   if (term.lengthMin === 0 && !quantifier.startsWith('?')) return undefined
   const times = quantifier.startsWith('+') ? 1 : Number(/\d+/.exec(quantifier)?.[0] ?? 0)
   const isRun = term.source === '.' && (quantifier === '*' || quantifier === '+')
@@ -119,7 +122,7 @@ function atom(token: string): Term | undefined {
   return { source: hex(token.charCodeAt(token.length - 1)), lengthMin: 1 }
 }
 
-/** Asks Go's reader which characters the class has. */
+/** Translates a character class by testing each character against it with RE2. */
 function characterClass(token: string): Term | undefined {
   const negation = token.startsWith('[^') ? '^' : ''
   const expression = parseGoRegexp(token)

@@ -1,7 +1,7 @@
 import { RE2JS } from 're2js'
 
 const LENGTH_MAX = 500
-/** Counted repetitions of groups, and large counts, make large programs of short texts. */
+/** Counted repetitions of groups, and large counts: with these, a short pattern compiles to a large program. */
 const COUNTED = /\)\{\d|\{(?:\d+,)?\d{3}/
 
 /** A regular expression of Go. */

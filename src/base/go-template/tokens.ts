@@ -89,7 +89,7 @@ class Tokenizer {
     this.#advance(whole.length)
   }
 
-  /** A comment fills its braces. Returns the closing delimiter. */
+  /** Skips a comment, which must be the only content of its action. Returns the closing delimiter. */
   #comment(): string | undefined {
     const begin = /\{\{(?:-[ \t\r\n]+)?\/\*/y
     begin.lastIndex = this.#at

@@ -10,7 +10,9 @@ export function closest(text: string, names: readonly string[]): string | undefi
   return distance(text, near) <= Math.ceil(text.length * MOST_DIFFERENT) ? near : undefined
 }
 
-/** The name that differs from `text` by the fewest letters, at most `mostLetters`; undefined if it is among them. */
+/**
+ * The name with the smallest edit distance to `text`, up to `mostLetters`. Undefined if `text` itself is in `names`.
+ */
 export function similar(text: string, names: readonly string[], mostLetters: number): string | undefined {
   if (names.length === 0 || names.includes(text)) return undefined
   const near = nearest(text, names)

@@ -1,10 +1,12 @@
-/** Control sequences (CSI) and strings (OSC and the like) of ECMA-48, which would leave litter without their ESC. */
+/** ECMA-48 control sequences (CSI) and strings (OSC and the like). Removing only their ESC would leave garbage. */
 const SEQUENCE = /\x1b\[[0-?]*[ -/]*[@-~]|\x1b[\]PX^_][^\x07\x1b]*(?:\x07|\x1b\\)/g
 /** C0 but tab and line feed, DEL, C1, and the characters that reverse the direction of text. */
 const CONTROL = /[\0-\x08\x0b-\x1f\x7f-\x9f\u202a-\u202e\u2066-\u2069]/g
 const LINE_BREAK = /[\t\n\r\u2028\u2029]+/g
 
-/** Escapes control characters, so that foreign text cannot steer a terminal. JSON stays valid, with the same data. */
+/**
+ * Escapes control characters, so that untrusted text cannot control a terminal. JSON stays valid, with the same data.
+ */
 export function printable(text: string): string {
   return text
     .replaceAll('\r\n', '\n')

@@ -76,7 +76,7 @@ function solverFlags(flags: BuildFlags, { environment }: CliContext): readonly s
   return Object.keys(given).filter(name => given[name])
 }
 
-/** A given flag that BuildKit's API has no field for, or that this daemon would not honour there. */
+/** The first given flag that needs the classic API: BuildKit's lacks it, or this daemon would ignore it there. */
 async function classicFlag(
   { signal }: CliContext,
   { client }: Builder,

@@ -7,14 +7,14 @@ import type { BuildFlags } from './build-flags.ts'
 
 /** Size limit of all secrets of a classic build, encoded: they travel in a header. */
 const SECRETS_BYTES_MAX = 8 * 1024
-/** BuildKit's limit. */
+/** BuildKit's size limit for one secret. */
 export const SECRET_BYTES_MAX = 500 * 1024
 type SecretFlags = Pick<BuildFlags, 'secret' | 'secretData'>
 const KEYS: readonly string[] = ['id', 'type', 'src', 'source', 'env']
 
 /**
- * The secrets of flags such as "id=x,src=file" or "id=x,env=NAME". An id alone names a variable, or else a file.
- * @param onUnset called for a variable that is not set, whose secret is empty if it returns
+ * Reads the secrets of flags such as "id=x,src=file" or "id=x,env=NAME". A bare id names a variable, or else a file.
+ * @param onUnset called for an unset variable; unless it throws, the secret is empty
  * @throws `bad-usage`, `secrets-too-large`
  */
 export function readSecrets(

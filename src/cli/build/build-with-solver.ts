@@ -42,7 +42,7 @@ export interface BuildOrder {
   readonly path: string
   readonly flags: BuildFlags
   readonly stdin: AsyncIterable<Uint8Array>
-  /** Options of the frontend that no flag gives. */
+  /** Extra frontend options, in addition to those from the flags. */
   readonly options?: Texts
 }
 
@@ -132,14 +132,14 @@ async function planBuild(
   return { options, inputs, outputs, caches, secrets, layouts, call }
 }
 
-/** A daemon that does not know policies would drop the field. */
+/** Reads the source policy. Throws if the daemon lacks support, because it would silently ignore the policy. */
 async function sourcePolicyFor(context: CliContext, client: Builder['client']): Promise<SourceRules | undefined> {
   const policy = readSourcePolicy(context.environment)
   if (policy === undefined || (await hasCapability(client, context.signal, 'source.policy'))) return policy
   throw new ShoalError('not-implemented', 'not-supported', `${SOURCE_POLICY} needs a newer daemon`)
 }
 
-/** A context in a repository over SSH gets the user's agent without being asked. */
+/** The --ssh values. Without any, a git context over SSH gets the user's default agent. */
 function agentsOf(path: string, { ssh }: BuildFlags, { environment }: CliContext): readonly string[] {
   const isOverSsh = /^ssh:\/\/|^[\w.-]+@[\w.-]+:/.test(path)
   return ssh.length === 0 && isOverSsh && environment['SSH_AUTH_SOCK'] ? ['default'] : ssh.filter(text => text !== '')
@@ -163,7 +163,7 @@ async function openSession(
   const id = createId(new CryptoRandom())
   const headers = {
     'x-docker-expose-session-uuid': id,
-    // Under this name the daemon keeps the folders, and asks only for changed files the next time.
+    // The daemon caches the folders under this key, and requests only changed files the next time.
     'x-docker-expose-session-sharedkey': sha256Hex(JSON.stringify([hostname(), ...inputs.folders])),
     'x-docker-expose-session-grpc-method': server.paths,
   }
@@ -173,11 +173,11 @@ async function openSession(
 
 function exporterOf({ type, attrs }: BuildOutput, { hasManifests, isShoal }: BuildWorker): BuildOutput {
   if (type !== 'image') return { type, attrs }
-  // containerd's store knows an image by the digest of its manifest.
+  // containerd's image store identifies an image by its manifest digest.
   return { type: 'moby', attrs: hasManifests && !isShoal ? { ...attrs, 'prefer-image-digest': 'true' } : attrs }
 }
 
-/** What the daemon leaves to its client. */
+/** Does the export steps that the daemon leaves to the client: pushing, and tagging in OCI layouts. */
 async function finishOutputs(
   context: CliContext,
   { outputs }: Plan,
@@ -211,7 +211,7 @@ async function reportResult(
   await writeFile(metadataFile, JSON.stringify(metadata, undefined, 2))
 }
 
-/** Objects are in the daemon's answer as base64 of JSON. Undefined for other texts. */
+/** Decodes a base64 JSON object in the daemon's response. Undefined for any other value. */
 function decoded(text: string): object | undefined {
   try {
     const value: unknown = JSON.parse(Buffer.from(text, 'base64').toString())

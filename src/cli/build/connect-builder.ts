@@ -5,12 +5,14 @@ import type { CliContext } from '../cli-context.ts'
 
 const LABEL = 'org.mobyproject.buildkit.worker'
 
-/** What a daemon says of its builder. */
+/** The properties of a daemon's BuildKit worker. */
 export interface BuildWorker {
-  /** It pushes images by itself, with indexes and attestations. dockerd does so only with containerd's image store. */
+  /**
+   * Whether the daemon pushes images itself, with indexes and attestations. dockerd needs containerd's store for it.
+   */
   readonly hasManifests: boolean
   readonly isShoal: boolean
-  /** What stands for "host-gateway" in --add-host. A daemon that does not say may know the word itself. */
+  /** The address for "host-gateway" in --add-host. If the daemon reports none, the keyword is passed on unchanged. */
   readonly hostGateway: string
 }
 
@@ -18,16 +20,16 @@ export interface BuildWorker {
 export interface Builder extends Disposable {
   readonly client: SocketClient
   readonly worker: BuildWorker
-  /** What the paths of its connections begin with. */
+  /** URL path prefix of the `/grpc` and `/session` requests. */
   readonly prefix: string
-  /** Their query. */
+  /** Query parameters of the `/grpc` and `/session` requests. */
   readonly query: Readonly<Record<string, string>>
 }
 
 /**
- * @param nodeId another node of the cluster, which the daemon connects to
- * @param stack that a deployer builds for
- * @returns the daemon's answer if it has no such API, or if a proxy before it does not pass it on
+ * @param nodeId another node to build on, reached through the daemon
+ * @param stack the stack that a deployer builds for
+ * @returns the error message if the daemon has no BuildKit API, or a proxy does not forward it
  */
 export async function connectBuilder(
   { api, signal }: CliContext,

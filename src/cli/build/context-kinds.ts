@@ -1,7 +1,7 @@
 const MAGIC: readonly string[] = ['1f8b', '425a68', 'fd377a58', '28b52ffd']
 const TAR_MAGIC_AT = 257
 
-/** Tells by its first bytes whether the input is an archive, and not a Dockerfile. @returns also all of its bytes */
+/** Detects from its first bytes whether the input is an archive or a Dockerfile. `bytes` is the whole input. */
 export async function peekInput(
   stdin: AsyncIterable<Uint8Array>,
 ): Promise<{ readonly isArchive: boolean; readonly bytes: AsyncIterable<Uint8Array> }> {

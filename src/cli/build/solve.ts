@@ -18,7 +18,7 @@ import type { SocketClient } from '../../platform/rpc/socket-client.ts'
 
 const BUILD_HEADER = 'buildkit-controlapi-buildid'
 const UNKNOWN = 2
-/** How long the last progress may take after the result. */
+/** How long to wait for the remaining progress updates after the result. */
 const STATUS_WAIT_MS = 5000
 const SOLVE = rpcMethod<ClientSolveRequest, ClientSolveResponse>(
   LLBBRIDGE_RPC.solve.path,
@@ -40,15 +40,15 @@ export interface SolveParts {
 }
 
 export interface Solved {
-  /** Of the outputs, such as "containerimage.digest". */
+  /** The exporters' response, with keys such as "containerimage.digest". */
   readonly answer: Readonly<Record<string, string>>
-  /** Of the frontend: the answer to --call. */
+  /** The frontend's result metadata, which holds the output of --call. */
   readonly metadata: Readonly<Record<string, Uint8Array>>
 }
 
 /**
- * Runs one build: `Control.Solve` stays open while the frontend is called and its result is returned. Unlike a frontend
- * named in `Control.Solve`, every daemon with BuildKit's API serves this way.
+ * Runs one build: `Control.Solve` stays open while the client calls the frontend and returns its result. Every daemon
+ * with BuildKit's API supports this, unlike naming the frontend in `Control.Solve`.
  * @throws `peer-call-failed`, see `failureOf`
  */
 export async function solve(
@@ -70,7 +70,7 @@ export async function solve(
       ({ result }): ClientReturnRequest => ({ result }),
       (error: unknown): ClientReturnRequest => ({ error: statusOf(error) }),
     )
-  // A call that fails here is no news: the daemon has ended the build, and says why in its answer.
+  // Errors are ignored here: the daemon has ended the build, and `Control.Solve` reports why.
   void building.then(outcome => client.unary(RETURN, outcome, options)).catch(() => undefined)
   try {
     const { exporterResponse: answer } = await solving
@@ -84,7 +84,7 @@ export async function solve(
   }
 }
 
-/** Whether the daemon announces a capability of operations. It only tells within a build, so an empty one is made. */
+/** Whether the daemon has an LLB capability. These are only reported during a build, so this runs an empty one. */
 export async function hasCapability(client: SocketClient, signal: AbortSignal, id: string): Promise<boolean> {
   const ref = createId(new CryptoRandom())
   const options = { metadata: { [BUILD_HEADER]: ref }, signal }
@@ -98,7 +98,7 @@ export async function hasCapability(client: SocketClient, signal: AbortSignal, i
   return operationCapabilities.some(capability => capability.id === id && capability.enabled)
 }
 
-/** The daemon's own words for a failed call, and its details, such as the place in the Dockerfile. */
+/** Decodes a failed call into the daemon's message and details, such as the location in the Dockerfile. */
 export function failureOf(error: unknown): BuildError {
   return decode('BuildError', statusOf(error))
 }

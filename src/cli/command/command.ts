@@ -1,7 +1,7 @@
 import type { CliContext } from '../cli-context.ts'
 import type { Flags, FlagValues } from './flag.ts'
 
-/** The parsed arguments and flags of a command. */
+/** The parsed positional arguments (`words`) and flags of a command. */
 export interface Input<F extends Flags> {
   readonly words: readonly string[]
   readonly flags: FlagValues<F>
@@ -19,7 +19,7 @@ interface Definition<F extends Flags> {
   /** Minimum and maximum number of arguments; no maximum by default. */
   readonly words: readonly [least: number, most?: number]
   readonly flags: F
-  /** Flags after the first argument belong to that argument, as in `run IMAGE COMMAND --flag`. */
+  /** Flag parsing stops at the first positional argument, as in `run IMAGE COMMAND --flag`. */
   readonly endsAtWord?: boolean
 }
 
@@ -43,7 +43,7 @@ export interface Table {
   readonly groups: Readonly<Record<string, string>>
   /** The commands that the help of a group lists first, below their headings; the empty name is the program. */
   readonly sections: Readonly<Record<string, readonly (readonly [heading: string, words: readonly string[]])[]>>
-  /** The commands that the program's help only names. Commands in neither list go to the last topic. */
+  /** Commands that the top-level help lists without summaries. Those in no section or topic join the last topic. */
   readonly topics: readonly (readonly [topic: string, words: readonly string[]])[]
   /** Global flags, before the command. */
   readonly flags: Flags
@@ -54,7 +54,7 @@ export interface Command extends Definition<Flags> {
   readonly run: (context: CliContext, input: Input<Flags>) => Promise<void>
 }
 
-/** @param definition its `run` gets values with the types of its flags */
+/** Defines a command. @param definition its `run` receives flag values that are typed by its `flags` */
 export function command<F extends Flags>(
   definition: Definition<F> & { readonly run: (context: CliContext, input: Input<F>) => Promise<void> },
 ): Command {
@@ -70,7 +70,7 @@ function isTemplate(format: unknown): boolean {
   return typeof format === 'string' && format.includes('{{')
 }
 
-/** Copies the getter of standard input without calling it. */
+/** Copies the context and sets `isVerbatim`. Uses property descriptors, so that the `stdin` getter does not run. */
 function verbatim(context: CliContext): CliContext {
   return Object.defineProperties({ isVerbatim: true }, Object.getOwnPropertyDescriptors(context)) as CliContext
 }

@@ -1,4 +1,4 @@
-/** Filters of the API from `name=value` texts and fixed filters. */
+/** Builds the API's `filters` parameter from `name=value` strings and fixed filters. */
 export function filtersOf(
   texts: readonly string[] = [],
   fixed: Readonly<Record<string, readonly string[]>> = {},

@@ -8,7 +8,7 @@ export type Found =
   /** A group without a command, such as `shoal container`, prints its help. */
   | { readonly kind: 'group'; readonly group: string }
 
-/** For those who type `docker buildx` under `alias docker=shoal`. */
+/** Advice for users who type `docker buildx` under `alias docker=shoal`. */
 const BUILDX =
   "of buildx, shoal has only 'buildx build'; 'shoal builder prune' and 'shoal system df' manage the cache. " +
   "For the others, such as bake, use the docker CLI with its buildx plugin: it works with shoal's daemon"

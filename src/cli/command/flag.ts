@@ -11,7 +11,7 @@ export interface Flag<Value = unknown> {
   readonly isHidden?: boolean
   /** A switch whose value may be the next argument: `--autolock false`. */
   readonly takesWord?: boolean
-  /** The words that it takes so, if not those for true and false. */
+  /** With `takesWord`: the arguments that count as the value. By default, the spellings of true and false. */
   readonly words?: RegExp
   /** The value when the flag is absent. */
   readonly initial: Value
@@ -21,7 +21,7 @@ export interface Flag<Value = unknown> {
    * @returns undefined for an invalid text
    */
   read(text: string, before: Value): Value | undefined
-  /** The rule for valid values, for the error message: `it has to be RULE`. */
+  /** Describes valid values, for the error message: `it must be RULE`. */
   readonly rule: string
   /** The flag belongs to another program, and is refused with this advice. */
   readonly instead?: string
@@ -71,7 +71,7 @@ export function decimal(help: string, more: More = {}): Flag<number | undefined>
   return { value: 'decimal', help, initial: undefined, read, rule: 'a number such as 1.5', ...more }
 }
 
-/** In nanoseconds. */
+/** A duration flag. Its value is in nanoseconds. */
 export function duration(help: string, more: More = {}): Flag<number | undefined> {
   return {
     value: 'duration',
@@ -83,12 +83,15 @@ export function duration(help: string, more: More = {}): Flag<number | undefined
   }
 }
 
-/** In bytes. */
+/** A size flag. Its value is in bytes. */
 export function size(help: string, more: More = {}): Flag<number | undefined> {
   return { value: 'bytes', help, initial: undefined, read: parseBinarySize, rule: 'a size such as 64m or 2g', ...more }
 }
 
-/** Flags of another program that have no equivalent. @param advice by spellings such as `timeout/t no-attach` */
+/**
+ * Defines hidden flags that reject another program's options.
+ * @param advice what to do instead, keyed by lists of flags such as `timeout/t no-attach`
+ */
 export function unsupported(advice: Readonly<Record<string, string>>): object {
   const flags = Object.entries(advice).flatMap(([spellings, instead]) =>
     spellings.split(' ').map(spelling => {

@@ -1,6 +1,6 @@
-/** What users of docker, Compose, kubectl and heroku type, and what does that here. */
+/** Shoal's equivalents of docker, Compose, kubectl and heroku commands, for "did you mean" suggestions. */
 
-/** A command line, and the commands of other tools that it replaces. A colon in heroku's counts as a space. */
+/** Maps a Shoal command line to other tools' commands for the same job. A colon in heroku's counts as a space. */
 export const HABITS: Readonly<Record<string, string>> = {
   up:
     'deploy, apply, launch, release, redeploy, stack apply, stack create, stack update, apps create, ' +
@@ -56,7 +56,7 @@ export const HABITS: Readonly<Record<string, string>> = {
   'backup restore --stack STACK': 'restore, stack restore',
 }
 
-/** Verbs that mean the same in every group: the verbs to try here, in order, and those that people type. */
+/** Synonyms of verbs in any group. Keys are Shoal's verbs to try, in order; values are what users type. */
 export const VERBS: Readonly<Record<string, string>> = {
   'ls, show': 'get, list, ls',
   'inspect, show, status, ls': 'describe, show, info, view, inspect',

@@ -37,7 +37,7 @@ export function groupHelp(options: {
   readonly group: string
   readonly summary: string
   readonly lists: readonly (readonly [heading: string, rows: readonly (readonly [name: string, summary: string])[]])[]
-  /** Commands that are only named, by topic. */
+  /** Commands that are listed without summaries, by topic. */
   readonly topics?: readonly (readonly [topic: string, words: readonly string[]])[]
   readonly flags?: Flags
   readonly width?: number
@@ -90,10 +90,7 @@ function flagLines(flags: Flags, width: number): string {
   return columns(rows, width)
 }
 
-/**
- * Rows of two columns; texts on the right wrap at the width. A start that is longer than half a line has its text below
- * it.
- */
+/** Formats two columns, wrapping the right one. If a left cell exceeds half a line, its text goes below it. */
 function columns(rows: readonly (readonly [start: string, text: string])[], width: number): string {
   const left = Math.min(Math.max(...rows.map(([start]) => start.length)) + 3, Math.floor(width / 2))
   return rows

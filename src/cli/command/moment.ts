@@ -3,8 +3,8 @@ import { parseTimestampMs } from '../../base/timestamp.ts'
 import { badUsage } from './parse.ts'
 
 /**
- * The time of a flag such as `--since` in the API's format, seconds since 1970: `10m` ago, a date with an optional time
- * and zone, or such seconds.
+ * Converts a flag such as `--since` to the API's Unix seconds. Accepts a duration (`10m` ago), a date with an optional
+ * time and zone, or Unix seconds.
  * @throws ShoalError `bad-usage`
  */
 export function momentQuery(flag: string, text: string | undefined, nowMs: number): string | undefined {

@@ -70,7 +70,7 @@ export async function delegate(
   await other.run(context, { ...defaults, words, flags: { ...defaults.flags, ...flags } })
 }
 
-/** `-n, --last` */
+/** Formats a flag's names for messages: `-n, --last`. */
 export function describe(name: string, { short }: Pick<Flag, 'short'>): string {
   return short === undefined ? `--${name}` : `-${short}, --${name}`
 }

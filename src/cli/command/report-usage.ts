@@ -5,8 +5,8 @@ import type { CliContext } from '../cli-context.ts'
 export const EXIT_USAGE = 125
 
 /**
- * Prints a usage error with the right usage, and sets the exit status.
- * @param right the usage line of the command, if one is known
+ * Calls `read`. If that throws a usage error, prints it and sets the exit status.
+ * @param usageLine the usage line of the command, if one is known
  * @returns undefined after a usage error
  */
 export function reportUsage<T>(

@@ -1,12 +1,12 @@
 import { similar } from '../../base/text/closest.ts'
 import { HABITS, NOUNS, VERBS } from './habits.ts'
 
-/** Verbs that are never suggested for their spelling. */
+/** Destructive verbs, which are never suggested as the correction of a typo. */
 const DESTRUCTIVE = /^(rmi?|remove|revoke|prune|purge-logs|down|kill|stop|leave|disable|demote|drain)$/
 
 /**
- * Advice for an unknown command: what another tool's command is called here, or else a typo's correction.
- * @param names those of all commands
+ * Advice for an unknown command: Shoal's equivalent of another tool's command, or else a typo's correction.
+ * @param names the names of all commands
  */
 export function suggest(program: string, names: readonly string[], typed: readonly string[]): string | undefined {
   const [first = '', second = ''] = typed.flatMap(word => word.split(':'))

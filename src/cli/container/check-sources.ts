@@ -5,7 +5,7 @@ import { badUsage } from '../command/parse.ts'
 import { keepsStacks } from '../stack/stack-services.ts'
 
 /**
- * Refuses bind mounts of folders of Windows, and warns of those of a Mac. Docker Desktop can mount both.
+ * Rejects bind mounts of Windows paths and warns of macOS paths, but only on Shoal: Docker Desktop can mount both.
  * @param binds as for --volume
  * @throws ShoalError `bad-usage`
  */

@@ -7,7 +7,7 @@ import { FIXED_RESOURCE_FLAGS, RESOURCE_FLAGS } from './resources.ts'
 import { SECURITY_FLAGS } from './security.ts'
 import { STORAGE_FLAGS } from './storage.ts'
 
-/** Refused: containers here run on Linux. */
+/** Windows-only flags. They are rejected, because Shoal's containers run on Linux. */
 export const WINDOWS_FLAGS = {
   'cpu-count': integer('Windows only', { isHidden: true }),
   'cpu-percent': integer('Windows only', { isHidden: true }),

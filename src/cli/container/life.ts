@@ -47,7 +47,7 @@ export function lifeOf(
   }
 }
 
-/** `on-failure:3`. @throws ShoalError `bad-usage` */
+/** Parses a restart policy such as `on-failure:3`. @throws ShoalError `bad-usage` */
 export function restartPolicyOf(given: string): RestartPolicy {
   const [, name = '', times = '0'] = /^([^:]*)(?::(\d+))?$/.exec(given) ?? []
   if (name === '' && given !== '')

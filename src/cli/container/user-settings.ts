@@ -41,7 +41,7 @@ export function listFormat(
   return flags.format ?? (flags.quiet ? undefined : readUserSettings(environment)[name])
 }
 
-/** Adds the variables of the user's proxies to those of a new container, which take precedence. */
+/** Adds the proxy variables from config.json to a new container's variables. The container's own take precedence. */
 export function withProxies(variables: readonly string[], environment: Surroundings['environment']): readonly string[] {
   const { proxies = {} } = readUserSettings(environment)
   const own = new Set(variables.map(variable => splitPair(variable)[0]))

@@ -6,7 +6,7 @@ export function badValue(flag: string, value: string, rule: string): Error {
   return badUsage(`invalid argument "${value}" for "--${flag}" flag: ${rule}`)
 }
 
-/** `key=value`; without a value, the second is undefined. */
+/** Splits `key=value` at the first `=`. Without one, the value is undefined. */
 export function splitPair(text: string): readonly [key: string, value: string | undefined] {
   const at = text.indexOf('=')
   return at < 0 ? [text, undefined] : [text.slice(0, at), text.slice(at + 1)]

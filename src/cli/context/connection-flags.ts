@@ -14,7 +14,7 @@ export const CONNECTION_FLAGS = {
   tlsverify: toggle("Use TLS and verify the daemon's certificate"),
 }
 
-/** Only the flags on the command line: `--tls=false` differs from no flag. */
+/** The connection flags that were given explicitly, because `--tls=false` differs from an absent flag. */
 export function givenConnection({ flags, given }: Input<Flags>): ConnectionOptions {
   return Object.fromEntries(
     Object.keys(CONNECTION_FLAGS).flatMap(name => (given.has(name) ? [[name, flags[name]]] : [])),

@@ -1,4 +1,4 @@
-/** Copies between this computer and a container or a volume, whose routes for archives are alike. */
+/** Copies files between this computer and a container or volume. Both have the same archive API. */
 import type { IncomingMessage } from 'node:http'
 import { lstat, stat } from 'node:fs/promises'
 import local, { isAbsolute, join, posix, resolve, sep } from 'node:path'
@@ -30,7 +30,7 @@ export interface Place {
 }
 const IS_FOLDER = 2 ** 31
 
-/** `web:/etc`; a path such as /a:b, ./a:b or on Windows C:\a is one of this host. */
+/** Splits `NAME:PATH`, such as `web:/etc`. Undefined for a local path: /a:b, ./a:b, or C:\a on Windows. */
 export function splitPlace(text: string): { readonly name: string; readonly path: string } | undefined {
   const at = text.indexOf(':')
   if (at <= 0 || text.startsWith('.') || isAbsolute(text)) return undefined
@@ -93,7 +93,7 @@ function nameOf(path: string, rules: PathRules): string {
   return /(^|\/)\.$/.test(withSlashes(path, rules)) ? '.' : rules.basename(path) || '.'
 }
 
-/** A separator at the end of a local path requires a folder. */
+/** The trailing separator of a local path, which means that it must be a folder; empty if there is none. */
 function slashOf(path: string): string {
   return withSlashes(path).endsWith('/') ? sep : ''
 }

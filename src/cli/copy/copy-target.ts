@@ -6,11 +6,11 @@ import type { PathRules } from '../local-files.ts'
 export type Kind = 'folder' | 'file' | undefined
 
 /**
- * The destination of a copy, by the rules of cp: in an existing folder under the source's name, else under the target's
+ * Resolves a copy's destination as cp does: into an existing folder under the source's name, else under the target's
  * name.
- * @param target a slash at its end requires a folder
+ * @param target a trailing slash means that it must be a folder
  * @param source its name is `.` for the content of a folder
- * @param rules those of the target's system
+ * @param rules the path rules of the target's platform
  * @returns an existing folder, and the name in it; `.` for the folder itself
  * @throws ShoalError `copy-refused`
  */

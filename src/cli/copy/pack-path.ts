@@ -27,7 +27,7 @@ export async function packOne(tar: TarWriter, path: string, name: string, isFoll
   } else if (found.isSymbolicLink()) {
     await tar.add({ ...header, type: 'symlink', linkname: withSlashes(await readlink(path)) })
   } else if (found.isFile()) {
-    // A file that grows during the copy is cut at its first size.
+    // A file that grows during the copy is truncated to the size in its tar header.
     if (found.size === 0) return tar.add(header)
     await tar.addStream({ ...header, size: found.size }, createReadStream(path, { end: found.size - 1 }))
   }

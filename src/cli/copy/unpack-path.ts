@@ -52,7 +52,7 @@ export async function unpackPath(tar: Readable, target: string, options: UnpackO
   for (const { path, header } of folders.reverse()) await finish(path, header, options)
 }
 
-/** `web/conf/a` below `web` is conf/a. */
+/** The segments of `name` below `top`: `web/conf/a` below `web` gives `conf` and `a`. */
 function partsBelow(top: string, name: string): readonly string[] {
   const isBelow = name === top || name.startsWith(`${top}/`)
   const parts = (isBelow ? name.slice(top.length) : name).split('/').filter(part => part !== '' && part !== '.')
@@ -91,7 +91,7 @@ async function make(
   // A copy must not replace a device or socket of the host.
   if (before !== undefined && !before.isFile() && !before.isSymbolicLink())
     throw refused(`${path} is neither a folder nor a regular file: it is not replaced`)
-  // Replaces files instead of writing into them: a running program is busy, and a link leads elsewhere.
+  // Replace the file instead of writing into it: a running program is not writable, and a link would be followed.
   if (before !== undefined) await rm(path)
   if (header.type === 'symlink') {
     const warning = makeLink(header.linkname, path)

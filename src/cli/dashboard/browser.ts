@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { platform } from 'node:process'
 import type { CliContext } from '../cli-context.ts'
 
-/** Opens a file by its type. explorer.exe does too, but always reports a failure. */
+/** Opens a file with its default program. explorer.exe does too, but always reports a failure. */
 const WINDOWS_OPENER = 'rundll32'
 
 /** The program that opens a file in the user's browser; undefined without a desktop. */

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { getRawAsset, isSea } from 'node:sea'
 import { findPageFolder, pageFileNames } from '../../dashboard/gate/page-files.ts'
 
-/** The folder of the dashboard's page. shoal.exe has the files inside, and writes them into a temporary one. */
+/** The folder with the dashboard's static files. shoal.exe embeds them, and extracts them to a temporary folder. */
 export function openPageFolder(): { readonly path: string } & Disposable {
   if (!isSea()) return { path: findPageFolder(process.argv[1] ?? ''), [Symbol.dispose]: () => undefined }
   const path = mkdtempSync(join(tmpdir(), 'shoal-page-'))

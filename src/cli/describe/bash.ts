@@ -2,7 +2,7 @@ import type { Table } from '../command/command.ts'
 import { placesOf, quote, valueFlags, type Place } from './completion-data.ts'
 import type { DescribedCommand, DescribedFlag } from './described.ts'
 
-/** Shell code that finds the command of the line, and keeps the global flags for the daemon; for bash and zsh. */
+/** Code for bash and zsh that finds the command being completed, and collects the global flags for `__names`. */
 export function findPlace(table: Table, places: readonly Place[]): string {
   const all = places.flatMap(({ paths }) => paths).join(' ')
   return `  local at= word skip= globals=()

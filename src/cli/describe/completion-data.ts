@@ -6,7 +6,7 @@ import { kindOfWords, kindsOfFlags, type NameKind, type ValueKind } from './know
 
 type Choice = readonly [word: string, summary: string]
 
-/** The completions after a command or command group. */
+/** A node of the command tree (the program, a group or a command), and the completions that may follow it. */
 export interface Place {
   /** The words so far, in the form that the scripts compare: `/service/create`. */
   readonly paths: readonly string[]
@@ -16,7 +16,7 @@ export interface Place {
   readonly flagNames: readonly (readonly [flag: string, kind: ValueKind])[]
 }
 
-/** All places of a command line, the program's own first. */
+/** All nodes of the command tree, beginning with the program itself. */
 export function placesOf(table: Table, commands: readonly DescribedCommand[]): readonly Place[] {
   const { entries, groups, flags } = table
   return [

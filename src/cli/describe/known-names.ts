@@ -1,6 +1,6 @@
 import type { DescribedCommand } from './described.ts'
 
-/** Objects whose names the daemon can list. */
+/** The kinds of objects whose names shell completion can offer. */
 export const NAME_KINDS = [
   'channels',
   'configs',
@@ -49,7 +49,7 @@ const ARGUMENTS: Readonly<Record<string, NameKind>> = {
   'trust rm': 'trusts',
 }
 
-/** Flags that take such a name, in any command or in those of a group. */
+/** Flags whose value is an object's name. A key is a flag name, optionally preceded by a group or a command. */
 const FLAGS: Readonly<Record<string, NameKind>> = {
   network: 'networks',
   'network-add': 'networks',

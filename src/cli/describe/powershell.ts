@@ -29,7 +29,7 @@ ${placeLines(placesOf(table, commands)).join('\n')}
 `
 }
 
-/** A path may be that of a group and of a command, and PowerShell refuses a key that stands twice. */
+/** One hash table entry per path. A group and a command may share a path, and PowerShell rejects duplicate keys. */
 function placeLines(places: readonly Place[]): readonly string[] {
   return [...new Set(places.flatMap(({ paths }) => paths))].map(path => {
     const here = places.filter(({ paths }) => paths.includes(path))

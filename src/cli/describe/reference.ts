@@ -6,7 +6,7 @@ import { describeFlags, type DescribedCommand, type DescribedFlag } from './desc
 /** A 'quoted phrase', or a word that is a flag or that Markdown or VitePress would take for markup or a link. */
 const LITERAL = /(?<!\w)'([^']+)'(?!\w)|[^\s(]*(?:[<*{[$~@]|--|:\/\/)(?:\S*[^\s,;:.)])?/g
 
-/** docs/reference/commands.md */
+/** Generates docs/reference/commands.md. */
 export function referencePage({ program, groups, flags }: Table, commands: readonly DescribedCommand[]): string {
   const groupOf = ({ names: [name = ''] }: DescribedCommand): string =>
     Object.keys(groups).find(group => group === name.split(' ')[0]) ?? ''

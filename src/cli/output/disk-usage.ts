@@ -20,7 +20,7 @@ const RUNNING = ['running', 'paused', 'restarting']
 
 /**
  * Disk usage by object type, and the reclaimable part.
- * @param format a template gets only Docker's four rows, on which scripts count
+ * @param format with a template, only Docker's four rows are listed, because scripts rely on that
  */
 export function listUsage(usage: DiskUsage, format = 'table'): Listing<UsageRow> {
   return {
@@ -41,7 +41,7 @@ export function listUsage(usage: DiskUsage, format = 'table'): Listing<UsageRow>
   }
 }
 
-/** No prune frees these. */
+/** Rows for the disk usage that only Shoal reports. Pruning reclaims none of it. */
 export function otherRows(usage: OtherUsage | undefined): readonly UsageRow[] {
   if (usage === undefined) return []
   const sums: readonly (readonly [string, UsageSum])[] = [

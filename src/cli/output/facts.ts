@@ -8,7 +8,6 @@ export function facts(heading: string, lines: readonly string[]): readonly strin
   return lines.length === 0 ? [] : [`${heading}:`, ...below(lines)]
 }
 
-/** Indents lines below the one before them. */
 export function below(lines: readonly string[]): readonly string[] {
   return lines.map(line => ` ${line}`)
 }

@@ -45,7 +45,7 @@ export function renderObjects(objects: readonly unknown[], format: string | unde
   return objects.map(object => template.render(valueOfJson(object))).join('\n')
 }
 
-/** The same for a single object. */
+/** Like `renderObjects`, for a single object. */
 export function renderObject(object: unknown, format: string | undefined): string {
   if (format === undefined || format === '') return JSON.stringify(object, null, 4)
   return format === 'json' ? JSON.stringify(object) : renderObjects([object], format)

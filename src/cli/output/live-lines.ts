@@ -32,7 +32,7 @@ export class LiveLines {
   }
 }
 
-/** Lines that differ only in a count of seconds are no news in a log. */
+/** Removes a count of seconds, so that a line is not printed again when only that count has changed. */
 export function withoutSeconds(line: string): string {
   return line.replace(/\d+ (s|(more )?seconds)\b/, '')
 }

@@ -8,7 +8,7 @@ type NetworkRow = Readonly<
   Record<'ID' | 'Name' | 'Driver' | 'Scope' | 'IPv4' | 'IPv6' | 'Internal' | 'CreatedAt', string>
 > & { readonly Labels: Labels }
 
-/** Networks by their names. */
+/** The table of networks, sorted by name. */
 export function listNetworks(
   networks: readonly Network[],
   { noTrunc }: { readonly noTrunc: boolean },

@@ -8,7 +8,7 @@ type PluginRow = Readonly<Record<'ID' | 'Name' | 'Description' | 'PluginReferenc
 
 const DESCRIPTION_WIDTH = 45
 
-/** Plugins by their names. */
+/** The table of plugins, sorted by name. */
 export function listPlugins(plugins: readonly Plugin[], isWhole: boolean): Listing<PluginRow> {
   return {
     columns: [

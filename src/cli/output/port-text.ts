@@ -16,7 +16,7 @@ export function portsText(ports: readonly Port[]): string {
   const moved: string[] = []
   for (const { IP: ip, PrivatePort: inside = 0, PublicPort: outside, Type } of ports.toSorted(byPort)) {
     const type = Type ?? 'tcp'
-    // As in docker, only ports with the same host port are merged into ranges.
+    // As in docker, a port whose host port differs from its container port is never merged into a range.
     if (outside !== undefined && outside !== inside) {
       moved.push(`${hostText(ip)}${outside}->${inside}/${type}`)
       continue

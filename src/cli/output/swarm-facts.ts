@@ -4,7 +4,7 @@ import { below, fact, facts } from './facts.ts'
 
 const NS_PER_MS = 1e6
 
-/** A host's place in the swarm, and on a manager the swarm's settings. */
+/** The "Swarm" section of `info`: the host's membership, and on a manager the swarm's settings. */
 export function swarmFacts(swarm: SwarmInfo): readonly string[] {
   const { LocalNodeState: state, Cluster: cluster } = swarm
   const first = `Swarm: ${state ?? 'inactive'}`

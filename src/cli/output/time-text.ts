@@ -8,13 +8,13 @@ export function timeText(seconds: number): string {
   return `${localParts(date).join(' ')} ${offset} ${zoneOf(date) ?? offset.replace(/00$/, '')}`
 }
 
-/** The same format for a time of the API: `2026-03-01 17:30:00.123456789 +0000 UTC`. Empty for none. */
+/** Formats an API timestamp as Go does: `2026-03-01 17:30:00.123456789 +0000 UTC`. Empty if it is undefined. */
 export function apiTimeText(time: string | undefined): string {
   const [, day, clock, fraction = ''] = /^(\S+)T([\d:]+)(\.\d+)?Z$/.exec(time ?? '') ?? []
   return day === undefined ? (time ?? '') : `${day} ${clock ?? ''}${fraction.replace(/\.?0+$/, '')} +0000 UTC`
 }
 
-/** `2026-03-01T18:30:00+01:00`, with `Z` for UTC. @param nanoseconds nine digits behind the second, if wanted */
+/** Formats local time as `2026-03-01T18:30:00+01:00`, with `Z` for UTC. @param nanoseconds nine fractional digits */
 export function isoTime(seconds: number, nanoseconds?: string): string {
   const date = new Date(seconds * 1000)
   const offset = offsetOf(date)

@@ -8,7 +8,7 @@ type VolumeRow = Readonly<
   Record<'Name' | 'Driver' | 'Scope' | 'Mountpoint' | 'Links' | 'Size' | 'Group' | 'Availability' | 'Status', string>
 > & { readonly Labels: Labels }
 
-/** Volumes by their names. */
+/** The table of volumes, sorted by name. */
 export function listVolumes(volumes: readonly Volume[]): Listing<VolumeRow> {
   return {
     columns: [
@@ -46,7 +46,7 @@ export function listClusterVolumes(volumes: readonly Volume[]): Listing<VolumeRo
   }
 }
 
-/** The docker CLI's words, followed by the plugin's last error. */
+/** A cluster volume's status, worded as by the docker CLI, followed by the plugin's last error. */
 function statusOf({ ClusterVolume: volume, Status: status }: Volume): string {
   const nodes = volume?.PublishStatus?.length ?? 0
   const use = nodes === 0 ? 'created' : `in use (${nodes} ${nodes === 1 ? 'node' : 'nodes'})`

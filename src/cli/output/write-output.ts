@@ -1,6 +1,6 @@
 import type { Writable } from 'node:stream'
 
-/** Waits for a slow reader, so that the output does not fill the memory. */
+/** Writes with backpressure, so that output for a slow reader does not pile up in memory. */
 export async function writeOutput(to: Writable, data: string | Uint8Array): Promise<void> {
   if (!to.write(data)) await new Promise<void>(resolve => to.once('drain', resolve))
 }

@@ -11,7 +11,7 @@ export async function describeImage(
   auth: Awaited<ReturnType<typeof registryAuth>>,
 ): Promise<DistributionInspect | undefined> {
   try {
-    // An image id is no name.
+    // Throws for an image ID, which cannot be looked up in a registry.
     parseReference(image)
     return await context.api().json('GET', `/distribution/${image}/json`, auth)
   } catch (error) {

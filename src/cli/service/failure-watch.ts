@@ -6,7 +6,7 @@ import { endOf, hasFailed, newest, type ServiceFailure, type ServiceProgress } f
 export class FailureWatch {
   readonly #sinceMs = new Map<string, number>()
 
-  /** @returns the service's failure once it has lasted for its own minimum time */
+  /** @returns the service's failure, once it has lasted for its `afterMs` */
   check({ name, failure }: ServiceProgress, nowMs: number): ServiceFailure | undefined {
     if (failure === undefined) {
       this.#sinceMs.delete(name)
@@ -18,7 +18,7 @@ export class FailureWatch {
   }
 }
 
-/** Adds the failed task that caused a rollback: it belongs to the spec before it. */
+/** Adds the failed task that caused a rollback. It is fetched separately, because its spec is no longer current. */
 export async function withCause(
   context: CliContext,
   service: Service | undefined,

@@ -27,7 +27,7 @@ export interface ListFlag {
   /** What help calls its value. */
   readonly value: string
   readonly short?: string
-  /** A value in words, with its article. */
+  /** A noun phrase for one value in the help text, such as "a config". */
   readonly what: string
   /** The format of a value, or an example; help appends it to `what`. */
   readonly form?: string

@@ -6,7 +6,7 @@ import type { JsonObject } from './json-path.ts'
 
 /**
  * Pins the image to its digest and its platforms, as the docker CLI does: an update to the same tag then rolls out its
- * newest version, and tasks go only to nodes that can run it. An image that nobody knows stays as it is.
+ * newest version, and tasks go only to nodes that can run it. An image that cannot be resolved is left unchanged.
  */
 export async function pinServiceImage(
   context: CliContext,
@@ -14,7 +14,7 @@ export async function pinServiceImage(
   auth: Parameters<typeof describeImage>[2],
 ): Promise<JsonObject> {
   const { TaskTemplate: task } = spec as ServiceSpec
-  // They are those of the earlier image.
+  // Drop the platforms, which belong to the previous image.
   const { Platforms: _, ...Placement } = task?.Placement ?? {}
   const anywhere = { ...spec, TaskTemplate: { ...task, Placement } }
   const pinned = await pinImage(anywhere, undefined, 'always', async image => describeImage(context, image, auth))

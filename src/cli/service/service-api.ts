@@ -18,7 +18,7 @@ export async function getService(context: CliContext, ref: string): Promise<Serv
   return context.api().get(`/services/${encodeURIComponent(ref)}`)
 }
 
-/** @returns its id */
+/** @returns the new service's ID */
 export async function createService(
   context: CliContext,
   spec: JsonObject,

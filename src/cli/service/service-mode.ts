@@ -36,7 +36,7 @@ export function newMode(mode: string, { replicas, maxConcurrent }: TaskCounts): 
   }
 }
 
-/** The mode of a service with another number of tasks. @throws ShoalError `bad-usage` when it has none */
+/** Applies new task counts to a service's mode. @throws ShoalError `bad-usage` if the mode has no such count */
 export function changedMode(mode: JsonObject, { replicas, maxConcurrent }: TaskCounts): JsonObject {
   if (replicas === undefined && maxConcurrent === undefined) return mode
   const { Replicated, ReplicatedJob } = mode as { Replicated?: JsonObject | null; ReplicatedJob?: JsonObject | null }

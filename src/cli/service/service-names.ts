@@ -1,4 +1,4 @@
-/** Makes the names of services work, or lead somewhere, in commands that expect other names. */
+/** Lets container commands accept service names, and suggests the right command where they cannot. */
 import type { Service, Task } from '../../api/engine/swarm-json.ts'
 import { STACK_LABEL } from '../../api/swarm/stack.ts'
 import { poll } from '../../base/async/poll.ts'
@@ -26,7 +26,7 @@ const LOOKUP_TIMEOUT_MS = 2_000
 const DEPLOYMENT_WAIT_MS = 120_000
 const POLL_MS = 300
 
-/** The service of that name, after a request for such a container has failed. @throws that error if there is none */
+/** Falls back to the service of this name when no such container was found. @throws `error` if there is none */
 export async function serviceInstead(context: CliContext, name: string, error: unknown): Promise<Service> {
   const isMissing = error instanceof ShoalError && error.kind === 'not-found'
   const service = isMissing ? serviceCalled(await listServices(context), name) : undefined
@@ -34,7 +34,7 @@ export async function serviceInstead(context: CliContext, name: string, error: u
   return service
 }
 
-/** By its name, or by the `container_name` of its Compose file if no other service has that too. */
+/** Finds a service by its name, or by its Compose `container_name` if that is unique. */
 function serviceCalled(services: readonly Service[], name: string): Service | undefined {
   const aliased = services.filter(({ Spec }) => Spec?.TaskTemplate?.ContainerSpec?.HostConfig?.Aliases?.[0] === name)
   return services.find(({ Spec }) => Spec?.Name === name) ?? (aliased.length === 1 ? aliased[0] : undefined)
@@ -71,13 +71,16 @@ export async function firstContainerOf(context: CliContext, service: Service, sl
   )
 }
 
-/** `up -d` returns before its tasks start, and the next command, often a migration, is meant for the new version. */
+/**
+ * During a rollout, waits for a container of the new version. `up -d` returns before its tasks start, and the next
+ * command, often a migration, is meant for the new version.
+ */
 async function awaitNewContainer(context: CliContext, service: Service, slot?: number): Promise<string | undefined> {
   if (service.Rollout?.State !== 'running' || service.UpdateStatus?.State?.endsWith('paused')) return undefined
   const find = async (): Promise<string | undefined> => {
     const [id] = await containersOf(context, service, slot, { onlyCurrent: true })
     if (id === undefined) return undefined
-    // A starting task names its container before that runs.
+    // A starting task reports its container's ID before the container runs.
     const found = await context
       .api()
       .get(`/containers/${id}/json`)
@@ -94,7 +97,7 @@ async function awaitNewContainer(context: CliContext, service: Service, slot?: n
   return started
 }
 
-/** A further line for the error of a command that has not found an argument; empty if nothing has that name. */
+/** A hint to append to a "not found" error if the argument names a service or stack; otherwise empty. */
 export async function otherNameHint(context: CliContext, message: string, line: readonly string[]): Promise<string> {
   const [group, verb = '', ...args] = ['container', 'service', 'stack', 'task'].includes(line[0] ?? '')
     ? line
@@ -119,7 +122,7 @@ export async function otherNameHint(context: CliContext, message: string, line: 
     const [name] = names
     if (name !== undefined && names.length === 1 && group === 'container') {
       const stack = specs.find(({ Name }) => Name === name)?.Labels?.[STACK_LABEL]
-      // Unlike scaling, these two keep the number of replicas.
+      // Unlike scaling, `compose start` and `compose stop` keep the number of replicas.
       const line =
         stack !== undefined && ['start', 'stop'].includes(verb) ? `compose -p ${stack} ${verb} NAME` : ofService
       return `\n${name} is a service: shoal ${line.replace('NAME', name)}`
@@ -129,7 +132,7 @@ export async function otherNameHint(context: CliContext, message: string, line: 
   return ''
 }
 
-/** None on a host that is no manager. */
+/** Lists the services; empty on any error, as on a host that is not a manager. */
 async function listServices(context: CliContext): Promise<readonly Service[]> {
   const signal = AbortSignal.any([context.signal, AbortSignal.timeout(LOOKUP_TIMEOUT_MS)])
   return context

@@ -13,9 +13,9 @@ import { slotOf } from '../output/task-list.ts'
 /** Failures after which a service counts as failed: with the default restart delay of 5 s, some 10 s. */
 const FAILURES_MAX = 3
 const NO_PLACE = 'no suitable node'
-/** Wait for a free node, since other tasks may be stopping. */
+/** How long a task may be unschedulable before that is a failure. Stopping tasks may yet free a node. */
 const NO_PLACE_MS = 10_000
-/** Wait for the replacement of a failed task, which is created at once, or never. */
+/** How long to wait for a failed task's replacement. Short, because one is created at once or never. */
 const NO_TASK_MS = 3_000
 const STOPS: Readonly<Record<string, string>> = {
   paused: 'its update has stopped',
@@ -32,13 +32,13 @@ export interface ServiceProgress {
   readonly note: string
   /** All tasks run, and the update has completed. */
   readonly isDone: boolean
-  /** The update is paused on request, and its new tasks run: nothing more happens until a person says so. */
+  /** The update is paused on request and its new tasks are running, so nothing changes until a user acts. */
   readonly isHeld?: true
   /** Its update is paused on request, whether or not the new tasks run. */
   readonly isPaused?: boolean
-  /** All its tasks have run to their end. */
+  /** All of the service's tasks have run to completion. */
   readonly isCompleted?: boolean
-  /** A failure, which counts once it has lasted for its own minimum time. */
+  /** The current failure. It is reported only after it has lasted for its `afterMs`. */
   readonly failure?: ServiceFailure
 }
 export interface ServiceFailure {
@@ -49,16 +49,16 @@ export interface ServiceFailure {
   /** The task whose log lines explain the failure. */
   readonly taskId?: string
 }
-/** The state before the watched change, which must not count for it. */
+/** The state before the watched change, so that old failures are not blamed on the change. */
 export interface Earlier {
   /** Ids of tasks that had ended. */
   readonly ended: ReadonlySet<string>
   readonly updateStatus?: Service['UpdateStatus']
-  /** Other services wait for it to complete, so a running task is not done. */
+  /** Other services wait for this service to complete, so a running task does not count as done. */
   readonly isAwaited?: boolean
 }
 
-/** @param tasks those of the service's current spec */
+/** @param tasks the tasks of the service's current spec */
 export function progressOf(service: Service, tasks: readonly Task[], earlier: Earlier): ServiceProgress {
   const name = service.Spec?.Name ?? ''
   const present = tasks.filter(task => isOfThisRun(service, task))
@@ -99,7 +99,7 @@ interface Situation {
   readonly live: readonly Task[]
   readonly failed: readonly Task[]
   readonly isDone: boolean
-  /** On request. */
+  /** Whether the update was paused on request, as opposed to by a failure. */
   readonly isPaused: boolean
   readonly before: Service['UpdateStatus']
 }
@@ -122,10 +122,10 @@ function failureOf(service: Service, situation: Situation): ServiceFailure | und
           ...ofTask,
         }
       : { ...ofErrors, reason: `${stop}: ${ofErrors.reason}`, isFinal: true }
-  // With the failure action `continue`.
+  // With the failure action `continue`, the update goes on despite HTTP errors.
   if (ofErrors !== undefined && state === 'updating') return { ...ofErrors, isFinal: false }
   if (!isDone && last !== undefined) {
-    // A replacement that fails during its restart delay is replaced only after it.
+    // A task that fails during its restart delay (desired state `ready`) is still replaced after the delay.
     if (live.length === 0 && last.DesiredState !== 'ready')
       return { reason: `${lastText}; it is not restarted`, afterMs: NO_TASK_MS, isFinal: true, ...ofTask }
     const reason = `${lastText}${remedyOf(last)}`
@@ -137,14 +137,14 @@ function failureOf(service: Service, situation: Situation): ServiceFailure | und
     return { reason, afterMs: 0, isFinal: false, taskId: unhealthy.ID }
   }
   const unplaced = live.find(task => hasText(task.Status?.Err ?? '', 'noSuitableNode'))
-  // Its place is that of the last old task, which stops once the new version has proved itself.
+  // Not a failure if the task waits for the last old task, which stops once the new version has proved healthy.
   if (unplaced === undefined || isWaitForProof(message ?? '')) return undefined
   return { reason: noPlaceText(unplaced), afterMs: NO_PLACE_MS, isFinal: false }
 }
 
 /**
  * The failure of a service whose last task has crashed or was stopped, as by a drain, and is not replaced.
- * @param tasks those of the current specs
+ * @param tasks the tasks of the services' current specs
  */
 export function unreplacedEnd(service: Service, tasks: readonly Task[]): ServiceFailure | undefined {
   const own = tasks.filter(({ ServiceID, DesiredState }) => ServiceID === service.ID && DesiredState !== 'remove')
@@ -153,7 +153,7 @@ export function unreplacedEnd(service: Service, tasks: readonly Task[]): Service
   if (last === undefined || own.some(isLive) || isFinished(service, last) || last.DesiredState === 'ready')
     return undefined
   const { State, StartedAt } = service.UpdateStatus ?? {}
-  // An update back to an earlier spec has yet to replace the task from that time.
+  // When an update returns to an earlier spec, that spec's old task is listed too, and is about to be replaced.
   if (State === 'updating' && createdMs(last) < Date.parse(StartedAt ?? '')) return undefined
   const reason = hasFailed(service, last)
     ? endOf(service, last)
@@ -161,14 +161,14 @@ export function unreplacedEnd(service: Service, tasks: readonly Task[]): Service
   return { reason: `${reason}; shoal up runs it again`, afterMs: NO_TASK_MS, isFinal: true, taskId: last.ID }
 }
 
-/** For what works under Compose on the user's computer. */
+/** Advice for failures of services that would work under Compose on the user's computer; otherwise empty. */
 function remedyOf(task: Task): string {
   if (stateOf(task) === 'complete') return '; a service that is meant to run once needs "restart: on-failure"'
   const [limit] = captureText(task.Status?.Err ?? '', 'ulimitRefused')
   return limit === undefined ? '' : `; the node allows less: lower or remove "${limit.toLowerCase()}" in ulimits`
 }
 
-/** A rollback from before the watched change is no failure of it. */
+/** Whether the rollback completed before the watched change, and so is not that change's failure. */
 function isOldRollback(status: Service['UpdateStatus'], before: Service['UpdateStatus']): boolean {
   return (
     status?.State === 'rollback_completed' &&
@@ -177,12 +177,12 @@ function isOldRollback(status: Service['UpdateStatus'], before: Service['UpdateS
   )
 }
 
-/** After `service pause` the command has not done what it was asked to, so a script must not go on. */
+/** The exit status for paused updates: 0 for planned pauses, but 1 after `service pause`, so that scripts stop. */
 export function heldStatus(services: readonly Service[]): 0 | 1 {
   return services.every(({ UpdateStatus }) => isPlannedPause(UpdateStatus?.Message ?? '')) ? 0 : 1
 }
 
-/** How to go on from a pause, and back. */
+/** Tells the user how to resume or roll back updates that are paused on request. */
 export function heldText(services: readonly string[], wayBack: string): string {
   return (
     `The update of ${services.join(', ')} is paused on request; old and new tasks run side by side.\n` +
@@ -228,7 +228,7 @@ function wantedOf(service: Service, tasks: readonly Task[]): number {
     // The next run of a schedule may replace this one before its last task begins, so only the first ones count.
     return mustComplete(service) ? completions : Math.min(completions, ReplicatedJob.MaxConcurrent ?? 1)
   }
-  // The managers' counter has only the remaining tasks.
+  // Count nodes, because the managers' `DesiredTasks` includes only the remaining tasks.
   if (GlobalJob != null) return new Set(tasks.map(({ NodeID }) => NodeID)).size
   return Math.max(service.ServiceStatus?.DesiredTasks ?? 0, tasks.filter(isLive).length)
 }
@@ -239,7 +239,7 @@ function isOfThisRun(service: Service, task: Task): boolean {
   return run === undefined || (task.JobIteration?.Index ?? 0) === run
 }
 
-/** A job that runs may still fail. Runs that a schedule has started are not waited for. */
+/** Whether to wait for completion: true for jobs, which can still fail while running, except scheduled ones. */
 function mustComplete({ Spec }: Service): boolean {
   const { ReplicatedJob, GlobalJob } = Spec?.Mode ?? {}
   return (ReplicatedJob != null || GlobalJob != null) && Spec?.Labels?.['swarm.cronjob.enable'] === undefined

@@ -15,7 +15,7 @@ const POLL_MS = 300
 
 export interface AwaitOptions {
   readonly quiet: boolean
-  /** What the request has asked the leader to do. */
+  /** The failure policy that the deploy request gave the leader. */
   readonly onFailure: StackDeployRequest['OnFailure']
 }
 
@@ -121,7 +121,7 @@ async function awaitRollback(
   return { text: `has failed, and was rolled back to revision ${target}.`, rolledBackTo: target }
 }
 
-/** While a manager runs version 0.3.0 or earlier, the leader rolls no stack back. */
+/** Rolls back from the client, because the leader does not while any manager runs version 0.3.0 or earlier. */
 async function rollBackForOlderManagers(
   context: CliContext,
   { stack, revision }: StackDeployment,
@@ -132,7 +132,7 @@ async function rollBackForOlderManagers(
   if ((await tasksOf(context, stack)).some(({ Status }) => Status?.Initializing))
     return left(`a server is initialising its data. To go back anyway: shoal stack rollback ${stack} ${target}`)
   const [path, body] = [pathOf(stack, 'rollback'), { Revision: target, AfterFailure: true }]
-  // The plan's ID guards against a deployment after the check for one.
+  // `readOutcome` throws if there is a newer deployment. The plan's ID guards against one after that check.
   const plan = (await context.api().post(path, body, { plan: true })) as StackPlan
   await readOutcome(context, stack, revision)
   const made = await context.api().json('POST', path, { body: { ...body, PlanID: plan.ID }, headers: CLIENT_HEADERS })

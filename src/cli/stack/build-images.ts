@@ -21,7 +21,7 @@ export async function buildImages(
     if (!hasCode(error, 'managers-outdated')) throw error
     return undefined
   })
-  // A deployment without builds does not load BuildKit's client.
+  // Imported lazily, so that a deployment without builds does not load the BuildKit client.
   if (nodes === undefined || nodes.some(({ Outdated, Confined }) => Outdated && Confined !== true))
     return (await import('../../features/cluster-images/cli/build-on-host.ts')).buildOnHost(context, builds)
   const { buildInCluster } = await import('../../features/cluster-images/cli/build-in-cluster.ts')

@@ -44,7 +44,7 @@ const WARNING_SUFFIX_WORDS = 6
 const UNFOLDED_WARNINGS_MAX = 2
 const LINES_NAMED_MAX = 8
 
-/** Maps the service spec fields that the deployer role may be denied to their Compose keys. */
+/** Compose keys by service spec field, for the fields that a deployer may be forbidden to set. */
 const COMPOSE_KEYS: Readonly<Record<string, string>> = {
   mounts: 'volumes',
   endpoint: 'ports',

@@ -10,7 +10,7 @@ export type Revision = Stack['Revisions'][number]
 /** Identifies this client, which `stack history` shows for each revision. */
 export const CLIENT_HEADERS = { 'user-agent': 'shoal' }
 
-/** Newest first; none for a new stack. */
+/** A stack's revisions, newest first; empty if the stack does not exist. */
 export async function readRevisions(context: CliContext, stack: string): Promise<readonly Revision[]> {
   try {
     return (await context.api().get(pathOf(stack))).Revisions
@@ -29,7 +29,7 @@ export interface RevisionState {
 }
 
 /**
- * @param createdAt from an earlier call, which tells the revision from that of a stack that was deployed anew
+ * @param createdAt from an earlier call; distinguishes the revision from one of the same number in a recreated stack
  * @throws ShoalError `stack-changed` if the revision was replaced before it had ended
  */
 export async function readOutcome(

@@ -17,7 +17,7 @@ export function nothingFound(stack: string): ShoalError {
   return new ShoalError('not-found', 'no-such-stack', `nothing found in stack: ${stack}`)
 }
 
-/** Whether the server has the API for stacks, which Docker's managers lack. */
+/** Whether the server is Shoal, and so has the stack API that Docker's managers lack. */
 export async function keepsStacks(context: CliContext): Promise<boolean> {
   const version = await context.api().get('/version')
   return version.Platform?.Name === 'Shoal'

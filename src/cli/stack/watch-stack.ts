@@ -41,11 +41,11 @@ export interface Deployment {
   readonly before: readonly Service[]
   /** Other services of the stack are not waited for. */
   readonly isPartial?: boolean
-  /** Its revision, whose stored outcome decides. 0 or absent: it has none. */
+  /** The deployment's revision, whose stored outcome decides success or failure. 0 or absent if there is none. */
   readonly revision?: number
-  /** It has made no revision of its own, since it only restarts tasks. */
+  /** The deployment only restarts tasks, and so created no revision. */
   readonly isRestart?: boolean
-  /** An earlier command has made the revision. */
+  /** An earlier command created the revision, and this one resumes waiting for it. */
   readonly isTakenOver?: boolean
   /** Once the revision has succeeded, the services that it has not changed do not matter. */
   readonly awaitsRevisionOnly?: boolean
@@ -57,9 +57,9 @@ export interface Watched {
 }
 
 /**
- * Waits until all services of a stack run or are paused on request, and shows the progress of each. The outcomes that
- * the leader stores decide. A service without a new one is judged by its tasks: it is unchanged, or the managers are
- * Docker's or too old.
+ * Waits until all services of a stack run or are paused on request, and shows the progress of each. Success or failure
+ * comes from the rollout outcomes that the leader stores. A service without a new outcome (it is unchanged, or the
+ * managers are Docker's or too old) is judged by its tasks.
  * @throws StartFailure; ShoalError `stack-changed`, `still-initializing`
  */
 export async function watchStack(
@@ -79,7 +79,7 @@ export async function watchStack(
     if (deployment.revision) revision = await readOutcome(context, stack, deployment.revision, revision?.createdAt)
     const { outcome, isOutdated = false } = revision ?? {}
     const [found, tasks] = await Promise.all([stackServices(context, stack), tasksOf(context, stack)])
-    // A revision that was taken over may await other services than the request has.
+    // An earlier command's revision may be rolling out services that this request does not include.
     const isWhole = deployment.isPartial !== true
     const services = found.filter(
       ({ Spec, Rollout }) =>
@@ -153,7 +153,7 @@ class StallWatch {
   }
 }
 
-/** Deploying again does not end the pause of a failed update, so the user is told what does. */
+/** Advice for a failed update that was paused before this deployment, since deploying again does not resume it. */
 function oldPauseAdvice(service: Service | undefined, { before }: Deployment): string {
   const old = before.find(({ ID }) => ID === service?.ID)
   return old !== undefined && old.UpdateStatus?.StartedAt === service?.UpdateStatus?.StartedAt ? pauseAdvice(old) : ''
@@ -171,7 +171,7 @@ function stillInitializing(services: readonly Service[], tasks: readonly Task[])
   return new ShoalError('deadline-exceeded', 'still-initializing', message)
 }
 
-/** How long the slowest service may show no progress: its progress timeout, and the waits that it asks for. */
+/** How long the slowest service may show no progress: its progress timeout plus its configured delays. */
 function patienceMs(services: readonly Service[]): number {
   const times = services.map(({ Spec }) => {
     const { Healthcheck, StopGracePeriod } = Spec?.TaskTemplate?.ContainerSpec ?? {}
@@ -188,7 +188,7 @@ function newRolloutOf({ ID, Rollout }: Service, { before }: Pick<Deployment, 'be
   return Rollout?.EndedAt === undefined || Rollout.EndedAt === old?.EndedAt ? undefined : Rollout
 }
 
-/** Explains a failure that the leader has stored. While the failed tasks are there, they give a remedy too. */
+/** Builds the error for a failure that the leader stored. Adds a remedy if the failed tasks still exist. */
 async function storedFailure(
   context: CliContext,
   { Service: name = '', Reason: reason = '', TaskID: taskId }: RolloutOutcome,
@@ -268,7 +268,7 @@ function progressOfAll(
     const updateStatus = before.find(({ ID }) => ID === service.ID)?.UpdateStatus
     const own = tasks.filter(task => task.ServiceID === service.ID)
     const progress = progressOf(service, own, { ended, updateStatus, isAwaited: awaited.has(service.Spec?.Name ?? '') })
-    // It may have succeeded with failures that its settings tolerate.
+    // A rollout can succeed despite failed tasks, if the service's update settings tolerate them.
     const hasSucceeded = newRolloutOf(service, { before })?.State === 'succeeded'
     return hasSucceeded ? { ...progress, isDone: true, failure: undefined } : progress
   })

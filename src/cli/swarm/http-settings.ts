@@ -73,7 +73,7 @@ export const HTTP_FLAGS = {
   'http-header-size': text('Largest headers of a request or response, with the URL (default 64k)', { value: 'size' }),
 }
 
-/** Of `swarm update` alone, which can check them against the cluster. */
+/** Only `swarm update` has these flags, because they are validated against an existing cluster. */
 export const DASHBOARD_FLAGS = {
   dashboard: text('Serve the dashboard to invited people under this name, through the HTTP ingress; "" turns it off', {
     value: 'host',

@@ -37,7 +37,7 @@ export function forwardSignals(context: CliContext, send: (signal: string) => Pr
   }
 }
 
-/** At its exit Node restores the modes of an open terminal, and aborts if that one has hung up. */
+/** Closes stdio, because at exit Node restores an open terminal's modes, and aborts if the terminal has hung up. */
 function releaseTerminal(): void {
   for (const descriptor of [0, 1, 2])
     try {

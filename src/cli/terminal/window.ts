@@ -9,7 +9,7 @@ export function windowSize({ stdout }: CliContext): WindowSize | undefined {
   return isTTY === true && rows > 0 && columns > 0 ? { h: rows, w: columns } : undefined
 }
 
-/** The field for a request that creates a program, which then starts with the right size. */
+/** The `ConsoleSize` field of a create or exec request, so that the program starts with the right window size. */
 export function consoleSize(context: CliContext): { readonly ConsoleSize?: readonly [number, number] } {
   const size = windowSize(context)
   return size === undefined ? {} : { ConsoleSize: [size.h, size.w] }

@@ -7,13 +7,13 @@ import type { IngressStatus, ServiceListeners } from '../../features/ingress/mod
 import { printError, type CliContext } from '../cli-context.ts'
 
 const POLL_MS = 300
-/** A server that has opened one port gets this long, from its start, for the others. */
+/** How long after its start a server that already listens on one port may take to open the others. */
 const OTHER_PORTS_MS = 30_000
 
-/** The container ports of a service that have an address, and accept no connections from it. */
+/** A service's routed or published container ports that accept no connections. */
 export interface ClosedPorts {
   readonly ports: readonly number[]
-  /** Set if the service is down: a host name leads to such a port, or all its addresses do. */
+  /** Why the service counts as down. Set if an HTTP route leads to a closed port, or if all the ports are closed. */
   readonly fault?: string
 }
 
@@ -46,7 +46,7 @@ async function awaitService(
   if (targets.length === 0 || listenTimeoutMs === 0) return closed
   const isDecided = async (): Promise<boolean> => {
     const { Sockets, RunningMs = 0 } = await readListeners(context, ID)
-    // Without a task to ask, the last finding stands. A task that crashes before it listens is thus still reported.
+    // With no task to inspect, keep the last result, so that a task that crashes before it listens is reported.
     if (Sockets === undefined) return true
     const isFirst = closed.fault === undefined
     closed = findClosedPorts(name, targets, Sockets)
@@ -75,7 +75,7 @@ export function findClosedPorts(
     each => !sockets.some(({ Address, Port }) => Port === each.port && reaches(each, Address)),
   )
   const ports = [...new Set(closed.map(({ port }) => port))]
-  // Files often publish a spare port, such as 443 or a debugger's.
+  // Some closed ports are fine: Compose files often publish an unused one, such as 443 or a debugger's.
   if (closed.length < targets.length && !closed.some(({ via }) => via === 'route')) return { ports }
   const others = sockets.map(({ Address, Port }) => `${Address.includes(':') ? `[${Address}]` : Address}:${Port}`)
   const instead = others.length === 0 ? 'it does not listen on any port' : `it listens on ${others.join(', ')}`

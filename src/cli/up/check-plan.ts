@@ -44,7 +44,10 @@ export function orphansOf(request: StackRequest, running: readonly Service[]): r
   return running.map(({ Spec }) => Spec?.Name ?? '').filter(name => !wanted.has(name.toLowerCase()))
 }
 
-/** Notices a stack that has none of the file's services. @param unselected the file's services that are not deployed */
+/**
+ * Reports a risk if the stack has none of the file's services.
+ * @param unselected the file's services that this deployment skips
+ */
 export function foreignStackRisks(
   stack: string,
   request: StackRequest,

@@ -1,7 +1,7 @@
 /** Compose's own settings: the `COMPOSE_*` variables of the shell and of `.env`. */
 import type { Environment } from '../../compose/load/environment.ts'
 
-/** These choose the files that the others may come from, so Compose reads them only from the shell. */
+/** These variables select the environment files, so Compose reads them only from the shell. */
 const OF_SHELL = ['COMPOSE_ENV_FILES', 'COMPOSE_DISABLE_ENV_FILE']
 const HONOURED = [
   'COMPOSE_FILE',
@@ -38,7 +38,7 @@ export function readComposeSettings(shell: Environment, variables: Environment):
   }
 }
 
-/** @param used the variables that the Compose files refer to, which are the user's own */
+/** @param used the variables that the Compose files refer to, which have an effect and get no warning */
 export function unsupportedWarnings(
   { unsupported }: ComposeSettings,
   used: { has(name: string): boolean },

@@ -50,7 +50,7 @@ export async function openCluster(given: CliContext): Promise<Cluster> {
 
 /**
  * The context of the only known cluster, if no flag, variable or `context use` selects a daemon.
- * @throws ShoalError `no-cluster-chosen` if there are several places that could be meant
+ * @throws ShoalError `no-cluster-chosen` if there are several candidates
  */
 export function onlyCluster(surroundings: Surroundings, hasOwnDaemon: () => boolean): string | undefined {
   const names = candidateClusters(surroundings)

@@ -89,8 +89,8 @@ export function withForceUpdate(spec: ServiceSpec, before: Service | undefined):
 }
 
 /**
- * The failed services that their restart policy does not restart. Like Compose, `up` starts them again, since the cause
- * may have been external.
+ * Failed services whose restart policy does not restart them. Like Compose, `up` starts them again, since the cause may
+ * have been external.
  */
 async function permanentlyFailed(
   context: CliContext,

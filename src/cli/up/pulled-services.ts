@@ -6,7 +6,7 @@ import type { Cluster } from './connection.ts'
 
 /**
  * The services for which `compose pull` or `build` has found a new image, which the next `up` or `compose run` uses.
- * Like Compose's images, the marks stay on this computer, so they change nobody else's deployment.
+ * They are recorded as marker files on this computer, so, as with Compose, a pull affects nobody else's deployment.
  */
 export class PulledServices {
   readonly #folder: string

@@ -1,4 +1,4 @@
-/** Deploys a request, and follows its rollout. The leader rolls it back if it fails. */
+/** Deploys a request, and watches its rollout. The leader rolls it back if it fails. */
 import type { RolloutReport, StackPlan, StackRequest } from '../../api/engine/stack-json.ts'
 import { IMAGE_UPDATES, revisionCause, ROLLOUT_LEASE_MS } from '../../api/swarm/stack.ts'
 import { poll } from '../../base/async/poll.ts'
@@ -55,7 +55,7 @@ export interface RollOutOptions {
   readonly variables: UsedVariables
   /** By service name: an optional `env_file` that does not exist. */
   readonly missingEnvFiles?: ReadonlyMap<string, string>
-  /** A followed stack is deployed, so nobody reads warnings. */
+  /** Set when deploying a followed stack, where nobody reads warnings. */
   readonly isUnattended?: boolean
   readonly ignoresOrphans?: boolean
   readonly skipsBackup?: boolean
@@ -71,14 +71,14 @@ export interface Outcome extends Watched {
   readonly revision: number
 }
 interface DeployResult extends PlanAndState {
-  /** The rollout to follow; absent if nothing was deployed and no earlier rollout is unfinished. */
+  /** The rollout to watch; absent if nothing was deployed and no earlier rollout is unfinished. */
   readonly rollout?: StackDeployment
-  /** The backup that was made before it. */
+  /** The backup that was made before the deployment. */
   readonly backupId?: string
 }
 
 /**
- * Plans a request, deploys it and follows the rollout. If nothing changes, follows an unfinished one.
+ * Plans a request, deploys it and watches the rollout. If nothing changes, watches any unfinished rollout.
  * @param start the stack before the request was made
  * @throws ShoalError `stack-changed`, `not-confirmed`, `stack-failed`, `connection-lost`
  */
@@ -245,9 +245,9 @@ async function followRollout(context: CliContext, rollout: StackDeployment, opti
 }
 
 /**
- * Sends an unchanged request again if that has an effect: it takes over a running revision, retries a failed one, ends
- * the trouble of a rollback, or brings new registry credentials. Only the jobs that have failed run again.
- * @returns the rollout to follow
+ * Resends an unchanged request if that has an effect: it takes over a running revision, retries a failed one, clears a
+ * rollback's trouble from `shoal status`, or updates registry credentials. Only failed jobs run again.
+ * @returns the rollout to watch
  */
 async function resumeUnfinished(
   context: CliContext,

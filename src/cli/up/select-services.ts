@@ -66,7 +66,7 @@ export function withFlags(
     selected.has(name) || deployed.some(each => nameInFile(stack, each) === name)
   return mapServices(model, (service, name) => {
     const [replicas, awaited] = [scales.get(name), Object.entries(service.depends_on ?? {})]
-    // The service would wait for ever for one that `--no-deps` leaves out.
+    // Drop dependencies that `--no-deps` leaves undeployed, or the service would wait for them forever.
     const existing = awaited.filter(([other]) => willExist(other))
     return {
       ...service,

@@ -95,14 +95,14 @@ export function showPlan(changes: readonly StackChange[], { request, running, sh
   )
 }
 
-/** Names the --host of a removed service, which a renamed one does not inherit. */
+/** Warns that a removed service's --host is no longer served, because a renamed service does not inherit it. */
 function lostHostLines(spec: Spec, { Services }: StackRequest): readonly string[] {
   const host = spec?.Labels?.[HOST_LABEL]
   if (host === undefined || Services?.some(({ Labels }) => Labels?.[HOST_LABEL] === host)) return []
   return [`    ! ${host} is no longer served. To keep it after a rename, add --host SERVICE=${host}`]
 }
 
-/** Announces the gap while the only task of a service with clients is replaced. */
+/** Warns of downtime while the only task of a service with routes, ports or writable volumes is replaced. */
 function gapLines(spec: Spec, { Services }: StackRequest): readonly string[] {
   const writtenBy = (each: Spec): readonly string[] =>
     (each?.TaskTemplate?.ContainerSpec?.Mounts ?? []).flatMap(({ Type, Source, ReadOnly }) =>

@@ -119,7 +119,7 @@ export async function loadOptionsOf(
   const base = envFiles === undefined ? folder : process.cwd()
   const variables = await sops.run(() => composeVariables(base, environment, envFiles, sops))
   const given = name ?? variables['COMPOSE_PROJECT_NAME']
-  // COMPOSE_ENV_FILES names production's files, so a preview reads their counterparts, as it does for .env.
+  // COMPOSE_ENV_FILES names the production files. A preview reads their preview variants, as it does for .env.
   const ofPreview = envFiles?.map(previewEnvFile).filter(file => existsSync(file))
   return {
     settings: readComposeSettings(environment, variables),

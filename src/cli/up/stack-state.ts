@@ -28,7 +28,7 @@ export async function readState(context: CliContext, stack: string): Promise<Sta
   return { revisions, services }
 }
 
-/** The newest revision, unless it is known to have succeeded, or the service that failed has undone it. */
+/** The newest revision, unless it is known to have succeeded or its failed service has been rolled back. */
 export function unfinishedRevision({ revisions: [last], services }: StackState): Revision | undefined {
   if (last?.Outcome === undefined) return last?.Unconfirmed ? last : undefined
   const failed = services.find(({ Spec }) => Spec?.Name === last.Outcome?.Service)

@@ -34,7 +34,7 @@ function isMounted({ model }: Scope, key: string, volume: VolumeModel): boolean 
   )
 }
 
-/** The managers check the words. */
+/** Enumerated values, such as the availability, are cast unchecked: the managers validate them. */
 function convertVolume(scope: Scope, key: string, volume: VolumeModel): VolumeCreateOptions {
   const {
     group,
@@ -43,7 +43,7 @@ function convertVolume(scope: Scope, key: string, volume: VolumeModel): VolumeCr
     capacity_range: capacity,
     accessibility_requirements: where,
   } = volume[KEY] ?? {}
-  // The rules of keys pass over empty sections, and this one is always empty.
+  // KEY_RULES cannot refuse `block_volume`: findKeys() skips empty sections, and this one is always empty.
   if (access?.block_volume !== undefined)
     throw faultAt(
       scope,

@@ -33,7 +33,7 @@ export function convertMode(scope: Scope, name: string, { deploy, scale }: Servi
   return mode === 'global' ? { Global: {} } : { GlobalJob: {} }
 }
 
-/** Merges the limits of `deploy` with those that Compose files have beside it. */
+/** Merges `deploy.resources` with Compose's service-level keys, such as `cpus` and `mem_limit`. */
 export function convertResources(scope: Scope, name: string, service: ServiceModel): ResourceRequirements {
   const resources = service.deploy?.resources
   if (!scope.isShoal) return { Limits: limitsOf(resources?.limits), Reservations: reservationsOf(resources) }

@@ -56,7 +56,7 @@ function templating({ template_driver: driver }: SecretModel | ConfigModel): {
   return driver === undefined || driver === '' ? {} : { Templating: { Name: driver } }
 }
 
-/** Sorted by name, so that reordering the file changes nothing. Known ids are filled in. */
+/** A service's secret references, sorted by name so that reordering the file changes nothing. */
 export function secretReferences(
   scope: Scope,
   name: string,

@@ -6,7 +6,8 @@ import type { ServiceModel } from '../model-service.ts'
 import { faultAt, nameOf, type Scope } from './scope.ts'
 
 /**
- * The labels for `x-shoal-http`, checked as the managers do, who could not name the place in the file.
+ * Converts `x-shoal-http` to labels. Validates them as the managers will, so that errors can name the position in the
+ * file.
  * @throws ShoalError `bad-stack-file` with position and key
  */
 export function convertHttp(scope: Scope, name: string, service: ServiceModel): TextMap {

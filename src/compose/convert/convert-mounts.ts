@@ -50,7 +50,7 @@ function convertMount(scope: Scope, service: string, at: number, mount: MountMod
         : { ...common, ...namedVolume(scope, service, at, mount) }
     case 'bind': {
       if ((mount.source ?? '') === '') throw fault('source', 'a bind mount needs the path of the host')
-      // Docker Desktop shares the folders of Windows with its node.
+      // Windows paths are allowed with Docker's managers, because Docker Desktop shares them with its node.
       const foreign = scope.isShoal ? windowsPathFault(mount.source ?? '') : undefined
       const sent = mount.relative === undefined ? '' : ', or let `shoal up` or --build send them'
       if (foreign !== undefined) throw fault('source', foreign + sent)

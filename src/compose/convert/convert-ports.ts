@@ -6,7 +6,7 @@ type Ports = readonly PortModel[] | undefined
 /** All host addresses, for a port whose container port is also published on specific ones. */
 const EVERY = '0.0.0.0,::'
 
-/** Sorted, without duplicates for several host addresses, which are part of the host settings. */
+/** The published ports, sorted. A port bound to several host addresses appears once; see hostIps(). */
 export function publishedPorts(ports: Ports): readonly EndpointPortConfig[] {
   return [...new Map((ports ?? []).map(port => [[portKey(port), port.mode].join(' '), port])).values()]
     .map(port => ({

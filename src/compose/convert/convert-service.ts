@@ -123,7 +123,7 @@ function privilegesOf(scope: Scope, { credential_spec: credential }: ServiceMode
 function healthcheckOf(scope: Scope, name: string, check: HealthcheckModel | undefined): HealthConfig | undefined {
   if (check === undefined) return undefined
   if (check.disable === true) {
-    // Compose accepts both, as an override file leaves them.
+    // Compose accepts `disable` together with `test`, because merging an override file can produce both.
     if (scope.model.dialect === 'stack' && (check.test ?? []).length > 0 && check.test?.[0] !== 'NONE')
       throw faultAt(scope, ['services', name, 'healthcheck'], 'has a test, and is disabled: leave one of them out')
     return { Test: ['NONE'] }

@@ -3,9 +3,9 @@ import type { StackModel } from '../model.ts'
 
 /** Keys that no plan shows, or whose values viewers see anyway. */
 const PUBLIC_KEYS = ['image', 'ports', 'replicas', 'build', 'env_file', 'name', 'file']
-/** What is hidden for a key that neither list has. */
+/** The spec field that is hidden for a key that is in neither PUBLIC_KEYS nor FIELDS. */
 const WHOLE_TASK = 'TaskTemplate'
-/** The fields that keys of a file become. */
+/** Maps keys of a stack file to the spec fields that they become. */
 const FIELDS: Readonly<Record<string, string>> = {
   environment: 'Env',
   command: 'Args',
@@ -28,7 +28,7 @@ const FIELDS: Readonly<Record<string, string>> = {
   driver_opts: 'Options',
 }
 
-/** The label that keeps an object's decrypted values out of plans, also of the later one that removes them. */
+/** The label that hides an object's decrypted values in plans, including a later plan that removes them. */
 export function decryptedLabel(
   model: StackModel,
   section: 'services' | 'configs' | 'secrets',

@@ -7,7 +7,7 @@ const CONDITIONS: Readonly<Record<DependencyModel['condition'], string>> = {
   service_completed_successfully: 'completed',
 }
 
-/** "db:healthy,migrate:completed,cache:started:optional" */
+/** Encodes `depends_on` as a label, such as "db:healthy,migrate:completed,cache:started:optional". */
 export function dependsOn(dependencies: ServiceModel['depends_on']): Readonly<Record<string, string>> {
   const entries = Object.entries(dependencies ?? {})
   if (entries.length === 0) return {}

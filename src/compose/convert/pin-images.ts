@@ -38,7 +38,7 @@ export async function pinImage(
   return { spec: withImage(spec, image.includes('@') ? image : `${image}@${digest}`, platforms) }
 }
 
-/** Keeps platforms from the file. */
+/** Returns the spec with another image. Platforms set in the file take precedence over `platforms`. */
 export function withImage(
   spec: ServiceSpec,
   image: string,

@@ -26,7 +26,10 @@ export class Definitions<T extends { readonly name?: string; readonly external?:
     return Object.fromEntries(this.#byKey)
   }
 
-  /** Defines an object by its name in the cluster, and returns its key. Other settings get another key. */
+  /**
+   * Defines an object by its name in the cluster, and returns its key in the file. If the key is taken by a different
+   * definition, a numbered key is used.
+   */
   add(name: string, settings: T): string {
     const short = (name.startsWith(this.#prefix) ? name.slice(this.#prefix.length) : name).replace(/[^\w.-]/g, '_')
     for (let count = 1; ; count++) {

@@ -10,7 +10,7 @@ import { given, without, type Definitions } from './definitions.ts'
 /** Shared by all services of an export. */
 export interface ExportScope {
   readonly stack: string
-  /** The cluster's networks, as they were asked for. */
+  /** The cluster's networks, in the form of their create requests. */
   readonly clusterNetworks: readonly NetworkCreateRequest[]
   readonly networks: Definitions<NetworkModel>
   readonly volumes: Definitions<VolumeModel>

@@ -36,7 +36,7 @@ export function exportStack({ name: stack, services, networks }: RunningStack): 
     const name = spec.Name?.slice(stack.length + 1) ?? ''
     return spec.Name === `${stack}_${name}` ? [[name, exportService(scope, name, spec)] as const] : []
   })
-  // `expose` has an effect only in files that need the Compose specification, as those with a name do.
+  // `expose` has an effect only in the Compose dialect, which a top-level `name` selects.
   const isCompose = models.some(([, { expose }]) => expose !== undefined)
   return {
     ...(isCompose ? { dialect: 'compose', name: stack.toLowerCase() } : { dialect: 'stack' }),

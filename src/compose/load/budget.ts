@@ -38,7 +38,7 @@ export class Budget {
     if (this.#bytes > BYTES_MAX) throw tooLarge(`${expands} ${BYTES_MAX / 2 ** 20} MiB`, place)
   }
 
-  /** Spends the size of a part of the model that is about to be repeated. */
+  /** Counts the size of a part of the model that is about to be repeated against the limits. */
   spendOn(value: unknown, cause: string, place?: Place): void {
     const bytes = typeof value === 'string' || value instanceof Uint8Array ? value.length : 0
     this.spend({ values: 1, bytes }, cause, place)
@@ -49,7 +49,7 @@ export class Budget {
     }
   }
 
-  /** Spends the value of a variable, and returns it. */
+  /** Counts the size of a variable's value against the limits, and returns the value. */
   variable(value: string | undefined, place?: Place): string | undefined {
     this.spend({ bytes: value?.length }, 'variables', place)
     return value

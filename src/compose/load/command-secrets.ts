@@ -37,7 +37,7 @@ export async function withCommandSecrets(model: StackModel, folder: string, run?
   return { ...model, secrets: Object.fromEntries(secrets) }
 }
 
-/** The output without its last line end, or a text for an error. */
+/** Returns the command's output without its trailing newline, or an error message. */
 async function dataOf(words: Texts, folder: string, run: RunCommand): Promise<Uint8Array | string> {
   try {
     const output = await run(words, folder)

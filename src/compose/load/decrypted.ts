@@ -8,13 +8,13 @@ import type { EnvLine, ReportLine } from './env-text.ts'
 import type { Faults } from './faults.ts'
 import type { TextFiles } from './text-files.ts'
 
-/** Shorter values are found inside others by chance. */
+/** Shorter decrypted values are not searched for in other text, because they would match by chance. */
 const TELLING_LENGTH = 6
 
 /** Parses the text of an environment file. */
 export type ParseLines = (text: string, report: ReportLine) => readonly EnvLine[]
 
-/** Reads the files of one load that may be in sops format, and follows their values into the model. */
+/** Reads the files of one load that may be in sops format, and tracks which model keys hold decrypted values. */
 export class Decrypted {
   readonly #values = new Set<string>()
   readonly #paths = new Map<string, readonly string[]>()
@@ -31,7 +31,7 @@ export class Decrypted {
     return [...this.#paths.values()]
   }
 
-  /** The decrypted file, or a message. Undefined if it is not in sops format. */
+  /** Returns the decrypted file, or an error message; undefined if the file is not in sops format. */
   open(bytes: Uint8Array, path: string): SopsDocument | string | undefined {
     if (!isSops(bytes)) return undefined
     const opened = this.#sops?.open(bytes) ?? 'a file that is sent as text cannot be encrypted'
@@ -75,13 +75,13 @@ export class Decrypted {
     if (this.#values.has(value) || [...this.#values].some(isWithin)) this.#note(path, value, text)
   }
 
-  /** For a service that extends another. */
+  /** Copies the decrypted keys of service `base` to a service that extends it. */
   inherit(service: string, base: string): void {
     for (const [section, name, ...rest] of this.paths)
       if (section === 'services' && name === base) this.#keep([section, service, ...rest])
   }
 
-  /** A fault's key and message, without what they may quote of a decrypted value. */
+  /** Redacts decrypted values from an error's key path and message. */
   conceal(path: KeyPath, message: string): readonly [path: KeyPath, message: string] {
     const keys = keysOf(path, '')
     const isAbout = (held: readonly string[]): boolean => held.every((key, at) => key === keys[at])
@@ -89,14 +89,14 @@ export class Decrypted {
     const held = this.paths.find(isAbout)
     if (held === undefined) return [path, masked]
     const unquoted = masked.replace(/"[^]*"/, '"…"').replace(/(, not )(?!the text|a |nothing).*/, '$1…')
-    // Keys below it may be made of the value, as the names of networks are.
+    // Truncate the path, because deeper keys, such as network names, may contain the decrypted value.
     return [held, `${unquoted} (the value is decrypted, and not shown)`]
   }
 
   #note(path: KeyPath, value: string, text: string): void {
     const keys = keysOf(path, text)
     this.#keep(keys)
-    // Of variables, only templates are checked and quoted.
+    // An environment value is validated, and so may be quoted in an error, only if it is a template.
     const isChecked = keys[2] !== 'environment' || value.includes('{{')
     if (isChecked && value.length >= TELLING_LENGTH) this.#sops?.quotable.add(value)
   }
@@ -134,7 +134,7 @@ function decryptedLines(opened: SopsDocument, file: string, faults: Faults, pars
     )
   if (typeof text !== 'string') return []
   const [lines, written] = [parse(text, report), text.split('\n')]
-  // Nobody sees the value of an encrypted file, which is usually a password that was pasted as it is.
+  // Warn when "$$" becomes "$": the value is usually a pasted password, and is never shown for checking.
   for (const { name, value = '', line } of lines)
     if (/^[^=]*=[^#]*\$\$/.test(written[line - 1] ?? '') && !value.includes('$$'))
       faults.warn({ file, line, column: 1 }, [], `"$$" in the value of ${name} becomes "$"; single quotes keep both`)

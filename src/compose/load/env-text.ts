@@ -9,7 +9,7 @@ export interface EnvLine {
 }
 export type ReportLine = (line: number, message: string) => void
 
-/** Lines of comments do not count as values: examples that projects ship consist mostly of them. */
+/** The size for the budget. Comment lines do not count as values, because example files are mostly comments. */
 export function sizeOfEnvText(text: string): Size {
   return { values: 1 + (text.match(/^[^\S\n]*[^\s#]/gm)?.length ?? 0), bytes: text.length }
 }

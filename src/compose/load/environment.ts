@@ -92,7 +92,7 @@ function envFileLines(
   })
 }
 
-/** Warns of quotes, trailing comments and variables, which are usually not meant as they stand. */
+/** Warns of quotes, trailing comments and variables, which `docker stack deploy` keeps literally in the value. */
 function reportKept(lines: readonly EnvLine[], file: string, faults: Faults): readonly EnvLine[] {
   for (const { name, value = '', line } of lines) {
     const kept = KEPT.find(([pattern]) => pattern.test(value))?.[1]

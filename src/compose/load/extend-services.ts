@@ -37,7 +37,7 @@ export function extendServices(
 class Extension {
   readonly #scope: LoadScope
   readonly #context: ExtendContext
-  /** By path: many services extend one file. */
+  /** Cache of extended files by path, because many services may extend the same file. */
   readonly #others: Map<string, OtherFile | undefined>
   constructor(scope: LoadScope, context: ExtendContext, others: Map<string, OtherFile | undefined>) {
     this.#others = others

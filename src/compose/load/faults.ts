@@ -6,7 +6,7 @@ import { pathText } from './yaml/tree.ts'
 const TOLD_MAX = 20
 /** Further errors and warnings are only counted. */
 const KEPT_MAX = 1_000
-/** A key stands in the message of each value below it. */
+/** Long keys are truncated, because a key is repeated in the message for every value below it. */
 const KEY_SHOWN_MAX = 200
 
 /** Removes what must not be shown. */
@@ -14,7 +14,7 @@ type Conceal = (path: KeyPath, message: string) => readonly [path: KeyPath, mess
 
 /** Collects the errors of all files, so that they are reported together before anything is changed. */
 export class Faults {
-  /** Lines by position and message, because an alias has the same error at each use. */
+  /** Error lines, deduplicated by position and message, because a YAML alias repeats its error at each use. */
   readonly #faults = new Map<string, string>()
   readonly #warnings = new Map<string, string>()
   readonly #dropped = { faults: 0, warnings: 0 }

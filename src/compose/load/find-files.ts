@@ -7,7 +7,7 @@ import { withEnvFiles, type Environment } from './environment.ts'
 import { Faults } from './faults.ts'
 import { TextFiles } from './text-files.ts'
 
-/** Both in Compose's order of preference. */
+/** NAMES and OVERRIDES are in Compose's order of preference. */
 const NAMES = ['compose.yaml', 'compose.yml', 'docker-compose.yml', 'docker-compose.yaml']
 const OVERRIDES = [
   'compose.override.yml',
@@ -19,7 +19,7 @@ const OVERRIDES = [
 export interface FoundFiles {
   /** In the order in which they are merged; none if there is no Compose file. */
   readonly files: readonly string[]
-  /** Files with a default name that lose against another one. */
+  /** Files with a default name that are ignored because another name takes precedence. */
   readonly ignored: readonly string[]
 }
 
@@ -42,7 +42,10 @@ export function findDockerfile(folder: string): string | undefined {
   return filesIn(folder, ['Dockerfile', 'dockerfile', 'Containerfile'])[0]
 }
 
-/** The environment with the folder's `.env`, or these files, for Compose's own settings. The loader reports faults. */
+/**
+ * Adds `envFiles`, or else the folder's `.env`, to the environment, for settings such as COMPOSE_FILE. Errors in the
+ * files are ignored here; the loader reports them later.
+ */
 export function composeVariables(
   folder: string,
   environment: Environment,
@@ -62,7 +65,7 @@ function isFile(path: string): boolean {
   try {
     return statSync(path).isFile()
   } catch {
-    // Also a folder above that this user may not read.
+    // The file is missing, or is in a parent folder that this user may not read.
     return false
   }
 }

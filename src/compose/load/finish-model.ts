@@ -12,7 +12,7 @@ import { withPreviewEnvFiles } from './preview-env.ts'
 import type { LoadScope } from './read-file.ts'
 import { dotEnvText, sizeOfEnvText } from './env-text.ts'
 
-/** Converting a service looks at all the others, for their links and dependencies. */
+/** Limited because conversion is quadratic: each service scans all others for links and dependencies. */
 const SERVICES_MAX = 1_000
 
 /** Removes services of inactive profiles, and reads environment files of the others. */
@@ -54,7 +54,7 @@ export function finishServices(
   return result
 }
 
-/** Reports settings that are both in `x-shoal-http` and in labels. Names of headers have no case. */
+/** Reports settings that are both in `x-shoal-http` and in labels. Header names are case-insensitive. */
 function checkHttpLabels({ places, faults }: LoadScope, services: Named<ServiceModel>, name: string): void {
   const service = services[name] ?? {}
   const fullName = (label: string): string => (label === 'shoal.http' ? 'shoal.http.host' : label.toLowerCase())

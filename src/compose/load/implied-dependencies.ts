@@ -4,7 +4,7 @@ import type { DependencyModel, ServiceModel } from '../model-service.ts'
 const NAMESPACES = ['network_mode', 'ipc', 'pid', 'uts', 'cgroup'] as const
 const STARTED: DependencyModel = { condition: 'service_started', required: true }
 
-/** Services that `links`, `volumes_from` and shared namespaces name start first, as if `depends_on` had them. */
+/** The implicit `depends_on` entries for services named in `links`, `volumes_from` or a shared namespace. */
 export function impliedDependencies(service: ServiceModel): Named<DependencyModel> {
   const sources = (service.volumes_from ?? []).filter(from => !from.startsWith('container:'))
   const shared = NAMESPACES.flatMap(key => /^service:(.+)$/.exec(service[key] ?? '')?.[1] ?? [])

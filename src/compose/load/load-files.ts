@@ -11,7 +11,7 @@ export function loadFiles(scope: LoadScope, paths: readonly string[], context: F
   for (const path of paths) {
     const hasEarlier = scope.dialect === 'compose' || paths.length > 1
     for (const [index, tree] of documentsOf(scope, path).entries()) {
-      // Merging copies what stands before.
+      // Each merge copies the earlier documents, so their size counts again.
       if (index > 0) scope.budget.spendOn(merged, 'documents', tree.place)
       const read = readFile(scope, tree, context, hasEarlier)
       const included = includedIn(scope, read, path, context)

@@ -16,7 +16,7 @@ import type { LoadScope, Omitted } from './read-file.ts'
 import { TextFiles } from './text-files.ts'
 
 const TEXT_BYTES_MAX = 2 ** 20
-/** A daemon answers nothing else meanwhile. More values do not fit the file that a revision keeps. */
+/** A lower limit for files sent to a daemon: loading blocks it, and a revision could not store a larger file. */
 const TEXT_VALUES_MAX = 50_000
 
 export interface LoadOptions {
@@ -40,8 +40,8 @@ export interface LoadOptions {
   /** Decrypts files in sops format. Absent: those that must be decrypted are refused. */
   readonly sops?: SopsFiles
   /**
-   * Loads a preview: the file with its settings, as places name it. Environment files and secrets that only other
-   * files name are not read.
+   * Set to load a preview: the file with the preview's settings, as in `Place.file`. Environment files and secrets that
+   * only other files name are not read.
    */
   readonly previewFile?: string
   /** Called for each use of a variable in the files. */
@@ -148,7 +148,7 @@ class Attempt {
     return { ...root, ...decrypted, warnings: this.faults.warnings, placeOf: path => places.find(root, path) }
   }
 
-  /** Whether `.env` would have given a variable its value. Without a name: any variable. */
+  /** Returns a test of whether `.env` would have supplied a variable's value, or, without a name, any variable's. */
   #lacks(services: StackModel['services']): (name?: string) => boolean {
     const { dialect, environment } = this.#options
     if (dialect === 'compose' || this.faults.count > 0) return name => environment[name ?? ''] === undefined

@@ -4,13 +4,13 @@ import type { EnvSources } from './environment.ts'
 /** A `.env` that cannot be decrypted. */
 export interface LockedEnv {
   readonly message: string
-  /** @param lacks gets no name if the file does not show its names */
+  /** @param lacks tests whether a variable is needed; called without a name if the file's names are unreadable */
   isNeededFor(lacks: (name?: string) => boolean): boolean
 }
 
 /**
- * Nobody names `.env`, so it stops a load only if a value of it is needed: `sops exec-env` may have set them all, or
- * the file is only there to be sent as a secret.
+ * Detects a `.env` that cannot be decrypted. The file is read implicitly, so it fails a load only if one of its values
+ * is needed: `sops exec-env` may have set them all, or the file may only be meant to be sent as a secret.
  */
 export function lockedEnv(path: string, { files, faults, decrypted }: EnvSources): LockedEnv | undefined {
   const text = files.text(path, faults)

@@ -6,7 +6,7 @@ export function previewEnvFile(path: string): string {
   return path.endsWith('.preview') ? path : `${path}.preview`
 }
 
-/** The service with the environment files of a preview, if one is loaded. Its own file may name any. */
+/** For a preview, switches the service to its `.preview` environment files, except those the preview file names. */
 export function withPreviewEnvFiles(scope: LoadScope, name: string, service: ServiceSource): ServiceSource {
   const { previewFile, files, places, faults } = scope
   if (previewFile === undefined || service.env_file === undefined) return service

@@ -35,7 +35,7 @@ export interface LoadScope {
   readonly previewFile?: string | undefined
   /** Called for content that `docker stack deploy` refuses. */
   readonly exceedsVersion3: () => void
-  /** Variables of `.env`, for those that would be empty in a version 3 file. */
+  /** The variables in `.env`. In a version 3 file they are a fallback for variables that would be empty. */
   readonly beside: Environment
   readonly onVariable?: ((name: string, value: string | undefined) => void) | undefined
   readonly onOmitted?: ((omitted: Omitted) => void) | undefined

@@ -2,12 +2,12 @@ import { badVariable, VariableFault, type VariableRules } from './variables.ts'
 
 const OPERATED = '[a-z_]\\w*(?::?[-?][^}]*)?'
 const VARIABLE = new RegExp(`\\$(?:(\\$)|(${OPERATED})|\\{(${OPERATED})\\}|)`, 'gi')
-/** In the order in which they are searched, at any position. */
+/** The first of these operators that occurs anywhere in an expression applies. */
 const OPERATORS = [':-', '-', ':?', '?'] as const
 
 /**
- * Expands variables exactly as `docker stack deploy` does: a default ends at the first brace, `$NAME-x` has one too,
- * and a minus in the message of `${NAME?message}` starts one.
+ * Expands variables exactly as `docker stack deploy` does, with its quirks: a default ends at the first closing brace,
+ * `$NAME-x` has the default "x", and a minus in the message of `${NAME?message}` starts a default.
  * @throws VariableFault
  */
 export function fillInAsStock(text: string, rules: VariableRules): string {

@@ -13,7 +13,7 @@ export class TextFiles {
   readonly #read = new Map<string, Uint8Array | Error>()
   readonly #folder: string
   readonly #stdin: Uint8Array
-  /** Only standard input can be read. */
+  /** True for a stack file that was sent to a daemon as text: only standard input can be read. */
   readonly isSealed: boolean
   constructor(folder: string, stdin: Uint8Array, isSealed = false) {
     this.isSealed = isSealed
@@ -60,7 +60,7 @@ export class TextFiles {
     return undefined
   }
 
-  /** Why a file is missing. Projects keep `.env` out of git, and have a template beside it. */
+  /** The message for a missing file. Suggests copying a template such as `.env.example`, if there is one. */
   missing(path: string): string {
     const template = this.templateOf(path)
     return `there is no such file${template === undefined ? '' : `; copy ${this.shown(template)}, and fill it in`}`
@@ -81,7 +81,7 @@ export class TextFiles {
   }
 }
 
-/** Pipes and devices have no size that could be checked first. */
+/** Reads up to BYTES_MAX in chunks, because pipes and devices have no size that could be checked first. */
 function readBounded(path: string): Uint8Array {
   const descriptor = openSync(path, 'r')
   try {

@@ -4,7 +4,7 @@ import { writeYaml } from './yaml/write-yaml.ts'
 
 /** The version that the docker CLI writes. Files with it are read as version 3 files again. */
 const VERSION = '3.13'
-/** A file with it is refused, so that nobody deploys the stand-in. */
+/** Placeholder for a decrypted value. It is a required variable, so deploying the written file fails. */
 const HIDDEN = '${DECRYPTED:?this value is from an encrypted file}'
 
 /** The model as plain data in the format of a stack file, without variables. */
@@ -25,7 +25,7 @@ export function writeStack(model: StackModel, { hasVariables = false, asJson = f
   return asJson ? `${JSON.stringify(written, undefined, 2)}\n` : writeYaml(written)
 }
 
-/** Where the model has another form than the file had, the value above the key is hidden. */
+/** Replaces the value at a key path with HIDDEN. If the path meets a list or scalar early, that is hidden whole. */
 function hide(value: unknown, [key = '', ...rest]: readonly string[]): void {
   const mapping = value as Record<string, unknown>
   if (!Object.hasOwn(mapping, key) || key === 'version') return

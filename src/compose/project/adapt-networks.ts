@@ -6,7 +6,7 @@ import { findingsAt, type Findings } from './findings.ts'
 const BRIDGE_OPTION = 'com.docker.network.bridge.'
 const DEFAULT_ADDRESS = `${BRIDGE_OPTION}host_binding_ipv4`
 
-/** Under Compose a bridge connects all services. In a cluster it would end at each node, so it becomes an overlay. */
+/** Turns bridge networks into overlays, because a bridge connects only the containers of one node. */
 export function withOverlays(model: StackModel, faults: Faults): StackModel {
   const networks = Object.entries(model.networks).map(
     ([name, network]) => [name, asOverlay(network, findingsAt(model, faults, ['networks', name]))] as const,
@@ -33,7 +33,7 @@ function withoutUnusedPools(network: NetworkModel): NetworkModel {
   return { ...network, ipam: { ...ipam, config: ipam.config.filter(({ subnet = '' }) => !subnet.includes(':')) } }
 }
 
-/** A bridge can keep all published ports on one address. They must not become public without it. */
+/** Copies a bridge's `host_binding_ipv4` to the service's ports, which would otherwise become public. */
 function withDefaultAddress(service: ServiceModel, { networks }: StackModel): ServiceModel {
   const joined = Object.keys(service.networks ?? {})
   const address = (joined.length === 0 ? ['default'] : joined)

@@ -19,13 +19,13 @@ export interface ProjectOptions extends ClusterFacts {
   readonly stack: string
   /** The folder of the first file. */
   readonly folder: string
-  /** Only the mounts change; everything else means what it does for `stack deploy`. */
+  /** Adapts only the mounts; everything else behaves as with `stack deploy`. */
   readonly keepsMeanings?: boolean | undefined
-  /** Decrypts mounted files; then call within its run(). */
+  /** Decrypts mounted files. If set, call adaptProject() inside `sops.run()`. */
   readonly sops?: SopsFiles | undefined
   /** Absent: no service is constrained to the node of its host paths. */
   readonly hostNodes?: HostNodes | undefined
-  /** Services that keep the meaning that an earlier version gave them, since replacing their tasks would lose data. */
+  /** Services that keep the behaviour of an earlier Shoal version, because replacing their tasks would lose data. */
   readonly unchanged?: ReadonlySet<string> | undefined
   /** The keys of the volumes that the deployed stack mounts. */
   readonly deployedVolumes?: ReadonlySet<string> | undefined
@@ -36,7 +36,7 @@ export interface Project {
   readonly model: StackModel
   readonly folders: readonly ShippedFolder[]
   readonly data: readonly DataFolder[]
-  /** The services for `withImageVolumes()`. */
+  /** The services whose images' VOLUME paths should get named volumes; see `withImageVolumes()`. */
   readonly keepsImageVolumes: readonly string[]
   readonly warnings: readonly string[]
 }
@@ -81,7 +81,10 @@ function adaptMeanings(
   }
 }
 
-/** The git checkout that has the folder, so that `../nginx.conf` works. A home in git would bring its keys along. */
+/**
+ * The project's root: the enclosing git checkout, so that `../nginx.conf` works. Never the home folder or one above it,
+ * which would expose the user's keys.
+ */
 function rootOf(folder: string): string {
   for (let above = folder; !isWithin(above, homedir()) && dirname(above) !== above; above = dirname(above))
     if (existsSync(join(above, '.git'))) return above

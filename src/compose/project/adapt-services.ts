@@ -12,7 +12,7 @@ import { nameForPath, VOLUME_NAME_MAX, volumeDefinition } from './names.ts'
 const DISPOSABLE = /(^|\/)((node_modules|vendor|\.?venv|\.next|\.nuxt|\.?cache|tmp|run)(\/|$)|(dist|build|target)\/?$)/
 const TASK_TEMPLATE = /\{\{[^{}]*(?<![\w)])\.(Service|Node|Task)\./
 
-/** Compose keeps an anonymous volume when it replaces a container. A task's is deleted, so it gets a name. */
+/** Names anonymous volumes, because Compose keeps them across container replacements, but a task's are deleted. */
 export function withKeptVolumes(model: StackModel, faults: Faults): StackModel {
   const added = new Map<string, VolumeModel>()
   const services = Object.entries(model.services).map(([name, service]) => {
@@ -64,7 +64,7 @@ export function withImageVolumes(model: StackModel, pathsOf: ReadonlyMap<string,
       .filter(path => !taken.map(clean).includes(path) && !isDisposable(path))
       .sort()
     if (targets.length === 0) return service
-    // The old and the new task would write the same files.
+    // Force stop-first, or the old and the new task would write the same files.
     const [update, rollback] = [deploy?.update_config, deploy?.rollback_config].map(
       config => config && { ...config, order: 'stop-first' as const },
     )
@@ -83,8 +83,8 @@ export function keepsImageVolumes(service: ServiceModel): boolean {
 }
 
 /**
- * Gives services what they have under Compose without saying so. Call it when their mounts are final.
- * @param isChanged false for a service whose tasks must not be replaced for that
+ * Applies Compose's implicit behaviour to the services. Call it when their mounts are final.
+ * @param isChanged false for a service whose tasks must not be replaced because of these defaults
  */
 export function withComposeDefaults(model: StackModel, isChanged: (name: string) => boolean): StackModel {
   const dependencies = Object.values(model.services).flatMap(({ depends_on: others = {} }) => Object.entries(others))
@@ -107,14 +107,14 @@ export function withComposeDefaults(model: StackModel, isChanged: (name: string)
   })
 }
 
-/** Jobs and schedules are features of a cluster, for which Compose has no meaning. */
+/** Jobs and scheduled services exist only in a cluster, so Compose's restart behaviour does not apply to them. */
 function hasOwnRuns({ deploy }: ServiceModel): boolean {
   return deploy?.mode?.endsWith('-job') === true || deploy?.labels?.['swarm.cronjob.enable'] !== undefined
 }
 
 /**
- * A service that others wait for runs once. A health check would kill a long migration, whose image is usually that of
- * the web server.
+ * Makes a service whose completion others wait for run once. Disables its health check, which usually comes from the
+ * web server's image and would kill a long migration.
  */
 function asJob(service: ServiceModel): ServiceModel {
   return {
@@ -124,7 +124,7 @@ function asJob(service: ServiceModel): ServiceModel {
   }
 }
 
-/** A service that answers requests has not finished when it exits. */
+/** Whether the service appears to serve requests, so that it should restart even after a clean exit. */
 function isServer(service: ServiceModel): boolean {
   const { ports = [], healthcheck } = service
   const isChecked = healthcheck?.disable !== true && (healthcheck?.test?.[0] ?? 'NONE') !== 'NONE'
@@ -135,7 +135,7 @@ function hasHost(service: ServiceModel): boolean {
   return service[HTTP_KEY] !== undefined || Object.keys(service.deploy?.labels ?? {}).some(isHttpLabel)
 }
 
-/** Under Compose `{{ name }}` is text for the program. Only what names the task's fields stays a template. */
+/** Escapes `{{` in environment values, as Compose has no templates. Values using .Service, .Node or .Task are kept. */
 function withLiteralBraces(service: ServiceModel): ServiceModel {
   const { environment } = service
   if (environment === undefined) return service
@@ -145,13 +145,13 @@ function withLiteralBraces(service: ServiceModel): ServiceModel {
   return { ...service, environment: Object.fromEntries(entries) }
 }
 
-/** Under Compose, other containers find one by its `hostname` too. */
+/** Adds `hostname` as a network alias, because Compose makes it resolvable by other containers. */
 function withHostnameAlias(service: ServiceModel, name: string): ServiceModel {
   const { hostname = name } = service
   return hostname === name || !/^[\w.-]+$/.test(hostname) ? service : withAlias(service, hostname)
 }
 
-/** The only port of `expose` is the default of a host name's port, as the only one of `ports` is. */
+/** Defaults the port of `x-shoal-http` to the single `expose` port, if the service publishes none. */
 function withHttpPort(service: ServiceModel): ServiceModel {
   const { [HTTP_KEY]: http, ports = [], expose = [], deploy } = service
   const [only = '', ...others] = new Set(expose.map(port => port.replace(/\/tcp$/, '')))

@@ -10,7 +10,7 @@ import { isUnplaced } from './host-data.ts'
 import { isWithin } from './local-tree.ts'
 
 const NAMESPACES = ['network_mode', 'pid', 'ipc'] as const
-/** Databases and debuggers, which files for development publish with a well-known password or none. */
+/** Ports of databases and debuggers, which development files often publish with a default password or none. */
 const PRIVATE_PORTS = new Set([1433, 3306, 5432, 5672, 6379, 9200, 11211, 27017, 2345, 5005, 9229])
 
 export interface ClusterFacts {
@@ -51,7 +51,7 @@ export function checkConversion(model: StackModel, stack: string, faults: Faults
     }
 }
 
-/** The build gives a service its image, and the port for its host names if it has none. */
+/** Adds placeholders for what the build will supply: the image, and a port for HTTP routes if there is none. */
 function asBuilt(name: string, service: ServiceModel): ServiceModel {
   if (service.build === undefined) return service
   return { image: name, ...service, ...((service.ports ?? []).length === 0 && { ports: [{ target: 80 }] }) }
@@ -66,7 +66,7 @@ function checkNamespaces(service: ServiceModel, findings: Findings): void {
   }
 }
 
-/** Uncloud replaces such values. Here the text itself would become the password. */
+/** Refuses Uncloud's `secret://NAME` values. Shoal does not resolve them, so that text would become the password. */
 function checkSecretReferences({ environment = {} }: ServiceModel, findings: Findings): void {
   for (const [variable, value] of Object.entries(environment)) {
     const [, name] = /^secret:\/\/([\w.-]+)$/.exec(value ?? '') ?? []

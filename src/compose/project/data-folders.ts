@@ -20,7 +20,7 @@ const PLACEHOLDER = /^\.(gitkeep|gitignore|keep|DS_Store)$/
 export interface DataFolder {
   /** The volume's key in the model. */
   readonly volume: string
-  /** As the file has it. */
+  /** The path as written in the Compose file. */
   readonly path: string
   /** The absolute path on this computer. */
   readonly source: string
@@ -53,7 +53,7 @@ export function withDataVolumes(
   place: Place,
   faults: Faults,
 ): { readonly model: StackModel; readonly folders: readonly DataFolder[] } {
-  // A global service would have another volume on each node.
+  // Skip global services, which would get a separate volume on each node.
   const uses = Object.entries(model.services)
     .filter(([, { deploy }]) => deploy?.mode?.startsWith('global') !== true)
     .flatMap(([name, service]) =>
@@ -92,7 +92,7 @@ export function withDataVolumes(
 function isData({ mount, service, source }: Use, { folder, deployedVolumes }: Place): boolean {
   if (mount.read_only === true || isWithin(source, folder)) return false
   const build = service.build && { build: { context: folder, ...service.build } }
-  // The guess depends on the folder's content, which must not take a volume away from a deployed service.
+  // A deployed volume is kept, even if the folder's current content would lead to a different guess.
   const isDeployed = deployedVolumes?.has(volumeKeyOf(mount, folder)) === true
   if (!isDeployed && !DATA_PURPOSES.includes(purposeOrData(mount, { ...service, ...build }))) return false
   const kind = kindOf(source)
@@ -114,7 +114,7 @@ function folderOf({ mount, service, source }: Use, uses: readonly Use[], { folde
   }
 }
 
-/** The key is the same on each computer. */
+/** Derives the volume's key from the relative path, so that it is the same on every computer. */
 function volumeKeyOf({ source = '', relative: written }: MountModel, folder: string): string {
   const path = written?.path ?? ''
   return nameForPath(
@@ -151,7 +151,7 @@ function hasFiles(folder: string): boolean {
   try {
     return readdirSync(folder).some(name => !PLACEHOLDER.test(name))
   } catch {
-    // A database closes its folder to other users. Copying it then says so.
+    // A database's folder is often unreadable to the user. Assume that it has files; the copy reports the error.
     return true
   }
 }

@@ -1,7 +1,7 @@
 import type { Faults } from '../load/faults.ts'
 import type { KeyPath, StackModel } from '../model.ts'
 
-/** Takes what is wrong or worth knowing about one part of the files. Paths start at that part. */
+/** Reports errors and warnings about one part of the files. Paths are relative to that part. */
 export interface Findings {
   fault(path: KeyPath, message: string): void
   warn(path: KeyPath, message: string): void

@@ -14,7 +14,7 @@ export interface HostNodes {
   readonly writers: ReadonlySet<string>
   /** By host path: the node on which any service of the stack writes it, or did before it was removed. */
   readonly paths?: ReadonlyMap<string, string>
-  /** The node that the command talks to, as Compose uses the paths of its daemon's host. */
+  /** The default node: the one that the CLI is connected to, just as Compose uses its daemon's host. */
   readonly first: string
 }
 
@@ -57,7 +57,7 @@ export function withHostNodes(
     const writers = mounts
       .flatMap(mount => writersOf(model, mount))
       .filter(each => !mayRoam(model.services[each] ?? {}))
-    // Files that exist decide first: the service's own, then those of the others.
+    // Prefer a node that already has the files: first the service's own, then those of the other writers.
     const [node = common, ...others] =
       [
         ...[name, ...writers].filter(each => nodes.writers.has(each)).map(each => nodes.running.get(each) ?? []),
@@ -80,7 +80,7 @@ export function withHostNodes(
   })
 }
 
-/** Whether the file places the service, but not on a node that it names. */
+/** Whether the service is global or has constraints, but is not pinned to a named node. */
 function mayRoam(service: ServiceModel): boolean {
   return !isUnplaced(service) && pinnedHosts(service.deploy?.placement?.constraints).length === 0
 }

@@ -12,14 +12,14 @@ export interface Access {
   readonly gid: number
 }
 export interface TreeEntry extends Access {
-  /** Below the source, with slashes; empty for the source itself. */
+  /** The path relative to the source, with slashes; empty for the source itself. */
   readonly name: string
   readonly type: 'file' | 'directory' | 'symlink'
   readonly size: number
   readonly mtimeMs: number
-  /** Of a symbolic link. */
+  /** The target of a symbolic link. */
   readonly target?: string
-  /** On this computer. Absent for an empty mount point. */
+  /** The file's path on this computer. Absent for an empty mount point. */
   readonly path?: string
 }
 export interface LocalTree {
@@ -31,7 +31,7 @@ export interface LocalTree {
 
 /**
  * Lists a file or folder without `.git`, which changes with each commit. Symbolic links in it are not followed.
- * @returns a text if it cannot be sent
+ * @returns the tree, or an error message if it cannot be sent
  * @throws the errors of the file system
  */
 export function listTree(source: string): LocalTree | string {
@@ -66,9 +66,9 @@ function entryOf(place: string, name: string): TreeEntry | undefined {
 }
 
 /**
- * What everyone may read belongs to root and has one of git's two modes, so that a checkout by another user or with
- * another umask replaces no task. Private files keep mode and owner, as in a bind mount. Windows has neither: as in
- * builds, all its files can be run.
+ * The mode and owner of a file in containers. World-readable files get root and 0644 or 0755, as in git, so that a
+ * checkout by another user or with another umask replaces no task. Private files keep their mode and owner, as in a
+ * bind mount. Files from Windows get root and 0755, as in builds.
  */
 export function accessOf(
   { mode, uid, gid }: Pick<Stats, 'mode' | 'uid' | 'gid'>,
@@ -83,7 +83,7 @@ export function isPrivate(mode: number): boolean {
   return (mode & 0o004) === 0
 }
 
-/** Whether a path of this computer is a folder or lies in it. */
+/** Whether the local path `inner` is `folder` itself or is inside it. */
 export function isWithin(folder: string, inner: string): boolean {
   const way = path.relative(folder, inner)
   return !path.isAbsolute(way) && way.split(path.sep)[0] !== '..'

@@ -4,18 +4,18 @@ import type { MountModel, ServiceModel } from '../model-service.ts'
 import { isWithin } from './local-tree.ts'
 
 /**
- * What a relative mount without `:ro` is for. It is a guess, and a wrong one loses nothing: it chooses between a
- * read-only mount, on which writes fail, a volume, which `up` names at each deployment, and a refusal.
+ * The guessed purpose of a relative mount without `:ro`. A wrong guess loses no data, because every outcome is visible:
+ * a read-only mount (writes fail), a volume (`up` lists it at each deployment), or an error.
  */
 export type Purpose = (typeof PURPOSES)[number]
 export const PURPOSES = ['configuration', 'data', 'source', 'unknown'] as const
-/** Those of mounts that are meant to be written. */
+/** The purposes of mounts that are expected to be written to. */
 export const DATA_PURPOSES: readonly Purpose[] = ['data', 'unknown']
 
 const DATA_FILE = /\.(db|sqlite3?|log|rdb|aof|pid|sock)$|^(acme|db|data|database)\.json$/i
 const DATA_NAME = /(^|[-_.])(data|db|database|storage|uploads?|media|logs?|backups?|cache|state|pgdata|letsencrypt)$/i
 const DATA_TARGET = /^\/(var\/(lib|log|cache|spool)|data|bitnami)(\/|$)/
-/** Programs that write below /etc. */
+/** Folders below /etc that well-known programs write to. */
 const WRITTEN_TARGET = /^\/etc\/(letsencrypt|pihole|gitlab|gitlab-runner|wireguard|openvpn)(\/|$)/
 const READ_TARGET = new RegExp(
   '^/(etc|usr/local/etc|usr/share/(nginx|caddy)|usr/local/apache2/(conf|htdocs)|docker-entrypoint[^/]*)(/|$)|' +

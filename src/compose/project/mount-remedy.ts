@@ -7,7 +7,7 @@ import { slug } from './names.ts'
 const OVERRIDE_FILE = /\.override(\.ya?ml)$/
 const PRODUCTION_NAMES = ['prod', 'production', 'deploy']
 
-/** A mount where a file has it. */
+/** A mount, with the service and the stack file that declare it. */
 export interface MountUse {
   readonly mount: MountModel
   readonly service: ServiceModel
@@ -17,7 +17,7 @@ export interface MountUse {
   readonly folder: string
 }
 
-/** What to write in place of a writable relative mount. */
+/** Advice for the error message: what the user should put in place of a writable relative mount. */
 export function remedyFor(purpose: Purpose, { mount, service, file, folder }: MountUse): string {
   const readOnly = `"${mount.relative?.path}:${mount.target}:ro"`
   const without = (main: string): string => `\`shoal up -f ${main}\``
@@ -46,7 +46,7 @@ function withProduction(override: string, folder: string): string {
   return [override.replace(OVERRIDE_FILE, '$1'), ...production].join(' -f ')
 }
 
-/** Named after the source, so that services that share a folder get one volume. */
+/** Suggests a volume named after the source, so that services that share a folder get the same volume. */
 function namedVolume({ source = '', target = '', relative }: MountModel): string {
   const stats = statSync(source, { throwIfNoEntry: false })
   const name = slug(relative?.path ?? '') || 'data'

@@ -4,7 +4,7 @@ import type { StackModel, VolumeModel } from '../model.ts'
 import { sha256Hex } from '../../system/sha256.ts'
 
 const HASH_LENGTH = 8
-/** Of the key of a volume that `up` adds. */
+/** Maximum length of the key of a volume that `up` adds. */
 export const VOLUME_NAME_MAX = 48
 
 /** Lower-case words of a text, joined by dashes. */
@@ -20,7 +20,7 @@ export function nameForPath(path: string, lengthMax: number): string {
   return [words, sha256Hex(path.normalize()).slice(0, HASH_LENGTH)].filter(part => part !== '').join('-')
 }
 
-/** A volume that `up` adds for a service. That of a preview has the mark by which it is removed with the preview. */
+/** Defines a volume that `up` adds. In a preview, its name carries the preview's mark, so it is removed with it. */
 export function volumeDefinition({ name }: StackModel, service: ServiceModel | undefined, key: string): VolumeModel {
   const preview = previewIdOf(service?.deploy?.labels)
   return preview === undefined ? {} : { name: withPreviewMark(`${name}_${key}`, preview) }

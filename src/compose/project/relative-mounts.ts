@@ -13,9 +13,9 @@ export interface MountRules {
   readonly folder: string
   /** Only what lies in this folder is sent; a path without symbolic links. */
   readonly root: string
-  /** The cluster is this computer alone, so mounts that cannot travel may stay bind mounts. */
+  /** This computer is the only node, so mounts that cannot be sent may stay bind mounts. */
   readonly mayBind: boolean
-  /** As for `stack deploy`: only a mount with `:ro` travels, and the others stay paths of the nodes. */
+  /** As for `stack deploy`: only `:ro` mounts are sent to the cluster; the others stay paths on the nodes. */
   readonly keepsMeanings?: boolean | undefined
   readonly written: readonly WrittenSource[]
 }
@@ -23,12 +23,12 @@ export interface MountRules {
 export interface WrittenSource {
   readonly service: string
   readonly source: string
-  /** As the file has it. */
+  /** The path as written in the Compose file. */
   readonly path: string
 }
-/** A source that travels. */
+/** A mounted file or folder that is sent to the cluster. */
 export interface Shipment {
-  /** From the project's folder, with slashes: the same on each computer. */
+  /** The path relative to the project's folder, with slashes, so that it is the same on every computer. */
   readonly path: string
   /** The absolute path on this computer, without symbolic links. */
   readonly source: string
@@ -38,7 +38,7 @@ export interface Shipment {
 const MISSING = 'does not exist'
 const NODE_PATH = 'or give an absolute path that the nodes have'
 
-/** @param purposes those that count as writing */
+/** The sources of the relative mounts that services write to. @param purposes the purposes that count as writing */
 export function writtenSources({ services }: StackModel, purposes: readonly Purpose[]): readonly WrittenSource[] {
   return Object.entries(services).flatMap(([name, service]) =>
     (service.volumes ?? []).flatMap(mount => {
@@ -54,7 +54,7 @@ export function purposeOrData(mount: MountModel, service: ServiceModel): Purpose
   try {
     return purposeOf(mount, service)
   } catch {
-    // What a database has written is often closed to the user.
+    // An unreadable source is probably a database's data.
     return 'data'
   }
 }
@@ -75,7 +75,7 @@ export function decideMount(
       for (const warning of warningsOf(mount, found.tree, rules)) findings.warn([], `${shown} ${warning}`)
       return found
     }
-    // An empty folder in place of a configuration file helps nobody.
+    // A missing source stays an error: a bind mount would create an empty folder in place of the configuration file.
     if (rules.mayBind && !found.startsWith(MISSING)) {
       findings.warn([], `${shown} stays a bind mount on this computer, the only node: rollbacks do not restore it`)
       return 'bind'
@@ -90,7 +90,7 @@ export function decideMount(
   return undefined
 }
 
-/** The conversion warns of each mount that stays. */
+/** Sends a read-only mount if possible. Other mounts stay unchanged, and the conversion warns about them. */
 function shipIfPossible(use: MountUse, rules: MountRules, findings: Findings): Shipment | 'keep' {
   if (use.mount.read_only !== true) return 'keep'
   const shown = use.mount.relative?.path ?? ''
@@ -105,7 +105,7 @@ function shipIfPossible(use: MountUse, rules: MountRules, findings: Findings): S
   }
 }
 
-/** @returns a text if the source cannot travel */
+/** @returns the shipment, or a message that says why the source cannot be sent */
 function examine(use: MountUse, rules: MountRules): Shipment | string {
   const { source = '', read_only: isReadOnly } = use.mount
   const purpose = isReadOnly === true ? 'configuration' : purposeOf(use.mount, use.service)
@@ -122,7 +122,7 @@ function examine(use: MountUse, rules: MountRules): Shipment | string {
       ? `${MISSING} (${source}): create it, or remove the mount`
       : 'is a symbolic link to nothing'
   const real = realpathSync.native(source)
-  // An empty folder gives nothing of this computer away. It stays a path of the node where that is possible.
+  // An empty folder outside the project leaks nothing, so it may be sent, unless it can stay a bind mount.
   const isHarmless = !rules.mayBind && rules.keepsMeanings !== true && isEmptyFolder(real)
   if (!isWithin(rules.root, real) && !isHarmless)
     return (

@@ -19,7 +19,10 @@ import { decideMount, type MountRules, type Shipment, type WrittenSource } from 
 
 const OBJECT_NAME_MAX = 64
 const IMAGE_NAME_MAX = 40
-/** Configs and secrets are in the managers' memory, and in each request. Further files become images. */
+/**
+ * Total size limit for files sent as configs and secrets, which are in the managers' memory and in each request.
+ * Further files become images.
+ */
 const INLINE_BYTES_MAX = 8 * 2 ** 20
 /** Larger files of a mounted folder are not searched for signs of encryption. */
 const SCANNED_BYTES_MAX = 64 * 1024
@@ -34,9 +37,9 @@ export interface ShippedFolder {
   readonly entries: readonly TreeEntry[]
 }
 export interface StoredFolder {
-  /** Of the image. */
+  /** The reference of the image that holds the files. */
   readonly reference: string
-  /** Where the mounted file or folder is in it. */
+  /** The path of the mounted file or folder in the image. */
   readonly subpath: string
 }
 export interface ShipOptions extends Omit<MountRules, 'mayBind' | 'written'> {
@@ -65,7 +68,10 @@ export class MountShipper {
     return [...this.#folders.values()]
   }
 
-  /** Refused mounts are left out. @param written sources that a read-only copy would be outdated for */
+  /**
+   * Returns the model with its relative mounts replaced. Refused mounts are left out.
+   * @param written sources that services write to, whose read-only copies would go stale
+   */
   ship(model: StackModel, written: readonly WrittenSource[]): StackModel {
     const mayBind = this.#options.localNode !== undefined
     const rules = { ...this.#options, mayBind, written }
@@ -143,7 +149,7 @@ export class MountShipper {
     const source = nameForPath(path, OBJECT_NAME_MAX - this.#options.stack.length - 1)
     if (!this.#objects[kind].has(source)) {
       const isLarge = (isSecret && size >= SECRET_BYTES_MAX) || this.#inlineBytes + size > INLINE_BYTES_MAX
-      // An image is on the nodes' disks.
+      // A decrypted file never becomes an image, because images are stored on the nodes' disks.
       if (isLarge && plain === undefined) return undefined
       this.#inlineBytes += size
       this.#objects[kind].set(source, { file, data })
@@ -151,7 +157,7 @@ export class MountShipper {
     return { kind, reference: { source, target, uid: String(uid), gid: String(gid), mode } }
   }
 
-  /** @param isProductions a preview has the mount, and its own file does not name it */
+  /** @param isFromProduction a preview inherits this mount from the production files, so it must not be decrypted */
   #decrypted(bytes: Buffer, path: string, findings: Findings, isProductions: boolean): Buffer | undefined {
     const { sops } = this.#options
     if (sops === undefined || !isSops(bytes)) return undefined

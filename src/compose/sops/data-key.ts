@@ -11,7 +11,7 @@ interface WrappedKey {
   readonly text: string
 }
 
-/** As many as there can be shares. */
+/** Shamir's secret sharing over GF(256) allows at most 255 shares, one per key group. */
 const GROUPS_MAX = 255
 const RECIPIENTS_SHOWN = 4
 const OTHER_WAYS = 'add one with "sops updatekeys", or let sops decrypt it, as by "x-command: sops decrypt FILE"'
@@ -79,7 +79,7 @@ function noIdentity(usable: readonly WrappedKey[], own: readonly string[], { pla
   return [`it is encrypted for ${shown(usable.map(({ recipient }) => recipient))}, and ${state}`, ...notes].join('; ')
 }
 
-/** Post-quantum recipients have two thousand characters. */
+/** Abbreviates recipients for a message, because a post-quantum one has about 2,000 characters. */
 function shown(recipients: readonly string[]): string {
   const first = recipients.slice(0, RECIPIENTS_SHOWN).map(each => (each.length > 70 ? `${each.slice(0, 62)}…` : each))
   return first.join(', ') + (recipients.length > first.length ? ` and ${recipients.length - first.length} more` : '')
@@ -102,7 +102,7 @@ function times(a: number, b: number): number {
   return product
 }
 
-/** The 254th power. */
+/** The multiplicative inverse in GF(256), computed as a^254. */
 function inverse(a: number): number {
   let result = 1
   for (let [bit, square] = [1, times(a, a)]; bit < 8; bit++, square = times(square, square))

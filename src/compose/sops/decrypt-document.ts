@@ -29,8 +29,8 @@ function decryptMap({ entries }: SopsMap, path: readonly string[], key: Uint8Arr
 }
 
 /**
- * Whether a value is encrypted is read from the value, not from the rules in the metadata: nothing protects those.
- * @param path the keys above the value, to which it is bound; positions in lists are not among them
+ * Detects encrypted values by their prefix, because the rules in the metadata are not authenticated.
+ * @param path the keys above the value, without list indexes; used as the additional authenticated data
  */
 function decryptNode(node: SopsNode, path: readonly string[], key: Uint8Array): SopsNode {
   if ('entries' in node) return decryptMap(node, path, key)

@@ -5,12 +5,12 @@ import { messageOf } from '../../base/errors.ts'
 import type { Environment } from '../load/environment.ts'
 import { shellWords } from '../load/keys/words.ts'
 
-/** The secret keys of age that a user has. */
+/** A user's private age keys. */
 export interface Identities {
   readonly keys: readonly string[]
   /** For messages: where the keys are from, or where they were looked for. */
   readonly places: readonly string[]
-  /** What was wrong with a place. */
+  /** Errors from reading the key sources, for messages. */
   readonly notes: readonly string[]
 }
 /** @returns the program's output */
@@ -59,7 +59,7 @@ async function read(place: string, bytes: () => Uint8Array | Promise<Uint8Array>
     return identitiesIn(typeof text === 'string' ? text : Buffer.from(data).toString('latin1'), place)
   } catch (error) {
     const isAbsent = isOptional && (error as NodeJS.ErrnoException).code === 'ENOENT'
-    // People put the key itself where its file's name belongs.
+    // Redact the key, in case the user set SOPS_AGE_KEY_FILE to the key itself.
     const reason = messageOf(error).replace(/AGE-SECRET-KEY-[\w-]+/g, '(a key, which belongs in SOPS_AGE_KEY)')
     return { keys: [], places: [place], notes: isAbsent ? [] : [`${place}: ${reason}`] }
   }

@@ -16,9 +16,9 @@ export interface SopsList {
   readonly items: readonly SopsNode[]
 }
 export interface SopsValue {
-  /** As sops names them, or `null`. */
+  /** The sops type name, such as `str` or `int`, or `null`. */
   readonly type: string
-  /** As the MAC covers it. */
+  /** The value in the encoding over which the MAC is computed. */
   readonly bytes: Buffer
   readonly wasEncrypted?: true
 }
@@ -40,7 +40,7 @@ const FORMATS = [
   ['dotenv', /^sops_mac=/m],
 ] as const
 
-/** Goes by the content: names such as `.env.production` and `key.pem.enc` tell nothing. */
+/** Detects sops format by content, because names such as `.env.production` and `key.pem.enc` are unreliable. */
 export function isSops(bytes: Uint8Array): boolean {
   return detect(bytes) !== undefined
 }
@@ -77,7 +77,7 @@ function flat(path: readonly (string | number)[], { bytes }: SopsValue): readonl
   return [path.join('/'), bytes.toString()]
 }
 
-/** In the order of the file. */
+/** All scalar values with their paths, in file order. */
 export function leavesOf(
   node: SopsNode,
   path: readonly (string | number)[] = [],
@@ -101,7 +101,7 @@ function readDotenv(text: string): SopsDocument {
   return { format: 'dotenv', trees: [{ entries }], metadata }
 }
 
-/** Not by readYaml(), which resolves `<<`: for sops that is a key like others. JSON is YAML too. */
+/** Parses YAML or JSON. Avoids readYaml(), which resolves `<<`, while sops treats that as an ordinary key. */
 function readTrees(text: string): readonly SopsMap[] {
   const budget = new Budget()
   const documents = parseDocuments(text, new LineCounter(), {

@@ -5,8 +5,8 @@ import type { Identities } from './identities.ts'
 import { readDocument, SopsFault, type SopsDocument } from './sops-document.ts'
 
 /**
- * Decrypts files in sops format, in memory. The loader is synchronous and age's library is not: so open() only notes a
- * file that it meets for the first time, and run() repeats the work when those are decrypted.
+ * Decrypts sops files in memory. The loader is synchronous but the age library is not, so open() only queues a new
+ * file, and run() decrypts the queue and then repeats the work.
  */
 export class SopsFiles {
   /** Decrypted values that a message could quote. */
@@ -22,7 +22,7 @@ export class SopsFiles {
     this.quotable = quotable
   }
 
-  /** Within run(). @returns the decrypted file, or why there is none */
+  /** Call only inside run(). @returns the decrypted file, or an error message */
   open(bytes: Uint8Array): SopsDocument | string {
     const id = sha256Hex(bytes)
     const opened = this.#opened.get(id)
@@ -30,7 +30,7 @@ export class SopsFiles {
     return opened ?? 'it is not decrypted yet'
   }
 
-  /** @param work has no effects, since it may be repeated */
+  /** @param work must have no side effects, because it may be repeated */
   async run<T>(work: () => T): Promise<T> {
     for (;;) {
       try {

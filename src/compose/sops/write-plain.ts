@@ -14,8 +14,9 @@ export function binaryData({ format, trees: [tree, ...others] }: SopsDocument): 
 }
 
 /**
- * A decrypted file with the values that `sops decrypt` prints.
- * @param name as for sops, its end tells a binary file from JSON or YAML with the one key `data`
+ * Serializes a decrypted file with the values that `sops decrypt` prints.
+ * @param name the file name; as in sops, its extension distinguishes a binary file from JSON or YAML whose only key is
+ * `data`
  */
 export function writePlain(document: SopsDocument, name: string): Buffer {
   const { format, trees } = document
@@ -26,7 +27,7 @@ export function writePlain(document: SopsDocument, name: string): Buffer {
   return Buffer.from(trees.map(tree => `${yamlLines(tree).join('\n')}\n`).join('---\n'))
 }
 
-/** Numbers and switches as a variable has them. */
+/** A value as text, as for an environment variable. Booleans are in lower case. */
 export function valueText({ type, bytes }: SopsValue): string {
   return type === 'bool' ? bytes.toString().toLowerCase() : bytes.toString()
 }
@@ -73,7 +74,7 @@ function yamlValue(value: SopsValue): string {
   return ['int', 'bool', 'time'].includes(value.type) ? text : yamlText(text)
 }
 
-/** JSON's quotes are YAML's, but for characters that YAML forbids or takes for line ends. */
+/** Quotes a string as JSON does, and also escapes characters that YAML forbids or treats as line breaks. */
 function yamlText(text: string): string {
   if (BARE.test(text)) return text
   return JSON.stringify(text).replace(

@@ -7,7 +7,7 @@ import type { Logger } from '../../base/logger.ts'
 export const ENTRIES_MAX = 1000
 /** A file of this size becomes FILE.1, and replaces the earlier one. */
 export const FILE_BYTES_MAX = 2 * 2 ** 20
-/** Entries of this time share a write, which costs more than a short request. */
+/** Entries within this interval are written together, because a write costs more than a short request. */
 const BATCH_MS = 100
 
 interface AuditFileParts {
@@ -89,7 +89,7 @@ export class AuditFile implements AsyncDisposable {
   }
 }
 
-/** Ends a line that a power failure or a full disk has cut. */
+/** Opens the file for appending, and terminates a last line that a power failure or a full disk cut short. */
 async function openAtNewLine(path: string): Promise<{ readonly handle: FileHandle; bytes: number }> {
   const handle = await open(path, 'a+', 0o600)
   try {

@@ -10,17 +10,17 @@ import { GrpcServer } from '../../platform/rpc/grpc-server.ts'
 import { SocketClient } from '../../platform/rpc/socket-client.ts'
 import { goArch } from './machine-facts.ts'
 
-/** A client may be on a busy machine, or stopped for a moment (Ctrl-Z). After this time its builds end. */
+/** A silent client's builds end after this time. It may just be on a busy machine, or suspended (Ctrl-Z). */
 const CLIENT_PATIENCE_SECONDS = 30
 
-/** Builds by both ways that clients know: POST /build, and BuildKit's API. The server is the caller's to dispose. */
+/** Serves both build APIs: POST /build and BuildKit's gRPC. The caller must dispose the returned server. */
 export function createBuildBackend(
   { builder, buildParts, networks }: Pick<LocalEngine, 'builder' | 'buildParts' | 'networks'>,
   options: {
     readonly clock: Clock
     readonly logger: Logger
     readonly entitlements?: readonly string[]
-    /** Of the daemon's configuration. */
+    /** The host-gateway addresses from the daemon's configuration. */
     readonly hostGateways?: readonly string[]
     readonly findClusterImage?: FindClusterImage
   },
@@ -57,7 +57,7 @@ export function createBuildBackend(
   }
 }
 
-/** For connections that the API has admitted. */
+/** A gRPC server for connections that the API has already authorized. */
 export function createBuildServer(logger: Logger): GrpcServer {
   return new GrpcServer({
     credentials: fixedCredentials({ rootCertsPem: '' }),

@@ -7,7 +7,7 @@ import { descriptorOf } from '../../base/descriptors.ts'
 import type { Caller } from '../../http/server/caller.ts'
 import { readHostText } from '../config/user-namespaces.ts'
 
-/** A user who is created or renamed shows in the audit log after so many other users, or after a restart. */
+/** Size of the uid-to-name cache. A new or renamed user's name shows once it overflows, or after a restart. */
 const USERS_KEPT_MAX = 64
 
 /** Identifies the callers of each kind of listener. Names and roles come from the connection, never from a header. */
@@ -67,7 +67,7 @@ export class Callers {
   }
 }
 
-/** Keeps the listener in the answer, so that no caller passes for a session of the daemon's own gate. */
+/** The audit log's `via`. It always names the listener, so that a header cannot fake a session of the daemon's gate. */
 function viaOf({ headers }: IncomingMessage, listener: string): string {
   return headers[VIA_HEADER] === 'dashboard' ? `${listener}+dashboard` : listener
 }

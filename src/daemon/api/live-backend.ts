@@ -62,7 +62,7 @@ async function* managerRows(client: RpcClient, signal: AbortSignal): AsyncIterab
   }
 }
 
-/** One host has few tasks, so each value has all of them. */
+/** A worker's rows. One host has few tasks, so every message is a full snapshot. */
 async function* agentRows(agent: () => OwnAgent, clock: Clock, signal: AbortSignal): AsyncIterable<RowChanges> {
   for (; ; await clock.sleep(JOIN_MS, signal)) {
     const { node, isConnected, error } = agent().state
@@ -84,7 +84,7 @@ function byAge(a: Task, b: Task): number {
   return (a.meta?.createdAtMs ?? 0) - (b.meta?.createdAtMs ?? 0)
 }
 
-/** What a task tells of its service: workers get no services. */
+/** Reconstructs a service from one of its tasks, because workers do not receive service objects. */
 function serviceOf({ serviceId, serviceAnnotations, spec, endpoint, slot }: Task): Service {
   return make('Service', {
     id: serviceId,

@@ -3,7 +3,7 @@ import type { Settings } from './settings/settings.ts'
 
 const DEFAULT_GAP_PERCENT = 10
 
-/** In percent of a disk's bytes or inodes. */
+/** Disk usage thresholds, in percent of the disk's bytes or inodes. */
 export interface DiskMarks {
   /** Cleaning stops here. */
   readonly low: number

@@ -1,4 +1,4 @@
-/** The daemon's proxies for its manager, which outlives it and so cannot get them at its start. */
+/** Passes the daemon's proxy settings to its manager in a file, because the manager outlives daemon restarts. */
 import { rmSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'

@@ -29,7 +29,7 @@ export function noLeader(error: unknown, node: string): NetworkFinding {
   }
 }
 
-/** Sorts by severity. Reports a blocked or narrow path once for all networks, with its smallest size. */
+/** Sorts findings by severity. A blocked or low-MTU path is reported once for all networks, with its smallest MTU. */
 export function worstFirst(findings: readonly NetworkFinding[]): readonly NetworkFinding[] {
   const unique = new Map<string, NetworkFinding>()
   for (const finding of findings) {

@@ -26,7 +26,7 @@ import { steadyNodes, steadyTasks } from './steady-parts.ts'
 
 /** Timeout for a node to take the request. */
 const CONNECT_MS = 15_000
-/** Timeout for its checks, which are slow on a busy node with many containers. */
+/** Timeout for a node's checks, which are slow on a busy node with many containers. */
 const ANSWER_MS = 60_000
 const NODES_POLL_MS = 500
 /** Limit for nodes that probe each other, and so may have to run their checks concurrently. */
@@ -86,7 +86,7 @@ export class NetworkDoctor implements NetworkDoctorBackend {
     }
     const answering = answers.flatMap(answer => (answer.kind === 'answer' ? [answer.of] : []))
     const older = answers.flatMap(answer => (answer.kind === 'older' ? [nodeName(answer.node)] : []))
-    // The findings matter most when the leader has just been lost.
+    // If the re-read fails, use the earlier objects: findings matter most when the leader has just been lost.
     const later = answers.some(hasLostPaths) ? await this.#objects(signal).catch(() => objects) : objects
     const steady = { ...later, tasks: steadyTasks(objects.tasks, later.tasks) }
     const findings = [
@@ -136,7 +136,7 @@ export class NetworkDoctor implements NetworkDoctorBackend {
     }
   }
 
-  /** Right after an election, healthy nodes would be reported as missing. */
+  /** Waits for nodes to reconnect. Right after an election, healthy nodes would be reported as missing. */
   async #awaitNodes(signal: AbortSignal): Promise<void> {
     const { control, clock } = this.#parts
     const areBack = async (): Promise<boolean> => !(await control.list('node', {}, signal)).some(isReconnecting)

@@ -1,10 +1,9 @@
-/** Probes are also lost to tasks and nodes that join or leave a network meanwhile, which is no fault. */
 import type { Network, Task } from '../../api/generated/objects.ts'
 import { isTaskDesired, isTaskServing } from '../../api/swarm/task-state.ts'
 import type { AnsweringNode } from './node-findings.ts'
 import type { ClusterObjects } from './plan-examination.ts'
 
-/** The tasks that served before and after the probes. */
+/** The tasks that served both before and after the probes. Probes lost to any other task are not a fault. */
 export function steadyTasks(before: readonly Task[], after: readonly Task[]): readonly Task[] {
   const serving = new Set(after.filter(task => isTaskServing(task) && isTaskDesired(task)).map(({ id }) => id))
   return before.filter(task => isTaskServing(task) && serving.has(task.id))

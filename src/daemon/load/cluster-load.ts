@@ -10,13 +10,13 @@ import type { LoadSampler } from './load-sampler.ts'
 import { NodeSurvey, type AskNode, type SurveyListener } from './node-survey.ts'
 
 const HISTORIES_MAX = 10
-/** Up to this many nodes are simply asked, which is faster than two heartbeats. */
+/** Up to this many nodes are queried directly, which is faster than waiting for two heartbeats. */
 const FEW_NODES = 32
 /** Interval of reads until the nodes have begun to report. */
 const WARM_UP_POLL_MS = 2_500
 /** The history of more than FEW_NODES nodes is reused for this long. */
 const CACHE_MS = 60_000
-/** Histories of more than an hour are sent anew, since newer samples cannot be appended to means. */
+/** Interval for resending histories longer than an hour. They hold averages, so new samples cannot be appended. */
 const REFRESH_MS = LOAD_RANGES['24h'].stepMs
 
 export interface ClusterLoadParts {
@@ -31,7 +31,7 @@ export interface ClusterLoadParts {
 
 type Send = (message: LoadMessage) => void
 
-/** The load of the whole cluster at a manager, and of this host elsewhere (docs/architecture/monitoring.md). */
+/** Serves resource usage: the cluster's on a manager, otherwise this host's (docs/architecture/monitoring.md). */
 export class ClusterLoad implements LoadBackend {
   readonly #parts: ClusterLoadParts
   readonly #survey: NodeSurvey
@@ -86,7 +86,7 @@ export class ClusterLoad implements LoadBackend {
   async #follow(keys: readonly LoadKey[], send: Send, signal: AbortSignal): Promise<void> {
     const { self, readLeader, clock } = this.#parts
     for (let isFirst = true; ; isFirst = false) {
-      // Without a leader, or with one of an older build, this host's own load remains.
+      // Without a leader, or with an older one, only this host's own load is sent.
       const read = self().isManager ? await readLeader(keys, signal).catch(() => undefined) : undefined
       if (read !== undefined || !isFirst) send({ latest: this.#latestOf([...(read?.loads ?? []), ...this.#own(keys)]) })
       const isWarmingUp = read?.complete === false
@@ -95,7 +95,7 @@ export class ClusterLoad implements LoadBackend {
     }
   }
 
-  /** At a manager, this host's share is not the whole of a sum. */
+  /** This host's latest load. A manager omits keys that are summed over nodes, of which it has only a share. */
   #own(keys: readonly LoadKey[]): readonly KeyLoad[] {
     const [{ nodeId, isManager }, { latest }] = [this.#parts.self(), this.#parts.sampler]
     if (latest === undefined) return []
@@ -135,7 +135,7 @@ export class ClusterLoad implements LoadBackend {
     const listener: SurveyListener = {
       onAnswer: (_, { history, range: answered = '1h' }) => {
         const series = Object.hasOwn(history, key) ? history[key] : undefined
-        // A node of 0.1.0 answers with its hour, whatever it is asked.
+        // A Shoal 0.1.0 node always returns the last hour, whatever range was requested.
         if (series !== undefined && answered === range) sum.add(series)
       },
       onResult: () => send({ history: { [key]: sum.samples(nowMs) } }),

@@ -27,10 +27,10 @@ export class KeptLoad implements AsyncDisposable {
   readonly #parts: KeptLoadParts
   readonly #day: RingFile
   readonly #fortnight: RingFile
-  /** A reader must see each sample once: in a file or in memory. */
+  /** Serializes reads and writes, so that a reader sees each sample once: in a file or in memory. */
   readonly #turns = new Mutex()
   #pending: LoadSums | undefined
-  /** Of the services in `#pending`. */
+  /** Caches serviceKey() for the services in `#pending`, by service id. */
   readonly #keys = new Map<string, bigint>()
   #isWriting = false
   #isFailing = false
@@ -76,7 +76,7 @@ export class KeptLoad implements AsyncDisposable {
         step--
       }
     })
-    // Until this host's first sample of a new step, sums with other nodes would end in a dip.
+    // Repeat the last value until this host samples the new step, or sums across nodes would end in a dip.
     if (pending !== undefined && stepIn(file, pending) === newest - 1)
       for (const { means } of readers) means[0] ??= means[1]
     const found = readers.filter(({ means }) => means.some(mean => mean !== undefined))
@@ -88,7 +88,7 @@ export class KeptLoad implements AsyncDisposable {
     await this.#write()
   }
 
-  /** Never rejects. What a file does not take is lost to it, and nothing else. */
+  /** Writes the pending sums to both files. Never rejects: a failed write only leaves a gap in that file. */
   async #write(): Promise<void> {
     const sums = this.#pending
     this.#pending = undefined

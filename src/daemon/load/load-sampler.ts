@@ -76,7 +76,7 @@ export class LoadSampler {
     return { latest: this.#latest, history: Object.fromEntries(history) }
   }
 
-  /** The same for any range. */
+  /** Like answer(), but for any range. */
   async history(keys: readonly string[], range: LoadRange): Promise<NodeLoadAnswer> {
     if (range === '1h') return this.answer(keys)
     return { latest: this.#latest, history: await this.#parts.kept.history(keys, range), range }
@@ -125,7 +125,7 @@ export class LoadSampler {
       if (at >= ENDED_TASKS_MAX || ring.newest <= number - LOAD_SAMPLES) this.#tasks.delete(id)
   }
 
-  /** For the next sample: a file system that hangs must not delay this one. */
+  /** Reads the disk usage in the background for the next sample, so that a hung file system delays nothing. */
   #readDisk(): void {
     if (this.#isReadingDisk) return
     this.#isReadingDisk = true

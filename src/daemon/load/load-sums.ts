@@ -6,7 +6,7 @@ export const SLOT_BYTES = 8_192
 const HEAD_BYTES = 28
 /** A key of eight bytes, and two sums. */
 const SERVICE_BYTES = 16
-/** Of one node in one step. Of more, those that used the most memory are kept. */
+/** Maximum services stored per node and time step. Beyond it, those that used the most memory are kept. */
 export const SERVICES_MAX = 510
 
 export interface Usage {
@@ -71,7 +71,7 @@ export class LoadSums {
   }
 }
 
-/** Stands for a service's id, in a third of its bytes. */
+/** An 8-byte hash that replaces a service's id on disk, at a third of its size. */
 export function serviceKey(serviceId: string): bigint {
   return sha256(serviceId).readBigUInt64LE()
 }

@@ -23,11 +23,11 @@ export type AskNode = (
 
 export interface SurveyListener {
   readonly onAnswer: (nodeId: string, answer: NodeLoadAnswer) => void
-  /** Called at the end, and before it if some nodes are slow; in both cases only if there is news. */
+  /** Called at the end, and earlier if some nodes are slow. Repeated only if new responses have arrived. */
   readonly onResult: () => void
 }
 
-/** Asks many nodes once. Nodes that fail or stay silent are left out. */
+/** Queries many nodes for their load, once each. Nodes that fail or time out are left out. */
 export class NodeSurvey {
   readonly #ask: AskNode
   readonly #clock: Clock

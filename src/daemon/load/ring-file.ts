@@ -4,8 +4,8 @@ import { dirname } from 'node:path'
 import { LoadSums, SLOT_BYTES } from './load-sums.ts'
 
 /**
- * A file of fixed size with a slot for each of the last steps of time. Each slot has its step's number and a checksum,
- * so there is no index to keep right, and a crash costs at most the slot that was being written.
+ * A fixed-size ring buffer on disk, with one slot per time step. Each slot has its step number and a checksum, so there
+ * is no index to maintain, and a crash loses at most the slot being written.
  */
 export class RingFile {
   readonly stepMs: number
@@ -23,7 +23,7 @@ export class RingFile {
     await mkdir(dirname(this.#path), { recursive: true, mode: 0o700 })
     const file = await open(this.#path, constants.O_RDWR | constants.O_CREAT, 0o600)
     try {
-      // The file has holes: a new one takes no room from a disk that is nearly full.
+      // The file is sparse, so creating it takes no space on a nearly full disk.
       if ((await file.stat()).size !== this.#steps * SLOT_BYTES) await file.truncate(this.#steps * SLOT_BYTES)
       const before = await this.#readSlot(file, step, Buffer.alloc(SLOT_BYTES))
       const bytes = (before ?? new LoadSums(step)).add(sums).toBytes()

@@ -12,7 +12,7 @@ import { clusterAddresses, networkStatus } from '../../http/convert/network-stat
 import type { ControlBackend } from '../../http/routes/control-backend.ts'
 import { GaugeSet } from './gauge-set.ts'
 
-/** The endpoint has no authentication, and a list of all tasks costs the leader time: scrapes share one this long. */
+/** How long a result is cached. The endpoint is unauthenticated, and listing all tasks is costly for the leader. */
 const REUSE_MS = 2_000
 /** Below Prometheus's default timeout of 10 s, so that the other metrics still arrive. */
 const READ_TIMEOUT_MS = 5_000

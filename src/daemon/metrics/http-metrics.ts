@@ -1,7 +1,7 @@
 import { Counter, Gauge, type Registry } from 'prom-client'
 import type { ProxyStats } from '../../../agent/haproxy/proxy-stats.ts'
 
-/** Figures of this host's HTTP ingress. A reload of its configuration begins them anew, as a restart would. */
+/** Metrics of this host's HTTP ingress. A configuration reload resets the counters, as a restart would. */
 export class HttpMetrics {
   readonly #read: () => Promise<ProxyStats | undefined>
   readonly #connections: Gauge

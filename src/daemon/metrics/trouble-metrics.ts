@@ -16,7 +16,7 @@ const GAUGES = {
   trouble_start_timestamp_seconds: ['Time at which a trouble began', ...TROUBLE],
 } as const
 
-/** The leader's list of troubles. Their texts are no labels: each change of one would begin a new series. */
+/** Metrics of the leader's troubles. Their texts are not used as labels: each change would start a new series. */
 export class TroubleMetrics {
   readonly #gauges: GaugeSet<keyof typeof GAUGES>
   readonly #sources: TroubleSources

@@ -157,9 +157,8 @@ export async function retryWhileLocked<T>(
 }
 
 /**
- * Runs `restic restore` with a shared lock, which keeps a prune from deleting the packs that it reads. A repository
- * that
- * is read-only or full takes no lock, and neither may the lock of a lost host delay a recovery.
+ * Runs `restic restore` with a shared lock, which keeps a prune from deleting the packs that it reads. Falls back to no
+ * lock if the repository is read-only, full or stays locked: a lost host's lock must not block a recovery.
  */
 export async function restoreSnapshot(
   restic: Restic,

@@ -3,8 +3,8 @@ import { isDeepStrictEqual } from 'node:util'
 type Fields = Readonly<Record<string, unknown>>
 
 /**
- * A three-way merge of JSON: where `edited` equals `exported`, the running value stays. That keeps what a file cannot
- * say, such as the digest of an image or the order of variables, and with it the tasks.
+ * A three-way merge of JSON: where `edited` equals `exported`, the running value stays. This preserves what a file
+ * cannot express, such as image digests or the order of variables, so tasks are not restarted needlessly.
  */
 export function keepUnedited<T>(running: T, exported: T, edited: T): T {
   return merged(running, asJson(exported), asJson(edited)) as T

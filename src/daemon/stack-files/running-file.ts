@@ -18,7 +18,7 @@ export interface RunningFile {
   readonly specs: ReadonlyMap<string | undefined, ServiceSpec>
 }
 
-/** Makes a file of a running stack, and finds what it misses by loading it again. */
+/** Exports a running stack as a Compose file, then loads the file again to find what it cannot express. */
 export async function runningFile(running: RunningStack): Promise<RunningFile> {
   const body = writeStack(exportStack(running))
   try {
@@ -48,7 +48,7 @@ function header(stack: string, gaps: readonly string[]): string {
     'It has no comments, anchors or variables of the original file. Secrets and configs are external.',
     ...(gaps.length === 0 ? [] : ['This file cannot express:', ...gaps.map(gap => `- ${gap}`)]),
   ]
-  // Names of labels are users' text, and must not end the comment.
+  // Label names are user input: replace control characters, which could break out of the YAML comment.
   return lines.map(line => `# ${line.replace(/[\p{C}\u2028\u2029]/gu, '?')}\n`).join('')
 }
 

@@ -1,7 +1,7 @@
 import type { Clock, Timer } from '../../base/clock.ts'
 import { ShoalError } from '../../base/errors.ts'
 
-/** A signal that aborts with another one, when its time is over, or when it is disposed. */
+/** A restartable timeout. Its signal aborts when it expires, when the outer signal aborts, or on disposal. */
 export class Deadline implements Disposable {
   readonly signal: AbortSignal
   readonly #own = new AbortController()
@@ -21,7 +21,7 @@ export class Deadline implements Disposable {
     return this.#isOver
   }
 
-  /** Stops the time until `restart`. */
+  /** Stops the timer until restart() is called. */
   pause(): void {
     this.#timer?.cancel()
   }

@@ -94,7 +94,7 @@ function isUnasked(error: unknown): boolean {
   )
 }
 
-/** Not found, as without a swarm, so that clients which only use local containers work without managers. */
+/** Reports "not found" as a host without a swarm would, so that clients of local containers work without managers. */
 function notFoundLocally(ref: string, cause: unknown): ShoalError {
   const why = hasCode(cause, 'no-such-method')
     ? 'the leading manager runs a version before Shoal 0.1.0: upgrade it first'

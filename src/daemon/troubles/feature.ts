@@ -13,7 +13,7 @@ import { ownTroubles, restartLoops, type OwnState } from './own-troubles.ts'
 
 type Parts = Pick<FeatureParts, 'swarm' | 'engine' | 'agent' | 'diskState' | 'clock'>
 
-/** The list of troubles: the cluster's on a manager, this host's own elsewhere. Its texts are made for viewers. */
+/** Serves the troubles: the cluster's on a manager, otherwise this host's. Their texts are safe for viewers. */
 export function troubles(parts: Parts): FeatureApi {
   return {
     routes: [ruledRoute('GET', '/shoal/troubles', VIEWER, async ({ signal }) => json(await read(parts, signal)))],
@@ -74,7 +74,7 @@ function troubleToJson(trouble: Trouble): TroubleJson {
   const { id, severity, subject, sinceMs, title, cause, remedy, isEvent, taskId } = trouble
   return {
     ID: id,
-    // The id also names the kinds of later versions.
+    // Take the kind from the id, which also works for kinds that only newer versions know.
     Kind: id.slice(0, id.indexOf('/')),
     Severity: severity,
     Subject: { Type: subject?.type ?? '', ID: subject?.id ?? '', Name: subject?.name ?? '' },

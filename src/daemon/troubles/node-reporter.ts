@@ -20,7 +20,7 @@ export interface NodeReporterParts {
   readonly logger: Logger
 }
 
-/** Collects what the leader needs of this node for its troubles, until it is disposed. */
+/** Collects this node's heartbeat report, from which the leader detects troubles. Runs until it is disposed. */
 export function startNodeReporter(parts: NodeReporterParts): NodeReporter & AsyncDisposable {
   const { processes, execRoot, clock } = parts
   const window = new ResponseWindow({

@@ -15,11 +15,11 @@ export interface OwnState {
   readonly node: TroubleSubject
   readonly disk: DiskState | undefined
   readonly ingressProblem: string | undefined
-  /** Why the host takes no part in its cluster; absent: it does, or it has none. */
+  /** Why the host is disconnected from its cluster. Undefined if it is connected, or is not in a cluster. */
   readonly disconnection: { readonly reason: string; readonly isLocked: boolean } | undefined
 }
 
-/** Nothing records when they began, so they are dated now. */
+/** This host's troubles. Their start time is not recorded anywhere, so they are dated `nowMs`. */
 export function ownTroubles({ node, disk, ingressProblem, disconnection }: OwnState, nowMs: number): Trouble[] {
   return [
     ...(disconnection === undefined ? [] : [disconnected(node, disconnection)]),
@@ -45,7 +45,7 @@ function disconnected(
   }
 }
 
-/** Containers that their restart policy starts again and again. Tasks have none. */
+/** Finds containers in a restart loop. Task containers never match, because they have no restart policy. */
 export async function restartLoops(
   containers: Pick<Engine['containers'], 'list' | 'inspect'>,
   nowMs: number,

@@ -7,9 +7,9 @@ export const SAMPLE_MS = 10_000
 const SAMPLES = 3
 
 export interface ProxyCounters {
-  /** The responses with a status from 500 of all routes: one short answer. Undefined while no proxy runs. */
+  /** The total of 5xx responses over all routes, which is cheap to read. Undefined while no proxy runs. */
   readonly errors: () => Promise<number | undefined>
-  /** One line for each route. */
+  /** The proxy's full statistics, with one line per route. */
   readonly figures: () => Promise<ProxyStats | undefined>
 }
 
@@ -61,7 +61,7 @@ export class ResponseWindow {
 function growth(before: ProxyStats, now: ProxyStats): readonly ResponseCount[] {
   return [...now.services].flatMap(([service, figures]) => {
     const [old, count] = [countOf(before.services.get(service)), countOf(figures)]
-    // A reload of the proxy begins its counters anew.
+    // A proxy reload resets its counters.
     const isReset = count.total < old.total || count.errors < old.errors
     const [total, errors] = isReset ? [count.total, count.errors] : [count.total - old.total, count.errors - old.errors]
     return total === 0 ? [] : { service, total, errors: Math.min(errors, total) }

@@ -21,7 +21,7 @@ const STATUS: Readonly<Partial<Record<ErrorKind, number>>> = {
 }
 const MISDIRECTED = 421
 
-/** Answers an admitted request. Its headers no longer have the key, the origin or cookies. */
+/** Handles an authenticated request. The session key, origin and cookies have been removed from its headers. */
 export type Pass = (incoming: IncomingMessage, response: ServerResponse, visitor: Visitor) => Promise<void>
 
 export interface GateParts {
@@ -30,11 +30,11 @@ export interface GateParts {
   /** Whether browsers may call the gate by this host name or address (lower case, no port, no brackets). */
   readonly isOwnName: (name: string) => boolean
   readonly pass: Pass
-  /** Answers a request below PUBLIC_PATH, whose sender has no role. Absent: there are none. */
+  /** Handles unauthenticated requests below PUBLIC_PATH. Absent: there are no public routes. */
   readonly passPublic?: (incoming: IncomingMessage, response: ServerResponse, address: string) => Promise<void>
   /** An HTTPS server with SERVER_OPTIONS; absent: plain HTTP. */
   readonly tlsServer?: Server
-  /** Connections come by accept() from the HTTP ingress, which has ended TLS and names the client. */
+  /** Connections arrive through accept() from the HTTP ingress, which terminates TLS and sets X-Real-IP. */
   readonly isBehindIngress?: boolean
   /** Called for each sign-in, and for each request that is refused for its token, key, origin or host. */
   readonly onAccess?: (access: Access) => void
@@ -67,7 +67,7 @@ export class Gate implements AsyncDisposable {
       this.#sockets.add(socket)
       socket.on('close', () => this.#sockets.delete(socket))
     })
-    // Node applies SERVER_OPTIONS from this event on.
+    // Node enforces the timeouts of SERVER_OPTIONS only after 'listening', and this server never calls listen().
     if (parts.isBehindIngress === true) this.#server.emit('listening')
   }
 
@@ -127,7 +127,7 @@ export class Gate implements AsyncDisposable {
     const called = address ?? name
     if (called === undefined || !this.#parts.isOwnName(called))
       throw new ShoalError('permission-denied', 'foreign-host', 'the dashboard has another name: use that of its link')
-    // The ingress passes no such request on.
+    // Defence in depth: the ingress forwards only HTTPS requests to the dashboard.
     if (isBehindIngress && headers['x-forwarded-proto'] !== 'https')
       throw new ShoalError('permission-denied', 'foreign-origin', 'the dashboard is served by HTTPS only')
     const scheme = tlsServer !== undefined || isBehindIngress ? 'https' : 'http'
@@ -158,7 +158,7 @@ export class Gate implements AsyncDisposable {
     delete headers.origin
     delete headers['sec-websocket-protocol']
     if (protocols.includes(SOCKET_PROTOCOL)) headers['sec-websocket-protocol'] = SOCKET_PROTOCOL
-    // A response that takes over the connection closes with it.
+    // Close the connection when the session ends. After an upgrade, the response closes only with the connection.
     const stopWatching = visitor.onEnd(() => socket.destroy())
     response.once('close', stopWatching)
     await this.#parts.pass(incoming, response, visitor)
@@ -166,7 +166,7 @@ export class Gate implements AsyncDisposable {
 
   async #passPublic(incoming: IncomingMessage, response: ServerResponse): Promise<void> {
     const { passPublic } = this.#parts
-    // Without an error in the browser's console.
+    // Report that single sign-on is off with a 200, because a 404 would log an error in the browser's console.
     if (passPublic === undefined && incoming.url === SIGN_ON_PATH) return sendJson(response, 200, { IsOn: false })
     if (passPublic === undefined) throw new ShoalError('not-found', 'page-not-found', 'page not found')
     await passPublic(incoming, response, this.#addressOf(incoming))

@@ -8,21 +8,24 @@ export interface Grant {
   readonly name: string
   readonly role: ApiRole
   readonly untilMs: number
-  /** Of the records that it ends with: an invitation, trusts, or the single sign-on. Links of 0.1.0 have none. */
+  /**
+   * Ids of the records whose removal revokes the grant: an invitation, trusts, or the single sign-on. Links from
+   * version 0.1.0 have none.
+   */
   readonly ids?: readonly string[]
   readonly stacks?: StackScope
-  /** The link ends earlier than its sessions. */
+  /** When the link expires, if that is earlier than its sessions. */
   readonly linkUntilMs?: number
 }
 
-/** Part of what is signed, so that a link's token is no session key. */
+/** Included in the signature, so that a link's token cannot be used as a session key. */
 export type Purpose = 'link' | 'session'
 
 export function signGrant(key: Uint8Array, purpose: Purpose, { name, role, untilMs, ...more }: Grant): string {
   return withSignature(key, purpose, Buffer.from(JSON.stringify([name, role, untilMs, more])).toString('base64url'))
 }
 
-/** Undefined unless this key has signed it. */
+/** Verifies and decodes a grant; undefined if it was not signed with this key for this purpose. */
 export function readGrant(key: Uint8Array, purpose: Purpose, text: string): Grant | undefined {
   const [payload = ''] = text.split('.')
   const [given, expected] = [Buffer.from(text), Buffer.from(withSignature(key, purpose, payload))]

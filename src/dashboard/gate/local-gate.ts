@@ -15,7 +15,7 @@ export interface LocalGate extends AsyncDisposable {
 export interface LocalGateParts {
   readonly api: ApiClient
   readonly pageFolder: string
-  /** Name of the sessions. */
+  /** The user name that sessions get. */
   readonly user: string
   readonly random: Random
   /** 0: any free one. */

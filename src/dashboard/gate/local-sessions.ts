@@ -4,7 +4,7 @@ import { sha256 } from '../../system/sha256.ts'
 import type { Sessions, Visitor } from './sessions.ts'
 
 const SECRET_BYTES = 32
-/** Limit for unused links, and for sessions. The oldest one gives way. */
+/** Limit for unused links, and for sessions. The oldest one is evicted. */
 const KEPT_MAX = 256
 
 /** Sessions of `shoal dashboard`: each link works once, and all end with the command. */

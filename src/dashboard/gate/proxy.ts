@@ -4,7 +4,7 @@ import { VIA_HEADER } from '../../api/dashboard/access.ts'
 import type { ApiClient } from '../../client/api-client.ts'
 import type { Pass } from './gate.ts'
 
-/** Headers of one connection (RFC 9110, 7.6.1), and the gate's own name. */
+/** Hop-by-hop headers (RFC 9110, 7.6.1), and Host, which names the gate. */
 const NOT_FORWARDED = /^(connection|keep-alive|proxy-.*|te|trailer|upgrade|expect|host)$/
 /** The daemon cannot set cookies for the gate's address, nor admit other origins. */
 const NOT_RETURNED = /^(connection|keep-alive|transfer-encoding|set-cookie|access-control-.*)$/

@@ -6,9 +6,9 @@ export interface Visitor {
   readonly name: string
   readonly role: ApiRole
   readonly stacks?: StackScope | undefined
-  /** A program with a token, not a person with the page. */
+  /** True for a program with an API token, false for a person in the dashboard. */
   readonly isToken?: boolean
-  /** Of the stored credentials that admit the visitor. */
+  /** Ids of the stored credentials that authenticate the visitor. */
   readonly ids?: readonly string[] | undefined
   /** Calls `end` when the session expires or is revoked. @returns a function that cancels this */
   onEnd(end: () => void): () => void

@@ -26,7 +26,7 @@ export class TeamGate {
     this.gate = new Gate({ ...parts, tlsServer: this.#server, isOwnName: name => this.#isOwnName(name) })
   }
 
-  /** For new connections. @throws Error if they are unusable; the earlier ones then stay */
+  /** Uses this key pair for new connections. @throws Error if it is unusable; the previous pair then stays in use */
   useKeyPair(pair: KeyPair): void {
     const certificate = new X509Certificate(pair.cert)
     this.#server.setSecureContext({ ...TLS_OPTIONS, ...pair })

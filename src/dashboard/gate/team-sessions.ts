@@ -7,7 +7,7 @@ import { sha256Hex } from '../../system/sha256.ts'
 import { readGrant, signGrant, type Grant } from './grants.ts'
 import type { Sessions, Visitor } from './sessions.ts'
 
-/** Open connections look at the wall clock at least so often: it may jump, and timers have a limit. */
+/** Open connections recheck their expiry at least this often: the wall clock may jump, and timer delays are limited. */
 const EXPIRY_REVIEW_MS = 60_000
 const TOKEN_NAMES_MAX = 10_000
 
@@ -31,8 +31,8 @@ export class TeamSessions implements Sessions {
   }
 
   /**
-   * Ends the open requests of those who have lost their access.
-   * @param state undefined: unknown, because this host's manager does not answer
+   * Applies a new access state, and ends the open requests of visitors who have lost access.
+   * @param state undefined if unknown, because this host's manager does not respond
    */
   use(state: AccessState | undefined): void {
     this.#known = state && knownOf(state)

@@ -10,8 +10,8 @@ export function valueOf([, cpu, memory, disk = 0]: LoadSample, of: Measure): num
 }
 
 /**
- * The lines of a chart. The samples of an hour fill its width. Longer ranges have their whole time as width, a step for
- * each mean, and a gap where nothing was measured.
+ * The lines of a chart. For `1h`, the available samples are stretched to the full width. For longer ranges, the width
+ * is the whole range, with one step per average and gaps where nothing was measured.
  */
 export function chartLines(
   samples: readonly LoadSample[],

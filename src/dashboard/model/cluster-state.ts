@@ -42,7 +42,7 @@ export interface Task {
   readonly reservedBytes: number
 }
 
-/** What the messages of `/shoal/live` add up to. */
+/** The page's copy of the cluster state, built from the messages of `/shoal/live`. */
 export class ClusterState {
   info: LiveInfo | undefined
   stale: NonNullable<LiveMessage['stale']> | undefined
@@ -56,7 +56,7 @@ export class ClusterState {
   events: readonly EventRow[] = []
   readonly latest = new Map<LoadKey, LoadSample>()
   readonly history = new Map<LoadKey, readonly LoadSample[]>()
-  /** Of `history`. */
+  /** The time range that `history` covers. */
   range: LoadRange = '1h'
 
   apply(message: LiveMessage): void {
@@ -74,7 +74,7 @@ export class ClusterState {
     for (const id of removed ?? []) for (const rows of [this.nodes, this.services, this.tasks]) rows.delete(id)
     if ((reset ?? nodes ?? services ?? tasks ?? removed) !== undefined) this.revision++
     if (events !== undefined) this.events = [...this.events, ...events].slice(-EVENTS_MAX)
-    // An answer to an earlier choice may still be on its way.
+    // Ignore history that arrives late for a previously selected range.
     if ((load?.range ?? '1h') === this.range)
       for (const [key, samples] of Object.entries(load?.history ?? {})) this.history.set(key, samples)
     for (const [key, sample] of Object.entries(load?.latest ?? {})) this.#addSample(key, sample)

@@ -55,13 +55,13 @@ function deploymentOf(revision: Revision, all: readonly Revision[]): Deployment 
   }
 }
 
-/** A rollback or restore has a message, and copies the origin of an earlier revision, whose person has not made it. */
+/** Who made a revision. Rollbacks and restores, which have a message, copy an earlier `Origin`, so it is ignored. */
 function personOf({ Client, Cause, Message, Origin }: Revision): string {
   if (revisionCause({ Cause, Message }) === 'automatic-rollback') return ''
   return dashboardPersonOf(Client) ?? (Message === '' ? (Origin?.Person ?? '') : '')
 }
 
-/** A change by hand inherits the commit of the revision before it, but may have undone just that commit. */
+/** The commit to show. None for a manual change, which inherits the previous commit but may have undone it. */
 function commitOf(revision: Revision, all: readonly Revision[]): string {
   const { Commit, Origin, RollbackTo } = revision
   const restored = all.filter(each => each.Number === RollbackTo)
@@ -79,7 +79,7 @@ export function changeSummary(stack: string, change: StackChange): string {
   return `${subject}: ${[...names].join(', ') || 'labels'}`
 }
 
-/** The old and new values of a change. Roles below admin get few. */
+/** The old and new values of a change. Most are hidden from roles below admin. */
 export function changedValues(change: StackChange): readonly SpecChange[] {
   return ownFields(change).flatMap(({ Path, Before, After }) =>
     // Zero replicas are a value, while specChanges() takes a zero for a field that is left out.

@@ -1,6 +1,6 @@
 import type { EventRow } from '../../api/dashboard/live.ts'
 
-/** Joins neighbours that say the same into the first of them, so that a crash loop does not hide all other events. */
+/** Collapses consecutive identical events into one, so that a crash loop does not hide all other events. */
 export function foldRepeats<T extends Pick<EventRow, 'name' | 'text'>>(events: readonly T[]): readonly T[] {
   const runs: { readonly event: T; count: number }[] = []
   for (const event of events) {

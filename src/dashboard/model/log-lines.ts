@@ -3,13 +3,13 @@ import type { LogLine } from '../../api/dashboard/live.ts'
 export const LOG_LINES_MAX = 5_000
 export type Level = 'info' | 'warning' | 'error'
 
-/** Guessed from the usual words, since programs write all kinds of lines to standard error. */
+/** Guesses a line's level from keywords. The stream is no guide: programs write all kinds of lines to stderr. */
 export function levelOf(text: string): Level {
   if (/\b(?:error|err|fatal|panic|crit(?:ical)?|exception)\b/i.test(text)) return 'error'
   return /\bwarn(?:ing)?\b/i.test(text) ? 'warning' : 'info'
 }
 
-/** In the order of their times, which differs from that of their arrival; without colour codes; the newest ones. */
+/** Adds lines without their colour codes, sorts by timestamp, and keeps the newest LOG_LINES_MAX. */
 export function mergeLines(present: readonly LogLine[], added: readonly LogLine[]): readonly LogLine[] {
   const clean = added.map(([atMs, task, stream, text]): LogLine => [atMs, task, stream, withoutEscapes(text)])
   return [...present, ...clean].sort(([one], [other]) => one - other).slice(-LOG_LINES_MAX)

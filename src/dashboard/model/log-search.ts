@@ -4,14 +4,14 @@ export const FOUND_MAX = 500
 /** In seconds; 0: all that is kept. */
 export const SEARCH_PERIODS = { '1h': 3_600, '24h': 86_400, '7d': 604_800, all: 0 } as const
 
-/** What is searched for. It is the query of the view's address. */
+/** The parameters of a log search, as stored in the view's URL query. */
 export interface LogSearch {
   readonly kind: 'service' | 'stack'
   readonly name: string
   readonly text: string
   readonly as: 'text' | 'pattern'
   readonly period: keyof typeof SEARCH_PERIODS
-  /** The time of a line: only earlier ones are wanted. */
+  /** Only lines before this timestamp are returned. */
   readonly until: string
 }
 
@@ -56,7 +56,7 @@ export function logFileText(lines: readonly FoundLine[]): string {
   return lines.map(line => `${line.Time} ${sourceOf(line)} ${line.Text}\n`).join('')
 }
 
-/** Reads the answer's lines of JSON. A failure in the middle is a warning beside what came before it. */
+/** Parses the JSON lines of a search response. A mid-stream error becomes a warning; earlier results are kept. */
 export function readFound(answer: string): Found {
   const messages = answer
     .split('\n')

@@ -7,7 +7,7 @@ import { serviceHealth, type Health, type HealthContext, type ServiceFacts } fro
 /** A replacement has recovered when it has run this long; in a crash loop also twice as long as the last attempt. */
 const RECOVERED_MS = 60_000
 const RECENT_FAILURE_MS = 600_000
-/** After this many recent failures a replica is in a crash loop. It then serves once it has run for STEADY_MS. */
+/** This many recent failures mean a crash loop. The replica then counts as serving only after STEADY_MS. */
 const LOOP_FAILURES_MIN = 2
 const STEADY_MS = 10_000
 
@@ -31,14 +31,14 @@ export interface Slot {
 
 export interface ServiceSummary extends ServiceFacts {
   readonly health: Health
-  /** Running with the present spec. */
+  /** The number of replicas that run with the current spec. */
   readonly updated: number
 }
 
 export interface NodeSummary {
   readonly node: NodeRow
   readonly slots: Slot[]
-  /** Of a node that is down: the replicas that it had, wherever they are now. */
+  /** If the node is down: the replicas that it had, wherever they are now. */
   readonly lostSlots: Slot[]
   reservedCpus: number
   reservedBytes: number
@@ -48,7 +48,7 @@ export interface NodeSummary {
 export interface Overview {
   readonly services: ReadonlyMap<string, ServiceSummary>
   readonly nodes: ReadonlyMap<string, NodeSummary>
-  /** Also those that were scaled away or have completed. */
+  /** All slots by key, including those that were scaled away or have completed. */
   readonly slots: ReadonlyMap<string, Slot>
 }
 
@@ -78,7 +78,7 @@ export function overviewOf(
     attempts.push(task)
     attemptsOf.set(task.serviceId, ofService.set(task.slot || task.nodeId, attempts))
     const node = nodes.get(task.nodeId)
-    // As the scheduler counts.
+    // Count reservations as the scheduler does: only for tasks that are assigned and have not ended.
     if (node === undefined || task.hasEnded || task.phase === 'pending') continue
     node.reservedCpus += task.reservedCpus
     node.reservedBytes += task.reservedBytes
@@ -133,7 +133,7 @@ function replicasOf(service: ServiceRow, all: readonly Slot[], context: HealthCo
     slot => !isLive(slot) && (slot.failures.length > 0 || (!slot.task.hasEnded && isLost(slot.task, context))),
   )
   if (service.replicas !== undefined) return [...live, ...dead.slice(0, Math.max(0, service.replicas - live.length))]
-  // A global service lacks no replica on a node that is down, unless that leaves it with none.
+  // A global service's replica on a down node counts as missing only if the service has no live replica.
   const isMissed = ({ task }: Slot): boolean =>
     isLost(task, context)
       ? live.length === 0 && !service.hasRuns

@@ -2,11 +2,11 @@ import type { TroubleJson } from '../../api/engine/trouble-json.ts'
 import type { Overview, ServiceSummary } from './overview.ts'
 import { counted, firstSentence } from './words.ts'
 
-/** The classes of problems, worst first. All but the last two are red. */
+/** The classes of troubles, worst first. All but the last two are red. */
 const CLASSES = ['no-leader', 'service-down', 'node-down', 'critical', 'degraded', 'warning'] as const
 type ProblemClass = (typeof CLASSES)[number]
 
-/** One line in a list of problems: a service with all its troubles, or any other trouble. */
+/** One line in the list of troubles: a service with all its troubles, or any other trouble. */
 export interface Problem {
   readonly key: string
   readonly class: ProblemClass
@@ -20,7 +20,7 @@ export interface Problem {
   readonly summary?: ServiceSummary
 }
 
-/** All that needs a person, worst first. */
+/** Everything that needs an operator's attention, worst first. */
 export function problemsOf({ services, nodes }: Overview, all: readonly TroubleJson[]): Problem[] {
   // The managers keep a trouble listed for a while after its end.
   const isOver = ({ Kind, Subject }: TroubleJson): boolean =>
@@ -60,7 +60,7 @@ function serviceProblem(summary: ServiceSummary): readonly Problem[] {
 function troubleProblem(trouble: TroubleJson): Problem {
   const { ID, Kind, Severity, Title, Cause } = trouble
   const which = Kind === 'quorum-lost' ? 'no-leader' : Kind === 'node-down' ? Kind : Severity
-  // A title may end in a figure. That of a lost node is about its services, which have their own lines.
+  // A title may end in a count. Drop it for a down node: it counts services, which have their own lines.
   const [title = '', ...figure] = Title.split(': ')
   const lead = figure.length === 0 || Kind === 'node-down' ? '' : `${figure.join(': ')}. `
   const reason = lead + firstSentence(Cause)

@@ -9,7 +9,7 @@ import {
 
 export interface RouteSummary {
   readonly route: IngressRoute
-  /** Of the authority: the host's own, or else that of its wildcard. */
+  /** The automatically issued certificate for the host, or else the wildcard certificate that covers it. */
   readonly certificate: CertificateStatusJson | undefined
   readonly traffic: RouteTraffic | undefined
   readonly requests: number
@@ -17,7 +17,7 @@ export interface RouteSummary {
   readonly serverErrors: number
 }
 
-/** Those that do not answer first, then by their errors; else in the order of their names. */
+/** Summarizes the routes: unavailable ones first, then by number of server errors, then by name. */
 export function routeSummaries(
   { Routes, Certificates }: IngressStatus,
   all: IngressTraffic | undefined,

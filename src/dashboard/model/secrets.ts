@@ -9,7 +9,7 @@ const MANAGED_PREFIXES = ['shoal.', certificateSecretName('')]
 export interface Consumer {
   readonly id: string
   readonly name: string
-  /** It has an earlier version than the one that now has the name. */
+  /** The service mounts an older version than the current one. */
   readonly isOutdated: boolean
 }
 
@@ -32,7 +32,7 @@ export function consumersOf(
     .sort((one, other) => one.name.localeCompare(other.name))
 }
 
-/** Whether Shoal itself keeps the secret. A value typed in its place would break certificates, or lock the backups. */
+/** Whether Shoal manages the secret. Replacing its value would break certificates or make backups unreadable. */
 export function isManaged({ Spec }: Secret): boolean {
   return MANAGED_PREFIXES.some(prefix => Spec?.Name?.startsWith(prefix))
 }

@@ -12,7 +12,7 @@ export interface StackSummary {
   readonly worst: ServiceSummary
 }
 
-/** The stacks that have services: the unwell ones first, and otherwise by name. */
+/** The stacks that have services: unhealthy ones first, then by name. */
 export function stackSummaries({ services: all }: Overview): readonly StackSummary[] {
   const levels = Object.keys(HEALTH_TONES)
   const rank = ({ health }: ServiceSummary): number => levels.indexOf(health.level)

@@ -10,7 +10,7 @@ export function readViewAddress(hash: string): ViewAddress {
   return view === 'files' ? successorOfFiles(name) : { view, name }
 }
 
-/** The view `files` had stacks, secrets and configs. Bookmarks of it lead to their own views. */
+/** Redirects bookmarks of the former `files` view to the views of stacks, secrets and configs. */
 function successorOfFiles(path: string): ViewAddress {
   const [kind, name = ''] = path.split('/')
   if (kind === 'stack' || kind === 'new') return { view: 'stack-file', name }

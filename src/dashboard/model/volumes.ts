@@ -8,14 +8,14 @@ const LEVELS = ['severe', 'warning', 'well'] as const
 export interface VolumeSummary {
   readonly volume: StickyVolumeJson
   readonly backup: BackupStatusJson | undefined
-  /** What a person should know or do. */
+  /** Warnings and errors from the status of the volume and of its backups. */
   readonly problems: readonly string[]
   /** The open troubles whose subject is this volume. */
   readonly troubles: readonly TroubleJson[]
   readonly level: (typeof LEVELS)[number]
 }
 
-/** The worst first, else by name. Replicas have volumes of one name on several nodes. */
+/** Summarizes volumes, worst first and then by name. With replicas, several nodes have a volume of the same name. */
 export function volumeSummaries(
   { Volumes }: StickyVolumeList,
   backups: readonly BackupStatusJson[],
@@ -35,7 +35,7 @@ export function volumeSummaries(
   }).sort((a, b) => rank(a) - rank(b) || a.volume.Name.localeCompare(b.volume.Name, 'en', { numeric: true }))
 }
 
-/** `to tern, 40 %` */
+/** Describes a transfer by its target node and progress: `to node-2, 40 %`. */
 export function transferText({ To, Progress }: VolumeTransferJson): string {
   const isCounted = Progress?.Pass === 1 && Progress.TotalBytes > 0
   return `to ${To}${isCounted ? `, ${percent(Progress.Bytes / Progress.TotalBytes)}` : ''}`

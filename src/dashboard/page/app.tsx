@@ -187,7 +187,7 @@ function OutageBar(): VNode | null {
   )
 }
 
-/** Old or partial data must not pass for the cluster's present state. */
+/** Warns when the data is stale or comes from a worker, so that it is not mistaken for the cluster's current state. */
 function Banner(): VNode | null {
   const { feed, state, problems, nowMs } = useDashboard()
   const old = feed.outage ?? state.stale

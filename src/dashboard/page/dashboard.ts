@@ -20,11 +20,11 @@ export interface Dashboard {
   readonly state: ClusterState
   readonly overview: Overview
   readonly troubles: Polled<TroublesJson>
-  /** The troubles and the services that are unwell, worst first. */
+  /** The troubles and the unhealthy services, worst first. */
   readonly problems: readonly Problem[]
   /** The rows may be out of date: there is no leader, or no connection. */
   readonly isStale: boolean
-  /** Of the charts, as the person has chosen. */
+  /** The time range that the user has chosen for the charts. */
   readonly range: LoadRange
   readonly setRange: (range: LoadRange) => void
   readonly nowMs: number
@@ -40,13 +40,16 @@ export function useDashboard(): Dashboard {
   return dashboard
 }
 
-/** Only hides buttons: the gate enforces roles. A worker can change nothing of the cluster. */
+/**
+ * Whether the session has at least this role, and is connected to a manager. Only for hiding controls: the gate
+ * enforces roles.
+ */
 export function useMay(role: Role): boolean {
   const { session, state } = useDashboard()
   return state.info?.role === 'manager' && ROLES.indexOf(session.Role) >= ROLES.indexOf(role)
 }
 
-/** Subscribes to load while the view is shown; one call for each view. */
+/** Subscribes to load samples while the view is shown. Call it at most once per view. */
 export function useLoad(latest: readonly LoadKey[], history: readonly LoadKey[], onlyRange?: LoadRange): void {
   const { feed, range: chosen } = useDashboard()
   const range = onlyRange ?? chosen
@@ -68,7 +71,7 @@ export interface Logs {
 
 const NO_LOGS: Logs = { lines: [], dropped: 0, error: '' }
 
-/** The merged lines of services and tasks; one call for each view. */
+/** Subscribes to the merged log lines of services and tasks. Call it at most once per view. */
 export function useLogs(services: readonly string[], tasks: readonly string[], tail: number): Logs {
   const { feed } = useDashboard()
   const [logs, setLogs] = useState(NO_LOGS)

@@ -3,7 +3,7 @@ import { useState } from 'preact/hooks'
 
 const KEY_PREFIX = 'shoal.draft.'
 
-/** A state that is kept until it is set to undefined. */
+/** Like useState(), but the text is kept in sessionStorage until it is set to undefined. */
 export function useDraft(key: string): readonly [text: string | undefined, set: (text: string | undefined) => void] {
   const [text, setText] = useState(() => sessionStorage.getItem(KEY_PREFIX + key) ?? undefined)
   const set = (next: string | undefined): void => {

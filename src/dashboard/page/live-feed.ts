@@ -13,7 +13,7 @@ export class LiveFeed {
   outage: { readonly sinceMs: number; readonly reason: string } | undefined
   isSignedOut = false
   onChange: () => void = () => undefined
-  /** Without a message: the connection is new, and all lines will come again. */
+  /** Receives log lines. Called without a message after connecting, when all lines will be sent again. */
   onLogs: (message?: LogsMessage) => void = () => undefined
   readonly #session: Session
   #socket: WebSocket
@@ -26,7 +26,7 @@ export class LiveFeed {
     this.#socket = this.#connect()
   }
 
-  /** By the daemon's clock, which made the times in the rows. */
+  /** The current time by the daemon's clock, which the timestamps in the rows come from. */
   nowMs(): number {
     return Date.now() + this.#clockOffsetMs
   }

@@ -15,7 +15,7 @@ interface ChartProps {
   readonly limit?: number
   readonly reserved?: number
   readonly isTall?: boolean
-  /** Words for a value. With them, the ranges beyond an hour name their highest mean. */
+  /** Formats a value. If set, charts of more than an hour also show their highest average. */
   readonly print?: (value: number) => string
 }
 
@@ -53,7 +53,7 @@ export function Chart({ samples = [], of, limit = 0, reserved = 0, isTall, print
   )
 }
 
-/** The choice holds for all views. */
+/** Selects the time range of the charts in all views. */
 export function RangeChoice(): VNode {
   const { range, setRange } = useDashboard()
   return <Choice label="Range of the charts" options={RANGES} value={range} onChange={setRange} />

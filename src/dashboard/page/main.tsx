@@ -6,7 +6,7 @@ import { LiveFeed } from './live-feed.ts'
 import { hasToken, signIn } from './session.ts'
 
 const root = document.getElementById('app') ?? document.body
-// A new link that is pasted into this tab does not load the page by itself.
+// Pasting a new sign-in link into this tab changes only the hash, so reload to use it.
 addEventListener('hashchange', () => hasToken() && location.reload())
 guardDrafts()
 signIn().then(

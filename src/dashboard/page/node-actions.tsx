@@ -30,7 +30,7 @@ export function Availability({ node, slots }: Pick<NodeSummary, 'node' | 'slots'
   )
 }
 
-/** For a worker that is down. */
+/** The button that removes a node. Shown only for a worker that is down. */
 export function RemoveNode({ node }: { readonly node: NodeRow }): VNode | null {
   const { session, showDialog } = useDashboard()
   const dialog = (

@@ -9,7 +9,7 @@ export interface Children {
   readonly children?: ComponentChildren
 }
 
-/** What has just happened may be in the page's future by so much. */
+/** Tolerated clock skew: a timestamp up to this far in the future is still shown as past. */
 const SKEW_MS = 1_000
 const ICONS = {
   cluster: 'M3.5 3.5h7v7h-7zM13.5 3.5h7v7h-7zM3.5 13.5h7v7h-7zM13.5 13.5h7v7h-7z',
@@ -126,7 +126,7 @@ interface ButtonProps extends Children {
   readonly onClick: () => void
   readonly icon?: IconName
   readonly isPrimary?: boolean
-  /** It keeps the focus, which a disabled button would lose. */
+  /** Sets `aria-disabled`, because a natively disabled button would lose the focus. `onClick` still fires. */
   readonly isDisabled?: boolean
   /** For screen readers, where several buttons have one text. */
   readonly label?: string
@@ -179,7 +179,7 @@ export function Facts({ facts }: { readonly facts: Readonly<Record<string, Compo
   )
 }
 
-/** Shares from 0 to 1. The numbers stand beside it as text. */
+/** A usage bar. `used` and `reserved` are fractions from 0 to 1. The caller shows the numbers as text. */
 export function Meter({
   used,
   reserved = 0,
@@ -213,7 +213,7 @@ export function Missing({ what, children }: Children & { readonly what: string }
   )
 }
 
-/** Old or missing data must not pass for the present state. */
+/** A banner for data that failed to load, so that old or missing data is not mistaken for the current state. */
 export function Unread({ what, error }: { readonly what: string; readonly error: string | undefined }): VNode {
   return (
     <>
@@ -226,7 +226,7 @@ export function Unread({ what, error }: { readonly what: string; readonly error:
   )
 }
 
-/** What a list leaves out. */
+/** Says how many items a truncated list leaves out. */
 export function More({ count }: { readonly count: number }): VNode {
   return <>{count > 0 && <p class="legend">And {count.toLocaleString('en')} more.</p>}</>
 }
@@ -241,7 +241,7 @@ export function When({ time }: { readonly time: string }): VNode {
   )
 }
 
-/** With its health if it is unwell. Only the name, if there is no such service. */
+/** A link to a service, with a health tag if it is unhealthy. Plain text if there is no such service. */
 export function ServiceLink({ name }: { readonly name: string }): VNode {
   const summary = [...useDashboard().overview.services.values()].find(({ service }) => service.name === name)
   if (summary === undefined) return <>{name}</>

@@ -4,17 +4,17 @@ import type { Answer, Path } from '../../api/engine/answers.ts'
 import { request } from './session.ts'
 
 export interface Polled<T> {
-  /** The last answer; it stays while later requests fail. */
+  /** The last successful response, which is kept while later requests fail. */
   readonly value?: T | undefined
   readonly error?: string | undefined
-  /** Asks at once, as after a change. */
+  /** Polls immediately, for example after a change. */
   readonly refresh: () => void
 }
 
 /**
- * GETs a path again and again, for what the live connection does not carry. The pause begins with the answer, so
+ * Polls a path with GET, for data that the live connection does not carry. The pause starts after each response, so
  * requests never pile up.
- * @param path undefined: nothing to get
+ * @param path undefined disables polling
  */
 export function usePoll<P extends string>(
   session: Session,

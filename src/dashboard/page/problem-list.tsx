@@ -10,10 +10,10 @@ import { RemoveNode } from './node-actions.tsx'
 import { Mark, type Children } from './parts.tsx'
 import { Edit, UpdateActions } from './service-actions.tsx'
 
-/** Lines that a list shows until it is expanded. With more, the nodes would leave the first screen. */
+/** Lines shown before the list is expanded. More would push the node map off the first screen. */
 const LINES_MAX = 6
 
-/** A card of problem lines. */
+/** A card with one line per trouble. */
 export function ProblemList({ lines }: { readonly lines: readonly VNode[] }): VNode | null {
   const [isExpanded, setExpanded] = useState(false)
   if (lines.length === 0) return null
@@ -84,12 +84,12 @@ export function CauseAndRemedy({ cause, remedy }: Readonly<Record<'cause' | 'rem
 
 interface DetailsProps extends Children {
   readonly problem: Problem
-  /** On its subject's own page a problem is open, and the page has the actions. */
+  /** Set on the page of the trouble's subject: the entry starts expanded, and omits actions that the page has. */
   readonly isOnOwnPage?: boolean
   readonly tag?: ComponentChildren
 }
 
-/** A problem of the cluster's list. Its children are further actions. */
+/** One entry in the list of troubles. Its children are additional actions. */
 export function ProblemDetails({ problem, isOnOwnPage, tag, children }: DetailsProps): VNode {
   const { nowMs, problems } = useDashboard()
   const { title, isSevere, figure, reason, troubles, summary } = problem
@@ -129,7 +129,7 @@ export function ProblemDetails({ problem, isOnOwnPage, tag, children }: DetailsP
   )
 }
 
-/** The problems of one service, node or volume, for its own page. */
+/** The troubles of one service, node or volume, for its own page. */
 export function OwnProblems({ id }: { readonly id: string }): VNode {
   const own = useDashboard().problems.filter(({ key, troubles }) => key === id || troubles[0]?.Subject.ID === id)
   return (

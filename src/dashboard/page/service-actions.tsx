@@ -166,7 +166,7 @@ function EditDialog({ service, whole: { Spec, Version } }: OfService & { readonl
     const resources = (kind: 'Limits' | 'Reservations'): object => {
       const old = Resources?.[kind]
       const [memory, cpus] = [field(`memory${kind}`), field(`cpus${kind}`)]
-      // The shown size is rounded.
+      // The displayed size is rounded, so keep the exact value if the field was not edited.
       const MemoryBytes =
         memory === shownBytes(old?.MemoryBytes) ? old?.MemoryBytes : memory === '' ? 0 : readBytes(memory)
       return { ...old, MemoryBytes, NanoCPUs: Math.round(readNumber(cpus) * NANOCPUS) }

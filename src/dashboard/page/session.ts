@@ -1,7 +1,7 @@
 import { KEY_PROTOCOL_PREFIX, SOCKET_PROTOCOL, type Session } from '../../api/dashboard/access.ts'
 import type { Answer, Path } from '../../api/engine/answers.ts'
 
-/** Not a cookie: browsers send those of 127.0.0.1 along from pages on all its ports. */
+/** The session is kept in sessionStorage, because a cookie for 127.0.0.1 would be shared by pages on all ports. */
 const STORAGE_KEY = 'shoal.session'
 
 export function storedSession(): Session | undefined {
@@ -46,7 +46,7 @@ export async function request<M extends string, P extends string>(
   return (isJson(response) && text !== '' ? JSON.parse(text) : undefined) as Answer<M, P>
 }
 
-/** The same for an answer of several lines. */
+/** GETs a path and returns the body as text, for responses such as JSON lines. */
 export async function requestText(session: Session, path: string, signal?: AbortSignal): Promise<string> {
   return (await send(session, 'GET', path, undefined, signal)).text()
 }

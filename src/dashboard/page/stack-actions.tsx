@@ -119,7 +119,7 @@ export function RemoveStack({ stack: { name, services }, follow }: RemoveProps):
   return <Button onClick={() => void review().catch((error: Error) => showNotice(error.message, true))}>Remove…</Button>
 }
 
-/** A deployment would cut a running migration off. The command line waits instead, which a dialog cannot. */
+/** Throws while a job of the stack runs, because a deployment could interrupt a migration. The CLI waits instead. */
 export async function refuseDuringMigration(session: Session, stack: string): Promise<void> {
   const [services, tasks] = await Promise.all([
     request(session, 'GET', ofStack('/services', stack)),

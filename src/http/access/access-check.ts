@@ -19,7 +19,7 @@ export type RecordCall = (entry: Omit<AuditEntry, 'Time'>) => void
 
 /** Applies the rules to each call, and records changes and refusals. */
 export function createAccessCheck(record: RecordCall, rules = ROUTE_RULES): AccessCheck {
-  // A deployer is refused by the handler, also at a plan or a read, which are not recorded otherwise.
+  // Records a handler's refusal of a deployer, even for plans and reads, which are otherwise not audited.
   const recordRefusal: RecordCall = entry => {
     if (entry.Status === 403) record(entry)
   }
@@ -102,7 +102,7 @@ async function narrow(reply: Reply, view: View): Promise<Reply> {
       return { ...reply, items: eachItem(reply.items, view) }
     case 'lines':
       return { ...reply, values: eachLine(reply.values, view) }
-    // From the node of a task's container.
+    // A response forwarded from the node that has the task's container.
     case 'answer':
       return json(view(JSON.parse(await readText(reply.stream))), reply.status)
     default:

@@ -16,7 +16,7 @@ import type { ControlBackend, ControlKind, ControlObjects } from '../routes/cont
 
 type Sight = { readonly [K in ControlKind]?: (object: ControlObjects[K]) => ControlObjects[K] | undefined }
 
-/** The cluster as a deployer has it: reads show its own objects, and the managers check its writes. */
+/** The control backend for a deployer: reads return only the objects it may see, and the managers check its writes. */
 export function deployerControl(control: ControlBackend, scope: StackScope): ControlBackend {
   const writer = control.asDeployer({ stacks: scope })
   const sight = sightOf(scope)
@@ -48,7 +48,7 @@ export function deployerControl(control: ControlBackend, scope: StackScope): Con
       checkInScope(scope, request.name)
       return control.reportRollout(request, signal)
     },
-    // Their routes take the ids from get() and list().
+    // These two need no filter, because their routes get the ids from the filtered get() and list().
     serviceStatuses: control.serviceStatuses.bind(control),
     subscribeLogs: control.subscribeLogs.bind(control),
     explainPlacement: refuse,
@@ -75,7 +75,7 @@ function sightOf(scope: StackScope): Sight {
   }
 }
 
-/** Enough to say where a task runs. */
+/** A node reduced to the fields that show where a task runs. */
 function outline({ id, role, spec, description, status }: Node): Node {
   const { hostname, platform } = description ?? {}
   return make('Node', {

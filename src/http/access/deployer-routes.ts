@@ -30,7 +30,7 @@ export interface DeployerParts {
   readonly random: Random
 }
 
-/** Gives deployers other handlers for the routes of cluster objects. These have no backend but the confined one. */
+/** Sends deployers' requests for cluster objects to separate handlers, which can reach only the restricted backend. */
 export function withDeployerRoutes(routes: readonly Route[], parts: DeployerParts): readonly Route[] {
   const nameOf = ({ method, path }: Route): string => `${method} ${path}`
   const confined = new Set(routesOver(parts).map(nameOf))
@@ -86,7 +86,7 @@ const NARROWED: Readonly<
 
 async function bodyOf(reply: Reply): Promise<unknown> {
   if (reply.kind === 'json') return reply.body
-  // From the node of a task's container.
+  // An `answer` is a response forwarded from the node that has the task's container.
   return reply.kind === 'answer' ? JSON.parse(await readText(reply.stream)) : undefined
 }
 
@@ -96,7 +96,7 @@ const refuse = async (): Promise<never> => {
 const notFound = async (ref: string): Promise<never> => {
   throw new ShoalError('not-found', 'no-such-network', `network ${ref} not found`)
 }
-/** In place of the host's own. */
+/** Replaces the host's network backend, so that deployers cannot see or change local networks. */
 const NO_NETWORKS: NetworksBackend = {
   list: async () => [],
   inspect: notFound,

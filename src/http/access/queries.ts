@@ -1,9 +1,11 @@
-/** What roles below admin may ask. A filter runs before a view, so it would confirm guesses of hidden values. */
 import { parseFilters } from '../convert/filters.ts'
 import { Query } from '../server/query.ts'
 import { OWN_LABEL } from './views.ts'
 
-/** The first filter that compares something that views hide, without its value. */
+/**
+ * The first filter on a field that views hide, without its value. Filters run before views, so such a filter would let
+ * a role below admin confirm guesses of hidden values.
+ */
 export function hiddenFilter(query: Query): string | undefined {
   for (const [name, values] of Object.entries(parseFilters(query.text('filters'))))
     for (const value of values) {
@@ -15,12 +17,12 @@ export function hiddenFilter(query: Query): string | undefined {
   return undefined
 }
 
-/** The details of log lines are environment values and labels. */
+/** Turns off the `details` of log lines, which contain environment values and labels. */
 export function withoutDetails(query: Query): Query {
   return withDetails(query, '0')
 }
 
-/** Clients need the ids of service, task and node among the details, to name the source of each line. */
+/** Limits log `details` to the service, task and node ids, which clients need to name each line's source. */
 export function withContextOnly(query: Query): Query {
   return withDetails(query, 'context')
 }

@@ -9,19 +9,19 @@ export interface RouteRule {
   readonly role: Role | 'anyone'
   /** Deployers may call it too. Its handler confines them to `scopeOf(request)`, and no view applies. */
   readonly isScoped?: true
-  /** Its name in the audit log. Absent: only refusals are recorded. */
+  /** The route's name in the audit log. If absent, only refusals are recorded. */
   readonly action?: string
-  /** Its name in the audit log if only refusals are recorded. Absent: the route. */
+  /** The name in the audit log when only refusals are recorded. Default: the route's method and path. */
   readonly refusedAction?: string
-  /** What roles below admin get of each object in the answer. Absent: all of it. */
+  /** Filters each object in the response for roles below admin. If absent, they see everything. */
   readonly view?: views.View
-  /** Its filters can compare fields that the view hides. */
+  /** Whether the route's filters can match fields that the view hides. */
   readonly hasFilters?: boolean
-  /** What the handler gets of the query of a role below admin. */
+  /** Rewrites the query for roles below admin, before the handler gets it. */
   readonly query?: (query: Query) => Query
-  /** `docker inspect` tries it for a name of any kind, so a refusal must let the client go on, and is not recorded. */
+  /** `docker inspect` tries this route for any name, so a refusal must let the client continue, and is not audited. */
   readonly isProbed?: boolean
-  /** Keeps other texts out of the audit log, where a secret could be given in the place of the name. */
+  /** Validates the object name for the audit log. Other text is omitted, because it could be a secret. */
   readonly isName?: (text: string) => boolean
 }
 

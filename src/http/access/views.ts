@@ -96,7 +96,7 @@ function fieldChange(value: unknown): unknown {
 export const DEPLOYER_INFO = keep('Name ServerVersion OSType Architecture', {
   Swarm: keep('NodeID NodeAddr LocalNodeState ControlAvailable Error Nodes Managers'),
 })
-/** Of its own tasks, without paths of the host. */
+/** What a deployer sees of its own tasks' containers. Host paths are omitted. */
 export const DEPLOYER_CONTAINER = keep('Id Name Created Image RestartCount State Config', {
   Mounts: mounts => (Array.isArray(mounts) ? mounts.map(keep('Type Name Destination RW')) : mounts),
 })
@@ -111,7 +111,7 @@ const EVENT = keep('Type scope time timeNano id from', {
 
 const EVENT_TYPES = new Set<unknown>(['container', 'service', 'node', 'network', 'secret', 'config', 'daemon'])
 
-/** Undefined for the events of images, volumes and plugins, which name them. */
+/** Filters an event. Drops image, volume and plugin events, which would reveal those objects' names. */
 export function event(value: unknown): unknown {
   const { Type, Action, Actor } = value as Fields
   if (Type !== 'audit') return EVENT_TYPES.has(Type) ? EVENT(value) : undefined

@@ -147,7 +147,7 @@ export function stackChangeToJson(change: StackChange): StackChangeJson {
   }
 }
 
-/** Without the values that came from encrypted files. */
+/** The changed fields, with values from encrypted files hidden. */
 function shownChanges({ before, after }: StackChange): readonly StackFieldChange[] {
   const labels = [before, after].map(
     spec => (spec?.service ?? spec?.config ?? spec?.secret)?.annotations?.labels[DECRYPTED_LABEL],

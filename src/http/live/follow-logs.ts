@@ -15,7 +15,7 @@ import { RETRY_MS } from './shared-watch.ts'
 const LINE_BYTES_MAX = 16 * 1024
 /** A change of leader breaks the stream once or twice, which is not worth an error. */
 const QUIET_FAILURES = 2
-/** A stream that lasted this long has worked. */
+/** A stream that lasted this long resets the failure count. */
 const STEADY_MS = 10_000
 
 /** Follows logs until the signal aborts. After a break, such as a change of leader, it continues where it was. */

@@ -13,7 +13,7 @@ import type { SharedWatch } from './shared-watch.ts'
 
 /** Interval between checks of the host's role and managers. */
 const INFO_POLL_MS = 1_000
-/** Messages of one page in INFO_POLL_MS. Each may start work on all nodes. */
+/** Rate limit: messages from one page per INFO_POLL_MS. Each may start work on all nodes. */
 const REQUESTS_MAX = 100
 
 export interface ConnectionParts {

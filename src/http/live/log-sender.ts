@@ -3,12 +3,12 @@ import { JOIN_MS } from '../../api/dashboard/row-changes.ts'
 import type { Clock, Timer } from '../../base/clock.ts'
 import type { MessageSocket } from '../server/message-socket.ts'
 
-/** Characters of lines that wait for one page. Beyond that the older half is dropped and counted. */
+/** Maximum characters queued for one page. Beyond that, the older half of the lines is dropped and counted. */
 export const LOG_BACKLOG_MAX = 2 * 1024 * 1024
 /** Characters of a line beside its text: time, task id, punctuation. */
 const LINE_OVERHEAD = 50
 
-/** Joins log lines for one page, sorts them by time, and sends one message at a time. */
+/** Batches log lines for one dashboard page, sorts them by time, and sends one message at a time. */
 export class LogSender implements Disposable {
   readonly #id: number
   readonly #socket: Pick<MessageSocket, 'send'>

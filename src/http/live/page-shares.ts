@@ -1,16 +1,16 @@
 import type { Role } from '../../api/dashboard/access.ts'
 
 export const PAGES_MAX = 64
-/** For each viewer and operator. */
+/** Maximum open pages per viewer or operator. */
 export const PERSON_PAGES_MAX = 16
-/** A role gets a page only while fewer are open, which leaves room for the higher ones. */
+/** A role may open a page only while fewer than this are open in total, which leaves room for higher roles. */
 const OPEN_BELOW: Readonly<Record<Role, number>> = { viewer: PAGES_MAX - 16, operator: PAGES_MAX - 8, admin: PAGES_MAX }
 
-/** Shares the open pages of a daemon among people, so that nobody can lock out others. */
+/** Limits a daemon's open dashboard pages per person and role, so that nobody can lock out others. */
 export class PageShares {
   readonly #open: string[] = []
 
-  /** @returns the place, which disposal frees, or why there is none */
+  /** Reserves a page. @returns the reservation, which disposal releases, or the reason for a refusal */
   take(role: Role, name: string): Disposable | string {
     const person = `${role} ${name}`
     const own = this.#open.filter(each => each === person).length

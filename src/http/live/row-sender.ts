@@ -1,7 +1,7 @@
 import type { MessageSocket } from '../server/message-socket.ts'
 import type { Watcher } from './shared-watch.ts'
 
-/** Characters of changes that wait for one page. Beyond that they are dropped, and the page gets all rows again. */
+/** Maximum characters queued for one page. Beyond that, the changes are dropped and the page gets all rows again. */
 export const BACKLOG_MAX = 1024 * 1024
 
 /** Sends rows to one page, one message at a time. */

@@ -5,7 +5,7 @@ import type { RowChanges } from '../../api/dashboard/row-changes.ts'
 type Kind = 'nodes' | 'services' | 'tasks'
 const KINDS: readonly Kind[] = ['nodes', 'services', 'tasks']
 
-/** The rows that pages have, as JSON texts: they are compared and joined without being converted again. */
+/** The rows last sent to dashboard pages, kept as JSON so that they can be compared and joined without re-encoding. */
 export class RowTable {
   readonly #rows = {
     nodes: new Map<string, string>(),
@@ -16,7 +16,7 @@ export class RowTable {
   #stale: NonNullable<LiveMessage['stale']> | null = null
   #whole: string | undefined
 
-  /** A LiveMessage with `reset`. */
+  /** All rows, as a LiveMessage with `reset`. */
   whole(): string {
     this.#whole ??= `{${[
       '"reset":true',
@@ -59,7 +59,7 @@ export class RowTable {
     return changed
   }
 
-  /** A source that starts again repeats its recent events. */
+  /** Adds the new events. Skips duplicates, because a restarted source repeats its recent events. */
   #addEvents(events: readonly EventRow[]): readonly string[] {
     if (events.length === 0) return []
     const known = new Set(this.#events)

@@ -37,7 +37,7 @@ export class SharedWatch {
     return (this.#table ?? new RowTable()).whole()
   }
 
-  /** Also for a watcher that is there already: it gets all rows again. */
+  /** Adds a watcher. One that is already registered gets all rows again. */
   add(watcher: Watcher): void {
     this.#watchers.add(watcher)
     if (this.#table !== undefined) watcher.reset()

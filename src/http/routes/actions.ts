@@ -29,7 +29,7 @@ interface Action<K extends 'service' | 'node'> {
   readonly change: (
     object: ControlObjects[K],
   ) => Pick<UpdateCall<K>, 'spec' | 'rollback' | 'rollBackToLastGood' | 'pauseUpdate'>
-  /** What another change has made of the object. */
+  /** Describes the object's current state for the error about a concurrent change. */
   readonly describe: (object: ControlObjects[K]) => string
 }
 
@@ -69,7 +69,7 @@ export function actionRoutes(backend: ActionsBackend): readonly Route[] {
   ]
 }
 
-/** The managers accept an old version as long as they know that the spec has not changed since. */
+/** Applies an action. The managers accept an outdated version if they know that the spec has not changed since. */
 async function act<K extends 'service' | 'node'>(
   backend: ActionsBackend,
   { params, signal }: ApiRequest,

@@ -14,7 +14,7 @@ import type { ControlBackend } from './control-backend.ts'
 import type { EventsBackend } from './events.ts'
 
 const LIMIT_DEFAULT = 200
-/** All that one daemon has in memory. */
+/** As many entries as one daemon keeps in memory. */
 const LIMIT_MAX = 3000
 /** Managers that take longer are left out of the answer. */
 const OTHERS_TIMEOUT_MS = 2_000
@@ -70,7 +70,7 @@ function pageOf({ query }: ApiRequest): Page {
   return { limit: Math.min(limit, LIMIT_MAX), offset, untilMs }
 }
 
-/** Without `untilMs`, each kind has a third of the places for its newest entries, so a flood hides no other kind. */
+/** Selects a page. Without `untilMs`, a third of it is reserved for each kind, so a flood of one hides no other. */
 function select(entries: readonly AuditEntry[], { limit, offset, untilMs }: Page): readonly AuditEntry[] {
   const all = entries.toSorted((a, b) => compare(b.Time, a.Time) || compare(a.Node ?? '', b.Node ?? ''))
   if (untilMs !== undefined) return all.filter(({ Time }) => Date.parse(Time) <= untilMs).slice(offset, offset + limit)
@@ -84,7 +84,7 @@ function compare(a: string, b: string): number {
   return a < b ? -1 : a > b ? 1 : 0
 }
 
-/** Never rejects: this host's entries matter most when the cluster is in trouble. */
+/** Fetches the other managers' entries. Never rejects: this host's entries matter most during an outage. */
 async function askManagers({ taskAccess, control, clock }: OtherManagers, page: Page): Promise<AuditEntry[]> {
   const self = taskAccess.self()
   if (self === undefined) return []

@@ -5,7 +5,7 @@ import type { Clock } from '../../base/clock.ts'
 import type { ControlBackend } from './control-backend.ts'
 
 const TASKS_MAX = 10_000
-/** For a client to read the rest of a log that the daemon has sent, such as into a pager. */
+/** How long tasks stay cached after a stream ends, for clients that read slowly, as through a pager. */
 const KEPT_MS = 300_000
 
 /** One log stream's part in LoggedTasks. Dispose it when the stream ends. */
@@ -21,8 +21,8 @@ interface Entry {
 }
 
 /**
- * The docker CLI looks up the task of each log line once, and gives up if it is gone, as the oldest task of a service
- * that crashes again and again soon is. So each reader of a log gets one answer for each of its tasks.
+ * Caches the tasks that appear in log streams. The docker CLI looks up each line's task once and aborts if it is gone,
+ * which soon happens to a crash-looping service's oldest task. So each reader gets one cached lookup per task.
  */
 export class LoggedTasks {
   readonly #entries = new Map<string, Entry>()

@@ -43,7 +43,7 @@ export function pluginRoutes(backend: PluginsBackend): readonly Route[] {
     route('POST', '/plugins/pull', async request => {
       const { query, signal } = request
       const name = pluginName(query.text('name') || query.text('remote').replace(/@.*$/, ''))
-      // Clients take the name for their set and enable from this header.
+      // Clients read the plugin's name from this header for their following `set` and `enable` calls.
       return begun(backend.pull(await pullOf(request, name), signal), { 'Docker-Plugin-Name': name })
     }),
     route('GET', '/plugins/{name...}/json', ({ params }) => json(backend.inspect(params.name ?? ''))),

@@ -36,7 +36,7 @@ export async function checkServiceNetworks(
   }
 }
 
-/** Whether the host has a network of its own by this reference. Only then the managers need to be asked for theirs. */
+/** Whether the reference may match a local network. Only then must the managers be asked about it. */
 async function mayBeOfHost(host: NetworkSources['host'], ref: string): Promise<boolean> {
   try {
     return (await host(ref)).Scope !== 'swarm'

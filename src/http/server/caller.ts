@@ -8,13 +8,13 @@ import type { Reply } from './reply.ts'
 export interface Caller {
   /** Undefined: it may call only the public routes. */
   readonly role: ApiRole | undefined
-  /** Of a deployer. */
+  /** The stacks that the caller may change, if it is a deployer. */
   readonly stacks?: StackScope | undefined
   /** Ids of the stored credentials that it has signed in with. */
   readonly ids?: readonly string[] | undefined
   /** `socket`, `tcp` or `dashboard`. */
   readonly via: string
-  /** Called only for the audit log, a stack's history and shares of limits, while the connection is open. */
+  /** The caller's name, for the audit log, stack history and quotas. Call it only while the connection is open. */
   name(): string
 }
 
@@ -23,7 +23,7 @@ export function scopeOf({ caller }: { readonly caller?: Caller | undefined }): S
   return caller?.role === 'deployer' ? (caller.stacks ?? []) : undefined
 }
 
-/** A request whose route is found. */
+/** A request that has been matched to a route. */
 export interface Call {
   readonly caller: Caller
   /** Method and path of the route as it was declared: `POST /services/{id}/update`. */
@@ -35,5 +35,5 @@ export interface Call {
   nameInBody(): string | undefined
 }
 
-/** Decides about a call, and gets its reply from `handle` if it is allowed, which may get another query. */
+/** Authorizes a call. If it is allowed, returns the reply from `handle`, optionally passing it a rewritten query. */
 export type AccessCheck = (call: Call, handle: (query?: Query) => Promise<Reply> | Reply) => Promise<Reply> | Reply

@@ -3,7 +3,7 @@ const LF = 10
 
 /** Where a reader is in a chunked body (RFC 9112, 7.1). */
 export class ChunkPosition {
-  /** What was read of the line with the next chunk's size; undefined in a chunk. */
+  /** The part of the next chunk-size line read so far. Undefined inside a chunk. */
   #line: string | undefined = ''
   /** Bytes that are left of the chunk, with the line break after it. */
   #left = 0
@@ -30,8 +30,8 @@ export class ChunkPosition {
   }
 
   /**
-   * A body that begins with these contents, which were read up to here, and goes on with the bytes that follow.
-   * Undefined when its end has been read, or nearly.
+   * Re-encodes the contents read so far as the start of a chunked body that the connection's unread bytes continue.
+   * Undefined if there are no contents, or if the last chunk has begun.
    */
   bodyFrom(contents: Buffer): Buffer | undefined {
     if (this.#isEnding || contents.length === 0) return undefined
@@ -42,7 +42,7 @@ export class ChunkPosition {
   }
 }
 
-/** Where the headers at the beginning of these bytes end; undefined if they do not. */
+/** The offset after the HTTP headers that these bytes start with; undefined if the headers are incomplete. */
 export function headersEnd(bytes: Buffer): number | undefined {
   const at = bytes.indexOf(Buffer.from([CR, LF, CR, LF]))
   return at < 0 ? undefined : at + 4

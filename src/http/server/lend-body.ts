@@ -8,22 +8,22 @@ import { startReading, stopReading } from './lend-input.ts'
 /** The requests besides PUT that carry one archive. */
 const POSTED_ARCHIVE = /^(\/v[\d.]+)?\/(build|images\/create)(\?|$)/
 
-/** A request whose body may be read elsewhere. */
+/** A request whose body another process may read directly from the connection. */
 export interface Lendable {
   readonly position: ChunkPosition
   readonly response: ServerResponse
 }
 
 /**
- * Notes the position in an uploaded archive, whose rest another process may then read from the connection. Call it with
- * the request's event: Node's parser knows its bytes only until then.
+ * Tracks the read position in an uploaded archive, so that another process can read the rest from the connection. Call
+ * it synchronously in the `request` event: Node's parser exposes its buffer only then.
  */
 export function trackBody(incoming: IncomingMessage, response: ServerResponse): Lendable | undefined {
   if (incoming.headers['transfer-encoding'] !== 'chunked') return undefined
   const { socket, method, url = '' } = incoming
   if (method !== 'PUT' && !(method === 'POST' && POSTED_ARCHIVE.test(url))) return undefined
   const bytes = descriptorOf(socket) === undefined ? undefined : parserBufferOf(socket)
-  // Headers that came in several pieces, or behind another request, are rare.
+  // Skip the rare requests whose headers arrived in several reads, or after another request.
   if (bytes?.toString('latin1', 0, method.length + 1) !== `${method} `) return undefined
   const end = headersEnd(bytes)
   if (end === undefined) return undefined
@@ -35,7 +35,7 @@ export function trackBody(incoming: IncomingMessage, response: ServerResponse): 
   return { position, response }
 }
 
-/** @param body what requestBody() made of the request */
+/** Hands the rest of the body to another process by file descriptor. @param body the result of requestBody() */
 export function lendBody(
   incoming: IncomingMessage,
   body: Readable,

@@ -3,12 +3,12 @@ import type { Duplex, Readable } from 'node:stream'
 import { descriptorOf, takesDescriptors, type DescriptorTaker } from '../../base/descriptors.ts'
 import { handleOf } from '../../base/node-internals.ts'
 
-/** Input of so many bytes is large. Less reaches the process sooner through this one. */
+/** Input size at which the socket is handed over. Smaller input is faster to copy through this process. */
 const LARGE_BYTES = 1 << 18
 
 /**
- * Pipes a client's input into a stream. When it is large, and the stream can, another process reads the rest directly
- * from the client's connection.
+ * Pipes a client's input into a stream. If the input is large and the stream accepts file descriptors, another process
+ * reads the rest directly from the client's connection.
  */
 export function pipeInput(input: Readable, stream: Duplex): void {
   input.pipe(stream)
@@ -49,7 +49,7 @@ export function stopReading(socket: Socket): Buffer {
   return rest
 }
 
-/** The socket would wait for the bytes that it asked for before stopReading(). */
+/** Undoes stopReading(). The socket would not restart by itself: it still waits for its earlier read. */
 export function startReading(socket: Socket): void {
   const handle = handleOf(socket)
   if (handle === undefined || handle.reading) return

@@ -3,7 +3,7 @@ import type { Duplex } from 'node:stream'
 import type { Clock } from '../../base/clock.ts'
 import { descriptorOf, givesOutput } from '../../base/descriptors.ts'
 
-/** Output of so many bytes is large. */
+/** Output size at which the socket is handed over. */
 const LARGE_BYTES = 1 << 20
 
 /** Lets another process write the rest of a large output directly to the client's connection. */
@@ -22,7 +22,7 @@ export function lendOutput(stream: Duplex, socket: Socket, clock: Clock): void {
 
 async function passedOn(stream: Duplex, socket: Socket, clock: Clock): Promise<boolean> {
   while (!socket.destroyed && !socket.writableEnded) {
-    // Its callback comes after all that was written before.
+    // The callback of an empty write runs once all earlier writes are flushed.
     await new Promise<void>(resolve => {
       socket.write('', () => resolve())
     })

@@ -8,7 +8,7 @@ export const CLOSE_INTERNAL_ERROR = 1011
 export const CLOSE_TRY_LATER = 1013
 /** A close frame has room for 123 bytes of reason. */
 const REASON_BYTES_MAX = 123
-/** Writes the client has not taken. Senders wait for theirs, so only a client that asks without reading gets here. */
+/** Maximum pending writes. Senders await theirs, so only a client that sends without reading reaches it. */
 const UNSENT_MAX = 16
 /** TCP keepalive: finds a client that has vanished while there was nothing to send. */
 const KEEPALIVE_MS = 30_000

@@ -6,7 +6,7 @@ import type { Clock } from '../../base/clock.ts'
 import { takeSocket } from './hijack.ts'
 
 const MESSAGE_BYTES_MAX = 1024 * 1024
-/** Keepalive interval: proxies drop idle connections, and only a write finds the end of one that is not being read. */
+/** Keepalive interval: proxies drop idle connections, and only a write detects that a paused one has closed. */
 const PING_MS = 15_000
 /** Text messages are read and written as strings, binary ones as Buffers. */
 const AS_MESSAGES = { readableObjectMode: true, readableHighWaterMark: 4, decodeStrings: false }

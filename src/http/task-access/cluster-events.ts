@@ -70,7 +70,7 @@ export class ClusterEvents {
           queue.push(event)
         }
       } catch {
-        // The next review connects again, and resumes after the last event.
+        // The next poll reconnects, and resumes after the last event.
       }
       followed.delete(nodeId)
     }

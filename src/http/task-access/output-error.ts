@@ -15,7 +15,7 @@ export interface NodeConnection extends Duplex {
 export function errorFormatFor(contentType: string, version: ApiVersion): ((error: unknown) => Buffer) | undefined {
   const [, kind] = OUTPUT.exec(contentType) ?? []
   if (kind === undefined) return undefined
-  // Before 1.42 both had the same type, and most output has frames.
+  // Before API 1.42, raw and multiplexed streams had the same content type. Assume multiplexed, as most are.
   const hasFrames = kind === 'multiplexed' || !isAtLeast(version, 42)
   return error => brokenOutput(messageOf(error), hasFrames)
 }

@@ -9,7 +9,7 @@ export interface TaskAccessBackend {
   self(): { readonly nodeId: string; readonly hostname: string } | undefined
   /** Whether a reference matches one or more containers of this host. Called before each request for a container. */
   isLocal(ref: string): boolean
-  /** Whether it is the full id or name of one of them. */
+  /** Whether a reference is the full id or name of a container on this host. */
   isExact(ref: string): boolean
   /**
    * Opens a connection to the Engine API of the target's node, for one request. Undefined when the target does not

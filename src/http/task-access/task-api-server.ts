@@ -24,7 +24,7 @@ import { isForTasks } from './task-routes.ts'
 const TASK_LABEL = 'com.docker.swarm.task.id'
 
 export interface TaskApiParts extends Pick<Backends, 'containers' | 'execs' | 'events'> {
-  /** Not subject to `guard`: any manager shows the entries of all. */
+  /** This node's audit log. Not subject to `guard`, because every manager shows the entries of all managers. */
   readonly audit?: Pick<AuditBackend, 'newest'> | undefined
   readonly nodeId: string
   /** Whether the container belongs to a task that the managers assigned to this node. */

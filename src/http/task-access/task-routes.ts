@@ -1,6 +1,6 @@
 import type { Route } from '../server/route.ts'
 
-/** The managers choose task names. */
+/** Routes that are never forwarded. Task containers cannot be renamed, because the managers choose their names. */
 const LOCAL_ONLY = ['/containers/{id}/rename']
 
 /** Whether a route can be forwarded to the node of a task's container: all routes for a single container. */

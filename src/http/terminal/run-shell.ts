@@ -11,7 +11,7 @@ const SHELLS = ['bash', 'sh']
 const USUAL_FOLDERS = ['/bin', '/usr/bin', '/usr/local/bin']
 /** Input that may wait for the shell before the connection is paused. */
 const INPUT_BYTES_MAX = 1024 * 1024
-/** A paused connection hides its end, so it is not paused for longer than this. */
+/** Longest pause of the connection, because a disconnect is not noticed while it is paused. */
 const INPUT_STALL_MS = 20_000
 /** The end of the output and the exit code come on two connections to the monitor, in either order. */
 const EXIT_POLL_MS = 20

@@ -2,10 +2,10 @@ import { ShoalError } from '../../base/errors.ts'
 import type { TerminalSize } from '../routes/terminal-size.ts'
 import type { ApiRequest } from '../server/api-request.ts'
 
-/** The kernel keeps each side of a terminal in 16 bits. */
+/** The kernel stores a terminal's width and height in 16 bits each. */
 const SIDE_MAX = 0xffff
 
-/** The first size of a terminal. @throws ShoalError `not-a-websocket`, `bad-parameter` (invalid-argument) */
+/** Reads the terminal's initial size. @throws ShoalError `not-a-websocket`, `bad-parameter` (invalid-argument) */
 export function readTerminalRequest(request: ApiRequest): TerminalSize {
   if (request.header('upgrade')?.toLowerCase() !== 'websocket')
     throw new ShoalError(

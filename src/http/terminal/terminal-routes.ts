@@ -36,7 +36,7 @@ export function nodeTerminalRoute(parts: ShellParts): Route {
   })
 }
 
-/** Failures are messages after the handshake, because browsers hide the answer to a refused one. */
+/** Sends errors as messages after the handshake, because browsers hide the response to a refused handshake. */
 function terminal(run: (client: Duplex, signal: AbortSignal) => Promise<void>): Reply {
   return {
     kind: 'terminal',

@@ -33,7 +33,7 @@ export interface AdoptOptions extends Selection {
   readonly setUp: (plan: ClusterPlan) => Promise<void>
   /** Data of secrets by name. */
   readonly secrets: ReadonlyMap<string, Buffer>
-  /** The user's consent that a task reads the other secrets. */
+  /** Whether the user allows a Docker task to read the secrets that are not in `secrets`. */
   readonly mayReadSecrets: boolean
   /** Asks for the data of a secret; undefined without an answer. */
   readonly askSecret: (name: string) => Promise<Buffer | undefined>
@@ -150,7 +150,7 @@ async function adoptGroup(clusters: Clusters, planned: Move, parts: AdoptParts):
   )
 }
 
-/** What the preparation depends on. */
+/** Serializes the parts of the specs that the preparation depends on, to detect changes. */
 function specsOf(services: Move['services']): string {
   return JSON.stringify(
     services.map(({ id, spec, networks }) => [id, spec.TaskTemplate?.ContainerSpec, networks.length]),

@@ -12,7 +12,7 @@ export type DockerSwarm = Omit<Clusters, 'shoal'>
  */
 export async function negotiate(host: AdoptHost): Promise<AdoptHost> {
   const { ApiVersion = '', Components } = await host.docker.withVersion('').get('/version')
-  // Without a dockerd, its socket is a link to Shoal's. Shoal's cluster must never be dissolved in place of Docker's.
+  // Without dockerd, Docker's socket links to Shoal's. Refuse it, or Shoal's cluster could be dissolved by mistake.
   if (Components?.some(({ Name }) => Name === 'shoal-monitor') === true)
     throw refusal(
       `${host.sockets.docker} on ${host.hostname} belongs to Shoal. After --finish there is no Docker swarm to go ` +

@@ -9,8 +9,8 @@ import { ifFound, inParallel, refusal } from './requests.ts'
 import { survey } from './survey.ts'
 
 /**
- * A config in Shoal, with the names of the hosts to finish. Once nodes leave, the Docker swarm cannot say any more
- * that the checks have passed.
+ * Name of a marker config in Shoal that lists the hosts to finish. It lets an interrupted run resume, because the
+ * checks cannot be repeated once nodes have left the Docker swarm.
  */
 const FINISHING = 'shoal-adopt-finishing'
 

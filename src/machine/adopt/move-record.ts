@@ -8,7 +8,7 @@ const FORMAT = 1
 
 /**
  * Progress of a move. It decides which copy of the volumes is current: Docker's in `stopping` and `restarting`, Shoal's
- * in the others. It changes only while no container of either engine uses them, or without changing that side.
+ * in the other phases. The current copy switches only while no container of either engine uses the volumes.
  */
 export type Phase = 'stopping' | 'starting' | 'adopted' | 'returning' | 'restarting'
 
@@ -18,7 +18,7 @@ export interface MoveState {
   readonly nodes: Readonly<Record<string, readonly string[]>>
 }
 
-/** What parking removes from a Docker service. */
+/** The replicas and ports of a Docker service, saved before it is parked (left without tasks and ports). */
 export interface SavedService {
   readonly id: string
   readonly name: string

@@ -3,7 +3,7 @@ import { Limiter } from '../../base/async/limiter.ts'
 import { poll } from '../../base/async/poll.ts'
 import type { AdoptParts } from './adopt-host.ts'
 
-/** Each poll lists all tasks, which costs a small manager the time that it needs to start them. */
+/** Polling is slow on purpose: each poll lists all tasks, which takes CPU time from a small manager. */
 const POLL_MS = 1000
 const PARALLEL_MAX = 16
 

@@ -24,7 +24,7 @@ export interface ClusterState {
 
 export interface EngineState {
   readonly info: SystemInfo
-  /** Of dockerd the running ones; of Shoal all, since a stopped one holds its volumes too. */
+  /** For dockerd, the running containers. For Shoal, all containers, since a stopped one holds its volumes too. */
   readonly containers: readonly ContainerSummary[]
   readonly volumes: readonly Volume[]
 }

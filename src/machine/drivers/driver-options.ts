@@ -8,7 +8,7 @@ const MACHINE_NAME = /^[a-z]([a-z0-9-]{0,61}[a-z0-9])?$/
 const PUBLIC_KEY = /^((?:ssh|ecdsa|sk)-[\w@.-]+) ([A-Za-z0-9+/]+={0,2})(?: [^\r\n]*)?$/
 const CHOICES_SHOWN = 40
 
-/** Fills in the defaults, which also name all options of the driver. */
+/** Fills in the defaults, and rejects options that are not among the keys of `defaults`. */
 export function resolveOptions<Name extends string>(
   driver: string,
   defaults: Settings<Name>,

@@ -1,7 +1,7 @@
 import { ShoalError } from '../../base/errors.ts'
 import type { DriverParts, MachineDriver } from './driver.ts'
 
-/** The driver of hosts that exist already. It creates nothing, so it has no row. */
+/** The pseudo-driver of existing hosts. It creates nothing, so it has no entry in DRIVERS. */
 export const SSH_DRIVER = 'ssh'
 
 /** A driver's code is loaded when it is used. */

@@ -1,10 +1,10 @@
 import type { Clock } from '../../base/clock.ts'
 
-/** Settings of a driver by name: `region`, `size`, `image` and its own. Never credentials: they are stored. */
+/** Driver options such as `region`, `size` and `image`. They are persisted, so they must never hold credentials. */
 export type DriverOptions = Readonly<Record<string, string>>
 
 export interface MachineOrder {
-  /** Also its host name. */
+  /** The machine's name, which is also its host name. */
   readonly name: string
   /** One line of `authorized_keys`. */
   readonly sshPublicKey: string
@@ -21,7 +21,7 @@ export interface Quote {
   readonly price?: string | undefined
   /** Absent: the machine exists, and nothing is ordered. */
   readonly system?: { readonly architecture: Architecture; readonly image: string }
-  /** Such as that the size is deprecated. */
+  /** Warnings for the user, for example that the size is deprecated. */
   readonly warnings?: readonly string[]
 }
 
@@ -30,13 +30,13 @@ export interface ProvidedMachine {
   readonly name: string
   readonly id: string
   readonly state: 'starting' | 'running' | 'stopping' | 'stopped'
-  /** For SSH; absent while it has none. */
+  /** The address for SSH; absent until the provider assigns one. */
   readonly address?: string
   /** In the provider's private network, if it is in one. */
   readonly privateAddress?: string
   /** Root, or a user with sudo without a password. */
   readonly sshUser: string
-  /** Those of its order with all defaults filled in: they find it again. */
+  /** The options of the machine's order, with all defaults filled in. Pass them to `find()` to locate it again. */
   readonly options: DriverOptions
 }
 
@@ -64,9 +64,9 @@ export interface MachineDriver {
 }
 
 export interface DriverParts {
-  /** Credentials come from here alone. */
+  /** The environment variables, which are the only source of credentials. */
   readonly environment: Readonly<Record<string, string | undefined>>
   readonly clock: Clock
-  /** Says why a call takes long. */
+  /** Tells the user why a call is taking long. */
   readonly report?: (machine: string, step: string, text: string) => void
 }

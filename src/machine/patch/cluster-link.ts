@@ -24,7 +24,7 @@ export class ClusterLink implements AsyncDisposable {
     return new ClusterLink(cluster, members, await openManager(cluster, members, parts), parts)
   }
 
-  /** One attempt. */
+  /** Makes one attempt. A failure closes the connection, so that the next attempt reconnects. */
   async try<T>(call: (api: ApiClient) => Promise<T>): Promise<T> {
     this.#host ??= await openManager(this.#cluster, this.#members, this.#parts)
     try {
@@ -47,7 +47,7 @@ export class ClusterLink implements AsyncDisposable {
     return this.until('a manager to answer', async api => api.get<P>(path, query))
   }
 
-  /** Asks this machine only if no other answers, since a connection to it is about to hang. */
+  /** Disconnects, and tries this machine last among the managers from now on, because it is about to reboot. */
   async avoid({ Name }: KnownMachine): Promise<void> {
     const isIt = (member: KnownMachine): number => Number(member.Name === Name)
     const isWorker = (member: KnownMachine): number => Number(member.Role !== 'manager')

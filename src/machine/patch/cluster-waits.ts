@@ -14,7 +14,7 @@ import { volumesOn } from './outages.ts'
 
 const LOOK_MS = 1_500
 const REPORT_MS = 60_000
-/** The managers need a moment to act on a change, and a node that has booted to report its tasks. */
+/** A condition must hold for this many polls in a row, because managers and rebooted nodes report with a delay. */
 const STEADY_LOOKS = 3
 const ENDED = ['complete', 'shutdown', 'failed', 'rejected', 'remove', 'orphaned']
 
@@ -41,14 +41,14 @@ export async function findBlockers(api: ApiClient, ignored: readonly string[]): 
     trouble => !trouble.IsEvent && !isIgnored(trouble, [...expected, ...ignored]),
   )
   if (open.length > 0) return open.map(({ Title, ID }) => `${Title} (${ID})`)
-  // Before they count as troubles, and those that are drained: a manager is missed all the same.
+  // Also check the nodes directly: a down node may not be a trouble yet, and a drained manager still counts for quorum.
   return nodes
     .filter(node => !isNodeReady(node) && (node.Spec?.Role === 'manager' || node.Spec?.Availability !== 'drain'))
     .filter(({ ID = '' }) => !isIgnored({ ID: `node-down/${ID}`, Kind: 'node-down' }, ignored))
     .map(node => `${nameOfNode(node)} is not ready (node-down/${node.ID ?? ''})`)
 }
 
-/** The services that ignored troubles keep from being whole, also as effects of a node's trouble. */
+/** The services not to wait for if an open trouble is ignored: its subject, and all that already lack tasks. */
 export async function findExcused(api: ApiClient, ignored: readonly string[]): Promise<WaitParts['excused']> {
   const troubles = (await readTroubles(api)).Troubles.filter(each => !each.IsEvent && isIgnored(each, ignored))
   const short = troubles.length === 0 ? [] : await shortServices(api)
@@ -72,8 +72,8 @@ export async function awaitNode(name: string, nodeId: string, parts: WaitParts):
 }
 
 /**
- * Until its volumes have left or cannot, its tasks have ended, and those that found a place run there.
- * @throws ShoalError `machine-problems` at a crash loop: the tasks may need something that only this node has
+ * Waits until the node's volumes have moved or are stuck, its tasks have ended, and their scheduled replacements run.
+ * @throws ShoalError `machine-problems` on a crash loop: the tasks may need something that only this node has
  */
 export async function awaitDrain(name: string, nodeId: string, parts: WaitParts): Promise<void> {
   let [reported, crashing] = ['', '']
@@ -98,7 +98,7 @@ export async function awaitDrain(name: string, nodeId: string, parts: WaitParts)
   if (crashing !== '') throw machineProblem(`${name}: its drain was given up. ${crashing}`)
 }
 
-/** Until all tasks run that are to run. */
+/** Waits until all desired tasks are running, except those of excused services. */
 export async function awaitServices(parts: WaitParts): Promise<void> {
   await steadily('the services', parts.timeoutMs, parts, api => startingServices(api, parts.excused, false))
 }
@@ -129,7 +129,10 @@ async function startingServices(
   return undefined
 }
 
-/** @param lack says what is missing; undefined if nothing is */
+/**
+ * Polls until a condition holds `polls` times in a row.
+ * @param findUnmet returns what is still missing, or undefined
+ */
 async function steadily(
   what: string,
   timeoutMs: number,

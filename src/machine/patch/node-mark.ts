@@ -9,8 +9,8 @@ export function isMarked({ Spec }: Node): boolean {
 }
 
 /**
- * A run's hold on a node: a label with the availability to give back. It is the only record of progress, so any
- * computer can resume. A run that resumes takes the label over, and the run before it stops at its next step.
+ * A patch run's lock on a node: a label that holds the availability to restore. It is the only record of progress, so
+ * any computer can resume. A resuming run takes the label over, and the previous run stops at its next step.
  */
 export class NodeMark {
   readonly #link: ClusterLink
@@ -26,7 +26,7 @@ export class NodeMark {
 
   /** Pauses the node, unless it is drained. @throws ShoalError `machine-problems` if another node is being patched */
   static async take(link: ClusterLink, nodeId: string): Promise<NodeMark> {
-    // By the cluster's clock, which judges the label's age.
+    // Use the cluster's clock, because the managers compute the label's age with it.
     const sinceMs = Date.parse((await link.get('/info')).SystemTime ?? '')
     const [mark, isResumed] = await link.until('the update of the node', async api => {
       const { Spec = {}, Version } = await api.get(`/nodes/${nodeId}`)
@@ -72,7 +72,7 @@ export class NodeMark {
     const lost = await this.#link.until('the update of the node', async api => {
       const node = await api.get(`/nodes/${this.#nodeId}`)
       const { [PATCH_LABEL]: label, ...others } = node.Spec?.Labels ?? {}
-      // The answer to a release may have been lost.
+      // If the label is gone after this call tried to release it, the release worked and only its response was lost.
       if (label !== patchLabel(this.#mark)) return hasWritten && label === undefined ? '' : nameOfNode(node)
       if (how === undefined) return ''
       const change = how === 'drain' ? { Availability: how } : { Availability: this.availability, Labels: others }

@@ -16,9 +16,9 @@ import { listUpdates } from './system-updates.ts'
 export interface PatchOptions {
   readonly reboot: RebootPolicy
   readonly isDryRun: boolean
-  /** Kinds and ids of troubles that do not stop it. */
+  /** Kinds and ids of troubles that do not block the patch. */
   readonly ignored: readonly string[]
-  /** For a drain, and for the services to be whole again. */
+  /** Timeout for a drain, and for the services to regain all their tasks. */
   readonly timeoutMs: number
   /** Asked when something would stop during a reboot: before the first change, if the plan shows it. */
   readonly confirm: () => Promise<boolean>

@@ -70,7 +70,7 @@ async function patchMarked(
     if (mustReboot) await refuseHarm(Name, nodeId, parts)
     await mark.check()
   } catch (error) {
-    // The node works, and the cluster should not lack it until somebody reads the error.
+    // The node still works, so return it to service now rather than when somebody reads the error.
     if (!parts.signal.aborted) await mark.release().catch(() => undefined)
     throw error
   }
@@ -81,7 +81,7 @@ async function patchMarked(
   report(Name, 'patch', `done, its availability is ${mark.availability} again`)
 }
 
-/** @param outages of a reboot @returns whether one is to follow */
+/** Installs the updates. @param outages what a reboot would interrupt @returns whether to reboot */
 async function install(patch: Patch, outages: readonly string[], parts: MachineParts): Promise<boolean> {
   const { machine, packages } = patch
   let { rebootReason } = patch

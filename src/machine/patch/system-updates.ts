@@ -4,7 +4,10 @@ import { withArguments } from '../ssh/with-arguments.ts'
 import { TEXT as PACKAGE_MANAGER } from '../scripts/package-manager.sh.js'
 import { TEXT as SYSTEM_UPDATES } from '../scripts/system-updates.sh.js'
 
-/** Packages whose old version runs on until a reboot. Debian's own flag file is written only by optional packages. */
+/**
+ * Packages whose update takes effect only after a reboot. Debian's reboot-required file is not enough, because only
+ * optional packages write it.
+ */
 const CORE = new RegExp(
   '^(?:linux-image-.*|kernel[\\d.]*(?:-(?:rt|uek|64k))?(?:-core)?|linux-firmware|.*-microcode|microcode_ctl|' +
     'libc6|glibc|libssl\\d.*|openssl-libs|systemd|dbus(?:-daemon|-broker)?)$',
@@ -13,7 +16,7 @@ const CORE = new RegExp(
 export interface SystemUpdates {
   /** Packages to install. */
   readonly packages: readonly string[]
-  /** Why the host needs a reboot, with those installed; undefined if it needs none. */
+  /** Why the host needs a reboot once `packages` are installed; undefined if it needs none. */
   readonly rebootReason: string | undefined
 }
 

@@ -18,7 +18,7 @@ const HEAD_BYTES = 512
 export interface ArchiveReader {
   /** Digests of all uncompressed layers of the image. */
   readonly layers: readonly string[]
-  /** Those to send. */
+  /** Digests of the layers to send. */
   readonly wanted: readonly string[]
   readonly send: (digest: string, content: AsyncIterable<Uint8Array>) => Promise<void>
 }
@@ -82,7 +82,7 @@ async function peek(
   return { head, content: content() }
 }
 
-/** A tar begins with a file name, which may begin with a brace too. */
+/** Also requires that there is no NUL byte, because a tar begins with a file name, which may begin with a brace. */
 function isJson(head: Buffer): boolean {
   return /^\s*[{[]/.test(head.toString('latin1', 0, HEAD_BYTES)) && !head.subarray(0, HEAD_BYTES).includes(0)
 }
@@ -97,7 +97,10 @@ function decompressed(head: Buffer, content: AsyncIterable<Uint8Array>): AsyncIt
   return decoder
 }
 
-/** Hashes content into a temporary file. Except on Windows it has no name while in use, so no crash leaves it. */
+/**
+ * Writes content to a temporary file while hashing it. Except on Windows, the file is unlinked right after opening, so
+ * that a crash leaves nothing behind.
+ */
 async function spool(
   content: AsyncIterable<Uint8Array>,
   use: (digest: string, read: () => AsyncIterable<Uint8Array>) => Promise<void>,

@@ -23,11 +23,11 @@ export interface PushParts {
 }
 
 export interface PushResult extends PushImageResponse {
-  /** With its tag. */
+  /** The image's name, including its tag. */
   readonly name: string
   readonly layers: number
   readonly sentLayers: number
-  /** Compressed, the configuration included. */
+  /** The compressed bytes sent, including the image configuration. */
   readonly sentBytes: number
 }
 
@@ -69,7 +69,11 @@ export async function pushImage(reference: string, parts: PushParts): Promise<Pu
   return { ...recorded, name, layers: layers.length, sentLayers: wanted.length, sentBytes }
 }
 
-/** @param stack that the blob is for; a deployer must name one. @returns the compressed size */
+/**
+ * Uploads a blob, gzipped.
+ * @param stack the stack that the blob is for; required for deployers
+ * @returns the compressed size
+ */
 export async function sendBlob(
   digest: string,
   content: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,

@@ -5,7 +5,7 @@ import { ShoalError } from '../../base/errors.ts'
 import { type ApiClient, type ApiRequest, isUnknownRoute } from '../../client/api-client.ts'
 
 const POLL_MS = 200
-/** Time for the other managers to copy an image: this much, and as long as it takes at the slowest expected rate. */
+/** The timeout for replication to the other managers is this, plus the image's size at COPY_BYTES_PER_MS. */
 const COPY_BASE_MS = 30_000
 const COPY_BYTES_PER_MS = 5_000
 

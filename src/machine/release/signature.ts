@@ -4,7 +4,7 @@ import type { ReleaseKey } from './release-site.ts'
 /** The head of a signature packet with a length of two bytes, in the old and the new form. */
 const PACKET_TAGS = [0x89, 0xc2]
 const HEAD_BYTES = 3
-/** Version 4, of a binary file, RSA, SHA-256. */
+/** The expected start of a signature: version 4, binary document, RSA, SHA-256. */
 const KIND = Buffer.from([4, 0, 1, 8])
 
 /**

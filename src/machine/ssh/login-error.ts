@@ -26,7 +26,7 @@ function keyRemedy(login: string): string {
   )
 }
 
-/** @param said the error output of ssh, whose last lines are shown as they are */
+/** Explains a failed login. @param stderr the error output of ssh, whose last lines are quoted */
 export function loginError(target: SshTarget, said: string): ShoalError {
   const { port, ...account } = target
   const login = `${port === undefined ? '' : `-p ${port} `}${describeTarget(account)}`

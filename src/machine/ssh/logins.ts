@@ -2,7 +2,7 @@ import type { MachineParts } from '../machine-parts.ts'
 import { SshHost, type LoginOptions } from './ssh-host.ts'
 import { describeTarget, type SshTarget } from './ssh-target.ts'
 
-/** The open logins of a command, one for each target. */
+/** The open SSH connections of a command, one per target. */
 export class Logins implements AsyncDisposable {
   readonly #parts: MachineParts
   readonly #hosts: SshHost[] = []
@@ -11,7 +11,7 @@ export class Logins implements AsyncDisposable {
     this.#parts = parts
   }
 
-  /** Call it for one host after another, so that questions for passwords do not mix. */
+  /** Opens or reuses a connection. Call it for one host at a time, so that password prompts do not interleave. */
   async open(target: SshTarget, options: LoginOptions = {}): Promise<SshHost> {
     const open = this.#hosts.find(host => describeTarget(host.target) === describeTarget(target))
     return open ?? this.keep(await SshHost.open(target, this.#parts, options))

@@ -11,14 +11,16 @@ export async function sshSettings(key: string, target: SshTarget, parts: Machine
   return valuesOf(key, stdout).map(value => value.replace(/^~(?=[\\/])/, homedir))
 }
 
-/** `ssh -G` puts several paths on a line without quotes, and a user's folder on Windows often has a blank. */
+/**
+ * Parses a key's values from `ssh -G`. Splits only where a path starts, because paths are unquoted and may have spaces.
+ */
 export function valuesOf(key: string, settings: string): readonly string[] {
   return settings
     .split(/\r?\n/)
     .flatMap(line => (line.startsWith(`${key} `) ? line.slice(key.length + 1).split(/ (?=[~/\\]|[a-z]:[\\/])/i) : []))
 }
 
-/** The target without this user's aliases, so that it means the same to colleagues. */
+/** Resolves the aliases of this user's SSH configuration, so that the target also works for other users. */
 export async function resolveTarget(target: SshTarget, parts: MachineParts): Promise<SshTarget> {
   const [host = target.host, user = target.user, port] = await Promise.all(
     ['hostname', 'user', 'port'].map(async key => (await sshSettings(key, target, parts))[0]),

@@ -111,7 +111,7 @@ export class SshHost implements AsyncDisposable {
 
 interface Master {
   readonly child: ChildProcessWithoutNullStreams
-  /** Undefined on Windows. */
+  /** The path of the ControlMaster socket; undefined on Windows. */
   readonly socket: string | undefined
 }
 

@@ -15,7 +15,7 @@ export interface SshTarget {
 export function parseSshTarget(text: string): SshTarget {
   const bare = text.trim().replace(/^ssh:\/\//i, '')
   const endpoint = parseHost(`ssh://${bare.replace(/(?<=^|@)([0-9a-f]*:[0-9a-f]*:[0-9a-f:.]*)$/i, '[$1]')}`)
-  // Targets also come from labels of nodes, and ssh may put them into a ProxyCommand's shell.
+  // Allow only shell-safe characters: targets also come from node labels, and ssh may pass them to a ProxyCommand.
   if (endpoint.kind !== 'ssh' || endpoint.path !== undefined || !/^[\w.:@%+[\]-]+$/.test(bare))
     throw new ShoalError('invalid-argument', 'bad-host', `invalid host ${text}: use USER@HOST or USER@HOST:PORT`)
   const { kind: _kind, ...target } = endpoint

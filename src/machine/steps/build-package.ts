@@ -1,4 +1,4 @@
-/** Builds the Debian package on a server, for a command line that comes from a clone and so has none to download. */
+/** Builds the Debian package on a server, for a CLI that was built from a git clone and has no release to download. */
 import { existsSync, mkdirSync, readdirSync, readFileSync, statSync } from 'node:fs'
 import { homedir } from 'node:os'
 import { dirname, join, sep } from 'node:path'
@@ -25,7 +25,9 @@ const [INSTALLED_SOURCE, SOURCE_SCRIPT] = ['source', 'deploy/package/source.mjs'
 export interface BuildRequest {
   readonly host: SshHost
   readonly facts: HostFacts
-  /** The host's cluster. A package is reused only there, so that a test server cannot supply production. */
+  /**
+   * The host's cluster. Packages are cached per cluster, so that one built on a test server never reaches production.
+   */
   readonly cluster: string | undefined
 }
 

@@ -3,8 +3,8 @@ import { TEXT as CHECK_HOST } from '../scripts/check-host.sh.js'
 import { withArguments } from '../ssh/with-arguments.ts'
 
 /**
- * A POSIX script that compares a host with the table of needs, and changes nothing. It prints `system=`, `family=` and
- * `architecture=`, a `problem=` for each reason to refuse the host, and a `note=` for what only limits it.
+ * A read-only POSIX script that checks a host against Shoal's requirements. It prints `system=`, `family=` and
+ * `architecture=`, a `problem=` for each reason to refuse the host, and a `note=` for each limitation.
  */
 export function checkHostScript(): string {
   const least = [LEAST_KERNEL, LEAST_GLIBC, PROGRAMS.libnftables.least ?? '']

@@ -3,9 +3,9 @@ import { machineProblem, type MachineParts } from '../machine-parts.ts'
 import type { SshHost } from '../ssh/ssh-host.ts'
 import { readFacts } from './host-facts.ts'
 
-/** Beyond this, the host's time service is started. */
+/** With more clock skew than this, the host's time service is started. */
 const NOTICED_MS = 2_000
-/** Well within the hour by which node certificates are dated back. */
+/** Hosts with more skew are refused. It is well within the hour by which node certificates are backdated. */
 const REFUSED_MS = 300_000
 const SYNC_LIMIT_MS = 15_000
 const SYNC_POLL_MS = 1_000

@@ -7,14 +7,14 @@ const PRIVATE_SUBNETS = ['10.0.0.0/8', '172.16.0.0/12', '192.168.0.0/16', '100.6
 export interface HostAddresses {
   readonly name: string
   readonly addresses: readonly string[]
-  /** Taken first, if the host has them: its provider's private address, the one that SSH reached. */
+  /** Addresses to prefer if the host has them: the provider's private address, then the one that SSH reached. */
   readonly preferred: readonly string[]
 }
 
 export interface AddressRule {
   /** `--private` */
   readonly subnet?: string | undefined
-  /** Address of a manager of the cluster, if that exists: others need the same family. */
+  /** The address of a manager, if the cluster exists. New nodes must use the same IP family. */
   readonly manager?: string | undefined
 }
 

@@ -9,7 +9,7 @@ import type { SshHost } from '../ssh/ssh-host.ts'
 /** The cluster that hosts are added to. */
 export interface TargetCluster {
   readonly name: string
-  /** Absent: it is yet to be founded. */
+  /** Absent if the cluster has yet to be created. */
   readonly existing?: { readonly manager: SshHost; readonly swarm: Swarm; readonly nodes: readonly Node[] }
 }
 

@@ -2,7 +2,7 @@ import { TOO_OLD } from '../../base/host-remedies.ts'
 import type { SshHost } from '../ssh/ssh-host.ts'
 import type { HostFacts } from './host-facts.ts'
 
-/** The package, unpacked and packed, with its dependencies. */
+/** Disk space for the installation: the package file, its unpacked files, and its dependencies. */
 export const INSTALL_MIB = 500
 
 export interface SeenHost {
@@ -30,7 +30,7 @@ export function fitProblems({ name, facts }: SeenHost, besideDocker: boolean): r
   return problems.map(problem => `${name}: ${problem}`)
 }
 
-/** What the daemon says of programs that are too old. The host is fit without them. */
+/** The daemon's warnings about outdated programs on the host. They do not prevent the setup. */
 export async function oldPrograms(host: SshHost): Promise<readonly string[]> {
   const { Warnings } = await host.api().get('/info')
   return (Warnings ?? []).filter(text => text.includes(TOO_OLD)).map(text => text.replace(/^WARNING: /, ''))

@@ -10,21 +10,21 @@ export interface HostFacts {
   readonly system: string
   /** Undefined on a system with neither package manager. */
   readonly family: Family | undefined
-  /** Debian's name for it. */
+  /** The CPU architecture by Debian's name, such as `amd64`. */
   readonly architecture: string
   /** Why Shoal cannot run on this system, each with its remedy. */
   readonly problems: readonly string[]
-  /** What will not work on it, each with its remedy. */
+  /** Features that will not work on this host, each with its remedy. */
   readonly notes: readonly string[]
   /** Differs between hosts, also between clones of one image. */
   readonly bootId: string
   readonly freeMib: number
-  /** Global ones, without those of containers' networks. */
+  /** The host's IP addresses of global scope, without those of container networks. */
   readonly addresses: readonly string[]
-  /** Version of the package; empty: not, or not completely, installed. */
+  /** The version of the Shoal package; empty if it is missing or only partly installed. */
   readonly shoalVersion: string
   readonly hasDockerd: boolean
-  /** Containers of a dockerd that runs. */
+  /** The number of dockerd's containers, if dockerd is running. */
   readonly dockerContainers: number
 }
 
@@ -48,7 +48,7 @@ export async function readFacts(host: Pick<SshHost, 'run'>): Promise<HostFacts> 
   }
 }
 
-/** Of the package; empty if it is not installed. */
+/** The version of the Shoal package on the host; empty if it is not installed. */
 export async function installedVersion(host: SshHost): Promise<string> {
   return /^shoal=(.*)/m.exec(await host.run(INSTALLED_VERSION))?.[1] ?? ''
 }

@@ -16,7 +16,7 @@ export function installScript(family: Family, bytes: number): string {
   return withArguments(PACKAGE_MANAGER + INSTALL, family, bytes)
 }
 
-/** @returns the package's version, and whether the host had other files */
+/** @returns the package's version, and whether the installation changed the host's files */
 export async function installPackage(
   host: SshHost,
   { architecture, family = 'apt' }: HostFacts,

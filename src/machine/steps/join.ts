@@ -9,7 +9,7 @@ import type { SshHost } from '../ssh/ssh-host.ts'
 import { withPort } from './cluster-address.ts'
 import type { ClusterPorts } from './open-ports.ts'
 
-/** Three survive the loss of one. */
+/** The default number of managers: three tolerate the loss of one. */
 const MANAGERS = 3
 
 export type Role = 'manager' | 'worker'
@@ -60,7 +60,7 @@ export async function foundCluster(
   })
 }
 
-/** The token travels in the API's request, so it is in no command line. */
+/** Joins through the Engine API, so that the join token never appears on a command line. */
 export async function joinCluster(
   host: SshHost,
   { address, role, port }: { readonly address: string; readonly role: Role; readonly port: number },

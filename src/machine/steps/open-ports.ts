@@ -13,12 +13,12 @@ export interface ClusterPorts {
   readonly isEncrypted: boolean
 }
 
-/** The managers' port on all nodes: each may be promoted. */
+/** The ports that every node needs. Includes the managers' port, because any node may be promoted. */
 function portsOf({ swarmPort, dataPathPort, isEncrypted }: ClusterPorts): readonly Port[] {
   return [`${swarmPort}/tcp`, `${dataPathPort}/udp`, ...(isEncrypted ? WIREGUARD_PORTS : [])]
 }
 
-/** Also those for encryption and for moves of volumes, which may be asked for later. */
+/** The ports to open in a firewall. Includes those for encryption and volume moves, which may be needed later. */
 export function firewallPorts(cluster: Omit<ClusterPorts, 'isEncrypted'>): readonly Port[] {
   return [...portsOf({ ...cluster, isEncrypted: true }), VOLUME_PORT]
 }

@@ -46,8 +46,8 @@ export class Packages implements Disposable {
   }
 
   /**
-   * A file that was named. Without any: one in the working directory, else this computer's installed Shoal packed
-   * again, else that of this version's release, else the one that `provide` has built.
+   * Returns the matching `--package` file. Without that flag, tries in order: the working directory, this computer's
+   * installed Shoal (repacked), this version's release, and the package that `provide` has built.
    * @throws ShoalError `machine-problems`
    */
   async fileFor(architecture: string, family: Family = 'apt'): Promise<string> {
@@ -95,7 +95,7 @@ export class Packages implements Disposable {
     return file
   }
 
-  /** Of the Debian package on this computer. Most computers have no dpkg. */
+  /** The version of Shoal's Debian package on this computer; undefined without it, or without dpkg. */
   async #installedVersion(architecture: string): Promise<string | undefined> {
     const { environment, signal } = this.#parts
     try {

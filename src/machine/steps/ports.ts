@@ -13,7 +13,7 @@ export type Port = `${number}/${'tcp' | 'udp'}`
 export interface Peer {
   readonly host: SshHost
   readonly address: string
-  /** Pairs of members are not tested again. */
+  /** The host is about to join. Only pairs that include a new host are probed. */
   readonly isNew: boolean
 }
 
@@ -60,7 +60,7 @@ function counters(address: string, senders: readonly Peer[], ports: readonly Por
     }),
     '}',
   ]
-  // A node has closed these ports to a host that has not joined yet, and will open them by itself.
+  // Mark the probes so that they pass Shoal's own rules, which block these ports for a host until it has joined.
   const marks = senders
     .filter(sender => familyOf(sender.address) === familyOf(address))
     .flatMap(sender =>

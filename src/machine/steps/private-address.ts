@@ -7,10 +7,10 @@ const LIMIT_MS = 120_000
 const POLL_MS = 2000
 
 /**
- * Waits for the address that the provider has given a machine: Hetzner attaches its network apart from the boot,
- * sometimes late or not at all. The public address is no substitute, since the driver's firewall closes the cluster's
- * ports there.
- * @returns the facts that have it
+ * Waits until the machine has its provider's private address. Hetzner attaches the network separately from the boot,
+ * sometimes late or never. The public address is no substitute, since the driver's firewall closes the cluster's ports
+ * there.
+ * @returns the host's facts, including the address
  * @throws ShoalError `machine-problems`
  */
 export async function awaitPrivateAddress(

@@ -33,7 +33,6 @@ const BUSY_CODES: readonly ErrorCode[] = [
 ]
 /** Attempts while the cluster has no leader: enough for a slow election. */
 const LEADERLESS_TRIES = 4
-/** Between attempts. */
 const BACKOFF = { baseMs: 1_000, maxMs: 10_000 }
 
 /** A join that continues in the background. */
@@ -85,7 +84,7 @@ export class Joining implements AsyncDisposable {
     throw swarmStateError('pending', `So far: ${problem}.`)
   }
 
-  /** Cancels the search. The host may have joined meanwhile. */
+  /** Cancels the background join. The host may have joined meanwhile. */
   async [Symbol.asyncDispose](): Promise<void> {
     this.#stop.abort(new ShoalError('cancelled', 'cancelled', 'this host does not join any more'))
     await this.#over
@@ -134,7 +133,7 @@ export class Joining implements AsyncDisposable {
       await own.enter(node.state, node.credentials, node.through)
       await own.current?.manager?.process.untilReady(signal)
     } catch (error) {
-      // The daemon stops, and the next one goes on; or the host leaves.
+      // Do not undo an aborted join: either the daemon is stopping and the next one continues, or the host is leaving.
       if (signal.aborted) throw error
       throw await this.#undo(node, error)
     }
@@ -149,7 +148,7 @@ export class Joining implements AsyncDisposable {
     const withRemark = (remark: string): ShoalError =>
       new ShoalError('unavailable', 'join-not-undone', `${messageOf(cause)}. ${remark}`, { cause })
     try {
-      // While this host's manager still runs: the others may need its vote.
+      // Leave Raft while this host's manager still runs, because the others may need its vote.
       if (own.current?.manager !== undefined) await withdrawal.leaveRaft()
     } catch (err) {
       return withRemark(

@@ -6,12 +6,12 @@ import type { RpcClient, RpcDialer } from '../../base/rpc.ts'
 import type { SwarmNodeParts } from '../swarm-node-parts.ts'
 import type { SwarmState } from '../swarm-state.ts'
 
-/** Enough for an election. */
+/** Enough attempts to outlast an election. */
 const TRIES_MAX = 6
 const BACKOFF = { baseMs: 500, maxMs: 5_000 }
 const CALL = { timeoutMs: 20_000 }
 
-/** Takes back what a failed join has made in the cluster. Each step may be repeated. */
+/** Undoes a failed join in the cluster. Each step is idempotent. */
 export class Withdrawal {
   readonly #state: SwarmState
   readonly #dialer: RpcDialer

@@ -18,7 +18,7 @@ import { runOrder } from './acme-order.ts'
 import { orderByLego } from './lego.ts'
 import { certificateIdOf, fetchRenewalInfo } from './renewal-info.ts'
 
-/** X.509 has no longer common names. */
+/** The maximum length of a common name in X.509. */
 const COMMON_NAME_MAX = 64
 
 /** The parts of a directory (RFC 8555, 7.1.1) that are read here. */
@@ -34,7 +34,10 @@ export class AcmeAuthority implements CertificateAuthority {
   readonly #proxies: () => Promise<Proxies>
   readonly #clock: Clock
   #library: Promise<AcmeLibrary> | undefined
-  /** Orders that start together share it, because a binding may be valid for one registration only. */
+  /**
+   * The account registration in progress. Concurrent orders share it, because an external account binding may be
+   * single-use.
+   */
   #opening: { readonly account: string; readonly client: Promise<Acme.Client> } | undefined
 
   /** @param roots certificates that this machine trusts, in PEM: a company's authority may be among them */

@@ -20,7 +20,7 @@ export async function loadAcmeLibrary(agentOf: (url: URL) => Promise<Agent>, clo
   defaults.proxy = false
   defaults.timeout = REQUEST_TIMEOUT_MS
   defaults.maxContentLength = RESPONSE_BYTES_MAX
-  // Its interceptors only repeat requests, and lose the error of one that gets no response.
+  // acme-client's own interceptors only retry requests, and lose the error of one that gets no response.
   interceptors.request.clear()
   interceptors.response.clear()
   interceptors.request.use(async request => {

@@ -7,16 +7,16 @@ import type { AcmeLibrary } from './acme-library.ts'
 import { refusalOf } from './acme-problem.ts'
 
 const POLLING = { baseMs: 500, maxMs: 10_000 }
-/** Failed polls in a row, and the longest Retry-After, that an order outlasts. */
+/** An order tolerates this many consecutive failed polls, and a Retry-After of up to POLL_WAIT_MAX_MS. */
 const POLL_FAILURES_MAX = 3
 const POLL_WAIT_MAX_MS = 60_000
 
 export interface OrderParts {
   readonly library: AcmeLibrary
-  /** With an open account. */
+  /** A client whose account is already registered. */
   readonly client: Acme.Client
   readonly clock: Clock
-  /** Also the time limit. */
+  /** Cancels the order. There is no other overall timeout. */
   readonly signal: AbortSignal
 }
 
@@ -65,7 +65,8 @@ async function createOrder(
   if (replaces === undefined) return client.createOrder(order)
   const replacement = { ...order, replaces }
   return client.createOrder(replacement).catch((error: unknown) => {
-    // An order that was cut off may have replaced it already, or it is of another account.
+    // Retry without `replaces`: an interrupted order may already have replaced the certificate, or it belongs to
+    // another account.
     if (error instanceof CertificateRefusal && error.reason !== 'limit') return client.createOrder(order)
     throw error
   })
@@ -103,7 +104,10 @@ async function orderAfter(parts: OrderParts, order: Acme.Order, status: Acme.Ord
   return next
 }
 
-/** Asks until there is a result. Outlasts short faults, since a lost certificate counts against the rate limits. */
+/**
+ * Polls until there is a result. Tolerates transient errors, since an abandoned certificate still counts against rate
+ * limits.
+ */
 async function settled<T>({ clock, signal }: OrderParts, ask: () => Promise<T | undefined>): Promise<T> {
   for (let polls = 1, failures = 0; ; polls++) {
     let waitMs = 0

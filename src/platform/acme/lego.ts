@@ -1,4 +1,4 @@
-/** DNS-01 through the API of a DNS provider. lego cannot only set a record, so it makes the whole order. */
+/** DNS-01 through a DNS provider's API. lego has no command that only sets a record, so it runs the whole order. */
 import { createPrivateKey } from 'node:crypto'
 import { existsSync } from 'node:fs'
 import { lstat, mkdir, mkdtemp, readdir, readFile, rm, statfs, writeFile } from 'node:fs/promises'
@@ -16,7 +16,7 @@ const MEMORY_FOLDER = '/dev/shm'
 const TMPFS_MAGIC = 0x01021994
 /** Only names the account's folder: the account is registered already. */
 const USER = 'shoal'
-/** Shorter values are numbers and switches. */
+/** Shorter values are numbers or flags, and are not masked in error messages. */
 const CREDENTIAL_LENGTH_MIN = 6
 const HETZNER_REMEDY =
   'Hetzner has closed its old DNS API; put lego 4.27 or later into /usr/local/bin on every manager, ' +
@@ -96,7 +96,7 @@ async function writeFiles(
 function commandOf(folder: string, { account, provider, profile }: LegoOrder, isLego5: boolean): readonly string[] {
   const flags = [
     ...[`--path=${folder}`, `--server=${account.directory}`, `--email=${USER}`, `--csr=${folder}/request.pem`],
-    // Without --eab it refuses an authority that requires a binding. It needs the key only to register.
+    // Without --eab, lego refuses a CA that requires a binding. It needs the EAB key only to register.
     ...['--eab', `--dns=${provider.name}`, ...provider.resolvers.map(server => `--dns.resolvers=${server}`)],
   ]
   const run = ['run', ...(profile === undefined ? [] : [`--profile=${profile}`])]
@@ -119,7 +119,7 @@ function environmentOf(
     ...proxyEnvironment(proxies),
     HOME: folder,
     SSL_CERT_FILE: join(folder, 'roots.pem'),
-    // It would follow a wildcard CNAME of the domain, and set the record at its target.
+    // Otherwise lego would follow a wildcard CNAME of the domain, and set the record at its target.
     LEGO_DISABLE_CNAME_SUPPORT: 'true',
     LEGO_LOG_FORMAT: 'json',
     // Azure's other methods use the identity of the host, or run its programs.
@@ -133,7 +133,7 @@ export function refusalIn(
   log: string,
   { provider, profile }: Pick<LegoOrder, 'provider' | 'profile'>,
 ): CertificateRefusal {
-  // The start of a log that was cut may be the rest of a credential.
+  // A truncated log may begin with the tail of a credential, so drop its first word.
   let said = log.length < STDERR_CHARACTERS_MAX - 2 ? log : log.replace(/^\S*/, '')
   for (const [name, value] of Object.entries(provider.variables))
     if (value.length >= CREDENTIAL_LENGTH_MIN)

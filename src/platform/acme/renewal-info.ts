@@ -1,4 +1,3 @@
-/** ACME Renewal Information (RFC 9773). */
 import { X509Certificate } from 'node:crypto'
 import { AsnConvert } from '@peculiar/asn1-schema'
 import { AuthorityKeyIdentifier, Certificate, id_ce_authorityKeyIdentifier } from '@peculiar/asn1-x509'
@@ -19,7 +18,7 @@ export function certificateIdOf(pem: string): string | undefined {
   return key && [key.buffer, serialNumber].map(bytes => Buffer.from(bytes).toString('base64url')).join('.')
 }
 
-/** @param url `renewalInfo` of the directory */
+/** Fetches a certificate's ACME Renewal Information (RFC 9773). @param url `renewalInfo` of the directory */
 export async function fetchRenewalInfo(
   { axios }: AcmeLibrary,
   url: string,

@@ -1,6 +1,6 @@
 import { X509Certificate } from 'node:crypto'
 
-/** Of the first certificate in PEM; undefined if there is none. */
+/** The validity period of the first certificate in the PEM text; undefined if there is none. */
 export function certificateDates(
   pem: string,
 ): { readonly notBeforeMs: number; readonly notAfterMs: number } | undefined {

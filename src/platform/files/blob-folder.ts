@@ -54,7 +54,7 @@ export class BlobFolder {
   }
 
   /**
-   * @param isVerified the source fails at its end unless it has the digest, so it is not hashed again
+   * @param isVerified skips hashing, because the source itself throws at its end on a digest mismatch
    * @throws ShoalError `blob-mismatch` (invalid-argument), `no-space-for-image` (resource-exhausted)
    */
   async write(digest: string, chunks: Chunks, { isVerified = false } = {}): Promise<void> {

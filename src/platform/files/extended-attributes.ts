@@ -12,8 +12,8 @@ const NONE = {}
 const END = Buffer.of(0)
 
 /**
- * On other systems than Linux, files have none that would mean something in an image. The package of the command line
- * alone has no machine code to read them with.
+ * Returns a no-op implementation outside Linux, where attributes would mean nothing in an image, and in the CLI-only
+ * package, which has no native code.
  */
 export async function loadExtendedAttributes(): Promise<ExtendedAttributes> {
   const koffi = process.platform === 'linux' ? await loadKoffi() : undefined

@@ -1,4 +1,4 @@
-/** The parts of a source map that name places. */
+/** The fields of a source map that are needed to look up positions. */
 export interface SourceMapFile {
   readonly sources: readonly string[]
   readonly mappings: string
@@ -15,8 +15,8 @@ const BASE64 = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/
 const MORE_DIGITS = 32
 
 /**
- * The place in the sources that a place in compiled code came from. It scans the mappings and keeps nothing: Node's
- * SourceMap decodes them into 20 MiB of arrays for the daemon's bundle.
+ * Maps a position in compiled code to its source position. Scans the mappings without caching them: Node's SourceMap
+ * decodes them into 20 MiB of arrays for the daemon's bundle.
  */
 export function findOrigin({ sources, mappings }: SourceMapFile, line: number, column: number): Origin | undefined {
   // The sums of a segment's fields so far: compiled column, source, its line, its column, name.

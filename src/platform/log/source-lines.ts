@@ -8,8 +8,8 @@ const COMPILED_PLACE = /(file:\/\/[^\s()]+\.js|\/[^\s()]+\.cjs):(\d+):(\d+)/
 const KNOWN_PLACES_MAX = 2000
 
 /**
- * Maps stack traces to the TypeScript sources. A source map is read when a place in it is new, and only the result is
- * kept; Node's --enable-source-maps reads all of them at start, which costs time and memory.
+ * Maps stack traces to the TypeScript sources. A source map is read for each new position, and only the result is
+ * cached. Node's --enable-source-maps reads all maps at start, which costs time and memory.
  */
 export function nameSourceLines(): void {
   const known = new Map<string, string>()

@@ -8,8 +8,8 @@ const PER_TURN_MAX = 32
 const FLAGS = 0o4000 | 0o2000000
 
 /**
- * Has a TCP server accept many connections in one turn of the event loop. Node accepts one, so a busy manager would
- * reach each of a thousand waiting nodes only after it has given up, and none would ever connect.
+ * Makes a TCP server accept many connections per event loop turn. Node accepts only one, so with a thousand waiting
+ * nodes a busy manager would accept each after its timeout, and none would ever connect.
  */
 export function acceptWaiting(server: Server): void {
   const accept = koffi.load('libc.so.6').func('int accept4(int fd, void *address, void *length, int flags)')
@@ -17,7 +17,7 @@ export function acceptWaiting(server: Server): void {
     const listening = handleOf(server)?.fd ?? -1
     for (let count = 1; count < PER_TURN_MAX; count++) {
       const fd = accept(listening, null, null, FLAGS) as number
-      // Node reports errors when it meets them itself.
+      // Ignore errors here: Node reports them when its own accept fails.
       if (fd < 0) break
       server.emit('connection', new Socket({ fd }).setNoDelay())
     }

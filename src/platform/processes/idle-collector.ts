@@ -4,10 +4,16 @@ import { garbageCollector } from './buffer-collector.ts'
 import { memoryPressure } from './memory-pressure.ts'
 
 const LOOK_MS = 5_000
-/** Share of the time in which an idle process works. On a slow host it works more, and is left alone. */
+/**
+ * The highest event loop utilization that counts as idle. On a slow host even an idle process exceeds it, and is left
+ * alone.
+ */
 const BUSY_SHARE_MAX = 0.2
 const GROWTH_BYTES_MIN = 2 * 2 ** 20
-/** A collection takes some milliseconds for each MiB, and a larger heap grows by that much all the time. */
+/**
+ * Larger heaps are skipped: a collection takes some milliseconds per MiB, and they grow by GROWTH_BYTES_MIN all the
+ * time.
+ */
 const HEAP_BYTES_MAX = 64 * 2 ** 20
 
 /** The calls to Node and V8. */

@@ -4,10 +4,10 @@ import koffi from 'koffi'
 const MODERATE = 1
 
 /**
- * Tells V8 of memory pressure, upon which it collects in steps, compacts, shrinks the young generation and unmaps its
- * pool of free pages. `gc()` stops the process for the whole collection, and keeps those pages. Node has no function
- * for this, but exports V8's to addons.
- * @returns undefined if this Node does not
+ * Returns a function that signals memory pressure to V8, which then collects incrementally, compacts, shrinks the young
+ * generation and unmaps its pool of free pages. `gc()` would block for the whole collection, and keep those pages. Node
+ * has no API for this, but exports V8's function to addons.
+ * @returns undefined if this Node does not export it
  */
 export function memoryPressure(): (() => void) | undefined {
   try {

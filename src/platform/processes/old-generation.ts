@@ -11,8 +11,8 @@ const GROWTH_PERCENT_MIN = 40
 const BUFFERS_FLAG = process.versions.v8.startsWith('13.') ? 'external-memory-accounted-in-global-limit' : ''
 
 /**
- * V8 lets a busy heap grow to four times its objects before the next full collection. That is cheap for a small one,
- * and gigabytes for a large one, which gets a lower factor.
+ * Lowers V8's growth factor for large heaps. By default a busy heap grows to four times its live size before the next
+ * full collection, which wastes gigabytes if it is large.
  */
 export function limitHeapGrowth(
   heap: Pick<Heap, 'afterFullCollection'>,

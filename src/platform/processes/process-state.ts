@@ -18,7 +18,7 @@ export function processState(pid: number, argument: string): ProcessState {
   if (!Number.isInteger(pid) || pid <= 1) return 'ended'
   const commandLine = readProc(() => readFileSync(`/proc/${pid}/cmdline`, 'utf8')) ?? ''
   if (commandLine !== '') return commandLine.includes(argument) ? 'running' : 'ended'
-  // The command line goes first, the files with the last thread. A zombie, which only waits to be reaped, has none.
+  // On exit the command line disappears first, and files are closed with the last thread. A zombie has no open files.
   const threads = readProc(() => readdirSync(`/proc/${pid}/task`)) ?? []
   return threads.some(thread => hasFiles(`/proc/${pid}/task/${thread}/stat`)) ? 'exiting' : 'ended'
 }

@@ -4,7 +4,7 @@ import { untilAligned } from '../../base/async/until-aligned.ts'
 import { ownMemory, type ProcessMemory } from './idle-collector.ts'
 
 const LOOK_MS = 1_000
-/** Share of the time from which a process counts as busy. */
+/** The event loop utilization from which a process counts as busy. */
 const BUSY_SHARE_MIN = 0.5
 /** Size of both semi-spaces, beyond which they grow only while below a quarter of the old generation. */
 const USUAL_BYTES = 24 * 2 ** 20

@@ -4,7 +4,7 @@ import { ShoalError } from '../../base/errors.ts'
 import type { RpcMethod } from '../../base/rpc.ts'
 import { kindOfStatus } from './status-codes.ts'
 
-/** Messages are stored in the cluster's objects. */
+/** Error messages are truncated, because they are stored in the cluster's objects. */
 const MESSAGE_LENGTH_MAX = 500
 /** CSI limits strings to 128 bytes and maps to 4 KiB. */
 const RESPONSE_BYTES_MAX = 256 * 1024

@@ -5,8 +5,9 @@ type Send = Http2SubchannelCall['sendMessageWithContext']
 const { sendMessageWithContext: send } = Http2SubchannelCall.prototype as { readonly sendMessageWithContext: Send }
 
 /**
- * grpc-js fails a call that writes after the server has ended it well, and discards the responses that are not read
- * yet. A client cannot avoid that write: it learns of the end only after the last response. May be called repeatedly.
+ * Patches grpc-js to ignore writes after the server has ended a call. Otherwise it fails even a successful call, and
+ * discards the unread responses. A client cannot avoid such a write: it learns of the end only after the last response.
+ * Idempotent.
  */
 export function dropLateWrites(): void {
   Http2SubchannelCall.prototype.sendMessageWithContext = sendUnlessEnded

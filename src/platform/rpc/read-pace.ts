@@ -1,16 +1,16 @@
 import type { Duplex } from 'node:stream'
 import { handleOf, type SocketHandle } from '../../base/node-internals.ts'
 
-/** A Unix socket holds some 250 small writes, and a client that finds it full stands still. */
+/** The pause is short, because a Unix socket buffers only about 250 small writes before the client blocks. */
 const PAUSE_MS = 1
-/** Arrivals in a row, without a message of ours, that show a list rather than a dialogue. */
+/** This many reads in a row without a write of ours indicate a streamed list, rather than requests and responses. */
 const ARRIVALS_MIN = 16
 /** Larger arrivals are bulk data, which a pause would slow down. */
 const ARRIVAL_BYTES_MAX = 16 * 1024
 
 /**
- * Pauses the reading of a connection briefly while a long series of small messages arrives. A client writes each file
- * of its list on its own; to wake up for every few of them costs both sides more than the messages.
+ * Briefly pauses reading during a long series of small messages, to batch them. A build client writes each entry of its
+ * file list separately, and waking up for every few costs both sides more than processing them.
  */
 export class ReadPace {
   readonly #socket: Duplex

@@ -13,9 +13,9 @@ import { ReadPace } from './read-pace.ts'
 import { WINDOW_BYTES } from './rpc-limits.ts'
 
 const HEADER_BYTES = 5
-/** Limit on what has arrived and was not taken: the sender waits then. */
+/** Limit on received bytes that are not consumed yet. Beyond it, reading pauses. */
 const HELD_BYTES_MAX = 1 << 20
-/** What gRPC's servers in Go take. The patterns of a .dockerignore travel as metadata. */
+/** The metadata size limit of Go's gRPC servers. The patterns of a .dockerignore are sent as metadata. */
 const METADATA_BYTES_MAX = 16 << 20
 const FIRST_BUFFER_BYTES = 1024
 const { HTTP2_HEADER_METHOD, HTTP2_HEADER_PATH } = constants
@@ -36,8 +36,8 @@ export interface SocketCallOptions {
 }
 
 /**
- * Calls methods of the other side over a connection that it has opened: grpc-js only calls over connections that it
- * opens itself.
+ * A gRPC client on an existing connection, such as one that the peer has opened. grpc-js can only use connections that
+ * it opens itself.
  */
 export class SocketClient implements Disposable {
   readonly #session: ClientHttp2Session
@@ -51,9 +51,9 @@ export class SocketClient implements Disposable {
       settings: { initialWindowSize: WINDOW_BYTES, enablePush: false },
     })
     this.#session.once('connect', () => this.#session.setLocalWindowSize(WINDOW_BYTES))
-    // Each call reports it as well.
+    // Session errors are ignored here, because each call reports them too.
     this.#session.on('error', () => undefined)
-    // Connections from a server of HTTP stay half open when the other side leaves.
+    // Sockets from an HTTP server stay half open when the peer disconnects.
     socket.once('end', () => this.#session.destroy())
     this.#session.once('close', () => socket.destroy())
   }
@@ -89,7 +89,7 @@ export class SocketClient implements Disposable {
       for (const message of messages) yield method.decodeResponse(message)
   }
 
-  /** As `stream`, for many small messages: those that leave together, and those that arrive so, still encoded. */
+  /** Like stream(), for many small messages: sends requests in batches, and yields batches of undecoded responses. */
   async *batches<Req>(
     method: RpcMethod<Req, unknown>,
     requests: AsyncIterable<readonly Req[]>,
@@ -165,7 +165,7 @@ async function drained(call: ClientHttp2Stream): Promise<void> {
   })
 }
 
-/** Messages stand behind a byte for compression, which is not used, and their length. */
+/** Splits the stream into gRPC messages. Each is prefixed with a compression flag (unused) and its length. */
 async function* messagesOf(call: ClientHttp2Stream, pace: ReadPace): AsyncIterable<Iterable<Uint8Array>> {
   let rest: Buffer = Buffer.alloc(0)
   for await (const bytes of arrivals(call)) {
@@ -179,7 +179,7 @@ async function* messagesOf(call: ClientHttp2Stream, pace: ReadPace): AsyncIterab
   }
 }
 
-/** One at a time: thousands of them at once would outlive the young generation, and make the heap grow. */
+/** Yields messages lazily: thousands at once would outlive the young generation, and make the heap grow. */
 function* splitMessages(bytes: Buffer): Iterable<Uint8Array> {
   for (let at = 0; at < bytes.length; at = endOfMessage(bytes, at))
     yield bytes.subarray(at + HEADER_BYTES, endOfMessage(bytes, at))

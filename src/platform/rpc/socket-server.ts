@@ -30,7 +30,7 @@ export interface SocketCall<Req, Res> {
   header(name: string): readonly string[]
   /** Never waits: a handler that sends much awaits `ready()` in between. */
   send(response: Res): void
-  /** Resolves when the connection takes more. @throws when the call has ended */
+  /** Resolves when the connection can accept more data. @throws when the call has ended */
   ready(): Promise<void>
 }
 
@@ -105,8 +105,8 @@ export class SocketServer implements Disposable {
 }
 
 /**
- * A connection whose writes end at once. Node's HTTP/2 does not read during a write, so two such peers that both send
- * much would wait for each other. The peer's window limits what piles up.
+ * Wraps a socket so that writes complete immediately. Node's HTTP/2 does not read during a write, so two peers that
+ * both send a lot would deadlock. The peer's flow control window bounds the buffered data.
  */
 function neverBlocked(socket: Duplex): Duplex {
   const connection = new Duplex({
@@ -160,7 +160,7 @@ class CallWriter {
         }
         stream.on('drain', end).on('close', end)
       })
-      // Writes that end at once would otherwise keep other calls waiting.
+      // Yield to the event loop: writes complete immediately, so this call would otherwise starve the others.
       await nextTurn()
     }
     if (this.#isOver) throw cancelled()
@@ -210,7 +210,7 @@ async function* requestsOf<Req>(stream: ServerHttp2Stream, method: RpcMethod<Req
 function statusOf(error: unknown): Status {
   return {
     'grpc-status': (error instanceof ShoalError ? STATUSES[error.kind] : undefined) ?? UNKNOWN,
-    // The way through bytes replaces halves of surrogate pairs, which cannot be encoded.
+    // The round trip through a Buffer replaces lone surrogates, on which encodeURIComponent() throws.
     'grpc-message': encodeURIComponent(Buffer.from(messageOf(error).slice(0, ERROR_TEXT_MAX)).toString()),
   }
 }

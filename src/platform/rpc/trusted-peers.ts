@@ -79,7 +79,10 @@ export class TrustedPeers implements Disposable {
   }
 }
 
-/** Not by getPeerX509Certificate(), with which Node never frees the issuers that the peer has sent. */
+/**
+ * The peer's certificate chain. Avoids getPeerX509Certificate(), which leaks the issuer certificates that the peer
+ * sent.
+ */
 function chainOf(socket: tls.TLSSocket): readonly Buffer[] {
   const chain = new Set<Buffer>()
   // A root is its own issuer.

@@ -5,7 +5,7 @@ import { Duplex } from 'node:stream'
 import type { Clock } from '../../base/clock.ts'
 
 export const TUNNEL_CONNECTIONS_MAX = 1_000
-/** What each end holds at most for a connection whose reader is slow. */
+/** The most that each end buffers for a connection whose reader is slow. */
 const STREAM_WINDOW_BYTES = 256 * 1024
 const SESSION_WINDOW_BYTES = 4 * 2 ** 20
 const PING_INTERVAL_MS = 10_000
@@ -53,7 +53,7 @@ export function tendSession(session: Http2Session, connection: Duplex, clock: Cl
   }
   let timer = clock.after(PING_INTERVAL_MS, ping)
   connection.on('data', () => (missed = 0))
-  // Its streams get the error.
+  // Session errors are ignored here, because the session's streams get them too.
   session.on('error', () => undefined)
   session.once('close', () => {
     timer.cancel()
@@ -62,9 +62,9 @@ export function tendSession(session: Http2Session, connection: Duplex, clock: Cl
   session.once('remoteSettings', () => session.destroyed || session.setLocalWindowSize(SESSION_WINDOW_BYTES))
 }
 
-/** Copies both ways. The end of one direction is passed on by itself; a failure of either side resets the other. */
+/** Copies data both ways. A half-close is passed on; a failure of either side resets the other. */
 export function splice(socket: Socket, stream: Http2Stream): void {
-  // Node also ends the data of a stream that was cut off, which must not pass for a whole transfer.
+  // Node emits 'end' for an aborted stream too, which must not look like a complete transfer.
   const isCut = (): boolean => stream.rstCode > 0 || stream.session?.destroyed === true
   let hasEnded = false
   const onStreamClose = (): void => {
@@ -89,7 +89,7 @@ export function splice(socket: Socket, stream: Http2Stream): void {
 }
 
 export function reset(socket: Socket): void {
-  // The kernel refuses a reset while the socket's end is being sent.
+  // The kernel refuses a reset while the socket is shutting down its write side.
   if (socket.destroyed || socket.writableEnded) socket.destroy()
   else socket.resetAndDestroy()
 }

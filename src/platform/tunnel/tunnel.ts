@@ -41,7 +41,7 @@ export class Tunnel {
     })
   }
 
-  /** Ends it after its last connection. */
+  /** Closes the tunnel once its last connection has ended. */
   retire(): void {
     this.#isRetired = true
     if (this.#streams === 0) this.destroy()

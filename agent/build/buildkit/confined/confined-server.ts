@@ -15,8 +15,8 @@ const ID_FIELDS: Readonly<Record<string, readonly string[]>> = {
 }
 
 /**
- * Clients choose the ids of builds and sessions, and the names of their folders. With its stack before them, a deployer
- * can name only its own. No stack has a colon in its name.
+ * Prefixes a client-chosen build id, session id or folder name with the stack, so that a deployer can refer only to its
+ * own. The result is unambiguous because stack names contain no colon.
  */
 export function idInStack(stack: string, id: string): string {
   if (id.length <= ID_LENGTH_MAX) return `${stack}:${id}`
@@ -31,7 +31,7 @@ export function confinedServer(server: Pick<RpcServer, 'handle'>, stack: string)
 function confined<Req, Res>(path: string, handler: RpcHandler<Req, Res>, stack: string): RpcHandler<Req, Res> {
   async function* withIds(requests: AsyncIterable<Req>): AsyncIterable<Req> {
     for await (const request of requests) {
-      // In place: a copy would lose the unknown fields, for which the request is refused.
+      // Modify in place: a copy would lose the unknown fields, which a later check must see to refuse the request.
       const fields = request as Record<string, string>
       for (const name of ID_FIELDS[path] ?? []) fields[name] = idInStack(stack, fields[name] ?? '')
       yield request

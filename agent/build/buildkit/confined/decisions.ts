@@ -3,15 +3,18 @@ import type { FrontendSolveRequest } from '../../../../src/api/generated/buildki
 import { CLUSTER_ALIAS_OPTION, CLUSTER_IMAGE_OPTION } from '../../../../src/api/engine/pushed-image-json.ts'
 import { NO_REPOSITORIES } from '../../deployer-refusal.ts'
 
-/** What a deployer's build may ask for: what `shoal up` needs. Whatever has no row here is refused. */
+/**
+ * Whether a deployer's build may use a feature. The tables allow only what `shoal up` needs, and anything without a row
+ * is refused.
+ */
 export type Decision<T = string> = 'allowed' | Refusal<T>
 export type Decisions<T = string> = Readonly<Record<string, Decision<T>>>
 
 export interface Refusal<T> {
-  /** As users know it; absent: by its name. */
+  /** The feature's name in the error message. Defaults to the name of the field, option or method. */
   readonly what?: string
   readonly remedy?: string
-  /** Values that are allowed after all. */
+  /** Returns true for values that are allowed as an exception. */
   readonly unless?: (value: T) => boolean
 }
 
@@ -20,9 +23,9 @@ const PRIVILEGES = {
   what: 'entitlements',
   remedy: 'remove build.network: host, build.privileged and build.entitlements',
 }
-/** They name layers by digest, and the builder would take those that it has of other stacks. */
+/** Caches name layers by digest, so the builder would reuse layers that it holds for other stacks. */
 const CACHES = { what: 'build.cache_from or build.cache_to', remedy: 'remove them: the builder keeps a cache' }
-/** They are told about the builder's own images. */
+/** A source policy would receive details of the builder's own images. */
 const POLICIES = { what: 'a source policy', remedy: 'unset EXPERIMENTAL_BUILDKIT_SOURCE_POLICY' }
 const LLB = { what: 'a graph of operations (LLB)' }
 
@@ -39,7 +42,7 @@ export const METHODS: Decisions<never> = {
   'moby.buildkit.v1.Control/UpdateBuildHistory': REFUSED,
   'moby.buildkit.v1.frontend.LLBBridge/Solve': 'allowed',
   'moby.buildkit.v1.frontend.LLBBridge/Return': 'allowed',
-  // `shoal` asks it only before it sends a policy.
+  // `shoal` calls Ping only before it sends a policy.
   'moby.buildkit.v1.frontend.LLBBridge/Ping': POLICIES,
   'moby.buildkit.v1.frontend.LLBBridge/Evaluate': REFUSED,
   'moby.buildkit.v1.frontend.LLBBridge/ReadFile': REFUSED,
@@ -53,7 +56,7 @@ export const SOLVE_FIELDS: Fields<ControlSolveRequest> = {
   ref: 'allowed',
   session: 'allowed',
   compatibilityVersion: 'allowed',
-  // By OPTIONS and EXPORTERS.
+  // The contents of these two are checked against OPTIONS and EXPORTERS.
   frontendAttrs: 'allowed',
   exporters: 'allowed',
   cache: {
@@ -75,9 +78,9 @@ export const SOLVE_FIELDS: Fields<ControlSolveRequest> = {
 }
 
 export const FRONTEND_FIELDS: Fields<FrontendSolveRequest> = {
-  // For all callers, a gateway may name only the built-in language.
+  // gateway.v0 is safe: no caller may name a frontend other than the built-in Dockerfile one with it.
   frontend: { what: 'another frontend', unless: name => name === 'dockerfile.v0' || name === 'gateway.v0' },
-  // By OPTIONS.
+  // The contents are checked against OPTIONS.
   frontendOpt: 'allowed',
   allowResultReturn: 'allowed',
   allowResultArrayRef: 'allowed',
@@ -88,7 +91,7 @@ export const FRONTEND_FIELDS: Fields<FrontendSolveRequest> = {
   sourcePolicies: POLICIES,
 }
 
-/** By the rows of FRONTEND_OPTIONS. */
+/** One decision for each row of FRONTEND_OPTIONS. */
 export const OPTIONS: Decisions = {
   filename: 'allowed',
   target: 'allowed',
@@ -117,14 +120,14 @@ export const OPTIONS: Decisions = {
     remedy: 'remove build.network',
     unless: mode => mode === 'none' || mode === 'sandbox',
   },
-  // Others let a step lock memory, or run before the host's services.
+  // Other ulimits let a step lock memory, or take priority over the host's services.
   ulimit: {
     what: 'other ulimits than nofile, nproc, core and stack',
     unless: list => list.split(',').every(limit => /^(nofile|nproc|core|stack)=/.test(limit)),
   },
   'cache-from': CACHES,
   'cache-imports': CACHES,
-  // It would leave the limits of all steps.
+  // A step in another cgroup would escape the resource limits that all steps share.
   'cgroup-parent': REFUSED,
   'local-sessionid:*': REFUSED,
   'sharedkey:localdir:*': REFUSED,
@@ -146,7 +149,10 @@ export const OPTIONS: Decisions = {
   'input-metadata:*': REFUSED,
 }
 
-/** By their types, with their attributes. A name in the builder's store could replace an image that others run. */
+/**
+ * Decisions by exporter type, made on its attributes. Local tags are refused because one could replace an image that
+ * others run.
+ */
 export const EXPORTERS: Decisions<Readonly<Record<string, string>>> = {
   image: {
     what: 'names on the builder, or options of outputs',

@@ -22,7 +22,7 @@ export interface WantedBase {
   readonly stack: string
   readonly name: string
   readonly platform: Platform
-  /** Asks the registry also if the stack has had an image of this name. */
+  /** Queries the registry even if the stack has already pulled an image of this name. */
   readonly pulls: boolean
 }
 
@@ -38,8 +38,9 @@ interface Source {
 }
 
 /**
- * Base images of deployers' builds. An ordinary pull takes whatever the host has under a name or a digest, which may be
- * another stack's. Here the registry must serve the image to the build's client, and no name of the host changes.
+ * Base images of deployers' builds. An ordinary pull reuses whatever the host has under a name or digest, which may be
+ * another stack's image. Here the registry must serve the image with the client's credentials, and the host's tags stay
+ * unchanged.
  */
 export class StackBases {
   readonly #ids = new StackMemory<string>()
@@ -74,14 +75,14 @@ async function pull(top: string, platform: Platform, source: Source, store: Buil
   const unpin = await store.pin(diffIds)
   try {
     await fetchAll(new Map(manifest.layers.map((blob, at) => [diffIds[at] ?? '', blob])), source, store.layers)
-    // Cleaning may remove it again, as the image of a task.
+    // Stored like a task's image, so that image cleanup may remove it.
     return (await store.add(config, {}, 'task')).id
   } finally {
     await unpin()
   }
 }
 
-/** The first failure ends the others. */
+/** Downloads layers in parallel. The first failure aborts the other downloads. */
 async function fetchAll(blobs: ReadonlyMap<string, Descriptor>, source: Source, layers: LayerStore): Promise<void> {
   const failed = new AbortController()
   const signal = AbortSignal.any([source.signal, failed.signal])
@@ -94,7 +95,10 @@ async function fetchAll(blobs: ReadonlyMap<string, Descriptor>, source: Source, 
   signal.throwIfAborted()
 }
 
-/** Also one that is here, unless it came from this repository: anybody can write its digest into a manifest. */
+/**
+ * Downloads a layer even if the host has it, unless it came from this repository: anybody can put another stack's
+ * digest into a manifest.
+ */
 async function fetchLayer(diffId: string, blob: Descriptor, source: Source, layers: LayerStore): Promise<void> {
   const { registry, repository, signal } = source
   if ((await layers.get(diffId))?.blob?.repositories.includes(repository) === true) return

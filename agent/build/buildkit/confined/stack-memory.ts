@@ -1,7 +1,7 @@
-/** Of all stacks together. The least recently noted entry goes. */
+/** Limit of a PerStackCache across all stacks. The least recently written entry is evicted. */
 const ENTRIES_MAX = 4_096
 
-/** What the builds of each stack have shown to be theirs, until the daemon ends. */
+/** An in-memory record of what each stack's builds have proved that they may access. */
 export class StackMemory<T> {
   readonly #entries = new Map<string, T>()
 

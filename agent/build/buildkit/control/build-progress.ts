@@ -12,9 +12,9 @@ import { ProgressQueue } from './progress-queue.ts'
 const STDOUT = 1
 /** A step's output after this many bytes is left out, as BuildKit does. */
 const STEP_LOG_BYTES_MAX = 2 * 1024 * 1024
-/** Output that a client has not read. Beyond it, more is left out: a client that stops reading holds up no build. */
+/** Limit of unread output. Further output is dropped, so a client that stops reading does not block the build. */
 const UNREAD_BYTES_MAX = 16 * 1024 * 1024
-/** Output that the history of builds keeps. */
+/** Limit of the output that the build history keeps for a build. */
 const KEPT_BYTES_MAX = 2 * 1024 * 1024
 /** Changes are collected this long, so that a step with much output does not cost a message for each line. */
 const COLLECT_MS = 50
@@ -22,7 +22,7 @@ const COLLECT_MS = 50
 /** A step as clients show it: "[2/5] RUN make". */
 export interface ProgressStep {
   log(text: string): void
-  /** A part of the step that is done, such as "naming to docker.io/library/site:latest". */
+  /** Reports a finished part of the step, such as "naming to docker.io/library/site:latest". */
   did(part: string): void
   cached(): void
   warn(warnings: readonly Omit<BuildWarning, 'vertex'>[]): void
@@ -30,13 +30,13 @@ export interface ProgressStep {
   end(error?: string): void
 }
 
-/** What a build has done, for its client and for others that ask about it. */
+/** A build's progress stream, for its client and any other readers. */
 export class BuildProgress {
   readonly #clock: Clock
   readonly #ref: string
-  /** All of it, for the history and for later readers. */
+  /** The progress since the start of the build, for the history and for later readers. */
   readonly record = new ProgressQueue(KEPT_BYTES_MAX)
-  /** Of the build's client, which may come late. */
+  /** The queue reserved for the build's own client, which may start reading late. */
   #unclaimed: ProgressQueue | undefined = new ProgressQueue(UNREAD_BYTES_MAX)
   readonly #queues = new Set([this.record, this.#unclaimed as ProgressQueue])
   #steps = 0
@@ -87,7 +87,7 @@ export class BuildProgress {
     this.#changed()
   }
 
-  /** The first reader gets all output, later ones what the history keeps, and what follows. */
+  /** Streams the progress. The first reader gets all output; later ones start from what the history has kept. */
   async *read(signal: AbortSignal): AsyncIterable<BuildStatus> {
     const queue = this.#unclaimed ?? new ProgressQueue(UNREAD_BYTES_MAX)
     if (this.#unclaimed === undefined) queue.copy(this.record)

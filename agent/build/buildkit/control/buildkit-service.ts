@@ -48,7 +48,7 @@ export interface BuildkitParts {
   /** The address that containers have for "host-gateway". */
   readonly hostGateway: () => Promise<string | undefined>
   readonly findClusterImage?: FindClusterImage | undefined
-  /** Makes a connection that a client has opened one on which it is called. */
+  /** Turns a connection that a client opened into one over which the daemon calls that client. */
   readonly callOver: (connection: Duplex) => BuildClient & Disposable
 }
 
@@ -58,7 +58,7 @@ export class BuildkitService {
   readonly #parts: BuildkitParts & { readonly builds: ClientBuilds; readonly sessions: ClientSessions }
   readonly #history: BuildHistory
   readonly #bases = new StackBases()
-  /** By the ids of images. */
+  /** Ids of the images that each stack's builds have produced. */
   readonly #results = new StackMemory<true>()
 
   constructor(parts: BuildkitParts) {
@@ -72,7 +72,7 @@ export class BuildkitService {
     this.#parts.sessions.add(id, this.#parts.callOver(connection), folderKey)
   }
 
-  /** The same of a deployer. @returns what takes the connection. @throws `bad-parameter` */
+  /** Like addSession(), for a deployer. @returns a function that accepts the connection @throws `bad-parameter` */
   sessionOf(stack: string, id: string, folderKey: string): (connection: Duplex) => void {
     const [ownId, ownKey] = [idInStack(stack, id), idInStack(stack, folderKey)]
     return connection => this.addSession(ownId, connection, ownKey)
@@ -83,7 +83,7 @@ export class BuildkitService {
     return this.#results.get(stack, imageId) === true
   }
 
-  /** @param confinement of all callers of this server, who are deployers */
+  /** @param confinement set when this server's callers are deployers; it applies to all of them */
   register(given: Pick<RpcServer, 'handle'>, confinement?: Confinement): void {
     const { builder, clock } = this.#parts
     const server = confinement === undefined ? given : confinedServer(given, confinement.stack)
@@ -188,7 +188,7 @@ export class BuildkitService {
       id: 'shoal',
       labels: {
         [`${LABEL}.executor`]: 'shoal',
-        // Without it, clients refuse outputs of type oci and docker, and push by themselves.
+        // Without this label, clients refuse outputs of type oci and docker, and push by themselves.
         [`${LABEL}.snapshotter`]: engine.snapshotter.driver,
         ...(gateway === undefined ? {} : { [`${LABEL}.moby.host-gateway-ip`]: gateway }),
       },

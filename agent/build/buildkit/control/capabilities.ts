@@ -1,6 +1,6 @@
 import type { BuildCapability } from '../../../../src/api/generated/buildkit/gateway.ts'
 
-/** What clients may use: each is a promise (docs/architecture/images-and-build.md). */
+/** Capabilities advertised to clients, which rely on each one (docs/architecture/images-and-build.md). */
 export const FRONTEND_CAPABILITIES = enabled([
   'solve.base',
   'return',
@@ -43,7 +43,7 @@ export const OPERATION_CAPABILITIES = enabled([
   'exporter.multiple',
   'exporter.image.attestations',
   'gc.freespacefilter',
-  // Only so that they can be refused: otherwise buildx drops such caches without a word.
+  // Advertised only so that they can be refused: otherwise buildx silently drops such caches.
   'cache.gha',
   'cache.s3',
 ])

@@ -14,45 +14,45 @@ import type { BuildTerms } from './solve-request.ts'
 
 /** A client may ask for the progress a moment after the build has ended. */
 const FORGET_MS = 30_000
-/** Calls about a build may come before it, but not by much: nothing is kept for ids that no build gets. */
+/** How long calls about a build wait for its Control.Solve, so that ids that never start do not leak state. */
 const START_LIMIT_MS = 30_000
 
-/** One build of a client, which has several calls open for it: they name it by an id that the client chose. */
+/** The state of one build, shared by the client's concurrent calls, which refer to it by a client-chosen id. */
 export interface ClientBuild {
   readonly progress: BuildProgress
-  /** Resolved by Control.Solve, which may come after calls that need what it says. */
+  /** Resolved by Control.Solve, which may arrive after calls that need its settings. */
   readonly opened: Deferred<BuildTerms>
-  /** What its client last asked for, which the history shows. */
+  /** The frontend that the client last requested, for the history. */
   frontend: string
   options: FrontendOptions
   exchange: CacheExchange | undefined
   policy: BuildPolicy | undefined
   /** What the client grants the build with --allow. */
   entitlements: readonly string[]
-  /** Its SOURCE_DATE_EPOCH. */
+  /** The build's SOURCE_DATE_EPOCH. */
   sourceDateMs: number | undefined
   /** Images that the build has read. */
   readonly materials: Map<string, BuildMaterial>
-  /** Of a build for the cluster: digests of all that it has read. */
+  /** Digests of all inputs. Recorded only in builds for the cluster. */
   readonly inputs: string[]
-  /** Images that were not here before the build. */
+  /** Images that were not in the store before the build. */
   readonly fresh: Set<string>
-  /** Images that it has made, while it runs. */
+  /** Images that the build has produced. Cleared when it ends. */
   readonly results: Set<string>
-  /** Images that its outputs leave in the store. */
+  /** Images that the build's outputs leave in the store. */
   readonly kept: Set<string>
   readonly startedMs: number
   /** Images by the reference that the client got for them. */
   readonly images: Map<string, BuiltImage>
-  /** Sources that the client looks into, by reference. */
+  /** Sources whose files the client reads, by reference. */
   readonly folders: Map<string, ContextFolder>
-  /** Calls that work for it. */
+  /** The build's calls in progress. */
   readonly calls: Set<Promise<unknown>>
-  /** Each releases something that it needs until its end. */
+  /** Cleanup functions that run when the build ends. */
   readonly held: (() => PromiseLike<void>)[]
-  /** What the client has made of the results: only now they are exported. */
+  /** The final result, which the client sends with Return. The export waits for it. */
   readonly returned: Deferred<ReturnResultRequest>
-  /** Aborted when Control.Solve ends: the client's other calls then wait for nothing. */
+  /** Aborted when Control.Solve ends, so that the client's other calls stop waiting. */
   readonly stop: AbortController
 }
 
@@ -60,7 +60,7 @@ export interface ClientBuild {
 export class ClientBuilds {
   readonly #clock: Clock
   readonly #builds = new Map<string, ClientBuild>()
-  /** Each ends a build whose Control.Solve does not come. */
+  /** Timers that end a build if its Control.Solve never arrives. */
   readonly #unstarted = new Map<string, Timer>()
   /** When builds have ended, by their ids. */
   readonly #ended = new Map<string, number>()
@@ -92,8 +92,8 @@ export class ClientBuilds {
   }
 
   /**
-   * Images that an ended build has brought here and nobody needs. One that another build has made too is left to that
-   * build.
+   * Returns the images that a finished build added and nothing needs. If a running build produced the same image, that
+   * build takes over its cleanup.
    */
   unusedOf(build: ClientBuild): readonly string[] {
     const all = [build, ...this.#builds.values()]
@@ -104,7 +104,7 @@ export class ClientBuilds {
     })
   }
 
-  /** Stops the build's calls, and releases all that it holds when they have ended: until then they may add to it. */
+  /** Aborts the build's calls and releases its resources. Waits for the calls first, as they may acquire more. */
   async end(ref: string, reason: unknown): Promise<void> {
     const build = this.#builds.get(ref)
     if (build === undefined) return
@@ -116,7 +116,7 @@ export class ClientBuilds {
     build.images.clear()
     build.folders.clear()
     this.#ended.set(ref, this.#clock.nowMs())
-    // What cannot be removed now goes at the daemon's next start.
+    // Failures are ignored: leftovers are removed at the daemon's next start.
     for (const release of build.held.splice(0)) await Promise.allSettled([release()])
   }
 
@@ -130,7 +130,7 @@ export class ClientBuilds {
   }
 }
 
-/** Runs a call for a build, whose end waits for it. @throws why the build has ended, if it has */
+/** Runs a call as part of a build, so that end() waits for it. @throws the abort reason if the build has ended */
 export async function workFor<T>(build: ClientBuild, work: () => Promise<T>): Promise<T> {
   build.stop.signal.throwIfAborted()
   const call = work()

@@ -18,20 +18,20 @@ import type { ClientBuild } from './client-builds.ts'
 
 /**
  * Fetches a pushed image.
- * @param wanted.stack of a deployer's build, which is refused the images of other stacks
- * @returns its id; undefined if no image was pushed under that name
+ * @param wanted.stack set for a deployer's build, which may not use other stacks' images
+ * @returns the image's id; undefined if no image was pushed under that name
  */
 export type FindClusterImage = (
   wanted: { readonly name: string; readonly platform: Platform; readonly stack?: string | undefined },
   signal: AbortSignal,
 ) => Promise<string | undefined>
 
-/** Of a deployer's connection. */
+/** The restrictions on a deployer's connection, and the source of its base images. */
 export interface Confined extends Confinement {
   readonly bases: StackBases
 }
 
-/** Options that say how a result is reached, not what it is. Proxies are those of the client's computer. */
+/** Options that do not affect the result, and so are not inputs. Proxies depend on the client's machine. */
 const NO_INPUT = /^(no-cache$|image-resolve-mode$|shoal\.alias:|cache-|attest:|build-arg:(https?|ftp|no|all)_proxy$)/i
 const IMAGE_ID = /^(sha256:)?[0-9a-f]{64}$/
 
@@ -44,7 +44,10 @@ interface ClusterParts {
   readonly confined?: Confined | undefined
 }
 
-/** What a build for the cluster does besides: it finds pushed images, and notes its inputs. Empty for other builds. */
+/**
+ * Extra request fields that make a build for the cluster find pushed images and record its inputs. Empty for other
+ * builds.
+ */
 export function clusterRequest(
   { options, text }: { readonly options: FrontendOptions; readonly text: string },
   parts: ClusterParts,
@@ -64,7 +67,7 @@ export function clusterRequest(
   }
 }
 
-/** Undefined leaves it to the host's images, so that is never the answer for a deployer. */
+/** Resolves a base image. Undefined falls back to the host's images, so it is never returned for a deployer. */
 async function findBase(
   {
     name: given,

@@ -20,7 +20,7 @@ import type { BuildTerms } from './solve-request.ts'
 /** Metadata by which a client would change the images of a result. */
 const IMAGE_METADATA = /^(containerimage\.|annotation|source\.date\.epoch)/
 
-/** Exports what the client returns, or throws what it reports. */
+/** Waits for the client's Return call, and exports its result or throws its error. */
 export async function finishBuild(
   ref: string,
   build: ClientBuild,
@@ -52,7 +52,10 @@ export async function finishBuild(
   return { ...answer, ...(await finishForCluster(build, engine.store)) }
 }
 
-/** Sorted by their platforms: the client keeps no order. @throws `not-supported` (not-implemented) */
+/**
+ * The result's images, sorted by platform because clients send them unordered.
+ * @throws `not-supported` (not-implemented)
+ */
 function imagesOf(result: BuildResult, build: ClientBuild): readonly BuiltImage[] {
   checkFields(result, 'Result')
   const changed = Object.keys(result.metadata).find(name => IMAGE_METADATA.test(name))
@@ -98,15 +101,15 @@ async function exportAll(
 }
 
 /**
- * All outputs share one answer, in which the last one counts. A client writes the index of a layout in a folder from
- * it, and people want the digest of what was pushed.
+ * The export order. All outputs share one response, in which the last one wins. The client needs the response to write
+ * the index of an OCI layout folder; failing that, users want the pushed digest.
  */
 function rankOf(output: Output): number {
   if (output.kind === 'archive') return output.isTar ? 1 : 3
   return output.kind === 'image' && output.isPushed ? 2 : 0
 }
 
-/** Removes images that only an output elsewhere needed. */
+/** Removes images that the build stored only in order to export them elsewhere. */
 export async function dropUnused(build: ClientBuild, builds: ClientBuilds, store: ImageStore): Promise<void> {
   for (const id of builds.unusedOf(build)) if (store.namesOf(id).length === 0) await store.remove(id)
 }

@@ -4,7 +4,7 @@ import type { MessageName, MessageTypes } from '../../../../src/api/generated/me
 import type { RpcMethod } from '../../../../src/base/rpc.ts'
 import { notSupported } from './option-table.ts'
 
-/** The same method, whose requests keep the fields that proto/buildkit does not name, for checkFields(). */
+/** Wraps a method so that decoding keeps fields that proto/buildkit does not define, for refuseUnknownFields(). */
 export function keepingFields<N extends MessageName, Res>(
   method: RpcMethod<MessageTypes[N], Res>,
   request: N,
@@ -12,7 +12,10 @@ export function keepingFields<N extends MessageName, Res>(
   return { ...method, decodeRequest: bytes => decodeStored(request, bytes) }
 }
 
-/** A newer client sends a field only when it asks for something. @throws `not-supported` (not-implemented) */
+/**
+ * An unknown field means that a newer client wants a feature that Shoal lacks.
+ * @throws `not-supported` (not-implemented)
+ */
 export function checkFields(message: object | undefined, name: string): void {
   const [number] = message === undefined ? [] : unknownFieldNumbers(message)
   if (number !== undefined) throw notSupported(`field ${number} of BuildKit's ${name}`)

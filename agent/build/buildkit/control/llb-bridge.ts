@@ -14,7 +14,7 @@ import { keepingFields } from './known-fields.ts'
 import { notSupported } from './option-table.ts'
 import { solveFrontend, type SolveParts } from './solve-frontend.ts'
 
-/** Header of calls about a build with the id that its client chose. */
+/** The header that carries the client-chosen build id. */
 export const BUILD_HEADER = 'buildkit-controlapi-buildid'
 /** Clients take no larger messages. */
 const READ_BYTES_MAX = 12 * 1024 * 1024
@@ -23,7 +23,7 @@ export interface BridgeParts extends SolveParts {
   readonly builds: ClientBuilds
 }
 
-/** The calls by which a client has Dockerfiles built, and looks into sources before. */
+/** BuildKit's LLBBridge service, through which a client builds Dockerfiles and inspects sources beforehand. */
 export class LlbBridge {
   readonly #parts: BridgeParts
 
@@ -52,7 +52,7 @@ export class LlbBridge {
         return {}
       }),
     )
-    // Everything is built when its reference is given out.
+    // Nothing to evaluate: a result is fully built before its reference is returned.
     server.handle(
       LLBBRIDGE_RPC.evaluate,
       unaryHandler(async () => ({})),

@@ -1,8 +1,8 @@
 import { ShoalError } from '../../../../src/base/errors.ts'
 
 /**
- * What an option takes: any text, true or false, an integer, or one of a list. `refused` takes only what turns it off.
- * An empty value always counts as none.
+ * The values that an option accepts: any text, a boolean, an integer, or one of a list. `refused` accepts only false.
+ * An empty value always counts as unset.
  */
 export type OptionRule = 'text' | 'switch' | 'integer' | 'refused' | readonly string[]
 /** All options that are known. A name that ends with "*" stands for all that begin with it. */
@@ -29,13 +29,13 @@ export function checkOptions(given: Readonly<Record<string, string>>, table: Opt
   }
 }
 
-/** The row of this name, else the first whose "*" covers it. */
+/** Looks up a name in a table: the exact row, or else the first matching "prefix*" row. */
 export function rowOf<T>(name: string, table: Readonly<Record<string, T>>): T | undefined {
   if (Object.hasOwn(table, name)) return table[name]
   return Object.entries(table).find(([known]) => known.endsWith('*') && name.startsWith(known.slice(0, -1)))?.[1]
 }
 
-/** Undefined where the option is not given. */
+/** Parses a boolean option. Undefined if it is absent or not a boolean. */
 export function switchOf(value = ''): boolean | undefined {
   return ON.test(value) ? true : OFF.test(value) ? false : undefined
 }

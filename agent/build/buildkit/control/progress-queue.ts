@@ -11,10 +11,10 @@ import { make } from '../../../../src/api/codec/codec.ts'
 const MESSAGE_LOG_BYTES = 1024 * 1024
 const CLIPPED = Buffer.from('\n[output clipped, log limit reached]\n')
 
-/** Changes of a build that one reader has not seen. Memory is bounded, also if it stops reading. */
+/** Progress updates that one reader has not read yet. Memory stays bounded even if the reader stalls. */
 export class ProgressQueue {
   readonly #logBytesMax: number
-  /** Changed since they were read, by digest. */
+  /** Steps that have changed since the last read, by digest. */
   readonly #vertexes = new Map<string, BuildVertex>()
   #parts: VertexProgress[] = []
   #logs: VertexLog[] = []
@@ -53,7 +53,7 @@ export class ProgressQueue {
     this.#logs.push({ ...log, data })
   }
 
-  /** Adds what another queue has, which stays there. */
+  /** Appends another queue's contents without consuming them. */
   copy(other: ProgressQueue): void {
     for (const vertex of other.#vertexes.values()) this.vertex(vertex)
     this.#parts.push(...other.#parts)
@@ -83,7 +83,7 @@ export class ProgressQueue {
     return status
   }
 
-  /** Counts of steps, as histories of builds have them. */
+  /** Step counts for the build history. */
   counts(): { readonly totalSteps: number; readonly completedSteps: number; readonly cachedSteps: number } {
     const steps = [...this.#vertexes.values()]
     return {

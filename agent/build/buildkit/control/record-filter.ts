@@ -1,14 +1,15 @@
 import { parseGoRegexp } from '../../../../src/base/go-regexp/go-regexp.ts'
 import { badOption, notSupported } from './option-table.ts'
 
-/** The fields of records by name. Undefined: this record lacks it. */
+/** Getters of a record's fields, by filter name. A getter returns undefined if the record lacks the field. */
 export type FilterFields<T> = Readonly<Record<string, (record: T) => string | undefined>>
 type Test<T> = (record: T) => boolean
 
 /**
- * Filters as clients send them: "id~=4f2,type==exec.cachemount,inuse". A record must match all terms of any text.
- * @param readOther reads terms of another form
- * @throws `not-supported` (not-implemented), `bad-parameter`: an ignored filter would delete what it protects
+ * Parses filters such as "id~=4f2,type==exec.cachemount,inuse". A record must match all terms of at least one filter.
+ * Unknown terms are refused, because ignoring one would make a prune delete too much.
+ * @param readOther parses terms of another form
+ * @throws `not-supported` (not-implemented), `bad-parameter`
  */
 export function readFilter<T>(
   texts: readonly string[],
@@ -19,7 +20,7 @@ export function readFilter<T>(
   return record => all.length === 0 || all.some(terms => terms.every(test => test(record)))
 }
 
-/** Quotes keep commas in a value. */
+/** Splits a filter at the commas outside quotes. */
 function termsOf(text: string): readonly string[] {
   return text.match(/(?:"(?:\\.|[^"\\])*"|[^,])+/g) ?? []
 }

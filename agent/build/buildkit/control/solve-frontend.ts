@@ -32,10 +32,10 @@ export interface SolveParts {
   readonly findClusterImage?: FindClusterImage | undefined
   readonly confined?: Confined | undefined
 }
-/** With the build that a call is for. */
+/** The dependencies of one call, including the build that it belongs to. */
 type CallParts = SolveParts & { readonly build: ClientBuild; readonly terms: BuildTerms; readonly client: BuildClient }
 
-/** Builds a Dockerfile, answers a question about it, or opens a source that the client wants to look into. */
+/** Builds a Dockerfile, answers a subrequest about it, or opens a source whose files the client wants to read. */
 export async function solveFrontend(
   request: FrontendSolveRequest,
   build: ClientBuild,
@@ -57,7 +57,7 @@ export async function solveFrontend(
   }
   const folderKeyOf = (owner: BuildClient): string => sessions.folderKeyOf(owner)
   const { architecture } = engine
-  // Warnings would tell about the host's image of a name.
+  // Hide the store from deployers: warnings would reveal details of the host's images.
   const store = confined === undefined ? engine.store : { find: () => undefined }
   const steps = build.progress
   const parts = { build, steps, client, ownerOf, folderKeyOf, builder, engine, store, architecture, inputs }
@@ -72,7 +72,7 @@ export async function solveFrontend(
   }
   Object.assign(build, { frontend, options: shownOptions(frontendOpt) })
   if (frontend !== 'dockerfile.v0') checkSyntax(frontendOpt['source'] ?? frontend)
-  // Refused before anything is read.
+  // Refuse bad options before reading anything.
   checkFrontendOptions(frontendOpt)
   readProvenance(frontendOpt)
   const options = policy === undefined ? frontendOpt : await policedContexts(frontendOpt, inputs, policy)
@@ -84,7 +84,7 @@ export async function solveFrontend(
   return { result: await buildPlatforms(options, { ...parts, findClusterImage, confined }, signal) }
 }
 
-/** Undefined when the client has none. */
+/** Creates the build's source policy. Undefined if the client has set none. */
 async function policyOf(
   { sourcePolicies, frontendOpt }: FrontendSolveRequest,
   { build, terms, client, engine, sessions }: CallParts,
@@ -108,7 +108,7 @@ async function policyOf(
   return build.policy
 }
 
-/** Also warns of the caches that are left out. */
+/** Sets up cache import and export, and warns about each cache that is skipped. */
 function openExchange(request: FrontendSolveRequest, { build, terms, client, engine }: CallParts): CacheExchange {
   const { progress } = build
   const places = cacheImportsOf([...terms.cacheFrom, ...request.cacheImports], request.frontendOpt)
@@ -124,7 +124,7 @@ function openExchange(request: FrontendSolveRequest, { build, terms, client, eng
   return exchange
 }
 
-/** The history and attestations show the options, but no password in an address and no token of a cache. */
+/** The options for the history and attestations, without passwords in URLs or cache tokens. */
 export function shownOptions(options: FrontendOptions): FrontendOptions {
   const entries = Object.entries(options).filter(([name]) => name !== 'cache-imports')
   return Object.fromEntries(entries.map(([name, value]) => [name, value.replace(/^(\w+:\/\/)[^/@]*@/, '$1')]))

@@ -7,10 +7,10 @@ import { readEntitlements } from './entitlements.ts'
 import { checkFields } from './known-fields.ts'
 import { badOption, notSupported } from './option-table.ts'
 
-/** The newest form of images that BuildKit has a number for. Older ones promise the bytes of old releases. */
+/** BuildKit's latest compatibility version. Older ones ask for the exact image bytes of old BuildKit releases. */
 const COMPATIBILITY_VERSION = 30
 
-/** What Control.Solve says about a build. */
+/** A build's settings, from its Control.Solve request. */
 export interface BuildTerms {
   /** Session that has the client's files. */
   readonly session: string
@@ -53,7 +53,7 @@ export function readSolveRequest(request: ControlSolveRequest, allowed: readonly
   }
 }
 
-/** Clients name the places of `--cache-from` in up to three ways at once. @throws `bad-parameter` */
+/** Merges the `--cache-from` sources, which clients send in up to three forms at once. @throws `bad-parameter` */
 export function cacheImportsOf(given: readonly BuildExporter[], options: FrontendOptions): readonly BuildExporter[] {
   const names = (options['cache-from'] ?? '').split(',').filter(ref => ref !== '')
   const all = distinct([...given, ...readImports(options['cache-imports'] || '[]')])

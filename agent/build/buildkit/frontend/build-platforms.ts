@@ -12,8 +12,8 @@ import type { FrontendOptions } from './frontend-request.ts'
 const PLATFORMS_KEY = 'refs.platforms'
 
 /**
- * Builds a Dockerfile for each platform of `--platform`, one after the other: all have the same files of the client,
- * and steps that no platform changes run once.
+ * Builds a Dockerfile for each platform of `--platform` in turn, so that they share the client's files and
+ * platform-independent steps run once.
  */
 export async function buildPlatforms(
   options: FrontendOptions,
@@ -43,7 +43,10 @@ export async function buildPlatforms(
   return { refs: { refs }, metadata }
 }
 
-/** A client may want an index or a folder for the platform also of a single image. @throws `bad-parameter` */
+/**
+ * Whether the result is split by platform, which a client may request even for a single one.
+ * @throws `bad-parameter`
+ */
 function isByPlatform(options: FrontendOptions, platforms: number): boolean {
   const text = options['build-arg:BUILDKIT_MULTI_PLATFORM'] || options['multi-platform'] || ''
   const wanted = switchOf(text)
@@ -57,7 +60,7 @@ async function builtImageOf(
   { build, architecture, engine: { store } }: FrontendParts,
 ): Promise<BuiltImage> {
   const image = store.get(id)
-  // Results of other builds, which go by their ids, are as new as this one's own steps.
+  // Results of other builds (named by image id) do not count as base images: their layers are just as new.
   const bases = [...build.materials.values()]
     .flatMap(({ name, imageId }) => (name === imageId ? [] : (store.find(imageId) ?? [])))
     .filter(base => isBaseOf(base, image))
@@ -78,7 +81,7 @@ function isBaseOf({ diffIds, file: { history = [] } }: StoredImage, image: Store
   )
 }
 
-/** Steps whose names tell the platform: "[linux/arm64 build 2/5] RUN make". */
+/** Adds the platform to the names of steps: "[linux/arm64 build 2/5] RUN make". */
 function labelled(steps: BuildSteps, platform: string): BuildSteps {
   return { begin: name => steps.begin(name.replace(/^\[(?!internal\])/, `[${platform} `)) }
 }

@@ -10,27 +10,27 @@ import { StepError } from '../../stages/step-error.ts'
 import { targetPlatform } from '../../stages/target-platform.ts'
 import type { ProgressStep } from '../control/build-progress.ts'
 
-/** Each warning carries the whole Dockerfile, for `docker --debug build`. Those beyond this much come without. */
+/** Each warning carries the whole Dockerfile, for `docker --debug build`, until the copies total this size. */
 const SOURCES_BYTES_MAX = 1024 * 1024
 
-/** What tells about base images. */
+/** Where the linter looks up base images. */
 export interface HostImages {
   readonly store: Pick<ImageStore, 'find'>
   /** "amd64" */
   readonly architecture: string
 }
 
-/** What a build reads first. */
+/** A build's Dockerfile and ignore patterns. */
 export interface Definition {
   readonly text: string
   /** Patterns of the .dockerignore. */
   readonly excludes: readonly string[]
-  /** The step that read it. */
+  /** The progress step that loaded the Dockerfile. */
   readonly step: ProgressStep
 }
 
 /**
- * Lists the findings in a Dockerfile after its build, as far as the build needs its stages.
+ * Lints the stages that the build needs, and reports the findings as warnings, which clients print after the build.
  * @throws `bad-dockerfile` for a wrong FROM in any stage and for findings with `# check=error=true`, `not-supported`
  * for other languages
  */
@@ -80,7 +80,7 @@ export function lintContext(
   }
 }
 
-/** With an exception ("!") a directory may be left out and a file in it not: then no path counts as ignored. */
+/** A negated pattern ("!") can re-include a file of an ignored directory, so with one, no path counts as ignored. */
 function ignoredBy(excludes: readonly string[]): (path: string) => boolean {
   if (excludes.length === 0 || excludes.some(pattern => pattern.startsWith('!'))) return () => false
   const filter = ignore.default({ ignorecase: false }).add([...excludes])

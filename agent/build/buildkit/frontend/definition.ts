@@ -8,7 +8,7 @@ import { notSupported } from './frontend-request.ts'
 /** Scheme of images that this host has built: clients hand them from one build to another. */
 const BUILT = 'shoal-image://'
 
-/** The definition of an image that was built here. */
+/** The LLB definition that stands for an image built on this host. */
 export function definitionOf(imageId: string): BuildDefinition {
   const source = encode('LlbOperation', { source: { identifier: `${BUILT}${imageId}` } })
   const digest = sha256Digest(source)
@@ -19,20 +19,20 @@ export function definitionOf(imageId: string): BuildDefinition {
   }
 }
 
-/** The id in a source of definitionOf(). */
+/** The image id in a source that definitionOf() made; undefined for any other source. */
 export function builtImage({ identifier }: LlbSource): string | undefined {
   return identifier.startsWith(BUILT) ? identifier.slice(BUILT.length) : undefined
 }
 
 /** Where files come from. */
 export interface Source extends LlbSource {
-  /** The source is an archive, and its files are meant. */
+  /** The source is an archive that must be unpacked. */
   readonly isUnpacked: boolean
 }
 
 /**
- * The only source of a definition, whose archive may be unpacked: so buildx describes contexts. Other graphs are
- * refused, since Dockerfiles have their own way.
+ * Extracts the single source of an LLB definition, optionally followed by an unpack, which is how buildx describes
+ * contexts. Other graphs are refused: Shoal builds Dockerfiles without LLB.
  * @throws `not-supported` (not-implemented), `malformed-message`
  */
 export function sourceOf({ def }: BuildDefinition): Source {

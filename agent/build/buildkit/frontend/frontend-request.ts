@@ -8,7 +8,7 @@ export type FrontendOptions = Readonly<Record<string, string>>
 
 export { notSupported } from '../control/option-table.ts'
 
-/** Limits of RUN's containers, by their options. */
+/** Maps the options for RUN's resource limits to HostConfig fields. */
 export const LIMITS = {
   memory: 'Memory',
   memswap: 'MemorySwap',
@@ -23,7 +23,7 @@ export function frontendRequest(
   given: Pick<BuildRequest, 'dockerfileText' | 'registryAuth' | 'secrets'>,
 ): BuildRequest {
   const { hostname } = options
-  // Of several, each has a request of its own; what only reads the Dockerfile takes the first.
+  // A multi-platform build makes one request per platform. Callers that only read the Dockerfile get the first.
   const [platform = ''] = (options['platform'] ?? '').split(',')
   return {
     dockerfile: options['filename'] ?? '',

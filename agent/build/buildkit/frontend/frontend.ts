@@ -23,13 +23,13 @@ import { showPlace } from './show-place.ts'
 
 export interface FrontendParts extends HostImages, Pick<FolderParts, 'client' | 'ownerOf' | 'folderKeyOf'> {
   readonly build: ClientBuild
-  /** Shows the steps of the Dockerfile. */
+  /** Reports the progress of the Dockerfile's steps. */
   readonly steps: BuildSteps
   readonly builder: Builder
   readonly findClusterImage?: FindClusterImage | undefined
   readonly confined?: Confined | undefined
   readonly engine: Pick<BuilderParts, 'root' | 'random' | 'store' | 'kernel' | 'registry'>
-  /** Definitions of contexts that the client has from elsewhere, by name. */
+  /** Contexts that the client passes as LLB definitions, by name. */
   readonly inputs: Readonly<Record<string, BuildDefinition>>
 }
 
@@ -42,7 +42,7 @@ export async function buildDockerfile(
   const { build, client, builder } = parts
   const lent = lentBy(parts, signal)
   const folders = { ...parts, ...lent }
-  // Refused before anything is read.
+  // Refuse bad options before reading anything.
   const request = frontendRequest(options, { registryAuth: {}, secrets: new Map() })
   const layouts = await importLayouts(options, { ...parts, store: parts.engine.store }, signal)
   const contexts = readNamedContexts(options, { ...folders, layouts })
@@ -90,7 +90,7 @@ function clientContext(excludes: readonly string[], parts: FrontendParts): Folde
   }
 }
 
-/** What a client lends to steps and repositories: its SSH agents, each with a socket of its own, and its secrets. */
+/** Gives steps and git checkouts access to the client's secrets and SSH agents (one socket for each agent). */
 export function lentBy(
   { client, engine: { root, random } }: Pick<FrontendParts, 'client' | 'engine'>,
   signal: AbortSignal,

@@ -22,7 +22,7 @@ export interface LayoutParts {
 }
 
 /**
- * Brings the images here that a client has in OCI layouts (`--build-context base=oci-layout://FOLDER`).
+ * Imports images from the client's OCI layouts (`--build-context base=oci-layout://FOLDER`).
  * @returns their ids by the option that names them
  * @throws `wrong-platform`, `malformed-image`
  */

@@ -14,8 +14,8 @@ export interface MainContextParts extends FolderParts {
 }
 
 /**
- * Reads the Dockerfile of a build, and fetches its context if that is not a folder of the client.
- * @returns the context's folder, which is the caller's to dispose; none for the client's
+ * Reads a build's Dockerfile, and fetches its context unless that is a folder on the client.
+ * @returns the Dockerfile, and the fetched context if any, which the caller must dispose
  */
 export async function openMainContext(
   options: FrontendOptions,
@@ -34,7 +34,7 @@ export async function openMainContext(
         ? await openAddress(address, parts, { keepsGitDir: keepsGitDir(options), dockerfile: name }, signal)
         : await openSource(sourceOf(input), parts, signal)
     step.end()
-    // The Dockerfile may be the client's also then (-f).
+    // Even with a remote context, the Dockerfile may come from the client (-f).
     if (dockerfilekey !== undefined) return { folder, definition: await readDefinition(name, parts, false, signal) }
     return { folder, definition: { text: await dockerfileIn(folder.root, name), excludes: [], step } }
   } catch (error) {

@@ -11,12 +11,12 @@ import { folderSender, selectionOf, type FilesRequest } from '../session/receive
 import type { Source } from './definition.ts'
 import { notSupported } from './frontend-request.ts'
 
-/** Host of addresses whose files the client has on its standard input, or sends with POST /build. */
+/** The pseudo-host in the URL of a context that the client reads from stdin or sends with POST /build. */
 export const UPLOAD_HOST = 'buildkit-session'
 
 export interface FolderParts {
   readonly client: BuildClient
-  /** Who has a folder of this name: a client may share it between builds, over a session of its own. */
+  /** Finds the session that serves a folder. A folder shared between builds may have a session of its own. */
   readonly ownerOf: (folder: string) => Promise<BuildClient>
   readonly engine: Pick<BuilderParts, 'store' | 'kernel' | 'registry'>
   readonly builder: Pick<Builder, 'folders'>
@@ -39,7 +39,7 @@ export async function openClientFolder(
   return builder.folders.use({ key, name, selection: selectionOf(request), sender: folderSender(client, name, signal) })
 }
 
-/** Fetches what an address names: a repository, an archive, a single Dockerfile, or what the client reads. */
+/** Fetches a context by URL: a repository, an archive, a single Dockerfile, or an upload from the client. */
 export async function openAddress(
   address: string,
   { client, engine, openAgent, readSecret }: FolderParts,
@@ -58,9 +58,9 @@ export async function openAddress(
 }
 
 /**
- * Fetches a source of a definition.
- * @param paths all that is read of it, if it is a folder of the client
- * @throws `not-supported`, those of openAddress()
+ * Fetches the source of an LLB definition.
+ * @param paths for a folder on the client, the only paths that the build reads
+ * @throws `not-supported`, and the errors of openAddress()
  */
 export async function openSource(
   { identifier, attrs, isUnpacked }: Source,
@@ -100,7 +100,7 @@ export async function openSource(
   const patterns = (name: string): readonly string[] => JSON.parse(attrs[name] ?? '[]') as readonly string[]
   const [includes, excludes] = [patterns('local.includepattern'), patterns('local.excludepatterns')]
   const followed = patterns('local.followpaths')
-  // Paths would add to the files that the source itself selects.
+  // Ignore `paths` if the source has its own selection, because they would widen it.
   const asked = followed.length > 0 ? followed : includes.length > 0 ? undefined : paths
   return openClientFolder({ folder: place, includes, excludes, paths: asked }, parts, signal)
 }

@@ -11,7 +11,7 @@ import type { FolderParts } from './open-folder.ts'
 
 const IGNORE_FILE = '.dockerignore'
 
-/** The Dockerfile, and the patterns of files that stay with the client: NAME.dockerignore goes before .dockerignore. */
+/** Reads the Dockerfile and ignore patterns from the client. NAME.dockerignore takes precedence over .dockerignore. */
 export async function readDefinition(
   name: string,
   { build, ownerOf }: Pick<FolderParts, 'ownerOf'> & { readonly build: ClientBuild },

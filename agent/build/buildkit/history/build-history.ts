@@ -35,7 +35,7 @@ export class BuildHistory {
     this.#root = root
   }
 
-  /** @param describe the record as it is now */
+  /** @param describe returns the build's current record */
   begin(ref: string, describe: () => BuildRecord): void {
     this.#running.set(ref, describe)
     this.#tell(STARTED, describe())
@@ -63,7 +63,7 @@ export class BuildHistory {
     this.#tell(COMPLETE, record)
   }
 
-  /** What an ended build has shown; undefined when it is not in the history. */
+  /** The saved progress of a finished build; undefined if it is not in the history. */
   async statusOf(ref: string): Promise<BuildStatus | undefined> {
     await this.#open()
     if (this.#running.has(ref) || !this.#ended.has(ref)) return undefined
@@ -80,7 +80,7 @@ export class BuildHistory {
     this.#tell(DELETED, record)
   }
 
-  /** The builds that run, the latest ones before, and what happens from then on. */
+  /** Streams the running builds, then the finished ones, newest first, and then live events. */
   async *listen(
     request: BuildHistoryRequest,
     matches: (record: BuildRecord) => boolean,
@@ -149,7 +149,7 @@ export class BuildHistory {
     for (const part of ['record', 'log']) await rm(`${this.#pathOf(ref)}.${part}`, { force: true })
   }
 
-  /** Clients choose the refs, so these are no file names. */
+  /** Clients choose the refs, so they are hashed to get safe file names. */
   #pathOf(ref: string): string {
     return join(this.#root, sha256Hex(ref).slice(0, 32))
   }

@@ -13,7 +13,7 @@ import { readHistoryFilter } from './history-filter.ts'
 
 /** Header by which clients know how long a build has been running. */
 const NOW_HEADER = 'buildkit-current-timestamp'
-/** gRPC's numbers. */
+/** gRPC status codes. */
 const CANCELLED = 1
 const UNKNOWN = 2
 
@@ -37,7 +37,7 @@ export function serveHistory(server: Pick<RpcServer, 'handle'>, history: BuildHi
   )
 }
 
-/** Notes a build from its beginning. @returns what notes its end, and gets the answer or the error */
+/** Adds a starting build to the history. @returns a function that records its end, given the response or the error */
 export function noteBuild(
   request: ControlSolveRequest,
   build: ClientBuild,
@@ -67,7 +67,7 @@ export function noteBuild(
   }
 }
 
-/** Clients find cancelled builds by these words. */
+/** Clients recognise cancelled builds by this message. */
 const CANCELLATION = { code: CANCELLED, message: 'context canceled' }
 
 function isCancelled(error: unknown): boolean {

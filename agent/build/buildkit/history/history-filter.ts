@@ -13,7 +13,7 @@ const FIELDS: FilterFields<BuildRecord> = {
   },
 }
 
-/** In milliseconds; 0 while a build runs. */
+/** Time fields of filters, in milliseconds. `completedAt` and `duration` are 0 while a build runs. */
 const TIMES: Readonly<Record<string, (record: BuildRecord) => number>> = {
   startedAt: ({ createdAt }) => msOf(createdAt),
   completedAt: ({ completedAt }) => msOf(completedAt),

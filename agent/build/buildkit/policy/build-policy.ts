@@ -12,12 +12,12 @@ import { checkConversion, convertedAddress, sourceOfAddress } from './source-add
 import { ACTION, badPolicy, denied, isSame, readSourceRules } from './source-rules.ts'
 
 const IMAGE = 'docker-image://'
-/** Questions and conversions of a client for one source. */
+/** Limit of round trips (metadata requests and conversions) with the client's verifier for one source. */
 const ROUNDS_MAX = 10
 
 export interface PolicyParts {
   readonly rules: readonly SourceRules[]
-  /** Decides after the rules: buildx with a Dockerfile.rego. */
+  /** The client that is asked after the rules have been applied, such as buildx with a Dockerfile.rego. */
   readonly verifier: Pick<BuildClient, 'unary'> | undefined
   readonly resolve: (name: string, platform: Platform) => Promise<ResolvedImage>
   /** "amd64" */
@@ -39,7 +39,7 @@ export class BuildPolicy implements SourcePolicy {
     this.#applyRules = readSourceRules(parts.rules)
   }
 
-  /** Decides by the name, and again with the digest behind it. What is pulled then is what was decided about. */
+  /** Checks an image by name, and again with its resolved digest, so that the build pulls exactly what was approved. */
   async image(name: string, platformName: string): Promise<string> {
     const platform = parsePlatform(platformName || 'linux', { os: 'linux', architecture: this.#parts.architecture })
     const named = await this.#decideImage(name, platform)
@@ -56,7 +56,7 @@ export class BuildPolicy implements SourcePolicy {
     return isSame(source, decided) ? given : convertedAddress(source, decided)
   }
 
-  /** For a source that can only be allowed or denied. @throws also `not-supported` */
+  /** Checks a source that may be allowed or denied, but not converted. @throws `source-denied`, `not-supported` */
   async check(source: LlbSource): Promise<void> {
     checkConversion(source, await this.#decide(source), undefined)
   }

@@ -12,7 +12,7 @@ const CONFIG_BYTES_MAX = 8 * 1024 * 1024
 /** What a policy may want to know of an image. */
 export interface ResolvedImage {
   readonly isLocal: boolean
-  /** Of its manifest or index; undefined for an image that was never in a registry. */
+  /** The digest of the manifest or index; undefined for an image that was never in a registry. */
   readonly digest: string | undefined
   readonly configDigest: string
   readonly config: Uint8Array

@@ -27,7 +27,7 @@ export function sourceOfAddress({ address, checksum }: RemoteAddress): LlbSource
   }
 }
 
-/** The address of what a policy has made of a source. @throws `not-supported` (not-implemented) */
+/** Turns a source that a policy has converted back into an address. @throws `not-supported` (not-implemented) */
 export function convertedAddress(before: LlbSource, after: LlbSource): RemoteAddress {
   const { identifier, attrs } = after
   if (!before.identifier.startsWith('git://')) {
@@ -47,8 +47,9 @@ export function convertedAddress(before: LlbSource, after: LlbSource): RemoteAdd
 }
 
 /**
- * @param scheme what the source may become
- * @param attributes those that a policy may change
+ * Refuses conversions that Shoal cannot apply.
+ * @param scheme what a changed identifier must match
+ * @param attributes the attributes that a policy may change
  * @throws `not-supported` (not-implemented)
  */
 export function checkConversion(

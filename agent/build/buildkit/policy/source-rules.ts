@@ -6,7 +6,7 @@ import { parseGoRegexp, type GoRegexp } from '../../../../src/base/go-regexp/go-
 export const ACTION = { allow: 0, deny: 1, convert: 2 } as const
 const MATCH = { wildcard: 0, exact: 1, regexp: 2 } as const
 const CONDITION = { equal: 0, notEqual: 1, matches: 2 } as const
-/** Rules may convert in a circle. */
+/** Guards against rules that convert in a cycle. */
 const CONVERSIONS_MAX = 20
 
 interface Rule {
@@ -16,9 +16,9 @@ interface Rule {
 }
 
 /**
- * Reads source policies. Of a policy's ALLOW and DENY the last one that matches counts; after a CONVERT that changes
- * something, all begin again.
- * @returns what gives the source to use, or throws `source-denied` (permission-denied)
+ * Compiles source policies. Within a policy, the last matching ALLOW or DENY wins. A CONVERT that changes the source
+ * restarts the evaluation.
+ * @returns a function that returns the source to use, or throws `source-denied` (permission-denied)
  * @throws `bad-parameter` (invalid-argument)
  */
 export function readSourceRules(policies: readonly SourceRules[]): (source: LlbSource) => LlbSource {
@@ -34,7 +34,7 @@ export function readSourceRules(policies: readonly SourceRules[]): (source: LlbS
   }
 }
 
-/** Undefined when the source is allowed as it is. */
+/** Returns the converted source, or undefined if the source is allowed as it is. */
 function applyOnce(policies: readonly (readonly Rule[])[], source: LlbSource): LlbSource | undefined {
   for (const rules of policies) {
     let isDenied = false
@@ -68,7 +68,7 @@ function readRule({ action, selector, updates }: SourceRule): Rule {
   }
 }
 
-/** Undefined where only the same text matches. */
+/** Compiles a selector. Undefined means an exact match. */
 function patternOf(text: string, matchType: number): GoRegexp | undefined {
   if (matchType === MATCH.regexp) return regexpOf(text)
   if (matchType === MATCH.exact) return undefined
@@ -101,7 +101,7 @@ export function changedAttributes(a: LlbSource, b: LlbSource): readonly string[]
 }
 
 export function denied({ identifier }: LlbSource, how: string): ShoalError {
-  // Without a password in the address.
+  // Strip credentials from the URL.
   const shown = JSON.stringify(identifier.replace(/^(https?:\/\/)[^/@]*@/, '$1'))
   return new ShoalError('permission-denied', 'source-denied', `source ${shown} ${how}`)
 }

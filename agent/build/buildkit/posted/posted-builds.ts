@@ -49,7 +49,7 @@ export class PostedBuilds {
       if (id === buildId) build.stop.abort(new ShoalError('cancelled', 'build-cancelled', 'build cancelled'))
   }
 
-  /** Yields the progress, that of a quiet build only if it fails. */
+  /** Runs the build and yields its progress. A quiet build yields progress only if it fails. */
   async *#solve(
     request: PostedBuild,
     call: ControlSolveRequest,
@@ -61,7 +61,7 @@ export class PostedBuilds {
     const answer = this.#parts.solve(call, signal).finally(() => this.#running.delete(build))
     const ended = Promise.allSettled([answer])
     if (request.quiet && (await ended)[0].status === 'fulfilled') return await answer
-    // The answer waits for the archive, since proxies may stop forwarding a request once its answer has begun.
+    // Wait for the archive first: proxies may stop forwarding a request body once the response has begun.
     if (hasArchive(request)) await Promise.race([session.received.promise, ended])
     for await (const status of build.progress.read(signal))
       yield { id: 'moby.buildkit.trace', aux: Buffer.from(encode('BuildStatus', status)).toString('base64') }

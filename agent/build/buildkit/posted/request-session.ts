@@ -4,7 +4,7 @@ import { ShoalError } from '../../../../src/base/errors.ts'
 import { createDeferred } from '../../../engine/runtime/deferred.ts'
 import type { BuildClient } from '../session/client-session.ts'
 
-/** The session of one POST /build: what the request has brought, and the client's own session if it has one. */
+/** The session of one POST /build: the request's archive and credentials, plus the client's own session if any. */
 export class RequestSession implements BuildClient, Disposable {
   readonly posted: NonNullable<BuildClient['posted']>
   /** Resolved when the solver has read the body. */
@@ -34,14 +34,14 @@ export class RequestSession implements BuildClient, Disposable {
 
   async *#archive(): AsyncIterable<Uint8Array> {
     try {
-      // Destroying the body would close the connection that the answer needs.
+      // Destroying the body would close the connection that the response needs.
       yield* this.body.iterator({ destroyOnReturn: false })
     } finally {
       this.received.resolve()
     }
   }
 
-  /** The error's kind lets a build go on without optional secrets and credentials. */
+  /** Throws `not-found`, so that a build continues without optional secrets and credentials. */
   #requireClient(): BuildClient {
     if (this.#client !== undefined) return this.#client
     throw new ShoalError('not-found', 'no-build-session', 'no active sessions: this build needs one of POST /session')

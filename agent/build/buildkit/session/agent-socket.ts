@@ -12,7 +12,8 @@ const AGENT_HEADER = 'buildkit.ssh.id'
 const CONNECTIONS_MAX = 64
 
 /**
- * Opens a socket whose connections reach an SSH agent of the client: each is a call on its session. Keys stay there.
+ * Opens a socket that forwards each connection to the client's SSH agent, as a call on its session. The keys stay on
+ * the client.
  * @param folder for the socket; must not exist yet
  * @returns undefined when the client offers no agent of this id
  */
@@ -25,7 +26,7 @@ export async function openAgentSocket(
   try {
     await client.unary(SSH_RPC.checkAgent, { id }, { signal })
   } catch (error) {
-    // Clients have no status of their own for it.
+    // Clients have no specific status code for an unknown agent.
     if (!signal.aborted && hasCode(error, 'peer-call-failed')) return undefined
     throw error
   }

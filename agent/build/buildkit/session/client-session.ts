@@ -4,7 +4,7 @@ import { ShoalError } from '../../../../src/base/errors.ts'
 import type { RpcMethod } from '../../../../src/base/rpc.ts'
 import { watchClient } from './watch-client.ts'
 
-/** A client waits with its build until its session is open, so a missing one is an error soon. */
+/** Clients open their session before they start a build, so the timeout can be short. */
 const OPEN_LIMIT_MS = 10_000
 
 interface CallOptions {
@@ -12,13 +12,13 @@ interface CallOptions {
   readonly signal?: AbortSignal
 }
 
-/** What a build asks of the client that started it: files, secrets, credentials. The client serves on its session. */
+/** Calls back to the client that started a build, over its session, for files, secrets and credentials. */
 export interface BuildClient {
   /** What the client has sent with POST /build. */
   readonly posted?: Pick<BuildRequest, 'registryAuth' | 'secrets'> & { readonly archive: AsyncIterable<Uint8Array> }
   unary<Req, Res>(method: RpcMethod<Req, Res>, request: Req, options?: CallOptions): Promise<Res>
   stream<Req, Res>(method: RpcMethod<Req, Res>, requests: AsyncIterable<Req>, options?: CallOptions): AsyncIterable<Res>
-  /** As `stream`, for many small messages: those that leave together, and those that arrive so, still encoded. */
+  /** Like `stream`, but batches many small messages in both directions. Responses are left encoded. */
   batches<Req>(
     method: RpcMethod<Req, unknown>,
     requests: AsyncIterable<readonly Req[]>,
@@ -28,7 +28,7 @@ export interface BuildClient {
   onClose(action: () => void): void
 }
 
-/** Sessions of clients by id. They are opened beside the builds that need them. */
+/** Clients' sessions by id. A session is opened separately from the builds that use it. */
 export class ClientSessions {
   readonly #clock: Clock
   readonly #open = new Map<string, BuildClient>()

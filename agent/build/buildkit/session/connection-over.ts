@@ -1,7 +1,7 @@
 import { Duplex, PassThrough } from 'node:stream'
 import type { BytesMessage } from '../../../../src/api/generated/buildkit/filesync.ts'
 
-/** A connection whose bytes travel as messages of a call. It ends with the call, and the call with it. */
+/** Tunnels a byte stream through the messages of a streaming call. Closing either one closes the other. */
 export function connectionOver(
   messages: AsyncIterable<BytesMessage>,
   signal: AbortSignal,
@@ -32,7 +32,7 @@ export function connectionOver(
     connection.push(null)
   }
   receive().catch((error: unknown) => connection.destroy(error as Error))
-  // Reported by the calls over the connection.
+  // The calls that use the connection report its errors.
   connection.on('error', () => undefined)
   const close = (): void => void connection.destroy()
   signal.addEventListener('abort', close, { once: true })

@@ -1,6 +1,6 @@
 import type { TarMember } from '../../../engine/files/tar-header.ts'
 
-/** Go's os.FileMode, as clients send and get it: the bits for types and special permissions, and what they are here. */
+/** The file type bits of Go's os.FileMode, which clients use on the wire. */
 const TYPES: readonly (readonly [bits: number, type: TarMember['type']])[] = [
   [0x80000000, 'directory'],
   [0x08000000, 'symlink'],

@@ -13,19 +13,19 @@ import type { BuildClient } from './client-session.ts'
 
 /** Types of packets. */
 export const PACKET = { stat: 0, request: 1, data: 2, end: 3, error: 4 } as const
-/** First byte of a packet that lists a file: its type is zero and takes no room. */
+/** The first byte of a stat packet. Its type field is zero, so protobuf omits it. */
 const STAT_TAG = 0x12
-/** The client waits while so much of a file has arrived and its reader is behind. */
+/** Backpressure: receiving pauses while more than this much of a streamed file is unread. */
 const UNREAD_BYTES_MAX = 4 * 1024 * 1024
 
 export interface FilesRequest {
   /** Name of a folder that the client offers: "context" or "dockerfile". */
   readonly folder: string
-  /** The client's name for this folder, where the one of its session is that of another. */
+  /** The client's shared key for this folder, if the session's key belongs to a different folder. */
   readonly key?: string | undefined
   readonly includes?: readonly string[]
   readonly excludes?: readonly string[]
-  /** Only these and what their links lead to, as COPY writes them, with wildcards; undefined for the whole folder. */
+  /** Only these paths and their symlink targets, written as in COPY, with wildcards; undefined for the whole folder. */
   readonly paths?: readonly string[] | undefined
 }
 
@@ -60,12 +60,12 @@ type Call = (
   givenUp: AbortSignal,
 ) => AsyncIterable<Iterable<Uint8Array>>
 
-/** Those of several files arrive mixed. */
+/** The contents of one requested file. Packets of different files arrive interleaved. */
 class Download implements FileContents {
   readonly id: number
   readonly pieces: Uint8Array[] = []
   unreadBytes = 0
-  /** What may still be taken. */
+  /** How many more bytes are accepted. Any excess is dropped. */
   leftBytes: number
   isWhole = false
   readonly #transfer: Transfer
@@ -102,7 +102,9 @@ class Transfer implements FileTransfer {
   /** The file that is read piece by piece. */
   streamed: Download | undefined
   readonly #onListed: (message: Uint8Array) => void
-  /** Answered about in this order. A Map's outgrown tables would keep each entry until the next full collection. */
+  /**
+   * Pending downloads, in request order. Not a Map: its outgrown tables would retain entries until the next full GC.
+   */
   readonly #downloads: Download[] = []
   readonly #out: FilePacket[] = []
   readonly #givingUp = new AbortController()
@@ -118,7 +120,7 @@ class Transfer implements FileTransfer {
       this.changed()
     })
     this.listed = this.until(() => this.#isListed)
-    // Of several transfers only the first failure is awaited.
+    // Avoid an unhandled rejection: with several transfers, only the first failure is awaited.
     this.listed.catch(() => undefined)
   }
 
@@ -131,7 +133,7 @@ class Transfer implements FileTransfer {
   }
 
   [Symbol.dispose](): void {
-    // A client reads the last packet only when it has sent all that it began.
+    // A client reads the end packet only after it has finished sending, so abort if anything is outstanding.
     if (!this.#isListed || this.#downloads.length > 0) this.#givingUp.abort()
     else if (!this.#isOver) this.#out.push(make('FilePacket', { type: PACKET.end }))
     this.#isOver = true

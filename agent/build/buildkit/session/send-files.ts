@@ -9,11 +9,11 @@ import { PACKET } from './receive-files.ts'
 
 /** Tells the client which of its outputs a transfer is for. */
 const OUTPUT_HEADER = 'buildkit-attachable-exporter-id'
-/** The same method as for archives, whose messages have another meaning for a folder. */
+/** Folders use the same RPC method as archives, but with different message types. */
 const SEND_FILES = rpcMethod<FilePacket, FilePacket>(FILE_SEND_RPC.diffCopy.path, 'bidi', 'FilePacket', 'FilePacket')
 
 export interface FilesToSend {
-  /** A directory stands before what is in it, and names are in byte order. */
+  /** A directory comes before its contents, and names are in byte order. */
   readonly stats: AsyncIterable<SentFile>
   readonly read: (path: string) => AsyncIterable<Uint8Array>
 }
@@ -71,7 +71,7 @@ export async function sendFiles(
   }
 }
 
-/** Writes a file of the client, such as an archive. */
+/** Sends one file, such as an archive, to the client. */
 export async function sendBytes(
   client: BuildClient,
   output: number,
@@ -82,6 +82,6 @@ export async function sendBytes(
     for await (const data of bytes) if (data.length > 0) yield { data }
   }
   const metadata = { [OUTPUT_HEADER]: String(output) }
-  // The client ends the call when it has written everything, and says nothing before.
+  // The client sends no messages, and ends the call once it has written everything.
   for await (const _message of client.stream(FILE_SEND_RPC.diffCopy, messages(), { metadata, signal })) continue
 }

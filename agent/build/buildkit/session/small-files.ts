@@ -4,9 +4,9 @@ import type { ClientFile, FileTransfer, FolderSender } from '../../../../src/api
 import { isRegularMode, typeOfMode } from './go-file-mode.ts'
 import { selectionOf } from './receive-files.ts'
 
-/** A name may turn out to be a directory, whose files are of no use here. */
+/** Bounds the listing, since a requested path may turn out to be a large directory. */
 const LISTED_MAX = 1_000
-/** As in Linux. */
+/** Linux's limit on the symlinks that one lookup follows. */
 const LINKS_MAX = 40
 
 /** A few files of a client's folder, to be read into memory. Links are followed within the folder. */

@@ -7,7 +7,7 @@ const CHECK_EACH_MS = 5_000
 const ANSWER_LIMIT_MS = 15_000
 const MISSES_MAX = 2
 
-/** Ends the session of a client that answers no more: a connection over a broken network stays open for hours. */
+/** Health-checks a client and closes its session if it stops responding: a dead connection can stay open for hours. */
 export async function watchClient(client: BuildClient & Disposable, clock: Clock): Promise<void> {
   const closed = new AbortController()
   client.onClose(() => closed.abort())
@@ -19,7 +19,7 @@ export async function watchClient(client: BuildClient & Disposable, clock: Clock
       await client.unary(HEALTH_RPC.check, { service: '' }, { signal: limit.signal })
       misses = 0
     } catch {
-      // Any answer is one: old clients do not know the method.
+      // Only a timeout is a miss. An error response is fine, since old clients lack this method.
       misses = limit.signal.aborted ? misses + 1 : 0
     } finally {
       timer.cancel()

@@ -6,24 +6,24 @@ import { openCache, type OpenCache } from './open-cache.ts'
 
 export interface ExchangeOptions {
   readonly sources: readonly CacheSource[]
-  /** Layers of all steps are needed after the build, when garbage collection or a prune may have had their records. */
+  /** Pins every step's layer for the export, since garbage collection or a prune may remove its record first. */
   readonly keepsLayers: boolean
   readonly open?: typeof openCache
 }
 
 /**
- * Steps of a build from where `--cache-from` says, and for where `--cache-to` does. A place is asked when the first
- * step is missing on this host. Whatever is wrong with it is shown, and is a miss.
+ * Imports step results from `--cache-from`, and collects them for `--cache-to`. The sources are opened at the first
+ * local cache miss. Their errors appear in the progress, and count as misses.
  */
 export class CacheExchange implements StepExchange, AsyncDisposable {
-  /** All that the build has used. */
+  /** All steps that the build has used, by key. */
   readonly steps = new Map<string, UsedStep>()
   readonly #options: ExchangeOptions
   readonly #parts: ExportParts
   readonly #signal: AbortSignal
   readonly #pins = new Map<string, Promise<() => Promise<void>>>()
   #caches: Promise<readonly (OpenCache & { readonly name: string })[]> | undefined
-  /** By cache and layer. */
+  /** Layer downloads, by the cache's index and the layer. */
   readonly #fetched = new Map<string, Promise<boolean>>()
 
   constructor(options: ExchangeOptions, parts: ExportParts, signal: AbortSignal) {
@@ -32,7 +32,7 @@ export class CacheExchange implements StepExchange, AsyncDisposable {
     this.#signal = signal
   }
 
-  /** The layer of a step's result, which is here now. Null: it changed no file. Undefined: the step is unknown. */
+  /** Looks up a step and fetches its layer. Returns null if the step changed no file, and undefined on a miss. */
   async find(key: string): Promise<string | null | undefined> {
     if (this.#options.sources.length === 0) return undefined
     this.#caches ??= Promise.all(this.#options.sources.map(source => this.#open(source))).then(all => all.flat())
@@ -53,7 +53,7 @@ export class CacheExchange implements StepExchange, AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    // A layer that arrived after its release would stay.
+    // Wait for downloads first: a layer that arrived after it was unpinned would never be removed.
     await Promise.allSettled(this.#fetched.values())
     const pins = [...this.#pins.values()]
     this.#pins.clear()

@@ -3,15 +3,15 @@ import { LAYERS_MAX } from '../../../engine/image/image-store.ts'
 import { withMembers, type BuiltImage } from '../built-images.ts'
 
 /**
- * Member of an image's configuration that has the steps of builds whose layers the image has. It gets another name when
- * keys get another meaning, so that older caches only miss.
+ * The field of an image's configuration that lists the build steps behind its layers. Change its version when the
+ * meaning of keys changes, so that older caches simply miss.
  */
 const MEMBER = 'shoal.build.steps.v2'
 const STEPS_MAX = 10_000
 const KEY = /^[0-9a-f]{64}$/
 const DIGEST = /^sha256:[0-9a-f]{64}$/
 
-/** An image that is no program: it only carries the layers of steps, for registries and folders. */
+/** A non-runnable image that only carries the layers of steps, for registry and local caches. */
 export function cacheImage(steps: readonly UsedStep[], architecture: string): Pick<BuiltImage, 'config' | 'diffIds'> {
   const diffIds = [...new Set(steps.flatMap(({ layer }) => layer ?? []))].slice(0, LAYERS_MAX)
   const rootfs = { type: 'layers', diff_ids: diffIds }

@@ -23,12 +23,12 @@ const OPTIONS: OptionTable = {
   'registry.insecure': 'switch',
   // A cache always has the manifest of an image, which every registry takes.
   'image-manifest': 'switch',
-  // The client's own.
+  // The client handles these itself.
   tag: 'text',
   reset: 'switch',
 }
 
-/** Where `--cache-to` says. */
+/** A parsed `--cache-to`. */
 export type CacheTarget =
   | { readonly type: 'inline' }
   /** A type that is not supported, with ignore-error. */
@@ -45,7 +45,7 @@ export type CacheTarget =
       readonly isInsecure: boolean
     }
 
-/** Where `--cache-from` says. */
+/** A parsed `--cache-from`. */
 export type CacheSource =
   | { readonly type: 'registry'; readonly name: string }
   | { readonly type: 'local'; readonly name: string; readonly digest: string }
@@ -75,7 +75,7 @@ export function readCacheTarget({ type, attrs }: BuildExporter): CacheTarget {
   }
 }
 
-/** A cache that cannot be used never fails a build. */
+/** Parses a `--cache-from`. An unusable one is skipped, and never fails the build. */
 export function readCacheSource({ type, attrs }: BuildExporter): CacheSource {
   try {
     if (type !== 'registry' && type !== 'local') throw notSupported(`--cache-from type=${type}`)

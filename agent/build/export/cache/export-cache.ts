@@ -8,7 +8,7 @@ import { pushLayout } from '../push-layout.ts'
 import { cacheImage, stepsOf } from './cache-image.ts'
 import type { CacheTarget } from './cache-place.ts'
 
-/** Writes the steps of a build to where `--cache-to` says. @param resultLayers those of the build's images */
+/** Exports a build's steps to a `--cache-to` target. @param resultLayers the layers of the build's images */
 export async function exportCache(
   target: Extract<CacheTarget, { readonly name: string }>,
   steps: readonly UsedStep[],

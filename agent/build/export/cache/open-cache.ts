@@ -11,10 +11,10 @@ import { stepsIn } from './cache-image.ts'
 import type { CacheSource } from './cache-place.ts'
 
 const CONFIG_BYTES_MAX = 8 * 1024 * 1024
-/** Images of an index that are asked for their steps. */
+/** Limit on the images of an index that are searched for steps. */
 const PLATFORMS_MAX = 32
 
-/** Steps from one image, and how their layers come here. */
+/** The steps of one cache image, and a way to fetch their layers. */
 export interface OpenCache {
   readonly steps: ReadonlyMap<string, string | null>
   /** Brings a layer to this host, verified by its digest. The caller has pinned it. */
@@ -24,7 +24,7 @@ export interface OpenCache {
 type Documents = Pick<RepositoryClient, 'smallBlob'> & { manifest(reference: string): Promise<Uint8Array> }
 type FetchLayer = (blob: Descriptor, layer: string) => Promise<void>
 
-/** Reads the steps of a cache, of each platform that it has. Layers stay there until a step needs them. */
+/** Reads a cache's steps, for each of its platforms. Layers are fetched only when a step needs them. */
 export async function openCache(
   source: Exclude<CacheSource, { readonly type: 'skipped' }>,
   parts: ExportParts,
@@ -69,7 +69,7 @@ function inFolder(
 
 async function cachesAt(reference: string, documents: Documents, fetch: FetchLayer): Promise<readonly OpenCache[]> {
   const top = parseManifest(await documents.manifest(reference), '')
-  // BuildKit's own caches are indexes of layers; attestations have no platform that runs.
+  // Filtering by OS skips attestations, and the layers that BuildKit's own cache indexes list.
   const listed = top.kind === 'index' ? top.manifests.filter(({ platform }) => platform?.os === 'linux') : []
   const manifests = [top]
   for (const { digest } of listed.slice(0, PLATFORMS_MAX))

@@ -29,8 +29,9 @@ export interface BindSourcesOptions {
 }
 
 /**
- * Resolves the sources of bind mounts. Stacks mount Docker's socket and data root to reach the engine; where no
- * dockerd runs, they get ours. So does the data root from the start of an adoption, since dockerd's copies are stale.
+ * Resolves the sources of bind mounts. Stacks mount Docker's socket and data root to reach the engine; if no dockerd
+ * runs, they get ours instead. Once an adoption has begun, the data root is redirected too, since dockerd's copies are
+ * stale.
  */
 export class BindSources {
   readonly #options: BindSourcesOptions
@@ -51,13 +52,13 @@ export class BindSources {
     const { dataRoot } = this.#options
     const below = belowDockerRoot(source, this.#adoptedRoot())
     if (below === undefined) return undefined
-    // The check ends at volumes/NAME, because a server's share below it may hang.
+    // Check no deeper than volumes/NAME, because a network mount below it may hang.
     const has = (root: string): boolean => this.#look(join(root, ...below.split('/', 3))) !== undefined
     const dockerRoot = source.slice(0, source.length - below.length)
     return has(dataRoot) && (this.replacesDockerRoot() || !has(dockerRoot)) ? join(dataRoot, below) : undefined
   }
 
-  /** Whether our data root stands for dockerd's, also where that one exists. */
+  /** Whether binds of dockerd's data root are redirected to ours, even if dockerd's exists. */
   replacesDockerRoot(): boolean {
     const { apiSocket, socketOwner } = this.#options
     const owner = socketOwner?.() ?? 'auto'
@@ -72,7 +73,7 @@ export class BindSources {
     return existsSync(file) ? readFileSync(file, 'utf8').trim() || undefined : undefined
   }
 
-  /** As actual(), for a path that is about to be read. @throws ShoalError `mount-hung` */
+  /** Like actual(), but first checks that the path is not on a hung mount. @throws ShoalError `mount-hung` */
   async reachable(source: string): Promise<string> {
     await requireAnswer(this.#options.mounts, source)
     return this.actual(source)

@@ -1,7 +1,7 @@
 import type { HostConfig } from '../../../../src/api/engine/engine-json.ts'
 import type { HostFacts } from './host-facts.ts'
 
-/** Older clients send KernelMemory. Current kernels count kernel memory towards the memory limit. */
+/** The requested limits. Older clients send KernelMemory, which current kernels count towards the memory limit. */
 export type Asked = Partial<HostConfig> & { readonly KernelMemory?: number }
 
 /** A limit that the kernel does not support. The container starts without it, and the client gets a warning. */
@@ -14,7 +14,7 @@ type Row = readonly [lacks: boolean, warning: string, instead: Asked]
 
 const DISCARDED = 'or the cgroup is not mounted.'
 
-/** Limits of a request that the kernel does not support. All texts are dockerd's (28). */
+/** The requested limits that the kernel does not support. The warnings are those of dockerd 28. */
 export function discardedLimits(asked: Asked, facts: HostFacts): readonly DiscardedLimit[] {
   return [...memoryRows(asked, facts), ...processorRows(asked, facts), ...blockRows(asked, facts)].flatMap(
     ([lacks, warning, instead]) => (lacks ? [{ warning, instead }] : []),

@@ -2,11 +2,11 @@ import type { HostConfig } from '../../../../src/api/engine/engine-json.ts'
 
 const LOG_FILES = 3
 const LOG_FILE_BYTES = { min: 100_000, max: 10_000_000 }
-/** Of a small disk, for each file. */
+/** The fraction of a small disk that one log file may take. */
 const LOG_FILE_SHARE = 0.005
 const OOM_SCORE_MAX = 1000
 
-/** What the containers of tasks get, unlike those of `docker run`. */
+/** Defaults that apply to the containers of tasks, but not to those of `docker run`. */
 export interface TaskDefaults {
   /** Size of each log file where no option limits it; 0 for no limit. */
   readonly logFileBytes: number
@@ -20,7 +20,7 @@ export function logFileBytesOn(diskBytes: number): number {
   return diskBytes === 0 ? max : Math.min(max, Math.max(min, Math.floor((diskBytes * LOG_FILE_SHARE) / min) * min))
 }
 
-/** @param host with the daemon's log options */
+/** @param host the HostConfig, with the daemon's log options already applied */
 export function withTaskDefaults(host: HostConfig, { logFileBytes, oomScoreOffset }: TaskDefaults): HostConfig {
   const { Type: driver, Config: options } = host.LogConfig ?? {}
   // The other drivers rotate their files by default.
@@ -30,7 +30,7 @@ export function withTaskDefaults(host: HostConfig, { logFileBytes, oomScoreOffse
   return {
     ...host,
     ...(isCapped && { LogConfig: { Type: driver, Config: { ...cap, ...options } } }),
-    // A score out of range stays, to be refused.
+    // Leave an out-of-range score unchanged, so that validation refuses it.
     ...(oomScoreOffset > 0 &&
       Math.abs(score) <= OOM_SCORE_MAX && { OomScoreAdj: Math.min(OOM_SCORE_MAX, score + oomScoreOffset) }),
   }

@@ -54,7 +54,7 @@ export class ContainerProcesses {
     return this.#options.cgroupParent
   }
 
-  /** A container keeps the cgroup that it was launched in, also if another version or setting named it. */
+  /** A container keeps the cgroup that it was launched in, even if another version or setting chose the path. */
   cgroupPath(container: Container): string {
     container.cgroupPath ??= this.#options.launcher.specOf(container.id)?.linux.cgroupsPath
     return container.cgroupPath ?? this.#newCgroupPath(container)

@@ -8,7 +8,7 @@ import type { ContainerRecord } from '../record/container-record.ts'
 export interface ContainerRootsOptions {
   readonly snapshotter: Snapshotter
   readonly layers: LayerStore
-  /** The engine's folders with mapped owners; undefined without userns-remap. */
+  /** ID-mapped views of the engine's folders; undefined without userns-remap. */
   readonly mapped: MappedFolders | undefined
 }
 

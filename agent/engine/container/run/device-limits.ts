@@ -7,7 +7,7 @@ export interface CgroupWrite {
   readonly controller: CgroupController
   readonly file: string
   readonly text: string
-  /** The value that reverts this write, for files that cannot be written back as they read. */
+  /** The value that reverts this write, for files whose read format differs from their write format. */
   readonly undo?: string
 }
 

@@ -17,7 +17,7 @@ export async function hangUp(shell: Launched, kernel: Kernel, clock: Clock, sign
   const stat = statOf(shell.pid)
   const group = stat?.session === shell.pid ? stat.foregroundGroup : 0
   const signalGroup = (number: number): void => {
-    // A group may outlive its first process; if the number is in use in another session, the group has ended.
+    // A process group can outlive its leader. If the pid now belongs to another session, the group has ended.
     if (group > 1 && (statOf(group)?.session ?? shell.pid) === shell.pid) kernel.processes.kill(-group, number)
   }
   let hasExited = false

@@ -5,7 +5,7 @@ import { ConfinedRoot } from '../../files/confined-root.ts'
 import type { OciMount } from '../../runtime/oci-spec.ts'
 import { resolveInOwnRoot, resolveInRoot } from '../../runtime/path-in-root.ts'
 
-/** The kernel reads no more of the first line. */
+/** The kernel reads at most this much of a "#!" line. */
 const LINE_BYTES_MAX = 256
 
 /** Files that a starting container will see. No process may run in the root. */
@@ -36,8 +36,8 @@ export async function missingInterpreter(files: Files | ConfinedRoot, command: C
 }
 
 /**
- * The programs that a "#!" line needs. The kernel takes its first word. `env` searches for its only argument, which
- * includes a carriage return.
+ * The programs that a "#!" line needs: its first word and, for `env`, the single argument. A trailing carriage return
+ * is part of the name.
  */
 function programsOf(start: string): readonly string[] {
   const [, interpreter, more] = /^#![ \t]*([^ \t\n\0]+)([^\n]*)\n/.exec(start) ?? []
@@ -84,7 +84,7 @@ function isMissing({ code }: NodeJS.ErrnoException): boolean {
   return code === 'ENOENT' || code === 'ENOTDIR'
 }
 
-/** As the rest of readStopped(), in one go: the container's own files answer at once, others may be on a server. */
+/** Reads from the root file system synchronously. That is safe because it is local, whereas a mount may be remote. */
 function readOwn(path: string): string | null {
   try {
     if (statSync(path, { throwIfNoEntry: false })?.isFile() !== true) return null

@@ -5,7 +5,7 @@ const FILES_MAX = 10_000
 const INODE_SHARE = 0.05
 const SEGMENT_BYTES_MIN = 32 * 1024
 const SEGMENT_BYTES_USUAL = 4 * 1024 ** 2
-/** As the monitor leaves for running containers' logs (log.c). */
+/** Disk space to leave free: the same reserve that the monitor applies to running containers' logs (log.c). */
 const RESERVE_BYTES = 24 * 1024 ** 2
 const RESERVE_SHARE = 0.015
 
@@ -24,7 +24,7 @@ export interface KeptLimits {
   /** Folders count as files. */
   readonly filesMax: number
   readonly ageMs: number
-  /** A segment of this size or age takes no more. Segments are deleted whole, so each is a small part of the limits. */
+  /** A segment is closed at this size or age. Segments are deleted whole, so each is a small fraction of the limits. */
   readonly segmentBytes: number
   readonly segmentMs: number
   readonly isDiskFull: boolean

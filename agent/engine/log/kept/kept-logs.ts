@@ -18,7 +18,7 @@ import { movedTo, PURGED_FILE, type TaskLog } from './task-log.ts'
 const WAITING = '.removed'
 const TRIM_MS = 600_000
 
-/** What the daemon gives for keeping logs. */
+/** The settings and compressor that the daemon provides for kept logs. */
 export interface KeptLogSupport {
   /** Read at each use. */
   readonly settings: () => KeptLogSettings
@@ -29,7 +29,7 @@ export interface KeptLogsOptions extends KeptLogSupport {
   readonly root: string
   /** The logs of the tasks that still have a container. */
   readonly present: () => readonly (TaskLog & { readonly isRunning: boolean })[]
-  /** The log in a container's folder, by the record there. */
+  /** Finds the log in a container's folder, using the container record stored there. */
   readonly logIn: (folder: string) => Promise<TaskLog | undefined>
   readonly clock: Clock
   readonly logger: Logger
@@ -46,7 +46,7 @@ export class KeptLogs {
   readonly #options: KeptLogsOptions
   readonly #archive: LogArchive
   readonly #waiting = new Set<Waiting>()
-  /** One log at a time, by the folders' numbers, so that a segment's header can name the unfinished one. */
+  /** Compresses one log at a time, in folder order, so that a segment's header can name the unfinished one. */
   readonly #packing = new Mutex()
   #lastNumber = 0
   #isWatching = false
@@ -56,10 +56,10 @@ export class KeptLogs {
     this.#archive = archive
   }
 
-  /** Also finishes in the background what the last daemon has left. */
+  /** Opens the archive, and resumes in the background any compression that the previous daemon left unfinished. */
   static async open(options: KeptLogsOptions): Promise<KeptLogs> {
     const { root, clock } = options
-    // Only a full disk prevents this, and must not prevent the daemon's start.
+    // This fails only on a full disk, which must not keep the daemon from starting.
     await makeDirectory(join(root, WAITING), 0o700).catch(() => undefined)
     const kept = new KeptLogs(options, await LogArchive.open(root, clock))
     for (const name of (await readdir(join(root, WAITING)).catch(() => [])).sort((a, b) => Number(a) - Number(b)))
@@ -69,7 +69,7 @@ export class KeptLogs {
   }
 
   /**
-   * Takes the folder of a container that is being removed. That is one rename, which needs no room.
+   * Takes over the folder of a container that is being removed, with a rename that needs no disk space.
    * @throws only if the daemon stops while the log is still in that folder
    */
   async take(log: TaskLog): Promise<void> {
@@ -81,7 +81,7 @@ export class KeptLogs {
       mkdirSync(dirname(folder), { recursive: true, mode: 0o700 })
       renameSync(from, folder)
     } catch {
-      // The containers have a file system of their own, or it is full: the removal has to wait.
+      // The folder is on another file system, or the disk is full: compress now, and make the removal wait.
       await this.#pack(log, async () => deleteLogFiles(log))
       return tasks.signal.throwIfAborted()
     }
@@ -93,7 +93,7 @@ export class KeptLogs {
     await this.#packing.run(async () => undefined)
   }
 
-  /** With the logs that are not compressed yet. */
+  /** Disk usage, including logs that are not compressed yet. */
   async usage(): Promise<KeptUsage> {
     const { usage } = this.#archive
     const sizes = await Promise.all(this.waiting.map(async ({ files }) => logBytes(files.path)))
@@ -101,8 +101,8 @@ export class KeptLogs {
   }
 
   /**
-   * Deletes the oldest logs of the services that have the most, but never a service's newest: a disk that others have
-   * filled must not cost the last crash. Resolves with the bytes that were freed.
+   * Deletes the oldest logs of the largest services, but never a service's newest, so that the log of its last crash
+   * survives a disk that others have filled. Resolves with the bytes that were freed.
    */
   async free(bytes: number): Promise<number> {
     return this.#archive.free(bytes)
@@ -124,7 +124,7 @@ export class KeptLogs {
   async purge(service: string): Promise<{ readonly bytes: number; readonly running: number }> {
     const { present, clock } = this.#options
     const time = lineTimeOfMs(clock.nowMs() + 1)
-    // First, for room on a full disk; and again at the end, for the tasks that were removed meanwhile.
+    // Purge now to make room on a full disk, and again at the end for tasks that were removed meanwhile.
     let bytes = await this.#purgeRemoved(service)
     const logs = present().filter(({ task }) => task.service === service)
     for (const log of logs) {
@@ -214,7 +214,7 @@ export class KeptLogs {
     })
   }
 
-  /** From the first kept log on: a host that keeps none needs no timer. */
+  /** Starts periodic trimming once there is a kept log. A host without any needs no timer. */
   #watchAges(): void {
     if (this.#isWatching || this.#archive.services.length === 0) return
     this.#isWatching = true

@@ -4,7 +4,7 @@ import { lineTime, momentOf, SECOND_NS, type LineTime, type Moment } from './lin
 const NEWLINE = 0x0a
 const LINES_WANTED = 8192
 const TEXT_BYTES_WANTED = 1 << 20
-/** A mark must stay below 2^53. */
+/** The largest gap between the lines of a block, so that a mark (see BlockHead.marks) stays below 2^53. */
 const GAP_NS_MAX = 30 * 86_400 * SECOND_NS
 const MARK_BYTES_MAX = 8
 const NOTHING: Buffer = Buffer.alloc(0)
@@ -40,7 +40,7 @@ export class BlockBuilder {
   /** Adds the line `bytes[from, to)`, which has no line feed. */
   add(bytes: Buffer, from: number, to: number, isError: boolean, at: Moment): void {
     let gapNs = (at.second - this.#second) * SECOND_NS + at.ns - this.#ns
-    // Lines of one time stay together, so that their order does not depend on that of blocks.
+    // Lines with the same time stay in one block, so that their order does not depend on the order of blocks.
     const isFull = gapNs > 0 && (this.#lines >= LINES_WANTED || this.#textBytes >= TEXT_BYTES_WANTED)
     if (isFull || gapNs < 0 || gapNs > GAP_NS_MAX || this.#textBytes >= 2 * TEXT_BYTES_WANTED) this.cut()
     if (this.#lines++ === 0) {
@@ -58,7 +58,7 @@ export class BlockBuilder {
     this.#marks[this.#markBytes++] = mark
   }
 
-  /** Ends the present block. */
+  /** Ends the current block. */
   cut(): void {
     if (this.#lines === 0) return
     const bytes = this.#text.subarray(0, this.#textBytes)
@@ -75,7 +75,7 @@ export class BlockBuilder {
     this.#lines = this.#textBytes = this.#markBytes = 0
   }
 
-  /** Hands over the ended blocks. */
+  /** Removes and returns the finished blocks. */
   take(): readonly LineBlock[] {
     return this.#blocks.splice(0)
   }
@@ -96,7 +96,7 @@ export class MarkReader {
   #second: number
   #ns: number
   #isError = false
-  /** A time in `#second`, if one was made. */
+  /** The last formatted time within `#second`, if any. Its date part is reused. */
   #time: LineTime | undefined
 
   constructor({ marks, first }: Pick<BlockHead, 'marks' | 'first'>) {
@@ -112,7 +112,7 @@ export class MarkReader {
     let offset = this.#offset
     let ns = this.#ns
     let lowest = this.#isError ? 1 : 0
-    // In local variables, since this passes nearly every line of a log.
+    // Hot loop over nearly every line of a log, so it works on local variables.
     for (let left = line - this.#line; left > 0; left--) {
       let byte = (lowest = marks[offset++] ?? 0)
       ns += (byte & 0x7f) >> 1

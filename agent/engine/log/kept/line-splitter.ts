@@ -44,7 +44,7 @@ export class LineSplitter {
     }
   }
 
-  /** Adds the lines that have no end. */
+  /** Flushes lines that lack a final newline. */
   finish(): void {
     for (const [stream, open] of this.#open.entries()) if (open.length > 0) this.#addOpen(open, stream === 1)
   }
@@ -67,7 +67,7 @@ export class LineSplitter {
     }
   }
 
-  /** A line of JSON has a line feed only at its end. */
+  /** The position of the next newline, or `end`. A json-file entry can have one only at its end. */
   #lineEnd(bytes: Buffer, from: number, end: number): number {
     if (this.#options.isJson && bytes[end - 1] === NEWLINE) return end - 1
     let to = from

@@ -12,7 +12,7 @@ export interface Moment {
   readonly ns: number
 }
 
-/** @param before an earlier result for the same second, which saves making the date */
+/** @param before an earlier result for the same second, which avoids formatting the date again */
 export function lineTime({ second, ns }: Moment, before = new Date(second * 1000).toISOString()): LineTime {
   return `${before.slice(0, SECONDS_LENGTH)}.${String(ns).padStart(9, '0')}Z`
 }

@@ -14,7 +14,7 @@ const SEGMENT_NAME = /^(\d{1,15})\.zst$/
 const DISK_BLOCK = 4096
 
 interface Segment {
-  /** Names the file. */
+  /** The creation time, which is also the file's name. */
   readonly createdMs: number
   bytes: number
 }
@@ -23,7 +23,7 @@ interface Shelf {
   readonly service: string
   /** The oldest first. */
   readonly segments: Segment[]
-  /** With the folder. */
+  /** The disk usage of the segments and their folder. */
   bytes: number
 }
 
@@ -70,7 +70,7 @@ export class LogArchive {
     return (this.#shelves.get(service)?.segments ?? []).map(segment => this.#path(service, segment))
   }
 
-  /** The number of the container's blocks that an interrupted daemon has stored. */
+  /** How many of the container's blocks were already stored before an interruption. */
   async storedBlocks(service: string, container: string): Promise<number> {
     for (const path of this.segmentPaths(service).toReversed()) {
       const header = await readHeader(path)
@@ -79,7 +79,7 @@ export class LogArchive {
     return 0
   }
 
-  /** Stores a batch, unless the signal has aborted by its turn, and then applies the limits. */
+  /** Stores a batch and then applies the limits. Throws if the signal aborted while it waited for the lock. */
   async append(service: string, batch: Batch, limits: KeptLimits, signal: AbortSignal): Promise<void> {
     await this.#changes.run(async () => {
       signal.throwIfAborted()
@@ -94,7 +94,7 @@ export class LogArchive {
     })
   }
 
-  /** Deletes what is too old or too much. */
+  /** Deletes segments beyond the limits on age, size and number of files. */
   async trim(limits: KeptLimits): Promise<void> {
     await this.#changes.run(async () => {
       const oldestMs = this.#clock.nowMs() - limits.ageMs - limits.segmentMs
@@ -104,7 +104,7 @@ export class LogArchive {
     })
   }
 
-  /** Spares the newest segment of each service. Resolves with the bytes that were freed. */
+  /** Deletes old segments to free `bytes`, sparing each service's newest. Resolves with the bytes that were freed. */
   async free(bytes: number): Promise<number> {
     return this.#changes.run(async () => {
       const before = this.usage.bytes
@@ -117,7 +117,7 @@ export class LogArchive {
     })
   }
 
-  /** Resolves with the bytes that were freed. */
+  /** Deletes all of a service's segments. Resolves with the bytes that were freed. */
   async remove(service: string): Promise<number> {
     return this.#changes.run(async () => {
       const shelf = this.#shelves.get(service)
@@ -135,7 +135,7 @@ export class LogArchive {
     }
   }
 
-  /** Among equals, the one with the oldest segment. */
+  /** The largest folder by `sizeOf`. In a tie, the one with the oldest segment. */
   #largest(sizeOf: (shelf: Shelf) => number): Shelf | undefined {
     const createdMs = (shelf: Shelf): number => shelf.segments[0]?.createdMs ?? 0
     let found: Shelf | undefined

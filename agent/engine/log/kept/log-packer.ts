@@ -21,7 +21,7 @@ export interface LogPackerParts {
   readonly logger: Logger
 }
 
-/** Compresses the log of one removed task into the archive. Goes on where an interrupted daemon has stopped. */
+/** Compresses the log of one removed task into the archive. Resumes where an interrupted daemon stopped. */
 export class LogPacker {
   readonly #parts: LogPackerParts
   readonly #log: TaskLog
@@ -36,7 +36,8 @@ export class LogPacker {
   }
 
   /**
-   * On a full disk the log's own room is needed: its end is then held in memory while the files are deleted.
+   * Archives the log. If that fails, as on a full disk, holds the log's tail in memory, deletes the files to make room,
+   * and stores only the tail.
    * @param deleteFiles is called unless the signal aborts
    */
   async run(deleteFiles: () => Promise<void>): Promise<void> {
@@ -85,7 +86,7 @@ export class LogPacker {
     this.#stored = batch.last
   }
 
-  /** `isAll` if it begins with the log's first line. */
+  /** Reads the log's last lines. `isAll` is set if no line was skipped. */
   async #readEnd(): Promise<{ readonly batch: Batch; readonly isAll: boolean }> {
     using reader = new TaskLogReader(this.#log, this.#stored)
     const isAll = !(await reader.skipTo({ tail: RESCUED_LINES }, this.#signal))

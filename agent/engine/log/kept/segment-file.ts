@@ -9,7 +9,7 @@ export interface Batch {
   readonly blocks: readonly Buffer[]
   readonly first: LineTime
   readonly last: LineTime
-  /** What was stored of the container before. */
+  /** How much of the container's log was stored before this batch. */
   readonly before: Progress
 }
 
@@ -40,7 +40,7 @@ export async function openIfThere(path: string): Promise<FileHandle | undefined>
   }
 }
 
-/** Stores all of the batch or nothing, also in a power failure. Resolves with the file's new length. */
+/** Appends a batch atomically, even across a power failure. Resolves with the file's new length. */
 export async function appendBatch(path: string, header: SegmentHeader, batch: Batch): Promise<number> {
   const bytes = Buffer.concat(batch.blocks)
   const next: SegmentHeader = {

@@ -10,7 +10,7 @@ import type { LoggedTask } from './task-log.ts'
 const SKIPPABLE = 0x184d2a50
 const SKIPPABLE_HEAD = 8
 const FORMAT = 1
-/** Within one sector, which a disk writes whole or not at all. */
+/** The header fits in one sector, which a disk writes atomically. */
 export const HEADER_BYTES = SKIPPABLE_HEAD + 256
 /** A skippable frame's head; a CRC-32 of the rest of the block; the lengths of the text's frame and of the JSON. */
 export const BLOCK_PREFIX = 20
@@ -22,7 +22,7 @@ export interface Progress {
   readonly blocks: number
 }
 
-/** Rewritten after each append, which it commits. */
+/** Rewriting the header commits an append. */
 export interface SegmentHeader extends Progress {
   /** Bytes after this offset are the rest of an interrupted append. */
   readonly end: number
@@ -66,7 +66,9 @@ export function encodeBlock({ task, first, last, lines, textBytes, marks, frame 
   return bytes
 }
 
-/** The lengths of a block, and of its start that decodeFacts() needs. Undefined if no block begins here. */
+/**
+ * The length of a whole block, and of the prefix that decodeBlockMetadata() needs. Undefined if no block begins here.
+ */
 export function measureBlock(prefix: Buffer): { readonly whole: number; readonly facts: number } | undefined {
   if (prefix.length < BLOCK_PREFIX || prefix.readUInt32LE(0) !== SKIPPABLE) return undefined
   const whole = SKIPPABLE_HEAD + prefix.readUInt32LE(4) + prefix.readUInt32LE(12)
@@ -74,7 +76,7 @@ export function measureBlock(prefix: Buffer): { readonly whole: number; readonly
   return facts < whole ? { whole, facts } : undefined
 }
 
-/** Not verified by the checksum. */
+/** Reads a block's JSON metadata, without verifying the checksum. */
 export function decodeFacts(start: Buffer): BlockFacts | undefined {
   const facts = parsed<BlockFacts>(start, BLOCK_PREFIX, BLOCK_PREFIX + start.readUInt32LE(16))
   return hasTimes(facts) && typeof facts.task?.id === 'string' ? (facts as BlockFacts) : undefined

@@ -9,7 +9,10 @@ import { EARLIEST, momentOf, type LineTime } from './line-time.ts'
 
 /** A file beside a log, with the time up to which its lines count as deleted. */
 export const PURGED_FILE = 'log-purged'
-/** The managers allow no others. A name becomes that of a folder, and anyone can give a container a task's labels. */
+/**
+ * The service names that managers allow. Checked again because the name becomes a folder name, and anyone can give a
+ * container a task's labels.
+ */
 export const SERVICE_NAME = /^[a-zA-Z0-9][\w.-]{0,199}$/
 
 export interface LoggedTask {
@@ -33,7 +36,7 @@ export interface WantedPart {
   readonly since?: LineTime | undefined
   /** Exclusive. */
   readonly until?: LineTime | undefined
-  /** Only that many last lines. */
+  /** Only this many lines from the end. */
   readonly tail?: number | undefined
 }
 
@@ -79,7 +82,7 @@ export class TaskLogReader implements Disposable {
     return now?.inode !== start?.inode || now?.offset !== start?.offset
   }
 
-  /** @param size `small` blocks have the lines of one read */
+  /** @param size `small` yields a block after every read; `full` waits until a block is full */
   async *blocks(size: 'small' | 'full'): AsyncGenerator<LineBlock, void> {
     for (let chunk = await this.#cursor.nextRaw(); chunk !== undefined; chunk = await this.#cursor.nextRaw()) {
       this.#splitter.push(chunk)

@@ -1,6 +1,6 @@
 /**
- * Network attachment options of Shoal. They are driver options, because Docker's clients preserve these and have no
- * fields for the settings.
+ * Shoal's additions to a service's endpoint: network attachment options, and host addresses of published ports. The
+ * former are driver options, because Docker's clients preserve those and have no fields for the settings.
  */
 
 /** "10": the default route uses the attachment with the highest priority. */

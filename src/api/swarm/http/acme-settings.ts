@@ -7,7 +7,7 @@ import { badLabelText, badValue, listOf } from './http-values.ts'
 /** Cluster labels for the certificate authority, set by `shoal swarm update`. An empty one is absent. */
 export const ACME_DIRECTORY = 'shoal.http.acme-directory'
 export const ACME_EMAIL = 'shoal.http.acme-email'
-/** One of CHALLENGES; absent: the first. */
+/** One of CHALLENGES; `http-01` by default. */
 export const ACME_CHALLENGE = 'shoal.http.acme-challenge'
 export const ACME_PROFILE = 'shoal.http.acme-profile'
 /** External account binding: the key's id, and the name of the secret with the key. */
@@ -23,7 +23,7 @@ export const ACME_LABELS: readonly string[] = [
   ...[ACME_DNS_PROVIDER, ACME_DNS_SECRET, ACME_DNS_RESOLVERS],
 ]
 const CHALLENGES = ['http-01', 'tls-alpn-01', 'dns-01'] as const
-/** A setting, and one without which it has no effect. */
+/** Pairs of a setting and another setting that it requires. */
 const NEEDS = [
   [ACME_EAB_KID, ACME_EAB_SECRET],
   [ACME_EAB_SECRET, ACME_EAB_KID],
@@ -68,7 +68,7 @@ export function validateAcmeLabels(labels: Labels): void {
       throw badValue({ name, value }, 'http-01, tls-alpn-01 or dns-01')
     if (name === ACME_PROFILE && !/^\w[\w.-]*$/.test(value))
       throw badValue({ name, value }, 'a name such as shortlived')
-    // Not quoted: it may be the key itself.
+    // The error does not quote the value, in case the user has given the key itself.
     if ((name === ACME_EAB_SECRET || name === ACME_DNS_SECRET) && !/^[a-z\d][\w.-]{0,63}$/i.test(value))
       throw badLabelText({ name }, 'it must be the name of a secret, not its content')
     if (name === ACME_DNS_PROVIDER && !DNS_PROVIDERS.includes(value))

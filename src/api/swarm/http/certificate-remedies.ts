@@ -1,4 +1,4 @@
-/** What a user can do about a failed order of a certificate. */
+/** Remedies for failed certificate orders, and for the ingress faults that nodes report. */
 import type { RefusalCause } from '../../../base/certificate-authority.ts'
 import type { HttpCertificate } from '../../generated/objects.ts'
 import type { AcmeSettings } from './acme-settings.ts'
@@ -35,7 +35,7 @@ const REMEDIES: Readonly<Record<RefusalCause, (host: string, acme: AcmeSettings)
     'CNAME, keep any TXT record at that name; for a slow provider, raise its PROPAGATION_TIMEOUT',
 }
 
-/** Undefined: the validation failed, or the cause is one of a later version. */
+/** Why the order was refused. Undefined if the challenge failed, or if only a later version knows the cause. */
 export function refusalCauseOf({ cause }: HttpCertificate): RefusalCause | undefined {
   return Object.keys(REMEDIES).find((known): known is RefusalCause => known === cause)
 }

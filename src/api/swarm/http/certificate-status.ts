@@ -1,17 +1,23 @@
-/** What the status of a certificate implies. The leader acts on it, and `shoal ingress` shows it. */
+/** Validity, renewal times and rate limits of certificates. The leader acts on them, and `shoal ingress` shows them. */
 import type { HttpCertificate } from '../../generated/objects.ts'
 
-/** Shorter lifetimes are renewed at half, as Let's Encrypt advises. */
+/** Certificates with a shorter lifetime are renewed halfway through it, as Let's Encrypt advises. */
 const SHORT_LIFETIME_MS = 10 * 24 * 3_600_000
 /** Part of the lifetime over which the renewals of certificates that were ordered together are spread. */
 const SPREAD = 1 / 20
-/** A wrong window of the authority causes neither a loop of orders nor an expiry. Authorities backdate by an hour. */
+/**
+ * Bounds for the CA's suggested renewal time, so that a wrong one causes neither an order loop nor an expiry. CAs
+ * backdate certificates by an hour.
+ */
 const WINDOW_MARGIN = 1 / 10
 const AGE_MIN_MS = 2 * 3_600_000
-/** Later than any renewal, so that names order their own certificates before a wildcard that is not renewed ends. */
+/**
+ * Fraction of its lifetime for which a wildcard covers its names. If it has not been renewed by then, they order their
+ * own certificates before it expires.
+ */
 const COVERS_UNTIL = 0.85
 
-/** The time in the authority's window, else after two thirds or half of the lifetime. */
+/** When to renew: within the CA's suggested window, or else after two thirds (if short-lived, half) of the lifetime. */
 export function renewalTimeMs({ host, notBeforeMs, notAfterMs, renewAtMs }: HttpCertificate): number {
   const lifetimeMs = notAfterMs - notBeforeMs
   if (renewAtMs === undefined)
@@ -30,7 +36,7 @@ export function isOfAnother(certificate: HttpCertificate, directory: string): bo
   return (certificate.directory ?? directory) !== directory
 }
 
-/** A status whose limit is on all new names of the account, while it lasts. Renewals are exempt. */
+/** Finds an active account-wide rate limit on new orders in the certificates' errors. Renewals are exempt from it. */
 export function newOrderLimit(
   certificates: Iterable<HttpCertificate>,
   directory: string,
@@ -45,13 +51,13 @@ export function newOrderLimit(
   return undefined
 }
 
-/** Let's Encrypt also names the time in its message: "retry after 2026-12-24 20:00:00 UTC". */
+/** Parses the retry time in a Let's Encrypt error: "retry after 2026-12-24 20:00:00 UTC". */
 export function retryTimeOf(error: string): number | undefined {
   const [, day, time] = /retry after (\d{4}-\d\d-\d\d)[ T](\d\d:\d\d:\d\d)/i.exec(error) ?? []
   return Date.parse(`${day}T${time}Z`) || undefined
 }
 
-/** A number from 0 to 1 that differs between texts and is the same on every manager. */
+/** Hashes a text to a number from 0 to 1, for jitter that is the same on every manager. */
 export function fractionOf(text: string): number {
   let sum = 0
   for (const character of text) sum = (sum * 31 + (character.codePointAt(0) ?? 0)) % 1_000_003

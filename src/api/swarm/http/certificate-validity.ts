@@ -1,9 +1,8 @@
-/** Whether a user's own certificate is valid at a time. */
 
 /** A certificate that was just issued may start a little ahead of this clock. */
 const CLOCK_SKEW_MS = 5 * 60_000
 
-/** Users' own certificates are theirs to renew. */
+/** How early to warn that a user-provided certificate expires, since the user must renew it. */
 const OWN_WARNING_MS = 14 * 24 * 3_600_000
 
 export interface Validity {
@@ -15,7 +14,7 @@ export function isNotYetValid({ notBeforeMs }: Validity, nowMs: number): boolean
   return notBeforeMs > nowMs + CLOCK_SKEW_MS
 }
 
-/** Also true once it has ended. */
+/** Also true once the certificate has expired. */
 export function isEndingSoon({ notBeforeMs, notAfterMs }: Validity, nowMs: number): boolean {
   return notAfterMs - nowMs <= Math.min(OWN_WARNING_MS, (notAfterMs - notBeforeMs) / 3)
 }

@@ -4,15 +4,15 @@ import type { Cluster } from '../../generated/objects.ts'
 import type { HttpRoute } from './http-route.ts'
 import { badValue, isAddress, readHost } from './http-values.ts'
 
-/** Cluster labels: the dashboard's host name, and the secret with its certificate if the authority is to give none. */
+/** Cluster labels: the dashboard's host name, and optionally a secret with a certificate to use instead of ACME. */
 export const DASHBOARD_HOST = 'shoal.http.dashboard'
 export const DASHBOARD_SECRET = 'shoal.http.dashboard-secret'
-/** Stands where routes name their service. No service can have it, because of the dot. */
+/** The service name of the dashboard's route. The dot keeps it from colliding with a real service. */
 export const DASHBOARD_NAME = 'shoal.dashboard'
 /** Where each daemon takes the dashboard's requests, in the network namespace of its proxy. */
 export const DASHBOARD_ADDRESS = '127.0.0.1'
 export const DASHBOARD_PORT = 7480
-/** For each client address, on each node: one client must not take all connections of a manager. */
+/** Limits per client address and node, so that one client cannot use up a manager's connections. */
 const REQUESTS_PER_SECOND = 50
 const BURST = 500
 const IN_FLIGHT_MAX = 128
@@ -21,7 +21,7 @@ const IN_FLIGHT_MAX = 128
 export function readDashboard(labels: Labels = {}): HttpDashboard | undefined {
   const label = { name: DASHBOARD_HOST, value: labels[DASHBOARD_HOST]?.trim() ?? '' }
   if (label.value === '') return undefined
-  // As copied from a browser.
+  // Also accept a URL copied from a browser.
   const host = readHost(label, label.value.replace(/^https:\/\/([^/]*)\/?$/i, '$1'))
   if (host.startsWith('*') || isAddress(host)) throw badValue(label, 'one host name such as shoal.example.com')
   return { host, secret: labels[DASHBOARD_SECRET]?.trim() ?? '' }
@@ -33,7 +33,7 @@ export function dashboardOf(cluster: Pick<Cluster, 'spec'> | undefined): HttpDas
   return typeof dashboard === 'string' ? undefined : dashboard
 }
 
-/** The dashboard's route, if it has one. It has all paths of its host. */
+/** The dashboard's route, if one is configured. It covers all paths of its host. */
 export function dashboardRoutes(dashboard: HttpDashboard | undefined): readonly HttpRoute[] {
   if (dashboard === undefined) return []
   const { host, secret } = dashboard
@@ -56,7 +56,7 @@ export function dashboardRoutes(dashboard: HttpDashboard | undefined): readonly 
   ]
 }
 
-/** Pages of a service under the same name could read the sessions of the dashboard. */
+/** The error for a service that uses the dashboard's host name: its pages could read the dashboard's sessions. */
 export function takenByDashboard(host: string): string {
   return `${host} is the host name of the dashboard, which shares it with no service; use another name`
 }

@@ -2,8 +2,8 @@ import { decodeCommented } from '../../../base/text/decode-commented.ts'
 import { shellVariables } from '../../../base/text/shell-variables.ts'
 
 /**
- * DNS providers of lego that may be used: each prefix of their variables, then its names. lego runs as root on the
- * leader, so providers and variables that run programs or read files of the host are left out.
+ * The allowed lego DNS providers and their environment variables, as comma-separated groups of "PREFIX_ NAME NAME…".
+ * lego runs as root on the leader, so providers and variables that run programs or read host files are left out.
  */
 const PROVIDERS: Readonly<Record<string, string>> = {
   allinkl: 'ALL_INKL_ LOGIN PASSWORD',
@@ -98,7 +98,7 @@ export const DNS_PROVIDERS: readonly string[] = Object.keys(PROVIDERS)
 
 /**
  * Reads a provider's credentials from an environment file.
- * @returns a text if they are invalid; it quotes nothing of them
+ * @returns the variables, or an error message that never quotes a value
  */
 export function readDnsCredentials(provider: string, file: Uint8Array): Readonly<Record<string, string>> | string {
   if (!DNS_PROVIDERS.includes(provider)) return `the DNS provider ${provider} is not supported`

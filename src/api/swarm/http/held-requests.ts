@@ -4,7 +4,7 @@ import { isTaskDesired, isTaskLive } from '../task-state.ts'
 
 /** Counted from the decision to stop the old task. Load balancers and CDNs commonly give up after 60 to 100 seconds. */
 export const HOLD_MS = 60_000
-/** On each node. A held request takes three connections and their buffers. */
+/** Limit per node. A held request uses three connections and their buffers. */
 export const HELD_REQUESTS_MAX = 1_000
 
 /**

@@ -15,12 +15,12 @@ export function htpasswdLines(text: string): readonly string[] {
   return text.split(/\r\n?|\n/)
 }
 
-/** Whether a line is blank or a comment. Like blanks, a byte order mark is not part of it. */
+/** Whether a line is blank or a comment. Leading whitespace and a byte order mark are ignored. */
 export function isComment(line: string): boolean {
   return /^\s*(?:#|$)/.test(line)
 }
 
-/** The users whose passwords can be checked. The first of a name counts, as in Apache. */
+/** The users with a supported password hash. For a duplicate name the first entry wins, as in Apache. */
 export function readHtpasswd(lines: readonly string[]): readonly HtpasswdUser[] {
   const users = new Map<string, HtpasswdUser>()
   for (const user of lines.map(userOf)) if (user !== undefined && !users.has(user.name)) users.set(user.name, user)

@@ -9,7 +9,7 @@ export interface HttpRoute {
   readonly host: string
   /** Path prefix, as in Traefik: `/api` also matches `/apis`. `/` matches everything. */
   readonly path: string
-  /** The path alone, nothing below or behind it. Goes before the prefixes of the host. */
+  /** Match the path exactly instead of as a prefix. Takes precedence over the host's prefix routes. */
   readonly exact?: boolean
   /** Port of the tasks. */
   readonly port: number
@@ -18,7 +18,7 @@ export interface HttpRoute {
   readonly tls: HttpTls
   /** Redirect plain HTTP to HTTPS as soon as there is a certificate. */
   readonly redirect: boolean
-  /** Plain HTTP never reaches it: not before the certificate, and not from a load balancer that has ended TLS. */
+  /** Never serve plain HTTP, not even before there is a certificate or behind a load balancer that terminates TLS. */
   readonly isHttpsOnly?: boolean
   /** What plain HTTP gets, if that differs from HTTPS; with `redirect`, the steps that redirect it. */
   readonly plain?: HttpTarget
@@ -28,19 +28,19 @@ export interface HttpRoute {
 
 /** Settings of the connection to a task. Absent: the default. */
 export interface HttpTransport {
-  /** How long a task may neither read nor send. */
+  /** Timeout for a task that neither reads nor sends. */
   readonly timeoutMs?: number
-  /** How long a WebSocket may be silent. */
+  /** Idle timeout of WebSockets. */
   readonly tunnelTimeoutMs?: number
-  /** Whether a GET without an answer is sent once more. Absent: unless the route is very busy. */
+  /** Whether a GET without a response is retried once. By default it is, unless the route is very busy. */
   readonly retry?: boolean
   /** SNI for `https`, instead of the request's host. */
   readonly serverName?: string
-  /** For the tasks and the authentication service. Absent: as `Service.verifiesTls` says. */
+  /** TLS verification of the tasks and the authentication service. Defaults to `Service.verifiesTls`. */
   readonly verify?: HttpVerify
 }
 
-/** Whether certificates are verified with the node's authorities; or the secret that has another authority. */
+/** Whether to verify certificates against the node's trusted CAs; or a secret with the CA to use instead. */
 export type HttpVerify = boolean | { readonly secret: string }
 
 /** `auto`: from the cluster's certificate authority; `off`: plain HTTP only; else the certificate in a secret. */
@@ -49,7 +49,7 @@ export type HttpTls = 'auto' | 'off' | { readonly secret: string }
 /** Where requests go, and what happens to them. */
 export type HttpTarget = Pick<HttpRoute, 'port' | 'protocol' | 'middlewares'>
 
-/** What happens to a request on its way. Absent: nothing. */
+/** How a route processes and distributes requests. An absent field turns its feature off. */
 export interface HttpMiddlewares {
   readonly steps?: readonly HttpStep[]
   /** Binds a client to its task. */
@@ -66,13 +66,13 @@ export interface StickyCookie {
   readonly attributes?: readonly string[]
 }
 
-/** The routes of a service, and what there is to say about its labels. */
+/** The routes of a service, with diagnostics about its labels. */
 export interface HttpRoutes {
   readonly routes: readonly HttpRoute[]
   /** Notes on labels that have no effect in Traefik either, or whose effect the ingress has anyway. */
   readonly warnings: readonly string[]
   /**
-   * Labels that the routes are served without, since 0.1.0 accepted them. Managers refuse those that are new to a
+   * Unsupported labels, which are ignored because 0.1.0 accepted them. Managers refuse them when newly added to a
    * service.
    */
   readonly unsupported: readonly UnsupportedLabel[]

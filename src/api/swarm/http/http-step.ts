@@ -1,15 +1,15 @@
 import type { Pcre } from '../../../base/go-regexp/go-regexp-pcre.ts'
 
 /**
- * One thing that happens to a request on its way to a task. Responses pass the steps in the opposite order, and an
- * answer of a step passes only those before it.
+ * One middleware step between client and task. Responses pass the steps in reverse order; a response that a step
+ * generates passes only the steps before it.
  */
 export type HttpStep =
   | { readonly kind: 'allow'; readonly addresses: readonly string[]; readonly status?: number }
   /** Refuses other values of `Host`, or of the first of `headers` that the request has. */
   | { readonly kind: 'allowedHosts'; readonly hosts: readonly string[]; readonly headers: readonly string[] }
   | ({ readonly kind: 'rate' } & Rate)
-  /** Requests that may be under way at once, on each node. */
+  /** Limits concurrent requests, per node. */
   | { readonly kind: 'inFlight'; readonly max: number; readonly per?: RequestSource }
   | { readonly kind: 'bodyMax'; readonly bytes: number }
   /** `userHeader` tells the task the user's name. */
@@ -46,7 +46,7 @@ export type HeaderValues = Readonly<Record<string, string>>
 /** Lines of htpasswd, or a secret that has them. */
 export type Users = { readonly secret: string } | { readonly users: readonly string[] }
 
-/** Requests that count together. Absent: those of a client address, or of its /64 with IPv6. */
+/** The key by which requests are grouped for a limit. By default the client address, or its /64 with IPv6. */
 export type RequestSource = { readonly header: string } | { readonly ipv6Prefix: number }
 
 /** A token bucket on each node. */
@@ -57,31 +57,31 @@ export interface Rate {
   readonly per?: RequestSource
 }
 
-/** A service that decides about each request. */
+/** An authentication service that allows or denies each request. */
 export interface ForwardAuth {
   readonly address: string
-  /** Its certificate is accepted whatever the route's setting. */
+  /** Skip verification of the auth service's certificate, whatever the route's setting. */
   readonly isUnverified?: boolean
-  /** Headers of its answer that the task gets. */
+  /** Headers of the auth response that are passed to the task. */
   readonly responseHeaders: readonly string[]
-  /** More of them, by their names in the spelling `X-Auth-User`. */
+  /** Matches further headers to pass to the task, by canonical name such as `X-Auth-User`. */
   readonly responsePattern?: Pcre
-  /** The only headers of the request that it gets. */
+  /** If set, only these request headers are sent to the auth service. */
   readonly requestHeaders?: readonly string[]
   /**
-   * What it learns of `X-Forwarded-*`. Absent: the same as the task. `renewed`: client, scheme and host are those of
-   * the request itself. `own`: it also gets no others.
+   * The `X-Forwarded-*` headers that the auth service gets. Absent: the same as the task. `renewed`: client, scheme and
+   * host are taken from the request itself. `own`: like `renewed`, and all others are removed.
    */
   readonly forwarded?: 'renewed' | 'own'
-  /** Cookies of its consent that the client gets. */
+  /** Cookies of a successful auth response that are passed to the client. */
   readonly cookies?: readonly string[]
-  /** Whether it is asked with the request's method instead of GET. */
+  /** Call the auth service with the request's method instead of GET. */
   readonly keepsMethod?: boolean
-  /** Whether a relative `Location` in its answer is resolved against `address`. */
+  /** Whether a relative `Location` in the auth response is resolved against `address`. */
   readonly resolvesLocation?: boolean
-  /** Where clients are sent instead of getting its 401. */
+  /** Where to redirect clients when the auth service returns 401. */
   readonly signInUrl?: string
-  /** A longer answer refuses the request. */
+  /** Size limit of the auth response. The request is refused if it is exceeded. */
   readonly answerBytesMax?: number
 }
 
@@ -95,7 +95,7 @@ export interface Maintenance {
 /** Go's `ReplaceAllString`. */
 export interface Rewrite {
   readonly pattern: Pcre
-  /** Texts, and numbers of groups. */
+  /** The replacement: literal strings and capture group numbers. */
   readonly template: readonly (string | number)[]
 }
 

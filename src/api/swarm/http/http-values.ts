@@ -12,9 +12,9 @@ export interface Label {
   readonly value: string
 }
 
-/** Routes of one service: a rule of a few words can stand for many. */
+/** Maximum number of routes of one service. A short rule can expand to many. */
 export const ROUTES_MAX = 500
-/** Of names in DNS. */
+/** The maximum length of a DNS name. */
 const HOST_LENGTH_MAX = 253
 const ADDRESS_LENGTH_MAX = 50
 const ADDRESSES_MAX = 1_000
@@ -25,7 +25,7 @@ const DNS_LABEL = /^[a-z0-9_](?:[a-z0-9_-]{0,61}[a-z0-9_])?$/
 const PATH = /^\/(?:[\w.~!$&'()*+,;=:@/-]|%[0-9A-Fa-f]{2})*$/
 const TOKEN = /^[\w!#$%&'*+.^`|~-]+$/
 const CONTROL = /\p{Cc}/u
-/** What the framing of a message depends on. */
+/** Headers that determine HTTP message framing. */
 const FRAMING = /^(?:content-length|transfer-encoding)$/i
 
 /** The error for a value, such as `label shoal.http.port: "x" is not a port`. */
@@ -37,7 +37,7 @@ export function badLabelText({ name }: Pick<Label, 'name'>, text: string): Shoal
   return invalidSpec(`label ${shown(name)}: ${text}`)
 }
 
-/** A user's text for a message: of limited length. */
+/** Truncates user input for an error message. */
 export function shown(text: string): string {
   return text.length > SHOWN_LENGTH_MAX ? `${text.slice(0, SHOWN_LENGTH_MAX)}…` : text
 }
@@ -151,11 +151,11 @@ export function readUrl(label: Label): string {
   return text
 }
 
-/** Lines of htpasswd without comments. Dollar signs that are still doubled, as in a stack file, become single ones. */
+/** Reads htpasswd entries, without comments. `$$`, left over from a stack file's escaping, becomes `$`. */
 export function readUsers(label: Label): readonly string[] {
   const lines = htpasswdLines(label.value.trim())
   const users = lines
-    // In a single line, a comma ends a comment as it ends a user.
+    // In a single-line value, a comment ends at the next comma, like any other entry.
     .flatMap(line => (lines.length > 1 && isComment(line) ? [] : listOf(line)))
     .filter(user => !isComment(user))
     .map(user => (user.includes(':$$') ? user.replaceAll('$$', () => '$') : user))
@@ -177,7 +177,9 @@ export interface StickyOptions extends Omit<StickyCookie, 'name'> {
   readonly name?: string
 }
 
-/** Services that share a host by their paths need names of their own, or each overwrites the cookie of the others. */
+/**
+ * Derives the default cookie name from the path, so that services on one host do not overwrite each other's cookies.
+ */
 export function stickyCookie(options: StickyOptions, path: string): StickyCookie {
   const suffix = path.replaceAll(/\W+/g, '_').replace(/_$/, '').slice(0, 100)
   return { ...options, name: options.name ?? `shoal${suffix}` }

@@ -59,7 +59,7 @@ export function proxySettings(cluster: Cluster | undefined): HttpIngress {
   }
 }
 
-/** An empty label is an absent one. @throws ShoalError `invalid-spec` */
+/** Validates the cluster's ingress labels. An empty label counts as absent. @throws ShoalError `invalid-spec` */
 export function validateIngressLabels(labels: Labels = {}): void {
   readLimits(labels)
   validateAcmeLabels(labels)
@@ -76,7 +76,7 @@ function settingOf(cluster: Cluster | undefined, label: string): string {
   return cluster?.spec?.annotations?.labels[label] ?? ''
 }
 
-/** Ports of the service's tasks: a route without a port takes the only one. */
+/** The service's TCP target ports in the routing mesh. If there is only one, it is the default port of its routes. */
 export function targetPorts(spec: ServiceSpec | undefined): readonly number[] {
   return (spec?.endpoint?.ports ?? [])
     .filter(({ protocol, publishMode }) => protocol === 'tcp' && publishMode === 'ingress')

@@ -9,9 +9,9 @@ import type { Front } from './traefik/routers.ts'
 const NOWHERE = 'it redirects to HTTPS, and no router is there; add one with entrypoints=websecure and tls=true'
 
 /**
- * Makes one route of the routers for plain HTTP and for HTTPS of a host and path. What Traefik would serve over HTTPS
- * alone is redirected from plain HTTP.
- * @throws ShoalError `invalid-spec` when routers contradict each other, or all lead to HTTPS and none is there
+ * Merges the plain HTTP and HTTPS routers of each host and path into one route. Where Traefik would serve only HTTPS,
+ * plain HTTP is redirected.
+ * @throws ShoalError `invalid-spec` if routers contradict each other, or all redirect to HTTPS and none serves it
  */
 export function joinFronts(fronts: readonly Front[], report: LabelReport): readonly HttpRoute[] {
   const routes = [...groupBy(fronts, ({ host }) => host).values()].flatMap(ofHost =>
@@ -47,7 +47,7 @@ function placeOf({ host, path, exact }: Front): Pick<HttpRoute, 'host' | 'path' 
   return { host, path, ...(exact ? { exact } : {}) }
 }
 
-/** One router often redirects all paths of a host. */
+/** The plain HTTP router with the longest matching prefix, if it redirects. One router often redirects a whole host. */
 function redirectAbove({ path }: Front, ofHost: readonly Front[]): Front | undefined {
   const [nearest] = ofHost
     .filter(front => !isSecure(front) && !front.exact && path.startsWith(front.path))
@@ -56,8 +56,8 @@ function redirectAbove({ path }: Front, ofHost: readonly Front[]): Front | undef
 }
 
 /**
- * Plain HTTP never goes past what protects HTTPS. Such a router is mostly harmless in Traefik only because its entry
- * point redirects, which no label shows.
+ * Decides how the route treats plain HTTP, which must never bypass the access control of HTTPS. In Traefik, an
+ * unprotected HTTP router is usually harmless only because its entry point redirects, which the labels do not show.
  */
 function plainPart(
   secure: Front,
@@ -77,8 +77,8 @@ function plainPart(
 }
 
 /**
- * Whether a redirect takes the place of a router whose middlewares are unknown. Many stacks define the one that leads
- * to HTTPS in the labels of Traefik's own service.
+ * Whether a router with undefined middlewares is replaced by a redirect to HTTPS. Many stacks define their redirect
+ * middleware in the labels of Traefik's own service.
  */
 function isReplaced({ missing, label }: Front, isHostSecured: boolean, report: LabelReport): boolean {
   if (missing === undefined) return false
@@ -88,8 +88,9 @@ function isReplaced({ missing, label }: Front, isHostSecured: boolean, report: L
 }
 
 /**
- * Of routers for one host, path and port. Only a label decides between different ones, not the length of their rules.
- * @param place `plainPart` sees to the protection of those
+ * Picks the router with the highest priority for one host, path and port. Routers with different settings need a
+ * priority label: rule length does not settle the conflict.
+ * @param place set for plain HTTP routers beside an HTTPS router, whose protection plainPart() checks instead
  */
 function highest(fronts: readonly Front[], report: LabelReport, place?: 'beside HTTPS'): Front | undefined {
   const isServing = ({ serves }: Front): number => Number(serves !== 'redirect')

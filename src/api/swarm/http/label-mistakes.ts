@@ -13,7 +13,7 @@ export interface LabelMistake {
   readonly remedy: string
 }
 
-/** Labels that are accepted, but hardly do what their author meant. */
+/** Finds labels that are accepted, but probably do not do what their author intended. */
 export function labelMistakes(spec: ServiceSpec): readonly LabelMistake[] {
   const labels = spec.annotations?.labels ?? {}
   return [
@@ -65,7 +65,7 @@ function misspelt(name: string): readonly LabelMistake[] {
   return [{ message: `label ${shown(name)} has no effect`, remedy: `did you mean ${shown(meant)}?` }]
 }
 
-/** For names such as `shoal.https.auth`, `shoal.htpp` and `shoal.auth`. */
+/** The intended name of a misspelt label such as `shoal.https.auth`, `shoal.htpp` or `shoal.auth`. */
 function meantName(name: string): string | undefined {
   if (isOwnLabel(name)) return undefined
   const [, first = '', rest = ''] = /^([a-z]{4,6})[._-](.+)$/i.exec(name) ?? []
@@ -75,7 +75,7 @@ function meantName(name: string): string | undefined {
   return isKnownName(rest.toLowerCase()) ? PREFIX + rest.toLowerCase() : undefined
 }
 
-/** The same but for case, one letter, or the order of the letters. */
+/** Whether the words differ only in case, in one letter, or in the order of their letters. */
 function resembles(text: string, word: string): boolean {
   const sorted = (letters: string): string => letters.toLowerCase().split('').sort().join('')
   return sorted(text) === sorted(word) || similar(text.toLowerCase(), [word], 1) !== undefined

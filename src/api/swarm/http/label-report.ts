@@ -5,15 +5,15 @@ import { badLabelText, shown, type Label } from './http-values.ts'
 type Named = Pick<Label, 'name'>
 
 /**
- * Collects what there is to say about a service's labels. Readers throw only for what 0.1.0 refused too, or a stored
- * service would lose its routes in an upgrade; other faults are reported here as unsupported.
+ * Collects diagnostics about a service's labels. Parsers throw only for labels that 0.1.0 refused too, because
+ * otherwise a stored service would lose its routes in an upgrade. Other errors are reported here as unsupported.
  */
 export class LabelReport {
   readonly #warnings = new Set<string>()
   readonly #unsupported = new Map<string, string>()
   readonly #newer = new Set<string>()
 
-  /** For a label that has no effect in Traefik either, or whose effect the ingress has anyway. */
+  /** Warns about a label that has no effect in Traefik either, or asks for what the ingress does anyway. */
   note({ name }: Named, text: string): void {
     this.#warnings.add(`label ${shown(name)}: ${text}`)
   }
@@ -22,7 +22,7 @@ export class LabelReport {
     this.#add(label, badLabelText(label, text))
   }
 
-  /** For a label that a node of 0.1.0 refuses or ignores. */
+  /** Records a label that a node of 0.1.0 refuses or ignores. */
   newer({ name }: Named): void {
     this.#newer.add(name)
   }

@@ -1,4 +1,4 @@
-/** Faults that a node reports for its HTTP ingress. They travel as text, and are told apart by their beginnings. */
+/** Prefix of an HTTP ingress fault. Nodes report faults as text, so they are recognised by prefix. */
 
 export const UPDATE_FAULT = 'HAProxy was updated, but the earlier one serves on'
 

@@ -1,6 +1,6 @@
 const UNRESERVED = /[\w.~-]/
 
-/** A path in the spelling that the proxy gives to those of requests: `/x/..//%61` is `/a`. */
+/** Normalizes a path as the proxy does for requests: `/x/..//%61` becomes `/a`. */
 export function normalPath(path: string): string {
   const decoded = path.replaceAll(/%[0-9A-Fa-f]{2}/g, code => {
     const character = String.fromCharCode(parseInt(code.slice(1), 16))

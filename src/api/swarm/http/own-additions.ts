@@ -9,14 +9,14 @@ import { isOwnLabel, labelSets, OwnLabelSet, PREFIX } from './own-names.ts'
 import { readOwnTransport, TRANSPORT_NAMES } from './own-transport.ts'
 import { hasTraefikRoutes, readTraefikLabels } from './traefik/labels.ts'
 
-/** What Traefik has in its own configuration, or not at all, so no label of a service can say it. */
+/** The `shoal.http.*` labels that may be combined with Traefik's, which has no service labels for these settings. */
 const ADDITIONS = ['tls', ...TRANSPORT_NAMES, 'maintenance', 'maintenance-allow']
-/** As among own labels, these also apply to the maintenance page. */
+/** Steps that also apply to the maintenance page, as they do in `shoal.http.*` routes. */
 const BEFORE_MAINTENANCE: readonly HttpStep['kind'][] = ['responseHeaders', 'allow', 'cors']
 
 /**
- * Makes routes of Traefik's labels, with what own labels without a host add to them.
- * @throws ShoalError `invalid-spec`, also for an own label that needs a host
+ * Builds routes from Traefik's labels, and applies the additional `shoal.http.*` labels to them.
+ * @throws ShoalError `invalid-spec`, also for a label that requires `shoal.http.host`
  */
 export function readWithAdditions(labels: Labels, port: number | undefined, report: LabelReport): readonly HttpRoute[] {
   const set = additionsOf(labels, report)

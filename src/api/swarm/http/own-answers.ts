@@ -7,7 +7,7 @@ import type { OwnLabelSet } from './own-names.ts'
 const PAGE_BYTES_MAX = 15_000
 const REDIRECTS_MAX = 50
 const DEFAULT_TEXT = 'This service is down for maintenance. Try again later.'
-/** A URL has a path, or the rest of a request's path could extend its host. */
+/** A redirect target. A URL must include a path, or else an appended request path could extend its host name. */
 const TARGET = /^(?:https?:\/\/[\w.:[\]-]{1,260})?\/[\x21-\x7e]{0,2000}$/
 
 export function readMaintenance(set: OwnLabelSet): Maintenance | undefined {

@@ -6,7 +6,7 @@ import { readHeaderNames, readPattern, readWords } from './step-values.ts'
 
 const METHODS = ['GET', 'HEAD', 'POST', 'PUT', 'PATCH', 'DELETE']
 const MAX_AGE_S = 600
-/** Firefox's limit; other browsers forget a preflight sooner. */
+/** Firefox's limit for caching a preflight response; other browsers have lower ones. */
 const MAX_AGE_HOURS_MAX = 24
 const WILDCARDS_MAX = 20
 const ORIGIN = /^[a-z][a-z0-9+.-]*:\/\/(?:(?:\*\.)?[\w.-]{1,253}|\[[0-9a-f:]+\])(?::\d{1,5})?$/

@@ -29,8 +29,8 @@ import { ownMiddlewares } from './own-steps.ts'
 import { readOwnTransport } from './own-transport.ts'
 
 /**
- * Makes routes of the labels `shoal.http.*`: one for each host and path of each set.
- * @param port the port that is taken when no label has one
+ * Builds routes from the `shoal.http.*` labels: one for each host and path of each label set.
+ * @param port the default port, used if no label sets one
  * @throws ShoalError `invalid-spec` for an unknown, invalid or missing label
  */
 export function readOwnLabels(labels: Labels, port: number | undefined, report: LabelReport): readonly HttpRoute[] {
@@ -106,7 +106,7 @@ function readHosts(set: OwnLabelSet): Hosts {
   return { label, names: [...names] }
 }
 
-/** Hosts with and without `www.`, and which of them only lead to the other. */
+/** Each host with and without `www.`. `leaves` marks the variant that only redirects to the other. */
 function withWww(
   { label, names }: Hosts,
   www: 'add' | 'drop' | undefined,

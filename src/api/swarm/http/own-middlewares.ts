@@ -33,7 +33,7 @@ const PERIODS_MS: ReadonlyMap<string, number> = new Map([
   ['h', 3_600_000],
 ])
 
-/** What the labels do to requests, but for those that depend on the route. */
+/** Reads a label set's middleware settings, except `www` and `sticky`, which depend on the route. */
 export function readOwnSettings(set: OwnLabelSet, report: LabelReport): OwnSettings {
   const { read } = set
   return {

@@ -5,7 +5,7 @@ import type { LabelReport } from './label-report.ts'
 import { TRANSPORT_NAMES } from './own-transport.ts'
 
 export const PREFIX = 'shoal.http.'
-/** Those that 0.1.0 has. */
+/** The label names that 0.1.0 knows. */
 const FIRST_NAMES = [
   ...(['host', 'port', 'path', 'strip', 'tls', 'redirect', 'www', 'sticky', 'weight', 'auth'] as const),
   ...(['forward-auth', 'forward-auth-headers', 'rate', 'body', 'allow', 'protocol'] as const),
@@ -29,12 +29,12 @@ const FIRST_SWITCHES: ReadonlyMap<string, RegExp> = new Map([
 const SETS_MAX = 50
 const SET_LABEL = /^routes\.([\w-]{1,63})\.(.*)$/s
 
-/** Labels that give some hosts and paths a port and settings. */
+/** One set of `shoal.http.*` labels: some hosts and paths, with their port and settings. */
 export class OwnLabelSet {
-  /** What the names of its own labels begin with. */
+  /** The prefix of this set's labels, not counting inherited ones. */
   readonly prefix: string
   readonly #labels: ReadonlyMap<string, Label>
-  /** @param labels by the rest of their names */
+  /** @param labels keyed by name without the prefix */
   constructor(prefix: string, labels: ReadonlyMap<string, Label>) {
     this.prefix = prefix
     this.#labels = labels
@@ -67,9 +67,9 @@ export class OwnLabelSet {
 }
 
 /**
- * The set `shoal.http.*`, and each `shoal.http.routes.NAME.*`. A named set inherits the labels of the first, so that a
- * further port is as protected; an empty value takes one back.
- * @throws ShoalError `invalid-spec` for a label that does not exist
+ * Groups labels into the default set `shoal.http.*` and the named sets `shoal.http.routes.NAME.*`. Named sets inherit
+ * the default set's labels, so that additional ports are equally protected; an empty value unsets an inherited label.
+ * @throws ShoalError `invalid-spec` for an unknown label
  */
 export function labelSets(labels: Labels, report: LabelReport): readonly OwnLabelSet[] {
   const common = new Map<string, Label>()

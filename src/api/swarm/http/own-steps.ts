@@ -33,7 +33,7 @@ const SHARED: readonly HttpStep['kind'][] = ['allow', 'rate', 'bodyMax', 'auth',
 
 export function ownMiddlewares(settings: OwnSettings): HttpMiddlewares {
   const { www, sticky, weight } = settings
-  // Such routes only redirect, so nothing else applies to them.
+  // A `www` route only redirects, so no other step applies to it.
   const steps: readonly HttpStep[] = www === undefined ? ordered(stepsOf(settings)) : [{ kind: 'www', change: www }]
   return {
     ...(steps.length === 0 ? {} : { steps }),
@@ -66,8 +66,8 @@ function ordered(steps: readonly HttpStep[]): readonly HttpStep[] {
 }
 
 /**
- * The steps of a route that services share, which only own labels allow. They protect it together, with the strictest
- * rate; what else happens to a request is the first one's matter.
+ * The steps of a route that several services share, which requires `shoal.http.*` labels. The protections of all
+ * services apply, with the strictest rate limit. All other steps come from the first service.
  */
 export function sharedSteps([first, ...others]: readonly HttpMiddlewares[]): readonly HttpStep[] {
   const steps = [...(first?.steps ?? [])]

@@ -3,7 +3,7 @@ export const BCRYPT_COST_MAX = 12
 const SHA_ROUNDS_MAX = 500_000
 const SHA_ROUNDS_DEFAULT = 5_000
 
-/** Whether the ingress can check a password by this hash, of htpasswd or of crypt(3), and in time. */
+/** Whether the ingress supports this htpasswd or crypt(3) hash, and can verify it quickly enough. */
 export function isCheckable(hash: string): boolean {
   const cost = /^\$2[abxy]\$(\d\d)\$/.exec(hash)?.[1]
   const rounds = /^\$[56]\$rounds=(\d+)\$/.exec(hash)?.[1]
@@ -14,7 +14,7 @@ export function isCheckable(hash: string): boolean {
   )
 }
 
-/** Time to compute a hash, where 1 is that of the highest cost. */
+/** Relative time to compute a hash: 1 at the highest allowed cost. */
 export function effortOf(hash: string): number {
   const cost = /^\$2[abxy]\$(\d\d)\$/.exec(hash)?.[1]
   if (cost !== undefined) return 2 ** (Number(cost) - BCRYPT_COST_MAX)

@@ -1,4 +1,7 @@
-/** Finds what would open a private site: a route that loses its guard, or one that was meant for an internal proxy. */
+/**
+ * Detects changes that would expose a private site: a route that loses its access control, or was meant for an internal
+ * proxy.
+ */
 import { groupBy } from '../../../base/group-by.ts'
 import type { Cluster, Service } from '../../generated/objects.ts'
 import { flagLabel, orReason } from '../labels/label-values.ts'
@@ -12,7 +15,7 @@ import { routeKey } from './route-times.ts'
 import type { ServiceRoutes } from './service-routes.ts'
 import { settleRoutes, type Claim } from './settle-routes.ts'
 
-/** Service label that agrees to either. It is outside `shoal.http`, so that older nodes ignore it. */
+/** Service label that permits both kinds of exposure. It is outside `shoal.http`, so that older nodes ignore it. */
 const DROPS_PROTECTION = 'shoal.drops-protection'
 export const VERIFY_REMEDY =
   'name its authority with shoal.http.verify=secret:NAME and its host with shoal.http.server-name, or accept any ' +
@@ -28,8 +31,8 @@ export interface RoutingState {
 }
 
 /**
- * Why the change would expose a site; undefined if it would not, or if the service agrees.
- * @param isRollback the label in an old spec is no agreement, since it was given before the present protection
+ * Why the change would expose a site; undefined if it would not, or if the service has DROPS_PROTECTION.
+ * @param isRollback ignores that label, because in an old spec it predates the current protection
  */
 export function findExposure(
   before: RoutingState,
@@ -69,7 +72,7 @@ export function findExposure(
   return undefined
 }
 
-/** What to tell about a service's protection at each change, and in `shoal ingress ls`. */
+/** Warnings about a service's protection, shown on each change and in `shoal ingress ls`. */
 export function protectionNotes(
   service: Service,
   cluster: Cluster | undefined,
@@ -157,7 +160,8 @@ function servedByKey(
 }
 
 /**
- * Who serves the content of a route that is gone: on its host, and on each host to which its service has moved.
+ * The claims that now serve a removed route's content, grouped by host: its own, and each that its service has moved
+ * to.
  * @param isSuccessor whether a claim leads to the same application
  */
 function heirsByHost(

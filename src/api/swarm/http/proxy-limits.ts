@@ -20,7 +20,7 @@ export const LIMIT_LABELS = {
 } as const satisfies Record<keyof HttpLimits, string>
 
 const DEFAULTS: HttpLimits = {
-  // Traefik's. Longer than that of most load balancers and clients, which then close first.
+  // Traefik's default. Longer than that of most load balancers and clients, so that they close first.
   keepAliveMs: 180_000,
   headerTimeoutMs: 60_000,
   clientTimeoutMs: 3_600_000,

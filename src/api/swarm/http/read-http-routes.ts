@@ -9,7 +9,7 @@ import { labelsUnder } from './traefik/config.ts'
 import { hasTraefikRouters, hasTraefikRoutes, lacksTraefikEnable, readTraefikLabels } from './traefik/labels.ts'
 import { readTraefikRule } from './traefik/rule.ts'
 
-/** Traefik's middlewares that protect a service, and the own labels that take their place. */
+/** Traefik's access control middlewares, each with its `shoal.http.*` equivalent. */
 const PROTECTION: readonly (readonly [kinds: RegExp, own: string])[] = [
   [/^[^.]+\.(?:basic|digest)auth\./, 'shoal.http.auth'],
   [/^[^.]+\.forwardauth\./, 'shoal.http.forward-auth'],
@@ -17,11 +17,11 @@ const PROTECTION: readonly (readonly [kinds: RegExp, own: string])[] = [
 ]
 
 export interface RouteOptions {
-  /** Target ports of the service's endpoint. The only one is taken when no label has a port. */
+  /** Target ports of the service's endpoint. If there is exactly one, it is the default port of routes. */
   readonly ports?: readonly number[]
 }
 
-/** Whether the service is to have routes, be its labels valid or not. */
+/** Whether the service's labels ask for routes, even if they are invalid. */
 export function isRouted(labels: Labels): boolean {
   return hasOwnLabels(labels) || hasTraefikRoutes(labels)
 }
@@ -47,7 +47,7 @@ export function readHttpRoutes(labels: Labels, { ports = [] }: RouteOptions = {}
   return report.with(routes)
 }
 
-/** Whether Traefik's labels would make routes, but own labels take their place. */
+/** Whether Traefik's labels define routes, but `shoal.http.*` labels override them. */
 export function replacesTraefik(labels: Labels): boolean {
   return hasOwnHost(labels) && hasTraefikRoutes(labels)
 }
@@ -60,7 +60,7 @@ function hasOwnLabels(labels: Labels): boolean {
   return Object.keys(labels).some(isOwnLabel)
 }
 
-/** Own labels replace those of Traefik. Each host there, and what protected the service, must have its counterpart. */
+/** `shoal.http.*` labels override Traefik's, so check that they cover each of its hosts and access controls. */
 function checkReplaced(labels: Labels, routes: readonly HttpRoute[], report: LabelReport): void {
   const names = Object.keys(labels).map(name => name.replace(/^(shoal\.http)\.routes\.[^.]+/, '$1'))
   for (const [rest, label] of labelsUnder(labels, 'traefik.http.middlewares.'))

@@ -2,7 +2,10 @@ import type { Labels } from '../labels/label-values.ts'
 import type { HttpRoute } from './http-route.ts'
 import { routeKey } from './route-times.ts'
 
-/** Service label: the name of a service whose routes this one may have too, and serves while it has a ready task. */
+/**
+ * Service label that names another service. This one may declare the same routes, and takes them over while it has a
+ * ready task.
+ */
 export const TAKES_ROUTES_FROM = 'shoal.takes-routes-from'
 
 /** A service with its routes. */
@@ -21,7 +24,10 @@ export function takesOver({ takesFrom }: RoutedService, other: RoutedService): b
   return takesFrom?.toLowerCase() === other.name.toLowerCase()
 }
 
-/** A text for each route that another service has too. That is allowed if both have weights, or one takes over. */
+/**
+ * A message for each route that conflicts with another service's. There is no conflict if both have weights, or one
+ * takes over.
+ */
 export function routeConflicts(service: RoutedService, others: Iterable<RoutedService>): readonly string[] {
   const own = new Map(service.routes.map(route => [routeKey(route), route]))
   return [...others].flatMap(other => {

@@ -7,7 +7,7 @@ export function userSecretsOf({ middlewares: { steps = [] } }: HttpRoute): reado
   return steps.flatMap(step => (step.kind === 'auth' && 'secret' in step.users ? [step.users.secret] : []))
 }
 
-/** Names of all secrets that a route needs: its certificate, its users and the authority of its tasks. */
+/** Names of all secrets that a route needs: its certificate, its users, and the CA for verifying its tasks. */
 export function secretsOf(route: HttpRoute): readonly string[] {
   return [
     ...[route.tls, route.transport?.verify].flatMap(each => (typeof each === 'object' ? each.secret : [])),
@@ -15,7 +15,7 @@ export function secretsOf(route: HttpRoute): readonly string[] {
   ]
 }
 
-/** What a route does to requests, by name alone: the values may be hashes of passwords. */
+/** The names of a route's middlewares, without their values, which may include password hashes. */
 export function middlewareNames({
   middlewares: { steps = [], ...others },
 }: Pick<HttpRoute, 'middlewares'>): readonly string[] {
@@ -28,7 +28,7 @@ export function lacksGuardOf(one: HttpMiddlewares, other: HttpMiddlewares): bool
   return guardsOf(other).some(guard => !own.some(each => isDeepStrictEqual(each, guard)))
 }
 
-/** What decides who may enter, without the options that only shape the answers. */
+/** A route's access controls, without the options that only affect responses. */
 function guardsOf({ steps = [] }: HttpMiddlewares): readonly unknown[] {
   return steps.flatMap((step): readonly unknown[] => {
     if (step.kind === 'allow') return [step.addresses]

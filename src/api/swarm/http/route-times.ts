@@ -15,7 +15,7 @@ export function timeOf({ sinceMs, laterMs }: RouteTimes, key: string): number {
   return laterMs[key] ?? sinceMs
 }
 
-/** The times after a change of routes at `nowMs`: what the service had before keeps its time. */
+/** Updates the times since when a service has had each route: new routes get `nowMs`, and existing ones keep theirs. */
 export function changedTimes(
   times: RouteTimes,
   before: readonly HttpRoute[],

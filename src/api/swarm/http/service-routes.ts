@@ -10,16 +10,16 @@ import { changedTimes } from './route-times.ts'
 import type { Claimant } from './settle-routes.ts'
 import { isExposedByDefault, isHidden } from './traefik/exposure.ts'
 
-/** Later than all that is stored. */
+/** A time later than any stored one, for a change that is not stored yet. */
 export const NOT_YET_MS = Number.MAX_SAFE_INTEGER
 
 /** The routes of services, read once for each spec. */
 export class ServiceRoutes {
   readonly #known = new WeakMap<ServiceSpec, HttpRoutes | string>()
-  /** In a cluster that needs `traefik.enable`. */
+  /** Caches whether a spec's routers are hidden in a cluster that requires `traefik.enable`. */
   readonly #hidden = new WeakMap<ServiceSpec, boolean>()
 
-  /** A text says why the labels are invalid. */
+  /** The spec's routes, or an error message if its labels are invalid. */
   read(spec: ServiceSpec): HttpRoutes | string {
     let read = this.#known.get(spec)
     if (read === undefined) {
@@ -35,7 +35,7 @@ export class ServiceRoutes {
     return typeof read === 'string' ? [] : read.routes
   }
 
-  /** Empty too if the cluster keeps the service's routers private. */
+  /** Like of(), but also empty if the cluster keeps the service's routers private. */
   served({ spec }: Pick<Service, 'spec'>, cluster: Cluster | undefined): readonly HttpRoute[] {
     const routes = this.of({ spec })
     if (spec === undefined || routes.length === 0 || isExposedByDefault(cluster)) return routes
@@ -43,7 +43,7 @@ export class ServiceRoutes {
     return this.#hidden.get(spec) === true ? [] : routes
   }
 
-  /** Those of all these services, and that of the dashboard. */
+  /** The served routes of all these services, plus the dashboard's. */
   allServed(services: readonly Service[], cluster: Cluster | undefined): readonly HttpRoute[] {
     return [...dashboardRoutes(dashboardOf(cluster)), ...services.flatMap(service => this.served(service, cluster))]
   }
@@ -56,7 +56,7 @@ export class ServiceRoutes {
     return { id: service.id, name, routes, times, takesFrom: takesFromLabel(labels), isReady }
   }
 
-  /** Notes in a service with a new spec that it has the routes that are new to it since `nowMs`. */
+  /** Returns `next` with updated `routeTimes`, in which newly added routes are dated `nowMs`. */
   withTimes(next: Service, before: Service, cluster: Cluster | undefined, nowMs: number): Service {
     const { routeTimes: _, ...rest } = next
     const routes = this.served(next, cluster)
@@ -65,7 +65,7 @@ export class ServiceRoutes {
     return { ...rest, routeTimes: changedTimes(times, this.served(before, cluster), routes, nowMs) }
   }
 
-  /** Version 0.1.0 noted no times: its last update is the only one that can be told. */
+  /** Version 0.1.0 stored no route times, so they are estimated from the service's creation and last update. */
   #timesOf(service: Service, cluster: Cluster | undefined): RouteTimes {
     const { routeTimes, meta, previousSpec, updateStatus } = service
     if (routeTimes !== undefined) return routeTimes

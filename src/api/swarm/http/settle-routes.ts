@@ -9,7 +9,7 @@ import { certificateKey, routeKey, timeOf } from './route-times.ts'
 export interface Claimant extends RoutedService {
   readonly id: string
   readonly times: RouteTimes
-  /** It has a task that takes requests. */
+  /** The service has a task that accepts requests. */
   readonly isReady: boolean
 }
 
@@ -18,7 +18,7 @@ export interface Claim {
   readonly route: HttpRoute
 }
 
-/** Who gets what. The texts name the other service. */
+/** The outcome of conflicts over routes and certificates. The strings are messages that name the other service. */
 export interface Settlement {
   /** The oldest first. */
   readonly served: readonly Claim[]
@@ -86,7 +86,7 @@ function settleCertificates(served: readonly Claim[]): Pick<Settlement, 'certifi
   return { certificates, overruled }
 }
 
-/** The oldest claim to a host's certificate. That of a wildcard counts if it answers for a path of the host. */
+/** The oldest claim to a host's certificate. A wildcard's claim counts if the wildcard serves some path of the host. */
 function holderOf(claims: readonly Claim[], wildcard: readonly Claim[]): Claim {
   const [first] = claims as [Claim]
   const [wildcardHolder] = wildcard
@@ -101,7 +101,7 @@ function holderOf(claims: readonly Claim[], wildcard: readonly Claim[]): Claim {
   return wasFirst ? wildcardHolder : first
 }
 
-/** As in the label. Names of secrets are compared in lower case. */
+/** The certificate source as written in the `tls` label, with secret names in lower case for comparison. */
 function sourceOf({ tls }: HttpRoute): string {
   return typeof tls === 'object' ? `secret:${tls.secret.toLowerCase()}` : tls
 }

@@ -50,7 +50,7 @@ export function readHeaderNames(label: Label): readonly string[] {
   return readWords(label).map(name => readHeaderName(label, name))
 }
 
-/** The name of a header that rules read: it stands among the arguments of HAProxy's fetches. */
+/** Reads a header name with a restricted character set, because it becomes an argument of HAProxy's sample fetches. */
 export function readPlainHeaderName(label: Label, name = label.value.trim()): string {
   if (!/^\w[\w.-]{0,199}$/.test(name)) throw badValue(label, 'the name of a header such as X-Api-Key', name)
   return name
@@ -63,7 +63,7 @@ export function readMediaTypes(label: Label): readonly string[] {
   return types
 }
 
-/** The URL of a service that decides about requests. */
+/** Reads the URL of a forward authentication service. */
 export function readDeciderUrl(label: Label, report: LabelReport): string {
   const address = readUrl(label)
   const { port, username, password } = new URL(address)
@@ -94,7 +94,7 @@ export function readPatterns(label: Label): readonly Pcre[] {
   return texts.map(text => readPattern(label, text))
 }
 
-/** @param escaped the characters of the replacement that are percent-encoded, beside those that no URL has */
+/** @param escaped characters to percent-encode in the replacement, in addition to those that are invalid in URLs */
 export function readRewrite(regex: Label, replacement: Label, escaped = ''): Rewrite {
   const pattern = readPattern(regex)
   if (pattern.lengthMin === 0 && !pattern.isSingle)
@@ -110,7 +110,7 @@ export function readRewrite(regex: Label, replacement: Label, escaped = ''): Rew
   return { pattern, template }
 }
 
-/** Dollar signs may still be doubled for a stack file: no URL has one before a brace. */
+/** Undoes a stack file's leftover `$$` escaping. That is safe because no URL has a dollar sign before a brace. */
 export function replacementOf(label: Label): string {
   return label.value.trim().replaceAll('$$', () => '$')
 }

@@ -10,8 +10,9 @@ import { FOLLOW_LABEL } from '../volume/volume-labels.ts'
 export const ADOPTED_PLACEMENT_LABEL = 'adopt.placement'
 
 /**
- * Adds to a spec from a stack file what the current spec still has from its adoption. The file's own choice of a node
- * or of FOLLOW_LABEL wins. A spec with the label is an edit of the current one, which may remove those on purpose.
+ * Carries the placement that adoption added from the current spec over to a spec from a stack file, unless the file
+ * itself picks a node or sets FOLLOW_LABEL. A spec that already has ADOPTED_PLACEMENT_LABEL is left alone: it is an
+ * edit of the current one, and may remove the additions on purpose.
  */
 export function withAdoptedPlacement(spec: ServiceSpec, current: ServiceSpec | undefined): ServiceSpec {
   const added = current?.annotations?.labels[ADOPTED_PLACEMENT_LABEL]?.split(',')

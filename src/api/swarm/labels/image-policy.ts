@@ -15,7 +15,7 @@ export const IMAGE_POLICY_SETTINGS = [EVERY_LABEL, MIN_AGE_LABEL, WINDOW_LABEL]
 const EVERY_DEFAULT_MS = 3_600_000
 const EVERY_MIN_MS = 1_000
 const RANGE_LENGTH_MAX = 200
-/** A bare number is none: YAML reads 1.10 as 1.1. */
+/** One comparison in a version range. A bare number is not allowed, because YAML reads 1.10 as 1.1. */
 const COMPARISON = /^(?:(?:[~^=]|[<>]=?)v?\d+(?:\.\d+){0,2}|[~^]?v?(?:\d+\.){1,2}[x*](?:\.[x*])?|\*)$/
 const EXPECTED = 'digest, a range of versions such as ~1.4 or 1.x, notify, notify with a range, or off'
 
@@ -27,7 +27,7 @@ export interface ImagePolicy {
   readonly range: string | undefined
   readonly everyMs: number
   readonly minAgeMs: number
-  /** A schedule whose minutes are open for updates. */
+  /** A schedule: updates may happen only during the minutes that it matches. */
   readonly window: string | undefined
   readonly image: ImageReference & { readonly tag: string }
 }
@@ -57,7 +57,7 @@ export function updatedRangeIn(labels: Labels): string | undefined {
   return typeof read === 'string' ? undefined : read.range
 }
 
-/** Of a stored service. An earlier version may have stored an invalid label, which then asks for nothing. */
+/** The policy of a stored service. An invalid label, which an earlier version may have stored, counts as no policy. */
 export function imagePolicyOf(spec: ServiceSpec | undefined): ImagePolicy | undefined {
   if (spec?.annotations?.labels[IMAGE_POLICY_LABEL] === undefined) return undefined
   const policy = orReason(() => readImagePolicy(spec))

@@ -1,7 +1,7 @@
 import { portLabelsOf } from './port-labels.ts'
 import type { ServiceSpec } from '../../generated/specs.ts'
 
-/** Settings for the managers that are only among the labels of the containers, where they do nothing. */
+/** `shoal.*` labels that are set only on the containers, where they have no effect. */
 export function misplacedLabels(spec: ServiceSpec | undefined): readonly string[] {
   const own = { ...spec?.annotations?.labels, ...portLabelsOf(spec) }
   return Object.keys(spec?.task?.container?.labels ?? {}).filter(key => key.startsWith('shoal.') && !(key in own))

@@ -1,4 +1,4 @@
-/** Labels that say which nodes may fail together. The first that a node has counts. */
+/** Node labels that name a failure domain, in order of precedence. */
 const ZONE_LABELS = ['zone', 'topology.kubernetes.io/zone', 'datacenter', 'region', 'rack']
 
 export interface Zone {

@@ -2,11 +2,11 @@ import type { NodeAvailability } from '../../generated/specs.ts'
 
 /** Label of the node that `shoal machine patch` works on: "AVAILABILITY,TIME". */
 export const PATCH_LABEL = 'shoal.patch'
-/** A patch that takes longer was interrupted. */
+/** A patch that has taken longer than this counts as interrupted. */
 export const PATCH_MS = 3_600_000
 
 export interface PatchMark {
-  /** What the node had before, and gets back. */
+  /** The node's availability before the patch, which is restored afterwards. */
   readonly availability: NodeAvailability
   readonly sinceMs: number
 }

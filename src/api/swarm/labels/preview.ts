@@ -22,7 +22,7 @@ export function previewSlug(name: string): string {
   if (name.trim() === '') throw badPreview('the name of the preview is empty; is the variable with it set?')
   const plain = name.normalize('NFKD').replace(/\p{M}/gu, '').toLowerCase()
   const slug = plain.replace(/[^a-z0-9]+/g, '-').replace(/^-|-$/g, '')
-  // Names in other scripts would all come out the same.
+  // Add a digest, because non-Latin names would otherwise all get the same slug.
   if (/[^\P{L}a-z]/u.test(plain)) return shortened(`${slug}-${digestOf(name)}`.replace(/^-/, ''), SLUG_MAX)
   if (slug === '') throw badPreview(`the name of a preview needs a letter or a digit, and "${name}" has none`)
   return shortened(slug, SLUG_MAX)
@@ -43,8 +43,8 @@ export function previewIdOf(labels: Labels | undefined): string | undefined {
 }
 
 /**
- * Volumes and images have the id of their preview in their names. So a node that was off can tell what to remove, and
- * no later stack meets their data.
+ * Adds a preview's id to a volume or image name, so that a node that was offline can tell what to remove, and no later
+ * stack reuses the data.
  */
 export function withPreviewMark(name: string, id: string | undefined): string {
   return id === undefined ? name : `${name}${MARK}${id}`

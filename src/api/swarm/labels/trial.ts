@@ -5,7 +5,9 @@ import type { Annotations, ServiceSpec } from '../../generated/specs.ts'
 /** Schedules, image updates, scheduled backups and certificate orders. */
 const AUTOMATION_LABEL =
   /^(?:swarm\.cronjob\.|shoal\.(?:cronjob\.|update$|update\.(?:every|window|min-age)|volume\.backup\.|http\.acme-))/
-/** The stored kinds that only grant access or remember something. Any other may send, fetch or delete. */
+/**
+ * Resource types that only grant access or record something. Any other type may cause sending, fetching or deleting.
+ */
 const PASSIVE_TYPES = ['token', 'trust', 'sign-on', 'removed-services']
 
 export function isKeptInTrial({ type }: Resource): boolean {

@@ -21,7 +21,7 @@ const KNOWN = [
 
 /** What a service's labels add to its update config. */
 export interface UpdateLabels {
-  /** New tasks after which an update waits for a person; 0: it does not. */
+  /** The number of new tasks after which an update pauses for approval; 0: no pause. */
   readonly pauseAfter: number
   readonly checksResponses: boolean
   /** How long a new task may answer with errors. */
@@ -53,7 +53,7 @@ export function readUpdateLabels(labels: Labels): UpdateLabels {
   }
 }
 
-/** Of a stored service. An earlier version may have stored invalid labels: then the defaults apply. */
+/** The update labels of a stored service. If an earlier version has stored invalid ones, the defaults apply. */
 export function updateLabelsOf(annotations: Annotations | undefined): UpdateLabels {
   const read = orReason(() => readUpdateLabels(annotations?.labels ?? {}))
   return typeof read === 'string' ? DEFAULTS : read

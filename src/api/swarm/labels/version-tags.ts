@@ -2,7 +2,7 @@ const VERSION_TAG = /^(v?)(\d{1,15}(?:\.\d{1,15}){0,3})(?:_(\d{1,15})(?=-|$))?([
 /** `-dev` and `-nightly` name variants that are followed like `-alpine`. */
 const PRERELEASE = /[-_](alpha|beta|pre|preview|rc)(?:[.-]?(\d{1,15}))?(?=[-_.]|$)/i
 const UNSTABLE = /\b(dev|edge|nightly|snapshot|canary|unstable)/i
-/** A counter of builds may end a tag. Other numbers there name a variant, as in `-pg16` and `-jdk21`. */
+/** A build counter at the end of a tag. Other trailing numbers name a variant, as in `-pg16` and `-jdk21`. */
 const COUNTER = /(?<=-(?:r|ls)?)\d{1,15}$/
 const STAGES = ['alpha', 'beta', 'pre', 'preview', 'rc']
 
@@ -72,13 +72,13 @@ export function isNewerTag(tag: string, other: string): boolean {
   return version !== undefined && otherVersion !== undefined && compare(version, otherVersion) > 0
 }
 
-/** Newest first. A prerelease is followed by those of its own version, and then only by releases. */
+/** Upgrade candidates, newest first. Prereleases count only if they have the same version numbers as `start`. */
 function candidates(start: TagVersion, tags: readonly string[], isInRange: (release: string) => boolean): Versioned[] {
   const digits = ({ numbers }: TagVersion): number => String(numbers[0]).length
   const found = tags.flatMap(tag => {
     const version = versionOfTag(tag)
     if (version === undefined || (version.isPrerelease && difference(version.numbers, start.numbers) !== 0)) return []
-    // Repositories with 17 and 18 also have dates and numbers of builds.
+    // Skip tags with far more digits: a repository with tags 17 and 18 may also have dates and build numbers.
     return digits(version) <= digits(start) + 1 && isInRange(version.release) ? { ...version, tag } : []
   })
   return found.sort((a, b) => compare(b, a))

@@ -1,4 +1,4 @@
-/** Troubles of a host that the leader finds, and also the host itself when it has no manager. */
+/** Rules for troubles that both the leader and the hosts evaluate. A host without a manager finds its own troubles. */
 import { binarySize } from '../../../base/human-size.ts'
 import type { DiskLevel, DiskState } from '../node-disk.ts'
 import type { TroubleSubject } from '../../generated/troubles.ts'
@@ -25,7 +25,7 @@ export function diskTrouble(node: TroubleSubject, { level, reason, usage }: Disk
   }
 }
 
-/** @param problem of the first node */
+/** @param problem the first node's error */
 export function ingressTrouble(nodes: readonly [TroubleSubject, ...TroubleSubject[]], problem: string): TroubleDraft {
   return {
     kind: 'ingress-down',

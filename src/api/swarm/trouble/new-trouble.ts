@@ -9,11 +9,11 @@ const NAMES_SHOWN = 5
 
 export interface TroubleDraft {
   readonly kind: TroubleKind
-  /** Tells it from others of its kind. */
+  /** Distinguishes the trouble from others of its kind. */
   readonly key: string
   readonly subject: TroubleSubject
   readonly title: string
-  /** Ends the title, as "0 of 3 replicas serving". The message about the trouble's end leaves it out. */
+  /** Appended to the title, such as "0 of 3 replicas serving". Left out when the trouble is reported as resolved. */
   readonly figure?: string | undefined
   readonly cause: string
   readonly remedy: string
@@ -27,7 +27,7 @@ export function troubleId(kind: TroubleKind, key: string): string {
   return `${kind}/${key}`
 }
 
-/** With texts of bounded length, each on one line. */
+/** Builds a trouble from a draft, and truncates each text to one line of bounded length. */
 export function newTrouble(draft: TroubleDraft, sinceMs: number): Trouble {
   const { kind, key, subject, isCritical, isEvent = false, tellAfterMs = 0, taskId = '' } = draft
   const figure = line(draft.figure ?? '', FIGURE_MAX)
@@ -54,8 +54,8 @@ export function titleWithoutFigure({ title, figure }: Trouble): string {
 }
 
 /**
- * An error of another component as a sentence that anybody may read: without the output of hooks, the place of a
- * backup's repository, and what follows the host in an address.
+ * Turns another component's error into a sentence that is safe to show to anyone: removes hook output, backup
+ * repository locations, and the credentials and paths of URLs.
  */
 export function safeError(error: string): string {
   const safe = error
@@ -66,7 +66,7 @@ export function safeError(error: string): string {
   return sentence(line(safe, ERROR_MAX))
 }
 
-/** With a capital letter and a full stop. */
+/** Capitalizes the text and ends it with a full stop. */
 export function sentence(text: string): string {
   return text.charAt(0).toUpperCase() + text.slice(1) + (/(?:^|[.!?…])$/.test(text) ? '' : '.')
 }
@@ -76,7 +76,7 @@ export function counted(count: number, noun: string): string {
   return `${count} ${noun}${count === 1 ? '' : 's'}`
 }
 
-/** The first few, and the number of the others. */
+/** Lists the first few names, followed by "and N more". */
 export function someNames(names: Iterable<string>): string {
   const all = [...new Set(names)].sort()
   const shown = all.slice(0, NAMES_SHOWN).join(', ')

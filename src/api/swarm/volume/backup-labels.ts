@@ -19,7 +19,7 @@ export interface BackupPolicy {
   readonly keep: string
 }
 
-/** The managers check the schedule's syntax. @throws ShoalError `invalid-spec` */
+/** Reads the backup labels. The managers check the schedule's syntax separately. @throws ShoalError `invalid-spec` */
 export function readBackupPolicy(labels: Labels): BackupPolicy {
   const [secret = '', schedule = '', keep = ''] = BACKUP_LABELS.map(name => labels[name]?.trim())
   if (secret !== '' && !/^\w[\w.-]*$/.test(secret))

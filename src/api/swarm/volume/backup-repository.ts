@@ -6,12 +6,11 @@ export interface SftpServer {
   readonly port: string
 }
 
-/** The place of a repository. */
 export type RepositoryPlace =
   | { readonly kind: 'folder' | 's3' }
   | { readonly kind: 'sftp'; readonly server: SftpServer }
 
-/** These become words of ssh's command line. */
+/** Strict, because the user and the host become arguments of ssh. */
 const USER = /^\w[\w.@+-]*$/
 const HOST = /^(?:\w[\w.-]*|[\da-f]*:[\da-f:.]+)$/i
 const SFTP_URL = /^sftp:\/\/([^/]+)@(?:\[([^\]]+)\]|([^/:@]+))(?::(\d{1,5}))?\/./

@@ -84,7 +84,8 @@ export function parseBackupSettings(text: string): BackupSettings {
   const repository = required('RESTIC_REPOSITORY')
   const place = parseRepository(repository)
   const passphrase = required('RESTIC_PASSWORD')
-  // restic trims a password file but not the variable, so the same settings would open nothing without Shoal.
+  // restic trims a password file but not the variable, so plain restic could not open the repository with these
+  // settings.
   if (passphrase !== variables['RESTIC_PASSWORD']) throw badSettings('RESTIC_PASSWORD begins or ends with white space')
   // Without keys restic would use those of the node: its files, or its cloud's instance role.
   if (place.kind === 's3') for (const name of S3_VARIABLES.slice(0, 2)) required(name, ', which S3 needs')
@@ -103,7 +104,7 @@ export function parseBackupSettings(text: string): BackupSettings {
   }
 }
 
-/** Validates settings, and removes the key of the state. @throws ShoalError `bad-backup-settings` */
+/** Validates settings, and removes STATE_KEY_VARIABLE. @throws ShoalError `bad-backup-settings` */
 export function settingsForNodes(text: string): string {
   parseBackupSettings(text)
   const { [STATE_KEY_VARIABLE]: key, ...others } = parseVariables(text)

@@ -36,7 +36,7 @@ export function volumeLabelProblems(spec: ServiceSpec): readonly string[] {
     ...Object.keys(spec.annotations?.labels ?? {})
       .filter(label => NEAR_PREFIX.test(label) && !label.startsWith(VOLUME_LABEL_PREFIX))
       .map(label => `label ${label} is unknown; those of volumes begin with ${VOLUME_LABEL_PREFIX}`),
-    // Others only get a warning: their absence shows at once, that of backups when it is too late.
+    // Other misplaced labels only get a warning. These are errors, because missing backups are noticed too late.
     ...misplacedLabels(spec)
       .filter(label => label.startsWith(VOLUME_LABEL_PREFIX))
       .map(misplacedText),

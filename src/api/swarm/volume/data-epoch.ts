@@ -3,13 +3,15 @@ export function dataEpoch({ epoch }: { readonly epoch: number }): number {
   return Math.max(epoch, 1)
 }
 
-/** An epoch is an incarnation times this, plus a counter. So no two histories of a volume use the same epoch. */
+/**
+ * epoch = incarnation × this + counter, so that a volume's histories before and after a restore never share an epoch.
+ */
 const EPOCHS_PER_INCARNATION = 1_000_000
 const INCARNATIONS_SINCE_MS = Date.UTC(2026, 0)
 
 /**
- * The number of a cluster that is restored now. It is a time, because restores of one backup know nothing of each
- * other.
+ * The incarnation number for a cluster that is being restored. It is based on the time, because separate restores of
+ * one backup cannot coordinate.
  */
 export function newIncarnation(earlier: readonly number[], nowMs: number): number {
   return Math.max(Math.floor((nowMs - INCARNATIONS_SINCE_MS) / 1000), Math.max(0, ...earlier) + 1)

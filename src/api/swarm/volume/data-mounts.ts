@@ -22,7 +22,7 @@ export function dataMountsOf(container: ContainerSpec | undefined): readonly Mou
   )
 }
 
-/** Whether a task is a replica with data under `shoal up`, which gets the care that a container has under Compose. */
+/** Whether a task is a `shoal up` replica with persistent data. Such a task is treated like a Compose container. */
 export function isStatefulReplica({ serviceAnnotations, spec, oneOff, jobIteration }: Task): boolean {
   const isReplica = oneOff === undefined && jobIteration === undefined
   return isReplica && isComposeService(serviceAnnotations) && dataMountsOf(spec?.container).length > 0

@@ -13,7 +13,7 @@ const FREEZE = 'shoal.volume.freeze'
 const FAILOVER = 'shoal.volume.failover'
 const BEFORE = 'shoal.volume.before'
 const AFTER = 'shoal.volume.after'
-/** Settings that hold for all volumes that are copied together, because their copies are of one instant. */
+/** Settings shared by all volumes that are copied together, because their copies show the same point in time. */
 export const COPY_LABELS = [COPIES, EVERY, FREEZE, FAILOVER]
 export const HOOK_LABELS = [BEFORE, AFTER]
 const KNOWN_LABELS = [FOLLOW_LABEL, SINGLE_WRITER_LABEL, ...COPY_LABELS, ...HOOK_LABELS, ...BACKUP_LABELS]
@@ -29,13 +29,13 @@ const FAILOVER_MIN_MS = 15_000
 export interface VolumeSettings {
   /** Undefined: the service's default. */
   readonly follows: boolean | undefined
-  /** true: one container at a time writes it. false: several are meant to. Undefined: not said. */
+  /** true: only one container may write at a time. false: several writers are intended. Undefined: not specified. */
   readonly hasSingleWriter: boolean | undefined
   readonly copies: number
   readonly everyMs: number
   /** Longest freeze of the containers for a copy or backup; 0: they are not frozen. */
   readonly freezeMs: number
-  /** Lease of the node; undefined: a copy takes over only on request. */
+  /** Duration of the node's lease, for automatic failover. Undefined: a copy takes over only on request. */
   readonly failoverMs: number | undefined
   /** Shell commands that run in the container around a copy or backup; '' for none. */
   readonly before: string

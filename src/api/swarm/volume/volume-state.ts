@@ -74,7 +74,10 @@ export function isRestarting({ stoppedAtMs, epochAtMs, move }: Volume): boolean 
   return move === undefined && stoppedAtMs > 0 && stoppedAtMs <= epochAtMs
 }
 
-/** The checkpoint that the volume's mark must have reached. A leader of 0.3.0 keeps that of an earlier epoch. */
+/**
+ * The checkpoint that the volume's mark must have reached. Ignores one from an earlier epoch, which a leader of 0.3.0
+ * does not clear.
+ */
 export function requiredCheckpointMs({ checkpointMs = 0, epochAtMs }: Volume): number {
   return checkpointMs > epochAtMs ? checkpointMs : 0
 }

@@ -9,16 +9,16 @@ const TAIL_LINES = 10
 const LINE_CHARACTERS_MAX = 64 * 1024
 
 export interface Step {
-  /** From 1, in the order of their starts. */
+  /** Steps are numbered from 1, in the order in which they start. */
   readonly number: number
   vertex: BuildVertex
-  /** Parts of its work, such as the layers of a pull. */
+  /** The step's subtasks, such as the layers of a pull. */
   readonly tasks: Map<string, VertexProgress>
   /** The last lines of its output. */
   readonly tail: string[]
 }
 
-/** What has happened, for a display that only adds lines. */
+/** Receives step events, for an append-only display. */
 export interface StepListener {
   started(step: Step): void
   /** A line of output, a warning, or a finished task. */
@@ -26,7 +26,7 @@ export interface StepListener {
   ended(step: Step): void
 }
 
-/** The steps of a build, from the daemon's reports, which repeat each other and cut lines anywhere. */
+/** Assembles a build's steps from the daemon's status updates, which repeat data and split lines anywhere. */
 export class BuildSteps {
   readonly warnings: string[] = []
   readonly #steps = new Map<string, Step>()
@@ -41,7 +41,7 @@ export class BuildSteps {
     return [...this.#steps.values()]
   }
 
-  /** One report may tell of many steps. Each is told to its end before the next. */
+  /** Applies a status update. The listener gets all events of one step before those of the next. */
   take({ vertexes, statuses, logs, warnings }: BuildStatus): void {
     const latest = new Map(vertexes.map(vertex => [vertex.digest, vertex]))
     const [tasksOf, logsOf] = [groupBy(statuses, ({ vertex }) => vertex), groupBy(logs, ({ vertex }) => vertex)]
@@ -92,7 +92,7 @@ export class BuildSteps {
     const seconds = Math.max(0, msOf(time) - msOf(step.vertex.started)) / 1000
     const stamp = seconds.toFixed(seconds < 10 ? 3 : seconds < 100 ? 2 : 1)
     for (const text of lines) {
-      // Of a line that a program has written again and again, the last form counts.
+      // If a program redraws a line with carriage returns, keep only the last version.
       const line = `${stamp} ${text.replace(/\r+$/, '').split('\r').at(-1) ?? ''}`
       step.tail.push(line)
       if (step.tail.length > TAIL_LINES) step.tail.shift()
@@ -105,7 +105,7 @@ export function msOf(time: BuildTime | undefined): number {
   return time === undefined ? 0 : time.seconds * 1000 + time.nanos / 1e6
 }
 
-/** "0.3s". @param nowMs the end of what still runs */
+/** Formats a duration, such as "0.3s". @param nowMs the end time to use while it is still running */
 export function timeText({ started, completed }: Pick<BuildVertex, 'started' | 'completed'>, nowMs = 0): string {
   const ms = (completed === undefined ? nowMs : msOf(completed)) - msOf(started ?? completed)
   return `${(Math.max(0, ms) / 1000).toFixed(1)}s`

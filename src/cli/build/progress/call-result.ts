@@ -4,7 +4,7 @@ import { renderTable } from '../../output/table.ts'
 import type { BuildFlags } from '../build-flags.ts'
 import { sourceExcerpt, type Ranges, type Source } from './source-excerpt.ts'
 
-/** A question about the Dockerfile, in place of a build. */
+/** A frontend subrequest (--call, --check), which inspects the Dockerfile instead of building it. */
 export interface Call {
   readonly name: string
   readonly isJson: boolean
@@ -47,7 +47,7 @@ export function readCall({ check, call = 'build' }: Pick<BuildFlags, 'check' | '
   return name === 'build' ? undefined : { name, isJson, ignoresStatus }
 }
 
-/** @returns false, with the exit status set, when a check has findings */
+/** Prints the result of --call or --check. @returns false, with the exit status set, if the check failed */
 export function printCallResult(
   context: CliContext,
   call: Call,

@@ -55,7 +55,7 @@ function modeOf({ environment, stderr }: CliContext, flags: Pick<BuildFlags, 'pr
   return mode !== 'auto' ? mode : stderr.isTTY === true && environment['TERM'] !== 'dumb' ? 'tty' : 'plain'
 }
 
-/** As Go writes BuildKit's status: bytes in base64, times as text, and most empty fields left out. */
+/** Converts a BuildKit status to Go's JSON form: bytes in base64, times as text, most empty fields omitted. */
 function asJson(value: unknown, name = ''): unknown {
   if (value instanceof Uint8Array) return Buffer.from(value).toString('base64')
   if (Array.isArray(value)) return value.length === 0 ? undefined : value.map(item => asJson(item))

@@ -4,7 +4,7 @@ import { outcomeOf, timeText, type Step, type StepListener } from './build-steps
 /** Progress for logs, in the format of `docker build --progress=plain`: each line begins with its step's number. */
 export class PlainProgress implements StepListener {
   readonly #out: Writable
-  /** The step of the last line, unless that has ended it. */
+  /** The step that printed the last line; undefined once that step has ended. */
   #open: Step | undefined
 
   constructor(out: Writable) {

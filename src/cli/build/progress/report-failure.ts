@@ -7,7 +7,7 @@ import { sourceExcerpt, type Ranges, type Source } from './source-excerpt.ts'
 const SOURCE_TYPE = 'errdefs.Source+json'
 const RULE = '------'
 
-/** Prints the last output of failed steps, the place in the Dockerfile and the error. A failed RUN gives its status. */
+/** Prints the last output of failed steps, a Dockerfile excerpt and the error. Passes on a failed RUN's exit code. */
 export function reportFailure(context: CliContext, { message, details }: BuildError, steps: BuildSteps): void {
   for (const { vertex, tail } of steps.all)
     if (outcomeOf(vertex) === 'ERROR' && tail.length > 0)

@@ -1,7 +1,7 @@
-/** A Dockerfile and lines in it, in the JSON of BuildKit. */
+/** A Dockerfile, as BuildKit's JSON represents it. */
 export interface Source {
   readonly filename?: string
-  /** base64 */
+  /** The file's content, in base64. */
   readonly data?: string
 }
 export type Ranges = readonly {
@@ -12,7 +12,7 @@ export type Ranges = readonly {
 const RULE = '-'.repeat(20)
 const LINES_AROUND = 2
 
-/** The marked lines with those around them; nothing for a place that is not known. */
+/** Formats the lines of `ranges`, marked and with context. Empty if the location is unknown. */
 export function sourceExcerpt({ filename = '', data = '' }: Source = {}, ranges: Ranges = []): readonly string[] {
   const lines = Buffer.from(data, 'base64').toString().split(/\r?\n/)
   const first = Math.min(...ranges.map(({ start }) => start?.line ?? 0))

@@ -14,7 +14,7 @@ export class TerminalProgress {
   readonly #steps: BuildSteps
   readonly #lines: LiveLines
   readonly #startedMs: number
-  /** How far the daemon's clock is behind, as the starts of steps show. */
+  /** How far the daemon's clock is behind the local one, estimated from the steps' start times. */
   #lagMs = Infinity
   #timer: Timer | undefined
 
@@ -26,7 +26,7 @@ export class TerminalProgress {
     this.#startedMs = context.clock.monotonicMs()
   }
 
-  /** Keeps drawing from the first call on. */
+  /** Notes a status update. The first call starts the periodic redraw. */
   changed(): void {
     const { clock } = this.#context
     for (const { vertex } of this.#steps.all) this.#lagMs = Math.min(this.#lagMs, clock.nowMs() - msOf(vertex.started))
@@ -51,7 +51,7 @@ export class TerminalProgress {
     return `[+] Building ${seconds.toFixed(1)}s (${ended.length}/${all.length})`
   }
 
-  /** The oldest of the finished steps give way first. */
+  /** At most `room` lines of the steps. The oldest finished steps are dropped first. */
   #fitted(room: number): readonly string[] {
     const blocks = this.#steps.all.map(step => ({ step, lines: this.#linesOf(step) }))
     let excess = blocks.reduce((sum, { lines }) => sum + lines.length, 0) - room

@@ -13,7 +13,7 @@ export function readTyped(flag: string, text: string): { readonly type: string; 
   return { type, attrs }
 }
 
-/** By the rules of Go, as daemons read them. */
+/** Accepts Go's spellings of true, as daemons do. */
 export function isTrue(text = ''): boolean {
   return /^(1|t|true)$/i.test(text)
 }

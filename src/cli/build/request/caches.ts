@@ -6,7 +6,7 @@ import { OciLayout, type Descriptor } from '../session/oci-layout.ts'
 import type { OfferedLayout } from '../session/serve-layouts.ts'
 import { isTrue, readTyped } from './attributes.ts'
 
-/** The places of --cache-from and --cache-to. */
+/** The cache locations of --cache-from and --cache-to. */
 export interface Caches {
   readonly imports: readonly BuildExporter[]
   readonly exports: readonly BuildExporter[]
@@ -23,7 +23,7 @@ export function readCaches(context: Pick<CliContext, 'stderr'>, flags: BuildFlag
       if (place.type !== 'local') return [place]
       const { src = '', tag = 'latest', digest = new OciLayout(src).find(tag) } = place.attrs
       if (digest !== undefined) return [{ ...place, attrs: { ...place.attrs, digest } }]
-      // As in the first run of a pipeline.
+      // A missing cache is normal in the first run of a CI pipeline, so only warn.
       if (!flags.quiet) printError(context, `WARNING: local cache import at ${src} skipped: it has no tag ${tag}`)
       return []
     })
@@ -48,7 +48,7 @@ function readPlaces(flag: 'cache-from' | 'cache-to', text: string): readonly Bui
   return [{ type, attrs }]
 }
 
-/** Enters what the daemon has written into the index of each folder. */
+/** Adds the exported cache manifest to the index.json of each local cache folder. */
 export function indexCaches({ exports }: Caches, answer: Readonly<Record<string, string>>): void {
   const manifest = answer['cache.manifest']
   if (manifest === undefined) return

@@ -10,7 +10,7 @@ import { isFalse, isTrue, readTyped } from './attributes.ts'
 type Options = Readonly<Record<string, string>>
 type Entries = readonly (readonly [string, string | number | undefined])[]
 
-/** The options of the Dockerfile frontend, but those for inputs and caches. @throws `bad-usage` */
+/** The options of the Dockerfile frontend, except those for inputs and caches. @throws `bad-usage` */
 export function frontendOptions(flags: BuildFlags, environment: Environment, worker: BuildWorker): Options {
   const stages = flags['no-cache-filter'].join(',')
   const list = (items: readonly string[]): string | undefined => items.join(',') || undefined
@@ -57,7 +57,7 @@ function buildArguments(texts: readonly string[], environment: Environment): Opt
   return Object.fromEntries([...proxies.filter(([name]) => !names.has(name.toLowerCase())), ...given])
 }
 
-/** "NAME:IP" or "NAME=IP"; several of them, or several addresses of one name, with commas. */
+/** Parses an --add-host value, "NAME:IP" or "NAME=IP". Commas separate entries, or addresses of one name. */
 function readHosts(text: string, hostGateway: string): readonly string[] {
   let name = ''
   return splitFields('add-host', text).map(field => {

@@ -10,13 +10,13 @@ import { isAddress, peekInput, readInput } from '../context-kinds.ts'
 import { OciLayout } from '../session/oci-layout.ts'
 import type { OfferedLayout } from '../session/serve-layouts.ts'
 
-/** By this host name a daemon knows that the client has the archive. */
+/** This special host name tells the daemon to fetch the context archive from the client. */
 const UPLOAD_ADDRESS = 'http://buildkit-session/context'
 const DOCKERFILE = 'Dockerfile'
 
 /** Where the contexts and the Dockerfile of a build are. */
 export interface BuildInputs {
-  /** What tells the daemon so. */
+  /** The frontend options that point the daemon at these inputs. */
   readonly options: Readonly<Record<string, string>>
   /** Folders of this host, by the names that the daemon asks for. */
   readonly folders: ReadonlyMap<string, string>
@@ -70,14 +70,14 @@ async function readMain(path: string, file: string | undefined, stdin: AsyncIter
   if (isAddress(path) && !existsSync(path)) return readRemote(path, file, stdin)
   const folder = folderAt(path)
   const { name, definition } = await readDefinition(file ?? defaultDockerfile(path), stdin)
-  // A daemon follows links only within the context, and would take one that leads out of it for no file at all.
+  // The daemon treats a symlink that leaves the context as a missing file, so send the content instead.
   const ignore = join(folder, '.dockerignore')
   if (!definition.has(`${name}.dockerignore`) && existsSync(ignore) && lstatSync(ignore).isSymbolicLink())
     definition.set(`${name}.dockerignore`, readNamedFile(ignore))
   return { options: { filename: name }, folder, definition }
 }
 
-/** A relative path of the Dockerfile is one in the context. */
+/** The inputs for a remote or uploaded context. A relative Dockerfile path refers to a file in that context. */
 async function readRemote(address: string, file = DOCKERFILE, stdin: AsyncIterable<Uint8Array>): Promise<MainInputs> {
   const isOwn = file === '-' || isWebAddress(file) || (isAbsolute(file) && address !== UPLOAD_ADDRESS)
   if (!isOwn) return { options: { context: address, filename: withSlashes(file) } }
@@ -123,14 +123,14 @@ function folderAt(path: string): string {
   return realpathSync(path)
 }
 
-/** As daemons look it up: the short form of an image's name, without ":latest". */
+/** Normalizes a context's name to the form that daemons look up: the short image name, without ":latest". */
 function contextName(given: string): string {
   const { repository, tag = 'latest', digest } = parseReference(given)
   const suffix = digest !== undefined && !given.includes(`:${tag}@`) ? '' : `:${tag}`
   return `${familiarRepository(repository)}${suffix}${digest === undefined ? '' : `@${digest}`}`.replace(/:latest$/, '')
 }
 
-/** "oci-layout://FOLDER[:TAG][@DIGEST]". A layout of one image needs neither. */
+/** Parses "oci-layout://FOLDER[:TAG][@DIGEST]". A layout with one image needs no tag or digest. */
 function readLayout(value: string): { readonly layout: OciLayout; readonly tag: string; readonly digest: string } {
   const [, folder = '', tag = 'latest', given] =
     /^oci-layout:\/\/(.*?)(?::(\w[\w.-]*))?(?:@(\w+:[0-9a-f]+))?$/s.exec(value) ?? []

@@ -8,12 +8,12 @@ import { pathWithin } from '../../local-files.ts'
 import type { BuildFlags } from '../build-flags.ts'
 import { isFalse, isTrue, readTyped, type Attributes } from './attributes.ts'
 
-/** What a build makes of its result. */
+/** One export of a build's result, as given by --output. */
 export interface BuildOutput {
-  /** "image" is the daemon's store, and with the attribute "push" a registry. */
+  /** The exporter. "image" writes to the daemon's store, and with the attribute "push" to a registry. */
   readonly type: string
   readonly attrs: Attributes
-  /** Where on this host it goes. A mirror is a folder that loses its other files. */
+  /** The local destination. A "mirror" is a folder in which all other files are deleted. */
   readonly target?: { readonly kind: 'folder' | 'mirror' | 'file' | 'stdout' | 'layout'; readonly path: string }
 }
 
@@ -29,7 +29,7 @@ export function readOutputs(context: Pick<CliContext, 'stdout' | 'stderr'>, flag
   if ((flags.push || flags.load || outputs.length === 0) && !hasImage()) outputs.push({ type: 'image', attrs: {} })
   for (const tag of flags.tag) parseReference(tag)
   const annotations = Object.fromEntries(flags.annotation.filter(text => text !== '').flatMap(readAnnotation))
-  // The image store has no manifests, which would carry them.
+  // Annotations live in manifests, which the image store does not keep.
   const isAnnotated = flags.push || flags.output.length > 0
   if (!isAnnotated && flags.annotation.length > 0)
     printError(context, 'WARNING: --annotation only counts with --push or --output')

@@ -8,10 +8,13 @@ import { readNamedFile } from '../../files.ts'
 import type { BuildFlags } from '../build-flags.ts'
 import { defaultDockerfile } from './inputs.ts'
 
-/** Names a file with rules that the daemon applies to the sources of a build. */
+/** The environment variable that names a source policy file, which the daemon applies to a build's sources. */
 export const SOURCE_POLICY = 'EXPERIMENTAL_BUILDKIT_SOURCE_POLICY'
 
-/** A policy forbids sources, so a build must not go on as if there were none. @throws `not-supported` */
+/**
+ * Rejects Rego policies, which are not evaluated: ignoring one would allow forbidden sources.
+ * @throws `not-supported`
+ */
 export function refuseRego(path: string, flags: Pick<BuildFlags, 'file' | 'policy'>): void {
   const [other] = flags.policy.filter(text => !/^disabled=(1|t|true)$/i.test(text))
   const file = `${flags.file || defaultDockerfile(path)}.rego`
@@ -24,7 +27,7 @@ export function refuseRego(path: string, flags: Pick<BuildFlags, 'file' | 'polic
   )
 }
 
-/** Undefined without the variable. @throws `bad-usage` */
+/** Reads the file that `SOURCE_POLICY` names; undefined if the variable is unset. @throws `bad-usage` */
 export function readSourcePolicy(environment: Environment): SourceRules | undefined {
   const path = environment[SOURCE_POLICY]
   if (!path) return undefined
@@ -77,7 +80,7 @@ function fieldsOf<Name extends string>(value: unknown, ...names: readonly Name[]
   return Object.fromEntries(fields) as Partial<Record<Name, unknown>>
 }
 
-/** Of a name or a number; the first when it is absent. */
+/** Parses an enum value, given by name or by number. An absent value means the first one. */
 function numberOf(value: unknown = 0, ...names: readonly string[]): number {
   const found = names.findIndex((name, at) => value === name || value === at)
   if (found < 0) throw new Error(`${JSON.stringify(value)} is not one of ${names.join(', ')}`)

@@ -18,7 +18,7 @@ export type FileCall = SocketCall<ClientFilePacket, Draft<ClientFilePacket>>
 const method = (path: string): RpcMethod<ClientFilePacket, Draft<ClientFilePacket>> =>
   rpcMethod(path, 'bidi', 'ClientFilePacket', 'ClientFilePacket')
 export const READ_FOLDER = method(FILE_SYNC_RPC.diffCopy.path)
-/** The method of archives too, whose messages are others. */
+/** Archives use the same RPC path, with another message type. */
 export const WRITE_FOLDER = method(FILE_SEND_RPC.diffCopy.path)
 
 const BEYOND_ASCII = /[^\0-\x7f]/
@@ -27,12 +27,12 @@ export function bytePathOf(text: string | Uint8Array): BytePath {
   return Buffer.from(text).toString('latin1')
 }
 
-/** For patterns and messages. */
+/** Decodes a byte path as UTF-8, for pattern matching and messages. */
 export function textOfPath(path: BytePath): string {
   return BEYOND_ASCII.test(path) ? Buffer.from(path, 'latin1').toString() : path
 }
 
-/** For node:fs. */
+/** Joins a root and a relative path into a path that node:fs accepts. */
 export function placeOf(root: BytePath, path: BytePath): string | Buffer {
   const whole = `${root}/${path}`
   return BEYOND_ASCII.test(whole) ? Buffer.from(whole, 'latin1') : whole

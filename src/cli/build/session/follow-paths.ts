@@ -5,12 +5,12 @@ import { withSlashes } from '../../local-files.ts'
 import { bytePathOf, placeOf, textOfPath, type BytePath } from './file-packets.ts'
 import { matcherOf } from './path-patterns.ts'
 
-/** As the kernel's limit. A link into itself would otherwise give ever longer paths. */
+/** The kernel's limit on symlinks in one path. Without it, a recursive link would produce ever longer paths. */
 const LINKS_MAX = 40
 
 /**
- * The patterns that select some paths, the links on the way to them, and what those lead to. Links are read as if the
- * folder were the root of a file system, so none leads out of it.
+ * Computes include patterns for `paths`, the symlinks along them, and the links' targets. Links resolve as if the
+ * folder were the file system's root, so none escapes it.
  * @param paths may have wildcards
  * @returns undefined when the whole folder is needed
  */
@@ -49,19 +49,19 @@ function entriesMatching(root: BytePath, folder: string, part: string): readonly
     .map(name => posix.join(folder, name))
 }
 
-/** Undefined for what is no link. */
+/** The target of a symlink, resolved within the root; undefined if the path is not a symlink. */
 function targetOf(root: BytePath, place: string): string | undefined {
   const path = placeOf(root, bytePathOf(place))
   const text = unlessMissing(() => (lstatSync(path).isSymbolicLink() ? withSlashes(readlinkSync(path)) : undefined))
   return text === undefined ? undefined : posix.resolve('/', posix.dirname(place), text)
 }
 
-/** A name as a pattern, also one that begins with "!" or has blanks at its ends. */
+/** Escapes a path for use as a literal pattern, including a leading "!" and surrounding whitespace. */
 function escaped(path: string): string {
   return path.replace(/[*?[\]\\]|^!/g, '\\$&').replace(/^\s|\s$/g, '[$&]')
 }
 
-/** The listing reports what cannot be read, if it is needed. */
+/** Ignores missing and unreadable paths. If the build needs one, the folder listing reports the error later. */
 function unlessMissing<T>(read: () => T): T | undefined {
   try {
     return read()

@@ -12,7 +12,7 @@ export interface Descriptor {
   readonly annotations?: Readonly<Record<string, string>>
 }
 
-/** A folder of blobs with an index.json, as caches of type local and `oci-layout://` contexts are. */
+/** An OCI image layout: blobs and an index.json. Used for local caches and `oci-layout://` contexts. */
 export class OciLayout {
   readonly folder: string
 
@@ -20,7 +20,7 @@ export class OciLayout {
     this.folder = folder
   }
 
-  /** @throws `bad-parameter` for a text that is no digest, and so could name another file */
+  /** The path of a blob. @throws `bad-parameter` for a malformed digest, which could point at another file */
   pathOf(digest: string): string {
     if (!/^(sha256:[0-9a-f]{64}|sha512:[0-9a-f]{128})$/.test(digest))
       throw new ShoalError('invalid-argument', 'bad-parameter', `invalid digest ${JSON.stringify(digest)}`)
@@ -42,12 +42,12 @@ export class OciLayout {
     }
   }
 
-  /** The digest of a tag or a whole name. */
+  /** The digest of the manifest with this tag or full image name. */
   find(name: string): string | undefined {
     return this.manifests().find(({ annotations = {} }) => [annotations[NAME], annotations[TAG]].includes(name))?.digest
   }
 
-  /** Lists a manifest in place of the one that had this tag and name. */
+  /** Adds a manifest to the index, replacing any with the same tag and name. */
   put(descriptor: Descriptor, tag: string, name?: string): void {
     const others = this.manifests().filter(
       ({ annotations = {} }) => annotations[TAG] !== tag || annotations[NAME] !== name,

@@ -15,21 +15,21 @@ const NANOS_PER_MS = 1e6
 export interface Selection {
   readonly includes: readonly string[]
   readonly excludes: readonly string[]
-  /** Included too, with the links on the way and their targets. */
+  /** More paths to include, together with the symlinks along them and the links' targets. */
   readonly follows: readonly string[]
 }
 
 export interface ListedFile {
-  /** Without owners: everything in a context is root's. */
+  /** The file's metadata, without an owner: root owns everything in a build context. */
   readonly stat: Draft<ClientFile>
-  /** Only of regular files. A piece is valid until the next one is read. */
+  /** Reads a regular file in chunks. The buffer is reused, so a chunk is valid only until the next one is read. */
   readonly read: (() => Iterable<Uint8Array>) | undefined
 }
 
 /** Lists files in byte order, each folder before its contents. Undefined stands for an entry that is left out. */
 export type OfferedFolder = (selection: Selection) => Iterable<ListedFile | undefined>
 
-/** Files in memory. Their times are new for each build, since daemons take equal size and time for equal contents. */
+/** Offers in-memory files. Each build gives them a new mtime, because daemons detect changes by size and mtime. */
 export function offerFiles(files: ReadonlyMap<string, Uint8Array>, nowMs: number): OfferedFolder {
   return ({ includes, excludes, follows }) => {
     const [wanted, unwanted] = [new PathPatterns([...includes, ...follows]), new PathPatterns(excludes)]
@@ -55,15 +55,15 @@ export function offerFolder(folder: string, attributes: ExtendedAttributes): Off
   }
 }
 
-/** Synchronous: a change of threads for each file would take several times as long as the call itself. */
+/** Walks a folder synchronously: a thread pool round trip per file would cost several times the call itself. */
 class Listing {
   readonly #root: BytePath
   readonly #includes: PathPatterns
   readonly #excludes: PathPatterns
   readonly #attributes: ExtendedAttributes
-  /** Folders above the present entry that are not selected: they are listed once something in them is. */
+  /** Unselected ancestors of the current entry. They are listed as soon as something inside them is. */
   readonly #unlisted: BytePath[] = []
-  /** The first listed name of each file that has several. */
+  /** The first listed path of each file with hard links, by device and inode. */
   readonly #firstNames = new Map<string, BytePath>()
 
   constructor(root: BytePath, includes: PathPatterns, excludes: PathPatterns, attributes: ExtendedAttributes) {
@@ -132,7 +132,7 @@ class Listing {
 
   #earlierName(path: BytePath, stats: Stats): Buffer | undefined {
     if (stats.nlink < 2 || stats.isDirectory()) return undefined
-    // Numbers of inodes can exceed those that JavaScript has exactly.
+    // Inode numbers can exceed JavaScript's safe integers.
     const { dev, ino } = lstatSync(this.#place(path), { bigint: true })
     const first = this.#firstNames.get(`${dev} ${ino}`)
     if (first === undefined) this.#firstNames.set(`${dev} ${ino}`, path)

@@ -4,7 +4,7 @@ import { ShoalError } from '../../../base/errors.ts'
 interface Pattern {
   readonly isException: boolean
   readonly matches: (path: string) => boolean
-  /** The folder or file that all matches are, or lie in; undefined when wildcards decide that. */
+  /** The literal path that every match equals or is inside; undefined if that path has wildcards. */
   readonly place: string | undefined
 }
 
@@ -34,7 +34,7 @@ export class PathPatterns {
   match(path: string, above: Match | undefined): Match {
     let isMatched = false
     const byPattern = this.#patterns.map(({ isException, matches }, at) => {
-      // As in Docker, a pattern that could not change the outcome is not tried, and so not handed down either.
+      // As in Docker, a pattern that cannot change the outcome is skipped, so children do not inherit its match.
       const isHit = above?.byPattern[at] === true || (isException === isMatched && matches(path))
       if (isHit) isMatched = !isException
       return isHit
@@ -63,7 +63,7 @@ function readPattern(given: string): Pattern {
 /** @throws `bad-context` */
 export function matcherOf(pattern: string): (path: string) => boolean {
   if (!WILDCARD.test(pattern)) return path => path === pattern
-  // Before a plain text, Docker lets "**" end within a name.
+  // When literal text follows "**", Docker does a suffix match, which may begin in the middle of a name.
   if (/^\*\*[^/]/.test(pattern) && !WILDCARD.test(pattern.slice(2))) return path => path.endsWith(pattern.slice(2))
   const source = pattern.replace(TOKEN, (token, at: number) => {
     if (token.startsWith('**')) return at + token.length === pattern.length ? '.*' : '(?:.*/)?'

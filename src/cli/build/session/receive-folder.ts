@@ -12,14 +12,11 @@ const NANOS_PER_SECOND = 1e9
 export interface ReceiveParts {
   readonly attributes: ExtendedAttributes
   readonly warn: (text: string) => void
-  /** Removes from the folder what the result does not have. */
+  /** Whether to delete the files in the folder that are not part of the build result. */
   readonly isMirror?: boolean
 }
 
-/**
- * Writes the files of a result into a folder, for the user who runs the command.
- * @throws `build-files-failed`
- */
+/** Writes the files of a build result into a folder. The current user owns them. @throws `build-files-failed` */
 export async function receiveFolder(call: FileCall, folder: string, parts: ReceiveParts): Promise<void> {
   fs.mkdirSync(folder, { recursive: true, mode: 0o700 })
   using writer = new FolderWriter(bytePathOf(fs.realpathSync.native(folder)), parts)
@@ -41,8 +38,8 @@ export async function receiveFolder(call: FileCall, folder: string, parts: Recei
 }
 
 /**
- * The Dockerfile decides what arrives. Nothing is written outside of the root, because each entry must lie in a folder
- * of this transfer, such a folder is never replaced, and files are made anew instead of being written through a link.
+ * Writes received files, which the Dockerfile controls. Nothing escapes the root: each entry's parent must be a folder
+ * of this transfer, such a folder is never replaced, and files are recreated, never written through a link.
  */
 class FolderWriter implements Disposable {
   readonly #root: BytePath
@@ -65,7 +62,7 @@ class FolderWriter implements Disposable {
     return this.#awaited.size > 0
   }
 
-  /** @returns whether its contents are needed */
+  /** Adds a listed entry. @returns whether its contents must be requested */
   add(id: number, stat: ClientFile): boolean {
     const path = bytePathOf(stat.path)
     const parent = posix.dirname(path)
@@ -138,14 +135,14 @@ class FolderWriter implements Disposable {
         if (!this.#listed.has(posix.join(folder, name))) this.#cleared(posix.join(folder, name))
   }
 
-  /** The cleared place of a file or link of the result. */
+  /** Checks a new file or link for a case clash, then clears its path. @returns the path for node:fs */
   #fresh(path: BytePath): string | Buffer {
     const clash = this.#clashes.add(String(placeOf(this.#root, path)))
     if (clash !== undefined) throw refused(`${clash}; type=tar keeps both`)
     return this.#cleared(path)
   }
 
-  /** Removes what has this name. */
+  /** Removes whatever exists at this path. @returns the path for node:fs */
   #cleared(path: BytePath): string | Buffer {
     const place = placeOf(this.#root, path)
     const before = fs.lstatSync(place, { throwIfNoEntry: false, bigint: true })
@@ -157,7 +154,7 @@ class FolderWriter implements Disposable {
   }
 }
 
-/** Node takes a negative number for the present, but not a Date before 1970. */
+/** The mtime for `utimes`. Node reads a negative number as "now", so a time before 1970 must be a Date. */
 function timeOf({ modifiedNanos }: ClientFile): number | Date {
   return modifiedNanos < 0 ? new Date(modifiedNanos / 1e6) : modifiedNanos / NANOS_PER_SECOND
 }

@@ -2,10 +2,10 @@ import { messageOf, ShoalError } from '../../../base/errors.ts'
 import { PACKET, type FileCall } from './file-packets.ts'
 import type { ListedFile, OfferedFolder } from './offered-folder.ts'
 
-/** After so many entries, the listing lets the daemon's requests and other calls have their turn. */
+/** The listing yields to the event loop after this many entries, so that the daemon's requests are served. */
 const ENTRIES_PER_TURN = 500
 
-/** Lists a folder that the user has named for the daemon, and sends the contents of the files that it asks for. */
+/** Sends the daemon the listing of an offered folder, and the contents of the files that it requests. */
 export async function sendFolder(call: FileCall, folders: ReadonlyMap<string, OfferedFolder>): Promise<void> {
   const [name = ''] = headerOf(call, 'dir-name')
   const folder = folders.get(name)
@@ -26,7 +26,7 @@ export async function sendFolder(call: FileCall, folders: ReadonlyMap<string, Of
   }
 }
 
-/** @param readers gets one for each file, whose number is its place in the list */
+/** @param readers receives each listed file's reader; the index is the file's id */
 async function sendList(
   call: FileCall,
   files: Iterable<ListedFile | undefined>,
@@ -59,7 +59,7 @@ async function sendContents(call: FileCall, readers: readonly ListedFile['read']
   }
 }
 
-/** Values that are not ASCII come escaped as in a URL's query, which a second header says. */
+/** Reads a header. Non-ASCII values are URL-encoded, which the header `NAME-encoded` signals. */
 function headerOf(call: FileCall, name: string): readonly string[] {
   const values = call.header(name)
   if (call.header(`${name}-encoded`).length === 0) return values

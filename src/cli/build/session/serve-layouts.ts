@@ -21,7 +21,7 @@ const BLOB_INFO = rpcMethod<BlobInfoRequest, BlobInfoResponse>(
   'BlobInfoResponse',
 )
 
-/** A layout that the daemon may read, by the name that it knows it by. */
+/** An OCI layout that the daemon may access. `id` is the store id in its requests. */
 export interface OfferedLayout {
   readonly id: string
   readonly layout: OciLayout
@@ -70,7 +70,7 @@ function sizeOf(layout: OciLayout, digest: string): number {
   return size
 }
 
-/** Each request is answered. The blob gets its name once its digest is known to be right. */
+/** Receives a blob into a temporary file, responding to each request. Renames it once its digest is verified. */
 async function writeBlob(
   call: SocketCall<WriteContentRequest, WriteContentResponse>,
   layout: OciLayout,
@@ -93,7 +93,7 @@ async function writeBlob(
         if (digest !== '' && found !== digest) throw refused(`the blob ${digest} has the digest ${found}`)
         await mkdir(dirname(layout.pathOf(found)), { recursive: true })
         await rename(path, layout.pathOf(found))
-        // Before the answer, after which the command may end.
+        // Clean up before responding, because the CLI may exit right after the response.
         await rm(dirname(path), { recursive: true })
       }
       call.send(make('WriteContentResponse', { action, offset: written, total, digest: found }))

@@ -28,12 +28,12 @@ import { dataOf } from './ssh-agents.ts'
 
 const SERVING = 1
 const OUTPUT_HEADER = 'buildkit-attachable-exporter-id'
-/** All platforms come in one transfer. Otherwise a mirror of each would remove the others. */
+/** Signals that all platforms come in one transfer. Otherwise mode=delete for each would remove the others. */
 const WHOLE_HEADER = 'buildkit-exporter-multi-platform'
-/** Daemons know Docker Hub by the name of its server. */
+/** The host name under which daemons request Docker Hub's credentials. */
 const HUB_SERVER = 'registry-1.docker.io'
 const same = (bytes: Uint8Array): Uint8Array => bytes
-/** Only its header says whether a call has the messages of a folder or of an archive. */
+/** Passes raw bytes, because only a call's header tells whether its messages carry a folder or an archive. */
 const WRITE_OUTPUT: RpcMethod<Uint8Array, Uint8Array> = {
   ...WRITE_FOLDER,
   ...{ encodeRequest: same, decodeRequest: same, encodeResponse: same, decodeResponse: same },
@@ -99,7 +99,7 @@ async function receiveOutput(
   if (kind === 'stdout') return pipeline(bytes, stdout, { end: false })
   if (kind !== 'file') throw new ShoalError('not-found', 'build-files-failed', `exporter ${id} not found`)
   mkdirSync(dirname(path), { recursive: true })
-  // Devices, pipes and links are written directly; a file is whole or stays as it was.
+  // Devices, pipes and links are written directly. A regular file is replaced atomically.
   if (lstatSync(path, { throwIfNoEntry: false })?.isFile() === false) return pipeline(bytes, createWriteStream(path))
   return replaceFileFrom(path, bytes, { sync: false, mode: 0o666 })
 }

@@ -78,7 +78,7 @@ export class SshAgents implements AsyncDisposable {
     const { clock, environment, signal } = this.#context
     const folder = makeSocketFolder()
     const socket = join(folder, 'agent')
-    // The agent ends after `cat`, which ends with this process, also if that is killed.
+    // The agent exits with `cat`, which exits when this process ends, even if it is killed.
     const input = new PassThrough()
     let isOver = false
     const agent = runProgram(['ssh-agent', '-a', socket, 'cat'], { input, stdio: ['pipe', 'ignore', 'ignore'] })
@@ -95,7 +95,7 @@ export class SshAgents implements AsyncDisposable {
     if (!existsSync(socket))
       throw badValue('ssh', text, 'key files need ssh-agent, which did not start; install OpenSSH, or name a socket')
     for (const key of keys) {
-      // On its input ssh-add takes a key with any permissions. CI systems also lose or change line ends.
+      // On standard input, ssh-add ignores a key's permissions. Line ends are fixed because CI systems mangle them.
       const input = `${(await readFile(key, 'utf8')).replaceAll('\r\n', '\n').trim()}\n`
       const added = await runProgram(['ssh-add', '-'], {
         input,
@@ -110,7 +110,7 @@ export class SshAgents implements AsyncDisposable {
   }
 }
 
-/** One connection of a step. An agent answers each request before it reads the next. */
+/** Forwards one agent connection of a build step. An agent answers each request before it reads the next. */
 async function forward(call: SocketCall<BytesMessage, BytesMessage>, path: string): Promise<void> {
   const agent = connect(path)
   // Reported by the reader below.

@@ -1,4 +1,4 @@
-/** The volumes of `compose down`: which ones go, and what is said about those that stay. */
+/** Decides which volumes `compose down --volumes` removes, and explains why it keeps the others. */
 import type { Volume } from '../../../api/engine/engine-json.ts'
 import type { Service, Task } from '../../../api/engine/swarm-json.ts'
 import { DATA_FOLDER_LABEL, STACK_LABEL } from '../../../api/swarm/stack.ts'
@@ -23,7 +23,7 @@ export interface PlacedVolume {
 }
 
 /**
- * The stack's volumes: its sticky ones, also of services that are gone, and the others that its tasks have mounted.
+ * Finds the stack's sticky volumes, including those of removed services, and other volumes that its tasks mounted.
  * @param leaving the services that are about to be removed
  */
 export async function findVolumes(folder: FolderStack, leaving: readonly Service[]): Promise<readonly PlacedVolume[]> {
@@ -71,7 +71,7 @@ export async function findVolumes(folder: FolderStack, leaving: readonly Service
   return found
 }
 
-/** Removes the volumes that need not stay, and says how to get their data back. */
+/** Removes the volumes without a `keptBecause`, and prints how to recover their data. */
 export async function removeVolumes(context: CliContext, volumes: readonly PlacedVolume[]): Promise<void> {
   for (const volume of volumes) {
     const { name, node, keptBecause } = volume
@@ -118,7 +118,7 @@ function isOfFiles({ stack, project }: FolderStack, leaving: readonly Service[],
   return isMountedAnonymously || (Object.keys(model.services).some(isNamedFor) && !project.inactive.some(isNamedFor))
 }
 
-/** A node removes the containers of a stack a moment after their tasks are gone. */
+/** Retries on conflicts, because a node removes containers shortly after their tasks are gone. */
 async function removeVolume(context: CliContext, { name, node }: PlacedVolume): Promise<void> {
   const { clock, signal } = context
   print(context, `Removing volume ${name}`)

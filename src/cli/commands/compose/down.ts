@@ -18,9 +18,9 @@ import {
 } from './folder-stack.ts'
 import { removeInOrder } from './in-order.ts'
 
-/** The status of the guard if the stack is deployed. deploy/bin/shoal stops the host after any other. */
+/** Exit status of `__guard-down` if the stack is deployed. On any other status, deploy/bin/shoal stops the host. */
 const EXIT_DEPLOYED = 3
-/** A host must be able to go down while its cluster does not answer. */
+/** The guard times out, so that `shoal down` works while the cluster is unreachable. */
 const GUARD_LIMIT_MS = 10_000
 
 export const COMPOSE_DOWN = command({

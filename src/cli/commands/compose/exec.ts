@@ -1,4 +1,4 @@
-/** `compose exec`, `run` and `cp`: `exec`, `task run` and `cp` for a service of the folder's stack. */
+/** `compose exec`, `compose run` and `compose cp`, which delegate to `exec`, `task run` and `cp`. */
 import type { Service } from '../../../api/engine/swarm-json.ts'
 import { printError, type CliContext } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
@@ -143,7 +143,7 @@ async function deployStopped(folder: FolderStack, name: string, flags: FolderFla
   return serviceNamed({ ...folder, services: await stackServices(context, stack) }, name)
 }
 
-/** As with Compose, the command gets a terminal if its caller has one. */
+/** The flags that `exec` and `run` pass on. As with Compose, the command gets a terminal if its caller has one. */
 function commonOf({ stdin, stdout }: CliContext, flags: FlagValues<typeof FLAGS>): object {
   const { env, interactive, user, workdir } = flags
   const isWanted = flags.tty && !flags['no-tty'] && !flags['no-TTY']

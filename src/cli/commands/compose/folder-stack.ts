@@ -16,7 +16,7 @@ import { openCluster } from '../../up/connection.ts'
 import { PulledServices } from '../../up/pulled-services.ts'
 import { findSource, loadNamed, loadOptionsOf } from '../../up/source.ts'
 
-/** Their short forms `-f` and `-p` go before the command, as with Compose, where `logs -f` follows. */
+/** Flags that select the stack. As in Compose, `-f` and `-p` go before the command: `logs -f` means --follow. */
 export const FOLDER_FLAGS = {
   ...COMPOSE_FLAGS,
   ...unsupported({ 'dry-run': 'only shoal up --dry-run shows a plan' }),
@@ -28,7 +28,7 @@ export const FOLDER_FLAGS = {
 export type FolderFlags = FlagValues<typeof FOLDER_FLAGS>
 
 export interface FolderStack extends Disposable {
-  /** Talks to the stack's cluster. */
+  /** A context that is connected to the stack's cluster. */
   readonly context: CliContext
   readonly stack: string
   readonly services: readonly Service[]
@@ -48,7 +48,7 @@ interface LoadedFolder {
 }
 
 /**
- * Reads the files, by default without the data of their secrets, so that it runs no command of theirs.
+ * Loads the Compose files. By default it omits the data of secrets, so that no secret's command runs.
  * @param services these are loaded whatever their profile
  */
 export async function loadFolder(
@@ -83,7 +83,10 @@ export async function loadFolder(
   return { ...loaded, folder: source.folder, inactive: [...inactive], settings }
 }
 
-/** With a project name, no file is needed. @param readsNamedFiles those of `-f` are read nevertheless */
+/**
+ * Connects to the cluster and lists the stack's services. With --project-name, no Compose file is read.
+ * @param readsNamedFiles read the files of `-f` even with --project-name
+ */
 export async function openFolderStack(
   given: CliContext,
   flags: FolderFlags,
@@ -116,7 +119,7 @@ function withNameHint(error: unknown): never {
 }
 
 /**
- * @param given names as the file or the cluster has them; none stands for all
+ * @param given service names, with or without the stack's prefix; an empty list selects all
  * @throws ShoalError `no-such-stack`, `no-such-service`
  */
 export function servicesNamed({ stack, services }: FolderStack, given: readonly string[]): readonly Service[] {
@@ -139,7 +142,7 @@ export function serviceNamed(folder: FolderStack, name: string): Service {
   return servicesNamed(folder, [name])[0] as Service
 }
 
-/** Stacks are named after their folders, and two projects may have folders of the same name. */
+/** Throws if the stack seems to be another project's. Stacks are named after folders, whose names can collide. */
 export async function refuseOtherProject(
   { context, stack, services, project }: FolderStack,
   line: string,

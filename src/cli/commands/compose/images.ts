@@ -113,8 +113,8 @@ export const COMPOSE_PUSH = command({
 })
 
 /**
- * The image that Compose would run for a deployed service, if that is not the deployed one: the file names another, or
- * one was pulled or built since. Upgrade instructions migrate with the new image before they deploy it.
+ * The image that Compose would run for a service, if it differs from the deployed one: the file names another, or one
+ * was pulled or built since. Upgrade guides run migrations with the new image before they deploy it.
  */
 export async function newerImage(
   folder: FolderStack,

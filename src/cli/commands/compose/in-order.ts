@@ -12,7 +12,7 @@ import type { FolderStack } from './folder-stack.ts'
 const POLL_MS = 200
 const SILENT_WAIT_MS = 15_000
 
-/** Changes a service's spec. It is read just now, since a change of one service changes those that wait for it. */
+/** Updates a service's spec. Reads it again first, because updating a service also changes its dependents. */
 export async function changeSpec(
   { context }: FolderStack,
   { ID = '' }: Service,
@@ -22,7 +22,7 @@ export async function changeSpec(
   await context.api().post(`/services/${ID}/update`, change(Spec ?? {}), { version: Version?.Index })
 }
 
-/** Changes each service once those that it depends on run again, and waits for the last. */
+/** Applies `change` to each service once its dependencies are running, and waits for the last one. */
 export async function startInOrder(
   folder: FolderStack,
   services: readonly Service[],
@@ -53,7 +53,7 @@ export async function removeInOrder(folder: FolderStack, services: readonly Serv
   })
 }
 
-/** Ends each service once those that depend on it have no task left, and waits for the last. */
+/** Calls `end` for each service once its dependents have no tasks left, and waits for the last one to stop. */
 export async function stopInOrder(
   { context, stack }: FolderStack,
   services: readonly Service[],

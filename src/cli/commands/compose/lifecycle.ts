@@ -170,7 +170,10 @@ async function servicesToEnd(
   )
 }
 
-/** Leaves completed jobs alone, so that a start does not run them again. @param hasten runs after each stop begins */
+/**
+ * Stops services, except completed jobs, which a later start would run again.
+ * @param afterStopRequest runs for each service as soon as its stop is requested
+ */
 async function stop(
   folder: FolderStack,
   services: readonly Service[],
@@ -183,7 +186,7 @@ async function stop(
     const { RunningTasks = 0, DesiredTasks = 0, CompletedTasks = 0 } = service.ServiceStatus ?? {}
     return !isScheduled(service) && (RunningTasks > 0 || DesiredTasks > CompletedTasks) && !isStopped(service.Spec)
   })
-  // A service that cannot be stopped is refused before any other has stopped.
+  // `asStopped` throws for a service that cannot be stopped. Check all of them before stopping any.
   for (const { Spec } of active) asStopped(Spec ?? {})
   await stopInOrder(folder, active, async service => {
     print(folder.context, `Stopping service ${service.Spec?.Name}`)

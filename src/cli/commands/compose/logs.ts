@@ -24,7 +24,7 @@ export const COMPOSE_LOGS = command({
     using folder = await openFolderStack(given, flags)
     const { context, stack } = folder
     const services = servicesNamed(folder, words)
-    // A rollback removes the task of a failed job. Only a search, which a time asks for, finds its log.
+    // A rollback removes a failed job's task. Only a search of kept logs finds its log, and `since` triggers one.
     const isRemoved = !flags.follow && services.some(({ Spec }) => Spec?.Labels?.[HELD_REPLICAS_LABEL] !== undefined)
     const options = { ...flags, raw: flags['no-log-prefix'], since: flags.since ?? (isRemoved ? '1' : undefined) }
     const streamOf = (some: readonly Service[]) => (): Promise<void> => copyLogsOfAll(context, some, options)

@@ -94,7 +94,7 @@ function stateOf(task: Task): string {
   return task.Status?.State === 'running' ? 'running' : 'created'
 }
 
-/** A task runs only once it is healthy, and ends when it is not. A check that only its image has is not known here. */
+/** Infers health from the state: a task is `running` only while healthy. Checks defined by the image are not seen. */
 function healthOf({ Spec, Status }: Task): string {
   if ((Spec?.ContainerSpec?.Healthcheck?.Test?.[0] ?? 'NONE') === 'NONE') return ''
   return Status?.State === 'running' ? 'healthy' : Status?.State === 'starting' ? 'starting' : ''

@@ -2,7 +2,7 @@ import { print } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
 import { pathOf } from '../../container/path-of.ts'
 
-/** Letters by the API's numbers: changed, added, deleted. */
+/** Letters for changed, added and deleted, indexed by the API's `Kind`. */
 const KINDS = ['C', 'A', 'D']
 
 export const CONTAINER_DIFF = command({

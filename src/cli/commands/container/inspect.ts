@@ -55,7 +55,7 @@ async function findAny(context: CliContext, name: string, size: boolean): Promis
     try {
       return await context.api().get(path(name), type === 'container' ? { size } : {})
     } catch (error) {
-      // Only managers answer for the types of the cluster, and only admins see images, volumes and plugins.
+      // Errors are expected: only managers serve cluster objects, and only admins see images, volumes and plugins.
       const isElsewhere =
         error instanceof ShoalError && ['not-found', 'permission-denied', 'unknown'].includes(error.kind)
       if (!isElsewhere || error.code !== 'api-error') throw error

@@ -49,7 +49,7 @@ async function runContainer(context: CliContext, input: Input<typeof RUN_FLAGS>)
   const api = context.api()
   if (flags.detach) {
     const id = await makeContainer(context, { ...body, ...DETACHED }, flags)
-    // Also when the start fails: the user needs the ID to remove the container.
+    // Print the ID before starting: if the start fails, the user needs it to remove the container.
     print(context, id)
     await api.post(`/containers/${id}/start`)
     return

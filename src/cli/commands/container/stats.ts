@@ -42,7 +42,7 @@ export const CONTAINER_STATS = command({
       const { stats, failures } = await read()
       const table = tableOf(stats, { ...flags, format })
       if (flags['no-stream']) print(context, table)
-      // A container that is removed later leaves an empty row. Without names, all containers are shown.
+      // Only named containers that are missing at the start are an error. One removed later leaves an empty row.
       if (isFirst && words.length > 0 && failures.length > 0)
         throw new ShoalError('unknown', 'some-failed', failures.join('\n'))
       if (flags['no-stream']) return

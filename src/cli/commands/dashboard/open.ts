@@ -24,7 +24,7 @@ export const OPEN_DASHBOARD = command({
   },
   run: async (context, { flags }) => {
     if ((flags.port ?? 0) > PORT_MAX) throw badUsage(`--port must be at most ${PORT_MAX}`)
-    // Fails now if there is no daemon, and not in the browser.
+    // Check the daemon first, so that a connection error appears here and not in the browser.
     await context.api().json('GET', '/version', { isUnversioned: true, signal: context.signal })
     using page = openPageFolder()
     const gate = await openGate(context, page.path, flags.port)

@@ -66,7 +66,7 @@ export const MACHINE_LIST = command({
       filters.every(([field]) => filters.some(([same, value]) => same === field && row[field].toLowerCase() === value)),
     )
     print(context, renderList({ columns: COLUMNS, rows }, { ...flags, idField: 'Name' }))
-    // A script that filters by state, or wants only the names, has asked for such machines.
+    // With --quiet or a state filter, unreachable machines are a normal result and do not set the exit status.
     const isQuery = flags.quiet || filters.some(([field]) => field === 'State')
     if (!isQuery && rows.some(({ State }) => State === 'Timeout' || State === 'Error'))
       context.setExitCode(EXIT_FINDINGS)

@@ -53,7 +53,7 @@ export const MACHINE_IMAGES = command({
   words: [0, 0],
   flags: { format: text(FORMAT_HELP), 'no-trunc': toggle("Don't truncate digests"), to: TO },
   run: async (context, { flags }) => {
-    // Only push needs the selected host as its source, so here that host can be the manager.
+    // Unlike `push`, this needs no source daemon, so a host from -H or the environment is taken as the manager.
     const isSelected = (context.connection?.host ?? hostVariable(context.environment)) !== undefined
     const target = await connect(context, flags.to ?? (isSelected ? 'default' : undefined))
     const images = await listImages(target, context.signal)

@@ -14,7 +14,7 @@ import { machineParts, namedMachine } from './machine-parts.ts'
 export const STATUS_SECONDS = 10
 const ONE_MACHINE = { usage: '[MACHINE]', words: [0, 1], flags: {} } as const
 
-/** The machine that docker commands go to now. */
+/** The name of the machine that the CLI currently connects to, if any. */
 export async function activeMachine(context: CliContext): Promise<string | undefined> {
   const url = describeEndpoint(await resolveEndpoint(context))
   const machines = new KnownMachines(context.environment).list()

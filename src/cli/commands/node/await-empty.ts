@@ -7,7 +7,7 @@ import { reconnecting } from '../../up/connection.ts'
 const POLL_MS = 500
 const ON_NODE: readonly string[] = ['assigned', 'accepted', 'preparing', 'ready', 'starting', 'running']
 
-/** Waits until no task of a service runs on a drained node. The managers end each drain by a deadline. */
+/** Waits until a drained node runs no service tasks. Needs no timeout: the managers give each drain a deadline. */
 export async function awaitEmpty(context: CliContext, nodeId: string): Promise<void> {
   let said = ''
   const isEmpty = async (): Promise<boolean> => {

@@ -65,7 +65,10 @@ export const NODE_DRAIN = command({
   },
 })
 
-/** Names the tasks that would have nowhere to go. @throws ShoalError `not-confirmed` if a service would stop */
+/**
+ * Warns of tasks that no other node could run.
+ * @throws ShoalError `not-confirmed` if a service would stop and the user has not confirmed that
+ */
 async function confirmStops(context: CliContext, node: Node, isAgreed: boolean): Promise<void> {
   const { Stranded = [] } = (await planNodes(context.api(), [node])) ?? {}
   for (const {

@@ -19,7 +19,7 @@ export const PLUGIN_INSTALL = command({
       if (settings.length > 0) await api.post(`${path}/set`, settings)
       if (!flags.disable) await api.post(`${path}/enable`, undefined, { timeout: 0 })
     } catch (error) {
-      // The same command can then be repeated with corrected settings.
+      // Remove the plugin, so that the command can be repeated with corrected settings.
       await api.delete(path).catch(() => undefined)
       throw error
     }

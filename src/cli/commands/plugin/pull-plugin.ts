@@ -13,7 +13,7 @@ export const PULL_FLAGS = {
 }
 
 /**
- * Has the user grant a plugin's privileges, and pulls it by the route of an install or upgrade.
+ * Asks the user to grant a plugin's privileges, then pulls it through `path`, the install or upgrade route.
  * @returns the plugin's local name
  * @throws ShoalError `privileges-denied`, `api-error`
  */

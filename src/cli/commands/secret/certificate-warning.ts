@@ -1,7 +1,7 @@
 import { validityFault } from '../../../api/swarm/http/certificate-validity.ts'
 import { certificateDates } from '../../../platform/certificates/certificate-dates.ts'
 
-/** For a secret with a key and a certificate that is not valid now. @param data in base64 */
+/** A warning if a secret holds a private key and a certificate that is not currently valid. @param data in base64 */
 export function certificateWarning(data: string, nowMs: number): string | undefined {
   const pem = Buffer.from(data, 'base64').toString()
   const dates = pem.includes('PRIVATE KEY-----') ? certificateDates(pem) : undefined

@@ -8,7 +8,7 @@ import { badUsage } from '../../command/parse.ts'
 import { openFile } from '../../files.ts'
 import { certificateWarning } from './certificate-warning.ts'
 
-/** Above the limit of the managers, whose error message names it. */
+/** Larger than the managers' size limit, so that oversized data gets their error, which states the limit. */
 const READ_BYTES_MAX = 2 * 1024 ** 2
 const FLAGS = {
   label: pairs('Label: KEY=VALUE', { short: 'l', value: 'list' }),

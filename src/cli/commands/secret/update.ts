@@ -5,7 +5,7 @@ import { readData, warnOfCertificate } from './create.ts'
 export const SECRET_UPDATE = updateCommand('secret')
 export const CONFIG_UPDATE = updateCommand('config')
 
-/** New data under the same name. Containers keep what they started with. */
+/** Defines the command that replaces the data of a secret or config. Running containers keep the old data. */
 function updateCommand(kind: 'secret' | 'config'): Command {
   return command({
     usage: `${kind.toUpperCase()} FILE|-`,

@@ -1,6 +1,6 @@
 import type { Entry } from '../../command/command.ts'
 
-/** Commands of Shoal, and internal ones. */
+/** Commands that run host programs, shell completion, and hidden internal commands. */
 export const SHOAL_ENTRIES: readonly Entry[] = [
   { names: ['daemon'], summary: 'Run the Shoal daemon on this host', load: async () => programOf('daemon') },
   {

@@ -10,7 +10,7 @@ export const PROGRAM_EXAMPLES = {
   demo: ['sudo shoal demo', 'sudo shoal demo --stop  # removes the demo cluster'],
 } as const
 
-/** Help entry of a command that deploy/bin/shoal runs as another program when its name comes first. */
+/** A stub for help. deploy/bin/shoal runs the real command as a separate program if it is the first argument. */
 export function programCommand(name: keyof typeof PROGRAM_EXAMPLES): Command {
   return command({
     usage: name === 'demo' ? '[--stop]' : `[OPTIONS]   ('shoal ${name} --help' lists them)`,

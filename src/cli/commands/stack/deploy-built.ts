@@ -11,7 +11,7 @@ import { pinRequest } from '../../stack/pin-request.ts'
 import { planWhenIdle, readState, retryOutdatedPlan } from '../../up/stack-state.ts'
 import { readStack, type FILE_FLAGS } from './stack-input.ts'
 
-/** `stack deploy --build`: images and files travel as for `up`; the file and the flags keep their meanings. */
+/** `stack deploy --build`: builds images and uploads files like `up`, but keeps the semantics of `stack deploy`. */
 export async function buildAndDeploy(
   context: CliContext,
   name: string,

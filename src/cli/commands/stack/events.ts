@@ -41,12 +41,11 @@ export const STACK_EVENTS = command({
   },
 })
 
-/** Exec events: health checks cause several a second, which would hide all others. */
+/** Exec events are hidden, because health checks cause several a second and would drown out the others. */
 function isHealthCheck({ Action = '' }: EventMessage): boolean {
   return Action.startsWith('exec_')
 }
 
-/** Removes the internal labels of the cluster. */
 function brief(event: EventMessage): EventMessage {
   const attributes = Object.entries(event.Actor?.Attributes ?? {}).filter(([name]) => !name.startsWith('com.docker.'))
   return { ...event, Actor: { ...event.Actor, Attributes: Object.fromEntries(attributes) } }

@@ -40,7 +40,7 @@ export const STACK_LIST = command({
   },
 })
 
-/** None with managers that know no previews. */
+/** Lists the previews; empty if the managers do not support previews. */
 async function knownPreviews(context: CliContext): Promise<readonly PreviewJson[]> {
   try {
     return await listPreviews(context)

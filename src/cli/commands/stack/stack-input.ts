@@ -30,7 +30,7 @@ export const DETACH_FLAG = {
 }
 
 /**
- * The request for the stack files of the flags.
+ * Loads the stack files that the flags name, and converts them to a deployment request.
  * @param prepare changes the loaded model
  * @throws ShoalError `bad-flag` without a file, `bad-stack-file`
  */

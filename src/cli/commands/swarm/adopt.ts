@@ -19,7 +19,7 @@ import { registryAuth } from '../../registry/pull-image.ts'
 import { machineParts, PACKAGE_FLAG, RUN_AGAIN } from '../machine/machine-parts.ts'
 
 const TIMEOUT_MS = 120_000
-/** Above the limit of any swarm; a wrong path, such as a device, is not read for ever. */
+/** Larger than any swarm's secret limit. Keeps a wrong path, such as a device, from being read forever. */
 const SECRET_BYTES_MAX = 1024 * 1024
 
 const MOVE_FLAGS = {
@@ -127,7 +127,7 @@ function checkUsage({ flags, given }: Input<typeof FLAGS>): void {
 async function readSecretFiles(pairs: readonly string[]): Promise<ReadonlyMap<string, Buffer>> {
   const secrets = new Map<string, Buffer>()
   for (const pair of pairs) {
-    // Messages name no part of the value after the name: it may be the secret itself, given by mistake.
+    // Errors never quote the FILE part: the user may have passed the secret itself by mistake.
     const [, name, file] = /^([^=]+)=(.+)$/s.exec(pair) ?? []
     if (name === undefined || file === undefined) throw badUsage('--secret takes NAME=FILE')
     const chunks: Buffer[] = []

@@ -51,7 +51,7 @@ function changedConfig(config: CaConfig, flags: FlagValues<typeof FLAGS>): CaCon
   }
 }
 
-/** Prints the progress: the rotation waits for nodes that are down. */
+/** Waits for the CA rotation. Prints the pending nodes, because a node that is down blocks it. */
 async function untilRotated(context: CliContext, isQuiet: boolean): Promise<void> {
   for (let printed = ''; ; await context.clock.sleep(POLL_MS, context.signal)) {
     const [swarm, nodes] = await Promise.all([readSwarm(context), context.api().get('/nodes')])

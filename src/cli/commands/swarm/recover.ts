@@ -66,7 +66,7 @@ export const SWARM_RECOVER = command({
 })
 
 async function restart(context: CliContext): Promise<void> {
-  // Without addresses, the manager keeps those that the other nodes know.
+  // The request has no addresses, so the manager keeps the ones that the other nodes know.
   const nodeId = await context.api().post('/swarm/init', { ForceNewCluster: true, Spec: {} })
   print(
     context,

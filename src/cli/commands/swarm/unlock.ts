@@ -5,7 +5,7 @@ import { toggle } from '../../command/flag.ts'
 import { readSwarm, updateSwarm } from '../../swarm/read-swarm.ts'
 import { printUnlockKey } from '../../swarm/unlock-key.ts'
 
-/** An unlock key has 52 characters. */
+/** A generous limit on the input. An unlock key has only 52 characters. */
 const KEY_CHARACTERS_MAX = 1024
 
 /** Reads the key from standard input. */

@@ -73,7 +73,7 @@ export const SWARM_UPDATE = command({
   },
 })
 
-/** An older leader stores the label, and adds nothing. */
+/** Detects an older leader, which stores the label instead of adding the subnet. Removes the label and throws. */
 async function checkSubnetAdded(context: CliContext): Promise<void> {
   const swarm = await readSwarm(context)
   const { [INGRESS_SUBNET_ADD]: stored, ...Labels } = swarm.Spec?.Labels ?? {}

@@ -11,7 +11,7 @@ export const DIAL_STDIO = command({
   run: async context => joinStdio(context, await context.api().dial()),
 })
 
-/** Ends when the daemon's answer ends: the end of standard input is passed on, but does not cut the answer short. */
+/** Pipes stdio to and from the daemon until its output ends. The end of standard input only half-closes the socket. */
 async function joinStdio({ stdin, stdout }: CliContext, connection: Duplex): Promise<void> {
   const sending = pipeline(stdin, connection).catch((error: NodeJS.ErrnoException) => {
     if (error.code !== 'ERR_STREAM_PREMATURE_CLOSE' && error.code !== 'EPIPE') throw error

@@ -9,7 +9,7 @@ import { text } from '../../command/flag.ts'
 import { INSPECT_FORMAT, renderObject } from '../../output/format.ts'
 
 const EXIT_TROUBLE = 2
-/** A host without a manager dates its troubles when it is asked. */
+/** Smaller ages are not shown, because a host without a manager stamps its troubles with the request's time. */
 const AGE_MIN_MS = 2_000
 const CHECKING = 'A new leader is still checking the cluster, so troubles may be missing. This takes up to a minute.'
 const HOSTS: Readonly<Record<TroublesJson['Role'], string>> = {
@@ -48,7 +48,7 @@ function describeStatus({ Role, Cluster, Troubles, Omitted, Incomplete }: Troubl
 function describeCluster(counts: ClusterCountsJson): string {
   const { Nodes, ReadyNodes, Managers, ReachableManagers, Services, RunningTasks, Leader } = counts
   const managers = `Managers: ${ReachableManagers} of ${Managers} reachable`
-  // The other figures are the leader's.
+  // The other counts come from the leader, so they are unknown without one.
   if (Leader === '') return `${managers}, no leader`
   return [
     `Nodes:    ${ReadyNodes} of ${Nodes} ready`,

@@ -22,7 +22,7 @@ export const CLUSTER_FLAGS = {
   type: text('Access type of a cluster volume: mount'),
 }
 
-/** The daemon checks the words. */
+/** Builds a cluster volume's spec from the flags. The daemon validates values such as the scope. */
 export function clusterSpecOf(flags: FlagValues<typeof CLUSTER_FLAGS>): ClusterVolumeSpec {
   const { type = 'mount' } = flags
   return {

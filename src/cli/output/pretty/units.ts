@@ -13,7 +13,7 @@ export function section(heading: string, lines: readonly string[]): readonly str
   return lines.length === 0 ? [] : [heading, ...lines]
 }
 
-/** A line with a label; none for an unknown value. */
+/** A labelled line; none if the value is undefined, empty or 0. */
 export function line(label: string, value: string | number | undefined): readonly string[] {
   return value === undefined || value === '' || value === 0 ? [] : [`${label}${value}`]
 }

@@ -13,7 +13,7 @@ type AnyObject = Readonly<Record<string, unknown>>
 
 /**
  * An object with fixed keys. Unknown keys are errors, except `x-` ones, which are dropped. Where `docker stack deploy`
- * accepts any key (`isOpen`), they are only doubts.
+ * accepts any key (`isOpen`), they are only warnings in version 3 files.
  */
 export function object<T extends object>(keys: Keys<T>, { isOpen = false } = {}): Shape<T> {
   const shapes = new Map(Object.entries<Shape<unknown>>(keys))
@@ -80,7 +80,7 @@ export function mergeObjects(
     if (tag === 'reset') return []
     const before = earlier[key]
     const after = later[key]
-    // Null is a value: a variable without one.
+    // Test for undefined only: null is meaningful, and marks a variable without a value.
     if (after === undefined) return [[key, before]]
     if (before === undefined || tag === 'override') return [[key, after]]
     return [[key, shapeOf(key)?.merge?.(before, after, places) ?? after]]
@@ -90,7 +90,7 @@ export function mergeObjects(
 
 /**
  * An object with user-defined names. Where `docker stack deploy` accepts any name (`isOpen`), an invalid one is only a
- * doubt.
+ * warning in version 3 files.
  */
 export function named<T>(
   shape: Shape<T>,

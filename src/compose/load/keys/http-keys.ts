@@ -5,7 +5,7 @@ import { keepList, list, named, object, replaced, type Keys } from './collection
 import { FALSE, TRUE } from './scalars.ts'
 import { refuse, type Shape } from './shape.ts'
 
-/** Numbers and booleans as they were typed: YAML would make 1.1 of 1.10. */
+/** Any scalar as text. Numbers and booleans keep their spelling, because YAML would turn 1.10 into 1.1. */
 const word: Shape<string> = {
   read(tree, path, reader) {
     if (tree.kind !== 'scalar' || tree.value === null) return refuse(tree, path, reader, 'a text or number')
@@ -14,7 +14,7 @@ const word: Shape<string> = {
   },
 }
 
-/** A word, or a boolean in any spelling for one of two words. */
+/** Like `word`, but maps any spelling of true and false to the texts `on` and `off`. */
 function switched(on: string, off: string): Shape<string> {
   return {
     read(tree, path, reader) {
@@ -83,7 +83,7 @@ export const http: Shape<HttpModel> = {
   ...mapping,
   read(tree, path, reader) {
     if (tree.kind === 'map') {
-      // Elsewhere such keys are dropped; here they are headers that lack their parent.
+      // Elsewhere `x-` keys are dropped. Here they are probably headers that belong under `headers`.
       for (const { key, place } of tree.entries)
         if (key.startsWith('x-'))
           reader.fault(place, [...path, key], 'there is no such key; headers go under "headers"')

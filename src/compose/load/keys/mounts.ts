@@ -91,8 +91,8 @@ export const localPath: Shape<string> = {
 }
 
 /**
- * A path on the hosts, made absolute: "~" is the client user's home, and relative paths start at the file's folder. A
- * text without a folder keeps its paths.
+ * Makes a host path absolute: "~" is the client user's home, and relative paths start at the file's folder. A stack
+ * file that was sent as text has no folder, so its paths stay unchanged.
  */
 export function hostPath(path: string, reader: Pick<Reader, 'folder' | 'home'>): string {
   if (reader.folder === '') return path

@@ -8,14 +8,14 @@ import { eachOnce, joinLists, keepList, object, reportRepeated } from './collect
 import { choice, text, whole } from './scalars.ts'
 import { refuse, since, type Reader, type Shape } from './shape.ts'
 
-/** What each port of a range counts as. One range over all ports stays within the limit. */
+/** The budget cost of each port in a range. One range over all ports stays within the budget. */
 const SHORT_FORM_VALUES = 3
 
 const longPort = object<PortModel>({
   target: whole({ to: PORT_MAX }),
   published: {
     read(tree, path, reader) {
-      // An empty value, also from an unset variable, means a port that the cluster assigns.
+      // A literal empty value means that the cluster assigns the port.
       if (tree.kind === 'scalar' && tree.value === '' && tree.isFilledIn !== true) return undefined
       return whole({ to: PORT_MAX }).read(tree, path, reader)
     },

@@ -114,7 +114,7 @@ export const duration: Shape<Duration> = {
   write: goDuration,
 }
 
-/** A size in bytes. `deploy` accepts only text, with `isPlain` also numbers. With `canLack`, -1 means no limit. */
+/** A size in bytes, written as text. `isPlain` also accepts numbers. `canLack` also accepts -1, for no limit. */
 export function size({ isPlain = false, canLack = false } = {}): Shape<Size> {
   const wanted = 'a size such as 64M or 1.5g'
   return {
@@ -158,7 +158,6 @@ function modeOf(tree: ScalarTree, reader: Reader): number | undefined {
   return /^(0o?)?[0-7]+$/.test(digits) ? parseInt(digits.replace('o', ''), 8) : undefined
 }
 
-/** Used for error messages of shapes with several forms. */
 export function isText(tree: Tree): tree is ScalarTree & { readonly value: string } {
   return tree.kind === 'scalar' && typeof tree.value === 'string'
 }

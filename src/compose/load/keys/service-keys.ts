@@ -104,7 +104,7 @@ const logging: Shape<NonNullable<ServiceModel['logging']>> = object<NonNullable<
   options,
 })
 
-/** All keys of a service. `since` marks those that `docker stack deploy` refuses. */
+/** All keys of a service. `composeOnly` marks those that `docker stack deploy` refuses. */
 export const service: Shape<ServiceSource> = object<ServiceSource>({
   annotations: since(textMap),
   attach: since(yesNo),

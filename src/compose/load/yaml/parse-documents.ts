@@ -1,6 +1,6 @@
 import { Composer, CST, Lexer, Parser, type Document, type LineCounter } from 'yaml'
 
-/** Told of the file's growth while it is read, so that it can throw before the memory is spent. */
+/** Called as the parser finds values, documents and nesting, so that it can throw before memory runs out. */
 export interface ParseGuard {
   value(): void
   document(): void
@@ -14,8 +14,8 @@ const BLANKS = new Set([null, 'space', 'newline', 'comment'])
 const OTHER_FRAMES = 2
 
 /**
- * Like the library's parseAllDocuments(), in steps. That takes a kilobyte for each value, and its recursion over deep
- * nesting can abort the process.
+ * An incremental version of the library's parseAllDocuments(), which needs a guard: it uses a kilobyte per value, and
+ * its recursion over deep nesting can abort the process.
  */
 export function parseDocuments(text: string, lines: LineCounter, guard: ParseGuard): readonly Document.Parsed[] {
   const composer = new Composer({ schema: 'failsafe', uniqueKeys: false })

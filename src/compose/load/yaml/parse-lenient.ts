@@ -3,7 +3,7 @@ import { parseDocuments, type ParseGuard } from './parse-documents.ts'
 
 /** Limit for repairs, each of which parses the file again. */
 const MENDED_MAX = 100
-/** Limit for what repairs parse in all. */
+/** Limit for the total input that all repairs parse again. */
 const REPARSED_MAX = { bytes: 4 * 2 ** 20, values: 250_000 }
 /** More than the indentation of any surrounding line. */
 const INDENT = ' '.repeat(200)
@@ -57,7 +57,7 @@ function isOpenQuote({ code, message }: YAMLParseError): boolean {
   return code === 'MISSING_CHAR' && message.startsWith('Missing closing')
 }
 
-/** The start of an error whose end alone is reported by the parser. */
+/** The offset at which an error starts. For an unclosed quote, the parser reports only where it ends. */
 export function startOfFault(document: Document.Parsed, fault: YAMLParseError): number {
   let start = fault.pos[0]
   if (isOpenQuote(fault))

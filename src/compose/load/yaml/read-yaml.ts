@@ -6,10 +6,10 @@ import { plainScalar } from './plain-scalar.ts'
 import { describeSyntax } from './syntax-fault.ts'
 import { isFloat, type MapEntry, type Scalar, type Tree } from './tree.ts'
 
-/** Readers of a tree are recursive. */
+/** Nesting is limited because the code that walks a tree is recursive. */
 const DEPTH_MAX = 100
 
-/** What a tree expands to. */
+/** The size and depth of a tree with its aliases expanded. */
 interface Extent extends Size {
   readonly depth: number
 }

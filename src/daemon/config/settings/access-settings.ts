@@ -26,7 +26,7 @@ function expectRoles(given: Readonly<Record<string, string>>, name: string): Rea
   return given as Readonly<Record<string, Role>>
 }
 
-/** Access for a team. dockerd has none of these settings. */
+/** Settings for the dashboard and for API roles. dockerd has none of them. */
 export const ACCESS_SETTINGS = {
   dashboard: working({
     flag: '--dashboard <address>',

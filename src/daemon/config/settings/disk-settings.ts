@@ -15,7 +15,7 @@ function percentOf(value: unknown, name: string): number {
   return percent
 }
 
-/** What keeps the disk of the data root free. */
+/** Settings that keep the data root's disk from filling up. */
 export const DISK_SETTINGS = {
   diskCleaning: working({
     flag: '--disk-cleaning',

@@ -15,13 +15,13 @@ import { Rollout } from './rollout.tsx'
 const ROLLOUTS_MAX = 6
 const EVENTS_MAX = 7
 
-/** Is all well, what comes first, where does what run, and may a manager fail? */
+/** The start page: troubles, the node map, updates, load, the managers' quorum and recent events. */
 export function ClusterView(): VNode {
   const { overview, troubles, problems, isStale, state, feed } = useDashboard()
   useLoad(['node:*'], ['cluster'])
   const services = [...overview.services.values()]
   const total = (field: 'running' | 'wanted'): number => services.reduce((sum, service) => sum + service[field], 0)
-  // A service with a problem has its line there.
+  // A service that is in the list of troubles gets no separate update card.
   const listed = new Set(problems.map(({ key }) => key))
   const updates = services.filter(({ service }) => isUpdating(service) && !listed.has(service.id))
   const isUnknown = isStale || troubles.error !== undefined

@@ -76,7 +76,7 @@ function Changes({ stack, revision }: { readonly stack: string; readonly revisio
   const { value, error } = useGet(`${stackPath(stack, 'diff')}?to=${revision}`)
   if (value === undefined) return error === undefined ? null : <p class="dim">Its changes cannot be read: {error}</p>
   const { From, Changes: changes } = value
-  // The managers keep an old revision that a rollback needs, and drop the ones after it.
+  // The history may have gaps: the managers keep an old revision that a rollback needs, but prune later ones.
   const base = From === revision - 1 ? '' : `Since revision ${From}: `
   const summary = base + (changes.map(change => changeSummary(stack, change)).join(' · ') || 'No changes')
   const detailed = changes.filter(change => change.Action === 'update' && changedValues(change).length > 0)

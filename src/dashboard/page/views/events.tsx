@@ -20,7 +20,7 @@ const FILTERS = {
 
 type Row = Omit<EventRow, 'kind' | 'id'> & { readonly kind: string }
 
-/** Who changed what, and what followed? */
+/** A timeline of audited API requests and cluster events. */
 export function EventsView(): VNode {
   const { state, nowMs } = useDashboard()
   const [filter, setFilter] = useState<keyof typeof FILTERS>('all')

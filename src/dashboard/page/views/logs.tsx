@@ -28,12 +28,12 @@ export function searchLink(search: Partial<LogSearch>): string {
   return `#/search?${new URLSearchParams(Object.entries(search).filter(([, value]) => value !== '')).toString()}`
 }
 
-/** The class of a task's name. */
+/** The CSS class that gives a task's name a stable colour. */
 export function colourOf(name: string): string {
   return `source-${[...name].reduce((sum, letter) => sum + letter.charCodeAt(0), 0) % COLOURS}`
 }
 
-/** What do these services say? The choice is in the address, so that it can be copied. */
+/** Live logs of the selected services and tasks. The selection is in the URL, so that it can be shared. */
 export function LogsView(): VNode {
   const { overview, state, showNotice } = useDashboard()
   const [, setLink] = useState('')

@@ -9,7 +9,7 @@ import { counted, duration, percent, size } from '../../model/words.ts'
 import { linkTo, useDashboard } from '../dashboard.ts'
 import { Choice, Mark, Meter, outageClass, Panel } from '../parts.tsx'
 
-/** Up to these numbers of nodes, tasks have names, or are dots. Beyond them a node is one square. */
+/** Tasks are shown by name up to NAMED_MAX nodes, and as dots up to DOTTED_MAX. Beyond that, a node is one square. */
 const NAMED_MAX = 12
 const DOTTED_MAX = 150
 const TASKS_SHOWN_MAX = 40
@@ -32,7 +32,7 @@ function zoneText({ labels }: NodeRow): string {
   return zone === undefined ? '' : `${zone.label} ${zone.name}`
 }
 
-/** One map at three scales. What is in trouble keeps its name at each of them. */
+/** The map of nodes, at one of three levels of detail. Unhealthy nodes are named at every level. */
 export function NodeMap(): VNode {
   const { overview, state, isStale } = useDashboard()
   const [shade, setShade] = useState<(typeof SHADES)[number]>('reserved')
@@ -125,7 +125,7 @@ function NodeStrip({ nodes, isStale }: { readonly nodes: readonly NodeSummary[];
   )
 }
 
-/** No stop of the Tab key: there are hundreds, and the search reaches each. */
+/** One node as a square. It is not a tab stop, because there are hundreds, and the search box finds each node. */
 function square(summary: NodeSummary, level: number): VNode {
   const { node, slots } = summary
   const title = `${node.name}: ${counted(slots.length, 'task')}, ${percent(level)}`

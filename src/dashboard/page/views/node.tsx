@@ -15,7 +15,7 @@ const DISK_EFFECTS = {
   full: 'it can start no task',
 }
 
-/** How full is it, and what uses it? @param name its id or its name */
+/** The page of a node: its load, tasks and details. @param name the node's id or name */
 export function NodeView({ name }: { readonly name: string }): VNode {
   const { nodes } = useDashboard().overview
   const summary = nodes.get(name) ?? [...nodes.values()].find(({ node }) => node.name === name)
@@ -138,7 +138,7 @@ function NodePage({ summary }: { readonly summary: NodeSummary }): VNode {
   )
 }
 
-/** What ran on a node that is down, and what has become of it; those of services that are unwell first. */
+/** The tasks that ran on a down node, and where they are now. Tasks of unhealthy services come first. */
 function LostTasks({ summary: { lostSlots } }: { readonly summary: NodeSummary }): VNode {
   const { state, overview } = useDashboard()
   const isWell = ({ service }: Slot): number => Number(overview.services.get(service.id)?.health.reason === '')

@@ -8,7 +8,7 @@ import { Meter, outageClass, Panel, Table } from '../parts.tsx'
 const REFRESH_MS = 5_000
 const NODES_MAX = 50
 
-/** 0 for a node that fits; less than 1 for each resource that it nearly has. */
+/** Scores how far a node is from fitting: 1 per unmet requirement, or the missing fraction of a resource. */
 function distance({ Lacks }: NodePlacement): number {
   return Lacks.reduce((sum, { Wanted, Free = 0 }) => sum + 1 - (Wanted ? Math.max(0, Free) / Wanted : 0), 0)
 }

@@ -24,7 +24,7 @@ export function SecretsView(): VNode {
       {isAdmin && <CreateSecret onChange={onChange} />}
     </Heading>
   )
-  // A rotation must know all services that it concerns.
+  // Wait for the list of services too, because a rotation must update every service that mounts the secret.
   const { value: all } = services
   if (secrets.value === undefined || configs.value === undefined || all === undefined)
     return (

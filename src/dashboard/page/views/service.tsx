@@ -18,14 +18,14 @@ import { Rollout } from './rollout.tsx'
 import { Mounts, Variables } from './service-settings.tsx'
 import { Addresses } from '../../../features/ingress/page.tsx'
 
-/** Rows of the table; those in trouble come first if there are more. */
+/** Row limit of the task table. If there are more tasks, those that are not running come first. */
 const ROWS_MAX = 100
 const LAST_LINES = 8
-/** Repeats the image. */
+/** Left out of diffs, because this label only repeats the image. */
 const IMAGE_LABEL = 'Labels.com.docker.stack.image'
 const OUTCOMES = { completed: 'completed', rollback_completed: 'rolled back' } as Readonly<Record<string, string>>
 
-/** How far is the update, is the new version worse, and what changed? */
+/** The page of a service: its update progress, tasks, load, settings and last change. */
 export function ServiceView({ name }: { readonly name: string }): VNode {
   const summary = [...useDashboard().overview.services.values()].find(({ service }) => service.name === name)
   if (summary !== undefined) return <ServicePage summary={summary} />
@@ -129,7 +129,7 @@ function ServiceName({ service }: { readonly service: ServiceRow }): VNode {
   )
 }
 
-/** How the task behind a service's problem ended, and what it printed last. */
+/** How the task behind a service's trouble ended, and what it printed last. */
 function LastLines({ summary: { service, health, troubles } }: { readonly summary: ServiceSummary }): VNode | null {
   const { state } = useDashboard()
   const found = health.slot?.failures[0] ?? health.slot?.task ?? state.tasks.get(troubles[0]?.TaskID ?? '')
@@ -214,7 +214,7 @@ function Tasks({ summary: { service, slots } }: { readonly summary: ServiceSumma
   )
 }
 
-/** What the state of a slot's newest task leaves unsaid. */
+/** Adds context to the state of a slot's newest task: stale data, the previous failure, or the task's error. */
 function SlotNote({ slot: { phase, task, failures, service } }: { readonly slot: Slot }): VNode | null {
   if (phase === 'unknown') return <div>as last reported</div>
   const [failure] = failures
@@ -227,7 +227,7 @@ function SlotNote({ slot: { phase, task, failures, service } }: { readonly slot:
 function ServiceLoad({ summary: { service, slots, running } }: { readonly summary: ServiceSummary }): VNode {
   const { state } = useDashboard()
   const [latest, samples] = [state.latest.get(`service:${service.id}`), state.history.get(`service:${service.id}`)]
-  // A mean may reach into the update.
+  // Compare only in the 1h range: longer ranges hold averages, which may overlap the update.
   const before =
     state.range === '1h' ? samples?.findLast(([atMs]) => atMs < (service.update?.startedMs ?? 0)) : undefined
   const failures = slots.reduce((sum, slot) => sum + slot.failures.length, 0)

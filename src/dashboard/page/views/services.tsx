@@ -11,7 +11,7 @@ import { useAddresses } from '../../../features/ingress/page.tsx'
 
 const COLUMNS = ['Service', 'Tasks', 'Image', 'Address', 'CPU', 'Memory', 'Replicas']
 
-/** What runs, how many of how many, and in which version? */
+/** Lists all services by stack, with their task counts, images and load. */
 export function ServicesView(): VNode {
   const { overview, problems } = useDashboard()
   const mayDeploy = useMay('admin')
@@ -58,7 +58,7 @@ interface TableProps {
   readonly addressesOf: ReturnType<typeof useAddresses>
 }
 
-/** The view that shows it subscribes to the load of services. */
+/** A table of services. The enclosing view must subscribe to their load with useLoad(). */
 export function ServiceTable({ stack, services, addressesOf }: TableProps): VNode {
   return (
     <div class="service-list">

@@ -72,7 +72,7 @@ function StackPage({ stack }: { readonly stack: StackSummary }): VNode {
   )
 }
 
-/** The problems of the stack itself, and those of its services. */
+/** The troubles of the stack itself and of its services. */
 function StackProblems({ stack: { name } }: { readonly stack: StackSummary }): VNode {
   const own = useDashboard().problems.filter(
     ({ summary, troubles }) =>

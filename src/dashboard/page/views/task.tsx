@@ -13,7 +13,7 @@ import { describeResources } from './service.tsx'
 
 const LAST_LINES = 20
 
-/** Why does it wait, or why did it end? The page follows the slot through its restarts. */
+/** The page of a task: why it is pending, or how its attempts ended. It follows the slot through restarts. */
 export function TaskView({ name }: { readonly name: string }): VNode {
   const { overview, state, nowMs } = useDashboard()
   const [terminalOf, setTerminalOf] = useState<string>()
@@ -87,7 +87,7 @@ function TerminalPanel({ taskId, onClose }: { readonly taskId: string; readonly 
 function Attempts({ slot: { service, task, attempts, failures, name } }: { readonly slot: Slot }): VNode {
   const { state } = useDashboard()
   const [failure] = failures
-  // Of a task that fails, the attempt that failed says more than the one that has just begun.
+  // Show the load of the last failed attempt, which says more than that of one that has just started.
   const key = `task:${(failure ?? task).id}`
   useLoad([], [key], '1h')
   const logs = useLogs(

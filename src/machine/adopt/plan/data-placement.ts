@@ -35,7 +35,7 @@ export function pinsInShoal(
   return stickyNodeOf(service, all) === undefined ? pins(service.spec, nodes, service.nodes) : []
 }
 
-/** The service's spec with what keeps it with its data, marked so that later deployments keep that too. */
+/** Adds the constraints and labels that keep a service with its data, and records them for later deployments. */
 export function withDataPlacement(
   service: PlannedService,
   all: readonly PlannedService[],

@@ -1,4 +1,3 @@
-/** Which services must move together. Pure. */
 import type { PlannedService } from './service-needs.ts'
 import { mountsOf } from './service-specs.ts'
 

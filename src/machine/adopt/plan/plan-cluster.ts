@@ -22,7 +22,7 @@ export type ClusterWishes = { readonly [Key in keyof ClusterSettings]?: ClusterS
 
 const DOCKER_SWARM_PORT = 2377
 const DOCKER_DATA_PATH_PORT = 4789
-/** Docker hands out 10.0.0.0/8 from the bottom. */
+/** Candidate address pools, high in 10.0.0.0/8, because Docker allocates that range from the bottom. */
 const POOLS = Array.from({ length: 50 }, (_, at) => `10.${200 + at}.0.0/16`)
 
 /**

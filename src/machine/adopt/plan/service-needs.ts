@@ -15,7 +15,7 @@ const TEMPLATE = /\{\{\s*(.*?)\s*\}\}/
 export interface PlannedService extends SavedService {
   /** Its stack; its own name if it has none. */
   readonly stack: string
-  /** As it runs in Docker, also while it is parked. */
+  /** The spec that the service has in Docker when it is not parked. */
   readonly spec: ServiceSpec
   readonly isUpdating: boolean
   readonly networks: readonly Network[]
@@ -142,8 +142,8 @@ function isOnServer({ type = '' }: Readonly<Record<string, string>>): boolean {
 }
 
 /**
- * Whether the service reads or shares a volume of which several nodes have their own. Sticky volumes would send all
- * its tasks to one of them, so it keeps Docker's behaviour, within its constraint.
+ * Whether the service reads or shares a volume that has separate data on several nodes. A sticky volume would send all
+ * its tasks to one node, so such a service keeps Docker's per-node volumes.
  */
 export function usesVolumePerNode(service: PlannedService, all: readonly PlannedService[]): boolean {
   if (Object.keys(service.spec.Labels ?? {}).some(label => label.startsWith(VOLUME_LABEL_PREFIX))) return false

@@ -44,7 +44,10 @@ export function publishedPorts({ Spec, Endpoint }: Service): readonly EndpointPo
   })
 }
 
-/** Without tasks and ports. The service stays, with its secrets and the registry credentials that no API shows. */
+/**
+ * Parks a service: removes its tasks and ports, but keeps it for its secrets and registry credentials, which the API
+ * does not return.
+ */
 export function parked(spec: ServiceSpec): ServiceSpec {
   return withConstraints(withScale(spec, 0, []), [PARKED])
 }
@@ -97,7 +100,7 @@ export function forShoal(spec: ServiceSpec, { docker, shoal, image, shoalSocket 
     ContainerSpec: {
       ...container,
       Image: image,
-      // While dockerd runs, its socket would show a proxy or an agent the parked services.
+      // Mount Shoal's socket instead: through Docker's, a proxy or agent would see only the parked services.
       Mounts: mountsOf(spec).map(mount => (isDockerSocket(mount) ? { ...mount, Source: shoalSocket } : mount)),
       Secrets: (container.Secrets ?? []).map(secret => ({
         ...secret,

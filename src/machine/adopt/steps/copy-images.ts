@@ -15,7 +15,7 @@ import { ifFound, inParallel, refusal } from '../requests.ts'
 import { withArguments } from '../../ssh/with-arguments.ts'
 import { TEXT as COPY_IMAGE } from '../../scripts/copy-image.sh.js'
 
-/** Of a stream of progress, only the end says how it went. */
+/** Only the tail of a progress stream is kept, because the result is at its end. */
 const TAIL_CHARACTERS = 4096
 const IMAGE_ID = /^(sha256:)?[0-9a-f]{64}$/
 
@@ -76,7 +76,7 @@ async function inspect(api: ApiClient, name: string): Promise<ImageInspect | und
   return ifFound(api.get(`/images/${name.split('/').map(encodeURIComponent).join('/')}/json`))
 }
 
-/** Ids differ where dockerd keeps its images in containerd. */
+/** Also compares creation time and layers, because ids differ when dockerd uses the containerd image store. */
 function isSame(one: ImageInspect | undefined, other: ImageInspect): boolean {
   if (one === undefined) return false
   const facts = ({ Created, RootFS }: ImageInspect): string => [Date.parse(Created ?? ''), RootFS?.Layers].join()

@@ -1,4 +1,4 @@
-/** Settings of the cluster and its nodes, networks and configs in Shoal. Each function keeps what exists. */
+/** Copies cluster and node settings, networks and configs to Shoal. Objects that already exist there are kept. */
 import type { Network } from '../../../api/engine/engine-json.ts'
 import type { Config, Node } from '../../../api/engine/swarm-json.ts'
 import type { ApiClient } from '../../../client/api-client.ts'

@@ -1,4 +1,4 @@
-/** Secrets in Shoal. Their data is only ever in memory, in the SSH connection and in the body of one request. */
+/** Copies secrets to Shoal. Their data is only ever in memory, in the SSH connection and in one request body. */
 import { Readable } from 'node:stream'
 import { finished } from 'node:stream/promises'
 import type { Secret } from '../../../api/engine/swarm-json.ts'
@@ -9,7 +9,7 @@ import { ifFound, refusal, waitFor } from '../requests.ts'
 import { SECRET_READER, type Survey } from '../survey.ts'
 import { TEXT as PROGRAM_FOLDERS } from '../../scripts/program-folders.sh.js'
 
-/** The reader ends by itself if this command is killed. */
+/** Lifetime of the task that reads secrets, so that it ends even if this command is killed. */
 const READER_SECONDS = 900
 /** Two blocks of zeros end a tar archive. */
 const EMPTY_TAR_BYTES = 1024
@@ -22,7 +22,7 @@ export function needsData({ Spec }: Secret, { shoal }: Survey): boolean {
   return (Spec?.Driver?.Name ?? '') === '' && shoal?.secrets.some(each => each.Spec?.Name === Spec?.Name) !== true
 }
 
-/** A task sees a templated secret only after expansion. */
+/** A templated secret cannot be read through a task, which sees only the expanded text. */
 export function isReadable({ Spec }: Secret): boolean {
   return (Spec?.Templating?.Name ?? '') === ''
 }
@@ -56,7 +56,7 @@ export async function copySecrets(
       await create(secret, (await host.run(`base64 -w0 /proc/${pid}/root/secrets/${at}`)).trim())
   } finally {
     await ifFound(clusters.docker.delete(`/services/${SECRET_READER}`))
-    // The image is empty. While the container still stops, dockerd may refuse to delete it.
+    // Ignore failures: dockerd may refuse while the container is stopping, and the image is empty anyway.
     await host.docker.delete(`/images/${SECRET_READER}`, { force: true }).catch(() => undefined)
   }
 }

@@ -10,7 +10,10 @@ import { hasOwnData, readStickyVolumes } from '../survey.ts'
 import { withArguments } from '../../ssh/with-arguments.ts'
 import { TEXT as COPY_VOLUME } from '../../scripts/copy-volume.sh.js'
 
-/** Makes Shoal's containers that mount dockerd's data root get Shoal's, which has the current data of moved volumes. */
+/**
+ * Records dockerd's data root on each host, so that Shoal redirects mounts of it to its own, which has the current data
+ * of moved volumes.
+ */
 export async function recordDockerRoots(hosts: readonly AdoptHost[]): Promise<void> {
   const rootOf = async (api: ApiClient): Promise<string> => (await api.get('/info')).DockerRootDir ?? ''
   await inParallel(hosts, async ({ docker, shoal, run }) =>
@@ -79,7 +82,10 @@ export async function copyVolumesToDocker(
   })
 }
 
-/** For volumes whose current data is Docker's. Stopped containers would hold them. */
+/**
+ * Removes Shoal's copies once Docker's are current. Returns a message for each that a container, even a stopped one,
+ * still holds.
+ */
 export async function removeShoalVolumes(hosts: readonly AdoptHost[], names: readonly string[]): Promise<string[]> {
   const left = await inParallel(hosts, async ({ hostname, shoal }) => {
     const busy: string[] = []

@@ -13,7 +13,7 @@ const UNASSIGNED: readonly TaskState[] = ['new', 'allocated', 'pending']
 /** A task counts as up when it has run this long: Docker's default for monitoring an update. */
 const STABLE_MS = 5000
 const PORT_RELEASE_MS = 10_000
-/** The managers also write to a service, which changes its version. */
+/** Updates are retried on version conflicts, because the managers also write to services. */
 const UPDATE_TRIES = 5
 
 export async function parkInDocker({ docker }: Clusters, services: readonly PlannedService[]): Promise<void> {
@@ -35,7 +35,7 @@ export async function removeFromShoal({ shoal }: Clusters, record: MoveRecord): 
     if (record.services.some(({ name }) => name === Spec?.Name)) await ifFound(shoal.delete(`/services/${ID}`))
 }
 
-/** Waits until no task of the services can run any more, by the managers' word and by each host's. */
+/** Waits until both the managers and every host report that no task of the services can run any more. */
 export async function waitUntilStopped(
   clusters: Clusters,
   engine: EngineName,
@@ -45,7 +45,7 @@ export async function waitUntilStopped(
   const names = services.map(({ name }) => name)
   const graceNs = Math.max(0, ...services.map(({ spec }) => spec.TaskTemplate?.ContainerSpec?.StopGracePeriod ?? 0))
   await waitFor(parts, parts.timeoutMs + graceNs / 1e6, async () => {
-    // The tasks of a removed service have nothing that names it.
+    // A removed service's tasks cannot be found by name, so take all tasks that belong to no other service.
     const others = (await clusters[engine].get('/services'))
       .filter(({ Spec }) => !names.includes(Spec?.Name ?? ''))
       .map(({ ID }) => ID)
@@ -101,7 +101,7 @@ export async function waitUntilRunning(api: ApiClient, record: MoveRecord, parts
   })
 }
 
-/** A task that no agent has got, and that is no longer wanted, never starts; its state may stay as it is. */
+/** Whether a task runs or may still start. An unassigned, unwanted task never starts, even if it stays pending. */
 function mayRun({ Status, DesiredState }: Task): boolean {
   const state = Status?.State ?? 'new'
   return (

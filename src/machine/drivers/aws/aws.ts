@@ -39,13 +39,13 @@ class Aws implements Provider {
   async offer(request: Request): Promise<Offer> {
     const offer = await offerOf(this.#ec2, this.#call, request)
     const [name = ''] = request.names
-    // The security group may not exist yet.
+    // The dry run omits the security group, which may not exist yet.
     if (!request.ignoresAvailability)
       await this.#ec2.dryRun('RunInstances', await this.#instance(name, request.publicKey, offer, []))
     return offer
   }
 
-  /** A name is a mere tag. */
+  /** Always false: in EC2 a name is only a tag, and need not be unique. */
   async isTaken(): Promise<boolean> {
     return false
   }
@@ -109,7 +109,7 @@ class Aws implements Provider {
   ): Promise<Parameters> {
     const { size, disk, subnet } = this.#call.settings
     const image = await findImage(this.#ec2, this.#call, architecture)
-    // The key goes by cloud-init: EC2's key pairs would be one more resource, and take only RSA and Ed25519.
+    // Install the key with cloud-init: an EC2 key pair would be one more resource, and supports only RSA and Ed25519.
     const userData = `#cloud-config\n${JSON.stringify({ hostname: name, ssh_authorized_keys: [publicKey] })}\n`
     const Ebs = { VolumeSize: disk, VolumeType: 'gp3', DeleteOnTermination: true }
     return {

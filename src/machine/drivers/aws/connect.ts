@@ -8,15 +8,15 @@ import { signPost } from './signature.ts'
 const REGION = /^[a-z]{2}(-[a-z]+){1,2}-\d{1,2}$/
 
 export interface AwsService extends Pick<ApiSettings, 'readRefusal'> {
-  /** In host names and signatures. */
+  /** The service's name in host names and signatures, such as `ec2`. */
   readonly name: string
-  /** Overrides the endpoint of this service alone. */
+  /** The environment variable that overrides the endpoint of this service alone. */
   readonly variable: string
-  /** Of every request, with its content type. */
+  /** Headers for every request, including the content type. */
   readonly headers: Readonly<Record<string, string>>
 }
 
-/** An API of AWS that takes signed posts. */
+/** Creates a client for an AWS API that takes signed POST requests. */
 export function connectAws(call: Call<'region'>, service: AwsService): ProviderApi {
   const { environment, clock } = call
   const { region } = call.settings

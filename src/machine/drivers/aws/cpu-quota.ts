@@ -10,7 +10,7 @@ export const STANDARD_TYPE = /^([acdhimrtz]|i[ms])\d/
 const QUOTA = { ServiceCode: 'ec2', QuotaCode: 'L-1216C47A' }
 const VARIABLE = 'AWS_ENDPOINT_URL_SERVICE_QUOTAS'
 
-/** The processors that standard instances may have, and have. Undefined if Service Quotas does not tell. */
+/** The vCPU limit and usage of standard instances. Undefined if Service Quotas cannot be queried. */
 export async function readCpuQuota(call: Call<'region'>, ec2: Ec2Api): Promise<Omit<Quota, 'each'> | undefined> {
   const limit = await readLimit(call)
   if (limit === undefined) return undefined
@@ -37,7 +37,7 @@ async function readLimit(call: Call<'region'>): Promise<number | undefined> {
   try {
     return (await api.json<{ Quota?: { Value?: number } }>('POST', '/', { json: QUOTA, once: true })).Quota?.Value
   } catch {
-    // Policies for EC2 do not cover this service.
+    // The quota check is optional, because IAM policies for EC2 do not grant access to Service Quotas.
     call.signal.throwIfAborted()
     return undefined
   }

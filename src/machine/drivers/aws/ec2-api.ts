@@ -23,7 +23,10 @@ export class Ec2Api {
     this.#api = connectAws(call, { name: 'ec2', variable: 'AWS_ENDPOINT_URL_EC2', headers, readRefusal })
   }
 
-  /** Throws what the action would throw for its parameters and permissions. Success is reported as an error too. */
+  /**
+   * Checks an action's parameters and permissions without running it. EC2 reports success as an error, which is
+   * ignored.
+   */
   async dryRun(action: string, parameters: Parameters): Promise<void> {
     await this.call(action, { ...parameters, DryRun: true }).catch((error: unknown) => {
       if (!hasCode(error, 'provider-refused') || !hasText(error, 'ec2DryRunPassed')) throw error

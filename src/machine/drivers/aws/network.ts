@@ -35,6 +35,6 @@ function isPublic(subnet: XmlElement, tables: readonly XmlElement[]): boolean {
   const associated = (field: string, value: string | undefined) =>
     ofVpc.find(table => select(table, `associationSet/item/${field}`).some(({ text }) => text === value))
   const table = associated('subnetId', textAt(subnet, 'subnetId')) ?? associated('main', 'true')
-  // A firewall's endpoint may stand before the gateway.
+  // Accept a VPC endpoint too: traffic may pass through a firewall on its way to the internet gateway.
   return table === undefined || select(table, 'routeSet/item/gatewayId').some(({ text }) => /^(igw|vpce)-/.test(text))
 }

@@ -10,9 +10,9 @@ import { select, textAt, type XmlElement } from './xml.ts'
 
 /** The account that publishes Debian's official images. */
 const DEBIAN_OWNER = '136693071363'
-/** A region has about a thousand instance types. */
+/** The instance families to suggest as alternatives. A region has about a thousand types, too many to list. */
 const SUGGESTED = ['t2.*', 't3.*', 't3a.*', 't4g.*', 'm6i.*', 'm6g.*']
-/** The logins of official images, by their names. */
+/** The default SSH users of official images, by image name. */
 const USERS = [
   [/^ubuntu/i, 'ubuntu'],
   [/^(al2023|amzn|rhel|almalinux)/i, 'ec2-user'],

@@ -8,7 +8,7 @@ export interface AwsCredentials {
 
 export interface SignedPost {
   readonly path: string
-  /** All of them are signed. Names in lower case; `host` and `x-amz-date` are required. */
+  /** The headers to sign, with lower-case names. `host` and `x-amz-date` are required. */
   readonly headers: Readonly<Record<string, string>>
   readonly body: string
 }

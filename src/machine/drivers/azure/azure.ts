@@ -19,7 +19,7 @@ const TYPES = {
   firewall: 'Microsoft.Network/networkSecurityGroups',
 }
 type Kind = keyof typeof TYPES
-/** In the order of deletion: each refers to the next. */
+/** The resources that belong to one machine, in deletion order: a resource in use cannot be deleted. */
 const OWN = ['server', 'disk', 'interface', 'address'] as const
 const SHARED = ['network', 'firewall'] as const
 const STATES: Readonly<Record<string, CloudMachine['state']>> = {
@@ -54,7 +54,7 @@ class Azure implements Provider {
   readonly #settings: AzureCall['settings']
   readonly #arm: ResourceManager
   readonly #subscription: string
-  /** One for each region, because a virtual network has one region. */
+  /** The resource group's path. There is one group per region, because a virtual network is regional. */
   readonly #group: string
 
   constructor(call: AzureCall) {
@@ -101,7 +101,7 @@ class Azure implements Provider {
     const { region, image, disk } = this.#settings
     const put = (id: string, body: object) =>
       this.#arm.change('PUT', id, { json: { location: region, tags: { [TAG]: name }, ...body } })
-    // A PUT replaces a resource, and with it the rules that the user has added.
+    // Create shared resources only if missing, because a PUT would also replace rules that the user has added.
     const ensure = async (id: string, body: object) => (await this.#arm.get(id)) ?? (await put(id, body))
     const [firewall, network] = [this.#id('firewall', TAG), this.#id('network', TAG)]
     const [address, interfaceId] = [this.#id('address', name), this.#id('interface', name)]
@@ -124,7 +124,7 @@ class Azure implements Provider {
 
   async remove(name: string): Promise<void> {
     for (const kind of OWN) await this.#deleteIfTagged(this.#id(kind, name))
-    // Asked of the network provider: the group's own list lags behind.
+    // List interfaces through Microsoft.Network, because the resource group's own list lags behind.
     const interfaces = await unlessMissing(this.#arm.list(`${this.#group}/providers/${TYPES.interface}`))
     if (interfaces === undefined || interfaces.length > 0) return
     for (const kind of SHARED) await this.#deleteIfTagged(this.#id(kind, TAG))

@@ -9,7 +9,7 @@ export interface Image {
   readonly architecture: Architecture
   /** Debian's image for the other architecture. */
   readonly twin: string | undefined
-  /** Of Hyper-V: `V1` or `V2`. */
+  /** The Hyper-V generation: `V1` or `V2`. */
   readonly generation: string
   readonly hasNvme: boolean
   readonly warnings: readonly string[]

@@ -9,7 +9,7 @@ import type { ResourceManager } from './resource-manager.ts'
 const DEFAULT_SIZES = ['B2als_v2', 'B2ls_v2', 'D2als_v6', 'D2als_v7', 'D2as_v5', 'D2s_v5'].map(
   name => `Standard_${name}`,
 )
-/** The list of a region's sizes has several megabytes. */
+/** Few other regions are searched for alternatives, because each region's size list is several megabytes. */
 const REGIONS_ASKED_MAX = 4
 
 interface Location {
@@ -32,14 +32,14 @@ interface Usage {
   readonly currentValue: number
   readonly limit: number
 }
-/** What an order takes. Addresses that an interrupted run has left are counted as used already. */
+/** The resources that an order needs. `addressesHeld` were left by an interrupted run, and need no new quota. */
 interface Demand {
   readonly machines: number
   readonly addressesHeld: number
   readonly image: Image
 }
 
-/** @param subscription its path */
+/** @param subscription the subscription's resource path */
 export async function offerOf(
   arm: ResourceManager,
   subscription: string,
@@ -86,7 +86,9 @@ async function neighboursOf(arm: ResourceManager, subscription: string, region: 
   return all.flatMap(other => (other !== own && isNear(other) ? other.name : []))
 }
 
-/** A new subscription has neither, and then reports no quotas. */
+/**
+ * Checks that the Compute and Network providers are registered. A new subscription lacks them and reports no quotas.
+ */
 async function checkRegistration(arm: ResourceManager, subscription: string): Promise<void> {
   const commands: string[] = []
   for (const name of ['Microsoft.Compute', 'Microsoft.Network']) {
@@ -117,11 +119,11 @@ function sizeOf(sku: Sku, usages: ReadonlyMap<string, Usage>, { machines, addres
   }
   const family = quota(sku.family ?? '', cpus)
   const general = [quota('cores', cpus), quota('virtualMachines', 1), quota('PublicIPAddresses', 1, addressesHeld)]
-  // The year 9999 stands for none.
+  // The year 9999 means that no retirement is planned.
   const end = capability('RetirementDateUtc')?.replace(/^(\d\d)\/(\d\d)\/(\d{4})$/, '$3-$1-$2')
   const warning = end === undefined || end.startsWith('9999') ? undefined : `its series retires on ${end}`
   const obstacle = (): Obstacle | undefined => {
-    // A restriction of zones does not matter: the machines are in none.
+    // Zone restrictions do not matter, because the machines are created without an availability zone.
     const restriction = sku.restrictions?.find(({ type }) => type === 'Location')
     if (restriction !== undefined) return { text: `this subscription may not use it there (${restriction.reasonCode})` }
     if (capability('HyperVGenerations')?.includes(image.generation) === false)
@@ -142,7 +144,7 @@ function sizeOf(sku: Sku, usages: ReadonlyMap<string, Usage>, { machines, addres
   }
 }
 
-/** The two lists spell a family with different case and spaces. */
+/** Normalizes a VM family name, which the SKU and usage lists spell with different case and spaces. */
 function keyOf(name: string): string {
   return name.replaceAll(' ', '').toLowerCase()
 }

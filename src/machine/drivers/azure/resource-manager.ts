@@ -6,7 +6,7 @@ import type { Call } from '../cloud/provider.ts'
 import { waitFor } from '../wait-for.ts'
 
 const VARIABLES = 'AZURE_TENANT_ID, AZURE_CLIENT_ID and AZURE_CLIENT_SECRET'
-/** After a refused machine, Azure keeps its network interface for 180 s: five such pauses outlast that. */
+/** Azure reserves a refused machine's network interface for 180 s. Five retries at this interval outlast that. */
 const RESERVATION_WAIT_MS = 46_000
 const POLICY_REMEDY = 'choose a --region and --size that its policies allow; "az policy assignment list" shows them'
 const VERSIONS = [

@@ -17,7 +17,7 @@ import { power, reach } from './power.ts'
 import { nameTaken } from './provider-errors.ts'
 import type { Call, CloudMachine, Offer, Provider } from './provider.ts'
 
-/** After these the machine does not exist. After others it may, and the next run continues with it. */
+/** Error codes that mean the machine was not created. After other errors it may exist, and the next run resumes. */
 const DEFINITE: readonly ErrorCode[] = [
   'provider-quota',
   'provider-capacity',
@@ -25,7 +25,7 @@ const DEFINITE: readonly ErrorCode[] = [
   'provider-credentials',
   'provider-not-found',
 ]
-/** Values become parts of URLs. */
+/** Option values are restricted because they become parts of URLs. */
 const OPTION_VALUE = /^\w[\w.:/-]*$/
 
 export interface Cloud<Name extends string> {
@@ -39,11 +39,11 @@ export interface Cloud<Name extends string> {
 export class CloudDriver<Name extends string> implements MachineDriver {
   readonly #cloud: Cloud<Name>
   readonly #parts: DriverParts
-  /** Launches take turns: they create the shared resources, and one that fails deletes them. */
+  /** Serializes launches, because each may create the shared resources, and a failed one may delete them. */
   readonly #launches = new Mutex()
   /** What `check` found for orders that are yet to be launched. */
   readonly #offers = new WeakMap<MachineOrder, Offer>()
-  /** Offers that the provider has refused, with the machine: the others of that request would fare no better. */
+  /** Maps a refused offer to the machine that was refused, so that the other machines with that offer fail fast. */
   readonly #refused = new WeakMap<Offer, string>()
 
   constructor(cloud: Cloud<Name>, parts: DriverParts) {
@@ -125,7 +125,7 @@ export class CloudDriver<Name extends string> implements MachineDriver {
   async #lookUp(order: MachineOrder, signal: AbortSignal): Promise<CloudMachine | undefined> {
     const provider = this.#cloud.connect(this.#callOf(order.options, signal))
     return provider.find(order.name).catch(async (error: unknown) => {
-      // A look-up in an unknown region is refused; the offer names the regions.
+      // The region may be unknown. Requesting an offer then throws a better error, which lists the valid regions.
       if (hasCode(error, 'provider-refused')) await this.#offer([order], signal)
       throw error
     })
@@ -187,7 +187,7 @@ export class CloudDriver<Name extends string> implements MachineDriver {
   }
 }
 
-/** Those that describe the machine, and are stored. */
+/** The options that describe the machine and are stored: all non-empty ones except `availability`. */
 function optionsOf({ settings }: Call<string>): DriverOptions {
   return Object.fromEntries(Object.entries(settings).filter(([name, value]) => value !== '' && name !== 'availability'))
 }
@@ -196,7 +196,7 @@ function provided({ size, ...machine }: CloudMachine, call: Call<string>): Provi
   return { ...machine, options: { ...optionsOf(call), ...(size !== undefined && { size }) } }
 }
 
-/** What a provider reports beforehand is no promise, so a late refusal needs the other choices too. */
+/** Adds alternative sizes and regions to a capacity error, which can occur even after the check has passed. */
 async function withAlternatives(error: unknown, offer: Offer): Promise<unknown> {
   if (!hasCode(error, 'provider-capacity')) return error
   const choices = await offer.alternatives().catch(() => '')

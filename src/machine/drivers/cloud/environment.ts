@@ -22,7 +22,10 @@ export function badCredentials(message: string): ShoalError {
   return new ShoalError('unauthenticated', 'provider-credentials', message)
 }
 
-/** An endpoint is never an option: options are read back from the cluster, and must not redirect credentials. */
+/**
+ * Reads an endpoint from the environment. It is not a driver option, because options are read back from the cluster,
+ * which must not be able to redirect credentials.
+ */
 export function readEndpoint(environment: Environment, names: readonly string[], standard: string): string {
   return checkEndpoint(readVariable(environment, ...names) ?? standard, names.join(' or '))
 }

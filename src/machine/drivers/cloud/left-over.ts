@@ -3,7 +3,7 @@ import type { TaggedResource } from '../driver.ts'
 
 const BILLED_KINDS = ['server', 'disk', 'address']
 
-/** The same error with more to say. */
+/** Returns a copy of the error with a sentence appended to its message. */
 export function withSentence(error: unknown, sentence: string): ShoalError {
   const message = `${messageOf(error).replace(/\.$/, '')}. ${sentence}`
   return error instanceof ShoalError

@@ -22,7 +22,7 @@ export async function power(
     try {
       await provider.power(machine, action)
     } catch (error) {
-      // The retry of an action whose response was lost is refused when the first attempt has worked.
+      // If the first attempt worked but its response was lost, the retry is refused. Check the state before failing.
       if ((await provider.find(name))?.state !== target) throw error
     }
   }

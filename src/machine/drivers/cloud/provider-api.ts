@@ -26,7 +26,7 @@ export interface ApiSettings {
   readonly signal: AbortSignal
   /** Headers for one attempt. */
   authorize(url: URL, body: string): Promise<Record<string, string>>
-  /** May throw on a body of another form, such as a gateway's error page. */
+  /** Parses an error response. May throw on an unexpected body, such as a gateway's error page. */
   readRefusal(body: string): Refusal
 }
 
@@ -131,7 +131,7 @@ export class ProviderApi {
     if (url.origin !== new URL(endpoint).origin)
       throw this.error({ message: `a response links to ${url.origin}, which must not get the credentials` })
     for (const [name, value] of Object.entries(query)) if (value !== undefined) url.searchParams.set(name, value)
-    // A space as the providers' own packages send it.
+    // Encode spaces as %20, as the providers' SDKs do.
     if (Object.keys(query).length > 0) url.search = url.search.replaceAll('+', '%20')
     return url
   }

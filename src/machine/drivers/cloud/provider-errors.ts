@@ -3,15 +3,15 @@ import { hasCode, ShoalError } from '../../../base/errors.ts'
 /** `busy` is retried. `quota` is the account's limit, `capacity` the provider's. */
 export type Reason = 'credentials' | 'quota' | 'capacity' | 'missing' | 'exists' | 'busy' | 'refused'
 
-/** An error in the provider's words. */
+/** A provider's error response. */
 export interface Refusal {
   readonly code?: string
   readonly message?: string
   /** Absent: the HTTP status decides. */
   readonly reason?: Reason
-  /** Of `busy`: the least pause before the next attempt. */
+  /** For the reason `busy`: the minimum delay before a retry. */
   readonly waitMs?: number | undefined
-  /** Of `refused`: what the user can do. */
+  /** For the reason `refused`: what the user can do. */
   readonly remedy?: string | undefined
 }
 
@@ -77,7 +77,7 @@ export async function unlessMissing<T>(request: Promise<T>): Promise<T | undefin
   }
 }
 
-/** For a question that only spares a later refusal: credentials that may not ask it can still create machines. */
+/** Returns undefined if permission is denied. For optional checks: such credentials may still create machines. */
 export async function unlessForbidden<T>(request: Promise<T>): Promise<T | undefined> {
   try {
     return await request

@@ -34,7 +34,7 @@ export interface CloudResource extends TaggedResource {
   readonly isShared?: boolean
 }
 
-/** One call of a driver. */
+/** The context of one driver operation: its dependencies, resolved options and abort signal. */
 export interface Call<Name extends string> extends DriverParts {
   readonly settings: Settings<Name>
   readonly signal: AbortSignal
@@ -64,11 +64,11 @@ export interface Offer {
 export interface Provider {
   /** The provider's name in messages. */
   readonly title: string
-  /** Refuses what the provider would refuse, as far as its API tells. Creates nothing. */
+  /** Validates a request as far as the provider's API allows, and returns what would be created. Creates nothing. */
   offer(request: Request): Promise<Offer>
   /** Whether a resource without the tag has the name that this new machine needs. */
   isTaken(name: string): Promise<boolean>
-  /** Only machines with the tag. */
+  /** Finds a machine by name, among those that have Shoal's tag. */
   find(name: string): Promise<CloudMachine | undefined>
   /** Creates the machine and what it needs, each unless it exists. */
   launch(name: string, publicKey: string, offer: Offer): Promise<void>

@@ -11,7 +11,7 @@ const MEMORY_MIB_MIN = 1024
 export interface Obstacle {
   /** Such as `it is sold out there`. */
   readonly text: string
-  /** Of a quota that the provider may raise: the number of machines that it leaves room for. */
+  /** Set if the obstacle is a quota that the provider may raise: how many machines still fit. */
   readonly room?: number
 }
 
@@ -47,7 +47,7 @@ export interface Quota {
   readonly name: string
   readonly limit: number
   readonly used: number
-  /** What one machine takes. */
+  /** How much of the quota one machine uses. */
   readonly each: number
 }
 
@@ -139,7 +139,7 @@ function suggestions(catalog: Catalog): string[] {
     .map(({ name }) => name)
 }
 
-/** Substitutes with at least its memory; if there are none, the largest. */
+/** Alternative sizes with at least as much memory as `size`; if there are none, the others, largest first. */
 function near(size: Size, catalog: Catalog): string[] {
   const { architecture } = catalog.image ?? size
   const others = usable(catalog).filter(other => other !== size && other.architecture === architecture)

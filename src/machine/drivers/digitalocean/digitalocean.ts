@@ -85,7 +85,7 @@ class DigitalOcean implements Provider {
       ssh_keys: [fingerprint],
       tags: [TAG, `${TAG}:${name}`],
     }
-    // By name, because tags are applied after a droplet is created.
+    // Look the droplet up by name, because its tags are applied only after it is created.
     await this.#ensure('/v2/droplets', droplet, async () => (await this.#droplets({ name }))[0])
   }
 

@@ -70,7 +70,7 @@ async function readImage(api: ProviderApi, name: string): Promise<Image> {
   throw unknownChoice('image', name, `at ${TITLE}`, slugs)
 }
 
-/** A token without the scope `account:read` can create droplets too. */
+/** Checks the account's status and droplet limit. Skipped without the scope `account:read`, which is not required. */
 async function checkAccount(api: ProviderApi, count: number): Promise<Obstacle | undefined> {
   const account = (await unlessForbidden(api.json<{ account: Account }>('GET', '/v2/account')))?.account
   if (account === undefined) return undefined

@@ -10,7 +10,10 @@ import type { DriverParts } from '../driver.ts'
 
 export const TITLE = 'Google Cloud'
 const VARIABLE = 'GOOGLE_APPLICATION_CREDENTIALS'
-/** As in Terraform. Organisations created since May 2024 forbid keys of service accounts by default. */
+/**
+ * An alternative to a key, named as in Terraform. Organisations created since May 2024 forbid service account keys by
+ * default.
+ */
 const TOKEN_VARIABLE = 'GOOGLE_OAUTH_ACCESS_TOKEN'
 const TOKEN_SOURCE = 'the output of "gcloud auth print-access-token"'
 const ENDPOINT = 'https://compute.googleapis.com/compute/v1'
@@ -24,7 +27,7 @@ interface ServiceAccount {
   readonly key: KeyObject
 }
 
-/** The key if there is one, else the token. */
+/** Reads the credentials: the service account key if there is one, else the access token. */
 export function readAccount(
   environment: DriverParts['environment'],
 ): ServiceAccount | { readonly token: string; readonly project: '' } {
@@ -45,7 +48,7 @@ function readKey(path: string): ServiceAccount | undefined {
     if (type === 'service_account' && email !== undefined && tokenUrl !== undefined)
       return { email, project, tokenUrl, key: createPrivateKey(key) }
   } catch {
-    // Not shown: a parser's message quotes the key, and the variable may hold the key instead of its path.
+    // Drop the error, which could leak the key: parsers quote their input, and the variable may hold the key itself.
   }
   return undefined
 }

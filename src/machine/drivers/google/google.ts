@@ -161,7 +161,7 @@ class Google implements Provider {
     )
   }
 
-  /** In all zones. */
+  /** Lists the resources of a collection that have Shoal's label, in all zones. */
   #labelled(collection: string, kind: string): Promise<CloudResource[]> {
     type Page = { items?: Record<string, Partial<Record<string, Resource[]>>>; nextPageToken?: string }
     return this.#api.pages(async pageToken => {

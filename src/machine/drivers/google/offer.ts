@@ -5,7 +5,7 @@ import { chooseSize, quotaObstacle, type Catalog, type Quota, type Size } from '
 import { badOption, unknownChoice, wholeNumber } from '../driver-options.ts'
 import { list, TITLE } from './compute-api.ts'
 
-/** Series for general purposes whose quota the API tells. */
+/** The machine series to suggest: general-purpose ones whose quotas the API reports. */
 const SUGGESTED = /^(e2|n2d?|t2[ad])-/
 
 interface Zone {
@@ -29,7 +29,7 @@ interface Usage {
 }
 type Settings = Call<'region' | 'size' | 'image' | 'disk' | 'network'>['settings']
 
-/** @param project its path */
+/** @param project the project's resource path */
 export async function offerOf(api: ProviderApi, project: string, settings: Settings, request: Request): Promise<Offer> {
   const { region: zone, size } = settings
   const zones = (await list<Zone>(api, `${project}/zones`)).filter(({ status }) => status === 'UP')
@@ -57,7 +57,7 @@ export async function offerOf(api: ProviderApi, project: string, settings: Setti
     }
     return found
   }
-  // Custom types are in no list.
+  // The wanted type is fetched separately, because custom machine types are not listed.
   const others = (await list<MachineType>(api, `${project}/zones/${zone}/machineTypes`)).filter(
     one => one.name !== size,
   )
@@ -86,7 +86,7 @@ async function readImage(api: ProviderApi, { image: name, disk }: Settings): Pro
   return { name, architecture: isArm ? 'arm64' : 'amd64', twin: debian && (isArm ? debian : `${debian}-arm64`) }
 }
 
-/** In a network in custom mode, an instance would have to name a subnet. */
+/** Requires a network in auto mode, because in custom mode an instance would have to name a subnet. */
 async function checkNetwork(api: ProviderApi, project: string, wanted: string): Promise<void> {
   const all = await list<{ name: string; autoCreateSubnetworks?: boolean }>(api, `${project}/global/networks`)
   const usable = all.flatMap(({ name, autoCreateSubnetworks }) => (autoCreateSubnetworks === false ? [] : name))
@@ -101,7 +101,8 @@ async function checkNetwork(api: ProviderApi, project: string, wanted: string): 
 function sizeOf(type: MachineType, usages: readonly Usage[], count: number): Size {
   const { name, guestCpus, deprecated } = type
   const series = name.replace(/-.*/, '').toUpperCase()
-  // A shared core may count as less than its processors, and too high a guess would refuse an order that works.
+  // Count a shared-core type as one CPU: it may use less quota than its vCPUs, and overestimating would refuse a valid
+  // order.
   const cpus = type.isSharedCpu === true ? 1 : guestCpus
   const pool = /^(E2|N1|F1|G1|CUSTOM)$/.test(series) ? 'CPUS' : `${series}_CPUS`
   const needs = new Map([

@@ -4,7 +4,7 @@ import { chooseSize, type Obstacle, type Size } from '../cloud/sizes.ts'
 import { unknownChoice } from '../driver-options.ts'
 import { list, TITLE } from './hetzner-api.ts'
 
-/** The cheap line runs on older hardware, and is often sold out. */
+/** Default sizes in order of preference. The cheap cx line runs on older hardware, and is often sold out. */
 const DEFAULT_SIZES = ['cx23', 'cpx22', 'cpx21']
 
 interface Location {
@@ -15,7 +15,7 @@ interface ServerType {
   readonly name: string
   readonly architecture: 'x86' | 'arm'
   readonly cores: number
-  /** In GB, as the disk. */
+  /** `memory` and `disk` are in GB. */
   readonly memory: number
   readonly disk: number
   readonly prices: readonly { readonly location: string; readonly price_hourly: { readonly gross: string } }[]
@@ -42,7 +42,7 @@ export async function networkZoneOf(api: ProviderApi, region: string): Promise<r
   return [own, ...all.filter(other => other !== own && other.network_zone === own.network_zone)]
 }
 
-/** Hetzner's API does not tell a project's limits. */
+/** Checks the region, size and image. Quotas are not checked, because Hetzner's API does not report them. */
 export async function offerOf(
   api: ProviderApi,
   { settings, clock }: Call<'region' | 'size' | 'image'>,

@@ -18,7 +18,7 @@ export async function ensureDebianImage(
   mirror: string,
   signal: AbortSignal,
 ): Promise<string> {
-  // A changed script makes a new file: the disks of existing machines are overlays of the old one.
+  // A changed script gets a new file name, because the disks of existing machines are overlays on the old image.
   const version = createSha256().update(SCRIPT).update(mirror).digest('hex').slice(0, 12)
   const image = join(folder, `${DEBIAN_IMAGE}-${version}.raw`)
   if (existsSync(image)) return image

@@ -181,7 +181,7 @@ class LocalDriver implements MachineDriver {
     await waitFor(`${name} to stop`, { ...this.#parts, signal }, async () => {
       const pid = await qemuPid(folder)
       if (pid === undefined) return true
-      // Pressed again and again: a machine that still boots does not notice the button.
+      // Press the power button on every poll, because a machine that is still booting ignores it.
       if (action === 'stop') await pressPowerButton(folder)
       else killIfRunning(pid)
       return false

@@ -40,7 +40,7 @@ export class MachineStore {
     return join(this.#machines, name)
   }
 
-  /** Also those whose creation did not finish. */
+  /** The names of all machines, including those whose creation did not finish. */
   async names(): Promise<string[]> {
     return (await ifPresent(readdir(this.#machines))) ?? []
   }

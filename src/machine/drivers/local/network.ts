@@ -3,8 +3,9 @@ import { badOption } from '../driver-options.ts'
 import type { Programs } from './programs.ts'
 
 /**
- * A machine has two network cards. The first is on a bridge with the host and the other machines. The second is qemu's
- * user network, its way out: so the host needs no forwarding, no NAT rules and no name server.
+ * A machine has two network interfaces. The first is on a bridge with the host and the other machines. The second,
+ * described here, uses qemu's user networking for outbound traffic, so the host needs no forwarding, NAT rules or DNS
+ * server.
  */
 export const UPLINK = {
   subnet: '192.168.212.0/24',

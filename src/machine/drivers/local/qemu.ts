@@ -51,11 +51,11 @@ export async function startQemu(
     ['-device', `virtio-net-pci,netdev=uplink,romfile=,mac=${UPLINK.mac}`],
   ]
   await programs.run('qemu-system-x86_64', options.flat(), signal)
-  // Users other than root may ask for the state.
+  // Make the PID file world-readable, so that users other than root can query the machine's state.
   await chmod(join(folder, 'pid'), 0o644)
 }
 
-/** The id of the machine's qemu. The command line tells it from a process that has the same id after a reboot. */
+/** The PID of the machine's qemu, if it is running. Checks the command line, in case the PID has been reused. */
 export async function qemuPid(folder: string): Promise<number | undefined> {
   const file = join(folder, 'pid')
   const pid = Number(await ifPresent(readFile(file, 'utf8')))

@@ -15,7 +15,7 @@ export async function writeSeed(folder: string, name: string, address: string, p
   const user = {
     disable_root: false,
     ssh_authorized_keys: [publicKey],
-    // Under emulation an RSA key takes a minute.
+    // Generate only an Ed25519 host key: under emulation, an RSA key takes a minute.
     ssh_genkeytypes: ['ed25519'],
     manage_etc_hosts: true,
     apt: { preserve_sources_list: true },

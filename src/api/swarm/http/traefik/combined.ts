@@ -14,11 +14,11 @@ export interface Combined {
   readonly missing?: Error
 }
 
-/** More than any service has; each costs time for each router. */
+/** Maximum number of middlewares per router. More than real services use; it bounds the work for each router. */
 const COUNT_MAX = 30
 /** HAProxy tracks three counters for a request, and logins need one. */
 const LIMITERS_MAX = 2
-/** A node of 0.1.0 has each of these once, in this order whatever the label says. */
+/** A node of 0.1.0 applies each of these steps at most once and in this order, whatever the label says. */
 const FIXED_ORDER: readonly (readonly HttpStep['kind'][])[] = [
   ['auth', 'forwardAuth', 'strip', 'add'],
   ['forwardAuth', 'requestHeaders'],
@@ -64,7 +64,7 @@ export class TraefikMiddlewares {
     return { steps, redirects, missing: badLabelText(unknown.label, text) }
   }
 
-  /** Those that no router has used: a forgotten one may have been meant to protect the service. */
+  /** Warns about middlewares that no router uses: a forgotten one may have been meant to protect the service. */
   noteUnused(): void {
     for (const [name, { labels }] of this.#options)
       for (const label of this.#effects.has(name) ? [] : labels)

@@ -15,11 +15,11 @@ const SECTIONS = ['routers', 'services', 'middlewares'] as const
 /** Traefik ignores the case of names. */
 export function lowerCase(text: string): string {
   const lower = text.toLowerCase()
-  // A few letters get longer, and what stands behind them could not be found in the label's name any more.
+  // Some non-ASCII letters get longer in lower case, which would break offsets into the original label name.
   return lower.length === text.length ? lower : text.replaceAll(/[A-Z]/g, letter => letter.toLowerCase())
 }
 
-/** The name of a router, service or middleware without `@docker` or `@swarm`, which stand for labels. */
+/** The name of a router, service or middleware without the provider suffix `@docker` or `@swarm`. */
 export function ownName(text: string): string {
   return lowerCase(text.trim()).replace(/@(?:docker|swarm)$/, '')
 }

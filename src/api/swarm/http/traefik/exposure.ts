@@ -10,7 +10,9 @@ export const EXPOSED_BY_DEFAULT = 'shoal.http.exposed-by-default'
 
 type Specified = Pick<Cluster, 'spec'> | undefined
 
-/** Version 0.1.0 served such routers and had no label: only it leaves the ingress on without one. */
+/**
+ * True also if the ingress is on and the label is missing. Only 0.1.0 leaves that state, and it served such routers.
+ */
 export function isExposedByDefault(cluster: Specified): boolean {
   const labels = cluster?.spec?.annotations?.labels ?? {}
   return (labels[EXPOSED_BY_DEFAULT] || labels[HTTP_INGRESS]) === 'true'
@@ -36,7 +38,7 @@ export function isHidden(labels: Labels, cluster: Specified): boolean {
   return !isExposedByDefault(cluster) && isRoutedByDefault(labels)
 }
 
-/** What to tell about routers without `traefik.enable`, served or not; undefined for other labels. */
+/** A warning about routers without `traefik.enable`, whether or not they are served; otherwise undefined. */
 export function exposureNote(
   labels: Labels,
   cluster: Specified,

@@ -24,7 +24,7 @@ const SOURCE =
   'the ingress finds the client behind the proxies of "shoal swarm update --http-trusted-proxies"; leave the option out'
 const IN_FLIGHT_MAX = 1_000_000
 
-/** Traefik's middlewares that keep requests away, and their options. */
+/** Traefik's middlewares that can reject requests, and their options. */
 export const GUARDS: readonly (readonly [string, Kind])[] = [
   [
     'basicauth',
@@ -65,7 +65,7 @@ export const GUARDS: readonly (readonly [string, Kind])[] = [
 function readBasicAuth(options: TraefikOptions): Effect {
   const users = options.label('users')
   const isHidden = options.flag('removeheader')
-  // Without users, `finish` names the option that stands in their place.
+  // Leave the error to finish(), which refuses `usersfile` by name.
   if (users === undefined && options.has('usersfile')) return { steps: [] }
   // 0.1.0 takes a comment for a user, and needs commas between lines.
   if (users !== undefined && listOf(users.value).some(user => /^#|[\r\n]/.test(user))) options.report.newer(users)
@@ -116,7 +116,7 @@ function readForwardAuth(options: TraefikOptions): Effect {
   return { steps: [{ kind: 'forwardAuth', address, responseHeaders: [], ...Object.fromEntries(given) }] }
 }
 
-/** Values of refused options that ask for what the ingress does. */
+/** Values with which otherwise refused options are accepted, because the ingress can honour them. */
 const HARMLESS = [
   ['tls.insecureskipverify', /^(?:[01tf]|true|false)$/i],
   ['forwardbody', /^(?:0|f|false)$/i],

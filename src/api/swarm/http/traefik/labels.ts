@@ -21,7 +21,7 @@ export function hasTraefikRoutes(labels: Labels): boolean {
   return ['http', 'tcp', 'udp'].some(protocol => labelsUnder(labels, `traefik.${protocol}.routers.`).length > 0)
 }
 
-/** Whether the service has routers, be they switched off. */
+/** Whether the service has router labels, even if they are disabled. */
 export function hasTraefikRouters(labels: Labels): boolean {
   return labelsUnder(labels, 'traefik.http.routers.').length > 0
 }
@@ -32,9 +32,9 @@ export function lacksTraefikEnable(labels: Labels): boolean {
 }
 
 /**
- * Makes routes of the labels of Traefik 2 and 3.
- * @param port the port that is taken when no label has one
- * @throws ShoalError `invalid-spec` for labels that are invalid, or protect the service as the ingress cannot
+ * Builds routes from Traefik 2 and 3 labels.
+ * @param port the default port, used if no label sets one
+ * @throws ShoalError `invalid-spec` for invalid labels, or for access control that the ingress cannot enforce
  */
 export function readTraefikLabels(
   labels: Labels,
@@ -67,7 +67,10 @@ export function readTraefikLabels(
   return routes
 }
 
-/** Traefik reads no other labels, and many have a name for constraints there. */
+/**
+ * Checks the labels outside `traefik.http`. Unknown ones are allowed: Traefik ignores them, and they often serve its
+ * constraints.
+ */
 function checkOthers(labels: Labels, report: LabelReport): void {
   for (const [rest, label] of labelsUnder(labels, 'traefik.')) {
     const [section = ''] = rest.split('.', 1)

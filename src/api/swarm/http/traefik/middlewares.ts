@@ -95,7 +95,7 @@ export const KINDS: ReadonlyMap<string, Kind> = new Map<string, Kind>([
   lacking('grpcweb', 'let the service speak gRPC-Web, or put a proxy for it in front'),
 ])
 
-/** Middlewares without which no route is served, and what to write instead. */
+/** Unsupported middlewares that are an error rather than ignored, each with what to write instead. */
 export const REFUSED_KINDS: ReadonlyMap<string, string> = new Map([
   ['digestauth', 'write a middleware basicauth'],
   ['passtlsclientcert', 'the ingress asks for no certificates of clients; leave the middleware out'],
@@ -106,7 +106,7 @@ function only(step: HttpStep): Effect {
   return { steps: [step] }
 }
 
-/** For a kind that 0.1.0 refused. */
+/** Wraps the parser of a middleware that 0.1.0 refused, to report that it needs newer nodes. */
 function added(read: (options: TraefikOptions) => HttpStep): Kind['read'] {
   return options => {
     options.report.newer(options.first)
@@ -114,10 +114,10 @@ function added(read: (options: TraefikOptions) => HttpStep): Kind['read'] {
   }
 }
 
-/** For a kind that 0.1.0 ignored. */
+/** An unsupported middleware that is only reported, because 0.1.0 ignored it. */
 function lacking(kind: string, instead: string): readonly [string, Kind] {
   const read = (options: TraefikOptions): Effect => {
-    // It turns the middleware off.
+    // `autodetect=false` turns the middleware off, so it can be accepted.
     if (kind === 'contenttype') options.accept('autodetect', /^(?:0|f|false)$/i)
     return NOTHING
   }

@@ -4,13 +4,13 @@ import { badLabelText, badValue, listOf, unknownName, type Label } from '../http
 import type { LabelReport } from '../label-report.ts'
 import { readCount, readFlag } from '../step-values.ts'
 
-/** Options that are known, and are not read. A name also stands for the options below it, and `*` for all. */
+/** How to treat known options that no parser reads. A key also matches its sub-options, and `*` matches all. */
 export interface Unread {
-  /** They change nothing: why. */
+  /** Options without effect, each with the reason. */
   readonly noted?: Readonly<Record<string, string>>
-  /** The ingress cannot do them, and 0.1.0 accepted them: what to do instead. */
+  /** Options that the ingress does not support but 0.1.0 accepted, each with what to do instead. */
   readonly unsupported?: Readonly<Record<string, string>>
-  /** No route is served with them: what to do instead. */
+  /** Options that make the labels invalid, each with what to do instead. */
   readonly refused?: Readonly<Record<string, string>>
 }
 
@@ -33,7 +33,7 @@ export class TraefikOptions {
     return [...this.#labels.values()]
   }
 
-  /** The options by the first part of their names, without it. */
+  /** Groups the options by the first segment of their names, which is removed. */
   groups(): readonly (readonly [part: string, options: TraefikOptions])[] {
     const groups = new Map<string, Map<string, Label>>()
     for (const [option, label] of this.#labels) {
@@ -87,7 +87,7 @@ export class TraefikOptions {
     return this.added(option, label => this.report.attempt(label, reader))
   }
 
-  /** Takes an option as read if its value asks for what the ingress does anyway. */
+  /** Marks an option as read if its value asks for what the ingress does anyway. */
   accept(option: string, usual: RegExp): void {
     if (usual.test(this.#labels.get(option)?.value.trim() ?? '')) this.#read.add(option)
   }

@@ -7,7 +7,7 @@ import { lacksGuardOf } from '../route-parts.ts'
 import type { TraefikOptions } from './options.ts'
 import type { Front } from './routers.ts'
 
-/** Traefik asks routers in this order, the highest first: by the option, else by the length of the rule. */
+/** Traefik tries routers by descending priority: the `priority` option, or else the length of the rule. */
 export interface Priority {
   readonly value: number
   readonly label?: Label
@@ -23,8 +23,8 @@ export function readPriority(options: TraefikOptions, rule: Label): Priority {
 }
 
 /**
- * In Traefik a router with a higher priority takes all requests of one with a longer path. The proxy chooses the
- * longest path, so that one gets the other's settings.
+ * Emulates Traefik's priorities, by which a router can shadow one with a longer path. Our proxy always chooses the
+ * longest path, so the shadowed router is given the other's settings.
  * @throws ShoalError `invalid-spec` when a path is protected only by the length of a rule
  */
 export function byPriority(fronts: readonly Front[], report: LabelReport): readonly Front[] {
@@ -59,7 +59,10 @@ function covers(outer: Front, inner: Front): boolean {
   )
 }
 
-/** A router that Traefik never reaches is a mistake unless a label asks for it, and keeps its protection anyway. */
+/**
+ * Handles a shadowed router. That is a mistake unless a priority label asks for it, and the router never loses its
+ * protection.
+ */
 function taken(inner: Front, outer: Front, keepsRoute: boolean, report: LabelReport): Front {
   const place = `${inner.host}${inner.path}`
   const [own, others] = [inner.target.middlewares, outer.target.middlewares]

@@ -4,9 +4,9 @@ import type { RegexRedirect } from './middlewares.ts'
 const PATHS = ['/', '/a/b?c=d']
 
 /**
- * Finds out what the expressions are for by trying them on addresses of the hosts. Nodes of 0.1.0 only follow those
- * that lead to HTTPS or change `www.`.
- * @returns whether one sends all plain HTTP to HTTPS
+ * Classifies regex redirects by trying them on sample URLs of the hosts. Nodes of 0.1.0 support only redirects that
+ * lead to HTTPS or change `www.`.
+ * @returns whether one of them sends all plain HTTP to HTTPS
  */
 export function judgeRedirects(
   redirects: readonly RegexRedirect[],

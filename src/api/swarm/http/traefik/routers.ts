@@ -26,7 +26,7 @@ export interface Front {
 
 const PLAIN = ['web', 'http']
 const SECURE = ['websecure', 'https']
-/** Other usual names. Those like `internal` stay unknown: such a port may not be open to everybody. */
+/** Other common entry point names. Names like `internal` are left out, since such a port may not be public. */
 const ALIASES: ReadonlyMap<string, string> = new Map([
   ...['webinsecure', 'insecure'].map(name => [name, 'web'] as const),
   ...['websecured', 'secure', 'webssl', 'webtls'].map(name => [name, 'websecure'] as const),
@@ -49,11 +49,11 @@ const UNREAD: Unread = {
 export interface RouterParts {
   readonly services: TraefikServices
   readonly middlewares: TraefikMiddlewares
-  /** False if `shoal.http.tls` takes the place of the authority. */
+  /** False if `shoal.http.tls` turns ACME certificates off. */
   readonly ordersCertificates: boolean
 }
 
-/** @throws ShoalError `invalid-spec` for a router that the ingress cannot be */
+/** @throws ShoalError `invalid-spec` for a router that the ingress cannot implement */
 export function readTraefikRouter(name: string, options: TraefikOptions, parts: RouterParts): readonly Front[] {
   const rule = options.label('rule')
   if (rule === undefined)
@@ -90,11 +90,11 @@ export function readTraefikRouter(name: string, options: TraefikOptions, parts: 
   })
 }
 
-/** A redirect to HTTPS does nothing there, and on plain HTTP nothing comes after it. */
+/** The steps for one port. A redirect to HTTPS is dropped on HTTPS, and is the last step on plain HTTP. */
 function stepsFor(serves: Front['serves'], steps: readonly HttpStep[]): readonly HttpStep[] {
   if (serves !== 'redirect') return steps.filter(({ kind }) => kind !== 'redirectScheme')
   const at = steps.findIndex(({ kind }) => kind === 'redirectScheme')
-  // An expression was only tried on a few addresses. What it misses must not reach the tasks unprotected.
+  // A regex redirect was only tried on sample URLs, so add a catch-all: no request may reach the tasks unprotected.
   return at === -1 ? [...steps, { kind: 'redirectScheme', permanent: true }] : steps.slice(0, at + 1)
 }
 
@@ -121,7 +121,7 @@ function entryPoint(text: string): string {
   return ALIASES.get(joined) ?? ([...PLAIN, ...SECURE].includes(joined) ? joined : text)
 }
 
-/** Any certificate resolver is the authority of the cluster. */
+/** Whether the router asks for TLS. Any `certresolver` name means the cluster's ACME CA. */
 function hasTls(options: TraefikOptions): boolean {
   const settings = options.label('tls.options')
   if (settings !== undefined && ownName(settings.value) !== 'default')

@@ -16,7 +16,7 @@ import type { TraefikOptions, Unread } from './options.ts'
 export interface TraefikService extends Pick<HttpRoute, 'port' | 'protocol'> {
   readonly sticky?: StickyOptions
   readonly middlewares?: Label
-  /** Whether tasks get their own address as the host. */
+  /** `passhostheader=false`: tasks get their own address as the Host header. */
   readonly hidesHost?: boolean
 }
 
@@ -68,7 +68,7 @@ export class TraefikServices {
       : this.#read(options, name ?? only)
   }
 
-  /** Those that no router has used, such as one for the router of another service. */
+  /** Warns about Traefik services that no router here uses, such as one meant for another service's router. */
   noteUnused(): void {
     for (const options of this.#options.values())
       for (const label of this.#used.has(options) ? [] : options.labels)

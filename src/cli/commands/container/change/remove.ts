@@ -20,7 +20,7 @@ export const CONTAINER_REMOVE = command({
         await context.api().delete(pathOf(name), { force, link, v: volumes })
         return name
       } catch (error) {
-        // Scripts clean up with --force, whether there is something or not.
+        // With --force a missing container is not a failure, because cleanup scripts rely on that.
         if (!force || !(error instanceof ShoalError) || error.kind !== 'not-found') throw error
         printError(context, error.message)
         return undefined
