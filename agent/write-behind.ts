@@ -10,7 +10,7 @@ export class WriteBehind {
   readonly #unwritten = new Map<string, KvWrite>()
   #problem: string | undefined
   /** While writes fail, they run one at a time, so that a retried older value cannot overwrite a newer one. */
-  #lastRepeat: Promise<unknown> | undefined
+  #lastRetry: Promise<unknown> | undefined
 
   constructor(kv: KvStore, logger: Logger) {
     this.#kv = kv
@@ -25,15 +25,15 @@ export class WriteBehind {
   /** @returns false if the writes are only in memory */
   async write(writes: readonly KvWrite[], durable = true): Promise<boolean> {
     for (const write of writes) this.#unwritten.set(write.key, write)
-    if (this.#problem === undefined && this.#lastRepeat === undefined) return this.#try(writes, durable)
-    const repeat = Promise.resolve(this.#lastRepeat).then(async () => this.#repeat())
-    this.#lastRepeat = repeat
-    const isWritten = await repeat
-    if (this.#lastRepeat === repeat) this.#lastRepeat = undefined
+    if (this.#problem === undefined && this.#lastRetry === undefined) return this.#try(writes, durable)
+    const retry = Promise.resolve(this.#lastRetry).then(async () => this.#retryUnwritten())
+    this.#lastRetry = retry
+    const isWritten = await retry
+    if (this.#lastRetry === retry) this.#lastRetry = undefined
     return isWritten
   }
 
-  async #repeat(): Promise<boolean> {
+  async #retryUnwritten(): Promise<boolean> {
     if (!(await this.#try([...this.#unwritten.values()], true))) return false
     if (this.#problem !== undefined) this.#logger.info('the state of tasks is stored again')
     this.#problem = undefined

@@ -10,7 +10,7 @@ import {
   chooseGarbage,
   isCollectionDue,
   limitsOf,
-  type Collection,
+  type GarbageCollectionRun,
   type GarbageSettings,
 } from './garbage.ts'
 import type { StepRecords } from './solver/step-records.ts'
@@ -33,7 +33,7 @@ export class BuildCaches {
   readonly #steps: StepRecords
   readonly #folders: KeptFolders
   readonly #clock: Clock
-  #collected: Collection | undefined
+  #lastCollection: GarbageCollectionRun | undefined
 
   constructor(mounts: CacheMounts, steps: StepRecords, folders: KeptFolders, clock: Clock) {
     this.#mounts = mounts
@@ -51,9 +51,9 @@ export class BuildCaches {
     if (!settings.isEnabled) return
     const { bsize, blocks, bavail } = await statfs(folder)
     const now = { nowMs: this.#clock.nowMs(), freeBytes: bavail * bsize }
-    if (!isCollectionDue(this.#collected, now)) return
+    if (!isCollectionDue(this.#lastCollection, now)) return
     const records = await this.list()
-    this.#collected = { ...now, records: records.length }
+    this.#lastCollection = { ...now, records: records.length }
     await this.#remove(chooseGarbage(records, limitsOf(blocks * bsize, settings), now))
   }
 
@@ -87,7 +87,7 @@ export class BuildCaches {
   }
 }
 
-interface Choice extends Omit<PruneOptions, 'filters'> {
+interface PruneCriteria extends Omit<PruneOptions, 'filters'> {
   /** Ids or id prefixes; undefined selects all records. */
   readonly ids: readonly string[] | undefined
   readonly unusedSinceMs: number
@@ -95,18 +95,22 @@ interface Choice extends Omit<PruneOptions, 'filters'> {
 }
 
 /** The records to remove, least recently used first. */
-export function chooseCaches(records: readonly BuildCacheRecord[], choice: Choice): readonly BuildCacheRecord[] {
-  const { all, unusedSinceMs } = choice
-  const ids = choice.ids === undefined ? undefined : new Set(choice.ids)
+export function chooseCaches(
+  records: readonly BuildCacheRecord[],
+  criteria: PruneCriteria,
+): readonly BuildCacheRecord[] {
+  const { all, unusedSinceMs } = criteria
+  const ids = criteria.ids === undefined ? undefined : new Set(criteria.ids)
   // Removing a shared record frees nothing, because an image still uses its layer.
   const sizeOf = ({ Shared, Size }: BuildCacheRecord): number => (Shared ? 0 : Size)
   let usedBytes = records.reduce((sum, record) => sum + sizeOf(record), 0)
-  const targetBytes = targetOf(usedBytes, choice)
+  const targetBytes = targetOf(usedBytes, criteria)
   const chosen: BuildCacheRecord[] = []
   for (const record of byLastUse(records)) {
     if (usedBytes <= targetBytes) break
     if (record.InUse || (record.Shared && !all) || Date.parse(record.LastUsedAt) > unusedSinceMs) continue
-    if (ids !== undefined && !ids.has(record.ID) && choice.ids?.some(id => record.ID.startsWith(id)) !== true) continue
+    if (ids !== undefined && !ids.has(record.ID) && criteria.ids?.some(id => record.ID.startsWith(id)) !== true)
+      continue
     chosen.push(record)
     usedBytes -= sizeOf(record)
   }
@@ -114,7 +118,10 @@ export function chooseCaches(records: readonly BuildCacheRecord[], choice: Choic
 }
 
 /** The size at which a prune stops; below 0 for none. */
-function targetOf(usedBytes: number, { keepBytes, maxUsedBytes = 0, minFreeBytes = 0, freeBytes }: Choice): number {
+function targetOf(
+  usedBytes: number,
+  { keepBytes, maxUsedBytes = 0, minFreeBytes = 0, freeBytes }: PruneCriteria,
+): number {
   const limits = [
     ...(maxUsedBytes > 0 ? [maxUsedBytes] : []),
     ...(minFreeBytes > 0 ? [usedBytes - Math.max(0, minFreeBytes - freeBytes)] : []),

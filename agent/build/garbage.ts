@@ -33,14 +33,17 @@ export function limitsOf(diskBytes: number, given: Partial<CacheLimits>): CacheL
 }
 
 /** The state at the time of a garbage collection. */
-export interface Collection {
+export interface GarbageCollectionRun {
   readonly records: number
   readonly nowMs: number
   readonly freeBytes: number
 }
 
 /** Listing a large cache takes longer than a cached build, so it is not repeated while little can have changed. */
-export function isCollectionDue(last: Collection | undefined, now: Omit<Collection, 'records'>): boolean {
+export function isCollectionDue(
+  last: GarbageCollectionRun | undefined,
+  now: Omit<GarbageCollectionRun, 'records'>,
+): boolean {
   if (last === undefined || last.records <= LARGE_CACHE_RECORDS) return true
   return Math.abs(now.nowMs - last.nowMs) >= PAUSE_MS || last.freeBytes - now.freeBytes >= PAUSE_BYTES
 }
@@ -62,10 +65,10 @@ export function chooseGarbage(
   // Removing a shared record frees nothing, because an image still uses its layer.
   const sizeOf = ({ Shared, Size }: BuildCacheRecord): number => (Shared ? 0 : Size)
   let usedBytes = records.reduce((sum, record) => sum + sizeOf(record), 0)
-  const remove = (toBytes: () => number, isWanted: (record: BuildCacheRecord) => boolean): void => {
+  const remove = (toBytes: () => number, isRemovable: (record: BuildCacheRecord) => boolean): void => {
     for (const record of left) {
       if (usedBytes <= toBytes()) return
-      if (!isWanted(record)) continue
+      if (!isRemovable(record)) continue
       left.delete(record)
       chosen.push(record)
       usedBytes -= sizeOf(record)

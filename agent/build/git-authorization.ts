@@ -18,10 +18,10 @@ export async function gitAuthorization(
   if (readSecret === undefined || !/^https?:\/\//.test(remote) || !URL.canParse(remote)) return undefined
   const { origin, host } = new URL(remote)
   const setting = `http.${origin}/.extraHeader`
-  for (const end of [`.${host}`, '']) {
-    const header = secretLine(await readSecret(`GIT_AUTH_HEADER${end}`))
+  for (const suffix of [`.${host}`, '']) {
+    const header = secretLine(await readSecret(`GIT_AUTH_HEADER${suffix}`))
     if (header !== '') return { setting, header: `Authorization: ${header}` }
-    const token = secretLine(await readSecret(`GIT_AUTH_TOKEN${end}`))
+    const token = secretLine(await readSecret(`GIT_AUTH_TOKEN${suffix}`))
     if (token !== '')
       return { setting, header: `Authorization: basic ${Buffer.from(`x-access-token:${token}`).toString('base64')}` }
   }

@@ -41,11 +41,12 @@ export async function checkOut(address: GitAddress, folder: string, options: Git
   await git.run('init', '-q')
   await git.run('remote', 'add', 'origin', remote)
   const wanted = ref === '' ? 'HEAD' : ref
-  const shallow = await git.try('fetch', '-q', '--depth=1', 'origin', wanted)
+  const shallowFetchError = await git.try('fetch', '-q', '--depth=1', 'origin', wanted)
   // Servers without the smart protocol cannot serve a shallow fetch, so fall back to all branches and tags.
-  if (shallow !== '') await git.run('fetch', '-q', '--tags', 'origin', '+refs/heads/*:refs/remotes/origin/*')
-  const found = shallow === '' ? 'FETCH_HEAD' : await git.find(wanted)
-  if (found === undefined) throw failed(remote, `repository does not contain ref ${wanted}, output: ${shallow}`)
+  if (shallowFetchError !== '') await git.run('fetch', '-q', '--tags', 'origin', '+refs/heads/*:refs/remotes/origin/*')
+  const found = shallowFetchError === '' ? 'FETCH_HEAD' : await git.find(wanted)
+  if (found === undefined)
+    throw failed(remote, `repository does not contain ref ${wanted}, output: ${shallowFetchError}`)
   const commit = await git.run('rev-parse', `${found}^{commit}`)
   const object = await git.run('rev-parse', found)
   if (checksum !== '' && !commit.startsWith(checksum) && !object.startsWith(checksum))

@@ -81,7 +81,7 @@ test('a volume that the last daemon mounted is unmounted when the leader no long
   const node = new Fixture()
   await using volumes = node.volumes
   Object.assign(node, { isMounted: true, state: undefined })
-  volumes.follow()
+  volumes.startPolling()
   await node.clock.advance(1000)
   assert.deepEqual([node.isMounted, node.reports], [false, []])
 })

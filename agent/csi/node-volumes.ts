@@ -57,7 +57,7 @@ export class NodeVolumes implements AsyncDisposable {
   }
 
   /** Starts to poll the leader; idempotent. Nodes without CSI never do. */
-  follow(): void {
+  startPolling(): void {
     if (this.#isPolling) return
     this.#isPolling = true
     this.#tasks.run('poll cluster volumes', signal => this.#poll(signal))
@@ -72,7 +72,7 @@ export class NodeVolumes implements AsyncDisposable {
     work: (paths: ReadonlyMap<string, string>) => Promise<void>,
     signal: AbortSignal,
   ): Promise<void> {
-    this.follow()
+    this.startPolling()
     for (const backoff = new Backoff({ ...CSI_BACKOFF, random: this.#parts.random }); ;) {
       signal.throwIfAborted()
       const assignments = this.#granted(task)
@@ -204,7 +204,7 @@ export class NodeVolumes implements AsyncDisposable {
     while (this.#dueRelease(id) !== undefined) {
       let delayMs = RETRY_MS
       try {
-        const report = await this.#locks.run(id, () => this.#giveUp(id, signal))
+        const report = await this.#locks.run(id, () => this.#tryRelease(id, signal))
         if (report !== undefined)
           await leader
             .report(report, signal)
@@ -223,7 +223,7 @@ export class NodeVolumes implements AsyncDisposable {
    * @returns the report for the leader; undefined while a container blocks the release, or if there is nothing to
    * report
    */
-  async #giveUp(id: string, signal: AbortSignal): Promise<Parameters<VolumeLeader['report']>[0] | undefined> {
+  async #tryRelease(id: string, signal: AbortSignal): Promise<Parameters<VolumeLeader['report']>[0] | undefined> {
     const [due, assignment] = [this.#dueRelease(id), this.#assignments?.get(id)]
     if (due === undefined) return undefined
     // Read the holds before listing containers: a hold that ends during the listing may have started its container.

@@ -1,7 +1,7 @@
 import { constants, fstatSync } from 'node:fs'
 import { open, readdir, rmdir, unlink, type FileHandle } from 'node:fs/promises'
 
-const FOLDER = constants.O_RDONLY | constants.O_DIRECTORY | constants.O_NOFOLLOW
+const OPEN_FOLDER_FLAGS = constants.O_RDONLY | constants.O_DIRECTORY | constants.O_NOFOLLOW
 /** Files that are deleted at the same time. */
 const BATCH = 16
 
@@ -18,10 +18,10 @@ interface Level {
  */
 export async function removeTree(path: string | Buffer): Promise<void> {
   if (await removeFile(path)) return
-  let here = await open(path, FOLDER)
+  let here = await open(path, OPEN_FOLDER_FLAGS)
   const goTo = async (name: Buffer | string): Promise<void> => {
     const before = here
-    here = await open(inside(here, name), FOLDER)
+    here = await open(inside(here, name), OPEN_FOLDER_FLAGS)
     await before.close()
   }
   try {

@@ -57,11 +57,11 @@ export function outlineDockerfile(text: string, build: DescribedBuild): Outline 
     stages.map(({ from }) => expandWord(from.instruction.image, values.args.globals(), escape)),
   )
   const reachable = reachableStages(stages, wanted, bases)
-  const outlining = new Outlining(values, build.buildArgs, escape)
-  const results = new Map<number | undefined, Outlined>()
+  const collector = new OutlineCollector(values, build.buildArgs, escape)
+  const results = new Map<number | undefined, OutlinedStage>()
   for (const [index, stage] of stages.entries())
-    if (reachable.has(index)) results.set(index, outlining.add(stage, results.get(bases[index])))
-  return { ...named(name), ...described(target?.node, name), ...outlining.result() }
+    if (reachable.has(index)) results.set(index, collector.add(stage, results.get(bases[index])))
+  return { ...named(name), ...described(target?.node, name), ...collector.result() }
 }
 
 /** @throws `bad-dockerfile` */
@@ -78,13 +78,13 @@ export function listTargets(text: string): readonly Target[] {
 }
 
 /** The state that stages based on this one inherit. */
-interface Outlined {
+interface OutlinedStage {
   readonly stage: StageConfig
   readonly args: BuildArguments
 }
 
 /** Collects the arguments and mounts of stages. Each name is listed once; the stage nearest to the target wins. */
-class Outlining {
+class OutlineCollector {
   readonly #globals: GlobalArguments
   readonly #given: DescribedBuild['buildArgs']
   readonly #escape: string
@@ -111,7 +111,7 @@ class Outlining {
     return { args: sorted(this.#args), secrets: sorted(this.#mounts.secret), ssh: sorted(this.#mounts.ssh) }
   }
 
-  add({ from, instructions }: ReadStage, base: Outlined | undefined): Outlined {
+  add({ from, instructions }: ReadStage, base: OutlinedStage | undefined): OutlinedStage {
     const escape = this.#escape
     const { image, platform = '' } = from.instruction
     const globals = this.#globals.args.globals()
@@ -145,7 +145,7 @@ class Outlining {
   #addArgument(name: string, value: string | undefined, node: DockerfileNode): void {
     const { budget } = this.#globals.args
     budget.work(node.comments.length * STEPS.character)
-    const argument = { name, ...valued(value), ...described(node, name), location: this.#placeOf(node) }
+    const argument = { name, ...valued(value), ...described(node, name), location: this.#locationOf(node) }
     budget.keep((value?.length ?? 0) + (argument.description?.length ?? 0))
     this.#args.set(name, argument)
   }
@@ -164,10 +164,10 @@ class Outlining {
     if (mounted.has(`${type} ${name}`)) return
     mounted.add(`${type} ${name}`)
     const required = /^(1|t|true)$/i.test(field('required')) ? ({ required: true } as const) : {}
-    this.#mounts[type].set(name, { name, ...required, location: this.#placeOf(node) })
+    this.#mounts[type].set(name, { name, ...required, location: this.#locationOf(node) })
   }
 
-  #placeOf(node: DockerfileNode): SourceLocation {
+  #locationOf(node: DockerfileNode): SourceLocation {
     const location = locationOf(node)
     this.#globals.args.budget.work(location.ranges.length * STEPS.word * 4)
     return location

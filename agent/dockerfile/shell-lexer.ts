@@ -148,7 +148,9 @@ export class ShellLexer {
       )
     const pattern = operator.startsWith('/') ? this.#inner('/', true) : ''
     const word = this.#inner('}', /^[#%/]/.test(operator))
-    return this.#variables === undefined ? '' : this.#modified(name, this.#variables.get(name), operator, pattern, word)
+    return this.#variables === undefined
+      ? ''
+      : this.#applyModifier(name, this.#variables.get(name), operator, pattern, word)
   }
 
   #inner(end: string, keepsEscapes: boolean): string {
@@ -163,7 +165,7 @@ export class ShellLexer {
     }
   }
 
-  #modified(name: string, value: string | undefined, operator: string, pattern: string, word: string): string {
+  #applyModifier(name: string, value: string | undefined, operator: string, pattern: string, word: string): string {
     const isMissing = value === undefined || (value === '' && operator.startsWith(':'))
     switch (operator.at(-1)) {
       case '-':
@@ -175,7 +177,11 @@ export class ShellLexer {
         throw this.#bad(`${name}: ${word || `is not allowed to be ${value === undefined ? 'unset' : 'empty'}`}`)
       case '/': {
         const isAll = operator === '//'
-        return this.#pattern(pattern).replace(value ?? '', match => (isAll ? this.#filled(word, match) : word), isAll)
+        return this.#pattern(pattern).replace(
+          value ?? '',
+          match => (isAll ? this.#expandReplacement(word, match) : word),
+          isAll,
+        )
       }
       default: {
         const isLongest = word.startsWith(operator)
@@ -190,7 +196,7 @@ export class ShellLexer {
   }
 
   /** In ${x//p/y}, BuildKit treats y as a Go regexp template: $0 is the match, and other names are empty. */
-  #filled(template: string, match: string): string {
+  #expandReplacement(template: string, match: string): string {
     this.#budget.work(template.length * STEPS.character)
     let length = 0
     return template.replace(/\$(?:\$|\{(\w+)\}|(\w+))/g, (all, braced?: string, bare?: string) => {

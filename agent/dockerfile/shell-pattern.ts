@@ -60,26 +60,26 @@ export class ShellPattern {
 
   /** The end of the shortest or longest match from `start`. Simulates an NFA whose states are pattern positions. */
   #endOf(tokens: readonly Token[], chars: readonly string[], start: number, longest: boolean): number | undefined {
-    let places: number[] = []
-    const reach = (place: number): void => {
-      for (let each = place; each > (places.at(-1) ?? -1); each++) {
-        places.push(each)
+    let states: number[] = []
+    const reach = (state: number): void => {
+      for (let each = state; each > (states.at(-1) ?? -1); each++) {
+        states.push(each)
         if (tokens[each] !== MANY) return
       }
     }
     reach(0)
     let end: number | undefined
-    for (let at = start; places.length > 0; at++) {
-      this.#budget.work((places.length + 2) * STEPS.character)
-      if (places.at(-1) === tokens.length) end = at
+    for (let at = start; states.length > 0; at++) {
+      this.#budget.work((states.length + 2) * STEPS.character)
+      if (states.at(-1) === tokens.length) end = at
       const char = chars[at]
       if (char === undefined || (end !== undefined && !longest)) break
-      const before = places
-      places = []
-      for (const place of before) {
-        const token = tokens[place]
-        if (token === char || (token === ANY && char !== '\n')) reach(place + 1)
-        else if (token === MANY && char !== '\n') reach(place)
+      const before = states
+      states = []
+      for (const state of before) {
+        const token = tokens[state]
+        if (token === char || (token === ANY && char !== '\n')) reach(state + 1)
+        else if (token === MANY && char !== '\n') reach(state)
       }
     }
     return end

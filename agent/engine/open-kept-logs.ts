@@ -7,7 +7,7 @@ import type { LocalEngineOptions } from './local-engine.ts'
 import { KeptLogs, type KeptLogSupport } from './log/kept/kept-logs.ts'
 import type { EngineStores } from './open-stores.ts'
 
-const NONE: KeptLogSupport = {
+const NO_KEPT_LOGS: KeptLogSupport = {
   settings: () => ({ ageMs: 0, size: { bytes: 0 } }),
   compressor: async () => {
     throw new ShoalError('internal', 'unexpected-value', 'this engine keeps no logs')
@@ -15,7 +15,7 @@ const NONE: KeptLogSupport = {
 }
 
 export async function openKeptLogs(
-  { dataRoot, clock, logger, keptLogs = NONE }: LocalEngineOptions,
+  { dataRoot, clock, logger, keptLogs = NO_KEPT_LOGS }: LocalEngineOptions,
   { table, tasks }: EngineStores,
 ): Promise<KeptLogs> {
   return KeptLogs.open({

@@ -30,7 +30,7 @@ import { LocalVolumes } from './volume/local-volumes.ts'
 import { SubpathMounts } from './volume/subpath-mounts.ts'
 
 /** Folders of the data root that containers see parts of. */
-const SEEN_FOLDERS = ['layers', 'snapshots', 'volumes', 'containers', 'build']
+const CONTAINER_VISIBLE_FOLDERS = ['layers', 'snapshots', 'volumes', 'containers', 'build']
 
 /** The engine's on-disk stores, and the services that all its components share. */
 export type EngineStores = Awaited<ReturnType<typeof openStores>>
@@ -86,7 +86,7 @@ export async function openStores(options: LocalEngineOptions) {
 async function openBasics(options: LocalEngineOptions) {
   const { kernel, clock, logger } = options
   const architecture = options.architecture ?? (process.arch === 'x64' ? 'amd64' : process.arch)
-  await closeRoots(options)
+  await restrictRootAccess(options)
   const runtimes = await chooseRuntimes(kernel, options.runtimes)
   await checkMonitor(kernel, options.monitorPath)
   const launcher = new Launcher({
@@ -161,7 +161,10 @@ async function openMappedFolders({
 }: LocalEngineOptions): Promise<MappedFolders | undefined> {
   const root = join(execRoot, 'idmap')
   await closeMappedFolders(root, kernel.mounts)
-  return idMapping && MappedFolders.open(idMapping, { root, dataRoot, mounts: kernel.mounts, folders: SEEN_FOLDERS })
+  return (
+    idMapping &&
+    MappedFolders.open(idMapping, { root, dataRoot, mounts: kernel.mounts, folders: CONTAINER_VISIBLE_FOLDERS })
+  )
 }
 
 /**
@@ -169,10 +172,10 @@ async function openMappedFolders({
  * are passwords and set-user-id programs (D-751). For a remapped container, the runtime enters the root file system as
  * the mapped root; everything else is passed to it by descriptor.
  */
-async function closeRoots({ dataRoot, execRoot, idMapping }: LocalEngineOptions): Promise<void> {
+async function restrictRootAccess({ dataRoot, execRoot, idMapping }: LocalEngineOptions): Promise<void> {
   await closeFolder(dataRoot, idMapping === undefined ? undefined : rootOf(idMapping).gid)
   await closeFolder(execRoot)
-  for (const folder of SEEN_FOLDERS) await closeFolder(join(dataRoot, folder))
+  for (const folder of CONTAINER_VISIBLE_FOLDERS) await closeFolder(join(dataRoot, folder))
   // In the mapped view, a dedicated group would have no valid id.
   if (idMapping !== undefined) await chmod(join(dataRoot, 'snapshots'), 0o711)
 }

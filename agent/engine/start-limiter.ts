@@ -15,29 +15,29 @@ const TURN_MS = 5_000
  */
 export class StartLimiter {
   readonly #clock: Clock
-  readonly #places: Limiter
+  readonly #limiter: Limiter
 
   constructor(clock: Clock, atOnce = AT_ONCE) {
     this.#clock = clock
-    this.#places = new Limiter(atOnce)
+    this.#limiter = new Limiter(atOnce)
   }
 
   /** Runs `work` once the limit allows it, unless the signal has aborted by then. */
   async run<T>(work: () => Promise<T>, signal?: AbortSignal): Promise<T> {
     return new Promise<T>((resolve, reject) => {
-      this.#places
+      this.#limiter
         .run(async () => {
           signal?.throwIfAborted()
           const result = work()
           resolve(result)
-          await this.#turn(result)
+          await this.#untilDoneOrSlow(result)
         })
         .catch(reject)
     })
   }
 
   /** Resolves when the work ends or exceeds TURN_MS. */
-  async #turn(work: Promise<unknown>): Promise<void> {
+  async #untilDoneOrSlow(work: Promise<unknown>): Promise<void> {
     const ended = new AbortController()
     const end = (): void => ended.abort(new Error('the work has ended'))
     work.then(end, end)

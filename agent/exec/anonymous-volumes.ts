@@ -7,14 +7,16 @@ import type { Task } from '../../src/api/generated/objects.ts'
  * parent.
  */
 export function anonymousVolumeWarning(task: Task, { Mounts }: ContainerInspectResponse): string | undefined {
-  const asked = (task.spec?.container?.mounts ?? []).map(mount => ({ ...mount, target: clean(mount.target) }))
-  const kept = asked.filter(({ type, source, readOnly }) => type !== 'tmpfs' && source !== '' && !readOnly)
-  if (asked.some(({ target }) => target.includes('{{'))) return undefined
+  const requested = (task.spec?.container?.mounts ?? []).map(mount => ({ ...mount, target: clean(mount.target) }))
+  const persistent = requested.filter(({ type, source, readOnly }) => type !== 'tmpfs' && source !== '' && !readOnly)
+  if (requested.some(({ target }) => target.includes('{{'))) return undefined
   for (const { Type, Destination = '' } of Mounts ?? []) {
     const path = clean(Destination)
-    if (Type !== 'volume' || asked.some(({ target }) => target === path)) continue
+    if (Type !== 'volume' || requested.some(({ target }) => target === path)) continue
     // A bind mount inside a volume is usually a configuration file.
-    const near = kept.find(({ type, target }) => isBelow(path, target) || (type !== 'bind' && isBelow(target, path)))
+    const near = persistent.find(
+      ({ type, target }) => isBelow(path, target) || (type !== 'bind' && isBelow(target, path)),
+    )
     if (near === undefined) continue
     const lost = isBelow(path, near.target) ? 'there' : `there, outside ${near.target},`
     return (

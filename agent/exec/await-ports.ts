@@ -15,7 +15,7 @@ const INTERVAL_MIN_MS = 20
 const INTERVAL_MAX_MS = 500
 const HELD_INTERVAL_MS = 50
 /** Maximum number of other tasks that are probed to learn which ports the service listens on. */
-const ASKED_MAX = 3
+const PROBED_TASKS_MAX = 3
 /** The default ports of application servers. Compose needs no `expose`, so many files declare no port. */
 const USUAL_PORTS = [80, 3000, 4000, 5000, 8000, 8080, 9000]
 
@@ -69,13 +69,13 @@ export async function awaitPorts(wait: PortWait, signal: AbortSignal): Promise<r
     await poll(isOver, { clock, signal, intervalMs: HELD_INTERVAL_MS, timeoutMs: Math.min(HOLD_MS, listenTimeoutMs) })
     return []
   }
-  const asked = others()
+  const probed = others()
     .toSorted((a, b) => Number(isPredecessor(b, task)) - Number(isPredecessor(a, task)))
-    .slice(0, ASKED_MAX)
+    .slice(0, PROBED_TASKS_MAX)
   const declared = table.ingress ? portsOf(service, task) : exposedPorts(wait)
   const guessed = table.ingress || task.restart === undefined ? [] : USUAL_PORTS
   const awaited = await filterAsync([...new Set([...declared, ...guessed])], async port =>
-    (await Promise.all(asked.map(other => accepts(other.address || (other.address6 ?? ''), port)))).includes(true),
+    (await Promise.all(probed.map(other => accepts(other.address || (other.address6 ?? ''), port)))).includes(true),
   )
   const beganMs = clock.monotonicMs()
   for (let closed = awaited; ;) {

@@ -7,7 +7,7 @@ export interface Echoes {
    * sender.
    * @throws `socket-failed` (internal)
    */
-  open(netns: NetnsPath, heard: (echo: Echo) => void): EchoSocket
+  open(netns: NetnsPath, onEcho: (echo: Echo) => void): EchoSocket
 }
 
 export interface Echo {

@@ -4,7 +4,7 @@ export interface LegacyRule {
   readonly from: LegacyInterface
   readonly to: LegacyInterface
   /** The rule has further conditions: addresses, protocols, extensions. */
-  readonly hasMore: boolean
+  readonly hasOtherConditions: boolean
   /** `next`: the rule only counts, logs or marks. A number is the index of the first rule of a user-defined chain. */
   readonly verdict: 'accept' | 'drop' | 'return' | 'next' | number
 }

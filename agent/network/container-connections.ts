@@ -1,6 +1,6 @@
 import type { EndpointSettings } from '../../src/api/engine/engine-json.ts'
 import { ShoalError } from '../../src/base/errors.ts'
-import { isExact, lastingReference, type Identified } from '../../src/base/find-by-reference.ts'
+import { isExact, stableReference, type Identified } from '../../src/base/find-by-reference.ts'
 import { KeyedMutex } from '../../src/base/async/keyed-mutex.ts'
 import type { Mutex } from '../../src/base/async/mutex.ts'
 import type { ContainerAttachments } from './container-attachments.ts'
@@ -26,7 +26,7 @@ export interface ContainerConnectionsParts {
 export class ContainerConnections {
   readonly #parts: ContainerConnectionsParts
   /** One lock per container, so that two changes cannot read and write its list of endpoints concurrently. */
-  readonly #byContainer = new KeyedMutex()
+  readonly #containerLocks = new KeyedMutex()
 
   constructor(parts: ContainerConnectionsParts) {
     this.#parts = parts
@@ -38,7 +38,7 @@ export class ContainerConnections {
     const {
       container: { id },
     } = await this.#parts.containers().find(containerRef)
-    await this.#byContainer.run(id, () => this.#connectNow(ref, id, settings))
+    await this.#containerLocks.run(id, () => this.#connectNow(ref, id, settings))
   }
 
   /** @param force disconnects an endpoint whose container no longer exists, too */
@@ -48,12 +48,12 @@ export class ContainerConnections {
     const {
       container: { id },
     } = await this.#findMember(network.id, containerRef, force)
-    await this.#byContainer.run(id, () => this.#disconnectNow(network, id, force))
+    await this.#containerLocks.run(id, () => this.#disconnectNow(network, id, force))
   }
 
   /** Writes a running container's hosts file again, after a container that it links to has got a new address. */
   async renewLinks(containerId: string): Promise<void> {
-    await this.#byContainer.run(containerId, async () => {
+    await this.#containerLocks.run(containerId, async () => {
       const { container } = await this.#parts.containers().find(containerId)
       const sandbox = this.#parts.attachments.settingsOf(containerId)
       await this.#parts.containers().endpointsChanged(containerId, container, sandbox)
@@ -78,9 +78,9 @@ export class ContainerConnections {
       await this.#parts.containers().endpointsChanged(container.id, container, sandbox)
     }
     for (const network of wanted.filter(each => !actual.some(endpoint => endpoint.networkId === each.id))) {
-      const left = this.#without(container, network)
-      const sandbox = await changes.run(() => attachments.finishDisconnect(left, network.id))
-      await this.#parts.containers().endpointsChanged(container.id, left, sandbox)
+      const disconnected = this.#without(container, network)
+      const sandbox = await changes.run(() => attachments.finishDisconnect(disconnected, network.id))
+      await this.#parts.containers().endpointsChanged(container.id, disconnected, sandbox)
     }
   }
 
@@ -94,7 +94,7 @@ export class ContainerConnections {
       return
     }
     this.#checkNotConnected(container, found)
-    const complete = await this.#parts.endpoints.completeOne(container, lastingReference(ref, found), settings)
+    const complete = await this.#parts.endpoints.completeOne(container, stableReference(ref, found), settings)
     const network = this.#parts.known.get(found.id)
     const connected = { ...container, endpoints: { ...this.#endpointsOf(container), [network.name]: settings } }
     const sandbox = await this.#join(connected, network.id, complete)
@@ -125,12 +125,12 @@ export class ContainerConnections {
         'host-network',
         'cannot disconnect container from host network - container was created in host network mode',
       )
-    const left = this.#without(container, network)
+    const disconnected = this.#without(container, network)
     const isMember = this.#isMember(container, network)
     if (
       !isMember &&
-      left.hasLeftMode === (container.hasLeftMode === true) &&
-      Object.keys(left.endpoints).length === Object.keys(container.endpoints).length
+      disconnected.hasLeftMode === (container.hasLeftMode === true) &&
+      Object.keys(disconnected.endpoints).length === Object.keys(container.endpoints).length
     ) {
       throw new ShoalError(
         'permission-denied',
@@ -139,9 +139,9 @@ export class ContainerConnections {
       )
     }
     const sandbox =
-      isRunning && isMember ? await changes.run(() => attachments.disconnect(left, network.id)) : undefined
+      isRunning && isMember ? await changes.run(() => attachments.disconnect(disconnected, network.id)) : undefined
     await this.#parts.endpoints.release(container.id, network.id)
-    await this.#parts.containers().endpointsChanged(container.id, left, sandbox)
+    await this.#parts.containers().endpointsChanged(container.id, disconnected, sandbox)
     if (isRunning) this.#parts.emit('disconnect', { ...network, container: container.id })
   }
 

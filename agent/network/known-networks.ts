@@ -25,7 +25,7 @@ export class KnownNetworks {
   }
 
   all(): readonly KnownNetwork[] {
-    return [...this.#overlays.named().map(ofCluster), ...this.#registry.records().map(ofHost)]
+    return [...this.#overlays.named().map(fromOverlay), ...this.#registry.records().map(fromLocalRecord)]
   }
 
   /** @throws `no-such-network` (not-found), `ambiguous-reference` (invalid-argument) */
@@ -53,14 +53,14 @@ export class KnownNetworks {
   matching(ref: string): readonly KnownNetwork[] {
     // An overlay that was removed from the cluster can only be found by id (D-840).
     const leaving = this.#overlays.get(ref)
-    return leaving === undefined ? matching(ref, this.all()) : [ofCluster(leaving)]
+    return leaving === undefined ? matching(ref, this.all()) : [fromOverlay(leaving)]
   }
 }
 
-function ofHost(record: NetworkRecord): KnownNetwork {
+function fromLocalRecord(record: NetworkRecord): KnownNetwork {
   return { kind: 'local', id: record.id, name: record.name, type: record.driver, record }
 }
 
-function ofCluster(network: OverlayNetwork): KnownNetwork {
+function fromOverlay(network: OverlayNetwork): KnownNetwork {
   return { kind: 'overlay', id: network.id, name: network.name, type: 'overlay', network }
 }

@@ -1,6 +1,6 @@
 import type { EndpointSettings } from '../../src/api/engine/engine-json.ts'
 import { ShoalError } from '../../src/base/errors.ts'
-import { closestTo, isExact, lastingReference, type Identified } from '../../src/base/find-by-reference.ts'
+import { closestTo, isExact, stableReference, type Identified } from '../../src/base/find-by-reference.ts'
 import type { NetworkedContainer } from './container-networks.ts'
 import type { KnownNetworks } from './known-networks.ts'
 import { modeNetwork, networkRefs } from './overlay/attachable-endpoints.ts'
@@ -41,7 +41,7 @@ export class WantedNetworks {
     const endpoints: Record<string, EndpointSettings> = {}
     for (const [ref, settings] of Object.entries(container.endpoints)) {
       const found = await this.find(ref)
-      const name = found.id === main?.id ? modeNetwork({ mode }) : lastingReference(ref, found)
+      const name = found.id === main?.id ? modeNetwork({ mode }) : stableReference(ref, found)
       endpoints[name] = { ...endpoints[name], ...settings }
     }
     return { ...container, mode, endpoints }
@@ -53,10 +53,15 @@ export class WantedNetworks {
    * (permission-denied)
    */
   async find(ref: string): Promise<Identified> {
-    const here = this.#known.matching(ref)
-    const isClear = here.some(each => isExact(ref, each)) || (here.length > 0 && ref.length >= UNIQUE_LENGTH)
-    const there = isClear ? undefined : await this.#askCluster(ref, here.length > 0)
-    const found = closestTo<Identified>('network', ref, there === undefined ? here : [...here, there])
+    const localMatches = this.#known.matching(ref)
+    const isUnambiguous =
+      localMatches.some(each => isExact(ref, each)) || (localMatches.length > 0 && ref.length >= UNIQUE_LENGTH)
+    const clusterMatch = isUnambiguous ? undefined : await this.#askCluster(ref, localMatches.length > 0)
+    const found = closestTo<Identified>(
+      'network',
+      ref,
+      clusterMatch === undefined ? localMatches : [...localMatches, clusterMatch],
+    )
     if (found === undefined) throw new ShoalError('not-found', 'no-such-network', `network ${ref} not found`)
     return found
   }
@@ -66,8 +71,8 @@ export class WantedNetworks {
     try {
       return await this.#cluster?.find(ref)
     } catch (error) {
-      const isAway = error instanceof ShoalError && ['unavailable', 'deadline-exceeded'].includes(error.kind)
-      if (isKnown && isAway) return undefined
+      const isUnreachable = error instanceof ShoalError && ['unavailable', 'deadline-exceeded'].includes(error.kind)
+      if (isKnown && isUnreachable) return undefined
       throw error
     }
   }

@@ -118,8 +118,8 @@ export class NodePort {
 export async function claimOffer(
   socket: Duplex,
   { id, key }: PortKey,
-  ends: AbortSignal,
-  life: AbortSignal,
+  handshakeSignal: AbortSignal,
+  connectionSignal: AbortSignal,
 ): Promise<Duplex> {
   const connection = connectTls({
     ...TLS,
@@ -129,15 +129,15 @@ export async function claimOffer(
     checkServerIdentity: () => new Error('the peer does not know the key of the transfer'),
   })
   const close = (): void => void connection.destroy()
-  life.addEventListener('abort', close, { once: true })
+  connectionSignal.addEventListener('abort', close, { once: true })
   connection.once('close', () => {
-    life.removeEventListener('abort', close)
+    connectionSignal.removeEventListener('abort', close)
     socket.destroy()
   })
   try {
     await abortable(
       new Promise((resolve, reject) => connection.once('secureConnect', resolve).on('error', reject)),
-      ends,
+      handshakeSignal,
     )
     return connection
   } catch (error) {

@@ -11,7 +11,7 @@ import {
 } from '../../src/base/ip-address.ts'
 import { AddressSpace } from './address-space.ts'
 
-const NUMBER_BITS = 32n
+const SUFFIX_BITS = 32n
 
 /**
  * The IPv6 addresses of one network, as an AddressSpace of their last four bytes. MAC addresses are derived from these
@@ -21,52 +21,52 @@ export class Ipv6Space {
   readonly #subnet: IpSubnet
   /** The first 12 bytes of the range, shared by all new addresses. */
   readonly #head: bigint
-  readonly #numbers: AddressSpace
+  readonly #suffixes: AddressSpace
 
   /** @param network a network with an allocated IPv6 subnet */
   constructor(network: Network & { readonly state: { readonly ipv6: IpamConfig } }) {
     const { state } = network
     const { subnet, range, gateway, reserved } = state.ipv6
     this.#subnet = parseIpSubnet(subnet)
-    this.#head = parseIpSubnet(range === '' ? subnet : range).base >> NUMBER_BITS
+    this.#head = parseIpSubnet(range === '' ? subnet : range).base >> SUFFIX_BITS
     const config = {
-      subnet: numberBlock(subnet),
-      range: range === '' ? '' : numberBlock(range),
-      gateway: numberOf(gateway),
-      reserved: Object.fromEntries(Object.entries(reserved).map(([name, address]) => [name, numberOf(address)])),
+      subnet: suffixBlock(subnet),
+      range: range === '' ? '' : suffixBlock(range),
+      gateway: suffixAsIpv4(gateway),
+      reserved: Object.fromEntries(Object.entries(reserved).map(([name, address]) => [name, suffixAsIpv4(address)])),
     }
-    this.#numbers = new AddressSpace({
+    this.#suffixes = new AddressSpace({
       ...network,
       state: { ...state, ipam: { configs: [config] }, lastOffset: state.lastOffset6 ?? 0 },
     })
   }
 
   get lastOffset(): number {
-    return this.#numbers.lastOffset
+    return this.#suffixes.lastOffset
   }
   get isFull(): boolean {
-    return this.#numbers.isFull
+    return this.#suffixes.isFull
   }
   reserve(cidr: string): void {
-    this.#numbers.reserve(numberOf(cidr))
+    this.#suffixes.reserve(suffixAsIpv4(cidr))
   }
   release(cidr: string): void {
-    this.#numbers.release(numberOf(cidr))
+    this.#suffixes.release(suffixAsIpv4(cidr))
   }
 
   /** The next free address as CIDR, or undefined when the network is full. */
   take(): string | undefined {
-    const number = parseIp(withoutMask(this.#numbers.take() ?? ''))
+    const number = parseIp(withoutMask(this.#suffixes.take() ?? ''))
     return number === undefined
       ? undefined
-      : this.#cidr({ family: 6, value: (this.#head << NUMBER_BITS) | number.value })
+      : this.#cidr({ family: 6, value: (this.#head << SUFFIX_BITS) | number.value })
   }
 
   /** This address as CIDR, or undefined when it is in use or outside the subnet. */
   takeWanted(text: string): string | undefined {
     const ip = parseIp(withoutMask(text))
     if (ip === undefined || !subnetHas(this.#subnet, ip)) return undefined
-    return this.#numbers.takeWanted(numberOf(text)) === undefined ? undefined : this.#cidr(ip)
+    return this.#suffixes.takeWanted(suffixAsIpv4(text)) === undefined ? undefined : this.#cidr(ip)
   }
 
   #cidr(ip: Ip): string {
@@ -75,12 +75,12 @@ export class Ipv6Space {
 }
 
 /** The last four bytes, written as an IPv4 address. */
-function numberOf(cidr: string): string {
+function suffixAsIpv4(cidr: string): string {
   const ip = parseIp(withoutMask(cidr))
-  return ip === undefined ? '' : formatIp({ family: 4, value: BigInt.asUintN(Number(NUMBER_BITS), ip.value) })
+  return ip === undefined ? '' : formatIp({ family: 4, value: BigInt.asUintN(Number(SUFFIX_BITS), ip.value) })
 }
 
-function numberBlock(cidr: string): string {
+function suffixBlock(cidr: string): string {
   const { base, prefix } = parseIpSubnet(cidr)
-  return `${numberOf(formatIp({ family: 6, value: base }))}/${Math.max(0, prefix - 96)}`
+  return `${suffixAsIpv4(formatIp({ family: 6, value: base }))}/${Math.max(0, prefix - 96)}`
 }

@@ -34,11 +34,12 @@ export function ipv6Config(allocation: Allocation, network: Network): IpamConfig
 
 /** Derives the subnet id from the network's id, which is random. */
 function freeSubnet(allocation: Allocation, networkId: string): string {
-  const site = (LOCAL_PREFIX << SITE_BITS) | BigInt(fold(allocation.view.cluster()?.id ?? '', 2 ** Number(SITE_BITS)))
+  const site =
+    (LOCAL_PREFIX << SITE_BITS) | BigInt(hashModulo(allocation.view.cluster()?.id ?? '', 2 ** Number(SITE_BITS)))
   const used = [...allocation.networks()].flatMap(({ state }) =>
     state?.ipv6 === undefined ? [] : [parseIpSubnet(state.ipv6.subnet)],
   )
-  const start = fold(networkId, SUBNETS)
+  const start = hashModulo(networkId, SUBNETS)
   const subnetAt = (step: number): IpSubnet => ({
     family: 6,
     base: ((site << 16n) | BigInt((start + step) % SUBNETS)) << 64n,
@@ -49,6 +50,6 @@ function freeSubnet(allocation: Allocation, networkId: string): string {
   return formatIpSubnet(subnetAt(step))
 }
 
-function fold(id: string, size: number): number {
+function hashModulo(id: string, size: number): number {
   return [...id].reduce((sum, char) => (sum * 31 + char.charCodeAt(0)) % size, 0)
 }

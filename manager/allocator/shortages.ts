@@ -37,11 +37,11 @@ export function endpointShortage(allocation: Allocation, service: Service): stri
         'or remove it there'
       )
   }
-  return networkShortage(allocation, ids) || takenIp(allocation, service)
+  return networkShortage(allocation, ids) || takenIpMessage(allocation, service)
 }
 
 /** Describes the first virtual IP that the service requested and did not get. Empty if there is none. */
-function takenIp(allocation: Allocation, service: Service): string {
+function takenIpMessage(allocation: Allocation, service: Service): string {
   for (const { target } of networksOf(service.spec)) {
     const held = service.endpoint?.virtualIps.find(vip => vip.networkId === target)
     const [wanted] = wantedIps(service, target)
@@ -62,14 +62,14 @@ export function networkShortage(allocation: Allocation, networkIds: readonly str
     if (isPredefinedNetwork(id)) continue
     const network = allocation.network(id)
     if (network === undefined) return `network ${id} was removed`
-    if (network.state === undefined) return noSubnet(allocation, network)
+    if (network.state === undefined) return noSubnetMessage(allocation, network)
     const family = isAddressed(network) ? allocation.fullFamily(id) : undefined
     if (family !== undefined) return fullNetwork(network, family)
   }
   return ''
 }
 
-function noSubnet(allocation: Allocation, network: Network): string {
+function noSubnetMessage(allocation: Allocation, network: Network): string {
   const cluster = allocation.view.cluster()
   const pools = cluster?.addressPool.length ? cluster.addressPool : [POOL_DEFAULT]
   const asked = parseIpv4Block(network.spec?.ipam?.configs[0]?.subnet ?? '')

@@ -50,17 +50,17 @@ export function readAutoscaleLabels(spec: ServiceSpec | undefined): AutoscaleSet
   if (spec?.replicated === undefined) throw invalidSpec('label swarm.autoscaler: only mode replicated can be scaled')
   if (flagLabel(labels, 'swarm.cronjob.enable', false))
     throw invalidSpec('labels swarm.autoscaler and swarm.cronjob.enable: a schedule sets the replicas too; choose one')
-  const least = countLabel(labels, named(labels, 'minimum', 'min'), 1) ?? 1
-  const most = countLabel(labels, named(labels, 'maximum', 'max'), least)
+  const least = countLabel(labels, boundLabelName(labels, 'minimum', 'min'), 1) ?? 1
+  const most = countLabel(labels, boundLabelName(labels, 'maximum', 'max'), least)
   if (most === undefined) throw invalidSpec('label swarm.autoscaler needs the label swarm.autoscaler.maximum beside it')
   const [memoryPercent, query] = [countLabel(labels, 'swarm.autoscaler.memory', 1), queryOf(labels)]
   if (memoryPercent !== undefined && baseOf(spec).memoryBytes === undefined)
     throw invalidSpec('label swarm.autoscaler.memory is a percentage of the memory limit or reservation: set one')
-  const isOther = memoryPercent !== undefined || query !== undefined
+  const hasOtherMetric = memoryPercent !== undefined || query !== undefined
   return {
     least,
     most,
-    cpuPercent: countLabel(labels, 'swarm.autoscaler.cpu', 1) ?? (isOther ? undefined : CPU_PERCENT),
+    cpuPercent: countLabel(labels, 'swarm.autoscaler.cpu', 1) ?? (hasOtherMetric ? undefined : CPU_PERCENT),
     memoryPercent,
     query,
     periodMs: Math.max(PERIOD_MIN_MS, durationLabelMs(labels, 'swarm.autoscaler.period') ?? PERIOD_MS),
@@ -86,7 +86,7 @@ export function baseOf(spec: ServiceSpec | undefined): {
 }
 
 /** The label name to read for a replica bound: some autoscalers use the long form, others the short one. */
-function named(labels: Labels, long: string, short: string): string {
+function boundLabelName(labels: Labels, long: string, short: string): string {
   const name = `swarm.autoscaler.${long}`
   return labels[name] === undefined ? `swarm.autoscaler.${short}` : name
 }

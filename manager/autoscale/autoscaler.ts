@@ -14,15 +14,15 @@ import { NO_STATUS, withReplicas } from './scaled-service.ts'
 import { TaskUsages } from './task-usages.ts'
 
 /** Interval between checks for due services, with autoscaled services and without any. */
-const LOOK_MS = 1_000
-const IDLE_LOOK_MS = 5_000
+const POLL_MS = 1_000
+const IDLE_POLL_MS = 5_000
 const QUERY_TIMEOUT_MS = 5_000
 /** Services checked concurrently, so that a metric source that hangs delays few others. */
-const SIDE_BY_SIDE_MAX = 32
+const CONCURRENCY_MAX = 32
 /** Tasks that a node measures for one heartbeat. */
 const MEASURED_PER_NODE_MAX = 500
 /** Time for tasks to start and for nodes to report their usage. Missing data is reported only after it. */
-const EARLY_MS = 60_000
+const WARM_UP_MS = 60_000
 /** A change time further in the future than this came from a leader with a wrong clock, and is ignored. */
 const CLOCK_ERROR_MS = 60_000
 
@@ -59,8 +59,8 @@ export class Autoscaler implements AsyncDisposable {
   start(): void {
     this.#group.run('autoscaler', async signal => {
       for (;;) {
-        await this.#deps.clock.sleep(this.#watched.size === 0 ? IDLE_LOOK_MS : LOOK_MS, signal)
-        await this.#look(signal)
+        await this.#deps.clock.sleep(this.#watched.size === 0 ? IDLE_POLL_MS : POLL_MS, signal)
+        await this.#scaleDueServices(signal)
       }
     })
   }
@@ -80,7 +80,7 @@ export class Autoscaler implements AsyncDisposable {
       .map(task => task.id)
   }
 
-  async #look(signal: AbortSignal): Promise<void> {
+  async #scaleDueServices(signal: AbortSignal): Promise<void> {
     const { store, clock } = this.#deps
     const nowMs = clock.nowMs()
     const due: (readonly [Service, AutoscaleSettings, Watched])[] = []
@@ -95,11 +95,13 @@ export class Autoscaler implements AsyncDisposable {
     }
     this.#watched = watched
     this.usages.prune(clock.monotonicMs())
-    for (let at = 0; at < due.length; at += SIDE_BY_SIDE_MAX)
-      await Promise.all(due.slice(at, at + SIDE_BY_SIDE_MAX).map(async each => this.#tend(watched, each, signal)))
+    for (let at = 0; at < due.length; at += CONCURRENCY_MAX)
+      await Promise.all(
+        due.slice(at, at + CONCURRENCY_MAX).map(async each => this.#scaleService(watched, each, signal)),
+      )
   }
 
-  async #tend(
+  async #scaleService(
     watched: Map<string, Watched>,
     [service, settings, known]: readonly [Service, AutoscaleSettings, Watched],
     signal: AbortSignal,
@@ -153,7 +155,7 @@ export class Autoscaler implements AsyncDisposable {
     const replicas = replicasOf(service.spec)
     const tasks = store.view().tasksOfService(service.id)
     const { usages } = this
-    const isEarly = clock.nowMs() - Math.max(sinceMs, service.autoscale?.changedAtMs ?? 0) < EARLY_MS
+    const isEarly = clock.nowMs() - Math.max(sinceMs, service.autoscale?.changedAtMs ?? 0) < WARM_UP_MS
     const own = readUsages(service, tasks, { usages, settings, replicas, isEarly, nowMs: clock.monotonicMs() })
     if (settings.query === undefined) return own
     const { url, text, perReplica } = settings.query

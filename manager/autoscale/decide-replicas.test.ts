@@ -3,7 +3,7 @@ import test from 'node:test'
 import { randomInt } from '../../src/base/random.ts'
 import { SeededRandom } from '../../src/platform/clock/seeded-random.ts'
 import type { AutoscaleSettings } from './autoscale-labels.ts'
-import { decideReplicas, wantedByLoad, wantedByShares, type Situation, type Wish } from './decide-replicas.ts'
+import { decideReplicas, wantedByLoad, wantedByShares, type ScalingInput, type Wish } from './decide-replicas.ts'
 
 /** SEED=… repeats one history; HISTORIES=… runs more of them. */
 const SEED = Number(process.env['SEED'] ?? 0)
@@ -18,7 +18,7 @@ const SETTINGS: AutoscaleSettings = {
   upCooldownMs: 30_000,
   downCooldownMs: 300_000,
 }
-const calm = (replicas: number, ...wanted: readonly (number | undefined)[]): Situation => ({
+const calm = (replicas: number, ...wanted: readonly (number | undefined)[]): ScalingInput => ({
   nowMs: 1_000_000,
   replicas,
   settings: SETTINGS,
@@ -28,7 +28,7 @@ const calm = (replicas: number, ...wanted: readonly (number | undefined)[]): Sit
   wishes: [],
   isFull: false,
 })
-const decide = (situation: Situation): number => decideReplicas(situation).replicas
+const decide = (situation: ScalingInput): number => decideReplicas(situation).replicas
 
 test('the metric that asks for most replicas decides, within the bounds and at most doubling them', () => {
   assert.equal(decideReplicas(calm(4, 5, 7, 3)).reason, 'wants 7')

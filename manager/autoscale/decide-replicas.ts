@@ -5,7 +5,7 @@ const TOLERANCE = 0.1
 /** Tolerance for rounding errors of floating point. */
 const EPSILON = 1e-9
 /** Scaling up at most doubles the replicas, or adds this many if that is more. */
-const STEP_UP_LEAST = 4
+const STEP_UP_MIN = 4
 
 /** A metric, and the replicas that would bring it to its target; undefined if there is no data. */
 export interface Reading {
@@ -20,7 +20,7 @@ export interface Wish {
 }
 
 /** Input of a decision. All times are of one clock. */
-export interface Situation {
+export interface ScalingInput {
   readonly nowMs: number
   readonly replicas: number
   readonly settings: AutoscaleSettings
@@ -47,25 +47,28 @@ export interface Outcome {
  * take effect. It scales down only to the highest number wished for during the whole cool-down, and never while a
  * metric is missing.
  */
-export function decideReplicas(situation: Situation): Outcome {
-  const { nowMs, replicas, settings, readings, changedAtMs, watchedSinceMs, wishes, isFull } = situation
+export function decideReplicas(input: ScalingInput): Outcome {
+  const { nowMs, replicas, settings, readings, changedAtMs, watchedSinceMs, wishes, isFull } = input
   const highest = [...readings].sort((a, b) => (b.wanted ?? -1) - (a.wanted ?? -1))[0]
-  const isBlind = readings.some(({ wanted }) => wanted === undefined)
-  const wish = within(settings, isBlind ? Math.max(highest?.wanted ?? 0, replicas) : (highest?.wanted ?? replicas))
+  const isMetricMissing = readings.some(({ wanted }) => wanted === undefined)
+  const wish = clampReplicas(
+    settings,
+    isMetricMissing ? Math.max(highest?.wanted ?? 0, replicas) : (highest?.wanted ?? replicas),
+  )
   const stay = { replicas, wish, reason: '' }
   const reason = highest?.text ?? ''
   if (wish > replicas) {
     if (isFull || nowMs - changedAtMs < settings.upCooldownMs) return stay
-    return { replicas: Math.min(wish, Math.max(2 * replicas, replicas + STEP_UP_LEAST)), wish, reason }
+    return { replicas: Math.min(wish, Math.max(2 * replicas, replicas + STEP_UP_MIN)), wish, reason }
   }
   const { downCooldownMs } = settings
   if (wish === replicas || nowMs - Math.max(changedAtMs, watchedSinceMs) < downCooldownMs) return stay
   const recent = wishes.filter(({ atMs }) => nowMs - atMs <= downCooldownMs).map(each => each.replicas)
-  const calmest = Math.min(replicas, Math.max(wish, ...recent))
-  return calmest === replicas ? stay : { replicas: calmest, wish, reason }
+  const stabilized = Math.min(replicas, Math.max(wish, ...recent))
+  return stabilized === replicas ? stay : { replicas: stabilized, wish, reason }
 }
 
-export function within({ least, most }: Pick<AutoscaleSettings, 'least' | 'most'>, replicas: number): number {
+export function clampReplicas({ least, most }: Pick<AutoscaleSettings, 'least' | 'most'>, replicas: number): number {
   return Math.min(most, Math.max(least, replicas))
 }
 

@@ -2,7 +2,7 @@ import { replicasOf } from '../../src/api/swarm/defaults.ts'
 import type { AutoscaleStatus, Service } from '../../src/api/generated/objects.ts'
 import type { ServiceSpec } from '../../src/api/generated/specs.ts'
 import { tryAutoscaleLabels } from './autoscale-labels.ts'
-import { within } from './decide-replicas.ts'
+import { clampReplicas } from './decide-replicas.ts'
 
 export const NO_STATUS: AutoscaleStatus = { changedAtMs: 0, message: '', problem: '' }
 
@@ -34,7 +34,7 @@ export function startScaling(service: Service, before: Service | undefined, nowM
   }
   const known = before === undefined ? undefined : replicasOf(before.spec)
   const asked = service.spec?.replicated?.replicas ?? known ?? settings.least
-  const replicas = asked === 0 ? 0 : within(settings, asked)
+  const replicas = asked === 0 ? 0 : clampReplicas(settings, asked)
   const started = { ...service, ...(spec !== undefined && { spec: scaled(spec, replicas) }) }
   if (replicas === known && autoscale !== undefined) return { ...started, autoscale: { ...autoscale, message: '' } }
   const message =

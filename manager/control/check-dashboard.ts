@@ -18,7 +18,8 @@ export function checkDashboard(view: StoreView, next: Cluster): void {
   if (wanted === undefined || (wanted.host === before?.host && wanted.secret === before.secret)) return
   if (!hasHttpIngress(next))
     throw invalidSpec('the dashboard needs the HTTP ingress: add --acme-directory letsencrypt, or --http-ingress true')
-  const fault = certificateFault(view, next, wanted) ?? rivalFault(view, next, wanted) ?? versionFault(view, next)
+  const fault =
+    certificateFault(view, next, wanted) ?? hostConflictFault(view, next, wanted) ?? versionFault(view, next)
   if (fault !== undefined) throw invalidSpec(fault)
 }
 
@@ -32,7 +33,7 @@ function certificateFault(view: StoreView, next: Cluster, dashboard: HttpDashboa
   return `secret ${secret} does not exist: create it from a file with the certificate of ${host}, its chain and its key`
 }
 
-function rivalFault(view: StoreView, next: Cluster, { host }: HttpDashboard): string | undefined {
+function hostConflictFault(view: StoreView, next: Cluster, { host }: HttpDashboard): string | undefined {
   const routes = new ServiceRoutes()
   const rival = view.list('service').find(service => routes.served(service, next).some(route => route.host === host))
   return (

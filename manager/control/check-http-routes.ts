@@ -110,7 +110,10 @@ function faults(view: StoreView, service: Service, known: ServiceRoutes, planned
     ...[ownCertificateFault(view, read.routes) ?? []].flat(),
     ...loadFaults(view, read.routes),
     ...conflicts(known.claimant(service, cluster), others),
-    ...tooNew(view, [...read.newer, ...(takesFromLabel(spec.annotations?.labels ?? {}) ? [TAKES_ROUTES_FROM] : [])]),
+    ...versionFaults(view, [
+      ...read.newer,
+      ...(takesFromLabel(spec.annotations?.labels ?? {}) ? [TAKES_ROUTES_FROM] : []),
+    ]),
   ]
 }
 
@@ -144,7 +147,7 @@ function unsupported(view: StoreView, spec: ServiceSpec, known: ServiceRoutes): 
 }
 
 /** An older node would drop all routes of the service or ignore the label, and so would an older leader. */
-function tooNew(view: StoreView, labels: readonly string[]): readonly string[] {
+function versionFaults(view: StoreView, labels: readonly string[]): readonly string[] {
   if (labels.length === 0) return []
   const cluster = view.cluster()
   const older = view

@@ -1,7 +1,7 @@
 /** Limits what one service adds to HAProxy's load time, because any route change reloads all services' routes. */
 import { htpasswdLines, readHtpasswd, savedText } from '../../src/api/swarm/http/htpasswd.ts'
 import type { HttpRoute } from '../../src/api/swarm/http/http-route.ts'
-import { BCRYPT_COST_MAX, effortOf } from '../../src/api/swarm/http/password-hash.ts'
+import { BCRYPT_COST_MAX, relativeHashCost } from '../../src/api/swarm/http/password-hash.ts'
 import { userSecretsOf } from '../../src/api/swarm/http/route-parts.ts'
 import { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
 import type { Secret } from '../../src/api/generated/objects.ts'
@@ -29,7 +29,10 @@ export function loadFaults(view: StoreView, routes: readonly HttpRoute[]): reado
   const lists = steps.flatMap(step =>
     step.kind === 'auth' && 'users' in step.users ? step.users.users.join('\n') : [],
   )
-  const effort = [...secrets, ...[...new Set(lists)].map(htpasswdLines)].reduce((sum, each) => sum + effortIn(each), 0)
+  const effort = [...secrets, ...[...new Set(lists)].map(htpasswdLines)].reduce(
+    (sum, each) => sum + totalHashCost(each),
+    0,
+  )
   return effort > SLOW_HASHES_MAX ? [`the passwords of the service's users ${TOO_SLOW}`] : []
 }
 
@@ -38,7 +41,7 @@ export function loadFaults(view: StoreView, routes: readonly HttpRoute[]): reado
  * @throws ShoalError `invalid-spec`
  */
 export function checkNewUsers(view: StoreView, before: Secret, secret: Secret | undefined): void {
-  if (effortIn(linesOf(secret)) <= Math.max(SLOW_HASHES_MAX, effortIn(linesOf(before)))) return
+  if (totalHashCost(linesOf(secret)) <= Math.max(SLOW_HASHES_MAX, totalHashCost(linesOf(before)))) return
   const name = secret?.spec?.annotations?.name.toLowerCase()
   const routes = new ServiceRoutes()
   const used = view.list('service').flatMap(service => routes.of(service).flatMap(userSecretsOf))
@@ -49,8 +52,8 @@ function linesOf(secret: Secret | undefined): readonly string[] {
   return htpasswdLines(savedText(secret?.spec?.data))
 }
 
-function effortIn(lines: readonly string[]): number {
-  return readHtpasswd(lines).reduce((sum, { hash }) => sum + effortOf(hash), 0)
+function totalHashCost(lines: readonly string[]): number {
+  return readHtpasswd(lines).reduce((sum, { hash }) => sum + relativeHashCost(hash), 0)
 }
 
 function isTooLarge(routes: readonly HttpRoute[]): boolean {

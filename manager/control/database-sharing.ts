@@ -177,16 +177,16 @@ function pairProblem(
   // Built images are named after their services. Two built images in one stack file count as different programs.
   const isSameImage =
     repositoryOf(own) === repositoryOf(theirs) || ((isRenamed || !isOfSameStack) && [a, b].every(isBuilt))
-  const isTwin = isSamePath && isSameImage && haveSameCommand(own, theirs)
-  const areLasting = [a, b].every(({ service }) => !service.spec?.replicatedJob && !service.spec?.globalJob)
+  const isDuplicate = isSamePath && isSameImage && haveSameCommand(own, theirs)
+  const areLongRunning = [a, b].every(({ service }) => !service.spec?.replicatedJob && !service.spec?.globalJob)
   const areServers = [a, b].every(each => each.database?.isServer)
   const isRenamedServer = isRenamed && isSamePath && (isSameImage || haveSameCommand(own, theirs))
   // A configuration file can put a database's files anywhere.
-  const mayBeData = areLasting && isDatabaseImage(own?.image ?? '') && databaseOfSpec(own) === undefined
+  const mayBeData = areLongRunning && isDatabaseImage(own?.image ?? '') && databaseOfSpec(own) === undefined
   const clash =
     database === undefined
-      ? isTwin && (isRenamed || mayBeData)
-      : areServers || (areLasting && (isTwin || isRenamedServer))
+      ? isDuplicate && (isRenamed || mayBeData)
+      : areServers || (areLongRunning && (isDuplicate || isRenamedServer))
   if (!clash) return undefined
   const names = [a, b].map(({ service }) => nameOf(service)).sort()
   const harm = database ? twoServers(database) : `the same image on ${a.mount.source}, which corrupts a database`

@@ -26,19 +26,19 @@ export function httpWarnings(
   const { spec } = service
   if (spec === undefined || !hasHttpIngress(view.cluster())) return []
   const read = servedRoutes(view, spec, routes)
-  const ofLabels = [
+  const labelWarnings = [
     ...exposureWarnings(view, spec.annotations?.labels ?? {}),
     ...[...labelMistakes(spec), ...protectionNotes(service, view.cluster(), routes)].map(
       ({ message, remedy }) => `${message}; ${remedy}`,
     ),
   ]
-  if (typeof read !== 'object') return ofLabels
+  if (typeof read !== 'object') return labelWarnings
   return [
-    ...ofLabels,
+    ...labelWarnings,
     ...read.unsupported.map(({ text }) => text),
     ...[...new Set(read.routes.flatMap(userSecretsOf))].flatMap(name => userWarnings(view, name)),
     ...ownCertificateWarnings(view, read.routes, nowMs),
-    ...rivalWarnings(view, service, routes),
+    ...conflictWarnings(view, service, routes),
   ]
 }
 
@@ -65,18 +65,20 @@ function userWarnings(view: StoreView, name: string): readonly string[] {
 }
 
 /** Warns about routes and certificates that the service loses to others, and certificates that others lose to it. */
-function rivalWarnings(view: StoreView, service: Service, routes: ServiceRoutes): readonly string[] {
+function conflictWarnings(view: StoreView, service: Service, routes: ServiceRoutes): readonly string[] {
   const cluster = view.cluster()
   const own = routes.claimant(service, cluster)
   const others = view.list('service').flatMap(other => (other.id === own.id ? [] : routes.claimant(other, cluster)))
   const { served, lost, certificates, overruled } = settleRoutes([own, ...others])
   const isOwn = new Set<unknown>(own.routes)
-  const isAlone = own.takesFrom !== undefined && view.findByName('service', own.takesFrom) === undefined
+  const isSourceMissing = own.takesFrom !== undefined && view.findByName('service', own.takesFrom) === undefined
   return [
     ...own.routes.flatMap(route => lost.get(route) ?? overruled.get(route) ?? []),
     ...served
       .filter(({ route }) => overruled.has(route) && isOwn.has(certificates.get(route.host)))
       .map(({ service: { name }, route }) => `service ${name}: ${overruled.get(route) ?? ''}`),
-    ...(isAlone ? [`label ${TAKES_ROUTES_FROM} has no effect: no service is called ${own.takesFrom ?? ''}`] : []),
+    ...(isSourceMissing
+      ? [`label ${TAKES_ROUTES_FROM} has no effect: no service is called ${own.takesFrom ?? ''}`]
+      : []),
   ]
 }

@@ -6,7 +6,7 @@ import { NOT_YET_MS, type ServiceRoutes } from '../../src/api/swarm/http/service
 import { invalidSpec } from '../../src/api/swarm/validate-annotations.ts'
 import type { StoreTx, StoreView } from '../store/object-store.ts'
 
-interface Circumstances {
+interface ChangeOptions {
   readonly isRollback?: boolean
   /** The stack to which the change adds a single service. */
   readonly stack?: string | undefined
@@ -20,7 +20,7 @@ export function keepingProtection<T>(
   tx: StoreTx,
   routes: ServiceRoutes,
   change: () => T,
-  { isRollback = false, stack }: Circumstances = {},
+  { isRollback = false, stack }: ChangeOptions = {},
 ): T {
   const stateWith = (others: readonly Service[]): RoutingState => ({
     cluster: tx.cluster(),

@@ -10,7 +10,7 @@ import { authorityOf } from '../../src/ca/authority.ts'
 import {
   crossSignExternally,
   externalAuthorityOf,
-  findExternally,
+  checkExternalCaReachable,
   samePem,
   type ExternalAuthority,
 } from '../../src/ca/external-authority.ts'
@@ -126,7 +126,7 @@ async function checkSigner(
     const known = before.spec?.externalCas.map(({ url }) => url) ?? []
     // Skip an unchanged authority, so that other settings can be changed while it is offline.
     if (rootCa !== before.rootCa || external.urls.some(url => !known.includes(url)))
-      await findExternally(post, external)
+      await checkExternalCaReachable(post, external)
   } else if (signer.keyPem === '')
     throw refused('nobody could sign certificates: there must be an external CA for the root certificate, or its key')
 }

@@ -60,10 +60,11 @@ export function hasRunWell(view: StoreView, service: Service, nowMs: number): bo
   const tasks = view.tasksOfService(service.id).filter(task => isUpToDate(service, task, view.get('node', task.nodeId)))
   const { monitorMs } = updateConfigOf(service.spec?.update)
   const isProven = tasks.some(task => isTaskServing(task) && (task.status?.appliedAtMs ?? 0) + monitorMs <= nowMs)
-  const isSound = !tasks.some(hasFailedByItself)
-  if (lastGood === undefined) return isProven || (isSound && !tasks.some(isUnplaced))
+  const hasNoFailures = !tasks.some(hasFailedByItself)
+  if (lastGood === undefined) return isProven || (hasNoFailures && !tasks.some(isUnplaced))
   // A first version has no earlier one to fall back to, so it need not serve for the whole monitor period.
-  if (lastGood.spec === undefined && service.updateStatus === undefined) return isSound && tasks.some(isTaskServing)
+  if (lastGood.spec === undefined && service.updateStatus === undefined)
+    return hasNoFailures && tasks.some(isTaskServing)
   const { state, allReplacedAtMs = 0, responses } = service.updateStatus ?? {}
   const hasErrors = responses !== undefined && responses.doubted + responses.failing.length > 0
   return state === 'updating' && allReplacedAtMs > 0 && isProven && !hasErrors
@@ -75,7 +76,7 @@ function asPrevious({ spec, specVersion }: Service, isGood: boolean): History {
 
 /** Whether the spec differs from that of an unfinished update at most in its replicas and registry credentials. */
 function continuesUpdate(service: Service, spec: ServiceSpec): boolean {
-  const others = (each: ServiceSpec | undefined): unknown => ({
+  const otherFields = (each: ServiceSpec | undefined): unknown => ({
     ...each,
     task: undefined,
     endpoint: undefined,
@@ -85,7 +86,7 @@ function continuesUpdate(service: Service, spec: ServiceSpec): boolean {
     hasUnfinishedUpdate(service) &&
     !isJobMode(serviceMode(service)) &&
     haveSameTasks(service.spec, spec) &&
-    isSameData(others(service.spec), others(spec))
+    isSameData(otherFields(service.spec), otherFields(spec))
   )
 }
 

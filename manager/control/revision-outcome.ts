@@ -51,14 +51,19 @@ function failureOf(service: Service): Verdict {
 }
 
 /** The revision with its final outcome, and with the services whose versions have not run well by now. */
-export function ended(view: StoreView, revision: StackRevision, verdict: Verdict, nowMs: number): StackRevision {
+export function endedRevision(
+  view: StoreView,
+  revision: StackRevision,
+  verdict: Verdict,
+  nowMs: number,
+): StackRevision {
   const { unconfirmed, onFailure, ...rest } = revision
   const unproven = revision.services.flatMap(spec => {
     const service = view.findByName('service', nameOf({ spec }))
     if (service === undefined)
       return revision.awaited.includes(nameOf({ spec })) ? [[nameOf({ spec }), true] as const] : []
     const mark = hasVersionOf(view, revision, service)
-      ? markOf(view, service, nowMs)
+      ? unprovenMarkOf(view, service, nowMs)
       : service.rollout?.isRolledBack || undefined
     return mark === undefined ? [] : [[nameOf(service), mark] as const]
   })
@@ -72,14 +77,14 @@ export function ended(view: StoreView, revision: StackRevision, verdict: Verdict
 }
 
 /** See StackRevision.unproven. Undefined if the service's version has run well, or a rollback has restored it. */
-function markOf(view: StoreView, service: Service, nowMs: number): boolean | undefined {
+function unprovenMarkOf(view: StoreView, service: Service, nowMs: number): boolean | undefined {
   const isRestored = service.restoredSpecVersion === service.specVersion && rolloutOf(service).state !== 'failed'
-  if (isRestored || (hasRunWell(view, service, nowMs) && !isOpenMigration(view, service))) return undefined
+  if (isRestored || (hasRunWell(view, service, nowMs) && !isUnfinishedMigration(view, service))) return undefined
   return service.spec?.replicated === undefined || replicasOf(service.spec) > 0
 }
 
 /** Whether the service is a migration that has not succeeded yet. Outlasting the monitor period is not enough. */
-function isOpenMigration(view: StoreView, service: Service): boolean {
+function isUnfinishedMigration(view: StoreView, service: Service): boolean {
   return rolloutOf(service).state !== 'succeeded' && isMigration(view, service)
 }
 
@@ -88,7 +93,7 @@ export function withLaterProofs(view: StoreView, revision: StackRevision): Stack
   const marks = Object.entries(revision.unproven).flatMap(([name, wasTried]) => {
     const service = view.findByName('service', name)
     if (service === undefined || !hasVersionOf(view, revision, service)) return [[name, wasTried] as const]
-    return lastGoodOf(service) === undefined && !isOpenMigration(view, service)
+    return lastGoodOf(service) === undefined && !isUnfinishedMigration(view, service)
       ? []
       : [[name, wasTried || replicasOf(service.spec) > 0] as const]
   })
@@ -117,7 +122,7 @@ export function replacedRevision(
   const hasPassed = (service: Service): boolean =>
     hasRunWell(view, service, nowMs) && !isJobMode(serviceMode(service)) && !isMigration(view, service)
   const verdict = undone === undefined ? judgeRevision(view, name, last, hasPassed) : failureOf(undone)
-  return ended(view, revision, verdict.state === 'running' ? { state: 'superseded', reason } : verdict, nowMs)
+  return endedRevision(view, revision, verdict.state === 'running' ? { state: 'superseded', reason } : verdict, nowMs)
 }
 
 /** Runs a user's change of one service. If it replaces a version that a revision awaits, that revision ends. */

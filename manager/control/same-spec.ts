@@ -4,7 +4,7 @@ import { hasCode } from '../../src/base/errors.ts'
 import type { ObjectKind, ObjectStore, StoreChange } from '../store/object-store.ts'
 
 /** Kinds of object that the cluster itself updates, besides users. */
-const TENDED: readonly ObjectKind[] = ['service', 'node', 'cluster']
+const CLUSTER_UPDATED_KINDS: readonly ObjectKind[] = ['service', 'node', 'cluster']
 /** Retries when the cluster writes to the object during the update. */
 const TRIES_MAX = 5
 
@@ -34,7 +34,7 @@ export async function withSameSpec<T>(
  * request.
  */
 function sameSpecVersion(store: ObjectStore, { kind, id, version }: UpdateObjectRequest): number {
-  if (!TENDED.includes(kind)) return version
+  if (!CLUSTER_UPDATED_KINDS.includes(kind)) return version
   const view = store.view()
   const object = view.get(kind, id) ?? view.findByName(kind, id)
   const newest = object?.meta?.version ?? 0

@@ -29,7 +29,9 @@ export function serviceWarnings(
   const known = before === undefined ? [] : warningsOf(view, hooks, before)
   const warnings = warningsOf(view, hooks, service).filter(warning => !known.includes(warning))
   const changes =
-    before === undefined ? [] : [...changedMounts(view, before, service), ...firstStartWarnings(view, before, service)]
+    before === undefined
+      ? []
+      : [...mountChangeWarnings(view, before, service), ...firstStartWarnings(view, before, service)]
   return [...new Set([...warnings, ...changes, ...httpWarnings(view, service, routes, nowMs)])]
 }
 
@@ -55,7 +57,7 @@ function warningsOf(view: StoreView, hooks: readonly AdmissionHooks[], service: 
             `renamed, remove it. The label ${SINGLE_WRITER_LABEL}=false says that several writers are meant`,
         ),
     ),
-    ...all.flatMap(([use]) => looseWarning(view, use)),
+    ...all.flatMap(([use]) => nonStickyWarning(view, use)),
     ...(spec?.task?.container?.host?.deviceRequests.some(({ options }) => 'share' in options) === true
       ? ['the device option share has no effect; did you mean shared?']
       : []),
@@ -87,11 +89,11 @@ function replicaWarning(uses: readonly (readonly [VolumeUse, readonly VolumeUse[
 }
 
 /** Warns of a mount that has the name of a sticky volume, but may not get that volume's data. */
-function looseWarning(view: StoreView, { service, mount, isSticky, labels }: VolumeUse): readonly string[] {
+function nonStickyWarning(view: StoreView, { service, mount, isSticky, labels }: VolumeUse): readonly string[] {
   const { source } = mount
   if (service.spec?.replicatedJob !== undefined && isPerSlot(mount))
     return [`the first task of a job has its node's id as {{.Task.Slot}}, so ${source} is not the volume of a replica`]
-  const data = dataOf(view, source)
+  const data = volumeWithData(view, source)
   if (isSticky || data === undefined || FOLLOW_LABEL in labels) return []
   const where = `volume ${source} has its data on node ${hostOfVolume(view, data)}`
   if (Object.keys(mount.volume?.driver?.options ?? {}).length > 0)
@@ -100,14 +102,14 @@ function looseWarning(view: StoreView, { service, mount, isSticky, labels }: Vol
 }
 
 /** Warns of mount changes that separate the program from its data. Name templates are expanded for slot 1. */
-function changedMounts(view: StoreView, before: Service, service: Service): readonly string[] {
+function mountChangeWarnings(view: StoreView, before: Service, service: Service): readonly string[] {
   const [old = [], mounts = []] = [before, service].map(each =>
     (each.spec?.task?.container?.mounts ?? [])
       .filter(({ type }) => type === 'volume')
-      .map(({ source, target }) => ({ target, source: firstName(each, source) })),
+      .map(({ source, target }) => ({ target, source: nameForFirstSlot(each, source) })),
   )
   return old.flatMap(({ source, target }) => {
-    const data = dataOf(view, source)
+    const data = volumeWithData(view, source)
     if (data === undefined || mounts.some(mount => mount.source === source && mount.target === target)) return []
     const moved = mounts.find(mount => mount.source === source)
     if (moved !== undefined)
@@ -118,7 +120,7 @@ function changedMounts(view: StoreView, before: Service, service: Service): read
     const name = mounts.find(mount => mount.target === target)?.source ?? ''
     if (name === '') return []
     const host = hostOfVolume(view, data)
-    if (dataOf(view, name) !== undefined)
+    if (volumeWithData(view, name) !== undefined)
       return `volume ${name} replaces ${source} at ${target}, with other data; that of ${source} stays on node ${host}`
     return (
       `volume ${name} replaces ${source} at ${target}, without its data, which stays on node ${host}; to take it ` +
@@ -128,7 +130,7 @@ function changedMounts(view: StoreView, before: Service, service: Service): read
   })
 }
 
-function firstName({ id, spec }: Service, source: string): string {
+function nameForFirstSlot({ id, spec }: Service, source: string): string {
   if (!source.includes('{{')) return source
   if (/\.Node\b/.test(source)) return ''
   const task = make('Task', { serviceId: id, slot: 1, serviceAnnotations: spec?.annotations })
@@ -136,7 +138,7 @@ function firstName({ id, spec }: Service, source: string): string {
   return typeof expanded === 'string' ? '' : expanded.name
 }
 
-function dataOf(view: StoreView, name: string): Volume | undefined {
+function volumeWithData(view: StoreView, name: string): Volume | undefined {
   return view
     .volumesNamed(name)
     .toSorted(compareClaims)

@@ -48,11 +48,14 @@ export function sharingProblems(view: StoreView, serviceId: string, leftBehind: 
 
 /** Like sharingProblems(), for a version of a service that is not stored. */
 export function sharingProblemsOf(view: StoreView, service: Service, leftBehind: readonly string[] = []): string[] {
-  const ofLabels = volumeUses(view, service).flatMap(([use, others]) => [
+  const labelProblems = volumeUses(view, service).flatMap(([use, others]) => [
     ...singleWriterProblems(use, others),
     ...others.flatMap(other => settingsProblem(view, use, other) ?? []),
   ])
-  return [...ofLabels, ...databaseProblems(view, service, leftBehind).map(({ cause, remedy }) => `${cause}. ${remedy}`)]
+  return [
+    ...labelProblems,
+    ...databaseProblems(view, service, leftBehind).map(({ cause, remedy }) => `${cause}. ${remedy}`),
+  ]
 }
 
 /**
@@ -71,12 +74,12 @@ export function refuseBadSharing(
 
 /** Whether both mounts write the same files, and neither explicitly allows several writers. */
 export function mayCollide(a: VolumeUse, b: VolumeUse): boolean {
-  const isOpen = (use: VolumeUse): boolean =>
+  const isAtRisk = (use: VolumeUse): boolean =>
     use.isSticky &&
     !(isPerSlot(use.mount) && use.service.spec?.replicatedJob) &&
     tasksAtOnce(use.service) > 0 &&
     storedVolumeSettings(use.labels).hasSingleWriter !== false
-  return writeSameFiles(a, b) && isOpen(a) && isOpen(b)
+  return writeSameFiles(a, b) && isAtRisk(a) && isAtRisk(b)
 }
 
 function singleWriterProblems(use: VolumeUse, others: readonly VolumeUse[]): readonly string[] {

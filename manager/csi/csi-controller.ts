@@ -27,7 +27,7 @@ import { secretValuesOf } from './volume-secrets.ts'
 
 const CALLS_AT_ONCE_MAX = 32
 /** Why a step waits for the opposite call of the previous leader. */
-const HELD = {
+const HELD_MESSAGES = {
   publish: 'the previous leader may still be detaching it from this node; waiting for that call to time out',
   unpublish: 'the previous leader may still be attaching it to this node; waiting for that call to time out',
 }
@@ -144,7 +144,7 @@ export class CsiController implements AsyncDisposable {
     if (volume === undefined || !dueSteps(volume).some(due => keyOfStep(due) === keyOfStep(step))) return undefined
     if (step.kind === 'forget') return {}
     if ('publication' in step && this.#isHeld(`${step.kind} ${id} ${step.publication.csiNodeId}`))
-      return { failure: { message: HELD[step.kind], isUncertain: false } }
+      return { failure: { message: HELD_MESSAGES[step.kind], isUncertain: false } }
     const plugin = this.#pluginOf(volume, signal)
     // After a CreateVolume timeout the volume may exist despite later errors: the plugin may still be creating it.
     const mayExist = step.kind === 'create' && (volume.failure?.isUncertain ?? this.#unanswered.has(id))
@@ -170,8 +170,8 @@ export class CsiController implements AsyncDisposable {
       const before = 'publication' in step ? step.publication.error : volume.failure?.message
       if (message !== before)
         logger.warn('a CSI controller call failed', { volume: volumeNameOf(volume), err: message })
-      const isOpen = creation.isSent && (isUncertain(err) || !hasCode(err, 'csi-call-failed'))
-      return { failure: { message, isUncertain: mayExist || isOpen } }
+      const isOutcomeUnknown = creation.isSent && (isUncertain(err) || !hasCode(err, 'csi-call-failed'))
+      return { failure: { message, isUncertain: mayExist || isOutcomeUnknown } }
     }
   }
 

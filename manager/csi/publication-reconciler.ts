@@ -71,8 +71,8 @@ function nextVolume(view: StoreView, volume: ClusterVolume, users: readonly Task
   const publications = volume.publications.map(one => {
     if (view.get('node', one.nodeId) === undefined) return moveTo(one, 'pending-controller-unpublish')
     // Skip the linger time: a node that is shutting down has only seconds to release the claim and unmount.
-    if (isDown(one.nodeId) && !users.some(task => task.nodeId === one.nodeId)) return unused(one, nowMs, 0)
-    if (!usedOn.has(one.nodeId)) return unused(one, nowMs, LINGER_MS)
+    if (isDown(one.nodeId) && !users.some(task => task.nodeId === one.nodeId)) return releaseUnused(one, nowMs, 0)
+    if (!usedOn.has(one.nodeId)) return releaseUnused(one, nowMs, LINGER_MS)
     return one.idleSinceMs === 0 || one.state !== 'published' ? one : { ...one, idleSinceMs: 0 }
   })
   const isUsable = volume.info !== undefined && !volume.isRemoved && volume.spec?.availability !== 'drain'
@@ -94,7 +94,7 @@ function nextVolume(view: StoreView, volume: ClusterVolume, users: readonly Task
   return { ...volume, publications, lastPublication, claim }
 }
 
-function unused(publication: Publication, nowMs: number, lingerMs: number): Publication {
+function releaseUnused(publication: Publication, nowMs: number, lingerMs: number): Publication {
   // The node has not seen it, but a ControllerPublishVolume may have taken effect.
   if (publication.state === 'pending-publish') return moveTo(publication, 'pending-controller-unpublish')
   if (publication.state !== 'published') return publication

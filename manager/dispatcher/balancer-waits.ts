@@ -73,7 +73,7 @@ export class BalancerWaits {
     const wait: Wait = { task, isWithdrawn, open: new Map(networkIds.map(id => [id, undefined])), finish }
     this.#waits.add(wait)
     const heartbeatOnly = this.#clock.after(HEARTBEAT_ONLY_LIMIT_MS, () =>
-      this.#drop(wait, id => !this.#of(id).confirmsAtOnce),
+      this.#drop(wait, id => !this.#appliedBy(id).confirmsAtOnce),
     )
     let limit = this.#clock.after(CONFIRM_LIMIT_MS, () => {
       limit = this.#clock.after(2 * this.#lagMs(), finish)
@@ -94,7 +94,7 @@ export class BalancerWaits {
    * @param isAtOnce the node called ConfirmNetworks; false for a heartbeat
    */
   confirm(nodeId: string, revisions: readonly NetworkRevision[], isAtOnce = false): void {
-    const applied = this.#of(nodeId)
+    const applied = this.#appliedBy(nodeId)
     applied.confirmsAtOnce ||= isAtOnce
     const view = this.#view()
     for (const { networkId, revision } of revisions) {
@@ -150,7 +150,7 @@ export class BalancerWaits {
       const nodes = table === undefined ? [] : view.nodesOnNetwork(networkId).filter(isUp)
       const waitedFor = nodes
         .map(({ id }) => id)
-        .filter(id => !this.hasApplied(id, networkId, revision) && !this.#of(id).missed.has(networkId))
+        .filter(id => !this.hasApplied(id, networkId, revision) && !this.#appliedBy(id).missed.has(networkId))
       wait.open.set(networkId, { revision, nodeIds: new Set(waitedFor) })
     }
     finishIfConfirmed(wait)
@@ -168,7 +168,7 @@ export class BalancerWaits {
     for (const [networkId, missing] of open) {
       for (const id of missing?.nodeIds ?? []) {
         silent.add(id)
-        this.#of(id).missed.set(networkId, missing?.revision ?? 0)
+        this.#appliedBy(id).missed.set(networkId, missing?.revision ?? 0)
       }
     }
     if (silent.size > 0)
@@ -180,7 +180,7 @@ export class BalancerWaits {
     return [...silent]
   }
 
-  #of(nodeId: string): Applied {
+  #appliedBy(nodeId: string): Applied {
     let applied = this.#applied.get(nodeId)
     if (applied === undefined)
       this.#applied.set(nodeId, (applied = { revisions: new Map(), missed: new Map(), confirmsAtOnce: false }))

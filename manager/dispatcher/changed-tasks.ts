@@ -32,8 +32,8 @@ export function changesOfTasks(
     const before = sent.get(key)?.task
     const task = placedTask(view, node, id)
     if (
-      needsMore(before) ||
-      needsMore(task) ||
+      hasDependencies(before) ||
+      hasDependencies(task) ||
       (task !== undefined && before === undefined && !hasNetworks(node, task))
     )
       return undefined
@@ -48,7 +48,7 @@ function placedTask(view: StoreView, node: Node, id: string): Task | undefined {
   return task !== undefined && task.nodeId === node.id && belongsOnNode(task) ? task : undefined
 }
 
-function needsMore(task: Task | undefined): boolean {
+function hasDependencies(task: Task | undefined): boolean {
   const container = task?.spec?.container
   return (
     (container !== undefined && (container.secrets.length > 0 || container.configs.length > 0)) ||

@@ -6,11 +6,11 @@ import type { NodeSession } from './node-session.ts'
 /** A connected host counts as gone after this many heartbeat periods of silence. */
 const SILENT_PERIODS = 2
 /** How often the time of a clone's last attempt is stored. */
-const NOTE_EVERY_MS = 60_000
+const RECORD_INTERVAL_MS = 60_000
 /** A clone's address may later be given to the real host, so it is forgotten after this long without an attempt. */
 const REMEMBERED_MS = 24 * 3_600_000
 
-export interface Applicant {
+export interface RegisteringHost {
   readonly addr: string
   readonly hostname: string
 }
@@ -33,13 +33,13 @@ export class CloneGuard {
   /** @param session the node's current session, which the registering host would replace */
   judge(
     nodeId: string,
-    applicant: Applicant,
+    registering: RegisteringHost,
     session: NodeSession | undefined,
     periodMs: number,
   ): 'same' | 'undecided' | 'clone' {
     const { clone, status, description } = this.#store.view().get('node', nodeId) ?? {}
-    if (isSameHost(applicant, { addr: status?.addr, hostname: description?.hostname })) return 'same'
-    if (clone !== undefined && isSameHost(applicant, clone) && this.#clock.nowMs() < clone.atMs + REMEMBERED_MS)
+    if (isSameHost(registering, { addr: status?.addr, hostname: description?.hostname })) return 'same'
+    if (clone !== undefined && isSameHost(registering, clone) && this.#clock.nowMs() < clone.atMs + REMEMBERED_MS)
       return 'clone'
     const nowMs = this.#clock.monotonicMs()
     if (session?.isConnected !== true || nowMs - session.heardAtMs > SILENT_PERIODS * periodMs) return 'same'
@@ -52,23 +52,23 @@ export class CloneGuard {
   }
 
   /** Stores the clone, so that it also stays out while the real host restarts. @throws ShoalError `node-cloned` */
-  async refuse(nodeId: string, applicant: Applicant, signal: AbortSignal): Promise<never> {
+  async refuse(nodeId: string, registering: RegisteringHost, signal: AbortSignal): Promise<never> {
     const atMs = this.#clock.nowMs()
     const addr = await this.#store.update(tx => {
       const node = tx.get('node', nodeId)
-      if (node !== undefined && atMs - (node.clone?.atMs ?? -Infinity) >= NOTE_EVERY_MS)
-        tx.update('node', { ...node, clone: { ...applicant, atMs } })
+      if (node !== undefined && atMs - (node.clone?.atMs ?? -Infinity) >= RECORD_INTERVAL_MS)
+        tx.update('node', { ...node, clone: { ...registering, atMs } })
       return node?.status?.addr
     }, signal)
     throw new ShoalError(
       'failed-precondition',
       'node-cloned',
-      `this host (${applicant.addr}) is a clone of the node at ${addr}: run "shoal swarm leave --force", ` +
+      `this host (${registering.addr}) is a clone of the node at ${addr}: run "shoal swarm leave --force", ` +
         'and join again',
     )
   }
 }
 
-function isSameHost(a: Applicant, b: Partial<Applicant>): boolean {
+function isSameHost(a: RegisteringHost, b: Partial<RegisteringHost>): boolean {
   return a.addr === b.addr && a.hostname === b.hostname
 }

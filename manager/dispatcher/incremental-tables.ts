@@ -2,17 +2,17 @@ import type { AssignmentChange, NetworkTable } from '../../src/api/generated/dis
 import { differingParts, tableChanges } from '../../src/api/engine/overlay-changes.ts'
 import type { AssignmentSet } from './assignment-set.ts'
 
-interface Parts {
+interface TablePair {
   readonly from: NetworkTable
   readonly to: NetworkTable
 }
 
 /** The diff to a later table. It uses weak references, or the oldest table in use would keep all later ones alive. */
-interface Known {
+interface CachedDiff {
   readonly fromServices: NetworkTable['services']
   readonly toEndpoints: WeakRef<NetworkTable['endpoints']>
   readonly toServices: WeakRef<NetworkTable['services']>
-  readonly parts: Parts
+  readonly parts: TablePair
 }
 
 /**
@@ -21,7 +21,7 @@ interface Known {
  */
 export class IncrementalTables {
   /** Keyed by the endpoints of the earlier table, an array that the tables of all nodes share. */
-  readonly #known = new WeakMap<NetworkTable['endpoints'], Known>()
+  readonly #diffs = new WeakMap<NetworkTable['endpoints'], CachedDiff>()
 
   /** @param sent the node's assignments before these changes */
   reduce(changes: readonly AssignmentChange[], sent: AssignmentSet): readonly AssignmentChange[] {
@@ -33,7 +33,7 @@ export class IncrementalTables {
     })
   }
 
-  #changes(tables: Parts): NetworkTable {
+  #changes(tables: TablePair): NetworkTable {
     const shared = this.#shared(tables)
     const own = differingParts(withoutTasks(tables.from), withoutTasks(tables.to))
     return tableChanges({
@@ -42,15 +42,15 @@ export class IncrementalTables {
     })
   }
 
-  #shared({ from, to }: Parts): Parts {
-    const known = this.#known.get(from.endpoints)
+  #shared({ from, to }: TablePair): TablePair {
+    const known = this.#diffs.get(from.endpoints)
     const isSame =
       known?.fromServices === from.services &&
       known.toEndpoints.deref() === to.endpoints &&
       known.toServices.deref() === to.services
     if (isSame) return known.parts
     const parts = differingParts({ ...from, nodes: [] }, { ...to, nodes: [] })
-    this.#known.set(from.endpoints, {
+    this.#diffs.set(from.endpoints, {
       fromServices: from.services,
       toEndpoints: new WeakRef(to.endpoints),
       toServices: new WeakRef(to.services),

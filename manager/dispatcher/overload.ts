@@ -1,7 +1,7 @@
 import type { Clock, Timer } from '../../src/base/clock.ts'
 
 /** A node counts as delayed for this long. */
-const MEMORY_MS = 60_000
+const DELAY_WINDOW_MS = 60_000
 /** Fewer delayed nodes say nothing about the others. */
 const DELAYED_NODES_MIN = 6
 const DELAYED_SHARE_MIN = 0.1
@@ -42,7 +42,7 @@ export class Overload {
 
   #isOverloaded(): boolean {
     for (const [nodeId, atMs] of this.#delayedAtMs) {
-      if (this.#clock.monotonicMs() - atMs < MEMORY_MS) break
+      if (this.#clock.monotonicMs() - atMs < DELAY_WINDOW_MS) break
       this.#delayedAtMs.delete(nodeId)
     }
     return this.#delayedAtMs.size >= Math.max(DELAYED_NODES_MIN, DELAYED_SHARE_MIN * this.#nodeCount())

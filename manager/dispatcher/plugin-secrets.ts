@@ -11,10 +11,10 @@ import type { AskSecretPlugin, SecretAnswer } from '../../src/base/secret-plugin
 import { TaskGroup } from '../../src/base/async/task-group.ts'
 import { blobNameOf } from '../store/blob-versions.ts'
 import type { ObjectStore } from '../store/object-store.ts'
-import { secretQuestion } from './secret-question.ts'
+import { pluginRequest } from './secret-question.ts'
 
 /** Concurrent requests to one plugin. */
-const AT_ONCE = 8
+const CONCURRENCY_MAX = 8
 /** Delay before a failed request is repeated; it doubles with each failure, up to the maximum. */
 const RETRY_MS = 500
 const RETRY_MS_MAX = 16_000
@@ -63,7 +63,7 @@ export class PluginSecrets implements AsyncDisposable {
     if (wanted === undefined) {
       const asked: Wanted = { answer: undefined }
       ofTask.set(secret.id, asked)
-      this.#group.run('ask a plugin for a secret', signal => this.#ask(secret, task, asked, signal))
+      this.#group.run('ask a plugin for a secret', signal => this.#fetchWithRetries(secret, task, asked, signal))
     }
     if (wanted?.answer === undefined) return undefined
     const { data, isForOneTask } = wanted.answer
@@ -79,7 +79,7 @@ export class PluginSecrets implements AsyncDisposable {
     await this.#group[Symbol.asyncDispose]()
   }
 
-  async #ask(secret: Secret, task: Task, wanted: Wanted, signal: AbortSignal): Promise<void> {
+  async #fetchWithRetries(secret: Secret, task: Task, wanted: Wanted, signal: AbortSignal): Promise<void> {
     const { clock, logger, wake } = this.#deps
     const plugin = secret.spec?.driver?.name ?? ''
     const isWanted = (): boolean => this.#wanted.get(task.id)?.get(secret.id) === wanted
@@ -88,7 +88,7 @@ export class PluginSecrets implements AsyncDisposable {
       try {
         wanted.answer = await this.#limiterOf(plugin).run(async () => {
           signal.throwIfAborted()
-          return isWanted() ? abortable(this.#question(plugin, secret, task), signal) : undefined
+          return isWanted() ? abortable(this.#fetchOnce(plugin, secret, task), signal) : undefined
         })
         if (isWanted()) wake(task.nodeId)
         return
@@ -104,11 +104,11 @@ export class PluginSecrets implements AsyncDisposable {
     }
   }
 
-  async #question(plugin: string, secret: Secret, task: Task): Promise<SecretAnswer> {
+  async #fetchOnce(plugin: string, secret: Secret, task: Task): Promise<SecretAnswer> {
     const { askSecretPlugin } = this.#deps
     if (askSecretPlugin === undefined)
       throw new ShoalError('not-found', 'no-such-secret-driver', `plugin "${plugin}" not found: this manager has none`)
-    const answer = await askSecretPlugin(plugin, secretQuestion(secret, task))
+    const answer = await askSecretPlugin(plugin, pluginRequest(secret, task))
     checkSecretSize(answer.data)
     return answer
   }
@@ -123,7 +123,7 @@ export class PluginSecrets implements AsyncDisposable {
   }
 
   #limiterOf(plugin: string): Limiter {
-    const limiter = this.#limiters.get(plugin) ?? new Limiter(AT_ONCE)
+    const limiter = this.#limiters.get(plugin) ?? new Limiter(CONCURRENCY_MAX)
     this.#limiters.set(plugin, limiter)
     return limiter
   }

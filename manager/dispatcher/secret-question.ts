@@ -10,7 +10,7 @@ const PROTOCOLS: Readonly<Record<PortProtocol, number>> = { tcp: 0, udp: 1, sctp
 const PUBLISH_MODES: Readonly<Record<PublishMode, number>> = { ingress: 0, host: 1 }
 
 /** The request for a secret's value, as Docker sends it to secret plugins. */
-export function secretQuestion(secret: Secret, task: Task): SecretQuestion {
+export function pluginRequest(secret: Secret, task: Task): SecretQuestion {
   const container = task.spec?.container
   const endpoint = task.endpoint?.spec
   return {

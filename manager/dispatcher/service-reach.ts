@@ -19,9 +19,9 @@ export function withReach(
     const names = orReason(() => readReachesLabel(labels))
     if (typeof names === 'string' || names.length === 0) return service
     if (names.includes(ALL_SERVICES)) return { ...service, reaches: [ALL_SERVICES] }
-    const isMeant = patternMatcher(names)
+    const matches = patternMatcher(names)
     const isReached = ({ name, group, nameInGroup = '' }: NetworkService): boolean =>
-      isMeant(name) || (group !== undefined && group === service.group && isMeant(nameInGroup))
+      matches(name) || (group !== undefined && group === service.group && matches(nameInGroup))
     return { ...service, reaches: services.filter(isReached).map(other => other.serviceId) }
   })
 }

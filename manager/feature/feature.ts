@@ -71,7 +71,7 @@ export interface ManagerFeature<Work extends FeatureWork = FeatureWork> extends 
 /** @throws ShoalError `unexpected-value` (internal) if two kinds have one type, and so would misread objects */
 export function checkKinds(features: readonly ManagerFeature[]): void {
   const types = features.flatMap(({ kinds = [] }) => kinds.map(({ type }) => type))
-  const twice = types.find((type, at) => types.indexOf(type) !== at)
-  if (twice !== undefined)
-    throw new ShoalError('internal', 'unexpected-value', `two stored kinds have the type ${twice}`)
+  const duplicate = types.find((type, at) => types.indexOf(type) !== at)
+  if (duplicate !== undefined)
+    throw new ShoalError('internal', 'unexpected-value', `two stored kinds have the type ${duplicate}`)
 }

@@ -1,4 +1,4 @@
-import { JOIN_MS, type RowChanges } from '../../src/api/dashboard/row-changes.ts'
+import { CHANGE_BATCH_MS, type RowChanges } from '../../src/api/dashboard/row-changes.ts'
 import type { ManagerStatusResponse, RowsMessage } from '../../src/api/generated/control.ts'
 import type { Node } from '../../src/api/generated/objects.ts'
 import type { Clock } from '../../src/base/clock.ts'
@@ -20,7 +20,7 @@ export interface RowSource {
 
 /**
  * Streams the dashboard's rows from this manager's own copy of the state: all of them, then the changes of each
- * JOIN_MS. It has no queue: a reader that is slower than the store's history gets all rows again.
+ * CHANGE_BATCH_MS. It has no queue: a reader that is slower than the store's history gets all rows again.
  */
 export async function* followRows(source: RowSource, signal: AbortSignal): AsyncIterable<RowsMessage> {
   const { store, clock } = source
@@ -29,7 +29,7 @@ export async function* followRows(source: RowSource, signal: AbortSignal): Async
   let version: number | undefined
   let leaderAddr = source.status().leaderAddr
   let stale: RowChanges['stale'] = null
-  for (; ; await clock.sleep(JOIN_MS, signal)) {
+  for (; ; await clock.sleep(CHANGE_BATCH_MS, signal)) {
     const status = source.status()
     void states.refresh(status.leaderAddr !== leaderAddr)
     leaderAddr = status.leaderAddr

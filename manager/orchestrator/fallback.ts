@@ -90,7 +90,7 @@ function isStarting(task: Task): boolean {
 }
 
 /** Whether no task of the new version has ended by itself, turned unhealthy or answered with errors. */
-export function looksSound(plan: ServicePlan): boolean {
+export function newVersionLooksHealthy(plan: ServicePlan): boolean {
   const hasFailed = (task: Task): boolean =>
     isTerminal(stateOf(task)) ? stateOf(task) !== 'shutdown' : task.status?.leaving === true && occupiesSlot(task)
   return (
@@ -112,10 +112,10 @@ export function hasLastGoodSpec(plan: ServicePlan, task: Task): boolean {
  * more time, schedules another decision for then.
  */
 export function hasProvedItself(plan: ServicePlan, task: Task, monitorMs: number): boolean {
-  const isSurvivor = (task.meta?.createdAtMs ?? 0) < (plan.service.updateStatus?.startedAtMs ?? 0)
+  const predatesUpdate = (task.meta?.createdAtMs ?? 0) < (plan.service.updateStatus?.startedAtMs ?? 0)
   if (stateOf(task) === 'complete') {
     const hasSucceeded = task.restart?.byUpdate === true && !failedTask(plan, task, monitorMs)
-    return hasSucceeded && !(isSurvivor && isSuperseded(plan, task))
+    return hasSucceeded && !(predatesUpdate && isSuperseded(plan, task))
   }
   if (!occupiesSlot(task) || !isTaskServing(task) || failingTasks(plan).some(({ taskId }) => taskId === task.id))
     return false

@@ -27,39 +27,43 @@ export function moveTask(plan: ServicePlan, slot: Slot): boolean {
   const old = slot.live.find(({ move }) => move !== undefined)
   if (old?.move === undefined || isTerminal(stateOf(old)) || isNodeDead(plan.node(old.nodeId))) return false
   // The slot's history may have the task of an earlier attempt.
-  const made = slot.live.find(({ restart }) => restart?.moveReason !== undefined && restart.predecessorId === old.id)
+  const successor = slot.live.find(
+    ({ restart }) => restart?.moveReason !== undefined && restart.predecessorId === old.id,
+  )
   const isOutdated = plan.isDirty(old) || isNodeLost(plan.node(old.nodeId)) || old.eviction !== undefined
-  if (made === undefined && !isOutdated) {
+  if (successor === undefined && !isOutdated) {
     plan.create(successorOf(plan, old, old.move))
     plan.wakeAt(plan.nowMs + PLACE_LIMIT_MS)
     return true
   }
-  const limitMs = made === undefined || isOutdated ? 0 : limitOf(plan, made)
-  if (made === undefined || limitMs <= plan.nowMs) {
-    if (made !== undefined) plan.gate.stopNow(made)
+  const deadlineMs = successor === undefined || isOutdated ? 0 : deadlineOf(plan, successor)
+  if (successor === undefined || deadlineMs <= plan.nowMs) {
+    if (successor !== undefined) plan.gate.stopNow(successor)
     const { move: _, ...staying } = plan.task(old.id) ?? old
     plan.update(staying)
     return true
   }
-  const provenMs = isTaskServing(made) ? (made.status?.appliedAtMs ?? 0) + PROOF_MS : Infinity
-  if (provenMs <= plan.nowMs) takeOver(plan, old, made)
-  else plan.wakeAt(Math.min(limitMs, provenMs))
+  const provenMs = isTaskServing(successor) ? (successor.status?.appliedAtMs ?? 0) + PROOF_MS : Infinity
+  if (provenMs <= plan.nowMs) takeOver(plan, old, successor)
+  else plan.wakeAt(Math.min(deadlineMs, provenMs))
   return true
 }
 
 /** Deadline of the new task; 0 when it has failed. */
-function limitOf(plan: ServicePlan, made: Task): number {
-  const isOver = isTerminal(stateOf(made)) || made.desiredState !== 'running' || made.status?.leaving === true
-  if (isOver || isNodeLost(plan.node(made.nodeId)) || made.eviction !== undefined) return 0
-  if (isTaskServing(made)) return Infinity
-  const isPlaced = stateOf(made) !== 'new' && stateOf(made) !== 'pending'
-  return (made.meta?.createdAtMs || plan.nowMs) + (isPlaced ? HEALTH_LIMIT_MS : PLACE_LIMIT_MS)
+function deadlineOf(plan: ServicePlan, successor: Task): number {
+  const isOver =
+    isTerminal(stateOf(successor)) || successor.desiredState !== 'running' || successor.status?.leaving === true
+  if (isOver || isNodeLost(plan.node(successor.nodeId)) || successor.eviction !== undefined) return 0
+  if (isTaskServing(successor)) return Infinity
+  const isPlaced = stateOf(successor) !== 'new' && stateOf(successor) !== 'pending'
+  return (successor.meta?.createdAtMs || plan.nowMs) + (isPlaced ? HEALTH_LIMIT_MS : PLACE_LIMIT_MS)
 }
 
-function takeOver(plan: ServicePlan, old: Task, made: Task): void {
+function takeOver(plan: ServicePlan, old: Task, successor: Task): void {
   // `runningAtMs` marks the move as successful. Without it, the rebalancer counts the move as failed.
-  if (made.restart !== undefined) plan.update({ ...made, restart: { ...made.restart, runningAtMs: plan.nowMs } })
-  plan.gate.stopFor(old, made)
+  if (successor.restart !== undefined)
+    plan.update({ ...successor, restart: { ...successor.restart, runningAtMs: plan.nowMs } })
+  plan.gate.stopFor(old, successor)
 }
 
 function successorOf(plan: ServicePlan, old: Task, { nodeId, reason }: NonNullable<Task['move']>): Task {

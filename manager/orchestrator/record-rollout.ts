@@ -35,9 +35,9 @@ import { explainUpdate } from './update-status.ts'
 /** Failed tasks after which a rollout has failed: with the default restart delay, some ten seconds. */
 const FAILURES_MAX = 3
 /** How long a task may lack a node, since others may be stopping. */
-const NO_PLACE_MS = 10_000
+const UNPLACED_TIMEOUT_MS = 10_000
 /** A running rollout polls, because the start of a service's first tasks does not trigger the reconciler. */
-const LOOK_AGAIN_MS = 5_000
+const RECHECK_MS = 5_000
 
 type Verdict = Pick<Outcome, 'state'> & Partial<Pick<Outcome, 'reason' | 'taskId'>>
 
@@ -56,7 +56,7 @@ export function recordRollout(plan: ServicePlan): void {
   if (verdict !== undefined)
     plan.updateService({ ...plan.service, rollout: { ...attempt, ...verdict, endedAtMs: plan.nowMs } })
   else if (updateStatus?.pausedByUser !== true)
-    plan.wakeAt(plan.nowMs + Math.min(LOOK_AGAIN_MS, Math.max(500, configOf(plan.service).monitorMs)))
+    plan.wakeAt(plan.nowMs + Math.min(RECHECK_MS, Math.max(500, configOf(plan.service).monitorMs)))
 }
 
 /** The rollout's outcome, or undefined while it is still running. */
@@ -106,16 +106,17 @@ function findFailure(plan: ServicePlan, open: readonly (readonly Task[])[], roll
   const abandoned = down.find(tasks => !tasks.some(isTaskDesired))?.at(-1)
   const isOfRollout =
     !isRolling(service) || (plan.isMigration && (abandoned?.meta?.createdAtMs ?? 0) >= rollout.startedAtMs)
-  if (abandoned !== undefined && isOfRollout) return blame(abandoned, `${endOf(abandoned)}; it is not restarted`)
+  if (abandoned !== undefined && isOfRollout)
+    return taskFailure(abandoned, `${describeEnd(abandoned)}; it is not restarted`)
   if (!isRolling(service) || configOf(service).maxFailureRatio === 0) {
     const ended = down.flat().filter(task => hasEndedByItself(task) && changedAtMs(task) >= rollout.startedAtMs)
     const [last, erring] = [ended.at(-1), failingTasks(plan)[0]]
-    if (last !== undefined && ended.length >= FAILURES_MAX) return blame(last, endOf(last))
+    if (last !== undefined && ended.length >= FAILURES_MAX) return taskFailure(last, describeEnd(last))
     if (erring !== undefined) return explainUpdate(plan, `update waits ${dueToHttpErrors(erring)}`)
   }
   const live = down.flat().filter(task => isTaskDesired(task) && isTaskLive(task))
   const unhealthy = live.find(({ status }) => status?.initializing === false)
-  if (unhealthy !== undefined) return blame(unhealthy, 'keeps failing its health check')
+  if (unhealthy !== undefined) return taskFailure(unhealthy, 'keeps failing its health check')
   const isWaiting = open.some(tasks => tasks.length === 0) || live.some(task => task.waitsFor !== undefined)
   const job = isWaiting ? plan.order?.failedJob : undefined
   if (job !== undefined)
@@ -125,13 +126,13 @@ function findFailure(plan: ServicePlan, open: readonly (readonly Task[])[], roll
       isUnplaced(task) && stateOf(task) === 'pending' && !unavailableVolumeIn(task.status?.err ?? '').isInTransfer,
   )
   if (unplaced === undefined || mayGetRoom(plan)) return undefined
-  const isEarly = plan.waitsUntil(Math.max(changedAtMs(unplaced), rollout.startedAtMs) + NO_PLACE_MS)
-  return isEarly ? undefined : blame(unplaced, `has ${unplaced.status?.err}`)
+  const isEarly = plan.waitsUntil(Math.max(changedAtMs(unplaced), rollout.startedAtMs) + UNPLACED_TIMEOUT_MS)
+  return isEarly ? undefined : taskFailure(unplaced, `has ${unplaced.status?.err}`)
 }
 
 /** Whether a task of the service is about to stop or has just stopped, or a node has yet to report to a new leader. */
 function mayGetRoom(plan: ServicePlan): boolean {
-  const isRecent = (atMs = 0): boolean => plan.nowMs - atMs < NO_PLACE_MS
+  const isRecent = (atMs = 0): boolean => plan.nowMs - atMs < UNPLACED_TIMEOUT_MS
   const makesRoom = (task: Task): boolean =>
     occupiesNode(task)
       ? (task.standby === true || !isTaskDesired(task)) && !isNodeDead(plan.node(task.nodeId))
@@ -153,7 +154,7 @@ function findStall(plan: ServicePlan, open: readonly Task[], rollout: Outcome, i
   return { reason: `no progress for ${timeout}${state ?? ''}`, taskId: late?.id ?? '' }
 }
 
-function blame(task: Task, predicate: string): Failure {
+function taskFailure(task: Task, predicate: string): Failure {
   return { reason: `task ${slotNameOf(task)} ${predicate}`, taskId: task.id }
 }
 
@@ -161,7 +162,7 @@ function slotNameOf(task: Task): string {
   return `${task.serviceAnnotations?.name}.${taskSlotText(task)}`
 }
 
-function endOf(task: Task): string {
+function describeEnd(task: Task): string {
   if (hasFailedByItself(task)) return `failed: ${task.status?.err}`
   return stateOf(task) === 'complete' ? 'ended with status 0' : 'was stopped before it had finished'
 }

@@ -3,7 +3,7 @@ import { hasFailedUpdate } from '../../src/api/swarm/checked-update.ts'
 import type { Task } from '../../src/api/generated/objects.ts'
 import { isTaskHealthy, isTaskServing, occupiesSlot } from '../../src/api/swarm/task-state.ts'
 import type { UpdateSlot } from './failed-slots.ts'
-import { looksSound } from './fallback.ts'
+import { newVersionLooksHealthy } from './fallback.ts'
 import { isLeaving } from './leave-node.ts'
 import type { ServicePlan } from './service-plan.ts'
 import { followsStop } from './stop-gate.ts'
@@ -14,14 +14,14 @@ import { followsStop } from './stop-gate.ts'
  * update paused.
  */
 export function retireReplaced(plan: ServicePlan, split: readonly UpdateSlot[]): void {
-  const erring = erringTasks(plan, split)
+  const withErrors = tasksWithErrors(plan, split)
   let isSound: boolean | undefined
   for (const each of split) {
     if (each.clean.length === 0) settleSuperseded(plan, each)
     const spare = each.clean.length === 0 ? undefined : retireInSlot(plan, each)
-    const standby = spare !== undefined && (isSound ??= looksSound(plan)) ? spare : undefined
+    const standby = spare !== undefined && (isSound ??= newVersionLooksHealthy(plan)) ? spare : undefined
     for (const { id } of each.slot.live) {
-      const [task, isIdle] = [plan.task(id), id === standby?.id || erring.has(id)]
+      const [task, isIdle] = [plan.task(id), id === standby?.id || withErrors.has(id)]
       if (task !== undefined && occupiesSlot(task) && (task.standby === true) !== isIdle)
         plan.update({ ...task, standby: isIdle || undefined })
     }
@@ -45,7 +45,7 @@ function settleSuperseded(plan: ServicePlan, { dirty }: UpdateSlot): void {
  * The new tasks whose errors have paused the update, or all new tasks if most of them answer with errors. None, unless
  * an old task can take their traffic.
  */
-function erringTasks(plan: ServicePlan, split: readonly UpdateSlot[]): ReadonlySet<string> {
+function tasksWithErrors(plan: ServicePlan, split: readonly UpdateSlot[]): ReadonlySet<string> {
   const { failing = [], doubted = 0 } = (hasFailedUpdate(plan.service) && plan.service.updateStatus?.responses) || {}
   if (failing.length === 0 || !plan.tasks().some(task => plan.fallback.has(task) && isTaskHealthy(task)))
     return new Set()

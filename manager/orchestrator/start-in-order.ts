@@ -53,9 +53,9 @@ export function followUpdates(plan: ServicePlan): void {
   if (order === undefined || service.spec?.task === undefined || isJobMode(serviceMode(service))) return
   const { followedMs } = order
   if (followedMs <= (service.followedUntilMs ?? 0) || hasUnfinishedUpdate(service)) return
-  const knowsOld = (task: Task): boolean =>
+  const predatesUpdate = (task: Task): boolean =>
     occupiesSlot(task) && isAtLeast(stateOf(task), 'starting') && (task.meta?.createdAtMs ?? 0) < followedMs
-  if (!plan.tasks().some(knowsOld)) return plan.updateService({ ...service, followedUntilMs: followedMs })
+  if (!plan.tasks().some(predatesUpdate)) return plan.updateService({ ...service, followedUntilMs: followedMs })
   const { updateStatus: _, ...rest } = service
   plan.updateService({
     ...rest,

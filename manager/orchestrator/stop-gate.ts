@@ -18,7 +18,7 @@ import type { Slot } from './slots.ts'
 import { configOf, isScheduledRun } from './update-config.ts'
 
 /** A drain polls while it waits for a slot's first task, whose start does not trigger the reconciler. */
-const LOOK_AGAIN_MS = 2_000
+const RECHECK_MS = 2_000
 
 /**
  * The only way for the orchestrator to stop a task. Updates, drains, node labels, scaling and rebalancing ask, and are
@@ -89,7 +89,7 @@ export class StopGate {
     if (!isTaskHealthy(task) || parallelism === 0 || (isUpdate && isScheduledRun(plan.service))) return true
     // Broken replicas hold up a drain, but not the update that may fix them.
     const { interrupted, broken } = this.#count()
-    if (!isUpdate && broken > 0) plan.wakeAt(plan.nowMs + LOOK_AGAIN_MS)
+    if (!isUpdate && broken > 0) plan.wakeAt(plan.nowMs + RECHECK_MS)
     return interrupted + (isUpdate ? 0 : broken) < parallelism
   }
 

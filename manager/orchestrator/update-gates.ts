@@ -9,7 +9,7 @@ import type { ServicePlan } from './service-plan.ts'
 import { monitorMsOf } from './update-status.ts'
 
 /** Time for the first new tasks to get requests, and for the nodes to report on them. */
-const FIRST_LOOK_MS = 3_000
+const FIRST_RESPONSES_MS = 3_000
 
 /** The new tasks that count as failed because of their HTTP error rate. */
 export function failingTasks(plan: ServicePlan): readonly FailingTask[] {
@@ -35,7 +35,7 @@ export function awaitedResponses(plan: ServicePlan, config: EffectiveUpdateConfi
 /** How long to wait for the first responses. Without a health check, all tasks would be replaced before any arrive. */
 export function firstLookMs(plan: ServicePlan): number {
   const [kind = 'NONE'] = plan.service.spec?.task?.container?.healthcheck?.test ?? []
-  return kind === 'NONE' && plan.isJudgedByResponses ? FIRST_LOOK_MS : 0
+  return kind === 'NONE' && plan.isJudgedByResponses ? FIRST_RESPONSES_MS : 0
 }
 
 function isChecked(plan: ServicePlan): boolean {

@@ -41,14 +41,14 @@ export function complete(
   }
   const isRollback = status.state === 'rollback-started'
   // Keep these rollback reasons in the message, because no failed task records them.
-  const isUntold =
+  const keepsReason =
     isRollback && (httpErrorsIn(status.message) ?? stallIn(status.message) ?? obstacleIn(status.message)) !== undefined
   const skipped = plan.tasks().filter(task => occupiesSlot(task) && plan.isDirty(task) && isPaused(plan, task)).length
   const message = [
     isRollback ? 'rollback completed' : 'update completed',
     ...(open.length > 0 ? [`the failure of ${open.length} of ${split.length} tasks was tolerated`] : []),
     ...(skipped > 0 ? [`tasks on paused nodes (${skipped}) are replaced once those are active`] : []),
-    ...(isUntold ? [status.message] : []),
+    ...(keepsReason ? [status.message] : []),
   ].join('; ')
   const state = isRollback ? 'rollback-completed' : 'completed'
   // Without replicas the new spec has not run, so the last good one stays until it has.

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { ElectionPatience } from './election-patience.ts'
+import { AdaptiveElectionTimeout } from './election-patience.ts'
 
-function after(...delaysMs: readonly number[]): ElectionPatience {
-  const patience = new ElectionPatience()
+function after(...delaysMs: readonly number[]): AdaptiveElectionTimeout {
+  const patience = new AdaptiveElectionTimeout()
   for (const lateMs of delaysMs) patience.note({ lateMs, timeoutMs: 1_000, nowMs: 0 })
   return patience
 }

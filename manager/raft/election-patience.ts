@@ -3,7 +3,7 @@ const FACTOR_MAX = 4
 /** The timeout is kept at this multiple of the longest recent delay. */
 const MARGIN = 4
 /** How long a delay counts. */
-const MEMORY_MS = 30_000
+const DELAY_WINDOW_MS = 30_000
 /** A full garbage collection stalls a manager for up to a second per this many objects. */
 const OBJECTS_PER_FACTOR = 100_000
 const FACTOR_OF_LARGE_MAX = 10
@@ -17,7 +17,7 @@ export function factorOfState(objectCount: number): number {
  * Stretches the election timeout while managers run late, so that a busy leader stays the leader (D-744). Only delays
  * within the timeout count: a longer silence is an outage, which must not slow the next failover.
  */
-export class ElectionPatience {
+export class AdaptiveElectionTimeout {
   #factor = 1
   #untilMs = 0
 
@@ -28,7 +28,7 @@ export class ElectionPatience {
     const needed = Math.min(FACTOR_MAX, Math.ceil((MARGIN * lateMs) / timeoutMs))
     if (lateMs > factor * timeoutMs || needed < factor) return
     this.#factor = needed
-    this.#untilMs = nowMs + MEMORY_MS
+    this.#untilMs = nowMs + DELAY_WINDOW_MS
   }
 
   /** The multiple of the configured timeout that is in force. */

@@ -1,11 +1,11 @@
 import type { Message } from 'raft-ts/message'
 import type { RawNode } from 'raft-ts/raw-node'
 import type { Clock, Timer } from '../../src/base/clock.ts'
-import { ElectionPatience, factorOfState } from './election-patience.ts'
+import { AdaptiveElectionTimeout, factorOfState } from './election-patience.ts'
 import type { RaftClock } from './raft-timing.ts'
 
 /** Heartbeats that an idle leader sends within one election timeout. */
-const RESTING_BEATS = 3
+const IDLE_HEARTBEATS = 3
 
 export interface TickerOptions {
   readonly node: RawNode
@@ -22,7 +22,7 @@ export interface TickerOptions {
  */
 export class Ticker implements Disposable {
   readonly #options: TickerOptions
-  readonly #patience = new ElectionPatience()
+  readonly #electionTimeout = new AdaptiveElectionTimeout()
   #timer: Timer | undefined
   /** The number of ticks that the pending timer covers. */
   #planned = 1
@@ -51,7 +51,7 @@ export class Ticker implements Disposable {
     const { node, time, clock } = this.#options
     if ((type !== 'MsgHeartbeat' && type !== 'MsgApp') || term < node.raft.term) return
     const nowMs = clock.monotonicMs()
-    if (from === node.raft.leader) this.#ranLate(nowMs - this.#leaderHeardAtMs - this.#restTicks * time.tickMs)
+    if (from === node.raft.leader) this.#ranLate(nowMs - this.#leaderHeardAtMs - this.#idleTicks * time.tickMs)
     this.#leaderHeardAtMs = nowMs
   }
 
@@ -61,14 +61,18 @@ export class Ticker implements Disposable {
     this.#planned = 0
   }
 
-  get #restTicks(): number {
+  get #idleTicks(): number {
     const { electionTicks, heartbeatTicks } = this.#options.time.counts
-    return Math.max(heartbeatTicks, Math.floor(electionTicks / RESTING_BEATS))
+    return Math.max(heartbeatTicks, Math.floor(electionTicks / IDLE_HEARTBEATS))
   }
 
   #ranLate(lateMs: number): void {
     const { clock, time } = this.#options
-    this.#patience.note({ lateMs, timeoutMs: time.counts.electionTicks * time.tickMs, nowMs: clock.monotonicMs() })
+    this.#electionTimeout.note({
+      lateMs,
+      timeoutMs: time.counts.electionTicks * time.tickMs,
+      nowMs: clock.monotonicMs(),
+    })
   }
 
   #plan(ticks: number): void {
@@ -88,7 +92,7 @@ export class Ticker implements Disposable {
     give(node => {
       const { electionTicks, heartbeatTicks } = time.counts
       const due = this.#dueTicks(planned)
-      const factor = Math.max(this.#patience.factor(clock.monotonicMs()), factorOfState(objectCount()))
+      const factor = Math.max(this.#electionTimeout.factor(clock.monotonicMs()), factorOfState(objectCount()))
       node.setTickCounts({
         electionTicks: electionTicks * factor,
         // Send only one heartbeat for a batch of idle ticks.
@@ -103,7 +107,7 @@ export class Ticker implements Disposable {
   #dueTicks(planned: number): number {
     const { node, time, clock } = this.#options
     const { role, leader, electionElapsed } = node.raft
-    if (role === 'leader') return Math.min(planned, this.#restTicks)
+    if (role === 'leader') return Math.min(planned, this.#idleTicks)
     if (planned === 1 || leader === 0) return 1
     const silentTicks = Math.floor((clock.monotonicMs() - this.#leaderHeardAtMs) / time.tickMs)
     return Math.max(0, Math.min(planned, silentTicks - electionElapsed))
@@ -114,7 +118,7 @@ export class Ticker implements Disposable {
     const { role, leader, electionElapsed } = node.raft
     const { electionTicks } = time.counts
     if (this.#quietTicks < electionTicks || leader === 0) return 1
-    if (role === 'leader') return this.#restTicks
+    if (role === 'leader') return this.#idleTicks
     // Nothing is due for a follower before its election timeout.
     return Math.max(1, electionTicks - electionElapsed)
   }

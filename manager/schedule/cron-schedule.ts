@@ -20,10 +20,10 @@ export function parseSchedule(text: string): Schedule {
   const pattern = text.slice(zone?.[0].length ?? 0).trim()
   const timezone = zone?.[1] ?? 'UTC'
   const period = EVERY.exec(pattern)
-  return period === null ? fields(text, pattern, timezone) : every(text, period[1] ?? '')
+  return period === null ? cronFieldsSchedule(text, pattern, timezone) : intervalSchedule(text, period[1] ?? '')
 }
 
-function every(text: string, period: string): Schedule {
+function intervalSchedule(text: string, period: string): Schedule {
   const periodNs = parseDurationNs(period.trim())
   if (periodNs === undefined || periodNs <= 0)
     throw badSchedule(text, `"${period}" is not a duration such as 90s or 1h30m`)
@@ -35,7 +35,7 @@ function every(text: string, period: string): Schedule {
  * Follows Vixie cron when clocks change: a fixed time that is skipped runs right after the gap, and one that occurs
  * twice runs once; fields with `*` or a step follow elapsed time.
  */
-function fields(text: string, pattern: string, timezone: string): Schedule {
+function cronFieldsSchedule(text: string, pattern: string, timezone: string): Schedule {
   const count = pattern.split(/\s+/).length
   if (!NICKNAME.test(pattern) && (pattern.startsWith('@') || (count !== 5 && count !== 6)))
     throw badSchedule(text, 'it takes five fields, six with seconds, @daily or the like, or @every and a duration')

@@ -1,6 +1,6 @@
 import type { StoreChange, StoreView } from '../store/object-store.ts'
 import type { Decision, Reconciler } from '../store/reconciler.ts'
-import { isScheduled, isScheduler, tendSchedule } from './tend-schedule.ts'
+import { isScheduled, isSwarmCronjob, tendSchedule } from './tend-schedule.ts'
 
 /** Starts the runs of services with a schedule in their labels. Key: a service id. */
 export class ScheduleReconciler implements Reconciler {
@@ -9,10 +9,10 @@ export class ScheduleReconciler implements Reconciler {
   decide(view: StoreView, key: string, nowMs: number): Decision {
     const service = view.get('service', key)
     if (service === undefined) return { writes: [] }
-    const tended = tendSchedule(view, service, nowMs)
-    const nextRunMs = tended.schedule?.nextRunMs ?? 0
+    const updated = tendSchedule(view, service, nowMs)
+    const nextRunMs = updated.schedule?.nextRunMs ?? 0
     return {
-      writes: tended === service ? [] : [{ action: 'update', kind: 'service', object: tended }],
+      writes: updated === service ? [] : [{ action: 'update', kind: 'service', object: updated }],
       ...(nextRunMs > 0 && { wakeAtMs: nextRunMs }),
     }
   }
@@ -23,7 +23,8 @@ export class ScheduleReconciler implements Reconciler {
 
   *keysOf(change: StoreChange, view: StoreView): Iterable<string> {
     if (change.kind !== 'service') return
-    if (isScheduler(change.object) || (change.old !== undefined && isScheduler(change.old))) yield* this.keys(view)
+    if (isSwarmCronjob(change.object) || (change.old !== undefined && isSwarmCronjob(change.old)))
+      yield* this.keys(view)
     else if (change.action !== 'remove' && isScheduled(change.object)) yield change.object.id
   }
 }

@@ -10,7 +10,7 @@ import { isMeantToEnd, noteRun, startRun } from './scheduled-run.ts'
 const CLOCK_ERROR_MS = 60_000
 /** Image of swarm-cronjob, in any registry. */
 const OTHER_SCHEDULER = /(?:^|\/)swarm-cronjob(?:[:@]|$)/
-const NEW: ScheduleStatus = {
+const INITIAL_STATUS: ScheduleStatus = {
   schedule: '',
   nextRunMs: 0,
   plannedAtMs: 0,
@@ -25,7 +25,7 @@ export function isScheduled({ spec, schedule }: Service): boolean {
 }
 
 /** Whether the service is swarm-cronjob itself, which would start each run a second time. */
-export function isScheduler({ spec }: Service): boolean {
+export function isSwarmCronjob({ spec }: Service): boolean {
   const isThere = spec?.global !== undefined || replicasOf(spec) > 0
   return isThere && OTHER_SCHEDULER.test(spec?.task?.container?.image ?? '')
 }
@@ -40,10 +40,10 @@ export function tendSchedule(view: StoreView, service: Service, nowMs: number): 
   const settings = tryScheduleLabels(service.spec?.annotations?.labels ?? {})
   if (settings === undefined) return withoutSchedule(service)
   if (typeof settings === 'string') return stopped(service, settings)
-  const other = view.list('service').find(isScheduler)?.spec?.annotations?.name
+  const other = view.list('service').find(isSwarmCronjob)?.spec?.annotations?.name
   if (other !== undefined) return stopped(service, `left to the service ${other}, which reads the same labels`)
   if (known?.schedule !== settings.text || known.plannedAtMs > nowMs + CLOCK_ERROR_MS)
-    return withStatus(service, planNext({ ...NEW, ...known, message: '' }, settings, nowMs))
+    return withStatus(service, planNext({ ...INITIAL_STATUS, ...known, message: '' }, settings, nowMs))
   if (known.nextRunMs === 0 || known.nextRunMs > nowMs) return service
   return runDue(view, service, known, settings, nowMs)
 }
@@ -97,7 +97,7 @@ function planNext(status: ScheduleStatus, settings: ScheduleSettings, nowMs: num
 function stopped(service: Service, message: string): Service {
   const known = service.schedule
   if (known?.schedule === '' && known.message === message) return service
-  return withStatus(service, { ...NEW, lastRunMs: known?.lastRunMs ?? 0, message })
+  return withStatus(service, { ...INITIAL_STATUS, lastRunMs: known?.lastRunMs ?? 0, message })
 }
 
 function withoutSchedule(service: Service): Service {

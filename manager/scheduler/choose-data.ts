@@ -49,7 +49,7 @@ export function chooseData(facts: DataFacts): DataChoice {
   if (recorded.length === 0) return chooseFound(facts)
   const own = recorded.filter(({ users }) => users.some(each => isSameUser(each, user)))
   if (own.length === 0) return chooseRecorded(facts)
-  return replicas > 1 || recorded.some(isPrimary) ? { homes: own } : leftovers(facts, recorded)
+  return replicas > 1 || recorded.some(isPrimary) ? { homes: own } : askAboutLeftovers(facts, recorded)
 }
 
 /** For a slot that has not used a volume of this name: it joins the data of other slots or services. */
@@ -70,8 +70,8 @@ function chooseRecorded(facts: DataFacts): DataChoice {
     recorded.filter(home => isPrimary(home) || isInUse(home)),
   )
   if (current.some(isInUse)) return best(current.filter(isInUse))
-  if (current.length === 0) return replicas > 1 ? best(allowed(facts, recorded)) : leftovers(facts, recorded)
-  return eachGetsReplica(facts, current) ? best(current) : several(facts, current)
+  if (current.length === 0) return replicas > 1 ? best(allowed(facts, recorded)) : askAboutLeftovers(facts, recorded)
+  return eachGetsReplica(facts, current) ? best(current) : askWhichNode(facts, current)
 }
 
 /** For a name without a record: data from before the service, from another cluster, or newer than a restored state. */
@@ -82,18 +82,18 @@ function chooseFound(facts: DataFacts): DataChoice {
   const found = facts.found()
   const filled = found.filter(({ isEmpty }) => !isEmpty)
   const open = filled.filter(facts.meetsConstraints)
-  if (open.length > 0) return eachGetsReplica(facts, open) ? { homes: open } : several(facts, open)
+  if (open.length > 0) return eachGetsReplica(facts, open) ? { homes: open } : askWhichNode(facts, open)
   if (filled.length > 0)
     return doubt(
-      `data of volume ${name} is on ${nodes(filled)}, which the service's constraints exclude; ` +
+      `data of volume ${name} is on ${nodeList(filled)}, which the service's constraints exclude; ` +
         `\`shoal volume move ${name}${filled.length > 1 ? ' --from NODE' : ''} --to NODE\` moves the data, ` +
-        `and ${startsEmpty(name)}`,
+        `and ${startEmptyHint(name)}`,
     )
   const [copy] = facts.orphanedCopies()
   if (copy === undefined) return { homes: found.filter(facts.meetsConstraints) }
   return doubt(
     `no node has volume ${name}, but node ${copy.hostname} has a copy of it; ` +
-      `\`${useCommand(name, copy.hostname, copy.name)}\` continues from the copy, and ${startsEmpty(name)}`,
+      `\`${useCommand(name, copy.hostname, copy.name)}\` continues from the copy, and ${startEmptyHint(name)}`,
   )
 }
 
@@ -111,24 +111,24 @@ function best(homes: readonly Home[]): DataChoice {
   return { homes: homes.toSorted(compareClaims).slice(0, 1) }
 }
 
-function several({ name, replicas }: DataFacts, homes: readonly Home[]): DataChoice {
+function askWhichNode({ name, replicas }: DataFacts, homes: readonly Home[]): DataChoice {
   const any = replicas > 1 ? `, or let each replica use its node's with the label ${FOLLOW_LABEL}=never` : ''
-  return doubt(`${nodes(homes)} each have a volume ${name}; choose one with \`${useCommand(name, 'NODE')}\`${any}`)
+  return doubt(`${nodeList(homes)} each have a volume ${name}; choose one with \`${useCommand(name, 'NODE')}\`${any}`)
 }
 
-function leftovers({ name }: DataFacts, homes: readonly Home[]): DataChoice {
+function askAboutLeftovers({ name }: DataFacts, homes: readonly Home[]): DataChoice {
   const node = homes.length === 1 ? (homes[0]?.hostname ?? '') : 'NODE'
   return doubt(
-    `volume ${name} was removed, but other replicas left their own on ${nodes(homes)}; ` +
-      `\`${useCommand(name, node)}\` continues with that data, and ${startsEmpty(name)}`,
+    `volume ${name} was removed, but other replicas left their own on ${nodeList(homes)}; ` +
+      `\`${useCommand(name, node)}\` continues with that data, and ${startEmptyHint(name)}`,
   )
 }
 
 function whyUnheard(name: string, unheard: ReturnType<DataFacts['unheard']>): string {
   const restored = unheard.filter(({ isRestored }) => isRestored)
-  if (restored.length === 0) return `volume ${name} may be on ${nodes(unheard)}, whose volumes are not known yet`
+  if (restored.length === 0) return `volume ${name} may be on ${nodeList(unheard)}, whose volumes are not known yet`
   return (
-    `volume ${name} may be on ${nodes(restored)}, not seen since the cluster was restored; ` +
+    `volume ${name} may be on ${nodeList(restored)}, not seen since the cluster was restored; ` +
     `bring each back or remove it with \`docker node rm\`, or decide with \`${useCommand(name, 'NODE')} [--empty]\``
   )
 }
@@ -137,11 +137,11 @@ export function useCommand(name: string, hostname: string, source = name): strin
   return `shoal volume use ${name} --node ${hostname}${source === name ? '' : ` --source ${source}`}`
 }
 
-function startsEmpty(name: string): string {
+function startEmptyHint(name: string): string {
   return `\`${useCommand(name, 'NODE')} --empty\` starts without data`
 }
 
-function nodes(homes: readonly { readonly hostname: string }[]): string {
+function nodeList(homes: readonly { readonly hostname: string }[]): string {
   const names = homes.map(({ hostname }) => hostname).sort()
   const more = names.length > HOSTS_SHOWN ? ` and ${names.length - HOSTS_SHOWN} more` : ''
   return `${names.length === 1 ? 'node' : 'nodes'} ${names.slice(0, HOSTS_SHOWN).join(', ')}${more}`

@@ -41,15 +41,15 @@ export function chooseMove(
     level.serviceIds?.every(counts) === false ? { ...level, isVolatile: true } : level,
   )
   const filters = createFilters(first, surroundings)
-  const scale = new Scale(first.serviceId, levels)
+  const scorer = new BalanceScorer(first.serviceId, levels)
   const places = [...loads].map(load => ({
     load,
     paths: pathsOf(load, levels),
     total: [...load.services()].reduce((sum, [id, count]) => sum + (counts(id) ? count : 0), 0),
   }))
-  for (const place of places) scale.count(place)
+  for (const place of places) scorer.count(place)
   const open = places.filter(({ load }) => isOpen(load) && isFit(filters, load))
-  const best = bestByBranch(open, scale)
+  const best = bestByBranch(open, scorer)
   const byNode = new Map(tasks.map(task => [task.nodeId, task]))
   let found: { readonly from: Place; readonly to: Place; readonly gain: readonly number[] } | undefined
   for (const from of places) {
@@ -57,7 +57,7 @@ export function chooseMove(
     for (const path of from.paths) {
       const to = best.get(path)
       if (to === undefined || to === from) continue
-      const gain = scale.change(from, to)
+      const gain = scorer.change(from, to)
       if (compare(gain, found?.gain ?? []) < 0) found = { from, to, gain }
     }
   }
@@ -74,19 +74,19 @@ function pathsOf(load: NodeLoad, levels: readonly TreeLevel[]): readonly string[
 }
 
 /** For each branch, the node that the scheduler would choose. */
-function bestByBranch(open: readonly Place[], scale: Scale): ReadonlyMap<string, Place> {
+function bestByBranch(open: readonly Place[], scorer: BalanceScorer): ReadonlyMap<string, Place> {
   const best = new Map<string, Place>()
   for (const place of open) {
     for (const path of place.paths) {
       const other = best.get(path)
-      if (other === undefined || compare(scale.weight(place), scale.weight(other)) < 0) best.set(path, place)
+      if (other === undefined || compare(scorer.weight(place), scorer.weight(other)) < 0) best.set(path, place)
     }
   }
   return best
 }
 
 /** Compares nodes for a task of one service, by the most important criterion first. */
-class Scale {
+class BalanceScorer {
   readonly #serviceId: string
   readonly #levels: readonly TreeLevel[]
   readonly #tasks = new Map<string, number>()

@@ -76,7 +76,7 @@ export class ClusterVolumeUsage {
     try {
       source = mount.source.includes('{{') ? expandTemplate(mount.source, taskContext(task, node)) : mount.source
     } catch (error) {
-      return ofVolume(`the source of the mount at ${mount.target} is invalid: ${messageOf(error)}`)
+      return volumeWideObstacle(`the source of the mount at ${mount.target} is invalid: ${messageOf(error)}`)
     }
     const isGroup = source.startsWith(GROUP_PREFIX)
     const candidates = isGroup
@@ -91,7 +91,8 @@ export class ClusterVolumeUsage {
       if (obstacle === undefined) return { volumeId: volume.id, source, target: mount.target, readOnly: mount.readOnly }
       obstacles.push({ ...obstacle, reason: `volume ${volumeNameOf(volume)} ${obstacle.reason}` })
     }
-    const [first = ofVolume(isGroup ? 'it has too few volumes' : `cluster volume ${source} does not exist`)] = obstacles
+    const [first = volumeWideObstacle(isGroup ? 'it has too few volumes' : `cluster volume ${source} does not exist`)] =
+      obstacles
     return isGroup ? { ...first, reason: `no volume of ${source} is free: ${first.reason}` } : first
   }
 
@@ -110,10 +111,11 @@ export class ClusterVolumeUsage {
 
   #nodeObstacle(volume: ClusterVolume, node: Node, taken: readonly ClusterMount[]): VolumeObstacle | undefined {
     const plugin = nodePluginOf(node, volume)
-    if (plugin === undefined) return ofNode(`needs the CSI plugin ${volume.spec?.driver?.name ?? ''}, which is missing`)
+    if (plugin === undefined)
+      return nodeSpecificObstacle(`needs the CSI plugin ${volume.spec?.driver?.name ?? ''}, which is missing`)
     const topologies = volume.info?.topology ?? []
     if (topologies.length > 0 && !topologies.some(topology => isWithin(plugin.topology, topology)))
-      return ofNode('is outside the topology')
+      return nodeSpecificObstacle('is outside the topology')
     if (plugin.volumesMax === 0) return undefined
     const others = this.#view
       .list('clustervolume')
@@ -122,7 +124,7 @@ export class ClusterVolumeUsage {
         ({ id }) =>
           taken.some(({ volumeId }) => volumeId === id) || this.#usesOf(id).some(({ task }) => task.nodeId === node.id),
       )
-    return others.length < plugin.volumesMax ? undefined : ofNode(`exceeds the plugin's limit of volumes`)
+    return others.length < plugin.volumesMax ? undefined : nodeSpecificObstacle(`exceeds the plugin's limit of volumes`)
   }
 
   #useObstacle(volume: ClusterVolume, node: Node, mount: Mount): VolumeObstacle | undefined {
@@ -132,12 +134,12 @@ export class ClusterVolumeUsage {
       const holder = uses.find(use => needsClaim(access, use.readOnly))?.task
       const where = hostnameIn(this.#view, holder?.nodeId ?? '')
       if (holder !== undefined)
-        return ofVolume(
+        return volumeWideObstacle(
           `is in use by ${holder.serviceAnnotations?.name ?? ''} on node ${where} (sharing ${access?.sharing})`,
         )
       const { claim } = volume
       if (claim !== undefined && claim.taskId !== this.#ignored?.id)
-        return ofVolume(
+        return volumeWideObstacle(
           describeHolder(
             this.#view,
             volume.publications.find(one => one.nodeId === claim.nodeId) ?? { ...claim, error: '' },
@@ -146,9 +148,10 @@ export class ClusterVolumeUsage {
     }
     if (!isSingleNode(access)) return undefined
     const user = uses.find(({ task }) => task.nodeId !== node.id)?.task
-    if (user !== undefined) return ofVolume(`is in use on node ${hostnameIn(this.#view, user.nodeId)} (scope single)`)
+    if (user !== undefined)
+      return volumeWideObstacle(`is in use on node ${hostnameIn(this.#view, user.nodeId)} (scope single)`)
     const other = volume.publications.find(({ nodeId }) => nodeId !== node.id && nodeId !== this.#ignored?.nodeId)
-    return other === undefined ? undefined : ofVolume(describeHolder(this.#view, other))
+    return other === undefined ? undefined : volumeWideObstacle(describeHolder(this.#view, other))
   }
 
   #usesOf(volumeId: string): readonly Use[] {
@@ -173,10 +176,14 @@ export class ClusterVolumeUsage {
 }
 
 function stateObstacle({ spec, info, isRemoved, failure }: ClusterVolume, mount: Mount): VolumeObstacle | undefined {
-  if (isRemoved) return ofVolume('is being deleted')
-  if (spec?.availability !== 'active') return ofVolume(spec?.availability === 'pause' ? 'is paused' : 'is drained')
-  if (info === undefined) return ofVolume(`is not created yet${failure === undefined ? '' : `: ${failure.message}`}`)
-  return spec.access?.sharing === 'readonly' && !mount.readOnly ? ofVolume('can only be mounted read-only') : undefined
+  if (isRemoved) return volumeWideObstacle('is being deleted')
+  if (spec?.availability !== 'active')
+    return volumeWideObstacle(spec?.availability === 'pause' ? 'is paused' : 'is drained')
+  if (info === undefined)
+    return volumeWideObstacle(`is not created yet${failure === undefined ? '' : `: ${failure.message}`}`)
+  return spec.access?.sharing === 'readonly' && !mount.readOnly
+    ? volumeWideObstacle('can only be mounted read-only')
+    : undefined
 }
 
 /** Whether the node has all segments of the volume's topology. CSI's keys are case-insensitive. */
@@ -185,10 +192,10 @@ function isWithin(node: Topology | undefined, volume: Topology): boolean {
   return Object.entries(volume.segments).every(([key, value]) => own.get(key.toLowerCase()) === value)
 }
 
-function ofVolume(reason: string): VolumeObstacle {
+function volumeWideObstacle(reason: string): VolumeObstacle {
   return { reason, isOfNode: false }
 }
 
-function ofNode(reason: string): VolumeObstacle {
+function nodeSpecificObstacle(reason: string): VolumeObstacle {
   return { reason, isOfNode: true }
 }

@@ -11,9 +11,9 @@ import { isFit } from './filters.ts'
 import type { NodeLoad } from './node-load.ts'
 
 /** Filters for what a task holds exclusively, so that its successor has to wait for it to stop. */
-const OWN_FILTERS: ReadonlySet<string> = new Set(['host-ports', 'max-replicas', 'gpus'])
+const EXCLUSIVE_FILTERS: ReadonlySet<string> = new Set(['host-ports', 'max-replicas', 'gpus'])
 
-export interface Stage {
+export interface ExclusionContext {
   readonly view: StoreView
   readonly clusterVolumes: ClusterVolumeUsage
   /** The loads that the filters use. */
@@ -47,27 +47,31 @@ export function predecessorsOf(view: StoreView, pending: readonly Task[]): Prede
  * start-first task gets it only for what the two cannot share, and if no other room is about to become free.
  * @param filters the filters of the tasks' group
  */
-export function createExclusionCheck(filters: readonly Filter[], stage: Stage): (task: Task) => boolean {
+export function createExclusionCheck(filters: readonly Filter[], context: ExclusionContext): (task: Task) => boolean {
   let waits: boolean | undefined
   return task => {
     const { restart, nodeId } = task
-    const old = stage.predecessors.get(task.id)
-    const load = stage.loads.get(old?.nodeId ?? '')
+    const old = context.predecessors.get(task.id)
+    const load = context.loads.get(old?.nodeId ?? '')
     if (old === undefined || load === undefined) return false
     if (!isTaskDesired(old)) return restart?.excludesPredecessor === true
-    if (isKeptFromVolumes(old, filters, stage)) return true
+    if (isKeptFromVolumes(old, filters, context)) return true
     // The old task no longer counts as a replica on its node: see Run.asIfStopping().
-    if (restart?.waitForPredecessor) return isFitWithout([{ ...old, desiredState: 'shutdown' }], filters, stage.loads)
-    if (!filters.some(filter => OWN_FILTERS.has(filter.name) && !filter.isFit(load))) return false
+    if (restart?.waitForPredecessor) return isFitWithout([{ ...old, desiredState: 'shutdown' }], filters, context.loads)
+    if (!filters.some(filter => EXCLUSIVE_FILTERS.has(filter.name) && !filter.isFit(load))) return false
     // A task that was created for one node fits only there.
-    if (nodeId !== '') return nodeId === old.nodeId && isFitWithout([old], filters, stage.loads)
-    waits ??= isFitWithout(leavingTasks(task.serviceId, stage), filters, stage.loads)
-    return !waits && isFitWithout([old], filters, stage.loads)
+    if (nodeId !== '') return nodeId === old.nodeId && isFitWithout([old], filters, context.loads)
+    waits ??= isFitWithout(leavingTasks(task.serviceId, context), filters, context.loads)
+    return !waits && isFitWithout([old], filters, context.loads)
   }
 }
 
 /** Whether the successor needs a cluster volume that only the end of `old` frees. */
-function isKeptFromVolumes(old: Task, filters: readonly Filter[], { loads, clusterVolumes }: Stage): boolean {
+function isKeptFromVolumes(
+  old: Task,
+  filters: readonly Filter[],
+  { loads, clusterVolumes }: ExclusionContext,
+): boolean {
   const volumes = filters.find(({ name }) => name === CLUSTER_VOLUME_FILTER)
   if (volumes === undefined || old.clusterVolumes === undefined) return false
   const barred = [...loads.values()].filter(load => !volumes.isFit(load))
@@ -77,7 +81,7 @@ function isKeptFromVolumes(old: Task, filters: readonly Filter[], { loads, clust
 }
 
 /** Tasks that are to stop, or will be once their successor runs. */
-function leavingTasks(serviceId: string, { view, placed }: Stage): readonly Task[] {
+function leavingTasks(serviceId: string, { view, placed }: ExclusionContext): readonly Task[] {
   const tasks = view.tasksOfService(serviceId).filter(task => !isTerminal(stateOf(task)))
   const successors = tasks.filter(task => task.nodeId !== '' && isTaskDesired(task))
   for (const [, task] of placed) if (task.serviceId === serviceId) successors.push(task)

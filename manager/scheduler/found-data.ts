@@ -8,7 +8,7 @@ import type { VolumeInventories } from '../store/volume-inventories.ts'
 import { hostOfVolume, withReachableCopies } from '../store/volume-records.ts'
 import { useCommand } from './choose-data.ts'
 
-const OFFERS_MAX = 2
+const ALTERNATIVES_MAX = 2
 
 export function hostOf(node: Node): string {
   return node.description?.hostname ?? node.id
@@ -41,7 +41,7 @@ export function whyClosed(view: StoreView, inventories: VolumeInventories, volum
   const why = whyUnavailable(withReachableCopies(view, volume), node, view.volumesNamed(name).length > 1)
   if (why !== undefined)
     return ['away', 'lost'].includes(volumeState(volume, node))
-      ? [why, ...offers(view, inventories, volume)].join('; ')
+      ? [why, ...alternatives(view, inventories, volume)].join('; ')
       : why
   const holder = unheardCopyHolder(view, inventories, volume)
   if (holder === undefined) return undefined
@@ -52,7 +52,7 @@ export function whyClosed(view: StoreView, inventories: VolumeInventories, volum
 }
 
 /** Hints for the user about other data that could replace an unavailable volume. */
-function offers(view: StoreView, inventories: VolumeInventories, volume: Volume): readonly string[] {
+function alternatives(view: StoreView, inventories: VolumeInventories, volume: Volume): readonly string[] {
   const name = volumeName(volume)
   const recorded = new Set(view.volumesNamed(name).map(({ nodeId }) => nodeId))
   const same = inventories.holdersOf(name).filter(id => !recorded.has(id) && !inventories.isEmpty(name, id))
@@ -68,5 +68,5 @@ function offers(view: StoreView, inventories: VolumeInventories, volume: Volume)
       const what = found.name === name ? 'a volume of that name' : 'earlier data'
       return `node ${hostOf(node)} has ${what}, which \`${useCommand(name, hostOf(node), found.name)}\` takes instead`
     })
-    .slice(0, OFFERS_MAX)
+    .slice(0, ALTERNATIVES_MAX)
 }

@@ -15,7 +15,9 @@ const MET = 'met'
 export function treeLevels(task: Task, surroundings: Surroundings): readonly TreeLevel[] {
   return (task.spec?.placement?.preferences ?? [])
     .map(({ spreadDescriptor }) =>
-      isWish(spreadDescriptor) ? wishLevel(spreadDescriptor, task, surroundings) : labelLevel(spreadDescriptor),
+      isWish(spreadDescriptor)
+        ? softConstraintLevel(spreadDescriptor, task, surroundings)
+        : labelLevel(spreadDescriptor),
     )
     .filter(level => level !== undefined)
 }
@@ -27,7 +29,7 @@ function labelLevel(descriptor: string): TreeLevel | undefined {
 }
 
 /** Prefers nodes that meet a constraint (D-872). */
-function wishLevel(text: string, task: Task, surroundings: Surroundings): TreeLevel | undefined {
+function softConstraintLevel(text: string, task: Task, surroundings: Surroundings): TreeLevel | undefined {
   const constraint = readConstraint(text)
   if (constraint === undefined) return undefined
   const isNodeMet = compileConstraint(constraint)

@@ -67,18 +67,18 @@ function isMoving(task: Task): boolean {
   return task.move !== undefined && occupiesSlot(task) && !isTerminal(stateOf(task))
 }
 
-interface Known {
+interface ClusterSnapshot {
   readonly loads: ReadonlyMap<string, NodeLoad>
   readonly surroundings: Surroundings
   /** The services whose tasks come and go, and '' for the tasks without a service. */
-  readonly passingIds: ReadonlySet<string>
+  readonly transientIds: ReadonlySet<string>
 }
 
 /** One check of all services, with cached data that several of them need. */
 class Run {
   readonly #view: StoreView
   readonly #nowMs: number
-  #known: Known | undefined
+  #snapshot: ClusterSnapshot | undefined
   wakeAtMs = Infinity
 
   constructor(view: StoreView, nowMs: number) {
@@ -95,18 +95,18 @@ class Run {
     // A task made for a move that ended before it replaced the old one: the move failed.
     const failedMs = Math.max(0, ...tasks.filter(hasFailedToMove).map(task => task.meta?.updatedAtMs ?? 0)) + coolDownMs
     if (this.#waitsUntil(Math.max(restMs, failedMs))) return undefined
-    const { loads, surroundings, passingIds } = (this.#known ??= this.#look())
-    if (surroundings.services.isFollowed(service)) return undefined
+    const { loads, surroundings, transientIds: passingIds } = (this.#snapshot ??= this.#takeSnapshot())
+    if (surroundings.services.isAffinityTarget(service)) return undefined
     return chooseMove(live, loads.values(), surroundings, {
       isOpen: ({ node }) => node.status?.state === 'ready' && !this.#waitsUntil((node.readySinceMs ?? 0) + coolDownMs),
       counts: id => id === service.id || !passingIds.has(id),
     })
   }
 
-  #look(): Known {
+  #takeSnapshot(): ClusterSnapshot {
     const loads = loadsOf(this.#view, this.#view.list('task'), this.#nowMs)
-    const passing = this.#view.list('service').flatMap(service => (this.#isSteady(service) ? [] : service.id))
-    return { loads, surroundings: surroundingsOf(this.#view, loads), passingIds: new Set([...passing, '']) }
+    const transient = this.#view.list('service').flatMap(service => (this.#isSteady(service) ? [] : service.id))
+    return { loads, surroundings: surroundingsOf(this.#view, loads), transientIds: new Set([...transient, '']) }
   }
 
   /** False for jobs and crash loops. Their tasks come and go, so balancing around them would never converge. */

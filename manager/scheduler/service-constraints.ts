@@ -7,7 +7,7 @@ import type { StoreView } from '../store/object-store.ts'
 const ABOUT_SERVICES = /^\s*service\./i
 
 /** A service whose constraint keeps its tasks away from other services. */
-export interface KeepAway {
+export interface AntiAffinity {
   readonly service: Service
   readonly constraint: Constraint
 }
@@ -15,7 +15,7 @@ export interface KeepAway {
 /** Constraints between services, for one plan. Services with such constraints are looked up once. */
 export class ServiceConstraints {
   readonly #view: StoreView
-  #keepAway: readonly KeepAway[] | undefined
+  #keepAway: readonly AntiAffinity[] | undefined
 
   constructor(view: StoreView) {
     this.#view = view
@@ -27,7 +27,7 @@ export class ServiceConstraints {
   }
 
   /** Anti-affinity applies in both directions, in any order of placement (D-871). */
-  keepingAwayFrom(task: Task): readonly KeepAway[] {
+  keepingAwayFrom(task: Task): readonly AntiAffinity[] {
     this.#keepAway ??= this.#view
       .list('service')
       .flatMap(service => ownConstraints(service).map(constraint => ({ service, constraint })))
@@ -35,17 +35,17 @@ export class ServiceConstraints {
     const asked = this.#keepAway.length === 0 ? undefined : this.#view.get('service', task.serviceId)
     if (asked === undefined) return []
     return this.#keepAway.filter(
-      ({ service, constraint }) => service.id !== asked.id && speaksOf(constraint, asked, service),
+      ({ service, constraint }) => service.id !== asked.id && refersTo(constraint, asked, service),
     )
   }
 
   /** Whether a constraint or preference of another service places its tasks next to those of `service`. */
-  isFollowed(service: Service): boolean {
+  isAffinityTarget(service: Service): boolean {
     return this.#view.list('service').some(follower => {
       const { constraints = [], preferences = [] } = follower.spec?.task?.placement ?? {}
       return constraintsAboutServices([...constraints, ...preferences.map(({ spreadDescriptor }) => spreadDescriptor)])
         .filter(isNear)
-        .some(constraint => speaksOf(constraint, service, follower))
+        .some(constraint => refersTo(constraint, service, follower))
     })
   }
 
@@ -54,7 +54,7 @@ export class ServiceConstraints {
    * none.
    * @param hasTasks whether a service has a task already, which ends the wait for it
    */
-  ringOf(serviceId: string, hasTasks: (serviceId: string) => boolean): readonly Service[] {
+  affinityCycleOf(serviceId: string, hasTasks: (serviceId: string) => boolean): readonly Service[] {
     const path: Service[] = []
     const seen = new Set<string>()
     const search = (id: string): boolean => {
@@ -77,7 +77,7 @@ export class ServiceConstraints {
   #idsFor(constraint: Constraint, asking: Service | undefined): readonly string[] {
     return this.#view
       .list('service')
-      .filter(service => speaksOf(constraint, service, asking))
+      .filter(service => refersTo(constraint, service, asking))
       .map(({ id }) => id)
   }
 }
@@ -101,17 +101,17 @@ export function isNear({ operator }: Constraint): boolean {
 }
 
 /** Whether the constraint refers to the service. Within a stack, short names match too. */
-function speaksOf({ key, operator, values }: Constraint, service: Service, asking: Service | undefined): boolean {
+function refersTo({ key, operator, values }: Constraint, service: Service, asking: Service | undefined): boolean {
   const annotations = service.spec?.annotations
-  const isOne =
+  const matches =
     operator === 'in' || operator === 'not in'
       ? patternMatcher(values)
       : (text: string) => text.toLowerCase() === (values[0] ?? '').toLowerCase()
   if (key.toLowerCase() !== 'service.name') {
     const label = annotations?.labels[key.slice('service.labels.'.length)]
-    return label !== undefined && isOne(label)
+    return label !== undefined && matches(label)
   }
   const name = annotations?.name ?? ''
   const stack = stackOf(asking?.spec?.annotations)
-  return isOne(name) || (stack !== undefined && stackOf(annotations) === stack && isOne(nameInStack(stack, name)))
+  return matches(name) || (stack !== undefined && stackOf(annotations) === stack && matches(nameInStack(stack, name)))
 }

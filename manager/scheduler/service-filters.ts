@@ -2,7 +2,7 @@ import type { Service, Task } from '../../src/api/generated/objects.ts'
 import type { Constraint } from '../../src/api/swarm/parse-constraint.ts'
 import { onNodes, type Filter, type Surroundings } from './filter.ts'
 import type { NodeLoad } from './node-load.ts'
-import { constraintsAboutServices, isNear, type KeepAway } from './service-constraints.ts'
+import { constraintsAboutServices, isNear, type AntiAffinity } from './service-constraints.ts'
 
 /** One filter for each constraint on services, and one for all services that keep away from this one. */
 export function createServiceFilters(task: Task, surroundings: Surroundings): readonly Filter[] {
@@ -16,11 +16,11 @@ export function createServiceFilters(task: Task, surroundings: Surroundings): re
 export function createServiceFilter(constraint: Constraint, task: Task, surroundings: Surroundings): Filter {
   const ids = surroundings.services.idsOf(constraint, task)
   return isNear(constraint)
-    ? nearFilter(constraint, ids, task, surroundings)
-    : awayFilter(constraint, ids, surroundings)
+    ? affinityFilter(constraint, ids, task, surroundings)
+    : antiAffinityFilter(constraint, ids, surroundings)
 }
 
-function nearFilter(
+function affinityFilter(
   { text, within }: Constraint,
   ids: readonly string[],
   task: Task,
@@ -28,22 +28,26 @@ function nearFilter(
 ): Filter {
   const isAnywhere = (): boolean => ids.some(id => neighbours.total(id) > 0)
   // The first task of a service with affinity to itself can go to any node.
-  const isOwnKind = ids.includes(task.serviceId)
+  const isSelfAffinity = ids.includes(task.serviceId)
   return {
     name: 'services',
-    isFit: load => ids.some(id => neighbours.count(load, within, id) > 0) || (isOwnKind && !isAnywhere()),
+    isFit: load => ids.some(id => neighbours.count(load, within, id) > 0) || (isSelfAffinity && !isAnywhere()),
     explain: count => {
       const sentence = onNodes(`${text} not satisfied on`)(count)
       if (ids.length === 0) return `${sentence}: there is no such service`
-      const ring = isAnywhere() ? [] : services.ringOf(task.serviceId, id => neighbours.total(id) > 0)
-      const [first] = ring
-      return first === undefined ? sentence : `${sentence}: ${[...ring, first].map(nameOf).join(' waits for ')}`
+      const cycle = isAnywhere() ? [] : services.affinityCycleOf(task.serviceId, id => neighbours.total(id) > 0)
+      const [first] = cycle
+      return first === undefined ? sentence : `${sentence}: ${[...cycle, first].map(nameOf).join(' waits for ')}`
     },
     lacks: () => [{ reason: `${text}: no such task there` }],
   }
 }
 
-function awayFilter({ text, within }: Constraint, ids: readonly string[], { neighbours }: Surroundings): Filter {
+function antiAffinityFilter(
+  { text, within }: Constraint,
+  ids: readonly string[],
+  { neighbours }: Surroundings,
+): Filter {
   return {
     name: 'services',
     isFit: load => !ids.some(id => neighbours.count(load, within, id) > 0),
@@ -52,8 +56,8 @@ function awayFilter({ text, within }: Constraint, ids: readonly string[], { neig
   }
 }
 
-function keptAwayFilter(others: readonly KeepAway[], { neighbours }: Surroundings): Filter {
-  const objecting = (load: NodeLoad): readonly KeepAway[] =>
+function keptAwayFilter(others: readonly AntiAffinity[], { neighbours }: Surroundings): Filter {
+  const objecting = (load: NodeLoad): readonly AntiAffinity[] =>
     others.filter(({ service, constraint }) => neighbours.count(load, constraint.within, service.id) > 0)
   return {
     name: 'services',

@@ -12,7 +12,7 @@ import {
 import { isComposeService } from '../../src/api/swarm/stack.ts'
 import type { StoreView } from '../store/object-store.ts'
 import { NO_INVENTORIES, type VolumeInventories } from '../store/volume-inventories.ts'
-import { activeSlots, areVolumesKept, hostOfVolume, userOf } from '../store/volume-records.ts'
+import { activeSlots, areVolumesSupported, hostOfVolume, userOf } from '../store/volume-records.ts'
 import { chooseData, type DataChoice, type DataFacts, type Home } from './choose-data.ts'
 import type { Filter } from './filter.ts'
 import { hostOf, unheardNodes, whyClosed } from './found-data.ts'
@@ -39,7 +39,7 @@ export class VolumeHomes {
   #services: ReadonlyMap<string, ReadonlySet<string>> | undefined
   readonly #tied = new Map<string, TiedServices | undefined>()
   #unheard: ReturnType<DataFacts['unheard']> | undefined
-  #areKept: boolean | undefined
+  #areSupported: boolean | undefined
 
   constructor(view: StoreView, inventories: VolumeInventories = NO_INVENTORIES) {
     this.#view = view
@@ -52,7 +52,8 @@ export class VolumeHomes {
     return stickyMounts(service, task).flatMap(mount => {
       const { name } = mount
       const isNew = this.#view.volumesNamed(name).length === 0
-      if (isNew && (this.#inventories.isForeign(name) || !(this.#areKept ??= areVolumesKept(this.#view)))) return []
+      if (isNew && (this.#inventories.isForeign(name) || !(this.#areSupported ??= areVolumesSupported(this.#view))))
+        return []
       const choice = chooseData(this.#factsOf(service, task, mount))
       if (choice.homes.length > 0) return { name, ...choice }
       if (!this.#tied.has(service.id)) this.#tied.set(service.id, tiedTo(this.#view, service))
@@ -70,7 +71,7 @@ export class VolumeHomes {
   /** Notes that the task's slot uses its volumes on that node. */
   add(task: Task, needs: readonly VolumeNeed[], nodeId: string): void {
     for (const { name } of needs) {
-      const all = this.#all(name)
+      const all = this.#homesOf(name)
       const home = all.find(each => each.nodeId === nodeId)
       if (home !== undefined) home.users.push(userOf(task))
       else all.push({ ...this.#homeOn(nodeId), isSecondary: all.length > 0, users: [userOf(task)] })
@@ -90,7 +91,9 @@ export class VolumeHomes {
     const lacks = (nodeId: string): readonly string[] =>
       needs.flatMap(need => {
         if (need.doubt !== undefined) return need.doubt
-        const home = (need.homes.length > 0 ? need.homes : this.#all(need.name)).find(each => each.nodeId === nodeId)
+        const home = (need.homes.length > 0 ? need.homes : this.#homesOf(need.name)).find(
+          each => each.nodeId === nodeId,
+        )
         if (home !== undefined) return this.whyClosed(home) ?? []
         return need.homes.length > 0 ? whereIs(need) : isPlaced ? [] : (this.#whyApart(need, nodeId) ?? [])
       })
@@ -105,12 +108,12 @@ export class VolumeHomes {
   /** Why a new volume on this node would be of no use to the services that are tied to it. */
   #whyApart({ name, tied }: VolumeNeed, nodeId: string): string | undefined {
     if (tied === undefined) return undefined
-    const moving = tied.volumes.find(volume => this.#all(volume).some(home => home.volume?.move !== undefined))
+    const moving = tied.volumes.find(volume => this.#homesOf(volume).some(home => home.volume?.move !== undefined))
     if (moving !== undefined) return `volume ${name} has to be on the node of volume ${moving}, which is moving`
     // Records come first: a node that a volume has just left still reports it.
     const nodesOf = (volume: string): readonly string[] =>
-      this.#all(volume).length > 0
-        ? this.#all(volume).map(home => home.nodeId)
+      this.#homesOf(volume).length > 0
+        ? this.#homesOf(volume).map(home => home.nodeId)
         : this.#inventories.holdersOf(volume).filter(id => !this.#inventories.isEmpty(volume, id))
     const placed = tied.volumes.filter(volume => nodesOf(volume).length > 0)
     if (placed.some(volume => nodesOf(volume).includes(nodeId))) return undefined
@@ -121,7 +124,7 @@ export class VolumeHomes {
 
   #factsOf(service: Service, task: Task, { name, isReadOnly }: StickyMount): DataFacts {
     const [view, inventories] = [this.#view, this.#inventories]
-    const recorded = this.#all(name)
+    const recorded = this.#homesOf(name)
     const job = service.spec?.replicatedJob
     return {
       name,
@@ -178,7 +181,7 @@ export class VolumeHomes {
     return this.#services.get(name) ?? new Set()
   }
 
-  #all(name: string): Home[] {
+  #homesOf(name: string): Home[] {
     const known = this.#homes.get(name)
     if (known !== undefined) return known
     const homes = this.#view

@@ -6,7 +6,7 @@ import { createConfig, createSecret, updateConfig, updateSecret } from '../contr
 import type { BlobKind } from '../store/blob-versions.ts'
 import type { StoreTx } from '../store/object-store.ts'
 import { isSameContent } from '../control/same-content.ts'
-import { about, stackChange } from './stack-change.ts'
+import { withErrorPrefix, stackChange } from './stack-change.ts'
 
 type BlobSpec = SecretSpec | ConfigSpec
 /** Limit on the config data shown per object, so that one response can hold changes to many configs. */
@@ -16,7 +16,7 @@ const SHOWN_BYTES_MAX = 64 * 2 ** 10
 export function applyBlob(tx: StoreTx, kind: BlobKind, wanted: BlobSpec, newId: string): StackChange {
   const name = wanted.annotations?.name ?? ''
   const existing = tx.findByName(kind, name)
-  return about(`${kind} ${name}`, () => {
+  return withErrorPrefix(`${kind} ${name}`, () => {
     if (existing === undefined) {
       if (kind === 'secret') createSecret(tx, newId, wanted)
       else createConfig(tx, newId, wanted)

@@ -3,17 +3,17 @@ import type { StackChange } from '../../src/api/generated/stacks.ts'
 import { createNetwork } from '../control/network-commands.ts'
 import type { StoreTx } from '../store/object-store.ts'
 import { isSameContent } from '../control/same-content.ts'
-import { about, stackChange } from './stack-change.ts'
+import { withErrorPrefix, stackChange } from './stack-change.ts'
 
 /** Creates a network. An existing one is not changed, because tasks use it; the result lists the differences. */
 export function applyNetwork(tx: StoreTx, wanted: NetworkSpec, newId: string): StackChange {
   const name = wanted.annotations?.name ?? ''
   const existing = tx.findByName('network', name)
   if (existing === undefined) {
-    about(`network ${name}`, () => createNetwork(tx, newId, wanted))
+    withErrorPrefix(`network ${name}`, () => createNetwork(tx, newId, wanted))
     return stackChange({ kind: 'network', action: 'create', id: newId, name, after: { network: wanted } })
   }
-  const other = differences(existing.spec, wanted)
+  const other = networkDifferences(existing.spec, wanted)
   const problems =
     other.length === 0
       ? []
@@ -25,7 +25,7 @@ export function applyNetwork(tx: StoreTx, wanted: NetworkSpec, newId: string): S
 }
 
 /** Settings of the request that the existing network does not have. Defaults filled in by the managers do not count. */
-function differences(existing: NetworkSpec | undefined, wanted: NetworkSpec): readonly string[] {
+function networkDifferences(existing: NetworkSpec | undefined, wanted: NetworkSpec): readonly string[] {
   const subnets = (spec: NetworkSpec | undefined): readonly string[] =>
     (spec?.ipam?.configs ?? []).map(({ subnet }) => subnet)
   return [

@@ -15,10 +15,10 @@ import { blobIdsOf } from '../store/blob-versions.ts'
 import type { StoreTx, StoreView } from '../store/object-store.ts'
 import type { BlobUse } from '../control/revision-content.ts'
 import { isSameContent } from '../control/same-content.ts'
-import { about, stackChange } from './stack-change.ts'
+import { withErrorPrefix, stackChange } from './stack-change.ts'
 import { askedSpec, nameOf } from '../store/stack-objects.ts'
 
-interface Surroundings {
+interface StackContext {
   /** The stack's present services. */
   readonly existing: readonly Service[]
   /** Ids of the services that are no longer in the stack file. */
@@ -34,7 +34,7 @@ interface Surroundings {
 export function applyServices(
   tx: StoreTx,
   wanted: readonly ServiceSpec[],
-  { existing, leftBehind, blobIdOf }: Surroundings,
+  { existing, leftBehind, blobIdOf }: StackContext,
   nextId: () => string,
   nowMs: number,
 ): readonly StackChange[] {
@@ -55,17 +55,17 @@ export function applyServices(
   const changes = wanted.map(spec => {
     const service = ofSpec(spec)
     const resolved = withBlobIds(spec, blobIdOf)
-    return about(`service ${nameOf({ spec })}`, () =>
+    return withErrorPrefix(`service ${nameOf({ spec })}`, () =>
       service === undefined
         ? createOne(tx, resolved, nextId(), { nowMs, routes, planned })
-        : updateOne(tx, service, withForces(resolved, service), { nowMs, routes, planned }),
+        : updateOne(tx, service, withForceUpdateCounter(resolved, service), { nowMs, routes, planned }),
     )
   })
   // Validate only after all services are applied, since dependencies and volumes may move between them.
   return changes.map(change => {
     const service = change.action === 'none' ? undefined : tx.get('service', change.id)
     if (service === undefined) return change
-    about(`service ${change.name}`, () => {
+    withErrorPrefix(`service ${change.name}`, () => {
       refuseWaitingForItself(tx, service)
       refuseBadSharing(tx, service.id, known, leftBehind)
     })
@@ -73,18 +73,23 @@ export function applyServices(
   })
 }
 
-interface Moment {
+interface DeployContext {
   readonly nowMs: number
   readonly routes: ServiceRoutes
   readonly planned: PlannedServices
 }
 
-function createOne(tx: StoreTx, spec: ServiceSpec, id: string, { nowMs, routes, planned }: Moment): StackChange {
+function createOne(tx: StoreTx, spec: ServiceSpec, id: string, { nowMs, routes, planned }: DeployContext): StackChange {
   createService(tx, id, spec, nowMs, routes, planned)
   return stackChange({ kind: 'service', action: 'create', id, name: nameOf({ spec }), after: shownSpec(tx, id) })
 }
 
-function updateOne(tx: StoreTx, before: Service, spec: ServiceSpec, { nowMs, routes, planned }: Moment): StackChange {
+function updateOne(
+  tx: StoreTx,
+  before: Service,
+  spec: ServiceSpec,
+  { nowMs, routes, planned }: DeployContext,
+): StackChange {
   const { id } = before
   const name = nameOf(before)
   refuseOtherMode(before, spec)
@@ -139,7 +144,7 @@ function blobsOf(spec: ServiceSpec | undefined): readonly string[] {
 }
 
 /** Resolves secrets and configs by name. Missing ones are refused later. */
-function withBlobIds(spec: ServiceSpec, blobIdOf: Surroundings['blobIdOf']): ServiceSpec {
+function withBlobIds(spec: ServiceSpec, blobIdOf: StackContext['blobIdOf']): ServiceSpec {
   const { container } = spec.task ?? {}
   if (spec.task === undefined || container === undefined) return spec
   const { privileges } = container
@@ -171,7 +176,7 @@ function withBlobIds(spec: ServiceSpec, blobIdOf: Surroundings['blobIdOf']): Ser
 }
 
 /** Keeps the counter of forced updates, which stack files do not have: a reset would replace every task. */
-function withForces(spec: ServiceSpec, before: Service): ServiceSpec {
+function withForceUpdateCounter(spec: ServiceSpec, before: Service): ServiceSpec {
   const forceUpdate = before.spec?.task?.forceUpdate ?? 0
   return spec.task === undefined || spec.task.forceUpdate >= forceUpdate
     ? spec

@@ -16,7 +16,7 @@ import { applyServices } from './apply-services.ts'
 import { withHeldReplicas, withoutRerun } from './restored-jobs.ts'
 import { blobIdIn, hasSpecOf, specIn, type BlobUse } from '../control/revision-content.ts'
 import { findTarget, type RollbackTarget } from './rollback-target.ts'
-import { about, stackChange } from './stack-change.ts'
+import { withErrorPrefix, stackChange } from './stack-change.ts'
 import { askedSpec, nameOf, stackObjects } from '../store/stack-objects.ts'
 
 const STACK_NAME = /^[a-zA-Z0-9][a-zA-Z0-9_-]*$/
@@ -52,7 +52,7 @@ export function applyStack(
       : contentOf(tx, name, revision)
   if (content.file.length > FILE_BYTES_MAX)
     throw invalidSpec(`the stack file is larger than ${FILE_BYTES_MAX} bytes; put large data into files of configs`)
-  refuseTwins(content)
+  refuseDuplicateNames(content)
   const { services } = stackObjects(tx, name)
   const inFile = [...content.services.map(spec => nameOf({ spec })), ...content.skippedServices]
   const wanted = new Set(inFile.map(name => name.toLowerCase()))
@@ -98,7 +98,9 @@ export function applyStack(
   // Check certificates last, since a service and its certificate may change their host name together.
   for (const { kind, action, name } of changes)
     if (kind === 'secret' && action === 'update')
-      about(`secret ${name}`, () => checkNewCertificate(tx, name, secretsBefore.get(name.toLowerCase()), nowMs))
+      withErrorPrefix(`secret ${name}`, () =>
+        checkNewCertificate(tx, name, secretsBefore.get(name.toLowerCase()), nowMs),
+      )
   return {
     changes: target === undefined ? changes : changes.map(change => withRollbackWarnings(change, target)),
     cause: revision === undefined ? 'deployment' : request.afterFailure ? 'automatic-rollback' : 'manual-rollback',
@@ -213,7 +215,7 @@ function labelled(content: StackContent | undefined, stack: string): StackConten
   }
 }
 
-function refuseTwins(content: StackContent): void {
+function refuseDuplicateNames(content: StackContent): void {
   for (const kind of ['networks', 'secrets', 'configs', 'services'] as const) {
     const names = new Set<string>()
     for (const { annotations } of content[kind]) {

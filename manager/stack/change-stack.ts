@@ -4,14 +4,14 @@ import type { ChangeStackRequest, StackChange } from '../../src/api/generated/st
 import { revisionCause } from '../../src/api/swarm/stack.ts'
 import { confine } from '../control/deployer/confine.ts'
 import { contentInUse, isSameRevision } from '../control/revision-content.ts'
-import { ended, replacedRevision, stateIn } from '../control/revision-outcome.ts'
+import { endedRevision, replacedRevision, stateIn } from '../control/revision-outcome.ts'
 import type { StoreTx, StoreView } from '../store/object-store.ts'
 import { managersWithout } from '../store/outdated-managers.ts'
 import { rolloutOf, runningOutcome } from '../store/rollout.ts'
 import { nameOf, stackObjects } from '../store/stack-objects.ts'
 import { applyStack, type AppliedStack } from './apply-stack.ts'
 import { refuseMissingBlobs } from './missing-blobs.ts'
-import { addRevision, isRollingOut, noteOthers, REPLACED, updateNewest } from './revisions.ts'
+import { addRevision, isRollingOut, recordExternalChanges, REPLACED, updateNewest } from './revisions.ts'
 
 export interface ChangedStack {
   readonly changes: readonly StackChange[]
@@ -28,7 +28,7 @@ export function changeStack(
 ): ChangedStack {
   const { name, content, deployer } = request
   if (content !== undefined) refuseMissingBlobs(tx, content)
-  if (request.afterFailure !== true) noteOthers(tx, name, content === undefined ? 'ignore' : 'count', nowMs)
+  if (request.afterFailure !== true) recordExternalChanges(tx, name, content === undefined ? 'ignore' : 'count', nowMs)
   const last = lastRevision(tx, request, nowMs)
   // The target of a rollback depends on how the last revision has ended.
   if (content === undefined && last !== undefined) updateNewest(tx, name, () => last)
@@ -104,5 +104,5 @@ function lastRevision(
   if (afterFailure !== true || stored === undefined) return replacedRevision(tx, name, REPLACED, nowMs)
   const { onFailure: _policy, rollbackNote: _note, ...revision } = stored
   if ((revision.outcome?.state ?? 'running') !== 'running') return { ...revision, unapproved: true }
-  return ended(tx, revision, { state: 'failed', reason: 'its client has rolled it back' }, nowMs)
+  return endedRevision(tx, revision, { state: 'failed', reason: 'its client has rolled it back' }, nowMs)
 }

@@ -27,18 +27,22 @@ export function fingerprintsOf(
       .sort()
   const all = [
     ...content.services.map(
-      spec => [`service ${nameOf({ spec })}`, [serviceMode({ spec }), asked(spec), ...ownVersions(spec)]] as const,
+      spec =>
+        [
+          `service ${nameOf({ spec })}`,
+          [serviceMode({ spec }), userControlledFields(spec), ...ownVersions(spec)],
+        ] as const,
     ),
     ...content.networks.map(spec => [`network ${nameOf({ spec })}`, spec] as const),
     ...content.secrets.map(blob => [`secret ${nameOf({ spec: blob })}`, blob] as const),
     ...content.configs.map(blob => [`config ${nameOf({ spec: blob })}`, blob] as const),
   ]
   return Object.fromEntries(
-    all.map(([name, value]) => [name, sha256Hex(JSON.stringify(withoutEmpty(value), inOrder)).slice(0, DIGITS)]),
+    all.map(([name, value]) => [name, sha256Hex(JSON.stringify(withoutEmpty(value), sortKeys)).slice(0, DIGITS)]),
   )
 }
 
-function asked(given: ServiceSpec): unknown {
+function userControlledFields(given: ServiceSpec): unknown {
   const plain = plainServiceSpec(given)
   // Fingerprints are stored, and earlier versions have computed them with the mounts in their given order.
   const container = plain.task?.container && { ...plain.task.container, mounts: given.task?.container?.mounts ?? [] }
@@ -65,7 +69,7 @@ function hasUpdatedImage(spec: ServiceSpec): boolean {
   return isAllowed && repository === file.repository
 }
 
-function inOrder(_key: string, value: unknown): unknown {
+function sortKeys(_key: string, value: unknown): unknown {
   if (typeof value !== 'object' || value === null || Array.isArray(value)) return value
   return Object.fromEntries(Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1)))
 }

@@ -2,7 +2,7 @@ import type { StackChange } from '../../src/api/generated/stacks.ts'
 import { removeBlob } from '../control/blob-commands.ts'
 import { removeNetwork } from '../control/network-commands.ts'
 import type { ObjectKind, StoreTx } from '../store/object-store.ts'
-import { about, stackChange } from './stack-change.ts'
+import { withErrorPrefix, stackChange } from './stack-change.ts'
 import { nameOf, stackObjects } from '../store/stack-objects.ts'
 
 /**
@@ -20,7 +20,7 @@ export function removeStack(tx: StoreTx, name: string): readonly StackChange[] {
   ): void => {
     for (const object of objects) {
       const objectName = nameOf(object)
-      about(`${kind} ${objectName}`, () => remove(object.id))
+      withErrorPrefix(`${kind} ${objectName}`, () => remove(object.id))
       removed.push(stackChange({ kind, action: 'remove', id: object.id, name: objectName }))
     }
   }

@@ -22,7 +22,7 @@ export type RevisionNote = Pick<StackRevision, 'client' | 'cause' | 'message' | 
   Pick<StackRevision, 'commit' | 'origin' | 'unconfirmed' | 'onFailure' | 'rollbackTo' | 'inputs'>
 
 /** Whether all managers support stack objects. An older manager stops when it receives one (D-981). */
-export function areStacksKept(view: StoreView): boolean {
+export function areStacksSupported(view: StoreView): boolean {
   return managersWithout(view, 'stacks').length === 0
 }
 
@@ -37,7 +37,7 @@ export function addRevision(
   last: StackRevision | undefined,
   nowMs: number,
 ): void {
-  if (!areStacksKept(tx)) return
+  if (!areStacksSupported(tx)) return
   const stack = tx.get('stack', name)
   // After scaling or an image update, keep the stack's project, but do not credit the last person who deployed it.
   const project = note.client === '' || note.client === IMAGE_UPDATES ? last?.origin : undefined
@@ -80,7 +80,7 @@ export function unrecordedChanges(
   const { services } = stackObjects(view, name)
   const stack = view.get('stack', name)
   const last = stack?.revisions.at(-1)
-  if (services.length === 0 || !areStacksKept(view)) return undefined
+  if (services.length === 0 || !areStacksSupported(view)) return undefined
   if (stack === undefined || last === undefined) return services
   // `docker service rollback` may lead anywhere, even to a failed version. That counts as a change like any other.
   const isUndone = (service: Service): boolean => {
@@ -107,7 +107,7 @@ function isRolloutOf({ awaited, outcome, createdAtMs }: StackRevision, service: 
 }
 
 /** Adds a revision for unrecordedChanges(), so that a rollback can return to it, or knows that it has failed. */
-export function noteOthers(tx: StoreTx, name: string, rollbacks: 'count' | 'ignore', nowMs: number): void {
+export function recordExternalChanges(tx: StoreTx, name: string, rollbacks: 'count' | 'ignore', nowMs: number): void {
   const changed = unrecordedChanges(tx, name, rollbacks)
   if (changed === undefined) return
   const awaited = [...changed, ...stackObjects(tx, name).services.filter(isRollingOut)].map(nameOf)

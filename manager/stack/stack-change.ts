@@ -7,7 +7,7 @@ export function stackChange(draft: Draft<StackChange>): StackChange {
 }
 
 /** Adds the object's name to errors of `work`. */
-export function about<T>(what: string, work: () => T): T {
+export function withErrorPrefix<T>(what: string, work: () => T): T {
   try {
     return work()
   } catch (error) {

@@ -7,7 +7,7 @@ import { revisionCause, stackOf } from '../../src/api/swarm/stack.ts'
 import { isInitializing, isStarted, isTaskHealthy, stateOf } from '../../src/api/swarm/task-state.ts'
 import { isSameData } from '../../src/base/same-data.ts'
 import { contentInUse, hasVersionOf, isSameRevision } from '../control/revision-content.ts'
-import { ended, judgeRevision, stateIn, withLaterProofs } from '../control/revision-outcome.ts'
+import { endedRevision, judgeRevision, stateIn, withLaterProofs } from '../control/revision-outcome.ts'
 import { isMigration } from '../start-order/condition.ts'
 import type { ObjectStore, StoreChange, StoreTx, StoreView } from '../store/object-store.ts'
 import type { Decision, Reconciler } from '../store/reconciler.ts'
@@ -15,7 +15,13 @@ import { runningOutcome } from '../store/rollout.ts'
 import { nameOf, stackObjects } from '../store/stack-objects.ts'
 import { changeStack } from './change-stack.ts'
 import { removeStack } from './remove-stack.ts'
-import { addRevision, areStacksKept, noteOthers, OUTSIDE_CHANGE, unrecordedChanges } from './revisions.ts'
+import {
+  addRevision,
+  areStacksSupported,
+  recordExternalChanges,
+  OUTSIDE_CHANGE,
+  unrecordedChanges,
+} from './revisions.ts'
 import { rollbackTarget } from './rollback-target.ts'
 
 /**
@@ -52,7 +58,7 @@ export class StackReconciler implements Reconciler {
     if (services.length + others.length === 0)
       return { writes: stack === undefined ? [] : [{ action: 'remove', kind: 'stack', id: name }] }
     const last = stack?.revisions.at(-1)
-    const decision = stack && last && this.#follow(view, stack, last, nowMs)
+    const decision = stack && last && this.#advanceRevision(view, stack, last, nowMs)
     if (decision !== undefined) return decision
     const changed = unrecordedChanges(view, name, 'ignore')
     if (changed === undefined) return (stack && last && recovery(view, stack, last, nowMs)) ?? NOTHING
@@ -63,7 +69,7 @@ export class StackReconciler implements Reconciler {
     ]
     const settledMs = Math.max(...times) + SETTLE_MS
     if (nowMs < settledMs) return { writes: [], wakeAtMs: settledMs }
-    return { writes: [], change: tx => noteOthers(tx, name, 'ignore', nowMs) }
+    return { writes: [], change: tx => recordExternalChanges(tx, name, 'ignore', nowMs) }
   }
 
   *keys(view: StoreView): Iterable<string> {
@@ -85,20 +91,20 @@ export class StackReconciler implements Reconciler {
   }
 
   /** Advances the newest revision towards its outcome. @returns undefined if other changes may be recorded now */
-  #follow(view: StoreView, stack: Stack, last: StackRevision, nowMs: number): Decision | undefined {
+  #advanceRevision(view: StoreView, stack: Stack, last: StackRevision, nowMs: number): Decision | undefined {
     const revisions = stack.revisions.map(revision => withLaterProofs(view, revision))
     if (revisions.some((revision, at) => revision !== stack.revisions[at])) return write({ ...stack, revisions })
     const adopted = adopt(view, stack, last, nowMs)
     if (adopted !== undefined) return adopted
-    if (stateIn(stack, last) !== 'running') return last.onFailure && this.#undo(view, stack, last, nowMs)
+    if (stateIn(stack, last) !== 'running') return last.onFailure && this.#applyFailurePolicy(view, stack, last, nowMs)
     const verdict = judgeRevision(view, stack.id, last)
-    if (verdict.state !== 'running') return withNewest(stack, ended(view, last, verdict, nowMs))
+    if (verdict.state !== 'running') return withNewest(stack, endedRevision(view, last, verdict, nowMs))
     // Scaling during a deployment must not take the deployment's place, or its rollback would be lost.
     return revisionCause(last) === 'outside-change' && last.onFailure === undefined ? undefined : NOTHING
   }
 
   /** Carries out the failure policy of a failed revision, or notes why not. */
-  #undo(view: StoreView, stack: Stack, failed: StackRevision, nowMs: number): Decision {
+  #applyFailurePolicy(view: StoreView, stack: Stack, failed: StackRevision, nowMs: number): Decision {
     const { onFailure: { removesNewStack = false, deployerStacks = [] } = {}, ...left } = failed
     const giveUp = (rollbackNote?: string): Decision => withNewest(stack, { ...left, rollbackNote })
     const removes = removesNewStack && failed.number === 1
@@ -158,7 +164,7 @@ function adopt(view: StoreView, stack: Stack, last: StackRevision, nowMs: number
 /** Adds a revision when a failed one's services start after all, as after a resume. The failed one stays failed. */
 function recovery(view: StoreView, stack: Stack, last: StackRevision, nowMs: number): Decision | undefined {
   const { id: name } = stack
-  if (last.outcome === undefined || ['running', 'succeeded'].includes(last.outcome.state) || !areStacksKept(view))
+  if (last.outcome === undefined || ['running', 'succeeded'].includes(last.outcome.state) || !areStacksSupported(view))
     return undefined
   if (judgeRevision(view, name, last).state !== 'succeeded' || !isSameRevision(last, contentInUse(view, name)))
     return undefined

@@ -103,7 +103,7 @@ export class StackService {
     ids: readonly string[],
     nowMs: number,
   ): ReturnType<typeof changeStack> {
-    const change = (): ReturnType<typeof changeStack> => changeStack(tx, request, eachOnce(ids), nowMs)
+    const change = (): ReturnType<typeof changeStack> => changeStack(tx, request, idSupplier(ids), nowMs)
     // Older clients undo a failed deployment themselves, which returns to what was served just before.
     if (request.afterFailure === true) return change()
     return keepingProtection(tx, this.#routes, change, { isRollback: request.content === undefined })
@@ -119,7 +119,7 @@ function checkStack({ name, deployer }: Pick<ChangeStackRequest, 'name' | 'deplo
   if (deployer !== undefined) checkInScope(deployer.stacks, name)
 }
 
-function eachOnce(ids: readonly string[]): () => string {
+function idSupplier(ids: readonly string[]): () => string {
   let at = 0
   return () => ids[at++] ?? ''
 }

@@ -16,9 +16,9 @@ import type { StoreView } from '../store/object-store.ts'
 import { findDependencies } from './dependencies.ts'
 
 /** Time for a returning node to report the states of its tasks: the stored ones may be from before an outage. */
-const NEWS_AFTER_MS = 2_000
+const STATUS_REFRESH_MS = 2_000
 
-export interface Surroundings {
+export interface DependencyContext {
   readonly view: StoreView
   readonly nowMs: number
   /** Whether a task has the service's present version. */
@@ -27,16 +27,16 @@ export interface Surroundings {
   readonly lookAgainAt: (atMs: number) => void
 }
 
-export function isMet(condition: DependencyCondition, service: Service, around: Surroundings): boolean {
+export function isMet(condition: DependencyCondition, service: Service, context: DependencyContext): boolean {
   // Compose does not wait for a service with zero replicas, which is how a rollback leaves a `shoal up` job.
   if (isComposeService(service.spec?.annotations) && service.spec?.replicated?.replicas === 0) return true
-  if (condition === 'completed') return hasCompleted(service, around)
+  if (condition === 'completed') return hasCompleted(service, context)
   const endsWell = isMeantToEnd(service)
-  return around.view.tasksOfService(service.id).some(task => {
+  return context.view.tasksOfService(service.id).some(task => {
     if (endsWell && stateOf(task) === 'complete') return isOfRun(service, task)
     if (!isTaskDesired(task) || !isTaskLive(task)) return false
     const isThere = condition === 'healthy' ? isTaskServing(task) : isAtLeast(stateOf(task), 'starting')
-    return isThere && isHeardOf(task, around)
+    return isThere && hasFreshStatus(task, context)
   })
 }
 
@@ -62,7 +62,7 @@ export function whenCompleted(service: Service, view: StoreView): number {
   return Math.max(0, ...tasks.map(task => task.status?.appliedAtMs ?? 0))
 }
 
-function hasCompleted(service: Service, { view, isCurrent }: Pick<Surroundings, 'view' | 'isCurrent'>): boolean {
+function hasCompleted(service: Service, { view, isCurrent }: Pick<DependencyContext, 'view' | 'isCurrent'>): boolean {
   if (!isMeantToEnd(service)) return false
   const mode = serviceMode(service)
   const tasks = view.tasksOfService(service.id).filter(task => isOfRun(service, task))
@@ -85,10 +85,10 @@ function isOfRun(service: Service, task: Task): boolean {
   return !isJobMode(serviceMode(service)) || task.jobIteration === (service.jobStatus?.iteration ?? 0)
 }
 
-function isHeardOf(task: Task, { view, nowMs, lookAgainAt }: Surroundings): boolean {
+function hasFreshStatus(task: Task, { view, nowMs, lookAgainAt }: DependencyContext): boolean {
   const node = view.get('node', task.nodeId)
   if (node?.status?.state !== 'ready') return false
-  const sinceMs = (node.readySinceMs ?? 0) + NEWS_AFTER_MS
+  const sinceMs = (node.readySinceMs ?? 0) + STATUS_REFRESH_MS
   if (sinceMs <= nowMs) return true
   lookAgainAt(sinceMs)
   return false

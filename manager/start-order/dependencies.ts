@@ -41,7 +41,7 @@ function findTarget(view: StoreView, service: Service, name: string): Pick<Found
 }
 
 /** The chain of dependencies from `from` to `to`, both included; undefined if there is none. */
-export function findWay(view: StoreView, from: Service, to: Service): readonly Service[] | undefined {
+export function findDependencyPath(view: StoreView, from: Service, to: Service): readonly Service[] | undefined {
   const seen = new Set<string>()
   const search = (service: Service): readonly Service[] | undefined => {
     if (service.id === to.id) return [service]
@@ -68,11 +68,11 @@ export function hasNewOrder({ spec, previousSpec }: Service): boolean {
 export function refuseWaitingForItself(view: StoreView, service: Service): void {
   if (!hasNewOrder(service)) return
   for (const { name, target } of findDependencies(view, service)) {
-    const way = target === undefined ? undefined : findWay(view, target, service)
-    if (way === undefined) continue
-    if (way.length === 1)
+    const path = target === undefined ? undefined : findDependencyPath(view, target, service)
+    if (path === undefined) continue
+    if (path.length === 1)
       throw invalidSpec(`label shoal.depends-on: the service cannot wait for itself; leave out "${name}"`)
-    const names = [service, ...way].map(each => each.spec?.annotations?.name ?? each.id)
+    const names = [service, ...path].map(each => each.spec?.annotations?.name ?? each.id)
     throw invalidSpec(
       `label shoal.depends-on: services would wait for each other, ${names.join(' -> ')}; leave one of them out`,
     )

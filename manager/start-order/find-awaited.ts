@@ -3,8 +3,8 @@ import type { Service } from '../../src/api/generated/objects.ts'
 import { WAIT_VERBS } from '../../src/api/swarm/status-messages.ts'
 import { serviceMode } from '../../src/api/swarm/task-state.ts'
 import type { StoreView } from '../store/object-store.ts'
-import { hasGivenUp, isMeantToEnd, isMet, type Surroundings } from './condition.ts'
-import { findDependencies, findWay, type FoundDependency } from './dependencies.ts'
+import { hasGivenUp, isMeantToEnd, isMet, type DependencyContext } from './condition.ts'
+import { findDependencies, findDependencyPath, type FoundDependency } from './dependencies.ts'
 
 /**
  * The services that have to be ready before the service's tasks start, as text that follows "waits for"; undefined if
@@ -13,13 +13,13 @@ import { findDependencies, findWay, type FoundDependency } from './dependencies.
  */
 export function findAwaited(
   service: Service,
-  options: Surroundings & { readonly isRestart: boolean },
+  options: DependencyContext & { readonly isRestart: boolean },
 ): string | undefined {
   const own = findDependencies(options.view, service)
   const missing = (all: readonly FoundDependency[]): readonly string[] =>
     all.flatMap(dependency => whatIsMissing(service, dependency, options) ?? [])
   const direct = missing(own.filter(({ condition }) => condition !== 'completed' || !options.isRestart))
-  const awaited = direct.length > 0 || options.isRestart ? direct : missing(jobsBehind(options.view, own))
+  const awaited = direct.length > 0 || options.isRestart ? direct : missing(transitiveJobs(options.view, own))
   return awaited.length === 0 ? undefined : [...new Set(awaited)].join(' and ')
 }
 
@@ -27,7 +27,7 @@ export function findAwaited(
  * The jobs that these dependencies wait for, directly or not. The old tasks of a dependency go on running while its
  * update waits for a migration, so they do not show that the migration is done.
  */
-export function jobsBehind(view: StoreView, dependencies: readonly FoundDependency[]): readonly FoundDependency[] {
+export function transitiveJobs(view: StoreView, dependencies: readonly FoundDependency[]): readonly FoundDependency[] {
   const targets = new Map(dependencies.flatMap(({ target }) => (target === undefined ? [] : [[target.id, target]])))
   const jobs: FoundDependency[] = []
   // The loop also visits the targets that it adds.
@@ -39,14 +39,14 @@ export function jobsBehind(view: StoreView, dependencies: readonly FoundDependen
   return jobs
 }
 
-function whatIsMissing(service: Service, dependency: FoundDependency, around: Surroundings): string | undefined {
+function whatIsMissing(service: Service, dependency: FoundDependency, context: DependencyContext): string | undefined {
   const { target, condition, fullName, isOptional } = dependency
   if (target === undefined) return isOptional ? undefined : `${fullName} (there is no such service yet)`
-  if (isMet(condition, target, around)) return undefined
-  const hasFailed = hasGivenUp(target, around.view)
+  if (isMet(condition, target, context)) return undefined
+  const hasFailed = hasGivenUp(target, context.view)
   const isEmpty = serviceMode(target) === 'replicated' && replicasOf(target.spec) === 0
   if (isOptional && (hasFailed || isEmpty)) return undefined
-  if (findWay(around.view, target, service) !== undefined) return undefined
+  if (findDependencyPath(context.view, target, service) !== undefined) return undefined
   const what = `${fullName} ${WAIT_VERBS[condition]}`
   if (isEmpty) return `${what} (it has no replicas)`
   if (condition === 'completed' && !isMeantToEnd(target))

@@ -10,14 +10,14 @@ import {
 } from '../../src/api/swarm/task-state.ts'
 import type { StoreView } from '../store/object-store.ts'
 import { rolloutOf } from '../store/rollout.ts'
-import { isMet, whenCompleted, type Surroundings } from './condition.ts'
-import { dependenciesOf, findDependencies, findWay, type FoundDependency } from './dependencies.ts'
-import { findAwaited, jobsBehind } from './find-awaited.ts'
+import { isMet, whenCompleted, type DependencyContext } from './condition.ts'
+import { dependenciesOf, findDependencies, findDependencyPath, type FoundDependency } from './dependencies.ts'
+import { findAwaited, transitiveJobs } from './find-awaited.ts'
 
 /**
  * `docker stack deploy` updates services one by one in any order, so a job may be updated shortly after its dependents.
  */
-const JOBS_FOLLOW_MS = 3_000
+const JOB_UPDATE_GRACE_MS = 3_000
 
 /**
  * Evaluates one service's dependencies during one decision (D-985). Returned texts complete the phrase "waits for".
@@ -25,22 +25,22 @@ const JOBS_FOLLOW_MS = 3_000
  */
 export class StartOrder {
   readonly #service: Service
-  readonly #around: Surroundings
+  readonly #context: DependencyContext
   /** Versions of which a task has reached a node: restarts of these do not wait for jobs. */
   readonly #started: ReadonlySet<number>
   readonly #awaited = new Map<boolean, string | undefined>()
   #lookAgainMs = Infinity
 
-  private constructor(service: Service, around: Omit<Surroundings, 'lookAgainAt'>) {
+  private constructor(service: Service, context: Omit<DependencyContext, 'lookAgainAt'>) {
     this.#service = service
-    this.#around = {
-      ...around,
+    this.#context = {
+      ...context,
       lookAgainAt: atMs => {
         this.#lookAgainMs = Math.min(this.#lookAgainMs, atMs)
       },
     }
     this.#started = new Set(
-      around.view
+      context.view
         .tasksOfService(service.id)
         .filter(task => wasOnNode(task))
         .map(task => this.#versionOf(task)),
@@ -48,8 +48,8 @@ export class StartOrder {
   }
 
   /** Returns undefined for a service without dependencies. */
-  static of(service: Service, around: Omit<Surroundings, 'lookAgainAt'>): StartOrder | undefined {
-    return dependenciesOf(service).length === 0 ? undefined : new StartOrder(service, around)
+  static of(service: Service, context: Omit<DependencyContext, 'lookAgainAt'>): StartOrder | undefined {
+    return dependenciesOf(service).length === 0 ? undefined : new StartOrder(service, context)
   }
 
   /** Time of the next check for a state that is not trusted yet; Infinity if only a change matters. */
@@ -75,9 +75,9 @@ export class StartOrder {
 
   /** Until when the dependencies were being rolled out; Infinity while one is. Each has a deadline of its own. */
   get busyUntilMs(): number {
-    const { view } = this.#around
+    const { view } = this.#context
     const ends = this.#allDependencies().flatMap(({ target }) => {
-      if (target === undefined || findWay(view, target, this.#service) !== undefined) return []
+      if (target === undefined || findDependencyPath(view, target, this.#service) !== undefined) return []
       const { state, endedAtMs } = rolloutOf(target)
       const isBusy = state === 'running' && target.updateStatus?.pausedByUser !== true
       return isBusy || view.tasksOfService(target.id).some(isInitializing) ? Infinity : endedAtMs
@@ -88,27 +88,27 @@ export class StartOrder {
   /** A job that the current version waits for, but that has ended without completing. */
   get failedJob(): Service | undefined {
     if (this.#isRollback || this.#started.has(this.#service.specVersion) || !this.#find(false)) return undefined
-    const { view } = this.#around
+    const { view } = this.#context
     return this.#allDependencies()
       .flatMap(({ condition, isOptional, target }) => (condition === 'completed' && !isOptional && target) || [])
-      .find(job => rolloutOf(job).state !== 'running' && !isMet('completed', job, this.#around) && isOver(view, job))
+      .find(job => rolloutOf(job).state !== 'running' && !isMet('completed', job, this.#context) && isOver(view, job))
   }
 
   #allDependencies(): readonly FoundDependency[] {
-    const own = findDependencies(this.#around.view, this.#service)
-    return [...own, ...jobsBehind(this.#around.view, own)]
+    const own = findDependencies(this.#context.view, this.#service)
+    return [...own, ...transitiveJobs(this.#context.view, own)]
   }
 
   /** When the last dependency update that restarts this service ended; 0 if there was none. */
   get followedMs(): number {
-    return followedMsOf(this.#around.view, this.#service)
+    return lastDependencyUpdateMs(this.#context.view, this.#service)
   }
 
   /** Whether the update that made the task has waited already. It has not if it replaced a task that never started. */
   #hasWaited(task: Task): boolean {
     if (task.restart?.byUpdate !== true) return false
     // With a short task history the predecessor is deleted at once. Then use the task's own state.
-    const first = this.#around.view.get('task', task.restart.predecessorId) ?? task
+    const first = this.#context.view.get('task', task.restart.predecessorId) ?? task
     return wasOnNode(first) && first.waitsFor === undefined
   }
 
@@ -121,26 +121,26 @@ export class StartOrder {
    * started may have the new version too, but do not count.
    */
   #hasBegun(updateStartedAtMs: number): boolean {
-    return this.#around.view
+    return this.#context.view
       .tasksOfService(this.#service.id)
       .some(task => task.restart?.updateStartedAtMs === updateStartedAtMs && this.#hasWaited(task))
   }
 
   #find(isRestart: boolean): string | undefined {
     if (!this.#awaited.has(isRestart))
-      this.#awaited.set(isRestart, findAwaited(this.#service, { ...this.#around, isRestart }))
+      this.#awaited.set(isRestart, findAwaited(this.#service, { ...this.#context, isRestart }))
     return this.#awaited.get(isRestart)
   }
 
   #nextJob(sinceMs: number): string | undefined {
-    const { view, nowMs, lookAgainAt } = this.#around
-    if (sinceMs + JOBS_FOLLOW_MS <= nowMs) return undefined
+    const { view, nowMs, lookAgainAt } = this.#context
+    if (sinceMs + JOB_UPDATE_GRACE_MS <= nowMs) return undefined
     const job = findDependencies(view, this.#service).find(
       ({ condition, target }) =>
-        condition === 'completed' && (target?.jobStatus?.lastExecutionMs ?? Infinity) < sinceMs - JOBS_FOLLOW_MS,
+        condition === 'completed' && (target?.jobStatus?.lastExecutionMs ?? Infinity) < sinceMs - JOB_UPDATE_GRACE_MS,
     )
     if (job === undefined) return undefined
-    lookAgainAt(sinceMs + JOBS_FOLLOW_MS)
+    lookAgainAt(sinceMs + JOB_UPDATE_GRACE_MS)
     return `${job.fullName} (it may be updated too)`
   }
 
@@ -148,12 +148,12 @@ export class StartOrder {
   #versionOf(task: Task): number {
     const { specVersion, jobStatus } = this.#service
     if (isJobMode(serviceMode(this.#service)) && task.jobIteration !== jobStatus?.iteration) return -1
-    return this.#around.isCurrent(this.#service, task) ? specVersion : task.specVersion
+    return this.#context.isCurrent(this.#service, task) ? specVersion : task.specVersion
   }
 }
 
 /** End of the last update of a dependency that restarts the service; 0 if there was none. */
-function followedMsOf(view: StoreView, service: Service): number {
+function lastDependencyUpdateMs(view: StoreView, service: Service): number {
   const times = findDependencies(view, service).map(({ restarts, target }) =>
     restarts && target !== undefined ? updatedMs(view, target) : 0,
   )
@@ -163,7 +163,7 @@ function followedMsOf(view: StoreView, service: Service): number {
 /** Whether the orchestrator is about to restart the service for the update of a dependency. */
 export function isRestartDue(view: StoreView, service: Service): boolean {
   if (isJobMode(serviceMode(service)) || hasUnfinishedUpdate(service)) return false
-  return followedMsOf(view, service) > (service.followedUntilMs ?? 0)
+  return lastDependencyUpdateMs(view, service) > (service.followedUntilMs ?? 0)
 }
 
 function isOver(view: StoreView, job: Service): boolean {

@@ -7,7 +7,7 @@ import { imagesOfTask } from '../../src/api/swarm/task-images.ts'
 import { isTaskDesired } from '../../src/api/swarm/task-state.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import type { StoreTx, StoreView } from './object-store.ts'
-import { isMeant, tryParse, versionsOf } from './pushed-versions.ts'
+import { matchesReference, tryParse, versionsOf } from './pushed-versions.ts'
 import { stackObjects } from './stack-objects.ts'
 
 /** Limit for all versions together: each change of the catalog rewrites it, at some 250 bytes a version. */
@@ -62,8 +62,9 @@ export function recordImage(tx: StoreTx, pushed: PushedImage): void {
     .filter(image => !isOfTag(image) || image.digest !== pushed.digest)
     .map(image => (isOfTag(image) ? { ...image, superseded: true } : image))
   // A stack's builds never evict versions that a user pushed.
-  const isRival = (image: PushedImage): boolean => isOfTag(image) && (owner === undefined || image.owner !== undefined)
-  const expired = others.filter(image => isRival(image) && !isUsed(image)).slice(0, -SUPERSEDED_MAX)
+  const isEvictable = (image: PushedImage): boolean =>
+    isOfTag(image) && (owner === undefined || image.owner !== undefined)
+  const expired = others.filter(image => isEvictable(image) && !isUsed(image)).slice(0, -SUPERSEDED_MAX)
   const kept = others.filter(image => !expired.includes(image))
   if (kept.length >= IMAGES_MAX)
     throw new ShoalError(
@@ -154,7 +155,7 @@ function selectorOf(reference: string): (image: PushedImage) => boolean {
   const prefix = DIGEST_PREFIX.exec(reference)?.[1]
   if (prefix !== undefined) return ({ digest }) => digest.startsWith(`sha256:${prefix}`)
   const parsed = parseReference(reference)
-  return image => isMeant({ ...image, superseded: false }, parsed)
+  return image => matchesReference({ ...image, superseded: false }, parsed)
 }
 
 /** The specs that services run or would roll back to. */
@@ -190,5 +191,5 @@ function namesOf(specs: readonly ServiceSpec[], isWanted: (reference: string) =>
 
 function refersTo(text: string, image: PushedImage): boolean {
   const parsed = text.includes(familiarRepository(image.repository)) ? tryParse(text) : undefined
-  return parsed !== undefined && isMeant(image, parsed)
+  return parsed !== undefined && matchesReference(image, parsed)
 }

@@ -43,10 +43,13 @@ export function isOfOtherStack(
 ): boolean {
   const [isOwn] = hooks.flatMap(each => each.ownsImage?.(view, stack, repository) ?? [])
   if (isOwn !== undefined) return !isOwn
-  const fitOf = (name: string): number => (isNamedForStack(repository, name) ? stackImagePrefix(name).length : 0)
+  const prefixLengthOf = (name: string): number =>
+    isNamedForStack(repository, name) ? stackImagePrefix(name).length : 0
   const stacks = [
     ...view.list('stack').map(({ id }) => id),
     ...view.list('service').flatMap(({ spec }) => stackOf(spec?.annotations) ?? []),
   ]
-  return [...new Set(stacks)].some(other => other !== stack && fitOf(other) >= Math.max(1, fitOf(stack)))
+  return [...new Set(stacks)].some(
+    other => other !== stack && prefixLengthOf(other) >= Math.max(1, prefixLengthOf(stack)),
+  )
 }

@@ -7,10 +7,10 @@ export function versionsOf(view: StoreView, reference: string): readonly PushedI
   const parsed = tryParse(reference)
   return parsed === undefined
     ? []
-    : (view.cluster()?.imageCatalog?.images ?? []).filter(image => isMeant(image, parsed))
+    : (view.cluster()?.imageCatalog?.images ?? []).filter(image => matchesReference(image, parsed))
 }
 
-export function isMeant(image: PushedImage, { repository, tag = 'latest', digest }: ImageReference): boolean {
+export function matchesReference(image: PushedImage, { repository, tag = 'latest', digest }: ImageReference): boolean {
   if (image.repository !== repository) return false
   return digest === undefined ? image.tag === tag && !image.superseded : image.digest === digest
 }

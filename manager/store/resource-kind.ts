@@ -12,7 +12,7 @@ const PAYLOAD_BYTES_MAX = 2 ** 20
 const KIND_BYTES_MAX = 64 * 2 ** 20
 
 /** The declaration of a stored kind. */
-export interface ResourceRow<N extends MessageName> {
+export interface ResourceDefinition<N extends MessageName> {
   /** Lower-case words with hyphens, as users read it in messages. It is stored, so it never changes. */
   readonly type: string
   /** The payload's message in proto/. */
@@ -50,12 +50,12 @@ export interface ResourceKind<T> {
 }
 
 /** @throws ShoalError `unexpected-value` (internal) for a malformed type, or limits beyond those of the store */
-export function resourceKind<N extends MessageName>(row: ResourceRow<N>): ResourceKind<MessageTypes[N]> {
-  checkRow(row)
-  const { type, message } = row
+export function resourceKind<N extends MessageName>(definition: ResourceDefinition<N>): ResourceKind<MessageTypes[N]> {
+  checkDefinition(definition)
+  const { type, message } = definition
   const read = ({ name, meta, payload }: Resource) => ({ name, meta, value: decodeStored(message, payload) })
   const putWrite = (view: StoreView, name: string, value: Draft<MessageTypes[N]>): StoreWrite =>
-    writeOf(view, row, name, encode(message, value))
+    writeOf(view, definition, name, encode(message, value))
   const removeWrite = (view: StoreView, name: string): StoreWrite => {
     const id = idOf(type, name)
     if (view.get('resource', id) !== undefined) return { action: 'remove', kind: 'resource', id }
@@ -76,8 +76,13 @@ export function resourceKind<N extends MessageName>(row: ResourceRow<N>): Resour
   }
 }
 
-function writeOf(view: StoreView, row: ResourceRow<MessageName>, name: string, payload: Uint8Array): StoreWrite {
-  const { type, countMax, bytesMax } = row
+function writeOf(
+  view: StoreView,
+  definition: ResourceDefinition<MessageName>,
+  name: string,
+  payload: Uint8Array,
+): StoreWrite {
+  const { type, countMax, bytesMax } = definition
   validatePlainName({ name, labels: {} })
   if (payload.length > bytesMax)
     throw new ShoalError(
@@ -97,7 +102,7 @@ function writeOf(view: StoreView, row: ResourceRow<MessageName>, name: string, p
   return { action: 'create', kind: 'resource', object: { id, type, name, payload } }
 }
 
-function checkRow({ type, countMax, bytesMax }: ResourceRow<MessageName>): void {
+function checkDefinition({ type, countMax, bytesMax }: ResourceDefinition<MessageName>): void {
   if (TYPE.test(type) && bytesMax <= PAYLOAD_BYTES_MAX && countMax * bytesMax <= KIND_BYTES_MAX) return
   throw new ShoalError(
     'internal',

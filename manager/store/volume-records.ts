@@ -6,7 +6,7 @@ import type { StoreView } from './object-store.ts'
 import { managersWithout } from './outdated-managers.ts'
 
 /** Whether all managers support volume objects. An older manager stops when it receives one. */
-export function areVolumesKept(view: StoreView): boolean {
+export function areVolumesSupported(view: StoreView): boolean {
   return managersWithout(view, 'sticky-volumes').length === 0
 }
 

@@ -24,13 +24,15 @@ function findById(view: StoreView, id: string): FoundContainer | undefined {
   const matches = view.list('task').filter(task => isOfService(task) && containerIdOf(task).startsWith(id))
   if (matches.length > 1)
     throw new ShoalError('invalid-argument', 'ambiguous-reference', `multiple IDs found with provided prefix: ${id}`)
-  return matches.map(placeOf)[0]
+  return matches.map(locationOf)[0]
 }
 
 function findByName(view: StoreView, name: string): FoundContainer | undefined {
   // A service's name must not match a container, so that `docker inspect NAME` still finds the service.
   if (!name.includes('.') || view.findByName('service', name) !== undefined) return undefined
-  const [task] = tasksNamed(view, name).toSorted((a, b) => rankOf(view, b) - rankOf(view, a) || ageOf(b) - ageOf(a))
+  const [task] = tasksNamed(view, name).toSorted(
+    (a, b) => rankOf(view, b) - rankOf(view, a) || createdMsOf(b) - createdMsOf(a),
+  )
   if (task === undefined) return undefined
   if (containerIdOf(task) === '')
     throw new ShoalError(
@@ -38,7 +40,7 @@ function findByName(view: StoreView, name: string): FoundContainer | undefined {
       'task-without-container',
       `No such container: ${name}: the task has none in its state, ${stateOf(task)}; docker service ps tells more`,
     )
-  return placeOf(task)
+  return locationOf(task)
 }
 
 /** Service names may contain dots, so each dot is tried as the start of the slot. */
@@ -63,7 +65,7 @@ function rankOf(view: StoreView, task: Task): number {
   if (stateOf(task) === 'running' && view.get('node', task.nodeId)?.status?.state !== 'down') return 2
   return containerIdOf(task) === '' ? 0 : 1
 }
-function ageOf(task: Task): number {
+function createdMsOf(task: Task): number {
   return task.meta?.createdAtMs ?? 0
 }
 
@@ -74,6 +76,6 @@ function isOfService(task: Task): boolean {
 function containerIdOf(task: Task): string {
   return task.status?.container?.containerId ?? ''
 }
-function placeOf(task: Task): FoundContainer {
+function locationOf(task: Task): FoundContainer {
   return { nodeId: task.nodeId, containerId: containerIdOf(task) }
 }

@@ -57,7 +57,7 @@ export class TaskAccessBroker implements Disposable {
   /** @throws ShoalError `no-such-container` (not-found), `node-unreachable` (unavailable), as findContainer() */
   async summon({ target, relayId }: SummonRequest, context: RpcContext): Promise<SummonResponse> {
     const callerId = callerOf(context)
-    const { nodeId, containerId } = this.#placeOf(target?.ref ?? '', target?.nodeId ?? '')
+    const { nodeId, containerId } = this.#locate(target?.ref ?? '', target?.nodeId ?? '')
     const node = this.#store.view().get('node', nodeId)
     const hostname = node?.description?.hostname ?? nodeId
     const found = { nodeId, hostname, containerId }
@@ -66,7 +66,8 @@ export class TaskAccessBroker implements Disposable {
     const managerAddr = this.#managers().find(manager => manager.nodeId === callerId)?.addr
     if (managerAddr === undefined)
       throw unreachable(hostname, 'the manager that asks is not known to the others yet; try again')
-    if (this.#listeners.get(nodeId)?.push({ relayId, managerAddr }) !== true) throw unreachable(hostname, whyDeaf(node))
+    if (this.#listeners.get(nodeId)?.push({ relayId, managerAddr }) !== true)
+      throw unreachable(hostname, whyNotListening(node))
     return { ...found, here: false }
   }
 
@@ -81,7 +82,7 @@ export class TaskAccessBroker implements Disposable {
     await poll(() => this.#listeners.has(nodeId), { clock, signal, intervalMs: RECONNECT_POLL_MS, timeoutMs })
   }
 
-  #placeOf(ref: string, nodeId: string): FoundContainer {
+  #locate(ref: string, nodeId: string): FoundContainer {
     if (ref === '') return { nodeId, containerId: '' }
     const found = findContainer(this.#store.view(), ref)
     if (found === undefined) throw new ShoalError('not-found', 'no-such-container', `No such container: ${ref}`)
@@ -93,7 +94,7 @@ function unreachable(hostname: string, why: string): ShoalError {
   return new ShoalError('unavailable', 'node-unreachable', `node ${hostname} cannot be asked: ${why}`)
 }
 
-function whyDeaf(node: Node | undefined): string {
+function whyNotListening(node: Node | undefined): string {
   if (node === undefined) return 'it is no node of this swarm any more'
   if (isReconnecting(node)) return 'it has not connected to the present leader yet'
   if (node.status?.state !== 'ready') return `it is ${node.status?.state ?? 'unknown'}`

@@ -115,12 +115,15 @@ export class TaskAccessRelay {
     const timeout = new AbortController()
     const timer = this.#parts.clock.after(ANSWER_TIMEOUT_MS, () =>
       timeout.abort(
-        gone(hostname, `it did not connect to this manager within ${ANSWER_TIMEOUT_MS / 1000} s; is it up?`),
+        unreachableError(
+          hostname,
+          `it did not connect to this manager within ${ANSWER_TIMEOUT_MS / 1000} s; is it up?`,
+        ),
       ),
     )
     try {
       const answerer = await abortable(answered, AbortSignal.any([signal, timeout.signal]))
-      if (answerer.nodeId !== nodeId) throw gone(hostname, 'another node answered in its place')
+      if (answerer.nodeId !== nodeId) throw unreachableError(hostname, 'another node answered in its place')
       return answerer
     } finally {
       timer.cancel()
@@ -143,7 +146,7 @@ export class TaskAccessRelay {
       yield* abortableItems(parts, down.signal)
     } catch (cause) {
       signal.throwIfAborted()
-      throw gone(hostname, down.signal.aborted ? 'it is down' : 'the connection to it broke', cause)
+      throw unreachableError(hostname, down.signal.aborted ? 'it is down' : 'the connection to it broke', cause)
     } finally {
       timer?.cancel()
     }
@@ -161,6 +164,6 @@ function abortableItems<T>(items: AsyncIterable<T>, signal: AbortSignal): AsyncI
   }
 }
 
-function gone(hostname: string, why: string, cause?: unknown): ShoalError {
+function unreachableError(hostname: string, why: string, cause?: unknown): ShoalError {
   return new ShoalError('unavailable', 'node-unreachable', `node ${hostname} does not answer: ${why}`, { cause })
 }

@@ -3,14 +3,14 @@ import { acmeSettings, type AcmeSettings } from '../../src/api/swarm/http/acme-s
 import { isWildcard, wildcardOver } from '../../src/api/swarm/http/certificate-names.ts'
 import { refusalCauseOf, refusalRemedy } from '../../src/api/swarm/http/certificate-remedies.ts'
 import { coversNames } from '../../src/api/swarm/http/certificate-status.ts'
-import { isEndingSoon, isNotYetValid, type Validity } from '../../src/api/swarm/http/certificate-validity.ts'
+import { isExpiringSoon, isNotYetValid, type Validity } from '../../src/api/swarm/http/certificate-validity.ts'
 import { hasHttpIngress } from '../../src/api/swarm/http/ingress-settings.ts'
 import type { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
 import { safeError, sentence, troubleId } from '../../src/api/swarm/trouble/new-trouble.ts'
 import { timeText } from '../../src/api/swarm/volume/volume-state.ts'
 import type { RefusalCause } from '../../src/base/certificate-authority.ts'
 import { serverCertificateValidity } from '../../src/ca/server-certificate.ts'
-import { MINUTE_MS, SECOND_MS, unchanged, type Finding, type Scene } from './finding.ts'
+import { MINUTE_MS, SECOND_MS, repeatIfOpen, type Finding, type DetectionContext } from './finding.ts'
 
 /**
  * Number of failed ACME orders (about 40 s) before a trouble is reported. The first failures are often due to DNS
@@ -41,8 +41,8 @@ export class CertificateFinder {
     this.#routes = routes
   }
 
-  find(scene: Scene): readonly Finding[] {
-    const { view } = scene
+  find(context: DetectionContext): readonly Finding[] {
+    const { view } = context
     const cluster = view.cluster()
     if (!hasHttpIngress(cluster)) return []
     const [hosts, secrets] = [new Set<string>(), new Set<string>()]
@@ -50,8 +50,8 @@ export class CertificateFinder {
       if (tls === 'auto') hosts.add(host)
       else if (tls !== 'off') secrets.add(tls.secret)
     return [
-      ...acmeFindings(scene, hosts, acmeSettings(cluster)),
-      ...[...secrets].flatMap(name => this.#userCertificateFindings(scene, view.findByName('secret', name))),
+      ...acmeFindings(context, hosts, acmeSettings(cluster)),
+      ...[...secrets].flatMap(name => this.#userCertificateFindings(context, view.findByName('secret', name))),
     ]
   }
 
@@ -59,13 +59,13 @@ export class CertificateFinder {
    * Checks the validity period of a user-supplied certificate. The finding names the secret, because viewers may see
    * the names of secrets but not the host names of routes.
    */
-  #userCertificateFindings({ nowMs }: Scene, secret: Secret | undefined): readonly Finding[] {
+  #userCertificateFindings({ nowMs }: DetectionContext, secret: Secret | undefined): readonly Finding[] {
     if (secret?.spec === undefined) return []
     if (!this.#validities.has(secret))
       this.#validities.set(secret, serverCertificateValidity(Buffer.from(secret.spec.data).toString('latin1')))
     const validity = this.#validities.get(secret)
     const isEarly = validity !== undefined && isNotYetValid(validity, nowMs)
-    if (validity === undefined || !(isEarly || isEndingSoon(validity, nowMs))) return []
+    if (validity === undefined || !(isEarly || isExpiringSoon(validity, nowMs))) return []
     const name = secret.spec.annotations?.name ?? ''
     const hasEnded = validity.notAfterMs <= nowMs
     const state = isEarly ? 'is not valid yet' : hasEnded ? 'has expired' : 'expires soon'
@@ -86,15 +86,15 @@ export class CertificateFinder {
   }
 }
 
-function acmeFindings(scene: Scene, hosts: ReadonlySet<string>, acme: AcmeSettings): readonly Finding[] {
+function acmeFindings(context: DetectionContext, hosts: ReadonlySet<string>, acme: AcmeSettings): readonly Finding[] {
   if (hosts.size === 0) return []
-  const statuses = scene.view.list('secret').flatMap(({ certificate }) => certificate ?? [])
+  const statuses = context.view.list('secret').flatMap(({ certificate }) => certificate ?? [])
   const byHost = new Map(statuses.map(status => [status.host, status]))
   const firstOf = new Map<string, string>()
   return [...hosts].sort().flatMap(host => {
     const status = byHost.get(host)
-    if (!isWildcard(host) && coversNames(byHost.get(wildcardOver(host)), scene.nowMs)) return []
-    const failing = status === undefined ? [] : notRenewed(scene, status, acme)
+    if (!isWildcard(host) && coversNames(byHost.get(wildcardOver(host)), context.nowMs)) return []
+    const failing = status === undefined ? [] : notRenewed(context, status, acme)
     const isMissing = failing.length === 0 && !status?.notAfterMs
     const found = isMissing ? [missingCertificate(host, acme)] : failing
     const cause = isMissing ? 'missing' : status && refusalCauseOf(status)
@@ -132,13 +132,13 @@ function missingCertificate(host: string, { directory }: AcmeSettings): Finding 
   }
 }
 
-function notRenewed(scene: Scene, status: HttpCertificate, acme: AcmeSettings): readonly Finding[] {
+function notRenewed(context: DetectionContext, status: HttpCertificate, acme: AcmeSettings): readonly Finding[] {
   const { host, failures, notBeforeMs, notAfterMs } = status
-  const [cause, leftMs] = [refusalCauseOf(status), notAfterMs - scene.nowMs]
+  const [cause, leftMs] = [refusalCauseOf(status), notAfterMs - context.nowMs]
   const isLate = notAfterMs > 0 && leftMs < (notAfterMs - notBeforeMs) * CRITICAL_LIFETIME_FRACTION
   // Changing the ACME settings resets the failure count, so an open trouble is kept even below the threshold.
   if (failures < FAILURES_MIN && cause !== 'limit' && !isLate)
-    return failures === 0 ? [] : unchanged(scene, troubleId('certificate', host))
+    return failures === 0 ? [] : repeatIfOpen(context, troubleId('certificate', host))
   const end = notAfterMs === 0 ? '' : `The present one ${leftMs > 0 ? 'ends' : 'ended'} at ${timeText(notAfterMs)}.`
   const [why, remedy] =
     acme.directory === ''

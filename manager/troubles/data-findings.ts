@@ -9,35 +9,35 @@ import { humanDuration } from '../../src/base/duration.ts'
 import { binarySize } from '../../src/base/human-size.ts'
 import type { SetAside, VolumeInventories } from '../store/volume-inventories.ts'
 import { withReachableCopies } from '../store/volume-records.ts'
-import { EVENT_MS, HOUR_MS, nodeSubject, SECOND_MS, type Finding, type Scene } from './finding.ts'
+import { EVENT_MS, HOUR_MS, nodeSubject, SECOND_MS, type Finding, type DetectionContext } from './finding.ts'
 import { isUsed, volumeSubject } from './volume-findings.ts'
 
 /** How long in advance users are warned that the data left behind by a volume failover will be deleted. */
 const REMINDER_MS = 48 * HOUR_MS
 
 export function dataFindings(
-  scene: Scene,
+  context: DetectionContext,
   inventories: VolumeInventories,
   reports: ReadonlyMap<string, NodeReport>,
 ): readonly Finding[] {
-  const ofVolumes = scene.view.list('volume').flatMap(volume => {
+  const ofVolumes = context.view.list('volume').flatMap(volume => {
     const { failover } = volume
-    if (failover === undefined) return lostVolumeFindings(scene, volume)
+    if (failover === undefined) return lostVolumeFindings(context, volume)
     const name = epochName(volumeName(volume), failover.epoch)
     const kept = inventories
       .setAsideFrom(volumeName(volume))
       .findLast(each => each.nodeId === failover.nodeId && `${each.name}-`.startsWith(`${name}-`))
-    const oldDataText = describeOldData(scene, failover, kept ?? name)
+    const oldDataText = describeOldData(context, failover, kept ?? name)
     return [
-      ...lostVolumeFindings(scene, volume),
-      ...failoverFindings(scene, volume, failover, oldDataText),
-      ...expiringDataFindings(scene, volume, failover, kept),
+      ...lostVolumeFindings(context, volume),
+      ...failoverFindings(context, volume, failover, oldDataText),
+      ...expiringDataFindings(context, volume, failover, kept),
     ]
   })
   return [
     ...ofVolumes,
-    ...scene.view.list('volume').flatMap(volume => conflictFindings(scene, volume)),
-    ...[...reports].flatMap(([nodeId, report]) => deletedDataFindings(scene, nodeId, report)),
+    ...context.view.list('volume').flatMap(volume => conflictFindings(context, volume)),
+    ...[...reports].flatMap(([nodeId, report]) => deletedDataFindings(context, nodeId, report)),
   ]
 }
 
@@ -45,7 +45,11 @@ export function dataFindings(
  * Says where the volume's data from before the failover is kept.
  * @param kept the data that was left behind, or its future name while the node has not reported it
  */
-function describeOldData({ view }: Scene, { nodeId, hostname }: VolumeFailover, kept: SetAside | string): string {
+function describeOldData(
+  { view }: DetectionContext,
+  { nodeId, hostname }: VolumeFailover,
+  kept: SetAside | string,
+): string {
   if (typeof kept !== 'string') {
     const until = kept.expiresAtMs === 0 ? '' : ` until ${timeText(kept.expiresAtMs)}`
     return `The old data is kept on ${hostname} as the volume ${kept.name}${until}.`
@@ -63,7 +67,7 @@ function rescueText(volume: Volume, { hostname }: VolumeFailover): string {
 }
 
 function failoverFindings(
-  { nowMs }: Scene,
+  { nowMs }: DetectionContext,
   volume: Volume,
   failover: VolumeFailover,
   oldDataText: string,
@@ -101,7 +105,7 @@ function failoverFindings(
 }
 
 function expiringDataFindings(
-  { nowMs }: Scene,
+  { nowMs }: DetectionContext,
   volume: Volume,
   failover: VolumeFailover,
   kept: SetAside | undefined,
@@ -128,7 +132,7 @@ function expiringDataFindings(
  * Reports a volume whose node was removed or no longer has the data. This needs its own check, because a service that
  * is scaled to 0 shows no symptom.
  */
-function lostVolumeFindings({ view }: Scene, volume: Volume): readonly Finding[] {
+function lostVolumeFindings({ view }: DetectionContext, volume: Volume): readonly Finding[] {
   const node = view.get('node', volume.nodeId)
   if (volumeState(volume, node) !== 'lost' || !isUsed(view, volume)) return []
   const subject = volumeSubject(volume)
@@ -149,7 +153,7 @@ function lostVolumeFindings({ view }: Scene, volume: Volume): readonly Finding[]
   ]
 }
 
-function conflictFindings({ nowMs }: Scene, volume: Volume): readonly Finding[] {
+function conflictFindings({ nowMs }: DetectionContext, volume: Volume): readonly Finding[] {
   const { conflict } = volume.history ?? {}
   if (conflict === undefined || nowMs > conflict.atMs + EVENT_MS) return []
   const subject = volumeSubject(volume)
@@ -170,7 +174,11 @@ function conflictFindings({ nowMs }: Scene, volume: Volume): readonly Finding[] 
   ]
 }
 
-function deletedDataFindings({ view }: Scene, nodeId: string, { deleted: data }: NodeReport): readonly Finding[] {
+function deletedDataFindings(
+  { view }: DetectionContext,
+  nodeId: string,
+  { deleted: data }: NodeReport,
+): readonly Finding[] {
   const node = view.get('node', nodeId)
   if (node === undefined || data === undefined) return []
   const subject = nodeSubject(node)

@@ -35,7 +35,7 @@ export interface Finding extends TroubleDraft {
 }
 
 /** The input of trouble detectors: the cluster state, the time, and the open troubles. */
-export interface Scene {
+export interface DetectionContext {
   readonly view: StoreView
   readonly nowMs: number
   /** The open troubles by id: listed now, or folded into their root cause. */
@@ -45,15 +45,15 @@ export interface Scene {
 /** How a feature takes part in the leader's search for troubles. The hooks run in list order. */
 export interface ProblemHooks {
   /** The feature's own troubles, for `shoal status`, the dashboard and alerts. */
-  findProblems?(scene: Scene): readonly Finding[]
+  findProblems?(context: DetectionContext): readonly Finding[]
   /** A note on which data has no backup. It is not a trouble, so it raises no alert. */
   protectionNote?(view: StoreView): string | undefined
   /** Rewrites or drops the findings of the core and of all features. */
-  adjustProblems?(scene: Scene, findings: readonly Finding[], routes: ServiceRoutes): readonly Finding[]
+  adjustProblems?(context: DetectionContext, findings: readonly Finding[], routes: ServiceRoutes): readonly Finding[]
 }
 
 /** Repeats an open trouble as a finding, for detectors that cannot evaluate it right now. Empty if it is not open. */
-export function unchanged({ open }: Scene, id: string): readonly Finding[] {
+export function repeatIfOpen({ open }: DetectionContext, id: string): readonly Finding[] {
   const trouble = open.get(id)
   if (trouble?.subject === undefined) return []
   const { kind, subject, severity } = trouble

@@ -9,7 +9,15 @@ import { stateOf } from '../../src/api/swarm/task-state.ts'
 import { diskTrouble, ingressTrouble } from '../../src/api/swarm/trouble/host-troubles.ts'
 import { counted, safeError, someNames, troubleId } from '../../src/api/swarm/trouble/new-trouble.ts'
 import { volumeName } from '../../src/api/swarm/volume/volume-labels.ts'
-import { HOUR_MS, MINUTE_MS, nodeSubject, SECOND_MS, unchanged, type Finding, type Scene } from './finding.ts'
+import {
+  HOUR_MS,
+  MINUTE_MS,
+  nodeSubject,
+  SECOND_MS,
+  repeatIfOpen,
+  type Finding,
+  type DetectionContext,
+} from './finding.ts'
 
 /** How long a node that is drained or being patched may be down before this is reported. */
 export const MAINTENANCE_GRACE_MS = 15 * MINUTE_MS
@@ -24,21 +32,21 @@ export interface ManagerReachability {
 
 /** Detects troubles of nodes and managers. @param reports the latest heartbeat reports, by node id */
 export function nodeFindings(
-  scene: Scene,
+  context: DetectionContext,
   managers: readonly ManagerReachability[],
   reports: ReadonlyMap<string, NodeReport>,
 ): readonly Finding[] {
-  const nodes = scene.view.list('node')
+  const nodes = context.view.list('node')
   const up = nodes.filter(({ status }) => status?.state !== 'down')
   return [
-    ...nodes.flatMap(node => (node.status?.state === 'down' ? nodeDownFinding(scene, node, managers) : [])),
-    ...managers.flatMap(manager => unreachableManagerFindings(scene, manager, managers)),
-    ...nodes.flatMap(node => cloneFindings(scene, node)),
-    ...unseenFindings(scene, nodes),
+    ...nodes.flatMap(node => (node.status?.state === 'down' ? nodeDownFinding(context, node, managers) : [])),
+    ...managers.flatMap(manager => unreachableManagerFindings(context, manager, managers)),
+    ...nodes.flatMap(node => cloneFindings(context, node)),
+    ...unseenFindings(context, nodes),
     ...nodes.flatMap(patchFindings),
-    ...singleManager(scene, managers),
+    ...singleManager(context, managers),
     ...up.flatMap(node => diskFindings(node, reports.get(node.id)?.disk)),
-    ...ingressFindings(scene, up),
+    ...ingressFindings(context, up),
     ...up.flatMap(node => clusterBackup(node, reports.get(node.id)?.backupFailure || undefined)),
   ]
 }
@@ -52,11 +60,11 @@ function isInMaintenance({ spec }: Node): boolean {
   return spec?.availability === 'drain' || readPatchMark(spec?.annotations?.labels) !== undefined
 }
 
-function nodeDownFinding({ view }: Scene, node: Node, managers: readonly ManagerReachability[]): Finding {
+function nodeDownFinding({ view }: DetectionContext, node: Node, managers: readonly ManagerReachability[]): Finding {
   const name = nodeName(node)
   // The tasks of a down node keep their last reported state, since no agent updates them.
   const tasks = view.tasksOfNode(node.id).filter(task => stateOf(task) === 'running').length
-  const isMissed = managers.some(({ nodeId, isReachable }) => nodeId === node.id && !isReachable)
+  const isUnreachableManager = managers.some(({ nodeId, isReachable }) => nodeId === node.id && !isReachable)
   const graceMs = isInMaintenance(node) ? MAINTENANCE_GRACE_MS : 15 * SECOND_MS
   const ref = view.list('node').some(other => other.id !== node.id && nodeName(other) === name) ? node.id : name
   const remove = `${node.role === 'manager' ? `"shoal node demote ${ref}", then ` : ''}"shoal node rm ${ref}"`
@@ -70,14 +78,14 @@ function nodeDownFinding({ view }: Scene, node: Node, managers: readonly Manager
     sinceMs: node.downSinceMs || undefined,
     graceMs,
     tellAfterMs: Math.max(graceMs, MINUTE_MS),
-    isCritical: isMissed && failureTolerance(managers) <= 0,
+    isCritical: isUnreachableManager && failureTolerance(managers) <= 0,
     title: `Node ${name} is down`,
-    figure: isMissed ? quorumFigure(managers) : undefined,
+    figure: isUnreachableManager ? quorumFigure(managers) : undefined,
     cause: [
       isGoingDown(node.status?.message ?? '') ? 'Its machine was shut down.' : 'It has stopped sending heartbeats.',
       tasks === 0 ? '' : `It ran ${counted(tasks, 'task')}.`,
       volumes.length === 0 ? '' : `It holds the data of ${someNames(volumes.map(volumeName))}.`,
-      isMissed ? quorumText(managers) : '',
+      isUnreachableManager ? quorumText(managers) : '',
     ].join(' '),
     remedy:
       'Check the machine, its network and its daemon ("journalctl -u shoal"). ' +
@@ -86,16 +94,16 @@ function nodeDownFinding({ view }: Scene, node: Node, managers: readonly Manager
 }
 
 function unreachableManagerFindings(
-  scene: Scene,
+  context: DetectionContext,
   manager: ManagerReachability,
   managers: readonly ManagerReachability[],
 ): readonly Finding[] {
-  const node = scene.view.get('node', manager.nodeId)
+  const node = context.view.get('node', manager.nodeId)
   if (manager.isReachable || node === undefined) return []
   const name = nodeName(node)
   // Until the node is ready or down, it is unknown whether the whole node or only its manager has failed.
   if (node.status?.state !== 'ready' && node.status?.state !== 'down')
-    return unchanged(scene, troubleId('manager-unreachable', node.id))
+    return repeatIfOpen(context, troubleId('manager-unreachable', node.id))
   const graceMs = isInMaintenance(node) ? MAINTENANCE_GRACE_MS : 45 * SECOND_MS
   return [
     {
@@ -119,7 +127,7 @@ function unreachableManagerFindings(
   ]
 }
 
-function cloneFindings({ nowMs }: Scene, node: Node): readonly Finding[] {
+function cloneFindings({ nowMs }: DetectionContext, node: Node): readonly Finding[] {
   const { clone, status } = node
   if (clone === undefined || nowMs > clone.atMs + 2 * MINUTE_MS) return []
   return [
@@ -137,7 +145,7 @@ function cloneFindings({ nowMs }: Scene, node: Node): readonly Finding[] {
 }
 
 /** Reports nodes not seen since a restore. Their tasks still count as running, so nothing else would show it. */
-function unseenFindings({ view }: Scene, nodes: readonly Node[]): readonly Finding[] {
+function unseenFindings({ view }: DetectionContext, nodes: readonly Node[]): readonly Finding[] {
   const unseen = nodes.filter(node => node.expectedUntilMs > 0 && node.status?.state === 'unknown')
   if (unseen.length === 0) return []
   return [
@@ -167,7 +175,10 @@ function quorumFigure(managers: readonly ManagerReachability[]): string {
   return `${managers.filter(({ isReachable }) => isReachable).length} of ${managers.length} managers left`
 }
 
-function singleManager({ view, nowMs }: Scene, managers: readonly ManagerReachability[]): readonly Finding[] {
+function singleManager(
+  { view, nowMs }: DetectionContext,
+  managers: readonly ManagerReachability[],
+): readonly Finding[] {
   const { id = '', managersLostAtMs: sinceMs } = view.cluster() ?? {}
   if (managers.length !== 1 || sinceMs === undefined || nowMs > sinceMs + SINGLE_MANAGER_MS) return []
   return [
@@ -223,7 +234,7 @@ function diskFindings(node: Node, usage: DiskUsage | undefined): readonly Findin
     : [{ ...diskTrouble(nodeSubject(node), { ...state, usage }), graceMs: 20 * SECOND_MS }]
 }
 
-function ingressFindings({ view }: Scene, nodes: readonly Node[]): readonly Finding[] {
+function ingressFindings({ view }: DetectionContext, nodes: readonly Node[]): readonly Finding[] {
   const cluster = view.cluster()
   if (!hasHttpIngress(cluster)) return []
   const [first, ...others] = nodes.filter(node => node.description?.httpProblem && isIngressNode(cluster, node))

@@ -10,7 +10,7 @@ import type { VolumeInventories } from '../store/volume-inventories.ts'
 import { CertificateFinder } from './certificate-findings.ts'
 import { CrashHistory, endedMs, isCrash, newest } from './crash-history.ts'
 import { dataFindings } from './data-findings.ts'
-import type { Finding, Scene, ProblemHooks } from './finding.ts'
+import type { Finding, DetectionContext, ProblemHooks } from './finding.ts'
 import { nodeFindings, type ManagerReachability } from './node-findings.ts'
 import type { NodeReportCache } from './node-report-cache.ts'
 import { replicaFindings } from './replica-findings.ts'
@@ -57,31 +57,31 @@ export class ProblemDetector {
 
   /** Returns all current findings, causes before effects. @param context has the view last passed to follow() */
   find(
-    scene: Scene,
+    context: DetectionContext,
     managers: readonly ManagerReachability[],
     cache: NodeReportCache,
     inventories: VolumeInventories,
   ): readonly Finding[] {
-    const failing = [...scene.open.values()].flatMap(({ kind, subject }) =>
+    const failing = [...context.open.values()].flatMap(({ kind, subject }) =>
       kind === 'http-errors' && subject ? subject.name : [],
     )
-    const { responses, reports } = cache.read(heartbeatPeriodMsOf(scene.view.cluster()), failing)
-    this.#crashes.prune(scene.nowMs)
-    const summaries = this.#summariesOf(scene.view)
+    const { responses, reports } = cache.read(heartbeatPeriodMsOf(context.view.cluster()), failing)
+    this.#crashes.prune(context.nowMs)
+    const summaries = this.#summariesOf(context.view)
     const found: readonly Finding[] = [
-      ...nodeFindings(scene, managers, reports),
-      ...dataFindings(scene, inventories, reports),
-      ...updateFindings(scene, summaries, (serviceId, sinceMs) => this.#lastFailure(serviceId, sinceMs)),
-      ...summaries.flatMap(summary => taskFindings(scene, summary, this.#crashes.of(summary.service.id))),
-      ...summaries.flatMap(summary => replicaFindings(scene, summary, this.#lastFailure(summary.service.id, 0))),
-      ...routeFindings(scene, summaries, this.#routes),
-      ...siteFindings(scene, reports),
-      ...responseFindings(scene, responses, this.#routes),
-      ...this.#certificates.find(scene),
-      ...volumeFindings(scene),
-      ...this.#features.flatMap(feature => feature.findProblems?.(scene) ?? []),
+      ...nodeFindings(context, managers, reports),
+      ...dataFindings(context, inventories, reports),
+      ...updateFindings(context, summaries, (serviceId, sinceMs) => this.#lastFailure(serviceId, sinceMs)),
+      ...summaries.flatMap(summary => taskFindings(context, summary, this.#crashes.of(summary.service.id))),
+      ...summaries.flatMap(summary => replicaFindings(context, summary, this.#lastFailure(summary.service.id, 0))),
+      ...routeFindings(context, summaries, this.#routes),
+      ...siteFindings(context, reports),
+      ...responseFindings(context, responses, this.#routes),
+      ...this.#certificates.find(context),
+      ...volumeFindings(context),
+      ...this.#features.flatMap(feature => feature.findProblems?.(context) ?? []),
     ]
-    return this.#features.reduce((all, feature) => feature.adjustProblems?.(scene, all, this.#routes) ?? all, found)
+    return this.#features.reduce((all, feature) => feature.adjustProblems?.(context, all, this.#routes) ?? all, found)
   }
 
   count(view: StoreView, managers: readonly ManagerReachability[], leaderId: string): ClusterCounts {

@@ -8,7 +8,7 @@ import { stackOf } from '../../src/api/swarm/stack.ts'
 import { stateOf } from '../../src/api/swarm/task-state.ts'
 import type { StoreView } from '../store/object-store.ts'
 import { endedMs, startedMs } from './crash-history.ts'
-import { MINUTE_MS, SECOND_MS, serviceSubject, type Scene } from './finding.ts'
+import { MINUTE_MS, SECOND_MS, serviceSubject, type DetectionContext } from './finding.ts'
 import type { ServiceTaskSummary } from './task-summary.ts'
 
 /**
@@ -30,7 +30,7 @@ export interface ReplicaCount {
 }
 
 /** Counts the replicas of a replicated or global service. */
-export function countReplicas({ view, nowMs }: Scene, summary: ServiceTaskSummary): ReplicaCount {
+export function countReplicas({ view, nowMs }: DetectionContext, summary: ServiceTaskSummary): ReplicaCount {
   const { service } = summary
   const isGlobal = service.spec?.global !== undefined
   const vacant = isGlobal ? onEligibleNodes(view, service, summary.vacant) : summary.vacant

@@ -9,7 +9,7 @@ import { isAtMost, isInitializing, stateOf } from '../../src/api/swarm/task-stat
 import { safeError, troubleId } from '../../src/api/swarm/trouble/new-trouble.ts'
 import type { StoreView } from '../store/object-store.ts'
 import { hasFailed, newest, startedMs } from './crash-history.ts'
-import { MINUTE_MS, SECOND_MS, serviceSubject, type Finding, type Scene } from './finding.ts'
+import { MINUTE_MS, SECOND_MS, serviceSubject, type Finding, type DetectionContext } from './finding.ts'
 import { nodeOutageIds, MAINTENANCE_GRACE_MS } from './node-findings.ts'
 import { countReplicas } from './replica-count.ts'
 import { explainFailure, taskDetails, type Explanation } from './task-failure.ts'
@@ -26,14 +26,14 @@ const START = { graceMs: MINUTE_MS, tellAfterMs: 5 * MINUTE_MS }
 
 /** Reports a service that is down or degraded. @param lastCrash the service's most recently crashed task */
 export function replicaFindings(
-  scene: Scene,
+  context: DetectionContext,
   summary: ServiceTaskSummary,
   lastCrash: Task | undefined,
 ): readonly Finding[] {
-  const { view, nowMs } = scene
+  const { view, nowMs } = context
   const { service, starting } = summary
   if (hasRuns(service)) return []
-  const { serving, wanted, ended, figure } = countReplicas(scene, summary)
+  const { serving, wanted, ended, figure } = countReplicas(context, summary)
   if (serving >= wanted) return []
   const subject = serviceSubject(service)
   const [oldest] = starting

@@ -5,7 +5,7 @@ import { middlewareNames } from '../../src/api/swarm/http/route-parts.ts'
 import type { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
 import { troubleId } from '../../src/api/swarm/trouble/new-trouble.ts'
 import { ERROR_SHARE } from '../../src/api/swarm/trouble/response-counts.ts'
-import { MINUTE_MS, SECOND_MS, serviceSubject, unchanged, type Finding, type Scene } from './finding.ts'
+import { MINUTE_MS, SECOND_MS, serviceSubject, repeatIfOpen, type Finding, type DetectionContext } from './finding.ts'
 import { serviceOutageIds } from './task-findings.ts'
 
 const ERRORS_MIN = 3
@@ -15,18 +15,18 @@ const UPDATE_GRACE_MS = 5 * MINUTE_MS
 
 /** Reports services with a high rate of 5xx responses at the ingress. */
 export function responseFindings(
-  scene: Scene,
+  context: DetectionContext,
   counts: readonly ResponseCount[],
   routes: ServiceRoutes,
 ): readonly Finding[] {
   return counts.flatMap(({ service: name, total, errors }): readonly Finding[] => {
-    const service = scene.view.findByName('service', name)
+    const service = context.view.findByName('service', name)
     if (service === undefined || areErrorsExpected(service, routes)) return []
     const id = troubleId('http-errors', service.id)
     const causedBy = [troubleId('update-paused', service.id), ...serviceOutageIds(service.id)]
     // Keep an open trouble while there are no requests: lack of traffic does not prove recovery.
-    if (total === 0) return unchanged(scene, id).map(each => ({ ...each, causedBy, holdMs: 0 }))
-    const isOpen = scene.open.has(id)
+    if (total === 0) return repeatIfOpen(context, id).map(each => ({ ...each, causedBy, holdMs: 0 }))
+    const isOpen = context.open.has(id)
     if (isOpen ? errors < total * ERROR_SHARE : errors < Math.max(ERRORS_MIN, total * 2 * ERROR_SHARE)) return []
     const isAll = errors >= total * NEARLY_ALL
     // The grace period exceeds the nodes' sampling window, so that a single burst of errors is not reported.

@@ -5,11 +5,11 @@ import { hasHttpIngress, isIngressNode } from '../../src/api/swarm/http/ingress-
 import type { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
 import { settleRoutes } from '../../src/api/swarm/http/settle-routes.ts'
 import { someNames, troubleId } from '../../src/api/swarm/trouble/new-trouble.ts'
-import { MINUTE_MS, nodeSubject, SECOND_MS, serviceSubject, type Finding, type Scene } from './finding.ts'
+import { MINUTE_MS, nodeSubject, SECOND_MS, serviceSubject, type Finding, type DetectionContext } from './finding.ts'
 import type { ServiceTaskSummary } from './task-summary.ts'
 
 export function routeFindings(
-  { view }: Scene,
+  { view }: DetectionContext,
   summaries: readonly ServiceTaskSummary[],
   routes: ServiceRoutes,
 ): readonly Finding[] {

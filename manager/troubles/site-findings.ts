@@ -7,12 +7,12 @@ import { VERIFY_REMEDY } from '../../src/api/swarm/http/protection.ts'
 import { safeError, someNames, troubleId } from '../../src/api/swarm/trouble/new-trouble.ts'
 import { awaitedNodes, wantsEncryption } from '../store/ingress-encryption.ts'
 import type { StoreView } from '../store/object-store.ts'
-import { MINUTE_MS, nodeSubject, SECOND_MS, serviceSubject, type Finding, type Scene } from './finding.ts'
+import { MINUTE_MS, nodeSubject, SECOND_MS, serviceSubject, type Finding, type DetectionContext } from './finding.ts'
 
 /** Longer than the nodes' check interval, so that a fault must be seen twice. */
 const GRACE_MS = 45 * SECOND_MS
 
-export function siteFindings({ view }: Scene, reports: ReadonlyMap<string, NodeReport>): readonly Finding[] {
+export function siteFindings({ view }: DetectionContext, reports: ReadonlyMap<string, NodeReport>): readonly Finding[] {
   const findings = [...encryptionFindings(view)]
   const byService = new Map<string, { readonly fault: SiteFault; readonly nodes: Set<Node> }>()
   for (const [nodeId, { sites }] of reports) {

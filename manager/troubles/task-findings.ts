@@ -14,7 +14,15 @@ import { counted, safeError, troubleId } from '../../src/api/swarm/trouble/new-t
 import { unavailableVolumeIn } from '../../src/api/swarm/volume/volume-state.ts'
 import { binarySize } from '../../src/base/human-size.ts'
 import { endedMs, isLooping, isRecovering, newest, type CrashSeries } from './crash-history.ts'
-import { HOUR_MS, MINUTE_MS, SECOND_MS, serviceSubject, unchanged, type Finding, type Scene } from './finding.ts'
+import {
+  HOUR_MS,
+  MINUTE_MS,
+  SECOND_MS,
+  serviceSubject,
+  repeatIfOpen,
+  type Finding,
+  type DetectionContext,
+} from './finding.ts'
 import { nodeOutageIds } from './node-findings.ts'
 import { countReplicas } from './replica-count.ts'
 import { explainFailure } from './task-failure.ts'
@@ -33,29 +41,33 @@ export function serviceOutageIds(serviceId: string): readonly string[] {
 
 /** Detects a service's crash loops, failed runs, and stopped or pending tasks. @param crashes by slot */
 export function taskFindings(
-  scene: Scene,
+  context: DetectionContext,
   summary: ServiceTaskSummary,
   crashes: ReadonlyMap<string, CrashSeries> | undefined,
 ): readonly Finding[] {
   const loops = [...(crashes ?? [])].flatMap(([slot, series]) =>
-    summary.retried.has(slot) && isLooping(series, scene.nowMs) ? series : [],
+    summary.retried.has(slot) && isLooping(series, context.nowMs) ? series : [],
   )
   const failures = hasRuns(summary.service)
-    ? [...failedRun(scene, summary, loops), ...stuckRun(scene, summary)]
-    : [...stoppedTaskFindings(scene, summary), ...crashLoop(scene, summary, loops)]
-  return [...failures, ...pendingTaskFindings(scene, summary)]
+    ? [...failedRun(context, summary, loops), ...stuckRun(context, summary)]
+    : [...stoppedTaskFindings(context, summary), ...crashLoop(context, summary, loops)]
+  return [...failures, ...pendingTaskFindings(context, summary)]
 }
 
-function crashLoop(scene: Scene, summary: ServiceTaskSummary, loops: readonly CrashSeries[]): readonly Finding[] {
+function crashLoop(
+  context: DetectionContext,
+  summary: ServiceTaskSummary,
+  loops: readonly CrashSeries[],
+): readonly Finding[] {
   const { service, running } = summary
   const last = newest(loops.map(series => series.last))
   if (last === undefined) return []
   const subject = serviceSubject(service)
-  const { serving, wanted, figure } = countReplicas(scene, summary)
+  const { serving, wanted, figure } = countReplicas(context, summary)
   // The crash loop is over once the crashing version is gone and all replicas of another version serve.
   const hasVersion = (task: Task): boolean => occupiesSlot(task) && isDeepStrictEqual(task.spec, last.spec)
-  if (serving >= wanted && !scene.view.tasksOfService(service.id).some(hasVersion)) return []
-  const disk = diskStateOf(scene.view.get('node', last.nodeId)?.description)
+  if (serving >= wanted && !context.view.tasksOfService(service.id).some(hasVersion)) return []
+  const disk = diskStateOf(context.view.get('node', last.nodeId)?.description)
   return [
     {
       kind: 'crash-loop',
@@ -64,12 +76,12 @@ function crashLoop(scene: Scene, summary: ServiceTaskSummary, loops: readonly Cr
       sinceMs: loops.reduce((ms, { firstMs }) => Math.min(ms, firstMs), Infinity),
       holdMs: 0,
       tellAfterMs: MINUTE_MS,
-      isRecovering: serving >= wanted && loops.every(series => isRecovering(series, scene.nowMs)),
+      isRecovering: serving >= wanted && loops.every(series => isRecovering(series, context.nowMs)),
       // Crash-looping tasks run only briefly, so they do not count as running.
       isCritical:
         serving === 0 ||
         running <= loops.length ||
-        scene.open.get(troubleId('crash-loop', service.id))?.severity === 'critical',
+        context.open.get(troubleId('crash-loop', service.id))?.severity === 'critical',
       causedBy: [
         ...updateTroubleIds(service, last),
         troubleId('tasks-stopped', service.id),
@@ -79,18 +91,18 @@ function crashLoop(scene: Scene, summary: ServiceTaskSummary, loops: readonly Cr
       taskId: last.id,
       title: `Service ${subject.name} ${stateOf(last) === 'rejected' ? 'cannot start' : 'keeps crashing'}`,
       figure,
-      ...explainFailure(scene.view, last),
+      ...explainFailure(context.view, last),
     },
   ]
 }
 
-function stoppedTaskFindings(scene: Scene, summary: ServiceTaskSummary): readonly Finding[] {
+function stoppedTaskFindings(context: DetectionContext, summary: ServiceTaskSummary): readonly Finding[] {
   const { service, abandoned } = summary
   const last = newest(abandoned)
   if (last === undefined) return []
   const subject = serviceSubject(service)
-  const { cause, remedy } = explainFailure(scene.view, last)
-  const { serving, figure } = countReplicas(scene, summary)
+  const { cause, remedy } = explainFailure(context.view, last)
+  const { serving, figure } = countReplicas(context, summary)
   const { condition } = restartPolicyOf(last.spec?.restart)
   return [
     {
@@ -112,7 +124,11 @@ function stoppedTaskFindings(scene: Scene, summary: ServiceTaskSummary): readonl
 }
 
 /** Reports a failed or missed run of a job or scheduled service, until a later run succeeds. */
-function failedRun(scene: Scene, summary: ServiceTaskSummary, loops: readonly CrashSeries[]): readonly Finding[] {
+function failedRun(
+  context: DetectionContext,
+  summary: ServiceTaskSummary,
+  loops: readonly CrashSeries[],
+): readonly Finding[] {
   const { service, abandoned, isActive } = summary
   const last = newest([...abandoned, ...loops.map(series => series.last).filter(task => isOfCurrentRun(service, task))])
   const subject = serviceSubject(service)
@@ -120,18 +136,18 @@ function failedRun(scene: Scene, summary: ServiceTaskSummary, loops: readonly Cr
   const again = `To run it now: "shoal service update --force ${subject.name}".`
   const run = service.schedule === undefined ? `Job ${subject.name}` : `The scheduled run of ${subject.name}`
   if (last !== undefined) {
-    const { cause, remedy } = explainFailure(scene.view, last)
+    const { cause, remedy } = explainFailure(context.view, last)
     const title = `${run} has failed`
     return [{ ...base, sinceMs: endedMs(last), taskId: last.id, title, cause, remedy: `${remedy} ${again}` }]
   }
   const message = service.schedule?.message ?? ''
   if (isMissedRun(message)) return [{ ...base, title: `${run} was missed`, cause: safeError(message), remedy: again }]
-  const known = isActive ? unchanged(scene, troubleId('run-failed', service.id)) : []
-  return known.length > 0 && hasSucceededBefore(service, scene.view.tasksOfService(service.id)) ? [] : known
+  const known = isActive ? repeatIfOpen(context, troubleId('run-failed', service.id)) : []
+  return known.length > 0 && hasSucceededBefore(service, context.view.tasksOfService(service.id)) ? [] : known
 }
 
 /** Reports a run that has lasted a day, or an hour if it caused the next run to be skipped. */
-function stuckRun({ view, nowMs }: Scene, { service, running }: ServiceTaskSummary): readonly Finding[] {
+function stuckRun({ view, nowMs }: DetectionContext, { service, running }: ServiceTaskSummary): readonly Finding[] {
   const isBlocking = isOverlappedRun(service.schedule?.message ?? '')
   const limitMs = isBlocking ? HOUR_MS : 24 * HOUR_MS
   const startedMs = ({ status }: Task): number => status?.appliedAtMs || nowMs
@@ -152,9 +168,9 @@ function stuckRun({ view, nowMs }: Scene, { service, running }: ServiceTaskSumma
   ]
 }
 
-function pendingTaskFindings(scene: Scene, summary: ServiceTaskSummary): readonly Finding[] {
+function pendingTaskFindings(context: DetectionContext, summary: ServiceTaskSummary): readonly Finding[] {
   const { service, waiting, running } = summary
-  const due = waiting.findLastIndex(task => dueMs(task) <= scene.nowMs) + 1
+  const due = waiting.findLastIndex(task => dueMs(task) <= context.nowMs) + 1
   const [first] = waiting
   if (due === 0 || first === undefined) return []
   const subject = serviceSubject(service)
@@ -171,12 +187,12 @@ function pendingTaskFindings(scene: Scene, summary: ServiceTaskSummary): readonl
       graceMs,
       tellAfterMs: graceMs + 45 * SECOND_MS,
       isCritical: running === 0 && !hasRuns(service),
-      causedBy: blockingProblemIds(scene, first),
+      causedBy: blockingTroubleIds(context, first),
       effect: 'Services with tasks that cannot run elsewhere',
       ...(first.waitsFor !== undefined && { effect: 'Services that wait for it' }),
       taskId: first.id,
       title: `${counted(due, 'task')} of ${subject.name} ${due === 1 ? 'is' : 'are'} pending`,
-      figure: hasRuns(service) ? undefined : countReplicas(scene, summary).figure,
+      figure: hasRuns(service) ? undefined : countReplicas(context, summary).figure,
       cause: `${safeError(error || 'it has not been placed yet')}${describeRequirements(first)}`,
       remedy: `"shoal task why ${subject.name}" says what each node lacks. Provide it, or ask for less.`,
     },
@@ -199,7 +215,7 @@ function describeRequirements(task: Task): string {
   return requirements.length === 0 ? '' : ` It asks for ${requirements.join(', ')}.`
 }
 
-function blockingProblemIds({ view }: Scene, task: Task): readonly string[] {
+function blockingTroubleIds({ view }: DetectionContext, task: Task): readonly string[] {
   if (task.waitsFor !== undefined)
     return awaitedServicesIn(task.waitsFor).flatMap(name => {
       const awaited = view.findByName('service', name)

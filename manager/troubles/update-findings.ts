@@ -6,7 +6,15 @@ import { failureIn, httpErrorsIn, obstacleIn, stallIn } from '../../src/api/swar
 import { groupBy } from '../../src/base/group-by.ts'
 import type { StoreView } from '../store/object-store.ts'
 import { endedMs, hasFailed } from './crash-history.ts'
-import { EVENT_MS, MINUTE_MS, SECOND_MS, serviceSubject, unchanged, type Finding, type Scene } from './finding.ts'
+import {
+  EVENT_MS,
+  MINUTE_MS,
+  SECOND_MS,
+  serviceSubject,
+  repeatIfOpen,
+  type Finding,
+  type DetectionContext,
+} from './finding.ts'
 import { countReplicas } from './replica-count.ts'
 import { explainFailure, taskDetails, type Explanation } from './task-failure.ts'
 import type { ServiceTaskSummary } from './task-summary.ts'
@@ -21,12 +29,12 @@ export type LastFailure = (serviceId: string, sinceMs: number) => Task | undefin
 
 /** Reports updates that were paused by a failure, and automatic rollbacks of services and stacks. */
 export function updateFindings(
-  scene: Scene,
+  context: DetectionContext,
   summaries: readonly ServiceTaskSummary[],
   lastFailure: LastFailure,
 ): readonly Finding[] {
-  const { view, nowMs } = scene
-  const stacks = view.list('stack').flatMap(stack => stackRollback(scene, stack, summaries, lastFailure))
+  const { view, nowMs } = context
+  const stacks = view.list('stack').flatMap(stack => stackRollback(context, stack, summaries, lastFailure))
   const rolledBack = new Map(
     summaries.flatMap(summary =>
       isRolledBack(summary.service, nowMs) && !isRedeployed(view, summary.service)
@@ -42,8 +50,8 @@ export function updateFindings(
         const first = sorted.find(other => startedMs(service) - startedMs(other) <= DEPLOYMENT_WINDOW_MS) ?? service
         const causedBy = [...ofStack, rollbackId(first)]
         const summary = rolledBack.get(service)
-        const figure = summary && countReplicas(scene, summary).figure
-        return rollbackFindings(scene, service, lastFailure).map(each => ({
+        const figure = summary && countReplicas(context, summary).figure
+        return rollbackFindings(context, service, lastFailure).map(each => ({
           ...each,
           figure,
           causedBy,
@@ -52,7 +60,7 @@ export function updateFindings(
       })
     },
   )
-  return [...summaries.flatMap(summary => pausedUpdateFindings(scene, summary, lastFailure)), ...stacks, ...rollbacks]
+  return [...summaries.flatMap(summary => pausedUpdateFindings(context, summary, lastFailure)), ...stacks, ...rollbacks]
 }
 
 /** Ids of the update troubles that would explain this task's failure. */
@@ -86,7 +94,11 @@ function isRedeployed(view: StoreView, service: Service): boolean {
 }
 
 /** Explains a failed update from the task named in its status, else the crash history, else the remaining tasks. */
-function whyFailed({ view }: Scene, service: Service, lastFailure: LastFailure): Explanation & { taskId?: string } {
+function whyFailed(
+  { view }: DetectionContext,
+  service: Service,
+  lastFailure: LastFailure,
+): Explanation & { taskId?: string } {
   const { name } = serviceSubject(service)
   const message = service.updateStatus?.message ?? ''
   const [errors, stall] = [httpErrorsIn(message), stallIn(message)]
@@ -115,13 +127,17 @@ function whyFailed({ view }: Scene, service: Service, lastFailure: LastFailure):
   return { cause: 'A new task ended or became unhealthy.', remedy: `See why in "shoal service logs ${name}".` }
 }
 
-function pausedUpdateFindings(scene: Scene, summary: ServiceTaskSummary, lastFailure: LastFailure): readonly Finding[] {
+function pausedUpdateFindings(
+  context: DetectionContext,
+  summary: ServiceTaskSummary,
+  lastFailure: LastFailure,
+): readonly Finding[] {
   const { service } = summary
   const status = service.updateStatus
   if (status?.state.endsWith('paused') !== true || status.pausedByUser === true) return []
   const subject = serviceSubject(service)
-  const why = whyFailed(scene, service, lastFailure)
-  const { serving, wanted, figure } = countReplicas(scene, summary)
+  const why = whyFailed(context, service, lastFailure)
+  const { serving, wanted, figure } = countReplicas(context, summary)
   const isRollback = status.state === 'rollback-paused'
   const back = canReturnToLastGood(service) ? `, or go back: "shoal service rollback --last-good ${subject.name}"` : ''
   const resume = `If the cause is gone: "shoal service resume ${subject.name}".`
@@ -137,7 +153,7 @@ function pausedUpdateFindings(scene: Scene, summary: ServiceTaskSummary, lastFai
       tellAfterMs: 30 * SECOND_MS,
       isCritical:
         (serving === 0 && wanted > 0) ||
-        scene.open.get(troubleId('update-paused', service.id))?.severity === 'critical',
+        context.open.get(troubleId('update-paused', service.id))?.severity === 'critical',
       title: `The ${isRollback ? 'rollback' : 'update'} of ${subject.name} has failed and is paused`,
       figure,
       remedy: `${why.remedy} Then deploy a correction${back}. ${resume}`,
@@ -145,15 +161,15 @@ function pausedUpdateFindings(scene: Scene, summary: ServiceTaskSummary, lastFai
   ]
 }
 
-function rollbackFindings(scene: Scene, service: Service, lastFailure: LastFailure): readonly Finding[] {
+function rollbackFindings(context: DetectionContext, service: Service, lastFailure: LastFailure): readonly Finding[] {
   const subject = serviceSubject(service)
   // Keep the recorded cause after the rollback: the failed task may be deleted, and later failures are unrelated.
   const isDone = service.updateStatus?.state === 'rollback-completed'
-  const known = isDone ? scene.open.get(rollbackId(service)) : undefined
+  const known = isDone ? context.open.get(rollbackId(service)) : undefined
   const title = `The update of ${subject.name} has failed and ${isDone ? 'was' : 'is being'} rolled back`
   if (known !== undefined)
-    return unchanged(scene, known.id).map(each => ({ ...each, title, cause: withoutEffects(each.cause) }))
-  const why = whyFailed(scene, service, lastFailure)
+    return repeatIfOpen(context, known.id).map(each => ({ ...each, title, cause: withoutEffects(each.cause) }))
+  const why = whyFailed(context, service, lastFailure)
   return [
     {
       ...why,
@@ -175,22 +191,22 @@ function withoutEffects(cause: string): string {
 }
 
 function stackRollback(
-  scene: Scene,
+  context: DetectionContext,
   { id: name, revisions }: Stack,
   summaries: readonly ServiceTaskSummary[],
   lastFailure: LastFailure,
 ): readonly Finding[] {
   const [failed, revision] = [revisions.at(-2), revisions.at(-1)]
-  if (!revision || revisionCause(revision) !== 'automatic-rollback' || scene.nowMs > revision.createdAtMs + EVENT_MS)
+  if (!revision || revisionCause(revision) !== 'automatic-rollback' || context.nowMs > revision.createdAtMs + EVENT_MS)
     return []
   if (revision.repeatedAtMs !== undefined) return []
   const key = `${name}@${revision.number}`
-  const known = unchanged(scene, troubleId('rolled-back', key))
+  const known = repeatIfOpen(context, troubleId('rolled-back', key))
   if (known.length > 0) return known.map(each => ({ ...each, holdMs: 0, cause: withoutEffects(each.cause) }))
   const [task] = summaries
     .filter(({ service }) => stackOf(service.spec?.annotations) === name)
     .flatMap(({ service }) => lastFailure(service.id, failed?.createdAtMs ?? 0) ?? [])
-  const why = task && explainFailure(scene.view, task, NEW_TASK)
+  const why = task && explainFailure(context.view, task, NEW_TASK)
   const who = failed?.outcome?.service ? `Service ${failed.outcome.service}` : 'A service'
   return [
     {

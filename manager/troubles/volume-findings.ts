@@ -5,7 +5,7 @@ import { safeError, troubleId } from '../../src/api/swarm/trouble/new-trouble.ts
 import { settingsOf, volumeName } from '../../src/api/swarm/volume/volume-labels.ts'
 import { newestCopy, timeText } from '../../src/api/swarm/volume/volume-state.ts'
 import type { StoreView } from '../store/object-store.ts'
-import { HOUR_MS, MINUTE_MS, SECOND_MS, unchanged, type Finding, type Scene } from './finding.ts'
+import { HOUR_MS, MINUTE_MS, SECOND_MS, repeatIfOpen, type Finding, type DetectionContext } from './finding.ts'
 import { nodeOutageIds } from './node-findings.ts'
 
 /** Number of failed volume copies before a trouble is reported. Copies are retried within seconds. */
@@ -14,12 +14,12 @@ const COPY_FAILURES_MIN = 3
 const LEGACY_INTERRUPTION = /^(?:cancelled on request|its node .* is down|it is being moved or restored)$/
 
 /** Failed and overdue copies and backups of the volumes that a service uses. */
-export function volumeFindings(scene: Scene): readonly Finding[] {
-  const { view } = scene
+export function volumeFindings(context: DetectionContext): readonly Finding[] {
+  const { view } = context
   const volumes = view.list('volume').filter(volume => isUsed(view, volume))
   return [
-    ...groupByCause(volumes.flatMap(volume => copyFindings(scene, volume))),
-    ...groupByCause(volumes.flatMap(volume => backupFindings(scene, volume))),
+    ...groupByCause(volumes.flatMap(volume => copyFindings(context, volume))),
+    ...groupByCause(volumes.flatMap(volume => backupFindings(context, volume))),
   ]
 }
 
@@ -42,7 +42,7 @@ export function volumeSubject(volume: Volume): TroubleSubject {
   return { type: 'volume', id: volume.id, name: volumeName(volume) }
 }
 
-function copyFindings({ view, nowMs, open }: Scene, volume: Volume): readonly Finding[] {
+function copyFindings({ view, nowMs, open }: DetectionContext, volume: Volume): readonly Finding[] {
   const { copies, everyMs } = settingsOf(volume)
   if (copies === 0) return []
   const [newest, { copyFailure: failure }] = [newestCopy(volume), volume]
@@ -79,7 +79,7 @@ function copyFindings({ view, nowMs, open }: Scene, volume: Volume): readonly Fi
   ]
 }
 
-function backupFindings(scene: Scene, volume: Volume): readonly Finding[] {
+function backupFindings(context: DetectionContext, volume: Volume): readonly Finding[] {
   const { schedule = '', nextAtMs = 0, failure, job } = volume.backups ?? {}
   if (schedule === '') return []
   const subject = volumeSubject(volume)
@@ -97,13 +97,13 @@ function backupFindings(scene: Scene, volume: Volume): readonly Finding[] {
       { ...base, sinceMs: failure.atMs, tellAfterMs: 30 * SECOND_MS, title, cause: safeError(failure.message), remedy },
     ]
   }
-  if (nextAtMs > 0 && scene.nowMs > nextAtMs + HOUR_MS) {
+  if (nextAtMs > 0 && context.nowMs > nextAtMs + HOUR_MS) {
     const why = job === undefined ? 'the volume is being moved or restored' : 'the one before it still runs'
     const cause = `It was due at ${timeText(nextAtMs)}, but ${why}.`
     return [{ ...base, title: `The backup of volume ${subject.name} is overdue`, cause, remedy }]
   }
   if (failure === undefined) return []
-  const known = unchanged(scene, troubleId('backup-failed', volume.id))
+  const known = repeatIfOpen(context, troubleId('backup-failed', volume.id))
   if (known.length > 0) return known.map(each => ({ ...each, causedBy: base.causedBy }))
   // An interrupted backup is retried automatically. Until then it only shows as an effect of the node's outage.
   return [{ ...base, graceMs: Infinity, title: '', cause: volume.id, remedy: '' }]

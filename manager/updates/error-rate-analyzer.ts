@@ -74,9 +74,9 @@ export class ErrorRateAnalyzer implements LeaderService {
     const reported = this.#cache.read(clock.monotonicMs())
     const analyzed = services.map(service => {
       const suspicions = this.#suspicions.get(service.id) ?? new Map<string, Suspicion>()
-      const fronts = respondersOf(view, service, this.#routes).filter(({ id }) => id !== service.id)
-      const isIndirect = fronts.length > 0
-      const responses = isIndirect ? attributed(view, service, fronts, reported, clock.nowMs()) : reported
+      const proxies = respondersOf(view, service, this.#routes).filter(({ id }) => id !== service.id)
+      const isIndirect = proxies.length > 0
+      const responses = isIndirect ? attributeProxyResponses(view, service, proxies, reported, clock.nowMs()) : reported
       return {
         service,
         ...analyzeUpdate({
@@ -132,16 +132,16 @@ export class ErrorRateAnalyzer implements LeaderService {
  * Attributes the responses of the proxies in front of an updated service to its tasks. Old tasks get the responses from
  * before the update, and each new task gets those since its start.
  */
-function attributed(
+function attributeProxyResponses(
   view: StoreView,
   service: Service,
-  fronts: readonly Service[],
+  proxies: readonly Service[],
   reported: AnalysisInput['responses'],
   nowMs: number,
 ): AnalysisInput['responses'] {
   const nameOf = ({ annotations }: Task): string => annotations?.name ?? ''
   const seconds = recentSeconds(
-    fronts.flatMap(({ id }) => view.tasksOfService(id)).flatMap(task => reported.get(nameOf(task)) ?? []),
+    proxies.flatMap(({ id }) => view.tasksOfService(id)).flatMap(task => reported.get(nameOf(task)) ?? []),
   )
   const ageOf = (atMs = 0): number => (nowMs - atMs) / 1000
   const before = seconds.filter(({ ageS }) => ageS > ageOf(service.updateStatus?.startedAtMs) + 1)

@@ -34,6 +34,6 @@ export function isExact(ref: string, { id, name }: Identified): boolean {
 }
 
 /** The reference, with an id prefix replaced by the full id: a later object may share the prefix. */
-export function lastingReference(ref: string, found: Identified): string {
+export function stableReference(ref: string, found: Identified): string {
   return isExact(ref, found) ? ref : found.id
 }

@@ -100,7 +100,10 @@ export async function crossSignExternally(
  * Checks that one of the servers answers with a TLS certificate from its own root.
  * @throws ShoalError `external-ca-failed` (unavailable)
  */
-export async function findExternally(post: SecurePost, { urls, rootCertPem }: ExternalAuthority): Promise<void> {
+export async function checkExternalCaReachable(
+  post: SecurePost,
+  { urls, rootCertPem }: ExternalAuthority,
+): Promise<void> {
   await firstOf(urls, async url => {
     // Any response counts: cfssl rejects an empty request.
     await post({ url, body: '{}', trustedPem: rootCertPem })

@@ -22,22 +22,22 @@ export async function openFile(path: string): Promise<ReadStream> {
   })
   if ((await file.stat()).isDirectory()) {
     await file.close()
-    throw isFolder(path)
+    throw folderError(path)
   }
   return file.createReadStream()
 }
 
 /** Checks that a path is writable, so that a command fails before a long download and not after it. */
-export async function checkTarget(path: string): Promise<void> {
+export async function checkWritable(path: string): Promise<void> {
   const found = await stat(path).catch(() => undefined)
-  if (found?.isDirectory() === true) throw isFolder(path)
+  if (found?.isDirectory() === true) throw folderError(path)
   if (found !== undefined) return
   await access(dirname(path), constants.W_OK).catch((error: unknown) => {
     throw withPath(Object.assign(error as Error, { syscall: 'open' }), path)
   })
 }
 
-function isFolder(path: string): Error {
+function folderError(path: string): Error {
   return new Error(`${path} is a folder; name a file`)
 }
 

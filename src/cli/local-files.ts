@@ -8,7 +8,7 @@ export type PathRules = Pick<PlatformPath, 'basename' | 'dirname' | 'isAbsolute'
 
 const PERMISSIONS = 0o777
 /** `\` and `:` would lead to other files, and Windows drops dots and blanks at the end. */
-const NO_WINDOWS_NAME = /[\\:*?"<>|\0-\x1f]|[. ]$|^(con|prn|aux|nul|com\d|lpt\d) *(\.|$)/i
+const INVALID_WINDOWS_NAME = /[\\:*?"<>|\0-\x1f]|[. ]$|^(con|prn|aux|nul|com\d|lpt\d) *(\.|$)/i
 
 export function withSlashes(text: string, rules: PathRules = path): string {
   return text.replaceAll(rules.sep, '/')
@@ -27,7 +27,7 @@ export function linuxMode(mode: number, rules: PathRules = path): number {
 
 /** Whether a Linux file name is also valid on this computer. */
 export function isLocalName(name: string, rules: PathRules = path): boolean {
-  return rules.sep === '/' || !NO_WINDOWS_NAME.test(name)
+  return rules.sep === '/' || !INVALID_WINDOWS_NAME.test(name)
 }
 
 /** Creates a symbolic link. @returns a warning if the link was skipped, which happens only on Windows */
@@ -46,13 +46,13 @@ export function makeLink(target: string | Buffer, place: string | Buffer): strin
 
 /** Detects files of one transfer whose names collide on a case-insensitive file system. */
 export class CaseClashes {
-  readonly #places = new Map<string, string>()
+  readonly #pathsByFoldedName = new Map<string, string>()
 
   /** Records a file before it is written. @returns an error message if it would overwrite an earlier one */
   add(place: string): string | undefined {
     const folded = place.normalize().toLowerCase()
-    const earlier = this.#places.get(folded)
-    this.#places.set(folded, place)
+    const earlier = this.#pathsByFoldedName.get(folded)
+    this.#pathsByFoldedName.set(folded, place)
     if (earlier === undefined || earlier === place) return undefined
     const [first, second] = [earlier, place].map(each => lstatSync(each, { bigint: true, throwIfNoEntry: false })?.ino)
     if (first === undefined || first !== second) return undefined

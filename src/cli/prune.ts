@@ -16,7 +16,7 @@ export type PruneKind = keyof typeof KINDS
 type Removed = string | { readonly Untagged?: string; readonly Deleted?: string }
 
 /** Asks for confirmation, unless --force is set. @param warning describes what will be removed */
-export async function mayPrune(context: CliContext, isForced: boolean, warning: string): Promise<boolean> {
+export async function confirmPrune(context: CliContext, isForced: boolean, warning: string): Promise<boolean> {
   if (isForced) return true
   const isWanted = await confirm(context, `WARNING! ${warning}\nAre you sure you want to continue?`)
   if (!isWanted) context.stderr.write('Nothing was removed.\n')

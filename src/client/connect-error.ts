@@ -23,8 +23,8 @@ export function connectError(error: Error, endpoint: Endpoint): Error {
       'permission-denied',
     )
   if (UNREACHABLE.includes(code)) {
-    const isAlone = !existsSync(SYSTEMD_UNIT) && findLauncher() === undefined
-    if (endpoint.kind === 'unix' && isAlone) return withHint(laptopHint(where, code))
+    const isCliOnly = !existsSync(SYSTEMD_UNIT) && findLauncher() === undefined
+    if (endpoint.kind === 'unix' && isCliOnly) return withHint(laptopHint(where, code))
     if (endpoint.kind === 'tcp' && endpoint.tls !== undefined && !('cert' in endpoint.tls) && !('token' in endpoint))
       return withHint(
         `Cannot connect to the Shoal daemon at ${where} (${code}). The dashboard's address needs a token: set ` +
@@ -36,14 +36,14 @@ export function connectError(error: Error, endpoint: Endpoint): Error {
         '--context or DOCKER_HOST)',
     )
   }
-  const isOfTls = hasText(`${code} ${error.message}`, 'tlsFailure')
+  const isTlsError = hasText(`${code} ${error.message}`, 'tlsFailure')
   if ('token' in endpoint && hasText(error, 'tlsUnknownName'))
     return withHint(`${where} is not the dashboard's address: its server has no certificate for that name`)
-  if ('token' in endpoint && isOfTls)
+  if ('token' in endpoint && isTlsError)
     return withHint(
       `No secure connection to ${where}: ${error.message}; NODE_EXTRA_CA_CERTS names an authority of your own`,
     )
-  if (endpoint.kind === 'tcp' && isOfTls)
+  if (endpoint.kind === 'tcp' && isTlsError)
     return withHint(
       `No secure connection to the daemon at ${where}: ${error.message}; see --tlsverify, --tlscacert and --tls`,
     )

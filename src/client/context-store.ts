@@ -42,7 +42,7 @@ export class ContextStore {
   }
 
   async find(name: string): Promise<StoredContext | undefined> {
-    return readMeta(join((await this.placeOf(name)).MetadataPath, 'meta.json'))
+    return readMeta(join((await this.pathsOf(name)).MetadataPath, 'meta.json'))
   }
 
   /** @throws ShoalError `no-such-context` */
@@ -58,13 +58,13 @@ export class ContextStore {
 
   /** The TLS files of a context; empty for most. */
   async tlsOf(name: string): Promise<TlsFiles> {
-    const folder = join((await this.placeOf(name)).TLSPath, 'docker')
+    const folder = join((await this.pathsOf(name)).TLSPath, 'docker')
     if (!existsSync(folder)) return {}
     return Object.fromEntries(readdirSync(folder).map(file => [file, readFileSync(join(folder, file))]))
   }
 
   /** Directories are named by the hash of the context's name. */
-  async placeOf(name: string): Promise<{ readonly MetadataPath: string; readonly TLSPath: string }> {
+  async pathsOf(name: string): Promise<{ readonly MetadataPath: string; readonly TLSPath: string }> {
     const { sha256Hex } = await import('../system/sha256.ts')
     const id = sha256Hex(name)
     return { MetadataPath: join(this.#meta, id), TLSPath: join(this.#tls, id) }
@@ -73,7 +73,7 @@ export class ContextStore {
   /** Replaces a context of the same name. @throws ShoalError `bad-context-name` */
   async save(context: StoredContext, tls: TlsFiles): Promise<void> {
     checkContextName(context.Name)
-    const { MetadataPath, TLSPath } = await this.placeOf(context.Name)
+    const { MetadataPath, TLSPath } = await this.pathsOf(context.Name)
     rmSync(TLSPath, { recursive: true, force: true })
     if (Object.keys(tls).length > 0) {
       mkdirSync(join(TLSPath, 'docker'), { recursive: true, mode: 0o700 })
@@ -85,7 +85,7 @@ export class ContextStore {
   }
 
   async remove(name: string): Promise<void> {
-    for (const place of Object.values(await this.placeOf(name))) rmSync(place, { recursive: true, force: true })
+    for (const place of Object.values(await this.pathsOf(name))) rmSync(place, { recursive: true, force: true })
   }
 }
 

@@ -21,7 +21,7 @@ export interface ConnectionOptions {
 }
 
 /** Environment and flags that select the daemon. */
-export interface Surroundings {
+export interface ConnectionSettings {
   readonly environment: Environment
   readonly connection?: ConnectionOptions
 }
@@ -31,7 +31,7 @@ export interface Surroundings {
  * DOCKER_CONTEXT, else the one set by `context use` in config.json.
  * @throws ShoalError `bad-usage`, `bad-cli-config`
  */
-export function currentContext({ environment, connection = {} }: Surroundings): string {
+export function currentContext({ environment, connection = {} }: ConnectionSettings): string {
   if (connection.context !== undefined && connection.host !== undefined)
     throw new ShoalError('invalid-argument', 'bad-usage', 'use either --host or --context, not both')
   if (connection.context !== undefined) return connection.context
@@ -49,14 +49,14 @@ export function hostVariable(environment: Environment): 'SHOAL_HOST' | 'DOCKER_H
 }
 
 /** The default context's address, for messages. */
-export function defaultHost({ environment, connection = {} }: Surroundings): string {
+export function defaultHost({ environment, connection = {} }: ConnectionSettings): string {
   return connection.host ?? variable(environment, hostVariable(environment) ?? '') ?? DEFAULT_HOST
 }
 
 /** @throws ShoalError `bad-host`, `no-such-context`, `bad-certificate-file`, `bad-token` */
-export async function resolveEndpoint(surroundings: Surroundings): Promise<Endpoint> {
-  const name = currentContext(surroundings)
-  const { environment, connection = {} } = surroundings
+export async function resolveEndpoint(settings: ConnectionSettings): Promise<Endpoint> {
+  const name = currentContext(settings)
+  const { environment, connection = {} } = settings
   const withToken = async (address: string, endpoint: Endpoint): Promise<Endpoint> => {
     if (!TOKEN_VARIABLES.some(each => environment[each] !== undefined)) return endpoint
     const isChosen = (connection.host ?? connection.context) !== undefined
@@ -64,8 +64,8 @@ export async function resolveEndpoint(surroundings: Surroundings): Promise<Endpo
     return (await import('./token-login.ts')).logIn(environment, { address, endpoint, isChosen, ca })
   }
   if (name === DEFAULT_CONTEXT)
-    return withToken(defaultHost(surroundings), parseHost(defaultHost(surroundings), tlsOf(surroundings)))
-  const store = new ContextStore(configFolder(surroundings.environment))
+    return withToken(defaultHost(settings), parseHost(defaultHost(settings), tlsOf(settings)))
+  const store = new ContextStore(configFolder(settings.environment))
   const { Endpoints, Metadata } = await store.get(name)
   const { Host = '', SkipTLSVerify = false } = Endpoints['docker'] ?? {}
   if (Host === '')
@@ -98,7 +98,7 @@ function otherManagers(store: ContextStore, cluster: string, first: Endpoint): {
 }
 
 /** TLS files from flags and variables; undefined without TLS. */
-function tlsOf({ environment, connection = {} }: Surroundings): TlsMaterial | undefined {
+function tlsOf({ environment, connection = {} }: ConnectionSettings): TlsMaterial | undefined {
   const isVerified = connection.tlsverify ?? variable(environment, 'DOCKER_TLS_VERIFY') !== undefined
   const isWanted = connection.tls === true || connection.tlsverify !== undefined
   if (!isWanted && !isVerified && variable(environment, 'DOCKER_TLS') === undefined) return undefined
@@ -128,8 +128,8 @@ function material(
 }
 
 /** A file named by a flag must exist; a file in the default location only if it is needed. */
-function readPem(named: string | undefined, usual: string, isNeeded: boolean): Buffer | undefined {
-  const path = named ?? usual
+function readPem(named: string | undefined, defaultPath: string, isNeeded: boolean): Buffer | undefined {
+  const path = named ?? defaultPath
   try {
     return readFileSync(path)
   } catch (cause) {

@@ -10,7 +10,7 @@ const CONNECT_SECONDS = 30
 /** A shorter connect timeout, used when there is another manager to fall back to. */
 const FAILOVER_SECONDS = 5
 /** Limit for ssh's error output in messages. */
-const COMPLAINT_CHARACTERS_MAX = 2000
+const STDERR_CHARACTERS_MAX = 2000
 
 /**
  * A connection to the API of another host through `ssh`, which runs a command there that joins its standard input and
@@ -19,7 +19,7 @@ const COMPLAINT_CHARACTERS_MAX = 2000
 export class SshConnection extends Duplex {
   readonly #child: ChildProcess
   readonly #endpoint: SshEndpoint
-  #complaint = ''
+  #stderr = ''
   #hasAnswered = false
 
   constructor(endpoint: SshEndpoint) {
@@ -32,7 +32,7 @@ export class SshConnection extends Duplex {
       if (!this.push(chunk)) child.stdout.pause()
     })
     child.stderr.on('data', (chunk: Buffer) => {
-      this.#complaint = (this.#complaint + chunk.toString()).slice(-COMPLAINT_CHARACTERS_MAX)
+      this.#stderr = (this.#stderr + chunk.toString()).slice(-STDERR_CHARACTERS_MAX)
     })
     child.stdin.on('error', () => child.stdin.destroy())
     child.once('error', error => this.destroy(this.#failure(error.message)))
@@ -79,11 +79,11 @@ export class SshConnection extends Duplex {
 
   #failure(reason: string): ShoalError {
     const { host } = this.#endpoint
-    const complaint = this.#complaint.trim()
+    const errorOutput = this.#stderr.trim()
     return new ShoalError(
       'unavailable',
       'cannot-connect',
-      `Cannot connect to the daemon on ${host} by ssh (${reason})${complaint === '' ? '' : `: ${complaint}`}\n` +
+      `Cannot connect to the daemon on ${host} by ssh (${reason})${errorOutput === '' ? '' : `: ${errorOutput}`}\n` +
         `Does 'ssh ${host}' work without a password, and is docker or shoal there?`,
     )
   }

@@ -12,7 +12,7 @@ export interface DiskFigures {
   readonly ffree: number
 }
 
-const LOOK_MS = 2_000
+const POLL_MS = 2_000
 /** Free space that a new container's folders and records need, capped at SHARE of a small file system. */
 const BYTES_MIN = 32 * 2 ** 20
 const INODES_MIN = 200
@@ -44,7 +44,7 @@ export class DiskWatch {
 
   async run(signal: AbortSignal): Promise<void> {
     const { folders, clock, logger } = this.#parts
-    for (; ; await clock.sleep(LOOK_MS, signal)) {
+    for (; ; await clock.sleep(POLL_MS, signal)) {
       const problem = (await Promise.all(folders.map(async folder => this.#problemOf(folder)))).find(Boolean)
       if (problem === this.#problem) continue
       this.#problem = problem

@@ -10,12 +10,12 @@ const QUESTION =
  * @throws ShoalError `not-confirmed`
  */
 export async function confirmDown(): Promise<void> {
-  if (!(process.stdin.isTTY && process.stdout.isTTY) || (await isAgreed())) return
+  if (!(process.stdin.isTTY && process.stdout.isTTY) || (await askUser())) return
   const message = 'nothing was stopped. To stop everything on this host: shoal down --force'
   throw new ShoalError('failed-precondition', 'not-confirmed', message)
 }
 
-async function isAgreed(): Promise<boolean> {
+async function askUser(): Promise<boolean> {
   process.stdout.write(QUESTION)
   // A terminal delivers whole lines.
   for await (const line of process.stdin) return /^y(es)?$/i.test(String(line).trim())

@@ -47,17 +47,22 @@ export function createHostWarnings(
 ): () => Promise<readonly string[]> {
   const find = async (): Promise<readonly string[]> => {
     const programs = await Promise.all(PROGRAMS.map(name => whyTooOld(kernel.processes, name).catch(() => undefined)))
-    return [...runtimeWarnings, ...programs, missingModules(), kernel.cgroups.has('memory') ? undefined : noMemory()]
+    return [
+      ...runtimeWarnings,
+      ...programs,
+      missingModules(),
+      kernel.cgroups.has('memory') ? undefined : noMemoryControllerWarning(),
+    ]
       .filter(warning => warning !== undefined)
       .map(warning => `WARNING: ${warning}`)
   }
-  let kept: { readonly stamp: string; readonly warnings: Promise<readonly string[]> } | undefined
+  let cached: { readonly stamp: string; readonly warnings: Promise<readonly string[]> } | undefined
   return () => {
     const stamp = [...PROGRAMS.map(name => kernel.processes.findProgram(name)), ...moduleLists()]
       .map(path => path && statSync(path, { throwIfNoEntry: false })?.ctimeMs)
       .join()
-    if (kept?.stamp !== stamp) kept = { stamp, warnings: find() }
-    return kept.warnings
+    if (cached?.stamp !== stamp) cached = { stamp, warnings: find() }
+    return cached.warnings
   }
 }
 
@@ -77,7 +82,7 @@ function missingModules(): string | undefined {
   return `The kernel lacks the module(s) ${missing.join(', ')}: ${modulesRemedy(hostFamily(), release())}`
 }
 
-function noMemory(): string {
+function noMemoryControllerWarning(): string {
   const file = PI_FILES.find(existsSync)
   const place = file === undefined ? "the kernel's command line" : `the line in ${file}`
   return `Memory limits are discarded without the memory controller: add cgroup_enable=memory to ${place}, and reboot`

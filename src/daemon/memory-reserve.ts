@@ -1,5 +1,5 @@
 import { join } from 'node:path'
-import { heldBytes, MEMORY_FILES } from '../../agent/engine/step/memory-budget.ts'
+import { unreclaimableBytes, MEMORY_FILES } from '../../agent/engine/step/memory-budget.ts'
 import type { Kernel } from '../../agent/kernel/kernel.ts'
 import type { Clock } from '../base/clock.ts'
 import { messageOf } from '../base/errors.ts'
@@ -67,7 +67,7 @@ export class MemoryReserve {
     const current = found < host.memoryBytes ? found : Infinity
     if (wanted === current) return undefined
     const fitting = wanted * FITTING_SHARE
-    if (wanted < current && heldBytes(this.#kernel, cgroup) > fitting)
+    if (wanted < current && unreclaimableBytes(this.#kernel, cgroup) > fitting)
       return `it waits until containers use less than ${binarySize(fitting, 4)}. Move some, or lower the setting.`
     cgroups.create(cgroup, ['memory'])
     const unlimited = cgroups.version === 1 ? '-1' : 'max'

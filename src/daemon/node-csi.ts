@@ -55,7 +55,7 @@ export async function createNodeCsi(
   const volumes = new NodeVolumes({ leader, mounter, runningTasks, clock, random, logger })
   return {
     describe: async description => {
-      if (mounter.ids().length > 0 || plugins.list('csinode').length > 0) volumes.follow()
+      if (mounter.ids().length > 0 || plugins.list('csinode').length > 0) volumes.startPolling()
       const csi = await nodePlugins.describe()
       return csi === undefined ? description : { ...description, csi }
     },

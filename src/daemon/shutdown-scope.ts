@@ -5,7 +5,7 @@ import { runProgram } from '../system/run-program.ts'
 import type { DaemonConfig } from './config/daemon-config.ts'
 
 /** systemd answers at once unless it hangs. */
-const ANSWER_MS = 5000
+const SYSTEMCTL_TIMEOUT_MS = 5000
 
 /**
  * Whether a stopping daemon also stops containers, networks and the manager: without live-restore, after `shoal down`,
@@ -15,21 +15,21 @@ export async function isFullShutdown(
   { liveRestore, execRoot }: Pick<DaemonConfig, 'liveRestore' | 'execRoot'>,
   logger: Logger,
 ): Promise<boolean> {
-  return !liveRestore || existsSync(orderFile(execRoot)) || (await isMachineGoingDown(logger))
+  return !liveRestore || existsSync(requestFile(execRoot)) || (await isMachineGoingDown(logger))
 }
 
 /** `shoal down` leaves this file for the daemon, because a signal cannot carry the request. */
 export function requestFullShutdown(execRoot: string): void {
   mkdirSync(execRoot, { recursive: true, mode: 0o711 })
-  writeFileSync(orderFile(execRoot), '')
+  writeFileSync(requestFile(execRoot), '')
 }
 
 /** Removes the request, also one that an interrupted `shoal down` left. */
 export function clearFullShutdownRequest(execRoot: string): void {
-  rmSync(orderFile(execRoot), { force: true })
+  rmSync(requestFile(execRoot), { force: true })
 }
 
-function orderFile(execRoot: string): string {
+function requestFile(execRoot: string): string {
   return join(execRoot, 'down')
 }
 
@@ -38,7 +38,7 @@ function orderFile(execRoot: string): string {
  * the first unit (systemctl(1), is-system-running). False without systemd.
  */
 async function isMachineGoingDown(logger: Logger): Promise<boolean> {
-  const signal = AbortSignal.timeout(ANSWER_MS)
+  const signal = AbortSignal.timeout(SYSTEMCTL_TIMEOUT_MS)
   // The exit status is not 0 for most states.
   const result = await runProgram(['systemctl', 'is-system-running'], { signal }).catch(() => undefined)
   if (signal.aborted) logger.warn('systemd did not say whether the machine is going down')

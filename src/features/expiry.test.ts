@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import test from 'node:test'
 import type { StoreView } from '../../manager/store/object-store.ts'
 import { createTestStore } from '../../manager/store/test-store.ts'
-import { HOUR_MS, type Scene } from '../../manager/troubles/finding.ts'
+import { HOUR_MS, type DetectionContext } from '../../manager/troubles/finding.ts'
 import { taskFindings } from '../../manager/troubles/task-findings.ts'
 import { summarizeServiceTasks } from '../../manager/troubles/task-summary.ts'
 import { make, type Draft } from '../api/codec/codec.ts'
@@ -15,7 +15,7 @@ import { TOKEN } from './access/manager/records.ts'
 import { expiredLogins } from './layer-sharing/manager/expiring-logins.ts'
 
 const DAY_MS = 24 * HOUR_MS
-const sceneOf = (view: StoreView, nowMs: number): Scene => ({ view, nowMs, open: new Map() })
+const sceneOf = (view: StoreView, nowMs: number): DetectionContext => ({ view, nowMs, open: new Map() })
 const runningOn = (nodeId: string): Draft<StoreObject> => ({
   task: {
     id: nodeId,

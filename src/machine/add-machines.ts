@@ -9,10 +9,16 @@ import { Logins } from './ssh/logins.ts'
 import type { SshHost } from './ssh/ssh-host.ts'
 import { describeTarget } from './ssh/ssh-target.ts'
 import { checkClock } from './steps/clock.ts'
-import { chooseAddresses, isIn } from './steps/cluster-address.ts'
+import { chooseAddresses, isInSubnet } from './steps/cluster-address.ts'
 import { applySettings, type DaemonSettings } from './steps/daemon-settings.ts'
 import { findCluster, type TargetCluster } from './steps/find-cluster.ts'
-import { fitProblems, nameProblems, oldPrograms, renameHost, type SeenHost } from './steps/fit.ts'
+import {
+  fitProblems,
+  nameProblems,
+  outdatedProgramWarnings,
+  nameConflictMessage,
+  type InspectedHost,
+} from './steps/fit.ts'
 import { readFacts } from './steps/host-facts.ts'
 import { installPackage, startDaemon } from './steps/install.ts'
 import { settledMembership, type Role } from './steps/join.ts'
@@ -44,7 +50,7 @@ export interface AddOptions extends FormOptions {
   readonly daemonSettings?: DaemonSettings
 }
 
-interface Seen extends NewMachine, SeenHost {
+interface InspectedMachine extends NewMachine, InspectedHost {
   readonly membership: SwarmInfo | undefined
 }
 
@@ -69,14 +75,14 @@ export async function addMachines(
   refuse(nameProblems(seen))
   const cluster =
     options.isAlone === true ? undefined : await findCluster(seen, options.clusterName, { ...parts, known, logins })
-  refuse(seen.flatMap(each => takenName(each, cluster, known)))
+  refuse(seen.flatMap(each => nameConflicts(each, cluster, known)))
   const joiners = cluster === undefined ? [] : withAddresses(seen, cluster, options, known)
-  const bare = seen.filter(({ facts }) => facts.shoalVersion === '')
-  for (const { facts } of bare) await packages.check(facts.architecture, facts.family)
+  const withoutShoal = seen.filter(({ facts }) => facts.shoalVersion === '')
+  for (const { facts } of withoutShoal) await packages.check(facts.architecture, facts.family)
   reportOtherVersions(seen, cluster, parts)
   if (options.isCheck === true) return undefined
 
-  for (const { host, facts } of bare) await packages.provide({ host, facts, cluster: cluster?.name })
+  for (const { host, facts } of withoutShoal) await packages.provide({ host, facts, cluster: cluster?.name })
   await onAll(seen, async each => install(each, packages, options, parts))
   if (cluster !== undefined) await formCluster(joiners, cluster, options, { ...parts, known, logins })
   else
@@ -110,7 +116,7 @@ export async function checkCluster(
   )
 }
 
-async function examine(machine: NewMachine, options: AddOptions, parts: MachineParts): Promise<Seen> {
+async function examine(machine: NewMachine, options: AddOptions, parts: MachineParts): Promise<InspectedMachine> {
   const { host } = machine
   const facts = await readFacts(host)
   const seen = { ...machine, name: host.hostname, ssh: describeTarget(host.target), facts }
@@ -124,19 +130,23 @@ async function examine(machine: NewMachine, options: AddOptions, parts: MachineP
 }
 
 async function withPrivateAddress(
-  seen: Seen,
+  seen: InspectedMachine,
   { isAlone, privateSubnet }: AddOptions,
   parts: MachineParts,
-): Promise<Seen> {
+): Promise<InspectedMachine> {
   const { host, origin, privateAddress, facts, membership } = seen
   const willJoin = origin !== undefined && membership === undefined && isAlone !== true
   if (!willJoin || privateAddress === undefined || facts.addresses.includes(privateAddress)) return seen
-  if (privateSubnet !== undefined && !isIn(privateAddress, privateSubnet)) return seen
+  if (privateSubnet !== undefined && !isInSubnet(privateAddress, privateSubnet)) return seen
   return { ...seen, facts: await awaitPrivateAddress(host, privateAddress, parts) }
 }
 
 /** Warns if new hosts, which get the CLI's version of Shoal, will differ from the cluster's leader. */
-function reportOtherVersions(seen: readonly Seen[], cluster: TargetCluster | undefined, parts: MachineParts): void {
+function reportOtherVersions(
+  seen: readonly InspectedMachine[],
+  cluster: TargetCluster | undefined,
+  parts: MachineParts,
+): void {
   const leader = cluster?.existing?.nodes.find(({ ManagerStatus }) => ManagerStatus?.Leader)
   const version = leader?.Description?.Engine?.EngineVersion?.replace(/\+.*/, '') ?? VERSION
   if (version === VERSION) return
@@ -145,25 +155,27 @@ function reportOtherVersions(seen: readonly Seen[], cluster: TargetCluster | und
 }
 
 /** Returns an error message if another node, machine or context already has this host's name. */
-function takenName(
-  { name, ssh, membership }: Seen,
+function nameConflicts(
+  { name, ssh, membership }: InspectedMachine,
   cluster: TargetCluster | undefined,
   known: KnownMachines,
 ): readonly string[] {
   const node = cluster?.existing?.nodes.find(node => nameOfNode(node) === name && node.ID !== membership?.NodeID)
   if (node !== undefined && membership === undefined)
     return [
-      renameHost(ssh, name, `the node at ${node.Status?.Addr ?? ''}`) +
+      nameConflictMessage(ssh, name, `the node at ${node.Status?.Addr ?? ''}`) +
         `; or remove a lost node: shoal machine rm -f ${name}`,
     ]
   const other = known.find(name)
   const isOther = other !== undefined && other.SSH !== ssh && other.NodeID !== (membership?.NodeID ?? '')
-  if (isOther) return [renameHost(ssh, name, `the known machine ${other.SSH}`)]
-  return known.isTaken(name, 'ShoalMachine') || name === cluster?.name ? [renameHost(ssh, name, 'a context')] : []
+  if (isOther) return [nameConflictMessage(ssh, name, `the known machine ${other.SSH}`)]
+  return known.isTaken(name, 'ShoalMachine') || name === cluster?.name
+    ? [nameConflictMessage(ssh, name, 'a context')]
+    : []
 }
 
 function withAddresses(
-  seen: readonly Seen[],
+  seen: readonly InspectedMachine[],
   { existing }: TargetCluster,
   { privateSubnet }: AddOptions,
   known: KnownMachines,
@@ -190,7 +202,7 @@ function withAddresses(
   }))
 }
 
-function originOf({ name, ssh, facts, origin }: Seen, known: KnownMachines): MachineOrigin {
+function originOf({ name, ssh, facts, origin }: InspectedMachine, known: KnownMachines): MachineOrigin {
   const { Driver = SSH_DRIVER, Options, Price } = { ...known.find(name), ...origin }
   return {
     SSH: ssh,
@@ -202,7 +214,7 @@ function originOf({ name, ssh, facts, origin }: Seen, known: KnownMachines): Mac
 }
 
 async function install(
-  { host, name, facts }: Seen,
+  { host, name, facts }: InspectedMachine,
   packages: Packages,
   { daemonSettings = {} }: AddOptions,
   parts: MachineParts,
@@ -218,5 +230,5 @@ async function install(
     report(name, 'install', `${facts.shoalVersion} is there${hint}`)
   }
   if (await applySettings(host, daemonSettings)) report(name, 'install', 'daemon.json changed')
-  for (const warning of await oldPrograms(host)) report(name, 'install', warning)
+  for (const warning of await outdatedProgramWarnings(host)) report(name, 'install', warning)
 }

@@ -7,7 +7,7 @@ import type { SshHost } from './ssh/ssh-host.ts'
 import { parseSshTarget } from './ssh/ssh-target.ts'
 import { isPrivate } from './steps/cluster-address.ts'
 import type { FindClusterParts, TargetCluster } from './steps/find-cluster.ts'
-import { assignRoles, foundCluster, joinCluster, waitUntilReady, type Role } from './steps/join.ts'
+import { assignRoles, initCluster, joinCluster, waitUntilReady, type Role } from './steps/join.ts'
 import { openPorts, SWARM_PORT, VXLAN_PORT, type ClusterPorts } from './steps/open-ports.ts'
 import type { Peer } from './steps/ports.ts'
 
@@ -55,7 +55,7 @@ export async function formCluster(
   const manager = existing?.manager ?? founder?.host
   if (manager === undefined) return
   if (founder !== undefined)
-    await foundCluster(manager, founder.address, { ...ports, name, addressPools: options.addressPools ?? [] })
+    await initCluster(manager, founder.address, { ...ports, name, addressPools: options.addressPools ?? [] })
   // One after another: Raft changes one member at a time.
   for (const joiner of new Set([...(founder === undefined ? [] : [founder]), ...joiners])) {
     const { host, address } = joiner

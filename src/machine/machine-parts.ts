@@ -26,13 +26,13 @@ export async function waitFor<T>(
   what: string,
   limitMs: number,
   { clock, signal }: Pick<MachineParts, 'clock' | 'signal'>,
-  look: () => Promise<T | undefined>,
+  probe: () => Promise<T | undefined>,
 ): Promise<T> {
   let reason = ''
   const check = async (): Promise<{ readonly found: T } | undefined> => {
     reason = ''
     try {
-      const found = await look()
+      const found = await probe()
       if (found !== undefined) return { found }
     } catch (error) {
       reason = `: ${messageOf(error)}`

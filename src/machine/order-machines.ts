@@ -11,9 +11,9 @@ import type { Packages } from './steps/packages.ts'
 /** A host name that every provider accepts. */
 const NAME = /^[a-z][a-z0-9-]{0,61}[a-z0-9]$/
 /** Options that decide which private network a machine is in. */
-const PLACE = ['region', 'subnet', 'network', 'project', 'subscription']
+const LOCATION_OPTIONS = ['region', 'subnet', 'network', 'project', 'subscription']
 /** Options that may differ when a known machine has to be created again. */
-const CHOICE = ['size', 'image', 'disk', 'user', 'availability']
+const OVERRIDABLE_OPTIONS = ['size', 'image', 'disk', 'user', 'availability']
 const APT_SYSTEMS = /debian|ubuntu/i
 const DNF_SYSTEMS = /alma|rocky|centos|rhel|red ?hat|fedora|al2023|amzn|oracle/i
 
@@ -39,15 +39,15 @@ export interface Orders {
  */
 export async function orderMachines(
   names: readonly string[],
-  wish: OrderOptions,
+  request: OrderOptions,
   parts: MachineParts,
 ): Promise<Orders> {
-  const { driver: driverName } = wish
+  const { driver: driverName } = request
   const known = new KnownMachines(parts.environment)
   refuse(names.flatMap(name => nameProblem(name, driverName, known)))
   const driver = await openDriver(driverName, parts)
-  const { key: sshPublicKey, warning } = await choosePublicKey(wish.keyFile, parts)
-  const orders = names.map(name => ({ name, sshPublicKey, options: optionsOf(name, wish, known) }))
+  const { key: sshPublicKey, warning } = await choosePublicKey(request.keyFile, parts)
+  const orders = names.map(name => ({ name, sshPublicKey, options: optionsOf(name, request, known) }))
   const quotes = await driver.check(orders, parts.signal)
   const quoted = orders.map((order, at) => [order, quotes[at] ?? { description: '' }] as const)
   for (const [{ name }, { description, price, warnings = [] }] of quoted)
@@ -56,8 +56,8 @@ export async function orderMachines(
   if (warning !== undefined) parts.report(names[0] ?? '', 'order', warning)
   const systems = quotes.flatMap(({ system }) => system ?? [])
   // Check the cluster only if all machines are new: existing ones may be its managers, and may be stopped.
-  if (systems.length === names.length) await checkCluster(names, wish.role, wish, parts)
-  for (const system of systems) await findPackage(system, wish.packages)
+  if (systems.length === names.length) await checkCluster(names, request.role, request, parts)
+  for (const system of systems) await findPackage(system, request.packages)
   return { driverName, driver, quoted }
 }
 
@@ -68,11 +68,11 @@ function optionsOf(
   known: KnownMachines,
 ): DriverOptions {
   const stored = known.find(name)?.Options
-  if (stored !== undefined) return { ...stored, ...pick(options, CHOICE) }
+  if (stored !== undefined) return { ...stored, ...pick(options, OVERRIDABLE_OPTIONS) }
   if (isAlone === true || options.region !== undefined) return options
   const isPeer = ({ Driver }: KnownMachine): boolean => Driver === driver
   const peer = known.membersOf(clusterName ?? onlyCluster(known)).find(isPeer)
-  return { ...pick(peer?.Options ?? {}, PLACE), ...options }
+  return { ...pick(peer?.Options ?? {}, LOCATION_OPTIONS), ...options }
 }
 
 function pick(options: DriverOptions, names: readonly string[]): DriverOptions {

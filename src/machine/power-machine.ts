@@ -35,11 +35,11 @@ export async function powerMachine(
   if (isMoved) await forgetHostKey(target, parts)
   await using logins = new Logins(parts)
   await startDaemon(await awaitBoot(isMoved ? target : parseSshTarget(machine.SSH), logins, parts), parts)
-  if (isMoved) await recordMove({ ...machine, SSH: describeTarget(target) }, parts)
+  if (isMoved) await recordNewAddress({ ...machine, SSH: describeTarget(target) }, parts)
 }
 
 /** Some providers give a machine another public address at each start. */
-async function recordMove(machine: KnownMachine, parts: MachineParts): Promise<void> {
+async function recordNewAddress(machine: KnownMachine, parts: MachineParts): Promise<void> {
   const known = new KnownMachines(parts.environment)
   const { Name, SSH, Cluster, NodeID } = machine
   await known.save(machine)

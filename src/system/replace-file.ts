@@ -40,18 +40,18 @@ export async function replaceFile(
   data: string | Uint8Array,
   { sync, mode = OWNER_ONLY }: ReplaceOptions,
 ): Promise<void> {
-  const fresh = path + UNFINISHED
-  const fd = openSync(fresh, 'w', mode)
+  const tempPath = path + UNFINISHED
+  const fd = openSync(tempPath, 'w', mode)
   try {
     writeFileSync(fd, data)
     if (sync) await flushData(fd)
   } catch (error) {
-    rmSync(fresh, { force: true })
+    rmSync(tempPath, { force: true })
     throw error
   } finally {
     closeSync(fd)
   }
-  renameSync(fresh, path)
+  renameSync(tempPath, path)
   if (sync) await syncDirectory(dirname(path))
 }
 
@@ -61,19 +61,19 @@ export function replaceFileSync(
   data: string | Uint8Array,
   { sync, mode = OWNER_ONLY }: ReplaceOptions,
 ): void {
-  const fresh = path + UNFINISHED
-  const fd = openSync(fresh, 'w', mode)
+  const tempPath = path + UNFINISHED
+  const fd = openSync(tempPath, 'w', mode)
   try {
     // Unlike writeSync(), writeFileSync() throws on a partial write to a full disk.
     writeFileSync(fd, data)
     if (sync) fsyncSync(fd)
   } catch (error) {
-    rmSync(fresh, { force: true })
+    rmSync(tempPath, { force: true })
     throw error
   } finally {
     closeSync(fd)
   }
-  renameSync(fresh, path)
+  renameSync(tempPath, path)
   if (!sync || !CAN_SYNC_FOLDERS) return
   const folder = openSync(dirname(path), 'r')
   try {
@@ -94,15 +94,15 @@ export async function replaceFileFrom(
   },
 ): Promise<void> {
   const { sync, mode = OWNER_ONLY, signal, check } = options
-  const fresh = path + UNFINISHED
+  const tempPath = path + UNFINISHED
   // A stream that opens the file itself could create it after the removal below.
-  const fd = openSync(fresh, 'w', mode)
+  const fd = openSync(tempPath, 'w', mode)
   try {
-    await pipeline(source, createWriteStream(fresh, { fd, flush: sync }), { signal })
-    await check?.(fresh)
-    await rename(fresh, path)
+    await pipeline(source, createWriteStream(tempPath, { fd, flush: sync }), { signal })
+    await check?.(tempPath)
+    await rename(tempPath, path)
   } catch (error) {
-    await rm(fresh, { force: true }).catch(() => undefined)
+    await rm(tempPath, { force: true }).catch(() => undefined)
     throw error
   }
   if (sync) await syncDirectory(dirname(path))
@@ -114,14 +114,14 @@ export async function replaceFileFrom(
  * After an error there is no file.
  */
 export async function createFile(path: string, text: string, above: readonly string[]): Promise<void> {
-  const fresh = path + UNFINISHED
-  const fd = openSync(fresh, 'w', OWNER_ONLY)
+  const tempPath = path + UNFINISHED
+  const fd = openSync(tempPath, 'w', OWNER_ONLY)
   try {
     writeFileSync(fd, text)
-    renameSync(fresh, path)
+    renameSync(tempPath, path)
     await Promise.all([flush(fd), ...[dirname(path), ...above].map(syncDirectory)])
   } catch (error) {
-    for (const file of [fresh, path]) rmSync(file, { force: true })
+    for (const file of [tempPath, path]) rmSync(file, { force: true })
     throw error
   } finally {
     closeSync(fd)

@@ -1,4 +1,4 @@
-import { ended, judgeRevision } from '../../manager/control/revision-outcome.ts'
+import { endedRevision, judgeRevision } from '../../manager/control/revision-outcome.ts'
 import { updateNewest } from '../../manager/stack/revisions.ts'
 import type { ObjectStore } from '../../manager/store/object-store.ts'
 
@@ -14,7 +14,7 @@ export async function passRollouts(store: ObjectStore, nowMs = 0): Promise<void>
     for (const { id, revisions } of tx.list('stack')) {
       const last = revisions.at(-1)
       const verdict = last?.outcome?.state === 'running' ? judgeRevision(tx, id, last) : undefined
-      if (verdict?.state === 'succeeded') updateNewest(tx, id, revision => ended(tx, revision, verdict, nowMs))
+      if (verdict?.state === 'succeeded') updateNewest(tx, id, revision => endedRevision(tx, revision, verdict, nowMs))
     }
   })
 }

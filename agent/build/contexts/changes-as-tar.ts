@@ -3,7 +3,7 @@ import { ShoalError } from '../../../src/base/errors.ts'
 import { createSha256, sha256 } from '../../../src/system/sha256.ts'
 import { TAR_END, tarHeader, tarPadding } from '../../engine/files/tar-header.ts'
 import { permissionsOfMode, typeOfMode } from '../buildkit/session/go-file-mode.ts'
-import { digestOf, isInDoubt, type FileList } from './file-list.ts'
+import { digestOf, needsRefetch, type FileList } from './file-list.ts'
 import type { ChangedFile, Fetch, ListChanges } from './list-changes.ts'
 import { attributesOf, badList, hasContents, isHardLink, modifiedNanosOf } from './listed-file.ts'
 import type { Listing } from './listing.ts'
@@ -28,12 +28,14 @@ export async function* changesAsTar(changes: ListChanges, listing: Listing, pace
   const { after } = changes
   let chunk: Uint8Array[] = []
   let chunkBytes = 0
-  const asked = askedAhead(changes.fetches(), listing)
+  const prefetched = prefetch(changes.fetches(), listing)
   for (const file of changes.writes()) {
-    const contents = hasContents(file.stat) && file.stat.size > 0 ? asked.next().value : undefined
+    const contents = hasContents(file.stat) && file.stat.size > 0 ? prefetched.next().value : undefined
     const isLarge = contents !== undefined && file.stat.size > AHEAD_BYTES
     if (!isLarge)
-      for (const piece of contents === undefined ? bare(file, after) : small(file, await contents.whole(), after)) {
+      for (const piece of contents === undefined
+        ? headerOnlyEntry(file, after)
+        : bufferedEntry(file, await contents.whole(), after)) {
         chunk.push(piece)
         chunkBytes += piece.length
       }
@@ -42,7 +44,7 @@ export async function* changesAsTar(changes: ListChanges, listing: Listing, pace
       chunk = []
       chunkBytes = 0
     }
-    if (isLarge) yield* large(file, contents, after)
+    if (isLarge) yield* streamedEntry(file, contents, after)
     if (contents !== undefined) pace.fetched()
     if (pace.isTurnOver()) await pace.nextTurn()
   }
@@ -52,7 +54,7 @@ export async function* changesAsTar(changes: ListChanges, listing: Listing, pace
 /**
  * Requests contents ahead of use. Keeps little per file, as queued objects reach V8's old generation and grow the heap.
  */
-function* askedAhead(fetches: Iterator<Fetch, undefined>, listing: Listing): Generator<FileContents, undefined> {
+function* prefetch(fetches: Iterator<Fetch, undefined>, listing: Listing): Generator<FileContents, undefined> {
   const queue: FileContents[] = []
   const sizes: number[] = []
   let aheadBytes = 0
@@ -73,27 +75,27 @@ function* askedAhead(fetches: Iterator<Fetch, undefined>, listing: Listing): Gen
 }
 
 /** The tar entry of a directory, link, special file or empty file. */
-function bare(file: ChangedFile, list: FileList): readonly Uint8Array[] {
+function headerOnlyEntry(file: ChangedFile, list: FileList): readonly Uint8Array[] {
   const { stat, at } = file
   if (hasContents(stat)) list.setContents(at, EMPTY_DIGEST, false)
   if (isHardLink(stat)) {
     const first = list.find(stat.linkName)
     if (first === undefined || first.at >= at || !hasContents(first.stat))
       throw badList(`"${stat.path}" is a hard link to no file before it`)
-    list.setContents(at, digestOf(first), isInDoubt(first))
+    list.setContents(at, digestOf(first), needsRefetch(first))
   }
   return [headerOf(file, 0)]
 }
 
 /** The tar entry of a buffered file. As in BuildKit, the received size wins: an unreadable file arrives empty. */
-function small(file: ChangedFile, bytes: Uint8Array, list: FileList): readonly Uint8Array[] {
+function bufferedEntry(file: ChangedFile, bytes: Uint8Array, list: FileList): readonly Uint8Array[] {
   if (bytes.length > file.stat.size + GROWTH_BYTES) throw changedMeanwhile(file)
   list.setContents(file.at, sha256(bytes), bytes.length !== file.stat.size)
   return [headerOf(file, bytes.length), bytes, tarPadding(bytes.length)]
 }
 
 /** The tar entry of a streamed file. The header goes first, so a growing file (a log) is cut at its listed size. */
-async function* large(file: ChangedFile, contents: FileContents, list: FileList): AsyncIterable<Uint8Array> {
+async function* streamedEntry(file: ChangedFile, contents: FileContents, list: FileList): AsyncIterable<Uint8Array> {
   const hash = createSha256()
   let size = 0
   for (let pieces = await contents.next(); pieces !== undefined; pieces = await contents.next())

@@ -55,12 +55,12 @@ function indexed(file: KnownFile): IndexedFile {
         ? ''
         : type === 'symlink'
           ? stat.linkName
-          : `${numberOf(stat)}`
+          : `${deviceNumberOf(stat)}`
   const linkedTo = type === 'file' && stat.linkName !== '' ? stat.linkName : undefined
   return { path: stat.path, mode, content, attributes: attributesOf(stat), linkedTo }
 }
 
 /** dev_t of Linux, as lstat(2) gives it. */
-function numberOf({ deviceMajor, deviceMinor }: ClientFile): number {
+function deviceNumberOf({ deviceMajor, deviceMinor }: ClientFile): number {
   return (((deviceMinor & 0xfff00) << 12) | (deviceMajor << 8) | (deviceMinor & 0xff)) >>> 0
 }

@@ -45,9 +45,9 @@ export class FileList implements Disposable {
   }
 
   /** @param needsRefetch the contents do not match the entry, so the next build requests them again */
-  setContents(at: number, digest: Uint8Array, isInDoubt: boolean): void {
-    this.hasDoubts ||= isInDoubt
-    this.#file.overwrite(at, isInDoubt ? Buffer.concat([digest, Buffer.of(1)]) : digest)
+  setContents(at: number, digest: Uint8Array, needsRefetch: boolean): void {
+    this.hasDoubts ||= needsRefetch
+    this.#file.overwrite(at, needsRefetch ? Buffer.concat([digest, Buffer.of(1)]) : digest)
   }
 
   *files(from = 0): Generator<KnownFile, undefined> {
@@ -61,7 +61,7 @@ export class FileList implements Disposable {
 
   /** Finds a file by path. The first call builds the index, so nothing may be added afterwards. */
   find(path: string): KnownFile | undefined {
-    const marks = (this.#marks ??= this.#mark())
+    const marks = (this.#marks ??= this.#buildSparseIndex())
     let [low, high] = [0, marks.length]
     while (high - low > 1) {
       const middle = (low + high) >> 1
@@ -75,7 +75,7 @@ export class FileList implements Disposable {
     return undefined
   }
 
-  #mark(): readonly { readonly path: string; readonly at: number }[] {
+  #buildSparseIndex(): readonly { readonly path: string; readonly at: number }[] {
     const marks = [{ path: '', at: 0 }]
     let [at, next] = [0, MARK_BYTES]
     for (const record of this.#file.records()) {
@@ -93,6 +93,6 @@ export function digestOf({ record }: KnownFile): Buffer {
   return record.subarray(0, DIGEST_BYTES)
 }
 
-export function isInDoubt({ record }: KnownFile): boolean {
+export function needsRefetch({ record }: KnownFile): boolean {
   return record[DIGEST_BYTES] === 1
 }

@@ -19,9 +19,9 @@ const FORMAT = 2
 /** Kept copies of one folder. Further builds at the same time get one that is removed at their end. */
 const COPIES_MAX = 8
 /** Limit on each list in CopyMetadata: paths, former selections and checksums. */
-const NOTED_MAX = 100
+const METADATA_LIST_MAX = 100
 
-interface Facts extends CopyUse, CopyState {
+interface CopyMetadata extends CopyUse, CopyState {
   readonly format: number
   readonly bootId: string
   /** Digest of the client's key and the folder's name. */
@@ -41,7 +41,7 @@ export class KeptFolders implements ClientFolders {
   readonly #clock: Clock
   readonly #pace: Pace
   readonly #inUse = new Set<string>()
-  readonly #records = new Map<string, Facts>()
+  readonly #records = new Map<string, CopyMetadata>()
   #bootId = ''
   #made = 0
 
@@ -56,29 +56,29 @@ export class KeptFolders implements ClientFolders {
     this.#bootId = await readBootId()
     await mkdir(this.#root, { recursive: true, mode: 0o700 })
     for (const id of await readdir(this.#root)) {
-      const facts = await readJson<Facts>(this.#factsPath(id)).catch(() => undefined)
+      const facts = await readJson<CopyMetadata>(this.#metadataPath(id)).catch(() => undefined)
       if (facts?.bootId !== this.#bootId || facts.format !== FORMAT) await this.#delete(id)
       else this.#records.set(id, facts)
     }
   }
 
   async use(folder: ClientFolder): Promise<ContextFolder> {
-    const { id, facts, isNew, isKept } = this.#take(folder)
+    const { id, facts, isNew, isKept } = this.#acquire(folder)
     let isIntact = !isNew
     const copy = new FolderCopy(join(this.#root, id), this.#parts, this.#pace, async () => {
       isIntact = false
       // A crash during the update leaves a copy without metadata, which the next start deletes.
-      await rm(this.#factsPath(id), { force: true })
+      await rm(this.#metadataPath(id), { force: true })
     })
     try {
       if (isNew) await copy.create()
       const updated = { ...facts, ...(await copy.update(folder, facts)) }
       if (isKept) await this.#write(id, updated)
-      return this.#lend(id, copy, updated, isKept)
+      return this.#openAsContext(id, copy, updated, isKept)
     } catch (error) {
       // After a system call error, such as a missing list, delete the copy so that the next build does not fail too.
-      const isLost = (error as NodeJS.ErrnoException).syscall !== undefined
-      await this.#release(id, () => (isIntact && !isLost ? undefined : this.#delete(id)))
+      const isSystemError = (error as NodeJS.ErrnoException).syscall !== undefined
+      await this.#release(id, () => (isIntact && !isSystemError ? undefined : this.#delete(id)))
       throw error
     }
   }
@@ -102,16 +102,16 @@ export class KeptFolders implements ClientFolders {
   }
 
   /** Chooses a copy and marks it in use, synchronously. @returns its metadata, updated for this use */
-  #take({ key, name, selection: asked }: ClientFolder): {
+  #acquire({ key, name, selection: asked }: ClientFolder): {
     readonly id: string
-    readonly facts: Facts
+    readonly facts: CopyMetadata
     readonly isNew: boolean
     readonly isKept: boolean
   } {
     const folder = sha256Hex(JSON.stringify([key, name]))
     const usedMs = this.#clock.nowMs()
     const selection = sha256Hex(JSON.stringify(asked)).slice(0, ID_LENGTH)
-    const use = { selection, paths: asked.paths.slice(0, NOTED_MAX), usedMs }
+    const use = { selection, paths: asked.paths.slice(0, METADATA_LIST_MAX), usedMs }
     const copies = [...this.#records]
       .filter(([, facts]) => facts.folder === folder)
       .map(([id, facts]) => ({ ...facts, id, isFree: !this.#inUse.has(id) }))
@@ -127,12 +127,12 @@ export class KeptFolders implements ClientFolders {
       return { id, facts, isNew: true, isKept: canAdd }
     }
     // Shards are only right for the selection that they were made for.
-    const other = { shards: [], former: [...known.former, known.selection].slice(-NOTED_MAX) }
+    const other = { shards: [], former: [...known.former, known.selection].slice(-METADATA_LIST_MAX) }
     const facts = { ...known, ...(known.selection === selection ? {} : other), ...use, uses: known.uses + 1 }
     return { id, facts, isNew: false, isKept: true }
   }
 
-  #lend(id: string, copy: FolderCopy, facts: Facts, isKept: boolean): ContextFolder {
+  #openAsContext(id: string, copy: FolderCopy, facts: CopyMetadata, isKept: boolean): ContextFolder {
     const list = copy.openList()
     const checksums = new Map(facts.checksums)
     let released: Promise<void> | undefined
@@ -140,7 +140,7 @@ export class KeptFolders implements ClientFolders {
       list[Symbol.dispose]()
       if (!isKept) await this.#delete(id)
       else if (checksums.size > facts.checksums.length)
-        await this.#write(id, { ...facts, checksums: [...checksums].slice(-NOTED_MAX) })
+        await this.#write(id, { ...facts, checksums: [...checksums].slice(-METADATA_LIST_MAX) })
     }
     return {
       root: copy.root,
@@ -157,18 +157,18 @@ export class KeptFolders implements ClientFolders {
     }
   }
 
-  async #write(id: string, facts: Facts): Promise<void> {
+  async #write(id: string, facts: CopyMetadata): Promise<void> {
     this.#records.set(id, facts)
-    await writeDurably(this.#factsPath(id), JSON.stringify(facts), { sync: false })
+    await writeDurably(this.#metadataPath(id), JSON.stringify(facts), { sync: false })
   }
 
   async #delete(id: string): Promise<void> {
     this.#records.delete(id)
-    await rm(this.#factsPath(id), { force: true })
+    await rm(this.#metadataPath(id), { force: true })
     await this.#parts.layers.trees.remove(join(this.#root, id))
   }
 
-  #factsPath(id: string): string {
+  #metadataPath(id: string): string {
     return join(this.#root, id, 'facts.json')
   }
 }

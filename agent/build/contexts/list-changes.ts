@@ -1,7 +1,7 @@
 import { join } from 'node:path'
 import { checkContextBytes } from '../build-context.ts'
 import { typeOfMode } from '../buildkit/session/go-file-mode.ts'
-import { FileList, isInDoubt, type KnownFile } from './file-list.ts'
+import { FileList, needsRefetch, type KnownFile } from './file-list.ts'
 import {
   attributesOf,
   badList,
@@ -34,7 +34,7 @@ export interface Fetch extends Pick<OfferedFile, 'part' | 'id'> {
 }
 
 /** An ancestor directory of the current file. */
-interface Level {
+interface Ancestor {
   readonly file: OfferedFile
   isWritten: boolean
 }
@@ -55,7 +55,7 @@ export class ListChanges implements Disposable {
   readonly #writes: RecordFile
   readonly #removals: RecordFile
   readonly #head = Buffer.alloc(HEAD.bytes)
-  readonly #levels: Level[] = []
+  readonly #ancestors: Ancestor[] = []
   readonly #before: Iterator<KnownFile, undefined>
   /** The next file of the old list. */
   #known: KnownFile | undefined
@@ -91,7 +91,7 @@ export class ListChanges implements Disposable {
         if (pace.isTurnOver()) await pace.nextTurn()
       }
       this.#enter(file)
-      this.#take(file)
+      this.#diffFile(file)
       if (pace.isTurnOver()) await pace.nextTurn()
     }
     for (; this.#known !== undefined; this.#known = this.#before.next().value) {
@@ -126,8 +126,8 @@ export class ListChanges implements Disposable {
     const { path } = stat
     if (comparePaths(this.#lastPath, path) >= 0) throw badList(`"${path}" is out of order`)
     this.#lastPath = path
-    while (!isBelow(path, this.#levels.at(-1)?.file.stat.path ?? '')) this.#levels.pop()
-    const above = this.#levels.at(-1)?.file.stat.path
+    while (!isBelow(path, this.#ancestors.at(-1)?.file.stat.path ?? '')) this.#ancestors.pop()
+    const above = this.#ancestors.at(-1)?.file.stat.path
     const name = above === undefined ? path : path.slice(above.length + 1)
     if (/^\.{0,2}$|[/\0]/.test(name)) throw badList(`"${path}" is in no listed directory`)
     if (stat.size < 0) throw badList(`"${path}" has a negative size`)
@@ -136,23 +136,23 @@ export class ListChanges implements Disposable {
     else this.hasHardLinks ||= isHardLink(stat)
   }
 
-  #take(file: OfferedFile): void {
+  #diffFile(file: OfferedFile): void {
     const { stat } = file
     let known = this.#known?.stat.path === stat.path ? this.#known : undefined
     if (known !== undefined) this.#known = this.#before.next().value
     if (known !== undefined && this.#isRemoved(known)) known = undefined
     // A hard link would stay with the old contents of a file that is written again.
     const isStale = isHardLink(stat) && this.#hasNewContents
-    const isKept = known !== undefined && isSameFile(known, file) && !isInDoubt(known) && !isStale
+    const isKept = known !== undefined && isSameFile(known, file) && !needsRefetch(known) && !isStale
     if (known !== undefined && isKept) this.after.keep(known)
     else {
       if (known === undefined) this.hasOtherPaths = true
       else if (isInTheWay(known, file)) this.#remove(known)
       this.#hasNewContents ||= hasContents(stat)
-      this.#restoreTimeAbove(stat.path)
+      this.#restoreParentMtime(stat.path)
       this.#write(file, this.after.add(file))
     }
-    if (isDirectory(stat)) this.#levels.push({ file, isWritten: !isKept })
+    if (isDirectory(stat)) this.#ancestors.push({ file, isWritten: !isKept })
   }
 
   #isRemoved({ stat }: KnownFile): boolean {
@@ -164,15 +164,15 @@ export class ListChanges implements Disposable {
     this.#lastRemoved = known.stat.path
     this.hasOtherPaths = true
     this.#removals.append(Buffer.from(known.stat.path))
-    this.#restoreTimeAbove(known.stat.path)
+    this.#restoreParentMtime(known.stat.path)
   }
 
   /** Rewrites the parent directory: a change inside updates its mtime here, though the client's may be unchanged. */
-  #restoreTimeAbove(path: string): void {
-    const level = this.#levels.findLast(({ file }) => isBelow(path, file.stat.path))
-    if (level === undefined || level.isWritten) return
-    level.isWritten = true
-    this.#write(level.file, 0)
+  #restoreParentMtime(path: string): void {
+    const ancestor = this.#ancestors.findLast(({ file }) => isBelow(path, file.stat.path))
+    if (ancestor === undefined || ancestor.isWritten) return
+    ancestor.isWritten = true
+    this.#write(ancestor.file, 0)
   }
 
   #write({ stat, message, part, id }: OfferedFile, at: number): void {

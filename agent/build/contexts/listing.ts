@@ -27,7 +27,7 @@ interface Part {
 }
 
 /** The position of one part while the parts are merged. */
-interface Head {
+interface MergeCursor {
   file: OfferedFile
   readonly rest: Iterator<OfferedFile, undefined>
 }
@@ -78,21 +78,21 @@ export class Listing implements Disposable {
 
   /** All parts as one list. Each part repeats the directories above its files. */
   *files(): Iterable<OfferedFile> {
-    const heads = this.#parts.flatMap(({ messages }, part): Head[] => {
+    const cursors = this.#parts.flatMap(({ messages }, part): MergeCursor[] => {
       const rest = filesOf(messages, part)
       const file = rest.next().value
       return file === undefined ? [] : [{ file, rest }]
     })
-    const compare = (a: Head, b: Head): number => comparePaths(a.file.stat.path, b.file.stat.path)
-    heads.sort(compare)
+    const compare = (a: MergeCursor, b: MergeCursor): number => comparePaths(a.file.stat.path, b.file.stat.path)
+    cursors.sort(compare)
     let last: OfferedFile | undefined
-    for (let head = heads[0]; head !== undefined; head = heads[0]) {
-      if (head.file.stat.path !== last?.stat.path) yield (last = head.file)
-      const file = head.rest.next().value
-      if (file === undefined) heads.shift()
+    for (let cursor = cursors[0]; cursor !== undefined; cursor = cursors[0]) {
+      if (cursor.file.stat.path !== last?.stat.path) yield (last = cursor.file)
+      const file = cursor.rest.next().value
+      if (file === undefined) cursors.shift()
       else {
-        head.file = file
-        if (heads[1] !== undefined && compare(head, heads[1]) > 0) heads.sort(compare)
+        cursor.file = file
+        if (cursors[1] !== undefined && compare(cursor, cursors[1]) > 0) cursors.sort(compare)
       }
     }
   }

@@ -20,11 +20,11 @@ export function copyFilter(exclude: readonly string[], include?: string): CopyFi
   if (exclude.length === 0 && include === undefined) return TAKES_ALL
   const excluded = new Patterns(exclude, 'exclude')
   const included = include === undefined ? undefined : new Patterns([include], 'include')
-  const leadsThere = include === undefined ? () => true : prefixMatcher(include.split('/'))
+  const mayContainMatch = include === undefined ? () => true : prefixMatcher(include.split('/'))
   const isIncluded = (path: string): boolean => included?.matches(path) ?? true
   return {
     takes: path => isIncluded(path) && !excluded.matches(path),
-    enters: path => (excluded.hasExceptions || !excluded.matches(path)) && (isIncluded(path) || leadsThere(path)),
+    enters: path => (excluded.hasExceptions || !excluded.matches(path)) && (isIncluded(path) || mayContainMatch(path)),
   }
 }
 

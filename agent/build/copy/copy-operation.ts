@@ -12,7 +12,7 @@ import { checkRemote, isRemote, remoteSource } from './copy-remote.ts'
 import type { CopySource } from './copy-source.ts'
 import { copyStep } from './copy-step.ts'
 import { parseFileMode } from './file-mode.ts'
-import { documentSource, pathSource } from './local-sources.ts'
+import { heredocSource, pathSource } from './local-sources.ts'
 import { SourceTree } from './source-tree.ts'
 
 /** COPY and ADD. @throws `copy-failed` for flags that are malformed or do not fit the sources */
@@ -43,11 +43,11 @@ export function copyOperation(written: CopyInstruction, scope: Scope): Operation
         const checksum = checksumOfAll(sources, copy)
         // No file sharing with --link: its layer may be stacked on any other, even one that has the same files.
         const plan = { copy, sources, destination, mode, shares: isLinked ? undefined : tree }
-        const told = [kind.toUpperCase(), ...flagsOf(copy), checksum, 'in', `${copy.destination} `]
+        const createdByWords = [kind.toUpperCase(), ...flagsOf(copy), checksum, 'in', `${copy.destination} `]
         return {
           facts: [kind, checksum, paths, destination, chown, chmod, exclude, parents, isLinked],
           isLinked,
-          createdBy: [...shellOf(stage.config), '#(nop)', ...told].join(' '),
+          createdBy: [...shellOf(stage.config), '#(nop)', ...createdByWords].join(' '),
           isToldByHistory: true,
           run: ({ layers }) => copyStep(plan, layers, session),
           [Symbol.asyncDispose]: release,
@@ -94,7 +94,7 @@ async function sourcesOf(
         ? await remoteSource(source, copy, session, hold)
         : await pathSource(source, tree, copy),
     )
-  sources.push(...copy.heredocs.map(document => documentSource(document, session)))
+  sources.push(...copy.heredocs.map(document => heredocSource(document, session)))
   if (!copy.dialect.checksCopySources) return sources
   const count = sources.reduce((sum, source) => sum + source.count, 0)
   if (count === 0) throw sourceFailed(copy, 'no source files were specified')

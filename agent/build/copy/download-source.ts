@@ -36,10 +36,10 @@ export async function downloadSource(
   }
   const early = wanted === undefined || downloadsAnew ? await fetch() : undefined
   const path = percentDecoded(/^[^/]*\/\/[^/?#]*([^?#]*)/.exec(written)?.[1] ?? '')
-  const isServers = downloadsAnew && (path === '' || path.endsWith('/'))
-  const name = safeName(isServers ? (early?.suggestedName ?? '') : path)
+  const usesServerName = downloadsAnew && (path === '' || path.endsWith('/'))
+  const name = safeName(usesServerName ? (early?.suggestedName ?? '') : path)
   const unpacks = copy.unpack === true
-  if (isServers && name === UNNAMED && copy.destination.endsWith('/') && !unpacks)
+  if (usesServerName && name === UNNAMED && copy.destination.endsWith('/') && !unpacks)
     throw sourceFailed(copy, `cannot determine filename for source ${withoutPassword(written)}`)
   return {
     checksum: sha256Hex(JSON.stringify(['download', name, early?.digest ?? wanted])),

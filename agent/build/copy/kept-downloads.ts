@@ -7,7 +7,7 @@ import { takeLayer } from '../step-root.ts'
 import { download, withoutPassword, type Downloaded, type Web } from './download.ts'
 
 const FILE = 'file'
-const ABOUT = 'about.json'
+const METADATA_FILE = 'about.json'
 
 /** Dispose releases the file. */
 export interface DownloadedFile extends AsyncDisposable, Pick<Downloaded, 'digest' | 'etag' | 'suggestedName'> {
@@ -58,7 +58,11 @@ export class KeptDownloads {
   }
 
   /** Downloads the file. Undefined if the server reports that `cachedEtag` is still current. */
-  async #fetch(key: string, request: DownloadRequest, known: string | undefined): Promise<DownloadedFile | undefined> {
+  async #fetch(
+    key: string,
+    request: DownloadRequest,
+    cachedEtag: string | undefined,
+  ): Promise<DownloadedFile | undefined> {
     const { url, web, signal } = request
     const work = await this.#layers.temporaryDirectory()
     const discard = (): Promise<void> => this.#layers.discard(work)
@@ -67,13 +71,18 @@ export class KeptDownloads {
     let isInUse = false
     try {
       await mkdir(contents, { mode: 0o755 })
-      const got = await download(url, path, { web, signal, authorization: await request.authorization(), etag: known })
+      const got = await download(url, path, {
+        web,
+        signal,
+        authorization: await request.authorization(),
+        etag: cachedEtag,
+      })
       if (got.isUnchanged) return undefined
-      const about = { digest: got.digest, etag: got.etag, suggestedName: got.suggestedName }
-      const isRecognized = request.digest === undefined ? got.etag !== undefined : got.digest === request.digest
-      isInUse = !request.isKept || !isRecognized
-      if (isInUse) return { ...about, path, [Symbol.asyncDispose]: discard }
-      await writeFile(join(contents, ABOUT), JSON.stringify(about))
+      const metadata = { digest: got.digest, etag: got.etag, suggestedName: got.suggestedName }
+      const canValidate = request.digest === undefined ? got.etag !== undefined : got.digest === request.digest
+      isInUse = !request.isKept || !canValidate
+      if (isInUse) return { ...metadata, path, [Symbol.asyncDispose]: discard }
+      await writeFile(join(contents, METADATA_FILE), JSON.stringify(metadata))
       const { diffId } = await takeLayer(contents, this.#layers)
       await this.#records.add({ key, layer: diffId, description: `http url ${withoutPassword(url)}` }, true)
       return (await this.#open(diffId)) ?? (await this.get({ ...request, isKept: false }))
@@ -88,8 +97,8 @@ export class KeptDownloads {
     if (release === undefined) return undefined
     const folder = this.#layers.directory(layer)
     try {
-      const about = JSON.parse(await readFile(join(folder, ABOUT), 'utf8')) as Downloaded
-      return { ...about, path: join(folder, FILE), [Symbol.asyncDispose]: release }
+      const metadata = JSON.parse(await readFile(join(folder, METADATA_FILE), 'utf8')) as Downloaded
+      return { ...metadata, path: join(folder, FILE), [Symbol.asyncDispose]: release }
     } catch {
       await release()
       return undefined

@@ -11,8 +11,8 @@ import type { SourceTree } from './source-tree.ts'
 
 /** A path in the context, a stage or an image. @throws `copy-failed` */
 export async function pathSource(source: string, tree: SourceTree, copy: Copy): Promise<CopySource> {
-  const question = ['copy', source, copy.parents, copy.exclude, copy.dialect.checksCopySources, copy.from === undefined]
-  const text = await tree.remember(question, async root => {
+  const memoKey = ['copy', source, copy.parents, copy.exclude, copy.dialect.checksCopySources, copy.from === undefined]
+  const text = await tree.remember(memoKey, async root => {
     const checksum = await tree.newChecksum()
     let count = 0
     let isDirectory = false
@@ -33,7 +33,7 @@ export async function pathSource(source: string, tree: SourceTree, copy: Copy): 
 }
 
 /** A here-document: a file that is named after its delimiter. */
-export function documentSource(
+export function heredocSource(
   { name, content }: CopyInstruction['heredocs'][number],
   session: BuildSession,
 ): CopySource {

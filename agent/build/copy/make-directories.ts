@@ -20,16 +20,16 @@ export interface NewDirectories {
  * @returns the directories that it created
  * @throws `not-a-directory`
  */
-export async function makeDirectories(path: string, how: NewDirectories): Promise<readonly string[]> {
+export async function makeDirectories(path: string, options: NewDirectories): Promise<readonly string[]> {
   const found = statOf(path)
   if (found?.isDirectory() === true) return []
   if (found !== undefined) throw new ShoalError('invalid-argument', 'not-a-directory', `mkdir ${path}: not a directory`)
-  const above = await makeDirectories(dirname(path), how)
-  const permissions = (how.permissions ?? 0o755) & 0o777
+  const above = await makeDirectories(dirname(path), options)
+  const permissions = (options.permissions ?? 0o755) & 0o777
   await mkdir(pathOf(path), { mode: permissions })
   const mode = lstatSync(pathOf(path)).mode & ~constants.S_IFMT
   // mkdir(2) applies the umask.
   if ((mode & 0o777) !== permissions) await chmod(pathOf(path), permissions | (mode & SET_GID))
-  if (how.owner !== undefined) await lchown(pathOf(path), how.owner.uid, how.owner.gid)
+  if (options.owner !== undefined) await lchown(pathOf(path), options.owner.uid, options.owner.gid)
   return [...above, path]
 }

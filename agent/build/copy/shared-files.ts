@@ -44,7 +44,7 @@ export class SharedFiles {
     const { root } = this.#parts
     if (stat.size < SHARED_BYTES_MIN || !source.startsWith(`${root}/`)) return false
     const found = await this.#findInLayers(source.slice(root.length), stat)
-    if (found === undefined || (await this.#isBelow(stat))) return false
+    if (found === undefined || (await this.#isInLowerLayer(stat))) return false
     try {
       await writeFile(pathOf(target), '', { flag: 'wx' })
     } catch {
@@ -80,7 +80,7 @@ export class SharedFiles {
   }
 
   /** Whether a lower layer already has this inode. Sharing it again would look like a hard link in containers. */
-  async #isBelow({ ino, size }: Stats): Promise<boolean> {
+  async #isInLowerLayer({ ino, size }: Stats): Promise<boolean> {
     for (const { directory, layer } of this.#parts.below) {
       if (layer.sizeBytes < size) continue
       const found = await this.#parts.processes.run(['find', directory, '-xdev', '-inum', String(ino)])

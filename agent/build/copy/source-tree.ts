@@ -58,9 +58,9 @@ export class SourceTree implements AsyncDisposable {
   }
 
   /** Memoizes a value computed from the files, for as long as they stay the same. */
-  async remember(question: readonly unknown[], answer: (root: string) => Promise<string>): Promise<string> {
-    const key = JSON.stringify(question)
-    const compute = async (): Promise<string> => answer(await this.root())
+  async remember(memoKey: readonly unknown[], computeFrom: (root: string) => Promise<string>): Promise<string> {
+    const key = JSON.stringify(memoKey)
+    const compute = async (): Promise<string> => computeFrom(await this.root())
     if (this.layers !== undefined) return this.#session.layerChecksums.remember(this.layers, key, compute)
     const kept = this.#source.index?.checksums
     const ownKey = JSON.stringify([await this.root(), key])

@@ -22,13 +22,13 @@ export interface BuiltImages {
 }
 
 /** A copy of the image with these top-level fields of its configuration replaced. */
-export function withMembers(image: BuiltImage, members: Readonly<Record<string, unknown>>): BuiltImage {
-  const config = Buffer.from(JSON.stringify({ ...(JSON.parse(image.config.toString()) as object), ...members }))
+export function withConfigFields(image: BuiltImage, fields: Readonly<Record<string, unknown>>): BuiltImage {
+  const config = Buffer.from(JSON.stringify({ ...(JSON.parse(image.config.toString()) as object), ...fields }))
   const file = parseImageConfig(config)
   return { ...image, config, file, id: sha256Digest(config), diffIds: file.rootfs?.diff_ids ?? [] }
 }
 
 /** The image to tag in this host's store: the one for the host's architecture, or else the first. */
-export function ownImage({ all }: BuiltImages, architecture: string): BuiltImage {
+export function imageForHost({ all }: BuiltImages, architecture: string): BuiltImage {
   return all.find(({ platform }) => platform.architecture === architecture) ?? (all[0] as BuiltImage)
 }

@@ -16,7 +16,7 @@ export async function* clampTimes(tar: AsyncIterable<Uint8Array>, epoch: number)
   /** How many more bytes to pass through unchanged. */
   let passing = 0
   /** The next entry's size, from its pax header. */
-  let largeSize: number | undefined
+  let paxSize: number | undefined
   for await (const chunk of tar) {
     const bytes = Buffer.concat([rest, chunk])
     let at = 0
@@ -29,8 +29,8 @@ export async function* clampTimes(tar: AsyncIterable<Uint8Array>, epoch: number)
       let size = octalAt(header, SIZE)
       if (header[TYPE_AT] === EXTENDED) {
         if (bytes.length - at < BLOCK + size) break
-        largeSize = clampRecords(bytes.subarray(at + BLOCK, at + BLOCK + size), epoch)
-      } else [size, largeSize] = [largeSize ?? size, undefined]
+        paxSize = clampRecords(bytes.subarray(at + BLOCK, at + BLOCK + size), epoch)
+      } else [size, paxSize] = [paxSize ?? size, undefined]
       clampHeader(header, epoch)
       passing = BLOCK + Math.ceil(size / BLOCK) * BLOCK
     }

@@ -1,5 +1,5 @@
 import type { ImageStore } from '../../engine/image/image-store.ts'
-import { withMembers, type BuiltImage } from './built-images.ts'
+import { withConfigFields, type BuiltImage } from './built-images.ts'
 import { clampTimes } from './clamp-times.ts'
 
 interface DateParts {
@@ -12,7 +12,7 @@ interface DateParts {
  * part stays unchanged, so that registries and hosts still share its layers.
  * @param epoch seconds since 1970
  */
-export async function dateImage(
+export async function clampImageTimes(
   image: BuiltImage,
   { epoch, rewritesTimes }: { readonly epoch: number; readonly rewritesTimes: boolean },
   parts: DateParts,
@@ -24,7 +24,7 @@ export async function dateImage(
   const diffIds: string[] = []
   for (const [at, diffId] of image.diffIds.entries())
     diffIds.push(rewritesTimes && at >= base.layers ? await rewriteLayer(diffId, epoch, parts, signal) : diffId)
-  return withMembers(image, {
+  return withConfigFields(image, {
     created: clamp(file.created),
     history: file.history?.map((entry, at) =>
       at < base.history ? entry : { ...entry, created: clamp(entry.created) },

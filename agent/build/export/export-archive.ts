@@ -1,10 +1,10 @@
 import { ShoalError } from '../../../src/base/errors.ts'
 import { ClientStore } from '../buildkit/session/client-store.ts'
 import { sendBytes } from '../buildkit/session/send-files.ts'
-import { ownImage, type BuiltImages } from './built-images.ts'
+import { imageForHost, type BuiltImages } from './built-images.ts'
 import { imageAnswer, type ExportAnswer, type ExportParts } from './export-parts.ts'
 import { imageArchive } from './image-archive.ts'
-import { layOut, shapeOf } from './image-layout.ts'
+import { layOut, planLayout } from './image-layout.ts'
 import { openLayers } from './layer-blobs.ts'
 import type { ArchiveOutput } from './output.ts'
 
@@ -20,13 +20,13 @@ export async function exportArchive(
 ): Promise<ExportAnswer> {
   const { client, architecture, clock } = parts
   const { format, names, epoch } = output
-  if (shapeOf(images, output).hasIndex && format === 'docker')
+  if (planLayout(images, output).hasIndex && format === 'docker')
     throw new ShoalError(
       'not-implemented',
       'not-supported',
       'docker exporter does not currently support exporting manifest lists; use -o type=oci',
     )
-  const own = ownImage(images, architecture)
+  const hostImage = imageForHost(images, architecture)
   const diffIds = images.all.flatMap(image => image.diffIds)
   await using layers = await openLayers(diffIds, output.compression, parts, signal)
   const layout = layOut(images, output, layers.packed)
@@ -35,9 +35,12 @@ export async function exportArchive(
   const { descriptor } = layout.top
   const top = { ...descriptor, annotations: { 'org.opencontainers.image.created': created, ...descriptor.annotations } }
   if (output.isTar) {
-    const forDocker = { config: own.id, layers: own.diffIds.map(diffId => layers.packed.get(diffId)?.digest ?? '') }
+    const forDocker = {
+      config: hostImage.id,
+      layers: hostImage.diffIds.map(diffId => layers.packed.get(diffId)?.digest ?? ''),
+    }
     const archive = imageArchive({ top, blobs, ...(format === 'docker' ? { forDocker } : {}) }, names)
     await sendBytes(client, output.id, archive, signal)
   } else for (const blob of blobs) await new ClientStore(client, FOLDER_STORE, signal).write(blob)
-  return imageAnswer(own.id, names, top)
+  return imageAnswer(hostImage.id, names, top)
 }

@@ -40,9 +40,10 @@ export async function exportFiles(
       roots.set(folder, opened)
       if (provenance === undefined || provenance.isInlineOnly) continue
       const name = `${output.attestationPrefix}${provenance.filename}`
-      const ending = extname(name)
-      const own = isByPlatform && !isSplit ? `${name.slice(0, name.length - ending.length)}.${folder}${ending}` : name
-      await addProvenance(image, { root: opened.root, name: own, provenance }, options)
+      const extension = extname(name)
+      const fileName =
+        isByPlatform && !isSplit ? `${name.slice(0, name.length - extension.length)}.${folder}${extension}` : name
+      await addProvenance(image, { root: opened.root, name: fileName, provenance }, options)
     }
     const paths = [...roots.values()].map(({ root }) => root)
     const files = isSplit ? inFolders(roots, options) : filesOf(paths, '', options)

@@ -1,6 +1,6 @@
 import type { ProgressStep } from '../buildkit/control/build-progress.ts'
 import type { BuiltImage, BuiltImages } from './built-images.ts'
-import { dateImage } from './date-image.ts'
+import { clampImageTimes } from './date-image.ts'
 import { exportArchive } from './export-archive.ts'
 import { exportFiles } from './export-files.ts'
 import type { ExportAnswer, ExportParts } from './export-parts.ts'
@@ -49,7 +49,7 @@ async function exportAs(
   if (rewritesTimes && epoch === undefined) step.log('rewrite-timestamp changes nothing without SOURCE_DATE_EPOCH\n')
   const all: BuiltImage[] = []
   for (const image of built.all)
-    all.push(epoch === undefined ? image : await dateImage(image, { epoch, rewritesTimes }, parts, signal))
+    all.push(epoch === undefined ? image : await clampImageTimes(image, { epoch, rewritesTimes }, parts, signal))
   const images = { ...built, all }
   return output.kind === 'image'
     ? exportToStore(images, output, step, parts, signal)

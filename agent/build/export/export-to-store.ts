@@ -1,9 +1,9 @@
 import { familiarKey, parseReference } from '../../../src/api/engine/image-reference.ts'
 import { platformText } from '../../engine/image/platform.ts'
 import type { ProgressStep } from '../buildkit/control/build-progress.ts'
-import { ownImage, type BuiltImage, type BuiltImages } from './built-images.ts'
+import { imageForHost, type BuiltImage, type BuiltImages } from './built-images.ts'
 import { imageAnswer, type ExportAnswer, type ExportParts } from './export-parts.ts'
-import { layOut, shapeOf } from './image-layout.ts'
+import { layOut, planLayout } from './image-layout.ts'
 import type { Descriptor } from './layer-blobs.ts'
 import type { StoreOutput } from './output.ts'
 import { pushLayout } from './push-layout.ts'
@@ -19,25 +19,25 @@ export async function exportToStore(
   signal: AbortSignal,
 ): Promise<ExportAnswer> {
   const { names, isPushed, isStored } = output
-  const own = ownImage(images, parts.architecture)
+  const hostImage = imageForHost(images, parts.architecture)
   // Validate the output before any tag changes.
-  if (isPushed) shapeOf(images, output)
-  if (isStored) await store(own, output.isByDigest ? [] : names, step, parts)
+  if (isPushed) planLayout(images, output)
+  if (isStored) await store(hostImage, output.isByDigest ? [] : names, step, parts)
   if (!isPushed) {
     if (images.all.length > 1)
-      step.log(`only ${platformText(own.platform)} is kept here: --push and -o type=oci have all\n`)
+      step.log(`only ${platformText(hostImage.platform)} is kept here: --push and -o type=oci have all\n`)
     if (output.annotations.length > 0) step.log('annotations are not kept here: --push and -o type=oci have them\n')
-    return imageAnswer(own.id, names, undefined)
+    return imageAnswer(hostImage.id, names, undefined)
   }
   const diffIds = images.all.flatMap(image => image.diffIds)
   let pushed: Descriptor | undefined
   for (const name of names) {
     pushed = await pushLayout({ ...output, name, diffIds }, layers => layOut(images, output, layers), parts, signal)
-    if (isStored && parts.store.find(own.id) !== undefined)
-      await parts.store.name(`${parseReference(name).repository}@${pushed.digest}`, own.id)
-    step.did(`pushing ${familiarKey(name)}`)
+    if (isStored && parts.store.find(hostImage.id) !== undefined)
+      await parts.store.name(`${parseReference(name).repository}@${pushed.digest}`, hostImage.id)
+    step.reportDone(`pushing ${familiarKey(name)}`)
   }
-  return imageAnswer(own.id, names, pushed)
+  return imageAnswer(hostImage.id, names, pushed)
 }
 
 async function store(
@@ -49,10 +49,10 @@ async function store(
   parts.keep(id)
   if (parts.store.find(id) === undefined) await parts.store.add(config, origin, 'built')
   else await parts.store.noteUse(id, 'built')
-  step.did(`writing image ${id}`)
+  step.reportDone(`writing image ${id}`)
   for (const name of names) {
     const colon = name.lastIndexOf(':')
     await parts.images.tag(id, name.slice(0, colon), name.slice(colon + 1))
-    step.did(`naming to ${name}`)
+    step.reportDone(`naming to ${name}`)
   }
 }

@@ -41,8 +41,8 @@ async function* filesBelow(
   options: FilesOptions,
   seen: Map<string, string>,
 ): AsyncIterable<ExportedFile> {
-  for (const [own, sources] of await entriesOf(folders)) {
-    const name = `${prefix}${own}`
+  for (const [entryName, sources] of await entriesOf(folders)) {
+    const name = `${prefix}${entryName}`
     if (options.slicer.isOver()) await options.slicer.next()
     const stats = sources.map(path => lstatSync(pathOf(path), { bigint: true }))
     if (sources.length > 1 && !stats.every(each => each.isDirectory()))

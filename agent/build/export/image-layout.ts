@@ -22,7 +22,7 @@ export interface ImageLayout {
   readonly blobs: readonly Document[]
 }
 
-interface Shape {
+interface LayoutPlan {
   readonly hasIndex: boolean
   readonly hasOciTypes: boolean
   readonly provenance: Provenance | undefined
@@ -33,7 +33,7 @@ interface Shape {
  * index.
  * @throws `bad-parameter` (invalid-argument)
  */
-export function shapeOf(images: BuiltImages, format: ImageFormat): Shape {
+export function planLayout(images: BuiltImages, format: ImageFormat): LayoutPlan {
   const isAttested = images.provenance?.isInlineOnly === false || images.isByPlatform || format.hasInlineAttestations
   const provenance = isAttested ? images.provenance : undefined
   const hasIndex = images.isByPlatform || provenance !== undefined
@@ -56,8 +56,8 @@ export function layOut(
   format: ImageFormat,
   layers: ReadonlyMap<string, PackedLayer>,
 ): ImageLayout {
-  const { hasIndex, hasOciTypes, provenance } = shapeOf(images, format)
-  const own = images.all.map(image => {
+  const { hasIndex, hasOciTypes, provenance } = planLayout(images, format)
+  const perPlatform = images.all.map(image => {
     const { config, manifest } = imageDocuments(image, layers, {
       hasOciTypes,
       ...annotationsAt(format.annotations, 'manifest', image.platform),
@@ -66,10 +66,11 @@ export function layOut(
     const more = annotationsAt(format.annotations, 'manifest-descriptor', platform)
     return { blobs: [config], manifest: { ...manifest, descriptor: { ...manifest.descriptor, ...more, platform } } }
   })
-  const [first] = own
+  const [first] = perPlatform
   if (!hasIndex && first !== undefined) return { top: first.manifest, manifests: [], blobs: first.blobs }
-  const attested = provenance === undefined ? [] : own.map(each => attest(each.manifest.descriptor, format, provenance))
-  const manifests = [...own, ...attested].map(({ manifest }) => manifest)
+  const attested =
+    provenance === undefined ? [] : perPlatform.map(each => attest(each.manifest.descriptor, format, provenance))
+  const manifests = [...perPlatform, ...attested].map(({ manifest }) => manifest)
   const mediaType = hasOciTypes ? MEDIA.ociIndex : MEDIA.dockerList
   const entries = manifests.map(({ descriptor }) => descriptor)
   const index = jsonDocument(
@@ -79,7 +80,7 @@ export function layOut(
   return {
     top: { ...index, descriptor: { ...index.descriptor, ...annotationsAt(format.annotations, 'index-descriptor') } },
     manifests,
-    blobs: [...own, ...attested].flatMap(({ blobs }) => blobs),
+    blobs: [...perPlatform, ...attested].flatMap(({ blobs }) => blobs),
   }
 }
 

@@ -54,7 +54,7 @@ export function readCompression(attrs: Readonly<Record<string, string>>): Compre
 }
 
 /** Whether the layer is exported as the same gzip blob that `docker push` would send. */
-export async function isAsUsual(
+export async function usesDefaultCompression(
   diffId: string,
   { type, level, isForced }: Compression,
   { store }: LayerParts,
@@ -70,7 +70,7 @@ export async function openLayer(
   signal: AbortSignal,
 ): Promise<CompressedLayer & PackedLayer> {
   const { store, kernel } = parts
-  if (await isAsUsual(diffId, compression, parts))
+  if (await usesDefaultCompression(diffId, compression, parts))
     return { ...(await compressedLayer(store.layers, diffId, signal)), compression: 'gzip' }
   const layer = await recompressedLayer(store.layers, diffId, { ...compression, processes: kernel.processes }, signal)
   return { ...layer, compression: compression.type }

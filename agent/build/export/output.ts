@@ -15,7 +15,7 @@ import { COMPRESSION_OPTIONS, readCompression, type Compression } from './layer-
 /** One `--output` of a build. */
 export type Output = StoreOutput | ArchiveOutput | FilesOutput
 
-interface AnyOutput {
+interface OutputBase {
   /** The output's index in the client's list. */
   readonly id: number
   /** Seconds since 1970, instead of the build's SOURCE_DATE_EPOCH. */
@@ -23,7 +23,7 @@ interface AnyOutput {
 }
 
 /** Options for writing an image to a registry or an archive. */
-export interface ImageFormat extends AnyOutput {
+export interface ImageFormat extends OutputBase {
   /** Full names: "docker.io/library/site:latest". */
   readonly names: readonly string[]
   readonly compression: Compression
@@ -55,7 +55,7 @@ export interface ArchiveOutput extends ImageFormat {
   readonly isTar: boolean
 }
 
-export interface FilesOutput extends AnyOutput {
+export interface FilesOutput extends OutputBase {
   readonly kind: 'folder' | 'tar'
   /** Each platform gets a folder of its own. Undefined: if there are several. */
   readonly isSplit: boolean | undefined
@@ -125,11 +125,11 @@ export function readOutput({ type: given, attrs }: BuildExporter, id: number): O
   const table = OUTPUT_OPTIONS.get(type)
   if (table === undefined) throw notSupported(`output type ${type}`)
   checkOptions(attrs, table, `an output of type ${type}`)
-  const any = { id, epoch: integerOf(attrs['source-date-epoch']) }
-  if (any.epoch !== undefined && !(any.epoch >= 0 && any.epoch < 8 ** 11))
-    throw badOption('source-date-epoch', String(any.epoch), 'seconds since 1970')
-  if (type === 'local' || type === 'tar') return readFiles(type, attrs, any)
-  const format = readFormat(type, attrs, any)
+  const common = { id, epoch: integerOf(attrs['source-date-epoch']) }
+  if (common.epoch !== undefined && !(common.epoch >= 0 && common.epoch < 8 ** 11))
+    throw badOption('source-date-epoch', String(common.epoch), 'seconds since 1970')
+  if (type === 'local' || type === 'tar') return readFiles(type, attrs, common)
+  const format = readFormat(type, attrs, common)
   if (type === 'oci' || type === 'docker')
     return { ...format, kind: 'archive', format: type, isTar: switchOf(attrs['tar']) ?? true }
   const isPushed = switchOf(attrs['push']) ?? false
@@ -145,11 +145,11 @@ export function readOutput({ type: given, attrs }: BuildExporter, id: number): O
   }
 }
 
-function readFiles(type: 'local' | 'tar', attrs: BuildExporter['attrs'], any: AnyOutput): FilesOutput {
+function readFiles(type: 'local' | 'tar', attrs: BuildExporter['attrs'], common: OutputBase): FilesOutput {
   const attestationPrefix = attrs['attestation-prefix'] ?? ''
   if (/[/\0]/.test(attestationPrefix)) throw badOption('attestation-prefix', attestationPrefix, 'no folder in it')
   return {
-    ...any,
+    ...common,
     kind: type === 'tar' ? 'tar' : 'folder',
     isSplit: switchOf(attrs['platform-split']),
     deletes: attrs['mode'] === 'delete',
@@ -157,12 +157,12 @@ function readFiles(type: 'local' | 'tar', attrs: BuildExporter['attrs'], any: An
   }
 }
 
-function readFormat(type: string, attrs: BuildExporter['attrs'], any: AnyOutput): ImageFormat {
+function readFormat(type: string, attrs: BuildExporter['attrs'], common: OutputBase): ImageFormat {
   const names = (attrs['name'] ?? '').split(',').filter(name => name !== '')
   const pinned = names.find(name => name.includes('@'))
   if (pinned !== undefined) throw badOption('name', pinned, 'a tag, not a digest')
   const format = {
-    ...any,
+    ...common,
     names: [...new Set(names.map(name => referenceKey(parseReference(name))))],
     compression: readCompression(attrs),
     hasOciTypes: switchOf(attrs['oci-mediatypes']) ?? (type === 'oci' ? true : undefined),

@@ -4,7 +4,13 @@ import { pushEach, pushFile, pushLayer, pushSmall, type PushSurroundings } from 
 import { credentialsFor } from '../buildkit/session/credentials.ts'
 import type { ExportParts } from './export-parts.ts'
 import type { ImageLayout } from './image-layout.ts'
-import { isAsUsual, openLayer, type Compression, type Descriptor, type PackedLayer } from './layer-blobs.ts'
+import {
+  usesDefaultCompression,
+  openLayer,
+  type Compression,
+  type Descriptor,
+  type PackedLayer,
+} from './layer-blobs.ts'
 
 export interface PushTarget {
   /** "docker.io/library/site:latest" */
@@ -32,14 +38,16 @@ export async function pushLayout(
   try {
     if (isInsecure) await checkInsecure(domain, parts, signal)
     const registryAuth = await credentialsFor(parts.client, domain, signal)
-    return await parts.registry.writing(reference, registryAuth, signal, async around => {
-      const layers = await pushEach(diffIds, around, (diffId, own) => pushPacked(diffId, compression, own, parts))
+    return await parts.registry.writing(reference, registryAuth, signal, async push => {
+      const layers = await pushEach(diffIds, push, (diffId, layerPush) =>
+        pushPacked(diffId, compression, layerPush, parts),
+      )
       const { top, manifests, blobs } = describe(layers)
-      for (const { bytes } of blobs) await pushSmall(bytes, around)
+      for (const { bytes } of blobs) await pushSmall(bytes, push)
       for (const { bytes, descriptor } of manifests)
-        await around.client.putManifest(descriptor.digest, bytes, descriptor.mediaType, signal)
-      const place = isByDigest ? top.descriptor.digest : (reference.tag ?? 'latest')
-      await around.client.putManifest(place, top.bytes, top.descriptor.mediaType, signal)
+        await push.client.putManifest(descriptor.digest, bytes, descriptor.mediaType, signal)
+      const tagOrDigest = isByDigest ? top.descriptor.digest : (reference.tag ?? 'latest')
+      await push.client.putManifest(tagOrDigest, top.bytes, top.descriptor.mediaType, signal)
       return top.descriptor
     })
   } catch (error) {
@@ -53,12 +61,13 @@ export async function pushLayout(
 async function pushPacked(
   diffId: string,
   compression: Compression,
-  around: PushSurroundings,
+  push: PushSurroundings,
   parts: ExportParts,
 ): Promise<PackedLayer> {
-  if (await isAsUsual(diffId, compression, parts)) return { ...(await pushLayer(diffId, around)), compression: 'gzip' }
-  await using layer = await openLayer(diffId, compression, parts, around.signal)
-  if (!(await around.client.hasBlob(layer.digest, around.signal))) await pushFile(layer, diffId, around)
+  if (await usesDefaultCompression(diffId, compression, parts))
+    return { ...(await pushLayer(diffId, push)), compression: 'gzip' }
+  await using layer = await openLayer(diffId, compression, parts, push.signal)
+  if (!(await push.client.hasBlob(layer.digest, push.signal))) await pushFile(layer, diffId, push)
   return layer
 }
 

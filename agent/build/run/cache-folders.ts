@@ -22,7 +22,7 @@ export interface CacheKey {
   readonly base: string
 }
 
-interface CacheFacts {
+interface CacheMetadata {
   /** The display name. It also selects the cache in folders without a key, which versions up to 0.2 created. */
   readonly name: string
   readonly key?: CacheKey
@@ -33,7 +33,7 @@ interface CacheFacts {
 
 export interface CacheFolder {
   readonly id: string
-  facts: CacheFacts
+  facts: CacheMetadata
   /** How many steps have the folder mounted. */
   users: number
   /** Whether the current user has exclusive access. */
@@ -68,7 +68,7 @@ export class CacheFolders {
   async open(): Promise<void> {
     await mkdir(this.#root, { recursive: true, mode: 0o711 })
     for (const id of await readdir(this.#root)) {
-      const facts = await readJson<CacheFacts>(this.#factsPath(id)).catch(() => undefined)
+      const facts = await readJson<CacheMetadata>(this.#metadataPath(id)).catch(() => undefined)
       if (facts === undefined) await removeTree(join(this.#root, id))
       else this.#keep(id, facts, facts.key === undefined ? await ownerOf(this.#dataPath(id)) : undefined)
     }
@@ -102,7 +102,7 @@ export class CacheFolders {
     folder.facts = { ...folder.facts, usedMs: this.#clock.nowMs(), uses: folder.facts.uses + 1 }
     await folder.writing.run(async () => {
       if (!folder.isDiscarded)
-        await writeDurably(this.#factsPath(folder.id), JSON.stringify(folder.facts), { sync: false })
+        await writeDurably(this.#metadataPath(folder.id), JSON.stringify(folder.facts), { sync: false })
     })
     return path
   }
@@ -117,7 +117,7 @@ export class CacheFolders {
     folder.isDiscarded = true
     const isUsed = folder.users > 0
     // Remove the metadata first, so that after a crash the next start deletes the rest.
-    await folder.writing.run(() => rm(this.#factsPath(folder.id), { force: true }))
+    await folder.writing.run(() => rm(this.#metadataPath(folder.id), { force: true }))
     if (!isUsed) await this.#remove(folder)
   }
 
@@ -150,7 +150,7 @@ export class CacheFolders {
     await removeTree(join(this.#root, id))
   }
 
-  #keep(id: string, facts: CacheFacts, owner?: FileOwner): CacheFolder {
+  #keep(id: string, facts: CacheMetadata, owner?: FileOwner): CacheFolder {
     const folder = { id, facts, owner, users: 0, isExclusive: false, isDiscarded: false, writing: new Mutex() }
     this.#folders.set(id, folder)
     return folder
@@ -160,7 +160,7 @@ export class CacheFolders {
     return join(this.#root, id, 'data')
   }
 
-  #factsPath(id: string): string {
+  #metadataPath(id: string): string {
     return join(this.#root, id, 'facts.json')
   }
 }

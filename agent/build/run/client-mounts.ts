@@ -15,12 +15,12 @@ export class ClientMounts {
   /** Secrets that are passed as environment variables, as NAME=value. */
   readonly env: string[] = []
   readonly #session: BuildSession
-  readonly #undo: Cleanups
+  readonly #cleanups: Cleanups
   #folder: string | undefined
 
-  constructor(session: BuildSession, undo: Cleanups) {
+  constructor(session: BuildSession, cleanups: Cleanups) {
     this.#session = session
-    this.#undo = undo
+    this.#cleanups = cleanups
   }
 
   /** Undefined when there is no file to mount. @throws `no-such-secret`, `bad-secret` (invalid-argument) */
@@ -40,14 +40,14 @@ export class ClientMounts {
     if (contents === undefined || target === undefined) return undefined
     const source = join((this.#folder ??= await this.#mountFolder()), String(next()))
     await writeFile(source, contents, { mode: 0o600 })
-    await this.#give(source, mount)
+    await this.#setOwnerAndMode(source, mount)
     return { target, source, readOnly: true }
   }
 
   /** Undefined when the client offers no such agent. @throws `no-such-agent` (invalid-argument) */
   async agent(mount: AgentMount): Promise<StepMount | undefined> {
     const { id, target } = mount
-    const agent = this.#undo.use(await this.#session.request.openAgent?.(id))
+    const agent = this.#cleanups.use(await this.#session.request.openAgent?.(id))
     if (agent === undefined && mount.required)
       throw new ShoalError(
         'invalid-argument',
@@ -55,11 +55,11 @@ export class ClientMounts {
         `no SSH key ${JSON.stringify(id)} forwarded from the client; give it with --ssh ${id}`,
       )
     if (agent === undefined) return undefined
-    await this.#give(agent.path, mount)
+    await this.#setOwnerAndMode(agent.path, mount)
     return { target, source: agent.path, readOnly: false }
   }
 
-  async #give(path: string, owner: FileOwner): Promise<void> {
+  async #setOwnerAndMode(path: string, owner: FileOwner): Promise<void> {
     const { mapped } = this.#session.parts
     const { uid, gid } = mapped === undefined ? owner : toHost(mapped.ids, owner)
     await chown(path, uid, gid)
@@ -70,9 +70,9 @@ export class ClientMounts {
     const { parts, token, next } = this.#session
     const folder = join(parts.root, 'secrets', `${token}-${next()}`)
     await mkdir(folder, { recursive: true, mode: 0o700 })
-    this.#undo.defer(() => rm(folder, { recursive: true, force: true }))
+    this.#cleanups.defer(() => rm(folder, { recursive: true, force: true }))
     await parts.kernel.mounts.mount('tmpfs', folder, 'tmpfs', SECRETS_TMPFS)
-    this.#undo.defer(() => parts.kernel.mounts.unmount(folder))
+    this.#cleanups.defer(() => parts.kernel.mounts.unmount(folder))
     return folder
   }
 }

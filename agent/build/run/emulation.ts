@@ -27,13 +27,17 @@ export async function emulatedArchitectures(folder = BINFMT_FOLDER): Promise<rea
 }
 
 /** @throws `no-emulation` (failed-precondition) when programs of this architecture do not run here */
-export async function checkRunnable(architecture: string, own: string, folder = BINFMT_FOLDER): Promise<void> {
-  if (architecture === own || ALSO_NATIVE[own] === architecture) return
+export async function checkRunnable(
+  architecture: string,
+  hostArchitecture: string,
+  folder = BINFMT_FOLDER,
+): Promise<void> {
+  if (architecture === hostArchitecture || ALSO_NATIVE[hostArchitecture] === architecture) return
   if ((await emulatedArchitectures(folder)).includes(architecture)) return
   throw new ShoalError(
     'failed-precondition',
     'no-emulation',
-    `RUN for linux/${architecture} needs emulation, which this host (linux/${own}) does not have: install ` +
+    `RUN for linux/${architecture} needs emulation, which this host (linux/${hostArchitecture}) does not have: install ` +
       'qemu-user-static, or build that stage with FROM --platform=$BUILDPLATFORM',
   )
 }

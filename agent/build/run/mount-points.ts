@@ -13,28 +13,28 @@ export async function removeMountPoints(
   layers: readonly string[],
   targets: readonly string[],
 ): Promise<void> {
-  const own = targets.flatMap(target => {
+  const withAncestors = targets.flatMap(target => {
     const parts = target.slice(1).split('/')
     return parts.map((_part, at) => `/${parts.slice(0, at + 1).join('/')}`)
   })
-  for (const path of [...new Set([...MOUNT_POINTS, ...own])].sort().reverse()) {
-    const place = join(upper, path)
+  for (const path of [...new Set([...MOUNT_POINTS, ...withAncestors])].sort().reverse()) {
+    const hostPath = join(upper, path)
     if (await isThroughLink(upper, path)) continue
-    const stat = await lstat(place).catch(() => undefined)
+    const stat = await lstat(hostPath).catch(() => undefined)
     if (
       stat === undefined ||
       (stat.isCharacterDevice() && stat.rdev === 0) ||
-      (await isBelow(layers, path, stat.isDirectory()))
+      (await isInImage(layers, path, stat.isDirectory()))
     )
       continue
     if (stat.isDirectory()) {
-      if ((await readdir(place)).length === 0) await rmdir(place)
+      if ((await readdir(hostPath)).length === 0) await rmdir(hostPath)
     } else if (
       stat.isCharacterDevice() ||
       (stat.isFile() && stat.size === 0) ||
       (stat.isSymbolicLink() && path === '/etc/mtab')
     )
-      await rm(place)
+      await rm(hostPath)
   }
 }
 
@@ -51,7 +51,7 @@ async function isThroughLink(upper: string, path: string): Promise<boolean> {
  * Whether the image has this path. Overlay copies a directory up when an entry in it changes, but never a file that is
  * only mounted over.
  */
-async function isBelow(layers: readonly string[], path: string, isDirectory: boolean): Promise<boolean> {
+async function isInImage(layers: readonly string[], path: string, isDirectory: boolean): Promise<boolean> {
   if (MOUNT_POINTS.includes(path) && !isDirectory) return false
   for (const layer of layers)
     if ((await lstat(join(layer, path)).catch(() => undefined))?.isDirectory() === isDirectory) return true

@@ -12,13 +12,13 @@ import { badMount } from './mount-fields.ts'
 import type { BindMount, CacheMount, FileOwner, RunMount } from './mount-option.ts'
 
 /** A mount with files of the context, a stage or an image. */
-export type ReadingMount = BindMount | CacheMount
+export type SourceMount = BindMount | CacheMount
 
-export function isReading(mount: RunMount): mount is ReadingMount {
+export function hasSource(mount: RunMount): mount is SourceMount {
   return mount.kind === 'bind' || (mount.kind === 'cache' && mount.from !== undefined)
 }
 
-export function inputOf({ from, source }: ReadingMount): Input {
+export function inputOf({ from, source }: SourceMount): Input {
   return { from, paths: [source] }
 }
 
@@ -33,22 +33,22 @@ export class MountSources {
   }
 
   /** Covers the contents of what is mounted, and nothing else of its stage. @throws `bad-mount` */
-  async checksum(mount: ReadingMount): Promise<string> {
+  async checksum(mount: SourceMount): Promise<string> {
     const checksum = await sourceChecksum(this.#session, await this.#sources(mount.from), mount.source)
     if (checksum === undefined) throw notFound(mount)
     return checksum
   }
 
   /** Mounts a private view of the files, so that other steps never see what this one writes there. */
-  async open(mount: ReadingMount, undo: Cleanups, mapped?: MappedFolders): Promise<string> {
+  async open(mount: SourceMount, cleanups: Cleanups, mapped?: MappedFolders): Promise<string> {
     const { directories } = await this.#sources(mount.from)
-    return pathIn(undo.use(await openDirectories(this.#session, directories, mapped)).root, mount)
+    return pathIn(cleanups.use(await openDirectories(this.#session, directories, mapped)).root, mount)
   }
 
   /** Copies the seed files of a cache. @returns the owner of their directory */
   async copy(mount: CacheMount, destination: string): Promise<FileOwner> {
-    await using undo = new Cleanups()
-    const source = await this.open(mount, undo)
+    await using cleanups = new Cleanups()
+    const source = await this.open(mount, cleanups)
     const owner = await ownerOf(source)
     if (owner === undefined || !(await lstat(source)).isDirectory())
       throw badMount(`${mount.source} is no directory in ${mount.from ?? ''}`)
@@ -58,12 +58,12 @@ export class MountSources {
   }
 }
 
-async function pathIn(root: string, mount: ReadingMount): Promise<string> {
+async function pathIn(root: string, mount: SourceMount): Promise<string> {
   const path = await resolveInRoot(root, mount.source)
   if ((await lstat(path).catch(() => undefined)) !== undefined) return path
   throw notFound(mount)
 }
 
-function notFound({ source, from }: ReadingMount): Error {
+function notFound({ source, from }: SourceMount): Error {
   return badMount(`"${source}": not found in ${from ?? 'the build context'}`)
 }

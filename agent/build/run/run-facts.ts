@@ -6,19 +6,19 @@ import type { RunPlan } from './run-plan.ts'
  * caches, the addresses of extra hosts, and memory and CPU limits.
  * @param checksums the checksums of the mounts that have source files
  */
-export function runFacts(plan: RunPlan, checksums: ReadonlyMap<RunMount, string>): readonly unknown[] {
+export function runKeyInputs(plan: RunPlan, checksums: ReadonlyMap<RunMount, string>): readonly unknown[] {
   const { User, WorkingDir, Hostname } = plan.config
   const { NetworkMode, Privileged, ExtraHosts, Ulimits, ShmSize, CgroupParent } = plan.hostConfig
   return [
     [plan.command, plan.script?.content, plan.keyedEnv, User, WorkingDir || '/', Hostname],
     [NetworkMode, Privileged, Ulimits ?? [], ShmSize ?? 0, CgroupParent ?? ''],
     (ExtraHosts ?? []).map(host => host.split(/[:=]/, 1)[0]),
-    plan.mounts.map(mount => [mountFacts(mount, plan.cacheNamespace), checksums.get(mount)]),
+    plan.mounts.map(mount => [mountKeyInputs(mount, plan.cacheNamespace), checksums.get(mount)]),
   ]
 }
 
 /** A mount's part of the cache key. The source stage's name is left out: only its files matter. */
-function mountFacts(mount: RunMount, cacheNamespace: string): unknown {
+function mountKeyInputs(mount: RunMount, cacheNamespace: string): unknown {
   if (mount.kind === 'bind') return { ...mount, from: undefined }
   if (mount.kind !== 'cache') return mount
   const { kind, target, source, readOnly, owner, id, sharing } = mount

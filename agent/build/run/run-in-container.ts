@@ -90,19 +90,19 @@ async function runToEnd(id: string, { session, onMessage }: ReadyStep): Promise<
     logs: false,
     stream: true,
   })
-  const leave = (): void => void stream.destroy()
+  const detach = (): void => void stream.destroy()
   try {
     const { result } = await containers.wait(id, 'next-exit', signal)
     result.catch(() => undefined)
     signal.throwIfAborted()
-    signal.addEventListener('abort', leave)
+    signal.addEventListener('abort', detach)
     await containers.start(id)
     for await (const { isError, text } of stepOutput(stream, parts.clock))
       await onMessage({ stream: isError ? `\u001b[91m${text}\u001b[0m` : text })
     signal.throwIfAborted()
     return (await result).StatusCode ?? 0
   } finally {
-    signal.removeEventListener('abort', leave)
+    signal.removeEventListener('abort', detach)
     stream.destroy()
   }
 }

@@ -2,9 +2,9 @@ import { readSpecs } from '../../engine/runtime/cdi-specs.ts'
 import type { Operation, Scope } from '../interpreter/operation.ts'
 import { checkRunnable } from './emulation.ts'
 import type { RunMount } from './mount-option.ts'
-import { inputOf, isReading, MountSources } from './mount-sources.ts'
+import { inputOf, hasSource, MountSources } from './mount-sources.ts'
 import { grantedDevices } from './run-devices.ts'
-import { runFacts } from './run-facts.ts'
+import { runKeyInputs } from './run-facts.ts'
 import { runInContainer } from './run-in-container.ts'
 import { runInSandbox } from './run-in-sandbox.ts'
 import { prepareMounts } from './run-mounts.ts'
@@ -14,11 +14,11 @@ import { planRun, type RunInstruction } from './run-plan.ts'
 export function runOperation(instruction: RunInstruction, scope: Scope): Operation {
   const { stage, dialect, architecture } = scope
   const plan = planRun(instruction, scope)
-  const reading = plan.mounts.filter(isReading)
+  const sourceMounts = plan.mounts.filter(hasSource)
   const volumes = dialect.runsInContainer ? Object.keys(stage.config.Volumes ?? {}) : []
   return {
     history: plan.history,
-    inputs: reading.map(inputOf),
+    inputs: sourceMounts.map(inputOf),
     prepare: async (session, files) => {
       const { parts, request } = session
       const devices =
@@ -27,12 +27,12 @@ export function runOperation(instruction: RunInstruction, scope: Scope): Operati
           : grantedDevices(plan.devices, request.entitlements ?? [], readSpecs(parts.deviceFolders))
       const sources = new MountSources(session, files)
       const checksums = new Map<RunMount, string>()
-      for (const mount of reading) checksums.set(mount, await sources.checksum(mount))
+      for (const mount of sourceMounts) checksums.set(mount, await sources.checksum(mount))
       return {
-        facts: ['run', ...runFacts(plan, checksums), devices, volumes, architecture],
+        facts: ['run', ...runKeyInputs(plan, checksums), devices, volumes, architecture],
         isLinked: false,
         createdBy: plan.createdBy,
-        isToldByHistory: reading.length + plan.devices.length === 0,
+        isToldByHistory: sourceMounts.length + plan.devices.length === 0,
         run: async (below, onMessage) => {
           await checkRunnable(architecture, parts.architecture)
           await using mounts = await prepareMounts(plan, { session, sources, checksums, onMessage })

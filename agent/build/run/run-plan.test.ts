@@ -8,7 +8,7 @@ import { parseDockerfile } from '../../dockerfile/parse-dockerfile.ts'
 import { readInstruction } from '../../dockerfile/read-instruction.ts'
 import { BUILDKIT } from '../dialect.ts'
 import { grantedDevices } from './run-devices.ts'
-import { runFacts } from './run-facts.ts'
+import { runKeyInputs } from './run-facts.ts'
 import { planRun, type RunPlan } from './run-plan.ts'
 import { clipped, stepOutput } from './step-output.ts'
 
@@ -108,7 +108,7 @@ test('RUN --device gets the devices that the client or the host allows', () => {
 })
 
 test('the cache key covers what a step can see, and no more', () => {
-  const key = (...given: Parameters<typeof plan>): string => JSON.stringify(runFacts(plan(...given), new Map()))
+  const key = (...given: Parameters<typeof plan>): string => JSON.stringify(runKeyInputs(plan(...given), new Map()))
   const different = [
     key('x'),
     key('y'),

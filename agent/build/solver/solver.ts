@@ -19,7 +19,7 @@ export interface Step {
 export interface StepCaller {
   readonly signal: AbortSignal
   /** Limits the build's concurrent steps. Each build has its own limiter, so a stuck one blocks no other. */
-  readonly places?: Limiter
+  readonly limiter?: Limiter
   /** --no-cache: runs the step again. */
   readonly noCache: boolean
   /** Keeps new results for later builds. The classic builder keeps images instead. */
@@ -69,7 +69,7 @@ export class Solver {
   async solve(step: Step, caller: StepCaller): Promise<StepResult> {
     for (;;) {
       caller.signal.throwIfAborted()
-      const found = await this.#find(step, caller)
+      const found = await this.#findOrRun(step, caller)
       if (found === undefined) continue
       const { record, isCached } = found
       if (caller.hold !== undefined && record.layer !== null) {
@@ -82,7 +82,7 @@ export class Solver {
   }
 
   /** Gets the result from a cache, another build or a new run. Undefined if that other build was cancelled. */
-  async #find(
+  async #findOrRun(
     step: Step,
     caller: StepCaller,
   ): Promise<{ readonly record: StepRecord; readonly isCached: boolean } | undefined> {
@@ -103,19 +103,19 @@ export class Solver {
   #start(name: string, step: Step, caller: StepCaller): Promise<StepRecord> {
     const messages: BuildMessage[] = []
     const followers = new Set<(message: BuildMessage) => void>()
-    const tell = async (message: BuildMessage): Promise<void> => {
+    const broadcast = async (message: BuildMessage): Promise<void> => {
       if (messages.length < FOLLOWER_QUEUE_MAX) messages.push(message)
       for (const follower of followers) follower(message)
       await caller.onMessage(message)
     }
     const run = async (): Promise<StepRecord> => {
       caller.signal.throwIfAborted()
-      const layer = await step.run(tell)
+      const layer = await step.run(broadcast)
       caller.signal.throwIfAborted()
       const { key, description } = step
       return this.#records.add({ key, layer: layer?.diffId ?? null, description }, caller.keeps)
     }
-    const result = caller.places?.run(run) ?? run()
+    const result = caller.limiter?.run(run) ?? run()
     const running = { result, owner: caller.signal, messages, followers }
     this.#running.set(name, running)
     const end = (): void => {

@@ -26,7 +26,7 @@ export interface StepRecord {
   readonly bootId: string
 }
 
-interface Held {
+interface PinnedRecord {
   record: StepRecord
   /** Releases the layer. */
   readonly unpin: () => Promise<void>
@@ -37,7 +37,7 @@ export class StepRecords {
   readonly #root: string
   readonly #store: ImageStore
   readonly #clock: Clock
-  readonly #held = new Map<string, Held>()
+  readonly #held = new Map<string, PinnedRecord>()
   readonly #writing = new Mutex()
   #bootId = ''
 

@@ -26,7 +26,7 @@ export async function buildStages(dockerfile: DockerfileStages, parts: StagedBui
   const session = { ...parts.session, signal: AbortSignal.any([parts.session.signal, failed.signal]) }
   const { request, signal } = session
   const { architecture } = session.parts
-  const orEndOthers = <T>(work: Promise<T>): Promise<T> =>
+  const abortAllOnFailure = <T>(work: Promise<T>): Promise<T> =>
     work.catch((error: unknown) => {
       failed.abort(error)
       throw error
@@ -34,11 +34,11 @@ export async function buildStages(dockerfile: DockerfileStages, parts: StagedBui
   await using images = new BaseImages(session, steps)
   await using folders = new SourceFolders(signal)
   const planner = new StagePlanner(dockerfile, { request, args, architecture, context, images, folders })
-  const { target, all } = await orEndOthers(planner.plan())
+  const { target, all } = await abortAllOnFailure(planner.plan())
   const dateMs = sourceDateMs(request.buildArgs[SOURCE_DATE] ?? args.globals().get(SOURCE_DATE))
   if (dateMs !== undefined) request.noteSourceDate?.(dateMs)
   await using runner = new StageRunner({ session, solver, steps, folders, dateMs })
   folders.prefetch()
-  await orEndOthers(Promise.all(all.map(stage => runner.filesOf(stage))))
+  await abortAllOnFailure(Promise.all(all.map(stage => runner.filesOf(stage))))
   return await addStageImage(target, await runner.filesOf(target), request, session.parts)
 }

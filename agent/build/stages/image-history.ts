@@ -37,13 +37,13 @@ export function datedHistory(history: readonly HistoryEntry[]): readonly History
   let last =
     history.slice(Math.max(firstUndated, 0)).find(({ created }) => created !== undefined)?.created ??
     history.findLast(({ created }) => created !== undefined)?.created
-  let isNew = false
+  let hasSeenUndated = false
   return history.map(entry => {
     if (entry.created !== undefined) {
-      if (isNew) last = entry.created
+      if (hasSeenUndated) last = entry.created
       return entry
     }
-    isNew = true
+    hasSeenUndated = true
     return last === undefined ? entry : { ...entry, created: last }
   })
 }

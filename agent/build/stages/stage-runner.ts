@@ -30,7 +30,7 @@ export class StageRunner implements AsyncDisposable {
   readonly #stages = new Map<StageSteps, Promise<StageFiles>>()
   /** Step results by key. Stages that begin with the same steps share them, even with --no-cache. */
   readonly #results = new Map<string, Promise<StepResult>>()
-  readonly #places = new Limiter(STEPS_AT_ONCE_MAX)
+  readonly #limiter = new Limiter(STEPS_AT_ONCE_MAX)
   readonly #unpins: (() => Promise<void>)[] = []
 
   constructor(parts: RunnerParts) {
@@ -67,7 +67,9 @@ export class StageRunner implements AsyncDisposable {
         history.push(configEntry(step.history, dateMs))
         continue
       }
-      const { key, layer, createdMs } = await this.#shown(step, begin, shown => this.#runStep(step, tree, stage, shown))
+      const { key, layer, createdMs } = await this.#withProgress(step, begin, progress =>
+        this.#runStep(step, tree, stage, progress),
+      )
       tree = treeAfter(tree, key, layer)
       history.push(filesEntry(step.operation.history, dateMs ?? createdMs, layer !== null))
     }
@@ -75,21 +77,21 @@ export class StageRunner implements AsyncDisposable {
   }
 
   /** Runs a step with progress reporting. Waits for its source stages first, so its duration and errors are its own. */
-  async #shown<T>(
+  async #withProgress<T>(
     { instruction, sources }: FileStep,
     begin: (title: string) => BuildStep,
-    work: (shown: BuildStep) => Promise<T>,
+    work: (progress: BuildStep) => Promise<T>,
   ): Promise<T> {
     await Promise.all([...sources.values()].flatMap(source => ('open' in source ? [] : [this.filesOf(source)])))
     const [first = '', ...more] = instruction.original.trim().split('\n')
-    const shown = begin(more.length === 0 ? first : `${first}...`)
+    const progress = begin(more.length === 0 ? first : `${first}...`)
     try {
-      const result = await work(shown)
-      shown.end()
+      const result = await work(progress)
+      progress.end()
       return result
     } catch (cause) {
       const error = this.#parts.session.signal.aborted ? cause : new StepError(cause, instruction.line)
-      shown.end(messageOf(error))
+      progress.end(messageOf(error))
       throw error
     }
   }
@@ -98,13 +100,13 @@ export class StageRunner implements AsyncDisposable {
     { instruction, operation, sources }: FileStep,
     below: Tree,
     stage: StageSteps,
-    shown: BuildStep,
+    progress: BuildStep,
   ): Promise<StepResult & { readonly key: string }> {
     const { session, solver } = this.#parts
     const { signal, request } = session
     const { exchange } = request
-    const own = { ...session, request: { ...request, noCache: stage.noCache } }
-    await using prepared = await operation.prepare(own, from => this.#sourceFiles(sources.get(from)))
+    const stageSession = { ...session, request: { ...request, noCache: stage.noCache } }
+    await using prepared = await operation.prepare(stageSession, from => this.#sourceFiles(sources.get(from)))
     // Another stage's files may differ between runs, so leave them out: that stage records its own inputs.
     const readsStages = sources.size > 0 && [...sources.values()].every(source => !('open' in source))
     request.noteInput?.([stage.label, instruction.line, operation.history, readsStages ? [] : prepared.facts])
@@ -122,16 +124,16 @@ export class StageRunner implements AsyncDisposable {
         },
         {
           signal,
-          places: this.#places,
+          limiter: this.#limiter,
           noCache,
           keeps: true,
           hold: release => this.#unpins.push(release),
-          onMessage: async message => showMessage(message, shown),
+          onMessage: async message => showMessage(message, progress),
         },
       )
     this.#results.set(`${key} ${noCache}`, solving)
     const result = await solving
-    if (result.isCached) shown.cached()
+    if (result.isCached) progress.cached()
     exchange?.used({ key, layer: result.layer })
     return { ...result, key }
   }

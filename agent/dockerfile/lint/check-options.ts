@@ -43,7 +43,7 @@ export function withComments(options: CheckOptions, comments: readonly string[])
   }
 }
 
-export function runs(rule: RuleName, { skip, experimental }: CheckOptions): boolean {
+export function isRuleEnabled(rule: RuleName, { skip, experimental }: CheckOptions): boolean {
   return 'isExperimental' in RULES[rule]
     ? experimental.includes('all') || experimental.includes(rule)
     : !skip.includes('all') && !skip.includes(rule)

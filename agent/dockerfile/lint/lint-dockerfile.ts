@@ -7,7 +7,7 @@ import { globalArguments, type DescribedBuild, type GlobalArguments } from '../g
 import { parseDockerfile, type DockerfileNode, type ParsedDockerfile } from '../parse-dockerfile.ts'
 import { locationOf, type SourceLocation } from '../source-location.ts'
 import { baseIndexes, reachableStages, targetIndex } from '../stage-graph.ts'
-import { readCheckOptions, runs, withComments, type CheckOptions } from './check-options.ts'
+import { readCheckOptions, isRuleEnabled, withComments, type CheckOptions } from './check-options.ts'
 import type { Finding, Report } from './finding.ts'
 import { checkImageName, lintFrom, referenceProblem, type ReadPlatform } from './lint-from.ts'
 import { lintStage, type LintedStage, type StageLint } from './lint-stage.ts'
@@ -44,10 +44,10 @@ export interface LintResult {
 
 /** Checks a Dockerfile by BuildKit's rules. Errors in it are returned, not thrown. */
 export function lintDockerfile(text: string, context: LintContext): LintResult {
-  return new Linting(context).run(text)
+  return new Linter(context).run(text)
 }
 
-class Linting {
+class Linter {
   readonly #context: LintContext
   readonly #findings: Finding[] = []
   #options: CheckOptions = readCheckOptions('')
@@ -75,7 +75,7 @@ class Linting {
     const error = failure ?? violation
     if (error === undefined) return { findings }
     const refusal = this.#isInStage ? violation : error
-    const location = failure === undefined ? { ranges: [] } : placeOf(failure, this.#node)
+    const location = failure === undefined ? { ranges: [] } : errorLocation(failure, this.#node)
     return { findings, error: { message: messageOf(error), location }, ...(refusal === undefined ? {} : { refusal }) }
   }
 
@@ -87,7 +87,7 @@ class Linting {
 
   #reportWith(options: CheckOptions): Report {
     return (ruleName, node, detail) => {
-      if (!runs(ruleName, options) || this.#findings.length === FINDINGS_MAX) return
+      if (!isRuleEnabled(ruleName, options) || this.#findings.length === FINDINGS_MAX) return
       this.#findings.push({
         ruleName,
         description: RULES[ruleName].description,
@@ -199,7 +199,7 @@ function lintDefaults(
 }
 
 /** Line of an error: that of its instruction, or the one in its message. */
-function placeOf({ message }: ShoalError, node: DockerfileNode | undefined): SourceLocation {
+function errorLocation({ message }: ShoalError, node: DockerfileNode | undefined): SourceLocation {
   if (node !== undefined) return locationOf(node)
   const line = Number(/^dockerfile parse error on line (\d+):/.exec(message)?.[1] ?? 0)
   return line === 0 ? { ranges: [] } : locationOf({ line, endLine: line })

@@ -93,7 +93,7 @@ class StageWalk {
     const variables = this.#variables(node, undefined)
     const command = commandOf(node)
     const { kind } = instruction
-    if (kind === 'cmd' || kind === 'entrypoint' || kind === 'healthcheck') this.#once(kind, node, report)
+    if (kind === 'cmd' || kind === 'entrypoint' || kind === 'healthcheck') this.#checkNotRepeated(kind, node, report)
     // An unknown base image could set its own SHELL, but hardly any does.
     if ((kind === 'cmd' || kind === 'entrypoint') && instruction.command.shell && !this.#stage.config.Shell?.length)
       report(
@@ -180,12 +180,12 @@ class StageWalk {
   /** @param report receives each undefined variable once */
   #variables(node: DockerfileNode, report: Report | undefined): Variables {
     const { config } = this.#stage
-    const told = new Set<string>()
+    const reported = new Set<string>()
     return watched(this.#args.variables(config), (name, value) => {
       if (value !== undefined) return
       this.#isGuessed ||= this.#isUnknown
-      if (this.#isUnknown || this.#args.isDeclared(name) || told.has(name)) return
-      told.add(name)
+      if (this.#isUnknown || this.#args.isDeclared(name) || reported.has(name)) return
+      reported.add(name)
       report?.(
         'UndefinedVar',
         node,
@@ -194,7 +194,7 @@ class StageWalk {
     })
   }
 
-  #once(kind: Instruction['kind'], node: DockerfileNode, report: Report): void {
+  #checkNotRepeated(kind: Instruction['kind'], node: DockerfileNode, report: Report): void {
     const earlier = this.#single.get(kind)
     this.#single.set(kind, node)
     if (earlier === undefined) return

@@ -17,7 +17,7 @@ import {
   graftArguments,
   layerArguments,
   packArguments,
-  pathOutside,
+  pathForHelper,
   unpackArguments,
   type Graft,
   type KeptTar,
@@ -60,8 +60,8 @@ export class FileTrees {
   pack(start: PinnedFile, options: PackTreeOptions): Readable {
     const { root, name, selection = 'all' } = options
     const programs = this.#programs
-    const isMuch = start.stat.isDirectory() || (start.stat.isFile() && start.stat.size > SMALL_FILE_BYTES)
-    const argv = programs === undefined || !isMuch ? undefined : packArguments(start, options)
+    const isWorthHelper = start.stat.isDirectory() || (start.stat.isFile() && start.stat.size > SMALL_FILE_BYTES)
+    const argv = programs === undefined || !isWorthHelper ? undefined : packArguments(start, options)
     if (programs === undefined || argv === undefined)
       return packTree(start, { root, mounts: this.#mounts, name, ...layerSelection(selection, this.#mounts) })
     return this.#packed(programs, argv).once('close', () => {
@@ -191,7 +191,7 @@ export class FileTrees {
   async changes(upper: ConfinedRoot, layers: readonly string[]): Promise<readonly Change[]> {
     return this.#walk(
       onEntry => overlayChanges(upper, layers, this.#mounts, onEntry),
-      ['--changes', pathOutside(upper.place.path), ...[...layers].reverse()],
+      ['--changes', pathForHelper(upper.place.path), ...[...layers].reverse()],
       readChanges,
     )
   }
@@ -242,15 +242,15 @@ export class FileTrees {
 
   /** Starts a read-only walk in this process, and switches to the helper if the tree turns out to be large. */
   async #walk<T>(
-    here: (onEntry: () => void) => Promise<T>,
+    walkInProcess: (onEntry: () => void) => Promise<T>,
     argv: readonly string[],
     read: (output: Buffer) => T,
   ): Promise<T> {
-    if (this.#programs === undefined) return here(() => undefined)
+    if (this.#programs === undefined) return walkInProcess(() => undefined)
     const tooMany = new Error()
     let entries = 0
     try {
-      return await here(() => {
+      return await walkInProcess(() => {
         if (++entries > this.#smallTreeEntries) throw tooMany
       })
     } catch (error) {

@@ -44,12 +44,12 @@ export class GrowingFile {
 
   /** Streams the file's length as lines, for agent/trees/follow.c. A slow reader skips some, but never the last. */
   lengths(signal: AbortSignal): Readable {
-    let told = 0
+    let reported = 0
     const lines: Readable = new Readable({
       highWaterMark: 0,
       read: () => {
-        this.reach(told + 1, signal).then(
-          () => lines.push(this.#length > told ? `${(told = this.#length)}\n` : null),
+        this.reach(reported + 1, signal).then(
+          () => lines.push(this.#length > reported ? `${(reported = this.#length)}\n` : null),
           (error: unknown) => lines.destroy(error as Error),
         )
       },

@@ -56,7 +56,7 @@ async function readHead(stream: Readable, bytes: number): Promise<Buffer> {
   let length = 0
   while (length <= bytes && !stream.readableEnded && !stream.destroyed) {
     const piece = stream.read() as Buffer | null
-    if (piece === null) await change(stream)
+    if (piece === null) await nextEvent(stream)
     else {
       head.push(piece)
       length += piece.length
@@ -65,14 +65,14 @@ async function readHead(stream: Readable, bytes: number): Promise<Buffer> {
   return Buffer.concat(head)
 }
 
-const CHANGES = ['readable', 'end', 'error', 'close']
+const STREAM_EVENTS = ['readable', 'end', 'error', 'close']
 
-function change(stream: Readable): Promise<void> {
+function nextEvent(stream: Readable): Promise<void> {
   return new Promise(resolve => {
     const done = (): void => {
-      for (const event of CHANGES) stream.off(event, done)
+      for (const event of STREAM_EVENTS) stream.off(event, done)
       resolve()
     }
-    for (const event of CHANGES) stream.on(event, done)
+    for (const event of STREAM_EVENTS) stream.on(event, done)
   })
 }

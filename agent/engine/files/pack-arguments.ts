@@ -21,7 +21,7 @@ export function packArguments(
   const below = mounts.filter(([destination]) => destination.startsWith(above) && destination.length > above.length)
   const mapping = ids ?? start.ids ?? below.find(([, mount]) => mount.ids !== undefined)?.[1].ids
   const argv = [
-    pathOutside(start.path),
+    pathForHelper(start.path),
     name,
     selection,
     mapText(mapping, 'uids'),
@@ -29,7 +29,7 @@ export function packArguments(
     ...['', '', flagOf(start.ids)],
     ...below.flatMap(([destination, mount]) => [
       destination.slice(above.length),
-      pathOutside(mount.source),
+      pathForHelper(mount.source),
       flagOf(mount.ids),
     ]),
   ]
@@ -87,7 +87,7 @@ export function unpackArguments(
   const base = pathOf(directory.parts.join('/'))
   const mapping = ids ?? mounts.find(([, mount]) => mount.ids !== undefined)?.[1].ids
   const argv = [
-    pathOutside(path),
+    pathForHelper(path),
     flagsOf({ writable, ids }),
     typeof base === 'string' ? base : `/${base.toString('hex')}`,
     noOverwriteDirNonDir ? 'files-of-same-kind' : 'files',
@@ -95,7 +95,7 @@ export function unpackArguments(
     mapText(mapping, 'uids'),
     mapText(mapping, 'gids'),
     ...['', '', bytesMax === undefined ? '0' : `0,${bytesMax}`],
-    ...mounts.flatMap(([destination, mount]) => [destination, pathOutside(mount.source), flagsOf(mount)]),
+    ...mounts.flatMap(([destination, mount]) => [destination, pathForHelper(mount.source), flagsOf(mount)]),
   ]
   return argv.every(text => typeof pathOf(text) === 'string') ? argv : undefined
 }
@@ -111,7 +111,7 @@ export function layerArguments(
 }
 
 /** Rewrites a pinned file's /proc/self path so that another process can open it. */
-export function pathOutside(path: string): string {
+export function pathForHelper(path: string): string {
   return path.replace(/^\/proc\/self\//, `/proc/${process.pid}/`)
 }
 

@@ -95,7 +95,7 @@ export class TreePrograms {
         ...(options.signal === undefined ? {} : { signal: options.signal }),
       },
     )
-    return report(result, options.refusal)
+    return parseReport(result, options.refusal)
   }
 
   /** Like unpack(), but the helper reads a request body from its connection, which is handed back afterwards. */
@@ -106,7 +106,7 @@ export class TreePrograms {
         input: Readable.from([lent.head]),
         fd: lent.fd,
       })
-      return report(result, options.refusal)
+      return parseReport(result, options.refusal)
     } finally {
       lent.giveBack()
     }
@@ -132,11 +132,11 @@ export class TreePrograms {
         },
       },
     )
-    return report({ ...result, stdout: Buffer.from(lastLine) }, options.refusal)
+    return parseReport({ ...result, stdout: Buffer.from(lastLine) }, options.refusal)
   }
 }
 
-function report({ code, stdout, stderr }: RunResult, refuse = refusal): UnpackReport {
+function parseReport({ code, stdout, stderr }: RunResult, refuse = refusal): UnpackReport {
   if (code !== 0) {
     const [, kind = `status ${code}`, text = ''] = /^(\S+) (.*)/s.exec(stderr.toString().trimEnd()) ?? []
     throw refuse(kind, text)

@@ -6,7 +6,7 @@ import { FakeClock } from '../../../src/platform/clock/fake-clock.ts'
 import { SeededRandom } from '../../../src/platform/clock/seeded-random.ts'
 import { MemoryLogger } from '../../../src/platform/log/memory-logger.ts'
 import { FakeKernel } from '../../kernel/fake-kernel.ts'
-import { ImageCleaner, type ImageChoice } from './image-cleaner.ts'
+import { ImageCleaner, type CleanupCriteria } from './image-cleaner.ts'
 import { ImageMarks, type MarkKind } from './image-marks.ts'
 import { ImageStore } from './image-store.ts'
 import { LayerStore } from './layer-store.ts'
@@ -36,7 +36,10 @@ async function world(t: TestContext) {
     return id
   }
   /** With the marks as they are on disk. @returns the names of what went, in order */
-  const clean = async (kind: ImageChoice['kind'], more: Partial<ImageChoice> = {}): Promise<readonly string[]> => {
+  const clean = async (
+    kind: CleanupCriteria['kind'],
+    more: Partial<CleanupCriteria> = {},
+  ): Promise<readonly string[]> => {
     const gone: string[] = []
     const onDeleted = (id: string): void => void gone.push(names.get(id) ?? id)
     const cleaner = new ImageCleaner({ store: await open(), isInUse: id => inUse.has(id), onDeleted })

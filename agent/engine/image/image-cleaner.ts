@@ -10,7 +10,7 @@ export interface ImageCleanerParts {
   readonly onDeleted: (imageId: string) => void
 }
 
-export interface ImageChoice {
+export interface CleanupCriteria {
   readonly kind: Exclude<MarkKind, 'built'>
   /** Images that were used at or after this time are kept. */
   readonly unusedSinceMs: number
@@ -34,24 +34,24 @@ export class ImageCleaner {
   }
 
   /** Removes images lazily, one per iteration, least recently used first. */
-  async *clean(choice: ImageChoice): AsyncIterable<CleanedImage> {
+  async *clean(criteria: CleanupCriteria): AsyncIterable<CleanedImage> {
     const { store } = this.#parts
-    const needed = new Set(choice.needed.flatMap(ref => this.#idsOf(ref)))
+    const needed = new Set(criteria.needed.flatMap(ref => this.#idsOf(ref)))
     const usedMs = ({ id }: StoredImage): number => store.marks.get(id)?.usedMs ?? Infinity
-    const isFree = (image: StoredImage): boolean => !needed.has(image.id) && this.#isUnused(image, choice)
-    const marked = store.all().filter(({ id }) => store.marks.get(id)?.kind === choice.kind)
+    const isRemovable = (image: StoredImage): boolean => !needed.has(image.id) && this.#isUnused(image, criteria)
+    const marked = store.all().filter(({ id }) => store.marks.get(id)?.kind === criteria.kind)
     for (const first of marked.sort((a, b) => usedMs(a) - usedMs(b))) {
       const turnMs = usedMs(first)
       // Also retry the image's parent steps, which were skipped earlier because it still depended on them.
       for (const image of store.familyOf(first)) {
-        const cleaned = usedMs(image) <= turnMs ? await this.#remove(image, isFree) : undefined
+        const cleaned = usedMs(image) <= turnMs ? await this.#remove(image, isRemovable) : undefined
         if (cleaned === undefined) break
         yield cleaned
       }
     }
   }
 
-  #isUnused({ id }: StoredImage, { kind, unusedSinceMs }: ImageChoice): boolean {
+  #isUnused({ id }: StoredImage, { kind, unusedSinceMs }: CleanupCriteria): boolean {
     const { store, isInUse } = this.#parts
     const mark = store.marks.get(id)
     if (mark?.kind !== kind || mark.usedMs >= unusedSinceMs) return false
@@ -59,12 +59,12 @@ export class ImageCleaner {
     return !isInUse(id) && store.childrenOf(id).length === 0
   }
 
-  async #remove(image: StoredImage, isFree: (image: StoredImage) => boolean): Promise<CleanedImage | undefined> {
+  async #remove(image: StoredImage, isRemovable: (image: StoredImage) => boolean): Promise<CleanedImage | undefined> {
     const { store, onDeleted } = this.#parts
-    if (!isFree(image)) return undefined
+    if (!isRemovable(image)) return undefined
     const [key] = [...store.namesOf(image.id), ...store.digestsOf(image.id)]
     const layers = await Promise.all(image.diffIds.map(diffId => store.layers.get(diffId)))
-    const dropped = await store.removeIf(image.id, () => isFree(image))
+    const dropped = await store.removeIf(image.id, () => isRemovable(image))
     if (dropped === undefined) return undefined
     onDeleted(image.id)
     return {

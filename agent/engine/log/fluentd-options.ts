@@ -64,9 +64,9 @@ export function planFluentd(
     address: parseFluentdAddress(options['fluentd-address'] ?? ''),
     tag,
     fields,
-    hasNanoseconds: switched(options, 'fluentd-sub-second-precision'),
-    hasAcks: switched(options, 'fluentd-request-ack'),
-    isAsync: switched(options, 'fluentd-async'),
+    hasNanoseconds: booleanOption(options, 'fluentd-sub-second-precision'),
+    hasAcks: booleanOption(options, 'fluentd-request-ack'),
+    isAsync: booleanOption(options, 'fluentd-async'),
     reconnectMs: reconnectInterval(options['fluentd-async-reconnect-interval'] ?? ''),
     readTimeoutMs: timeout(options, 'fluentd-read-timeout'),
     writeTimeoutMs: timeout(options, 'fluentd-write-timeout'),
@@ -104,7 +104,7 @@ function checkBufferLimit(text: string): void {
     throw invalidLogOption(`invalid value for fluentd-buffer-limit: invalid size: '${text}'`)
 }
 
-function switched(options: LogOptionValues, name: string): boolean {
+function booleanOption(options: LogOptionValues, name: string): boolean {
   const text = options[name] ?? ''
   return text !== '' && within(`invalid value for ${name}`, () => boolean(text))
 }

@@ -52,8 +52,9 @@ class FluentdSink implements LogSink {
     const server = await this.#current()
     const chunk = hasAcks ? this.#nextChunk(message.atNs) : undefined
     const event = formatFluentdEvent(this.#plan, message, chunk)
-    await this.#within(writeTimeoutMs, server.connection.write(event), 'write: i/o timeout')
-    if (chunk !== undefined) await this.#within(readTimeoutMs, confirmed(server.answers, chunk), 'read: i/o timeout')
+    await this.#withTimeout(writeTimeoutMs, server.connection.write(event), 'write: i/o timeout')
+    if (chunk !== undefined)
+      await this.#withTimeout(readTimeoutMs, awaitAck(server.answers, chunk), 'read: i/o timeout')
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -84,7 +85,7 @@ class FluentdSink implements LogSink {
   }
 
   /** Closes the connection when `work` exceeds the limit; 0 for no limit. */
-  async #within(limitMs: number, work: Promise<void>, failure: string): Promise<void> {
+  async #withTimeout(limitMs: number, work: Promise<void>, failure: string): Promise<void> {
     if (limitMs === 0) return work
     const timer = this.#clock.after(limitMs, () => this.#server?.connection.abort(failure))
     try {
@@ -95,7 +96,7 @@ class FluentdSink implements LogSink {
   }
 }
 
-async function confirmed(answers: AsyncIterator<unknown>, chunk: string): Promise<void> {
+async function awaitAck(answers: AsyncIterator<unknown>, chunk: string): Promise<void> {
   const answer = await answers.next().catch((error: unknown) => {
     throw sendFailed(`no confirmation: ${messageOf(error)}`)
   })

@@ -21,8 +21,8 @@ import { readOptionFile, tlsOptions } from './log-tls.ts'
 import { parseHeaders, type Headers, type OtlpPlan } from './otlp-options.ts'
 
 /** The specification forbids retries after any other status. */
-const RETRIED = [429, 502, 503, 504]
-const ANSWER_BYTES_MAX = 64 * 1024
+const RETRYABLE_STATUSES = [429, 502, 503, 504]
+const RESPONSE_BYTES_MAX = 64 * 1024
 const PROTOBUF = 'application/x-protobuf'
 
 export interface OtlpParts {
@@ -35,7 +35,7 @@ export interface OtlpParts {
   readonly logger: Logger
 }
 
-interface Answer {
+interface OtlpResponse {
   readonly status: number
   readonly headers: IncomingMessage['headers']
   /** Empty unless it is protobuf. */
@@ -56,7 +56,7 @@ export async function openOtlp(plan: OtlpPlan, parts: OtlpParts): Promise<BatchS
         records: messages.map(recordOf),
       })
       const body = plan.isCompressed ? await promisify(gzip)(bytes) : bytes
-      judge(await post(plan, parts, { agent, body }, signal), messages.length, parts)
+      checkResponse(await post(plan, parts, { agent, body }, signal), messages.length, parts)
     },
     [Symbol.asyncDispose]: async () => agent.destroy(),
   }
@@ -83,7 +83,7 @@ async function post(
   parts: OtlpParts,
   { agent, body }: { readonly agent: Agent; readonly body: Uint8Array },
   signal: AbortSignal,
-): Promise<Answer> {
+): Promise<OtlpResponse> {
   const headers = {
     'user-agent': `Shoal/${VERSION}`,
     ...headersOf(plan, parts),
@@ -98,10 +98,10 @@ async function post(
   })
   const timer = parts.clock.after(plan.timeoutMs, () => sent.destroy(new Error('no answer within otlp-timeout')))
   try {
-    const answer = await new Promise<IncomingMessage>((resolve, reject) => {
+    const response = await new Promise<IncomingMessage>((resolve, reject) => {
       sent.on('error', reject).once('response', resolve).end(body)
     })
-    return { status: answer.statusCode ?? 0, headers: answer.headers, body: await bodyOf(answer) }
+    return { status: response.statusCode ?? 0, headers: response.headers, body: await bodyOf(response) }
   } catch (error) {
     throw sendFailed(`POST to ${new URL(plan.url).host}: ${messageOf(error) || (error as NodeJS.ErrnoException).code}`)
   } finally {
@@ -110,21 +110,25 @@ async function post(
 }
 
 /** Reads the response body. The status decides the outcome, so an oversized or truncated body counts as empty. */
-async function bodyOf(answer: IncomingMessage): Promise<Buffer> {
+async function bodyOf(response: IncomingMessage): Promise<Buffer> {
   let body = Buffer.alloc(0)
   try {
-    for await (const chunk of answer) {
+    for await (const chunk of response) {
       body = Buffer.concat([body, chunk as Buffer])
-      if (body.length > ANSWER_BYTES_MAX) return Buffer.alloc(0)
+      if (body.length > RESPONSE_BYTES_MAX) return Buffer.alloc(0)
     }
   } catch {
     return Buffer.alloc(0)
   }
-  return answer.headers['content-type']?.startsWith(PROTOBUF) === true ? body : Buffer.alloc(0)
+  return response.headers['content-type']?.startsWith(PROTOBUF) === true ? body : Buffer.alloc(0)
 }
 
 /** Logs refused lines. @throws LogServerBusy if the batch should be retried */
-function judge({ status, headers, body }: Answer, lines: number, { container, clock, logger }: OtlpParts): void {
+function checkResponse(
+  { status, headers, body }: OtlpResponse,
+  lines: number,
+  { container, clock, logger }: OtlpParts,
+): void {
   const refused = (count: number, reason: string): void =>
     logger.warn('an OTLP receiver refused lines; they are not sent again', { container, lines: count, reason })
   if (status >= 200 && status < 300) {
@@ -135,7 +139,7 @@ function judge({ status, headers, body }: Answer, lines: number, { container, cl
     return
   }
   const reason = `status ${status} ${decodeOtlpStatus(body)}`.trim()
-  if (RETRIED.includes(status))
+  if (RETRYABLE_STATUSES.includes(status))
     throw new LogServerBusy(reason, retryAfterMsOf(headers['retry-after'], clock.nowMs()) ?? 0)
   refused(lines, reason)
 }

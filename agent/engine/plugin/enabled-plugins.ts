@@ -58,7 +58,7 @@ export class EnabledPlugins {
   }
 
   #describe(record: PluginRecord): EnabledPlugin {
-    const places = this.#processes.places(record)
+    const places = this.#processes.paths(record)
     const { PropagatedMount } = record.config
     const propagatedMount =
       PropagatedMount === '' ? undefined : { hostPath: places.propagatedMount, pluginPath: resolve(PropagatedMount) }

@@ -90,14 +90,14 @@ export class LocalPlugins implements AsyncDisposable {
 
   async create(ref: string, tar: AsyncIterable<Uint8Array>): Promise<void> {
     const { trees, kernel, events } = this.#options
-    const name = this.#freeName(ref)
+    const name = this.#requireUnusedName(ref)
     await using staging = await this.#store.stage()
     const config = await new PluginContent(staging.path).create(tar, { trees, kernel })
     events.publish('plugin', 'create', await this.#add(name, { reference: name, config }, staging), { name })
   }
 
   pull(request: PluginPull, signal: AbortSignal): AsyncIterable<ProgressLine> {
-    const name = this.#freeName(request.name)
+    const name = this.#requireUnusedName(request.name)
     return this.#withProgress(signal, async (progress, stop) => {
       await using staging = await this.#store.stage()
       await this.#add(name, await this.#fetch(request, staging, progress, stop), staging)
@@ -108,7 +108,7 @@ export class LocalPlugins implements AsyncDisposable {
   upgrade(request: PluginPull, signal: AbortSignal): AsyncIterable<ProgressLine> {
     return this.#withProgress(signal, (progress, stop) =>
       this.#change(request.name, async record => {
-        if (record.enabled) throw isEnabled(record, 'plugin must be disabled before upgrading: ')
+        if (record.enabled) throw enabledError(record, 'plugin must be disabled before upgrading: ')
         await using staging = await this.#store.stage()
         const version = await this.#fetch(request, staging, progress, stop)
         const assignments = stillSettable(version.config, record.assignments)
@@ -129,7 +129,7 @@ export class LocalPlugins implements AsyncDisposable {
   /** @param timeoutSeconds time for the plugin to listen on its socket; 0 for the default */
   async enable(ref: string, timeoutSeconds: number): Promise<void> {
     await this.#change(ref, async record => {
-      if (record.enabled) throw isEnabled(record, 'plugin already enabled: ')
+      if (record.enabled) throw enabledError(record, 'plugin already enabled: ')
       checkRunnable(record.name, record.config)
       await this.#supervisor.start(record, timeoutSeconds > 0 ? timeoutSeconds * 1000 : START_MS)
       await this.#store.save({ ...record, enabled: true }).catch(async (error: unknown) => {
@@ -166,7 +166,7 @@ export class LocalPlugins implements AsyncDisposable {
   async remove(ref: string, force: boolean): Promise<void> {
     await this.#change(ref, async record => {
       if (!force) this.#checkUnused(record)
-      if (!force && record.enabled) throw isEnabled(record, '')
+      if (!force && record.enabled) throw enabledError(record, '')
       await this.#supervisor.stop(record)
       await this.#store.remove(record.id)
       this.#options.events.publish('plugin', 'remove', record.id, { name: ref })
@@ -191,7 +191,7 @@ export class LocalPlugins implements AsyncDisposable {
     return this.#locks.run(name, async () => {
       const id = createHexId(this.#options.random)
       await this.#store.install(
-        { id, name: this.#freeName(name), ...version, enabled: false, assignments: [] },
+        { id, name: this.#requireUnusedName(name), ...version, enabled: false, assignments: [] },
         staging,
       )
       return id
@@ -210,7 +210,7 @@ export class LocalPlugins implements AsyncDisposable {
     await Promise.all(this.#store.all().map(record => work(record).catch(failed(record.name))))
   }
 
-  #freeName(ref: string): string {
+  #requireUnusedName(ref: string): string {
     const name = pluginName(ref)
     if (this.#store.named(name) === undefined) return name
     throw new ShoalError('conflict', 'plugin-exists', `plugin ${name} already exists`)
@@ -231,6 +231,6 @@ function pluginJson({ id, name, reference, enabled, config, assignments }: Plugi
   return { Config: config, Enabled: enabled, Id: id, Name: name, PluginReference: reference, Settings }
 }
 
-function isEnabled({ name }: PluginRecord, prefix: string): ShoalError {
+function enabledError({ name }: PluginRecord, prefix: string): ShoalError {
   return new ShoalError('conflict', 'plugin-enabled', `${prefix}plugin ${name} is enabled`)
 }

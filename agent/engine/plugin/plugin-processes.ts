@@ -6,7 +6,7 @@ import { removeTree } from '../../disk/remove-tree.ts'
 import { RuntimeFailed, type Launched, type Launcher } from '../runtime/launcher.ts'
 import type { ExitStatus } from '../runtime/monitor-process.ts'
 import { PluginContent } from './plugin-content.ts'
-import { notStarted, pluginSpec, type PluginPlaces } from './plugin-spec.ts'
+import { notStarted, pluginSpec, type PluginPaths } from './plugin-spec.ts'
 import type { PluginRecord, PluginStore } from './plugin-store.ts'
 
 export interface PluginProcessesOptions {
@@ -35,7 +35,7 @@ export class PluginProcesses {
     this.#options = options
   }
 
-  places(record: PluginRecord): PluginPlaces & { readonly socket: string; readonly log: string } {
+  paths(record: PluginRecord): PluginPaths & { readonly socket: string; readonly log: string } {
     const { store, execRoot, cgroupParent } = this.#options
     const sockets = join(execRoot, 'plugins', record.id.slice(0, 12))
     return {
@@ -60,7 +60,7 @@ export class PluginProcesses {
    * @throws `plugin-not-started`
    */
   async start(record: PluginRecord, timeoutMs: number, signal: AbortSignal): Promise<Launched> {
-    const { socket, log } = this.places(record)
+    const { socket, log } = this.paths(record)
     if (Buffer.byteLength(socket) > SOCKET_PATH_MAX)
       throw notStarted(record.name, `${socket} is too long for a Unix socket; use a shorter --exec-root`)
     await this.#end(record)
@@ -80,12 +80,12 @@ export class PluginProcesses {
   /** Ends the process if there is one, and detaches what the plugin has mounted. */
   async stop(record: PluginRecord): Promise<void> {
     await this.#end(record)
-    await this.#options.store.unmount(this.places(record).propagatedMount)
+    await this.#options.store.unmount(this.paths(record).propagatedMount)
   }
 
   async #end(record: PluginRecord): Promise<void> {
     const { launcher, clock } = this.#options
-    const { cgroupPath, sockets } = this.places(record)
+    const { cgroupPath, sockets } = this.paths(record)
     const running = await this.adopt(record)
     if (running !== undefined) {
       running.monitor.signal(15)
@@ -100,12 +100,12 @@ export class PluginProcesses {
 
   async #launch(record: PluginRecord): Promise<Launched> {
     const { launcher, kernel } = this.#options
-    const places = this.places(record)
-    for (const folder of [places.sockets, places.state]) await mkdir(folder, { recursive: true, mode: 0o700 })
-    const spec = pluginSpec(record, places, kernel)
+    const paths = this.paths(record)
+    for (const folder of [paths.sockets, paths.state]) await mkdir(folder, { recursive: true, mode: 0o700 })
+    const spec = pluginSpec(record, paths, kernel)
     if (record.config.PropagatedMount !== '') {
       // A shared bind mount propagates the plugin's mounts to the host. It survives a crash, with all mounts in it.
-      const path = places.propagatedMount
+      const path = paths.propagatedMount
       await mkdir(path, { recursive: true, mode: 0o755 })
       if (!kernel.mounts.under(path).includes(path)) kernel.mounts.bind(path, path)
       kernel.mounts.share(path)
@@ -116,8 +116,8 @@ export class PluginProcesses {
         runtime: '',
         spec,
         secretEnv: [],
-        cgroupPath: places.cgroupPath,
-        log: { path: places.log, ...LOG },
+        cgroupPath: paths.cgroupPath,
+        log: { path: paths.log, ...LOG },
         keeps: [],
         tty: false,
         openStdin: false,

@@ -98,9 +98,9 @@ export class PluginRegistry {
           progress.update(id, 'Preparing')
           const read = (start: number): ReturnType<typeof createReadStream> =>
             createReadStream(content.blobPath(digest), { start })
-          const around = { client, clock, signal, attemptsMax: registries.config.attemptsMax }
+          const uploadOptions = { client, clock, signal, attemptsMax: registries.config.attemptsMax }
           if (!(await client.hasBlob(digest, signal)))
-            await uploadBlob({ digest, sizeBytes: size, read }, { ...around, onRetry: retrying(progress, id) })
+            await uploadBlob({ digest, sizeBytes: size, read }, { ...uploadOptions, onRetry: retrying(progress, id) })
           progress.update(id, 'Upload complete')
         }
         await client.putManifest(tag, bytes, mediaType, signal)

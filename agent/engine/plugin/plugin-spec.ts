@@ -11,7 +11,7 @@ import { settingsOf } from './plugin-settings.ts'
 import type { PluginRecord } from './plugin-store.ts'
 
 /** A plugin's paths on the host. */
-export interface PluginPlaces {
+export interface PluginPaths {
   readonly rootfs: string
   readonly sockets: string
   readonly propagatedMount: string
@@ -29,20 +29,20 @@ const PATH = 'PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin'
  * The runtime specification of a plugin. As in dockerd it runs as root without seccomp, AppArmor or a user namespace.
  * @throws `plugin-not-started`, `no-such-device`, `invalid-capability`
  */
-export function pluginSpec(record: PluginRecord, places: PluginPlaces, kernel: Kernel): OciSpec {
+export function pluginSpec(record: PluginRecord, paths: PluginPaths, kernel: Kernel): OciSpec {
   const { config } = record
   const settings = settingsOf(config, record.assignments)
   const add = config.Linux.Capabilities ?? []
   const mounts = [
-    ...(config.PropagatedMount === '' ? [] : [bind(places.propagatedMount, config.PropagatedMount, 'rw', 'rshared')]),
-    ...settings.Mounts.map(mount => configuredMount(record.name, mount, places)),
-    bind(places.sockets, SOCKETS),
+    ...(config.PropagatedMount === '' ? [] : [bind(paths.propagatedMount, config.PropagatedMount, 'rw', 'rshared')]),
+    ...settings.Mounts.map(mount => configuredMount(record.name, mount, paths)),
+    bind(paths.sockets, SOCKETS),
     ...(config.Network.Type === '' ? [] : ['/etc/hosts', '/etc/resolv.conf'])
       .filter(path => existsSync(path))
       .map(path => bind(path, path, 'ro')),
   ]
   // The host's /dev has its own terminals and queues, and the runtime must not create nodes in it.
-  const hasOwnDev = mounts.some(({ destination }) => destination === '/dev')
+  const mountsOverDev = mounts.some(({ destination }) => destination === '/dev')
   const devices = settings.Devices.flatMap(({ Path }) => (Path === null ? [] : devicesAt(Path, Path, 'rwm')))
   const spec = buildSpec({
     hostConfig: { DeviceCgroupRules: config.Linux.AllowAllDevices ? ['c *:* rwm', 'b *:* rwm'] : [] },
@@ -51,7 +51,7 @@ export function pluginSpec(record: PluginRecord, places: PluginPlaces, kernel: K
     cwd: config.WorkDir === '' ? '/' : config.WorkDir,
     user: { uid: 0, gid: 0 },
     tty: false,
-    rootfs: places.rootfs,
+    rootfs: paths.rootfs,
     hostname: hostname(),
     domainname: '',
     capabilities: chooseCapabilities({ add, drop: [], privileged: false }, kernel.host.capabilities()).granted,
@@ -67,7 +67,7 @@ export function pluginSpec(record: PluginRecord, places: PluginPlaces, kernel: K
     shm: { kind: 'own' },
     utsNamespace: '',
     cgroupNamespace: false,
-    cgroupPath: places.cgroupPath,
+    cgroupPath: paths.cgroupPath,
     cgroupVersion: kernel.cgroups.version,
     controllers: new Set(),
     hasBlockWeight: false,
@@ -79,7 +79,7 @@ export function pluginSpec(record: PluginRecord, places: PluginPlaces, kernel: K
     openFilesMax: kernel.host.openFilesMax,
     annotations: {},
   })
-  if (!hasOwnDev) return spec
+  if (!mountsOverDev) return spec
   return {
     ...spec,
     mounts: spec.mounts.filter(mount => mounts.includes(mount) || !mount.destination.startsWith('/dev/')),
@@ -93,12 +93,12 @@ export function notStarted(name: string, reason: string, cause?: unknown): Shoal
   })
 }
 
-function configuredMount(plugin: string, mount: PluginMount, places: PluginPlaces): OciMount {
+function configuredMount(plugin: string, mount: PluginMount, paths: PluginPaths): OciMount {
   const { Name, Source, Type, Settable } = mount
   const [destination, options] = [resolve('/', mount.Destination), mount.Options ?? []]
   const isBind = Type === 'bind' || options.includes('bind') || options.includes('rbind')
   if (!isBind) return { destination, type: Type, source: Source ?? Type, options }
-  const source = Source !== null && resolve('/', Source) === DOCKERS_STATE ? places.state : (Source ?? '')
+  const source = Source !== null && resolve('/', Source) === DOCKERS_STATE ? paths.state : (Source ?? '')
   if (existsSync(source)) return { destination, type: 'bind', source, options }
   const set = Settable?.includes('source') === true ? `, or run "docker plugin set ${plugin} ${Name}.source=PATH"` : ''
   throw notStarted(plugin, `the source "${source}" of its mount ${destination} does not exist; create it${set}`)

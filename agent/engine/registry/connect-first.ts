@@ -14,18 +14,18 @@ const NO_SUCH_NETWORK: readonly string[] = ['ENETUNREACH', 'EADDRNOTAVAIL', 'EAF
 export function connectFirst(addresses: readonly LookupAddress[], port: number, timeoutMs: number): Promise<Socket> {
   return new Promise((resolve, reject) => {
     const waiting = alternating(addresses)
-    const going = new Set<Socket>()
+    const connecting = new Set<Socket>()
     const failures: NodeJS.ErrnoException[] = []
     const tryNext = (): void => {
       const target = waiting.shift()
       if (target !== undefined) start(target)
-      else if (going.size === 0) reject(mostTelling(failures))
+      else if (connecting.size === 0) reject(mostUsefulError(failures))
     }
     const start = ({ address, family }: LookupAddress): void => {
       const socket = connect({ host: address, port, family, timeout: HEAD_START_MS })
-      going.add(socket)
+      connecting.add(socket)
       const fail = (error: NodeJS.ErrnoException): void => {
-        going.delete(socket)
+        connecting.delete(socket)
         failures.push(error)
         tryNext()
       }
@@ -38,8 +38,8 @@ export function connectFirst(addresses: readonly LookupAddress[], port: number, 
           tryNext()
         })
         .once('connect', () => {
-          going.delete(socket)
-          for (const slower of going)
+          connecting.delete(socket)
+          for (const slower of connecting)
             slower
               .removeAllListeners()
               .on('error', () => undefined)
@@ -60,6 +60,6 @@ function alternating(addresses: readonly LookupAddress[]): LookupAddress[] {
     .filter(address => address !== undefined)
 }
 
-function mostTelling(failures: readonly NodeJS.ErrnoException[]): Error {
+function mostUsefulError(failures: readonly NodeJS.ErrnoException[]): Error {
   return failures.find(({ code = '' }) => !NO_SUCH_NETWORK.includes(code)) ?? failures[0] ?? new Error('no address')
 }

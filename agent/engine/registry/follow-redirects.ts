@@ -11,12 +11,12 @@ const REDIRECTS_MAX = 10
 export async function followRedirects(
   method: string,
   url: string,
-  ask: (url: string) => Promise<HttpReply>,
+  send: (url: string) => Promise<HttpReply>,
 ): Promise<HttpReply> {
   const followed = method === 'GET' || method === 'HEAD' ? [301, 302, 303, 307, 308] : [307, 308]
   let at = url
   for (let redirects = 0; ; redirects++) {
-    const reply = await ask(at)
+    const reply = await send(at)
     const location = reply.headers.get('location')
     if (!followed.includes(reply.status) || location === undefined) return reply
     await discard(reply)

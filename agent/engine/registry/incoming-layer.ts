@@ -7,7 +7,7 @@ import type { Descriptor } from './manifest.ts'
 import type { PullSurroundings } from './pull-image.ts'
 import { RegistryRefusal } from './registry-error.ts'
 
-type Surroundings = Pick<PullSurroundings, 'store' | 'downloads' | 'progress' | 'signal'>
+type IncomingLayerDeps = Pick<PullSurroundings, 'store' | 'downloads' | 'progress' | 'signal'>
 
 /**
  * A layer that is unpacked while its blob is downloaded. It enters the store only after the blob's digest is verified.
@@ -17,7 +17,7 @@ export class IncomingLayer implements AsyncDisposable {
   readonly #diffId: string
   readonly #layer: Descriptor
   readonly #blob: LayerBlob | undefined
-  readonly #around: Surroundings
+  readonly #deps: IncomingLayerDeps
   readonly #file: GrowingFile
   readonly #restarted = new AbortController()
   #shownBytes = 0
@@ -25,15 +25,15 @@ export class IncomingLayer implements AsyncDisposable {
   readonly unpacked: Promise<UnpackedLayer | undefined>
 
   /** @param limiter limits the layers that are unpacked at once */
-  constructor(diffId: string, layer: Descriptor, repository: string, places: Limiter, around: Surroundings) {
+  constructor(diffId: string, layer: Descriptor, repository: string, limiter: Limiter, deps: IncomingLayerDeps) {
     this.#diffId = diffId
     this.#layer = layer
-    this.#around = around
+    this.#deps = deps
     // An uncompressed layer has no other digest to preserve, and its tar need not be kept whole.
     this.#blob =
       layer.digest === diffId ? undefined : { digest: layer.digest, sizeBytes: layer.size, repositories: [repository] }
-    this.#file = new GrowingFile(() => around.downloads.openFile(layer.digest))
-    this.unpacked = this.#unpack(places)
+    this.#file = new GrowingFile(() => deps.downloads.openFile(layer.digest))
+    this.unpacked = this.#unpack(limiter)
   }
 
   /** Reports how many bytes of the blob are in its file. */
@@ -53,7 +53,7 @@ export class IncomingLayer implements AsyncDisposable {
 
   /** Adds the layer to the store. @param path the verified blob's file @throws RegistryRefusal, `disk-full` */
   async keep(path: string): Promise<void> {
-    const { store, progress, signal } = this.#around
+    const { store, progress, signal } = this.#deps
     const blob = this.#blob
     try {
       const unpacked = await this.unpacked
@@ -76,19 +76,19 @@ export class IncomingLayer implements AsyncDisposable {
     await (await this.unpacked.catch(() => undefined))?.[Symbol.asyncDispose]()
   }
 
-  async #unpack(places: Limiter): Promise<UnpackedLayer | undefined> {
-    const signal = AbortSignal.any([this.#around.signal, this.#restarted.signal])
+  async #unpack(limiter: Limiter): Promise<UnpackedLayer | undefined> {
+    const signal = AbortSignal.any([this.#deps.signal, this.#restarted.signal])
     try {
       // Wait for the first byte before entering the limiter, so that a queued download blocks no other layer.
       await this.#file.reach(1, signal)
-      return await places.run(async () => {
+      return await limiter.run(async () => {
         signal.throwIfAborted()
         if (await this.#isStored()) return undefined
         const options = { isKept: this.#blob !== undefined, onRead: this.#onRead, signal }
-        return this.#around.store.layers.unpackGrowing(this.#file, options)
+        return this.#deps.store.layers.unpackGrowing(this.#file, options)
       })
     } catch (error) {
-      this.#around.signal.throwIfAborted()
+      this.#deps.signal.throwIfAborted()
       if (hasCode(error, 'disk-full')) throw error
       // Not final: the bytes were unverified, and the size limit was for a partial blob. keep() retries with all of it.
       return undefined
@@ -96,13 +96,13 @@ export class IncomingLayer implements AsyncDisposable {
   }
 
   async #isStored(): Promise<boolean> {
-    return (await this.#around.store.layers.get(this.#diffId)) !== undefined
+    return (await this.#deps.store.layers.get(this.#diffId)) !== undefined
   }
 
   /** Reports extraction progress, but only after the download: clients show one bar for each layer. */
   readonly #onRead = (bytes: number): void => {
     if (this.#file.path === undefined) return
     this.#shownBytes = bytes
-    this.#around.progress.figure(shortDigest(this.#layer.digest), 'Extracting', bytes, this.#layer.size)
+    this.#deps.progress.figure(shortDigest(this.#layer.digest), 'Extracting', bytes, this.#layer.size)
   }
 }

@@ -60,9 +60,9 @@ export class Repositories {
   ): Promise<void> {
     const { store, downloads, registries, platform } = this.#options
     const { downloadsMax, attemptsMax } = registries.config
-    const around = { store, downloads, platform, isPlatformAsked: false, downloadsMax, attemptsMax, signal }
+    const context = { store, downloads, platform, isPlatformAsked: false, downloadsMax, attemptsMax, signal }
     return this.reading(reference, auth, signal, client =>
-      fetchLayers([blob], [diffId], reference.repository, { ...around, client, progress: this.#unread() }),
+      fetchLayers([blob], [diffId], reference.repository, { ...context, client, progress: this.#discardedProgress() }),
     )
   }
 
@@ -71,18 +71,18 @@ export class Repositories {
     reference: ImageReference,
     auth: string | undefined,
     signal: AbortSignal,
-    work: (around: PushSurroundings) => Promise<T>,
+    work: (context: PushSurroundings) => Promise<T>,
   ): Promise<T> {
     const { store, registries, clock, events } = this.#options
     const { repository } = reference
     const { uploadsMax, attemptsMax } = registries.config
-    const around = { store, repository, uploadsMax, attemptsMax, clock, signal, progress: this.#unread() }
+    const context = { store, repository, uploadsMax, attemptsMax, clock, signal, progress: this.#discardedProgress() }
     try {
       const result = await registries.atRepository(
         repository,
         decodeRegistryAuth(auth),
         { mirrors: false, signal },
-        (session, path) => work({ ...around, client: new RepositoryClient(session, path, 'pull,push') }),
+        (session, path) => work({ ...context, client: new RepositoryClient(session, path, 'pull,push') }),
       )
       events.publish('image', 'push', familiarKey(referenceKey(reference)), { name: familiarRepository(repository) })
       return result
@@ -107,7 +107,7 @@ export class Repositories {
     return endpoints.some(({ isMirror, isInsecure }) => isInsecure && !isMirror)
   }
 
-  #unread(): Progress {
+  #discardedProgress(): Progress {
     return new Progress(() => this.#options.clock.monotonicMs())
   }
 }

@@ -191,23 +191,23 @@ class FilterWriter {
     if (code === OP.end) return this.#end(instruction)
     const known = this.#copies.get(at)
     if (known !== undefined) return known
-    const place =
+    const position =
       code === OP.jump
         ? this.#copy(at + 1 + k)
         : code === OP.load || code === OP.and
           ? this.#before(this.#copy(at + 1), instruction)
           : this.branch(code, k, this.#copy(at + 1 + jt), this.#copy(at + 1 + jf))
-    this.#copies.set(at, place)
-    return place
+    this.#copies.set(at, position)
+    return position
   }
 
   /** Emits a return. It is duplicated if the previous one is out of reach, which costs no more than a jump. */
   #end(instruction: FilterInstruction): number {
     const known = this.#ends.get(instruction.k)
     if (known !== undefined && this.#reversed.length - known < BRANCH_MAX) return known
-    const place = this.#add(instruction)
-    this.#ends.set(instruction.k, place)
-    return place
+    const position = this.#add(instruction)
+    this.#ends.set(instruction.k, position)
+    return position
   }
 
   #before(next: number, instruction: FilterInstruction): number {
@@ -215,12 +215,12 @@ class FilterWriter {
     return this.#add(instruction)
   }
 
-  #near(place: number, room: number): number {
-    return this.#reversed.length + room - place > BRANCH_MAX ? this.#jump(place) : place
+  #near(position: number, room: number): number {
+    return this.#reversed.length + room - position > BRANCH_MAX ? this.#jump(position) : position
   }
 
-  #jump(place: number): number {
-    return this.#add({ code: OP.jump, jt: 0, jf: 0, k: this.#reversed.length - place })
+  #jump(position: number): number {
+    return this.#add({ code: OP.jump, jt: 0, jf: 0, k: this.#reversed.length - position })
   }
 
   #add(instruction: FilterInstruction): number {

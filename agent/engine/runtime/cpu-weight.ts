@@ -4,11 +4,11 @@ import { isAtLeast } from '../../../src/base/version-order.ts'
 export type CpuWeight = (shares: number) => number
 
 /** First versions that convert the default of 1024 shares to the default weight of 100. */
-const EVEN_SINCE: Readonly<Record<'crun' | 'runc', string>> = { crun: '1.23', runc: '1.3.2' }
+const LOGARITHMIC_SINCE: Readonly<Record<'crun' | 'runc', string>> = { crun: '1.23', runc: '1.3.2' }
 
 /** The conversion of an installed runtime, by its version. An update must set the same weight as the start. */
 export function cpuWeightOf(name: 'crun' | 'runc', version: string): CpuWeight {
-  return isAtLeast(version, EVEN_SINCE[name]) ? evenWeight : linearWeight
+  return isAtLeast(version, LOGARITHMIC_SINCE[name]) ? logarithmicWeight : linearWeight
 }
 
 export function linearWeight(shares: number): number {
@@ -16,7 +16,7 @@ export function linearWeight(shares: number): number {
 }
 
 /** Maps the lowest, default and highest shares to the lowest, default and highest weight. */
-export function evenWeight(shares: number): number {
+export function logarithmicWeight(shares: number): number {
   const clamped = clamp(shares)
   if (clamped === 2 || clamped === SHARES_MAX) return clamped === 2 ? 1 : 10_000
   const log = Math.log2(clamped)

@@ -28,14 +28,17 @@ export function memoryBudget(kernel: MemoryKernel, cgroup: string, reservedBytes
   let spareBytes = spare(host.memoryBytes, host.availableMemoryBytes())
   for (let above = dirname(cgroup); ; above = dirname(above)) {
     const limit = Number(cgroups.read(above, 'memory', MEMORY_FILES[cgroups.version].limit))
-    if (limit < host.memoryBytes) spareBytes = Math.min(spareBytes, spare(limit, limit - heldBytes(kernel, above)))
+    if (limit < host.memoryBytes)
+      spareBytes = Math.min(spareBytes, spare(limit, limit - unreclaimableBytes(kernel, above)))
     if (above === '/') break
   }
-  return Math.floor(Math.max(heldBytes(kernel, cgroup) + Math.max(spareBytes, 0), BUDGET_BYTES_MIN) / MIB) * MIB
+  return (
+    Math.floor(Math.max(unreclaimableBytes(kernel, cgroup) + Math.max(spareBytes, 0), BUDGET_BYTES_MIN) / MIB) * MIB
+  )
 }
 
 /** A cgroup's memory usage without reclaimable page cache. */
-export function heldBytes({ cgroups }: MemoryKernel, cgroup: string): number {
+export function unreclaimableBytes({ cgroups }: MemoryKernel, cgroup: string): number {
   const { usage, cache } = MEMORY_FILES[cgroups.version]
   const cached = [...(cgroups.read(cgroup, 'memory', 'memory.stat') ?? '').matchAll(cache)]
   const usedBytes = Number(cgroups.read(cgroup, 'memory', usage) ?? 0)

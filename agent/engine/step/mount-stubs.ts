@@ -44,7 +44,7 @@ export class MountStubs {
   /** Removes the stubs that are still empty. Their parents keep their timestamps. */
   remove(): void {
     for (const stub of this.#stubs) {
-      const [path, stat] = ownFile(this.#root, stub)
+      const [path, stat] = statWithoutSymlinks(this.#root, stub)
       const parent = statOf(dirname(path))
       if (stat === undefined || parent === undefined) continue
       if (stat.isDirectory()) removeIfEmpty(path)
@@ -56,7 +56,7 @@ export class MountStubs {
   /** Removes the parents that an overlay copied up for the stubs alone. @param upper its upper directory, unmounted */
   removeCopies(upper: string): void {
     for (const [parent, { mode, uid, gid }] of this.#parents) {
-      const [path, stat] = ownFile(upper, parent)
+      const [path, stat] = statWithoutSymlinks(upper, parent)
       if (stat?.isDirectory() === true && stat.mode === mode && stat.uid === uid && stat.gid === gid)
         removeIfEmpty(path)
     }
@@ -70,7 +70,7 @@ export function modeAt(root: string, target: string): number | undefined {
 }
 
 /** A file's host path and stat. The stat is undefined if the command has put a symlink in the path. */
-function ownFile(root: string, name: string): readonly [path: string, stat: Stats | undefined] {
+function statWithoutSymlinks(root: string, name: string): readonly [path: string, stat: Stats | undefined] {
   const path = `${root}${name}`
   return [path, resolved(root, name) === path ? statOf(path) : undefined]
 }

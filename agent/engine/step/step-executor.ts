@@ -101,7 +101,7 @@ export class StepExecutor {
         ...request.mounts.map(each => each.target),
       ])
       const step = { ...request, hostConfig, id, name: id, cgroupPath, rootfs, stubs }
-      const { code, oomKilled } = await networks.use(step, network => this.#toEnd(step, network, signal))
+      const { code, oomKilled } = await networks.use(step, network => this.#runToExit(step, network, signal))
       stubs.remove()
       await snapshotter.unmount(id)
       const upper = snapshotter.changesDirectory(id)
@@ -124,7 +124,7 @@ export class StepExecutor {
     return validateCreate(config, completeHostConfig({ ...host, Ulimits }, facts), facts).host
   }
 
-  async #toEnd(step: Step, network: StepNetwork, signal: AbortSignal): Promise<ExitStatus> {
+  async #runToExit(step: Step, network: StepNetwork, signal: AbortSignal): Promise<ExitStatus> {
     const { launcher } = this.#options
     const output = new AttachStream({
       stdin: false,

@@ -5,7 +5,7 @@ import type { Logger } from '../../../src/base/logger.ts'
 import { Mutex } from '../../../src/base/async/mutex.ts'
 import type { TaskGroup } from '../../../src/base/async/task-group.ts'
 import type { Kernel } from '../../kernel/kernel.ts'
-import { evenWeight } from '../runtime/cpu-weight.ts'
+import { logarithmicWeight } from '../runtime/cpu-weight.ts'
 import { MEMORY_FILES, memoryBudget } from './memory-budget.ts'
 
 /** `builder.resources` of daemon.json. Absent ones have defaults. */
@@ -42,7 +42,7 @@ const PROCESSES_MAX = 32_768
 /** If memory runs out despite the limits, the OOM killer picks a step before anything else. */
 const OOM_SCORE = 1000
 /** How often the memory limit is adjusted to what the rest of the host uses. */
-const FOLLOW_MS = 500
+const ADJUST_INTERVAL_MS = 500
 /** The cgroup stays for this many rounds without a step, since the next step of a build comes soon. */
 const IDLE_ROUNDS_MAX = 4
 const CONTROLLERS = ['memory', 'cpu', 'pids'] as const
@@ -102,7 +102,7 @@ export class StepLimits {
       )
       if (cgroups.has('cpu') && cgroups.version === 1) cgroups.write(cgroup, 'cpu', 'cpu.shares', String(cpuShares))
       if (cgroups.has('cpu') && cgroups.version === 2)
-        cgroups.write(cgroup, 'cpu', 'cpu.weight', String(evenWeight(cpuShares)))
+        cgroups.write(cgroup, 'cpu', 'cpu.weight', String(logarithmicWeight(cpuShares)))
       if (cgroups.has('pids') && processes !== 0)
         cgroups.write(cgroup, 'pids', 'pids.max', String(Math.max(host.tasksMax >> 1, processes ?? 0)))
       this.#memoryBytes = 0
@@ -112,14 +112,14 @@ export class StepLimits {
       return false
     }
     this.#isOpen = true
-    tasks.run('limits of build steps', signal => this.#follow(signal))
+    tasks.run('limits of build steps', signal => this.#adjustUntilIdle(signal))
     return true
   }
 
-  async #follow(signal: AbortSignal): Promise<void> {
+  async #adjustUntilIdle(signal: AbortSignal): Promise<void> {
     const { clock, kernel, cgroup } = this.#options
     for (let isOver = false; !isOver;) {
-      await clock.sleep(FOLLOW_MS, signal).catch(() => undefined)
+      await clock.sleep(ADJUST_INTERVAL_MS, signal).catch(() => undefined)
       isOver = await this.#changes.run(async () => {
         if (this.#steps === 0) this.#idleRounds++
         if (signal.aborted || this.#idleRounds > IDLE_ROUNDS_MAX) {

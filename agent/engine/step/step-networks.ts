@@ -28,7 +28,7 @@ export interface StepNetwork {
   readonly files: readonly StepMount[]
 }
 
-interface Attached extends StepNetwork {
+interface AttachedNetwork extends StepNetwork {
   readonly id: string
   /** The settings that the network was created with. Only a step with the same key may reuse it. */
   readonly key: string
@@ -36,7 +36,7 @@ interface Attached extends StepNetwork {
   readonly sinceMs: number
 }
 
-type Wanted = Pick<StepRequest, 'config' | 'hostConfig'> & { readonly id: string }
+type NetworkRequest = Pick<StepRequest, 'config' | 'hostConfig'> & { readonly id: string }
 
 /**
  * A pool of network namespaces for steps. Creating and removing one costs as much as a short step, so it is reused
@@ -46,14 +46,14 @@ type Wanted = Pick<StepRequest, 'config' | 'hostConfig'> & { readonly id: string
 export class StepNetworks {
   readonly #options: StepNetworksOptions
   /** Idle networks, each with the controller that cancels its idle timer. */
-  readonly #idle = new Map<Attached, AbortController>()
+  readonly #idle = new Map<AttachedNetwork, AbortController>()
 
   constructor(options: StepNetworksOptions) {
     this.#options = options
   }
 
   /** @param work must leave no process in the namespace */
-  async use<T>(step: Wanted, work: (network: StepNetwork) => Promise<T>): Promise<T> {
+  async use<T>(step: NetworkRequest, work: (network: StepNetwork) => Promise<T>): Promise<T> {
     const { networks, clock } = this.#options
     const { NetworkMode, ExtraHosts, Privileged } = step.hostConfig
     const key = JSON.stringify([step.config.Hostname, NetworkMode, ExtraHosts])
@@ -71,14 +71,14 @@ export class StepNetworks {
     }
   }
 
-  #takeIdle(key: string): Attached | undefined {
+  #takeIdle(key: string): AttachedNetwork | undefined {
     const [attached, waiting] = [...this.#idle].find(([each]) => each.key === key) ?? []
     if (attached !== undefined) this.#idle.delete(attached)
     waiting?.abort()
     return attached
   }
 
-  #release(attached: Attached, isClean: boolean): void {
+  #release(attached: AttachedNetwork, isClean: boolean): void {
     const { networks, layers, clock, tasks } = this.#options
     tasks.run('network of a build step', async ending => {
       if (isClean) {
@@ -96,7 +96,7 @@ export class StepNetworks {
     })
   }
 
-  async #attach(step: Wanted, key: string): Promise<Attached> {
+  async #attach(step: NetworkRequest, key: string): Promise<AttachedNetwork> {
     const { networks, layers, mapped, clock } = this.#options
     const { id, config, hostConfig } = step
     const folder = await layers.temporaryDirectory()
@@ -125,8 +125,8 @@ export class StepNetworks {
  * A step's /etc/hosts. It omits the step's own address, so that nothing about this host leaks into an image.
  * @param containerHosts the file that a container would get, in which "host-gateway" is resolved
  */
-function stepHosts(hostname: string, extraHosts: readonly string[], ofContainer: string): string {
-  const known = ofContainer.split('\n').map(line => line.split('\t'))
+function stepHosts(hostname: string, extraHosts: readonly string[], containerHosts: string): string {
+  const known = containerHosts.split('\n').map(line => line.split('\t'))
   const extra = extraHosts.flatMap(entry => {
     const [name] = entry.split(/[:=]/, 1)
     return extraHostLines(

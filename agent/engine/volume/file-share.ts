@@ -46,10 +46,10 @@ export function shareText({ protocol, server, folder }: FileShare): string {
 export async function withAddress(
   share: FileShare,
   options: string,
-  around: { readonly names: ServerNames; readonly clock: Clock },
+  deps: { readonly names: ServerNames; readonly clock: Clock },
 ): Promise<string> {
   if (share.server === '') return options
-  const address = isIP(share.server) === 0 ? await lookUp(share, around.names, around.clock) : share.server
+  const address = isIP(share.server) === 0 ? await lookUp(share, deps.names, deps.clock) : share.server
   const words = splitMountOptions(options)
   if (!words.some(word => ADDRESS_OPTION.test(word))) return [...words, `addr=${address}`].join(',')
   return words.map(word => word.replace(ADDRESS_OPTION, `$1=${address}`)).join(',')
@@ -57,14 +57,14 @@ export async function withAddress(
 
 /** Prefers IPv4, as dockerd does. */
 async function lookUp(share: FileShare, names: ServerNames, clock: Clock): Promise<string> {
-  const late = new AbortController()
-  const timer = clock.after(LOOKUP_MS, () => late.abort(new Error('timeout')))
-  const found = await names.all(share.server, late.signal).catch(() => [])
+  const timeout = new AbortController()
+  const timer = clock.after(LOOKUP_MS, () => timeout.abort(new Error('timeout')))
+  const found = await names.all(share.server, timeout.signal).catch(() => [])
   timer.cancel()
   const address = (found.find(({ family }) => family === 4) ?? found[0])?.address
   if (address !== undefined) return address
-  const reason = late.signal.aborted ? `no answer within ${LOOKUP_MS / 1000} s` : 'no such host'
-  const advice = late.signal.aborted
+  const reason = timeout.signal.aborted ? `no answer within ${LOOKUP_MS / 1000} s` : 'no such host'
+  const advice = timeout.signal.aborted
     ? 'check the name servers of this host'
     : 'the host resolves this name, so names of services do not work; check it'
   throw new ShoalError(

@@ -53,8 +53,8 @@ export class KeptVolumes {
     const kept = new Set(
       named.filter(record => this.isMarked(record.name) || (expiryOf(record) ?? 0) > nowMs).map(({ name }) => name),
     )
-    const open = named.map(({ name }) => name).filter(name => !kept.has(name))
-    return new Set([...kept, ...((open.length > 0 && (await this.#findNeeded?.(open))) || [])])
+    const undecided = named.map(({ name }) => name).filter(name => !kept.has(name))
+    return new Set([...kept, ...((undecided.length > 0 && (await this.#findNeeded?.(undecided))) || [])])
   }
 
   /** Saves the volume's record again, in case somebody has deleted its folder. */

@@ -6,11 +6,14 @@ import type { VolumeOptions } from './volume-driver.ts'
 /** Names of errnos, and the likely cause with its remedy. */
 type Advice = readonly (readonly [codes: string, text: string])[]
 
-const SILENT = 'TIMEOUT ETIMEDOUT EINPROGRESS EHOSTUNREACH ENETUNREACH'
+const NO_RESPONSE_CODES = 'TIMEOUT ETIMEDOUT EINPROGRESS EHOSTUNREACH ENETUNREACH'
 
 const ADVICE: Readonly<Record<FileShare['protocol'], Advice>> = {
   nfs: [
-    [SILENT, 'the server does not answer; check its address, that it is up, and that firewalls allow TCP port 2049'],
+    [
+      NO_RESPONSE_CODES,
+      'the server does not answer; check its address, that it is up, and that firewalls allow TCP port 2049',
+    ],
     [
       'ECONNREFUSED',
       'no NFS server listens there; start it, or add nfsvers=4 to o if it offers only version 4, without rpcbind',
@@ -36,7 +39,10 @@ const ADVICE: Readonly<Record<FileShare['protocol'], Advice>> = {
     ],
   ],
   cifs: [
-    [SILENT, 'the server does not answer; check its address, that it is up, and that firewalls allow TCP port 445'],
+    [
+      NO_RESPONSE_CODES,
+      'the server does not answer; check its address, that it is up, and that firewalls allow TCP port 445',
+    ],
     ['ECONNREFUSED', 'no SMB server listens there; start it, or check the address and the option port'],
     [
       'EACCES EPERM',

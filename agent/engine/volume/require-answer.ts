@@ -1,7 +1,7 @@
 import { ShoalError } from '../../../src/base/errors.ts'
 import type { KernelMounts } from '../../kernel/kernel.ts'
 
-const ANSWER_MS = 10_000
+const PROBE_TIMEOUT_MS = 10_000
 
 export type ProbedMounts = Pick<KernelMounts, 'hasServers' | 'probe'>
 
@@ -12,9 +12,9 @@ export type ProbedMounts = Pick<KernelMounts, 'hasServers' | 'probe'>
  */
 export async function requireAnswer(mounts: ProbedMounts, path: string): Promise<void> {
   if (!mounts.hasServers()) return
-  await mounts.probe(path, ANSWER_MS).catch((cause: unknown) => {
+  await mounts.probe(path, PROBE_TIMEOUT_MS).catch((cause: unknown) => {
     if (((cause as Error).cause as { readonly code?: string } | undefined)?.code !== 'TIMEOUT') return
-    const message = `the file system of ${path} does not answer within ${ANSWER_MS / 1000} s; check its server`
+    const message = `the file system of ${path} does not answer within ${PROBE_TIMEOUT_MS / 1000} s; check its server`
     throw new ShoalError('unavailable', 'mount-hung', message, { cause })
   })
 }

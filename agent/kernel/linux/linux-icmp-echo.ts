@@ -44,10 +44,10 @@ export class LinuxEchoes implements Echoes {
     this.#libc = libc
   }
 
-  open(netns: NetnsPath, heard: (echo: Echo) => void): EchoSocket {
-    const sockets = new Map([[4, this.#openOne(4, netns, heard)]])
+  open(netns: NetnsPath, onEcho: (echo: Echo) => void): EchoSocket {
+    const sockets = new Map([[4, this.#openOne(4, netns, onEcho)]])
     try {
-      sockets.set(6, this.#openOne(6, netns, heard))
+      sockets.set(6, this.#openOne(6, netns, onEcho))
     } catch (error) {
       // A kernel without IPv6 has no such addresses to probe.
       if (!hasCode(error, 'socket-failed')) throw error
@@ -60,7 +60,7 @@ export class LinuxEchoes implements Echoes {
     }
   }
 
-  #openOne(ip: Family, netns: NetnsPath, heard: (echo: Echo) => void): EchoSocket {
+  #openOne(ip: Family, netns: NetnsPath, onEcho: (echo: Echo) => void): EchoSocket {
     const libc = this.#libc
     const { family, protocol, unbroken, address: place, headerBytes } = FAMILIES[ip]
     const fd = libc.inside(netns, () => libc.openSocket(family, SOCK_RAW, protocol))
@@ -74,7 +74,7 @@ export class LinuxEchoes implements Echoes {
         if (length <= 0) return
         const sender = ipOfBytes(from.subarray(place.at, place.at + place.length))
         const echo = readEcho(ip, libc.receiveBuffer.subarray(0, length), sender)
-        if (echo !== undefined) heard(echo)
+        if (echo !== undefined) onEcho(echo)
       }
     })
     return {

@@ -88,14 +88,14 @@ function parseFilter(entries: Buffer, forward: number, family: 4 | 6): LegacyFil
   const layout = LAYOUTS[family]
   const offsets: number[] = []
   for (let at = 0; at < entries.length; at += entries.readUInt16LE(at + layout.target + 2)) offsets.push(at)
-  const places = new Map(offsets.map((offset, place) => [offset, place]))
+  const indexByOffset = new Map(offsets.map((offset, index) => [offset, index]))
   return {
-    forward: places.get(forward) ?? 0,
-    rules: offsets.map(offset => ruleOf(entries.subarray(offset), layout, places)),
+    forward: indexByOffset.get(forward) ?? 0,
+    rules: offsets.map(offset => ruleOf(entries.subarray(offset), layout, indexByOffset)),
     chains: new Map(
-      offsets.flatMap((offset, place) => {
+      offsets.flatMap((offset, index) => {
         const name = chainBegunBy(entries.subarray(offset + entries.readUInt16LE(offset + layout.target)))
-        return name === undefined ? [] : [[name, place + 1] as const]
+        return name === undefined ? [] : [[name, index + 1] as const]
       }),
     ),
   }
@@ -107,7 +107,7 @@ function chainBegunBy(target: Buffer): string | undefined {
   return isHead ? textOf(target.subarray(NAME_BYTES, 2 * NAME_BYTES)) : undefined
 }
 
-function ruleOf(entry: Buffer, layout: Layout, places: ReadonlyMap<number, number>): LegacyRule {
+function ruleOf(entry: Buffer, layout: Layout, indexByOffset: ReadonlyMap<number, number>): LegacyRule {
   const { interfaces, flags, target, bytes } = layout
   const targetAt = entry.readUInt16LE(target)
   const afterInterfaces = interfaces + 4 * INTERFACE_BYTES
@@ -119,21 +119,21 @@ function ruleOf(entry: Buffer, layout: Layout, places: ReadonlyMap<number, numbe
   return {
     from: interfaceAt(interfaces, INVERTED.from),
     to: interfaceAt(interfaces + INTERFACE_BYTES, INVERTED.to),
-    hasMore:
+    hasOtherConditions:
       targetAt > bytes ||
       entry.subarray(0, interfaces).some(byte => byte !== 0) ||
       entry.subarray(afterInterfaces, flags).some(byte => byte !== 0) ||
       (entry.readUInt8(flags) & OTHER_FLAG) !== 0,
-    verdict: verdictOf(entry.subarray(targetAt), places),
+    verdict: verdictOf(entry.subarray(targetAt), indexByOffset),
   }
 }
 
-function verdictOf(target: Buffer, places: ReadonlyMap<number, number>): LegacyRule['verdict'] {
+function verdictOf(target: Buffer, indexByOffset: ReadonlyMap<number, number>): LegacyRule['verdict'] {
   const name = textOf(target.subarray(2, NAME_BYTES - 1))
   if (name === 'REJECT') return 'drop'
   if (name !== '') return 'next'
   const verdict = target.readInt32LE(NAME_BYTES)
-  return VERDICTS.get(verdict) ?? places.get(verdict) ?? 'next'
+  return VERDICTS.get(verdict) ?? indexByOffset.get(verdict) ?? 'next'
 }
 
 function textOf(bytes: Buffer): string {

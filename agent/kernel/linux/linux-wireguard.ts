@@ -16,7 +16,7 @@ import {
 import {
   configureProgram,
   hasWireGuardProgram,
-  isServed,
+  isUserspaceDevice,
   portTaken,
   programPeers,
   startWireGuardProgram,
@@ -24,7 +24,7 @@ import {
 
 const NETLINK_GENERIC = 16
 /** Exists once the module is loaded. */
-const LOADED = '/sys/module/wireguard'
+const MODULE_PATH = '/sys/module/wireguard'
 /**
  * Test device that shows whether the kernel supports WireGuard. It has the common prefix of links, so that one left by
  * a crash is removed.
@@ -35,7 +35,7 @@ const PROBE = 'shvwgprobe'
 export class LinuxWireGuard implements WireGuard {
   readonly #libc: NetworkLibc
   readonly #links: Links
-  #kernelCan: boolean | undefined
+  #cachedKernelSupport: boolean | undefined
   #family: number | undefined
 
   constructor(libc: NetworkLibc, links: Links) {
@@ -44,7 +44,7 @@ export class LinuxWireGuard implements WireGuard {
   }
 
   problem(): string | undefined {
-    if (this.#canKernel() || hasWireGuardProgram()) return undefined
+    if (this.#hasKernelSupport() || hasWireGuardProgram()) return undefined
     return (
       'its kernel has no WireGuard ("modprobe wireguard" fails) and the program wireguard-go is missing; install the ' +
       'package wireguard-go, or a kernel with the module'
@@ -55,13 +55,13 @@ export class LinuxWireGuard implements WireGuard {
     const problem = this.problem()
     if (problem !== undefined)
       throw new ShoalError('failed-precondition', 'wireguard-missing', `this host cannot encrypt networks: ${problem}`)
-    if (this.#canKernel()) return this.#links.apply(undefined, [{ kind: 'add-wireguard', name, into }])
+    if (this.#hasKernelSupport()) return this.#links.apply(undefined, [{ kind: 'add-wireguard', name, into }])
     await startWireGuardProgram(name)
     this.#links.apply(undefined, [{ kind: 'move-link', name, into }])
   }
 
   async configure(netns: NetnsPath, name: string, settings: WireGuardSettings): Promise<void> {
-    if (isServed(name)) return await configureProgram(name, settings)
+    if (isUserspaceDevice(name)) return await configureProgram(name, settings)
     this.#inside(netns, (socket, family) => {
       for (const parts of setDevice(name, settings)) {
         const errno = socket.request(family, 0, ...parts)
@@ -72,7 +72,7 @@ export class LinuxWireGuard implements WireGuard {
   }
 
   async peers(netns: NetnsPath, name: string): Promise<readonly WireGuardPeer[]> {
-    if (isServed(name)) return await programPeers(name)
+    if (isUserspaceDevice(name)) return await programPeers(name)
     return this.#inside(netns, (socket, family) => readPeers(socket.dump(family, ...deviceRequest(name))))
   }
 
@@ -80,15 +80,16 @@ export class LinuxWireGuard implements WireGuard {
     await this.#links.remove(netns, name)
   }
 
-  #canKernel(): boolean {
-    if (this.#kernelCan === true || (this.#kernelCan === false && !existsSync(LOADED))) return this.#kernelCan
+  #hasKernelSupport(): boolean {
+    if (this.#cachedKernelSupport === true || (this.#cachedKernelSupport === false && !existsSync(MODULE_PATH)))
+      return this.#cachedKernelSupport
     try {
       this.#links.apply(undefined, [{ kind: 'add-wireguard', name: PROBE }])
       // If this fails, the next start removes the device.
       this.#links.remove(undefined, PROBE).catch(() => undefined)
-      return (this.#kernelCan = true)
+      return (this.#cachedKernelSupport = true)
     } catch (error) {
-      return (this.#kernelCan = hasCode(error, 'link-exists'))
+      return (this.#cachedKernelSupport = hasCode(error, 'link-exists'))
     }
   }
 

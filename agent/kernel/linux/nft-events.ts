@@ -38,17 +38,18 @@ export function watchRules(libc: NetworkLibc, changed: () => void): Disposable {
 
 /** Reads all pending events. After a buffer overflow (ENOBUFS) changes by other processes are assumed. */
 function isChangedByOthers(libc: NetworkLibc, fd: number): boolean {
-  let isOthers = false
+  let isChanged = false
   for (;;) {
     const buffer = libc.receiveBuffer
     const length = Number(libc.recv(fd, buffer, buffer.length, MSG_DONTWAIT))
-    if (length < 0 && errnoName(koffi.errno()) === 'ENOBUFS') isOthers = true
-    else if (length <= 0) return isOthers
-    else isOthers ||= parseMessages(buffer.subarray(0, length)).some(({ type, body }) => isOf(type, body))
+    if (length < 0 && errnoName(koffi.errno()) === 'ENOBUFS') isChanged = true
+    else if (length <= 0) return isChanged
+    else
+      isChanged ||= parseMessages(buffer.subarray(0, length)).some(({ type, body }) => isForeignTransaction(type, body))
   }
 }
 
-function isOf(type: number, body: Buffer): boolean {
+function isForeignTransaction(type: number, body: Buffer): boolean {
   if (type !== NEW_GENERATION) return false
   const thread = parseAttributes(body.subarray(NFGENMSG_BYTES)).get(NFTA_GEN_PROC_PID)?.readUInt32BE(0)
   return thread === undefined || !existsSync(`/proc/self/task/${thread}`)

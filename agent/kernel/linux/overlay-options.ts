@@ -36,12 +36,12 @@ export function withOverlayOptions(
   const dataOf = (layers: readonly string[]): string =>
     [`lowerdir=${layers.join(':')}`, `upperdir=${upper}`, `workdir=${work}`, ...more].join(',')
   const data = dataOf(lower)
-  if (isShort(data)) return mount(data)
+  if (fitsMountData(data)) return mount(data)
   const opened: number[] = []
   try {
     for (const path of lower) opened.push(openSync(path, O_PATH | constants.O_DIRECTORY))
     const short = dataOf(opened.map(fd => `/proc/self/fd/${fd}`))
-    if (!isShort(short))
+    if (!fitsMountData(short))
       throw new ShoalError(
         'failed-precondition',
         'too-many-layers',
@@ -74,6 +74,6 @@ function isOn(parameter: string, parameters: string): boolean {
   return existsSync(parameter) && readFileSync(parameter, 'utf8').startsWith('Y')
 }
 
-function isShort(data: string): boolean {
+function fitsMountData(data: string): boolean {
   return Buffer.byteLength(data) <= MOUNT_DATA_MAX
 }

@@ -8,7 +8,7 @@ const RUNTIME_AT = 24
 const SCHED_OTHER = 0
 const RESET_ON_FORK = 1n
 /** The shortest time slice that Linux accepts. */
-const TURN_NS = 100_000n
+const TIME_SLICE_NS = 100_000n
 
 /** Implements KernelProcesses.preferShortTurns: asks the scheduler for short time slices. */
 export function preferShortTurns(libc: Libc, pid: number): void {
@@ -17,6 +17,6 @@ export function preferShortTurns(libc: Libc, pid: number): void {
   const view = new DataView(attributes.buffer)
   if (view.getUint32(POLICY_AT, true) !== SCHED_OTHER) return
   view.setBigUint64(FLAGS_AT, view.getBigUint64(FLAGS_AT, true) | RESET_ON_FORK, true)
-  view.setBigUint64(RUNTIME_AT, TURN_NS, true)
+  view.setBigUint64(RUNTIME_AT, TIME_SLICE_NS, true)
   libc.schedSetattr(pid, attributes, 0)
 }

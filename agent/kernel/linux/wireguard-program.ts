@@ -22,7 +22,7 @@ export function hasWireGuardProgram(): boolean {
   }
 }
 /** Whether wireguard-go serves a device of this name. */
-export function isServed(name: string): boolean {
+export function isUserspaceDevice(name: string): boolean {
   return existsSync(socketOf(name))
 }
 const socketOf = (name: string): string => `${SOCKETS}/${name}.sock`
@@ -40,7 +40,7 @@ export async function startWireGuardProgram(name: string): Promise<void> {
   if (failure !== undefined)
     throw new ShoalError('failed-precondition', 'wireguard-missing', `${PROGRAM} does not start: ${failure}`)
   // Its background process dies if the device changes namespaces before it has set that up.
-  await ask(name, ['get=1'])
+  await sendCommand(name, ['get=1'])
 }
 
 export async function configureProgram(name: string, settings: WireGuardSettings): Promise<void> {
@@ -51,7 +51,7 @@ export async function configureProgram(name: string, settings: WireGuardSettings
     ...(listenPort === undefined ? [] : [`listen_port=${listenPort}`]),
     ...peers.flatMap(peerLines),
   ]
-  const errno = Number(/^errno=(-?\d+)/m.exec(await ask(name, lines))?.[1] ?? -1)
+  const errno = Number(/^errno=(-?\d+)/m.exec(await sendCommand(name, lines))?.[1] ?? -1)
   if (errno === -EADDRINUSE) throw portTaken(listenPort)
   if (errno !== 0) throw new ShoalError('internal', 'wireguard-failed', `wireguard-go refuses its settings: ${errno}`)
 }
@@ -76,7 +76,7 @@ function peerLines(peer: PeerSettings): readonly string[] {
 
 export async function programPeers(name: string): Promise<readonly WireGuardPeer[]> {
   const peers: WireGuardPeer[] = []
-  for (const line of (await ask(name, ['get=1'])).split('\n')) {
+  for (const line of (await sendCommand(name, ['get=1'])).split('\n')) {
     const [key = '', value = ''] = line.split('=')
     const last = peers.at(-1)
     if (key === 'public_key')
@@ -90,7 +90,7 @@ export async function programPeers(name: string): Promise<readonly WireGuardPeer
 const hex = (base64: string): string => Buffer.from(base64, 'base64').toString('hex')
 
 /** Sends one command; the answer ends with an empty line. */
-async function ask(name: string, lines: readonly string[]): Promise<string> {
+async function sendCommand(name: string, lines: readonly string[]): Promise<string> {
   return await new Promise((resolve, reject) => {
     let answer = ''
     const fail = (why: string): void => {

@@ -14,7 +14,7 @@ interface Restricted {
 }
 
 /** Accepts the host's own connections and their replies, whose local port may have any number. */
-const ALWAYS = ['iifname "lo" accept', 'ct direction reply accept']
+const ALWAYS_ACCEPTED = ['iifname "lo" accept', 'ct direction reply accept']
 
 /**
  * Commands that replace the part of the host's tables which depends on the sender: the sources of published ports, the
@@ -37,12 +37,17 @@ export function accessRules(rules: HostRules, families: readonly Family[]): stri
       ]
       const cluster = clusterRules(rules.cluster, family)
       return [
-        ...chain('published_sources', 'prerouting priority -110', ALWAYS, sourceRules(restrictedPorts(rules), family)),
-        ...chain('relay_sources', 'prerouting priority -110', ALWAYS, relayRules(rules, family)),
+        ...chain(
+          'published_sources',
+          'prerouting priority -110',
+          ALWAYS_ACCEPTED,
+          sourceRules(restrictedPorts(rules), family),
+        ),
+        ...chain('relay_sources', 'prerouting priority -110', ALWAYS_ACCEPTED, relayRules(rules, family)),
         ...chain(
           'cluster_sources',
           'input priority 0',
-          [`${ipOf(family)} saddr @nodes accept`, ...ALWAYS],
+          [`${ipOf(family)} saddr @nodes accept`, ...ALWAYS_ACCEPTED],
           cluster.incoming,
         ),
         `flush chain ${table} to_nodes`,

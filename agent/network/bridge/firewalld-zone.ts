@@ -16,7 +16,7 @@ const INVALID_POLICY = 140
  */
 export class FirewalldZone {
   readonly #firewalld: Firewalld
-  readonly #turns = new Mutex()
+  readonly #mutex = new Mutex()
 
   constructor(firewalld: Firewalld) {
     this.#firewalld = firewalld
@@ -27,8 +27,8 @@ export class FirewalldZone {
    * @param wanted returns the interfaces; called once earlier changes have finished
    * @throws `firewalld-failed`
    */
-  async fill(wanted: () => readonly string[]): Promise<void> {
-    await this.#turns.run(async () => {
+  async setInterfaces(wanted: () => readonly string[]): Promise<void> {
+    await this.#mutex.run(async () => {
       const zones = parseActiveZones(await this.#firewalld.run(['--get-active-zones']))
       const [bridges, placed, members] = [wanted(), [...zones.values()].flat(), zones.get(ZONE) ?? []]
       const fresh = bridges.filter(name => !placed.includes(name))

@@ -33,12 +33,12 @@ export interface ForwardChain {
 }
 
 /** Verdict for a packet that matches no conditional rule; `by` is the rule that decides. */
-interface Fate {
+interface DefaultVerdict {
   readonly outcome: 'accepted' | 'dropped' | 'undecided'
   readonly by?: NftRule
 }
 
-const UNDECIDED: Fate = { outcome: 'undecided' }
+const UNDECIDED: DefaultVerdict = { outcome: 'undecided' }
 /** Statements without a verdict, including iptables modules. */
 const NEUTRAL = ['counter', 'log', 'mangle', 'comment']
 const NEUTRAL_MATCHES = ['comment']
@@ -75,7 +75,7 @@ export function isForwardHook({ hook, type }: NftChain): boolean {
 function describe(chain: NftChain, rules: ReadonlyMap<string, readonly NftRule[]>): ForwardChain {
   const all = rules.get(chain.name) ?? []
   const own = all.filter(rule => targetOf(rule) === OWN_CHAIN)
-  const { outcome, by } = fateIn(chain.name, rules, 0)
+  const { outcome, by } = defaultVerdictOf(chain.name, rules, 0)
   const end = by === undefined ? all.length : all.indexOf(by)
   return {
     name: chain.name,
@@ -86,7 +86,11 @@ function describe(chain: NftChain, rules: ReadonlyMap<string, readonly NftRule[]
   }
 }
 
-function fateIn(chain: string, rules: ReadonlyMap<string, readonly NftRule[]>, depth: number): Fate {
+function defaultVerdictOf(
+  chain: string,
+  rules: ReadonlyMap<string, readonly NftRule[]>,
+  depth: number,
+): DefaultVerdict {
   // A drop in USER_CHAIN is meant for containers, so OWN_CHAIN must not get ahead of it.
   if (depth > DEPTH_MAX || chain === OWN_CHAIN || chain === USER_CHAIN) return UNDECIDED
   for (const rule of rules.get(chain) ?? []) {
@@ -94,7 +98,7 @@ function fateIn(chain: string, rules: ReadonlyMap<string, readonly NftRule[]>, d
     if (verdict === undefined) continue
     if (verdict === 'return') return UNDECIDED
     if (verdict === 'accepted' || verdict === 'dropped') return { outcome: verdict, by: rule }
-    const { outcome } = fateIn(verdict.target, rules, depth + 1)
+    const { outcome } = defaultVerdictOf(verdict.target, rules, depth + 1)
     if (outcome !== 'undecided') return { outcome, by: rule }
     if (verdict.isFinal) return UNDECIDED
   }

@@ -7,7 +7,7 @@ export interface ForwardingRecord {
   readonly idleBridges: readonly string[]
 }
 
-const SWITCH = { 4: 'ipv4/ip_forward', 6: 'ipv6/conf/all/forwarding' } as const
+const FORWARDING_SYSCTL = { 4: 'ipv4/ip_forward', 6: 'ipv6/conf/all/forwarding' } as const
 
 /**
  * Enables IP forwarding for containers. A host that did not forward before must not become a router for its neighbours
@@ -40,7 +40,7 @@ export class HostForwarding {
   }
 
   isOff(family: 4 | 6): boolean {
-    return this.#kernel.netns.readSysctl(undefined, SWITCH[family]) === '0'
+    return this.#kernel.netns.readSysctl(undefined, FORWARDING_SYSCTL[family]) === '0'
   }
 
   /** `idleBridges` if the host must forward only containers' packets; otherwise undefined. */
@@ -76,7 +76,7 @@ export class HostForwarding {
     for (const family of [4, 6] as const) {
       const record = this.#records.get(String(family))
       if (record === undefined || bridges.some(({ name }) => !record.idleBridges.includes(name))) continue
-      this.#kernel.netns.writeSysctl(undefined, SWITCH[family], '0')
+      this.#kernel.netns.writeSysctl(undefined, FORWARDING_SYSCTL[family], '0')
       this.#records.delete(String(family))
       this.#files.remove(String(family))
     }
@@ -84,7 +84,7 @@ export class HostForwarding {
 
   turnOn(family: 4 | 6): void {
     if (!this.isAllowed) return
-    if (family === 4) this.#kernel.netns.writeSysctl(undefined, SWITCH[4], '1')
+    if (family === 4) this.#kernel.netns.writeSysctl(undefined, FORWARDING_SYSCTL[4], '1')
     else this.#kernel.netns.forwardIpv6(undefined)
   }
 }

@@ -8,7 +8,12 @@ function rule(
   more: { from?: string; to?: string; hasMore?: boolean } = {},
 ): LegacyRule {
   const { from = '', to = '', hasMore = false } = more
-  return { from: { name: from, isInverted: false }, to: { name: to, isInverted: false }, hasMore, verdict }
+  return {
+    from: { name: from, isInverted: false },
+    to: { name: to, isInverted: false },
+    hasOtherConditions: hasMore,
+    verdict,
+  }
 }
 const ACCEPTED = [rule('accept', { from: 'shoal0' }), rule('accept', { to: 'shoal0' })]
 

@@ -36,7 +36,7 @@ function hasUnusedRules({ rules, chains }: LegacyFilter): boolean {
   const start = chains?.get(USER_CHAIN)
   const first = start === undefined ? undefined : rules[start]
   if (first === undefined || rules.some(({ verdict }) => verdict === start)) return false
-  return first.verdict !== 'return' || first.hasMore || first.from.name !== '' || first.to.name !== ''
+  return first.verdict !== 'return' || first.hasOtherConditions || first.from.name !== '' || first.to.name !== ''
 }
 
 /** Whether the chain drops a new connection from or to this bridge. Rules with further conditions are ignored. Pure. */
@@ -44,7 +44,7 @@ export function dropsForwarded({ rules, forward }: LegacyFilter, bridge: string)
   return [
     { from: bridge, to: undefined },
     { from: undefined, to: bridge },
-  ].some(packet => fateAt(rules, forward, packet, 0) === 'drop')
+  ].some(packet => evaluateChain(rules, forward, packet, 0) === 'drop')
 }
 
 /** Interface names; undefined: any interface except the engine's bridges. */
@@ -53,18 +53,18 @@ interface Packet {
   readonly to: string | undefined
 }
 
-function fateAt(
+function evaluateChain(
   rules: readonly LegacyRule[],
   start: number,
   packet: Packet,
   depth: number,
 ): 'accept' | 'drop' | 'return' {
   if (depth > DEPTH_MAX) return 'return'
-  for (const { from, to, hasMore, verdict } of rules.slice(start)) {
+  for (const { from, to, hasOtherConditions: hasMore, verdict } of rules.slice(start)) {
     if (hasMore || verdict === 'next' || !matches(from, packet.from) || !matches(to, packet.to)) continue
     if (typeof verdict !== 'number') return verdict
-    const fate = fateAt(rules, verdict, packet, depth + 1)
-    if (fate !== 'return') return fate
+    const outcome = evaluateChain(rules, verdict, packet, depth + 1)
+    if (outcome !== 'return') return outcome
   }
   return 'return'
 }

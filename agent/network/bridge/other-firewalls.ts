@@ -70,14 +70,16 @@ export class OtherFirewalls {
     for (const table of await this.#tables(chains)) {
       const isOurs = bridges.length > 0 && this.#condition(table) !== undefined
       const dropping = isOurs ? table.chains.filter(chain => chain.isDropping) : []
-      const isRight =
+      const isUpToDate =
         dropping.length > 0 ? !options.isNew && dropping.every(chain => chain.isInPlace) : !table.hasOwnChain
-      let failure = isRight ? undefined : await this.#run(this.#commands(table, dropping, bridges))
+      let failure = isUpToDate ? undefined : await this.#run(this.#commands(table, dropping, bridges))
       if (table.name === FIREWALLD && (failure !== undefined || (this.#isZoned && bridges.length === 0))) {
         // firewall-cmd is too slow to run on each change, so a reload or restart of firewalld is detected from its
         // rules.
         const isFilled = !options.isNew && bridges.every(name => table.interfaces.has(name))
-        failure = isFilled ? undefined : await this.#zone.fill(() => this.#bridges).then(() => undefined, messageOf)
+        failure = isFilled
+          ? undefined
+          : await this.#zone.setInterfaces(() => this.#bridges).then(() => undefined, messageOf)
         isZoned = true
       } else if (dropping.length > 0 && failure === undefined) opened.push(table)
       if (dropping.length > 0 && failure !== undefined) closed.push(table)

@@ -52,10 +52,10 @@ export class GroupNames {
     const own = (this.#groups.get(client.group ?? '') ?? []).filter(service => isCalled(service, bare))
     if (own.some(service => lower(service.nameInGroup) === bare)) return addressesOf(own, name !== bare)
     if (own.length === 0 && client.names.length > 0) return undefined
-    const strangers = this.#table.services.filter(
+    const inOtherGroups = this.#table.services.filter(
       service => service.group !== client.group && lower(service.nameInGroup) === bare && lower(service.name) !== bare,
     )
-    const hidden = new Set(addressesOf(strangers, name !== bare))
+    const hidden = new Set(addressesOf(inOtherGroups, name !== bare))
     return hidden.size === 0 ? undefined : withoutGroup.filter(address => !hidden.has(address))
   }
 
@@ -63,8 +63,8 @@ export class GroupNames {
   host(client: OverlayService, name: string): readonly string[] | undefined {
     if (!this.#hosts.has(name)) return undefined
     const ids = new Set((this.#groups.get(client.group ?? '') ?? []).map(service => service.serviceId))
-    const meant = (this.#hosts.get(name) ?? []).filter(endpoint => ids.has(endpoint.serviceId))
-    return meant.length === 0 ? undefined : meant.flatMap(servedBy)
+    const matched = (this.#hosts.get(name) ?? []).filter(endpoint => ids.has(endpoint.serviceId))
+    return matched.length === 0 ? undefined : matched.flatMap(servedBy)
   }
 
   /**
@@ -75,13 +75,13 @@ export class GroupNames {
     const [, first, slot, service] = SLOT.exec(name) ?? []
     if (service === undefined || first !== service) return undefined
     const own = client === undefined ? [] : (this.#groups.get(client.group ?? '') ?? [])
-    const meant =
+    const matched =
       own.find(each => lower(each.nameInGroup) === service) ??
       this.#table.services.find(each => each.names.length > 0 && lower(each.name) === service)
-    if (meant === undefined) return undefined
-    const isMeant = (endpoint: OverlayEndpoint): boolean =>
-      endpoint.serviceId === meant.serviceId && endpoint.slot === Number(slot) && endpoint.ready
-    return this.#table.endpoints.filter(isMeant).flatMap(addressesIn)
+    if (matched === undefined) return undefined
+    const isInSlot = (endpoint: OverlayEndpoint): boolean =>
+      endpoint.serviceId === matched.serviceId && endpoint.slot === Number(slot) && endpoint.ready
+    return this.#table.endpoints.filter(isInSlot).flatMap(addressesIn)
   }
 }
 

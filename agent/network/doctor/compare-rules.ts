@@ -12,13 +12,13 @@ export interface RuleDifference {
  * packets add.
  */
 export function compareRules(wanted: string, found: string): readonly RuleDifference[] {
-  const [before, after] = [parts(wanted), parts(found)]
+  const [before, after] = [parseListing(wanted), parseListing(found)]
   return [...new Set([...before.keys(), ...after.keys()])]
     .map(part => ({ part, wanted: before.get(part) ?? '', found: after.get(part) ?? '' }))
     .filter(difference => difference.wanted !== difference.found)
 }
 
-function parts(listing: string): ReadonlyMap<string, string> {
+function parseListing(listing: string): ReadonlyMap<string, string> {
   const found = new Map<string, string>()
   for (const [, name = '', body = ''] of listing.matchAll(/^\t(\w+ \S+) \{\n(.*?)^\t\}/gms))
     found.set(

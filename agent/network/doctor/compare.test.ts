@@ -5,7 +5,7 @@ import type { LinkInfo, LinkOperation } from '../../kernel/links.ts'
 import { changeLinks, overlayLinks } from '../overlay/overlay-links.ts'
 import { compareLinks, type LinkState } from './compare-links.ts'
 import { compareRules } from './compare-rules.ts'
-import { linkFaults, oldServices, ruleFaults } from './overlay-faults.ts'
+import { linkFaults, staleServices, ruleFaults } from './overlay-faults.ts'
 
 const TABLE: OverlayTable = {
   networkId: 'n1',
@@ -148,6 +148,6 @@ test('a stale backend is reported with its service, and missing rules as one fau
 
 test('a service is outdated if the managers have other backends, in any order', () => {
   const known = { ID: 's1', Name: 'web', VirtualIP: '10.0.1.2', Backends: ['10.0.1.3'] }
-  assert.deepEqual(oldServices(TABLE, [known]), [])
-  assert.deepEqual(oldServices(TABLE, [{ ...known, Backends: ['10.0.1.4', '10.0.1.3'] }]), ['web'])
+  assert.deepEqual(staleServices(TABLE, [known]), [])
+  assert.deepEqual(staleServices(TABLE, [{ ...known, Backends: ['10.0.1.4', '10.0.1.3'] }]), ['web'])
 })

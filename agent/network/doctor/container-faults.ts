@@ -7,7 +7,7 @@ import type { EndpointRecord } from '../network-records.ts'
 import type { OverlayNetwork } from '../overlay/overlay-network.ts'
 import { linkDifferences } from './compare-links.ts'
 import type { KernelRules } from './kernel-rules.ts'
-import { RESTART } from './overlay-faults.ts'
+import { RESTART_REMEDY } from './overlay-faults.ts'
 
 /** Faults that keep one container from reaching others. */
 export async function containerFaults(
@@ -45,14 +45,14 @@ export async function containerFaults(
       Problem:
         `the container ${container.name} does not answer clients of published ports: ` +
         'its rules for replies were changed',
-      Remedy: `${RESTART}. A program in the container changes its nftables: does it need NET_ADMIN?`,
+      Remedy: `${RESTART_REMEDY}. A program in the container changes its nftables: does it need NET_ADMIN?`,
     })
   if (!network.table.ingress && (await isChanged(resolver)))
     faults.push({
       Code: 'names-wrong',
       Network,
       Problem: `the container ${container.name} cannot resolve names: its rules for port 53 were changed`,
-      Remedy: `${RESTART}. A program in the container changes its nftables: does it need NET_ADMIN?`,
+      Remedy: `${RESTART_REMEDY}. A program in the container changes its nftables: does it need NET_ADMIN?`,
     })
   return faults
 }

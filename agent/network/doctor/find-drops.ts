@@ -9,9 +9,9 @@ const HOOKS: Readonly<Record<FirewallDrop['Direction'], readonly string[]>> = {
 const DEPTH_MAX = 16
 
 type Packet = Pick<FirewallDrop, 'Protocol' | 'Port' | 'Direction'>
-type Fate = 'accepted' | 'dropped' | 'undecided'
+type Verdict = 'accepted' | 'dropped' | 'undecided'
 /** Undefined if the result depends on an unknown, such as the sender. */
-type Truth = boolean | undefined
+type MatchResult = boolean | undefined
 
 /**
  * Chains of other firewalls that drop new connections. Pure. For rules that match the sender, a drop counts if the rule
@@ -27,8 +27,8 @@ export function findDrops(ruleset: readonly NftObject[], packets: readonly Packe
     chains
       .filter(({ hook, family }) => HOOKS[packet.Direction].includes(hook ?? '') && family !== 'ip6')
       .filter(chain => {
-        const fate = fateIn(chain, chain.name, { rules, packet, depth: 0 })
-        return fate === 'dropped' || (fate === 'undecided' && chain.policy === 'drop')
+        const verdict = evaluateChain(chain, chain.name, { rules, packet, depth: 0 })
+        return verdict === 'dropped' || (verdict === 'undecided' && chain.policy === 'drop')
       })
       .map(({ family, table, name }) => ({ ...packet, Table: `${family} ${table}`, Chain: name })),
   )
@@ -38,7 +38,7 @@ const keyOf = ({ family, table }: Pick<NftChain, 'family' | 'table'>, chain: str
   `${family} ${table} ${chain}`
 const isOurs = ({ table }: NftChain): boolean => table.startsWith('shoal')
 
-function fateIn(
+function evaluateChain(
   of: Pick<NftChain, 'family' | 'table'>,
   chain: string,
   context: {
@@ -46,11 +46,11 @@ function fateIn(
     readonly packet: Packet
     readonly depth: number
   },
-): Fate {
+): Verdict {
   const { rules, packet, depth } = context
   if (depth > DEPTH_MAX) return 'undecided'
   for (const { expr } of rules.get(keyOf(of, chain)) ?? []) {
-    const conditions = expr.flatMap(each => ('match' in each || 'xt' in each ? [truthOf(each, packet)] : []))
+    const conditions = expr.flatMap(each => ('match' in each || 'xt' in each ? [evaluateMatch(each, packet)] : []))
     if (conditions.includes(false)) continue
     const isSure = !conditions.includes(undefined)
     const end = expr.at(-1) ?? {}
@@ -59,8 +59,8 @@ function fateIn(
     if ('return' in end && isSure) return 'undecided'
     const target = ((end['jump'] ?? end['goto']) as { readonly target?: string } | undefined)?.target
     if (target === undefined) continue
-    const fate = fateIn(of, target, { ...context, depth: depth + 1 })
-    if (fate !== 'undecided') return fate
+    const verdict = evaluateChain(of, target, { ...context, depth: depth + 1 })
+    if (verdict !== 'undecided') return verdict
     if ('goto' in end && isSure) return 'undecided'
   }
   return 'undecided'
@@ -76,13 +76,13 @@ interface Match {
   readonly right: unknown
 }
 
-function truthOf(statement: Readonly<Record<string, unknown>>, packet: Packet): Truth {
+function evaluateMatch(statement: Readonly<Record<string, unknown>>, packet: Packet): MatchResult {
   const match = statement['match'] as Match | undefined
   if (match === undefined) return undefined
   const { op, left, right } = match
   const { payload } = left
-  const isOther = ['tcp', 'udp', 'icmp', 'icmpv6', 'sctp'].includes(payload?.protocol ?? '')
-  if (isOther && payload?.protocol !== packet.Protocol) return false
+  const isProtocolSpecific = ['tcp', 'udp', 'icmp', 'icmpv6', 'sctp'].includes(payload?.protocol ?? '')
+  if (isProtocolSpecific && payload?.protocol !== packet.Protocol) return false
   const value =
     payload?.field === 'dport'
       ? packet.Port

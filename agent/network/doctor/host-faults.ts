@@ -3,7 +3,7 @@ import type { NetworkKernel } from '../../kernel/network-kernel.ts'
 import { HOST_TABLE, HOST_TABLE6 } from '../bridge/firewall-rules.ts'
 import type { HostFirewall } from '../bridge/host-firewall.ts'
 import type { KernelRules } from './kernel-rules.ts'
-import { RESTART } from './overlay-faults.ts'
+import { RESTART_REMEDY } from './overlay-faults.ts'
 
 /** Faults that keep all containers of this host from reaching others. */
 export async function hostFaults(
@@ -35,7 +35,7 @@ export async function hostFaults(
           {
             Code: 'rules-differ' as const,
             Problem: `another program has changed the rules of the networks (${changed.join('; ')})`,
-            Remedy: RESTART,
+            Remedy: RESTART_REMEDY,
           },
         ]),
     ...firewall.warnings().map((warning): NetworkFault => ({

@@ -23,20 +23,20 @@ import { findDrops } from './find-drops.ts'
 import { hostFaults } from './host-faults.ts'
 import { KernelRules } from './kernel-rules.ts'
 import { hostsUp, networkPaths } from './network-paths.ts'
-import { oldServices, tableFault } from './overlay-faults.ts'
+import { staleServices, tableFault } from './overlay-faults.ts'
 import { nameFaults } from './probe-names.ts'
-import { askPort } from './probe-ports.ts'
+import { probePort } from './probe-ports.ts'
 import { sandboxFaults } from './sandbox-faults.ts'
 
 const MANAGER_PORT = 2377
 /** Time for changes in the managers' tables to reach this node. */
-const NEWS_MS = 3000
-const NEWS_POLL_MS = 100
+const PROPAGATION_MS = 3000
+const PROPAGATION_POLL_MS = 100
 /** Limit of containers whose DNS is tested, for each network. */
-const ASKED_MAX = 50
+const DNS_PROBES_MAX = 50
 const NAME_ATTEMPTS = 2
 
-type InTurn = <T>(work: () => Promise<T>) => Promise<T>
+type WithLock = <T>(work: () => Promise<T>) => Promise<T>
 
 export interface NetworkExaminerParts {
   readonly kernel: NetworkKernel
@@ -64,29 +64,29 @@ export class NetworkExaminer {
   /** @param withLock runs a function while no other change of networks is in progress */
   async examine(
     { Networks = [], Managers = [], IsBrief = false }: NetworkExaminationRequest,
-    inTurn: InTurn,
+    withLock: WithLock,
     signal: AbortSignal,
   ): Promise<NetworkExamination> {
     const { clock } = this.#parts
-    const known = Networks.flatMap(wish => {
-      const network = this.#parts.overlays.get(wish.ID ?? '')
-      return network === undefined ? [] : [{ wish, network }]
+    const known = Networks.flatMap(requested => {
+      const network = this.#parts.overlays.get(requested.ID ?? '')
+      return network === undefined ? [] : [{ wish: requested, network }]
     })
-    const [compared, paths, asked, managers] = await Promise.all([
+    const [compared, paths, dnsFaults, managers] = await Promise.all([
       this.#compare(
         known.map(({ network }) => ({ network, containers: IsBrief ? [] : this.#containers(network) })),
-        inTurn,
+        withLock,
       ),
-      Promise.all(known.map(({ wish, network }) => this.#paths(wish, network, inTurn, signal))),
+      Promise.all(known.map(({ wish, network }) => this.#paths(wish, network, withLock, signal))),
       Promise.all(
         known.map(({ wish, network }) =>
-          this.#ask(wish, network, IsBrief ? [] : this.#containers(network), inTurn, signal),
+          this.#checkNames(wish, network, IsBrief ? [] : this.#containers(network), withLock, signal),
         ),
       ),
       this.#closedManagers(Managers, signal),
     ])
     return {
-      Faults: unique([...compared, ...asked.flat()]),
+      Faults: unique([...compared, ...dnsFaults.flat()]),
       Networks: paths.flat(),
       ClosedManagers: managers,
       Drops: IsBrief ? [] : await this.#findDrops(),
@@ -96,17 +96,17 @@ export class NetworkExaminer {
 
   /** Probes the paths to other nodes. Empty if the network was removed from this node during the probes. */
   async #paths(
-    wish: ExaminedNetwork,
+    requested: ExaminedNetwork,
     network: OverlayNetwork,
-    inTurn: InTurn,
+    withLock: WithLock,
     signal: AbortSignal,
   ): Promise<readonly NetworkPaths[]> {
     const isThere = async (): Promise<boolean> => this.#parts.overlays.get(network.id) === network
     try {
-      const paths = await networkPaths(this.#parts, network, wish, signal)
+      const paths = await networkPaths(this.#parts, network, requested, signal)
       return (await isThere()) ? paths : []
     } catch (error) {
-      if (await inTurn(isThere)) throw error
+      if (await withLock(isThere)) throw error
       return []
     }
   }
@@ -121,14 +121,14 @@ export class NetworkExaminer {
    */
   async #compare(
     networks: readonly { readonly network: OverlayNetwork; readonly containers: readonly string[] }[],
-    inTurn: InTurn,
+    withLock: WithLock,
   ): Promise<readonly NetworkFault[]> {
     const { kernel, firewall, attachments, overlays, netnsFolder } = this.#parts
     using rules = new KernelRules(kernel, join(netnsFolder, `examined-${this.#examinations++}`))
-    const faults = [...(await inTurn(() => hostFaults(kernel, firewall, rules)))]
+    const faults = [...(await withLock(() => hostFaults(kernel, firewall, rules)))]
     for (const { network, containers } of networks) {
       const isThere = (): boolean => overlays.get(network.id) === network
-      faults.push(...(await inTurn(async () => (isThere() ? sandboxFaults(kernel, network, rules) : []))))
+      faults.push(...(await withLock(async () => (isThere() ? sandboxFaults(kernel, network, rules) : []))))
       for (const id of containers) {
         const check = async (): Promise<readonly NetworkFault[]> => {
           const member = attachments.members(network.id).find(({ container }) => container.id === id)
@@ -140,31 +140,32 @@ export class NetworkExaminer {
         }
         // Take the lock only to confirm a fault: on a busy node that means waiting for container starts and table
         // updates.
-        if ((await check()).length > 0) faults.push(...(await inTurn(check)))
+        if ((await check()).length > 0) faults.push(...(await withLock(check)))
       }
     }
     return faults
   }
 
   /** Checks that names resolve to the addresses in the managers' tables. */
-  async #ask(
+  async #checkNames(
     { Services = [], Version = 0 }: ExaminedNetwork,
     network: OverlayNetwork,
     containers: readonly string[],
-    inTurn: InTurn,
+    withLock: WithLock,
     signal: AbortSignal,
   ): Promise<readonly NetworkFault[]> {
     const { clock } = this.#parts
     // The managers' newest table may still be on its way.
-    const old = (): readonly string[] => (network.table.revision > Version ? [] : oldServices(network.table, Services))
-    await poll(() => old().length === 0, { clock, signal, intervalMs: NEWS_POLL_MS, timeoutMs: NEWS_MS })
-    const sample = containers.slice(0, network.table.ingress ? 0 : ASKED_MAX)
-    const asked = await Promise.all(sample.map(id => this.#nameFaults(network, id, inTurn)))
-    return [...(old().length > 0 ? [tableFault(network.table, old())] : []), ...asked.flat()]
+    const old = (): readonly string[] =>
+      network.table.revision > Version ? [] : staleServices(network.table, Services)
+    await poll(() => old().length === 0, { clock, signal, intervalMs: PROPAGATION_POLL_MS, timeoutMs: PROPAGATION_MS })
+    const sample = containers.slice(0, network.table.ingress ? 0 : DNS_PROBES_MAX)
+    const dnsFaults = await Promise.all(sample.map(id => this.#nameFaults(network, id, withLock)))
+    return [...(old().length > 0 ? [tableFault(network.table, old())] : []), ...dnsFaults.flat()]
   }
 
   /** Reports only DNS faults that persist on retry: containers and names may change during a query. */
-  async #nameFaults(network: OverlayNetwork, id: string, inTurn: InTurn): Promise<readonly NetworkFault[]> {
+  async #nameFaults(network: OverlayNetwork, id: string, withLock: WithLock): Promise<readonly NetworkFault[]> {
     const { attachments, kernel } = this.#parts
     let faults: readonly NetworkFault[] = []
     for (let attempts = 0; ; attempts++) {
@@ -174,7 +175,7 @@ export class NetworkExaminer {
       if (attempts === NAME_ATTEMPTS) return faults
       faults = await nameFaults(this.#parts, network, container, state)
       if (faults.length === 0) return []
-      await inTurn(async () => {})
+      await withLock(async () => {})
     }
   }
 
@@ -182,7 +183,7 @@ export class NetworkExaminer {
     const closed = await Promise.all(
       addresses.map(async Address => {
         const { host, port } = splitAddress(Address)
-        const Reason = await askPort(host, port, this.#parts.clock)
+        const Reason = await probePort(host, port, this.#parts.clock)
         return Reason === 'open' ? [] : [{ Address, Reason }]
       }),
     )

@@ -6,7 +6,7 @@ import { isolationOf } from '../overlay/isolation.ts'
 import { fittingMtu } from '../overlay/overlay-links.ts'
 import type { OverlayNetwork } from '../overlay/overlay-network.ts'
 import { probePaths, SMALL_BYTES, type ProbeParts } from './probe-paths.ts'
-import { askClosedPort } from './probe-ports.ts'
+import { probeClosedPort } from './probe-ports.ts'
 
 /** Number of nodes to test if the request names none. */
 const CHOSEN_MAX = 8
@@ -53,7 +53,7 @@ export async function networkPaths(
   const answers = await Promise.all(
     nodes
       .filter(address => !gone.includes(address))
-      .map(async Address => ({ Address, answer: await askClosedPort(kernel.sockets, netns, Address, clock) })),
+      .map(async Address => ({ Address, answer: await probeClosedPort(kernel.sockets, netns, Address, clock) })),
   )
   return [
     {

@@ -8,7 +8,7 @@ import type { LinkDifference } from './compare-links.ts'
 import type { RuleDifference } from './compare-rules.ts'
 
 /** The daemon repairs its networks at start, and tasks keep running. */
-export const RESTART = 'restart its daemon, which sets this right (systemctl restart shoal); containers go on'
+export const RESTART_REMEDY = 'restart its daemon, which sets this right (systemctl restart shoal); containers go on'
 const IPV4 = /\b\d{1,3}(?:\.\d{1,3}){3}\b/g
 
 /** Number of names in a message; the others are counted. */
@@ -35,7 +35,7 @@ export function linkFaults(table: OverlayTable, differences: readonly LinkDiffer
         Code: 'tunnel-broken',
         Network: table.name,
         Problem: `the network is not whole here: ${broken.join(', ')}`,
-        Remedy: RESTART,
+        Remedy: RESTART_REMEDY,
         ...(isCut ? { Explains: ['*'] } : {}),
       },
     ]
@@ -56,7 +56,7 @@ export function linkFaults(table: OverlayTable, differences: readonly LinkDiffer
           Code: 'entries-differ',
           Network: table.name,
           Problem: `this node cannot reach ${shown.join(', ')}${rest > 0 ? ` and ${rest} more` : ''}`,
-          Remedy: RESTART,
+          Remedy: RESTART_REMEDY,
           Explains: [...entries.keys()],
         },
       ]
@@ -72,7 +72,7 @@ export function ruleFaults(table: OverlayTable, differences: readonly RuleDiffer
         Code: 'rules-differ',
         Network,
         Problem: 'the rules of the network are gone: virtual IPs and published ports do not work on this node',
-        Remedy: `${RESTART}. Find the program that deletes them (nft flush ruleset)`,
+        Remedy: `${RESTART_REMEDY}. Find the program that deletes them (nft flush ruleset)`,
       },
     ]
   return differences.map(({ part, wanted, found }) => {
@@ -88,13 +88,13 @@ export function ruleFaults(table: OverlayTable, differences: readonly RuleDiffer
           : service === undefined
             ? `the rules of the network were changed (${part})`
             : `connections to the service ${service.name} do not reach all of its tasks (${part} was changed)`,
-      Remedy: RESTART,
+      Remedy: RESTART_REMEDY,
     }
   })
 }
 
 /** Services whose addresses on this node differ from the managers'. */
-export function oldServices(table: OverlayTable, services: readonly ExaminedService[]): readonly string[] {
+export function staleServices(table: OverlayTable, services: readonly ExaminedService[]): readonly string[] {
   const known = new Map(table.services.map(service => [service.serviceId, service]))
   return services.flatMap(({ ID = '', Name = '', VirtualIP = '', Backends = [] }) => {
     const service = known.get(ID)
@@ -112,7 +112,7 @@ export function tableFault(table: OverlayTable, services: readonly string[]): Ne
     Code: 'table-old',
     Network: table.name,
     Problem: `this node has old addresses of ${services.join(', ')}`,
-    Remedy: `look into its daemon's log for what keeps the managers' news from it; then ${RESTART}`,
+    Remedy: `look into its daemon's log for what keeps the managers' news from it; then ${RESTART_REMEDY}`,
   }
 }
 

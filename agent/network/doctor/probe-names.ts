@@ -9,7 +9,7 @@ import type { ContainerState } from '../container-attachments.ts'
 import type { NetworkedContainer } from '../container-networks.ts'
 import { RESOLVER_ADDRESS } from '../dns/dns-server.ts'
 import type { OverlayNetwork } from '../overlay/overlay-network.ts'
-import { isSameSet, RESTART } from './overlay-faults.ts'
+import { isSameSet, RESTART_REMEDY } from './overlay-faults.ts'
 
 /** DNS query timeout. Short, because the resolver runs in this process. */
 const ANSWER_MS = 1200
@@ -27,7 +27,7 @@ export async function nameFaults(
   const name = [...table.services.map(service => service.name), container.name].find(each => addresses(each).length > 0)
   if (resolver === undefined || name === undefined) return []
   const wanted = addresses(name)
-  const answer = await ask(kernel, clock, netns, name)
+  const answer = await queryResolver(kernel, clock, netns, name)
   if (answer !== undefined && isSameSet(answer, wanted)) return []
   const why =
     answer === undefined
@@ -38,13 +38,13 @@ export async function nameFaults(
       Code: 'names-wrong',
       Network: table.name,
       Problem: `the container ${container.name} does not find others by name: ${why}`,
-      Remedy: `${RESTART}. If it comes back, a program in the container takes port 53: see nft list ruleset there`,
+      Remedy: `${RESTART_REMEDY}. If it comes back, a program in the container takes port 53: see nft list ruleset there`,
     },
   ]
 }
 
 /** IPv4 addresses of a name, as the container resolves it; undefined if the resolver does not answer. */
-async function ask(
+async function queryResolver(
   { sockets }: Pick<NetworkKernel, 'sockets'>,
   clock: Clock,
   netns: string,

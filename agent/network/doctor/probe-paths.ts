@@ -63,7 +63,8 @@ export async function probePaths(
     }
   }
   for (const pauseMs of ROUNDS_MS) {
-    for (const bytes of [SMALL_BYTES, fullBytes]) await ask(socket, { clock, id, bytes, addresses: missing(bytes) })
+    for (const bytes of [SMALL_BYTES, fullBytes])
+      await sendEchoRequests(socket, { clock, id, bytes, addresses: missing(bytes) })
     await wait(pauseMs)
     if (isDone()) return { lost: [], heard: [...heard] }
   }
@@ -72,7 +73,12 @@ export async function probePaths(
   const sizes = SIZES.filter(bytes => bytes < fullBytes)
   for (let round = 0; round < 2 && narrow.length > 0; round++) {
     for (const bytes of sizes)
-      await ask(socket, { clock, id, bytes, addresses: narrow.filter(address => !answered.has(`${address} ${bytes}`)) })
+      await sendEchoRequests(socket, {
+        clock,
+        id,
+        bytes,
+        addresses: narrow.filter(address => !answered.has(`${address} ${bytes}`)),
+      })
     await clock.sleep(SIZES_MS, signal)
   }
   return {
@@ -90,7 +96,7 @@ export async function probePaths(
 }
 
 /** The sequence number encodes the size, so that each answer shows which size arrived. */
-async function ask(
+async function sendEchoRequests(
   socket: EchoSocket,
   {
     clock,

@@ -5,19 +5,19 @@ import type { NetnsSockets } from '../../kernel/dns-sockets.ts'
 import type { NetnsPath } from '../../kernel/netns.ts'
 
 /** Covers a second SYN, which the kernel sends after one second. */
-const PORT_MS = 1800
+const CONNECT_TIMEOUT_MS = 1800
 /** Closed port (discard) in every overlay sandbox: its kernel refuses connections. */
 const CLOSED_PORT = 9
 
 export type PortAnswer = 'open' | 'refused' | 'silent'
 
 /** Tests whether a TCP port of another host is reachable. */
-export async function askPort(address: string, port: number, clock: Clock): Promise<PortAnswer> {
+export async function probePort(address: string, port: number, clock: Clock): Promise<PortAnswer> {
   return answerOf(connect({ host: address, port }), clock)
 }
 
 /** Tests a closed port from another namespace: a refusal proves that packets travel both ways. */
-export async function askClosedPort(
+export async function probeClosedPort(
   sockets: Pick<NetnsSockets, 'connect'>,
   netns: NetnsPath,
   address: string,
@@ -39,7 +39,7 @@ function answerOf(socket: Socket, clock: Clock): Promise<PortAnswer> {
       socket.destroy()
       resolve(answer)
     }
-    const timer = afterRunning(clock, PORT_MS, () => done('silent'))
+    const timer = afterRunning(clock, CONNECT_TIMEOUT_MS, () => done('silent'))
     socket.once('connect', () => done('open'))
     socket.on('error', error => done((error as NodeJS.ErrnoException).code === 'ECONNREFUSED' ? 'refused' : 'silent'))
   })

@@ -3,7 +3,7 @@ import type { NetworkKernel } from '../../kernel/network-kernel.ts'
 import type { OverlayNetwork } from '../overlay/overlay-network.ts'
 import { linkDifferences } from './compare-links.ts'
 import type { KernelRules } from './kernel-rules.ts'
-import { linkFaults, RESTART, ruleFaults } from './overlay-faults.ts'
+import { linkFaults, RESTART_REMEDY, ruleFaults } from './overlay-faults.ts'
 
 /** Differences between a network's sandbox and the state that the daemon wrote. */
 export async function sandboxFaults(
@@ -18,7 +18,7 @@ export async function sandboxFaults(
         Code: 'tunnel-broken',
         Network: table.name,
         Problem: "the network's namespace is gone",
-        Remedy: RESTART,
+        Remedy: RESTART_REMEDY,
         Explains: ['*'],
       },
     ]
@@ -36,7 +36,7 @@ export async function sandboxFaults(
       Problem:
         `the setting net.${key.replaceAll('/', '.')} of the network is not ${value}: ` +
         'virtual IPs and published ports do not work',
-      Remedy: RESTART,
+      Remedy: RESTART_REMEDY,
     })),
     ...linkFaults(table, linkDifferences(kernel, sandboxPath, state.links)),
     ...ruleFaults(table, changed),

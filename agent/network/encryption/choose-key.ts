@@ -8,7 +8,7 @@ export interface PeerKey {
   readonly lastHandshakeMs: number
 }
 
-export function isOpen(key: PeerKey, nowMs: number): boolean {
+export function hasLiveSession(key: PeerKey, nowMs: number): boolean {
   return nowMs - key.lastHandshakeMs < SESSION_MS
 }
 
@@ -24,7 +24,7 @@ export function chooseGeneration(
   const newest = (some: readonly PeerKey[]): number | undefined =>
     some.length === 0 ? undefined : Math.max(...some.map(key => key.generation))
   return (
-    newest(keys.filter(key => isOpen(key, nowMs))) ??
+    newest(keys.filter(key => hasLiveSession(key, nowMs))) ??
     (keys.some(key => key.generation === current) ? current : newest(keys))
   )
 }

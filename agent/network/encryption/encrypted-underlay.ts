@@ -8,7 +8,7 @@ import type { NetworkKernel } from '../../kernel/network-kernel.ts'
 import { Mutex } from '../../../src/base/async/mutex.ts'
 import type { RecordFiles } from '../../disk/record-files.ts'
 import { mtuOf, VXLAN_BYTES } from '../overlay/overlay-links.ts'
-import { chooseGeneration, isOpen } from './choose-key.ts'
+import { chooseGeneration, hasLiveSession } from './choose-key.ts'
 import { firstKeys, newestOf, renewKeys, withOtherPort, type OwnKey, type OwnKeys } from './own-keys.ts'
 import { TunnelDevices } from './tunnel-devices.ts'
 
@@ -33,10 +33,10 @@ export class EncryptedUnderlay implements AsyncDisposable {
   readonly #random: Random
   readonly #logger: Logger
   readonly #group: TaskGroup
-  readonly #turns = new Mutex()
+  readonly #mutex = new Mutex()
   readonly #tables = new Map<string, OverlayTable>()
   /** Address of a peer -> key generation used for sending to it. */
-  readonly #ways = new Map<string, number>()
+  readonly #sendGenerations = new Map<string, number>()
   /** Ids of the nodes with which this host has a session. */
   readonly #reached = new Set<string>()
   #own: OwnKeys | undefined
@@ -93,13 +93,13 @@ export class EncryptedUnderlay implements AsyncDisposable {
         `network ${table.name} is encrypted, and the managers have not told this host how`,
       )
     this.#tables.set(table.networkId, table)
-    await this.#turns.run(() => this.#set())
+    await this.#mutex.run(() => this.#reconcileAndSchedule())
   }
 
   /** Call it after the network's tunnel was removed. */
   async remove(networkId: string): Promise<void> {
     if (!this.#tables.delete(networkId)) return
-    await this.#turns.run(() => (this.#tables.size > 0 ? this.#set() : this.#down()))
+    await this.#mutex.run(() => (this.#tables.size > 0 ? this.#reconcileAndSchedule() : this.#down()))
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -108,22 +108,22 @@ export class EncryptedUnderlay implements AsyncDisposable {
     await this.#group[Symbol.asyncDispose]()
   }
 
-  #lookAgainAfter(delayMs: number): void {
+  #scheduleReconcile(delayMs: number): void {
     this.#timer?.cancel()
     if (this.#isDisposed || this.#tables.size === 0) return
     this.#timer = this.#clock.after(delayMs, () =>
       this.#group.run('look after encrypted networks', async () => {
-        await this.#turns.run(async () => (this.#tables.size === 0 ? undefined : this.#set()))
+        await this.#mutex.run(async () => (this.#tables.size === 0 ? undefined : this.#reconcileAndSchedule()))
       }),
     )
   }
 
-  async #set(): Promise<void> {
+  async #reconcileAndSchedule(): Promise<void> {
     let isSettled = false
     try {
-      isSettled = await this.#setNow()
+      isSettled = await this.#reconcile()
     } finally {
-      this.#lookAgainAfter(isSettled ? QUIET_MS : BUSY_MS)
+      this.#scheduleReconcile(isSettled ? QUIET_MS : BUSY_MS)
     }
   }
 
@@ -131,7 +131,7 @@ export class EncryptedUnderlay implements AsyncDisposable {
    * Updates keys, devices, peers and routes from the tables and the last handshakes.
    * @returns whether no key rotation is in progress
    */
-  async #setNow(): Promise<boolean> {
+  async #reconcile(): Promise<boolean> {
     const { address, peers, renewBeforeMs } = this.#wanted()
     const nowMs = this.#clock.nowMs()
     const seen = Math.max(0, ...peers.flatMap(peer => peer.keys.map(key => key.generation)))
@@ -161,7 +161,8 @@ export class EncryptedUnderlay implements AsyncDisposable {
       const key = this.#keyOf(generation)
       // The device was missing, and its routes with it.
       if (!this.#devices.has(key))
-        for (const [address, way] of this.#ways) if (way === generation) this.#ways.delete(address)
+        for (const [address, way] of this.#sendGenerations)
+          if (way === generation) this.#sendGenerations.delete(address)
       try {
         return await this.#devices.set(key, address, peers, mtu)
       } catch (error) {
@@ -187,22 +188,22 @@ export class EncryptedUnderlay implements AsyncDisposable {
     let isSettled = true
     this.#reached.clear()
     for (const peer of peers) {
-      const ways = peer.keys.flatMap(({ generation, publicKey }) => {
+      const peerKeys = peer.keys.flatMap(({ generation, publicKey }) => {
         const there = handshakes.get(generation)
         return there === undefined ? [] : [{ generation, lastHandshakeMs: there.get(publicKey) ?? 0 }]
       })
-      const before = this.#ways.get(peer.address)
-      const now = chooseGeneration(ways, before, nowMs)
+      const before = this.#sendGenerations.get(peer.address)
+      const now = chooseGeneration(peerKeys, before, nowMs)
       if (now !== before) this.#devices.route(peer.address, address, now === undefined ? now : this.#keyOf(now))
-      if (now === undefined) this.#ways.delete(peer.address)
-      else this.#ways.set(peer.address, now)
-      if (ways.some(way => isOpen(way, nowMs))) this.#reached.add(peer.nodeId)
+      if (now === undefined) this.#sendGenerations.delete(peer.address)
+      else this.#sendGenerations.set(peer.address, now)
+      if (peerKeys.some(way => hasLiveSession(way, nowMs))) this.#reached.add(peer.nodeId)
       if (now !== newest && this.#reached.has(peer.nodeId)) isSettled = false
     }
     const known = new Set(peers.map(peer => peer.address))
-    for (const gone of [...this.#ways.keys()].filter(each => !known.has(each))) {
+    for (const gone of [...this.#sendGenerations.keys()].filter(each => !known.has(each))) {
       this.#devices.route(gone, address, undefined)
-      this.#ways.delete(gone)
+      this.#sendGenerations.delete(gone)
     }
     return isSettled
   }
@@ -221,7 +222,7 @@ export class EncryptedUnderlay implements AsyncDisposable {
   }
 
   async #down(): Promise<void> {
-    this.#ways.clear()
+    this.#sendGenerations.clear()
     await this.#devices.down()
   }
 

@@ -40,9 +40,9 @@ export function renewKeys(
   { random, nowMs, seen, renewBeforeMs }: { random: Random; nowMs: number; seen: number; renewBeforeMs: number },
 ): OwnKeys {
   const newest = newestOf(own)
-  const isOrdered = renewBeforeMs > own.renewedForMs && own.keys.length === 1
+  const isRequested = renewBeforeMs > own.renewedForMs && own.keys.length === 1
   const isOld = newest.usedSinceMs > 0 && nowMs - newest.usedSinceMs > KEY_LIFE_MS
-  const generation = Math.max(seen, newest.generation + Number(isOld || isOrdered))
+  const generation = Math.max(seen, newest.generation + Number(isOld || isRequested))
   if (generation === newest.generation) return own
   const next = { ...makeKey(random, generation, freePort([newest.port])), usedSinceMs: nowMs }
   // An unused key can be dropped at once.

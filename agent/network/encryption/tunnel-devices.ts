@@ -68,23 +68,24 @@ export class TunnelDevices {
       links.apply(this.#netns, [{ kind: 'set-link', name, up: true, mtu }])
     } else if (link.mtu !== mtu) links.apply(this.#netns, [{ kind: 'set-link', name, mtu }])
     this.#setAddress(name, `${address}/32`)
-    const there = new Map(
+    const existing = new Map(
       (await wireguard.peers(this.#netns, name)).map(each => [each.publicKey, each.lastHandshakeMs]),
     )
     const changes = this.#changes(
       name,
-      there,
+      existing,
       peers.flatMap(peer => wanted(peer, key.generation)),
     )
     if (changes.length > 0) await wireguard.configure(this.#netns, name, { peers: changes })
-    return there
+    return existing
   }
 
   #setAddress(link: string, cidr: string): void {
     const { links } = this.#kernel
-    const there = links.addresses(this.#netns).flatMap(each => (each.link === link ? [each.cidr] : []))
-    if (!there.includes(cidr)) links.apply(this.#netns, [{ kind: 'add-address', link, cidr }])
-    for (const old of there) if (old !== cidr) links.apply(this.#netns, [{ kind: 'delete-address', link, cidr: old }])
+    const existing = links.addresses(this.#netns).flatMap(each => (each.link === link ? [each.cidr] : []))
+    if (!existing.includes(cidr)) links.apply(this.#netns, [{ kind: 'add-address', link, cidr }])
+    for (const old of existing)
+      if (old !== cidr) links.apply(this.#netns, [{ kind: 'delete-address', link, cidr: old }])
   }
 
   /** Routes packets for a peer through the device of this key; without a key, removes the route. */
@@ -114,14 +115,14 @@ export class TunnelDevices {
   }
 
   /** Keeps the endpoint that WireGuard learned from a peer's packets, unless the peer's configured endpoint changed. */
-  #changes(name: string, there: ReadonlyMap<string, number>, peers: readonly LivePeer[]): readonly PeerSettings[] {
+  #changes(name: string, existing: ReadonlyMap<string, number>, peers: readonly LivePeer[]): readonly PeerSettings[] {
     const before = this.#endpoints.get(name)
     const now = new Map(peers.map(peer => [peer.publicKey, JSON.stringify([peer.endpoint, peer.address])]))
     this.#endpoints.set(name, now)
-    const gone = [...there.keys()].filter(key => !now.has(key))
+    const gone = [...existing.keys()].filter(key => !now.has(key))
     const changed = peers.filter(({ publicKey }) => {
       const old = before?.get(publicKey)
-      return !there.has(publicKey) || (old !== undefined && old !== now.get(publicKey))
+      return !existing.has(publicKey) || (old !== undefined && old !== now.get(publicKey))
     })
     return [...gone.map(publicKey => ({ publicKey, isRemoved: true }) as const), ...changed]
   }

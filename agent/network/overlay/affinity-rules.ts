@@ -6,7 +6,7 @@ const BUCKETS = 256
 /** The same on every host, so that a client gets the same backend through any of them. */
 const SEED = 0x53480001
 /** A client may get another backend after this time without a new connection. */
-const MEMORY = '3h'
+const AFFINITY_TIMEOUT = '3h'
 /** Limit of remembered clients for each backend. Others are assigned by their bucket alone. */
 const CLIENTS_MAX = 65_536
 
@@ -19,7 +19,7 @@ export function affinityRules({ backends }: OverlayService, port: string): reado
   const ip = familyOf(backends[0] ?? '') === 4 ? 'ip' : 'ip6'
   const buckets = Array.from({ length: BUCKETS }, (_, bucket) => `${bucket} : ${backendAt(bucket, backends)}`)
   return [
-    ...backends.map(backend => `${ip} saddr @${clientsOf(backend)} dnat to ${backend}${port}`),
+    ...backends.map(backend => `${ip} saddr @${clientSetName(backend)} dnat to ${backend}${port}`),
     `dnat to jhash ${ip} saddr mod ${BUCKETS} seed ${SEED} map { ${buckets.join(', ')} }${port}`,
   ]
 }
@@ -33,7 +33,7 @@ export function changeMemory(
   from: OverlayTable | undefined,
   to: OverlayTable,
 ): { readonly before: readonly string[]; readonly after: readonly string[] } {
-  const [old, next] = [remembering(from), remembering(to)]
+  const [old, next] = [affinityBackends(from), affinityBackends(to)]
   const added = next.filter(backend => !old.includes(backend))
   const gone = old.filter(backend => !next.includes(backend))
   if (added.length + gone.length === 0) return { before: [], after: [] }
@@ -41,28 +41,28 @@ export function changeMemory(
   return {
     before: added.map(
       backend =>
-        `add set ${table} ${clientsOf(backend)} { type ipv${familyOf(backend)}_addr; size ${CLIENTS_MAX}; ` +
-        `flags dynamic,timeout; timeout ${MEMORY}; }`,
+        `add set ${table} ${clientSetName(backend)} { type ipv${familyOf(backend)}_addr; size ${CLIENTS_MAX}; ` +
+        `flags dynamic,timeout; timeout ${AFFINITY_TIMEOUT}; }`,
     ),
     after: [
       `flush chain ${table} remember`,
       ...next.map(
         backend =>
           `add rule ${table} remember ${addressOf(backend)} daddr ${backend} ` +
-          `update @${clientsOf(backend)} { ${addressOf(backend)} saddr }`,
+          `update @${clientSetName(backend)} { ${addressOf(backend)} saddr }`,
       ),
-      ...gone.map(backend => `delete set ${table} ${clientsOf(backend)}`),
+      ...gone.map(backend => `delete set ${table} ${clientSetName(backend)}`),
     ],
   }
 }
 
 /** Backends of services with session affinity. */
-function remembering(table: OverlayTable | undefined): readonly string[] {
+function affinityBackends(table: OverlayTable | undefined): readonly string[] {
   const services = (table?.services ?? []).filter(service => service.clientAffinity === true)
   return [...new Set(services.flatMap(service => service.backends))]
 }
 
-function clientsOf(backend: string): string {
+function clientSetName(backend: string): string {
   return `clients_${backend.replaceAll(/[.:]/g, '_')}`
 }
 

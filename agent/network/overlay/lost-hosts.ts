@@ -11,7 +11,7 @@ import type { OverlayNetwork } from './overlay-network.ts'
 /** Discard port, which is closed: a running host refuses the connection at once. */
 const DISCARD_PORT = 9
 /** Covers a second SYN, which the kernel sends after one second. */
-const PATIENCE_MS = 2_500
+const CONNECT_TIMEOUT_MS = 2_500
 const PAUSE_MS = 5_000
 
 /**
@@ -61,7 +61,7 @@ export class LostHosts implements AsyncDisposable {
       const network = this.#find(networkId)
       const lost = network === undefined ? [] : lostHosts(network.table).filter(host => !gone.has(host.nodeId))
       if (network === undefined || lost.length === 0) return
-      const alive = await Promise.all(lost.map(host => this.#answers(network.sandboxPath, host.address, signal)))
+      const alive = await Promise.all(lost.map(host => this.#isAlive(network.sandboxPath, host.address, signal)))
       for (const [at, host] of lost.entries()) {
         if (alive[at] === true || this.#find(networkId) !== network || signal.aborted) continue
         gone.add(host.nodeId)
@@ -71,7 +71,7 @@ export class LostHosts implements AsyncDisposable {
     }
   }
 
-  async #answers(netns: string, address: string, signal: AbortSignal): Promise<boolean> {
+  async #isAlive(netns: string, address: string, signal: AbortSignal): Promise<boolean> {
     let socket: Socket
     try {
       socket = new Socket({ fd: this.#sockets.connect(netns, address, DISCARD_PORT) })
@@ -85,7 +85,7 @@ export class LostHosts implements AsyncDisposable {
     // A write reports an error of the connection attempt.
     socket.write('')
     const waiting = new AbortController()
-    const late = this.#clock.sleep(PATIENCE_MS, AbortSignal.any([signal, waiting.signal])).then(
+    const late = this.#clock.sleep(CONNECT_TIMEOUT_MS, AbortSignal.any([signal, waiting.signal])).then(
       () => false,
       () => false,
     )

@@ -20,7 +20,7 @@ export function routeFaults(owner: Ownership, spec: ServiceSpec): readonly strin
       .filter(name => !owner.mayUse(owner.view.findByName('secret', name)))
       .map(name => `the secret ${name} is not this stack's; ${owner.toShare}`),
     ...routes
-      .flatMap(decidersOf)
+      .flatMap(forwardAuthHosts)
       .filter(host => !owner.mayUse(serviceCalled(owner, host)))
       .map(host => `forward authentication must ask a service of this stack or a shared one, which ${host} is not`),
     ...(takesFrom === undefined || owner.hasService(takesFrom) ? [] : [`${takesFrom} is not a service of this stack`]),
@@ -39,7 +39,7 @@ function hostFaults(owner: Ownership, routes: readonly HttpRoute[]): readonly st
     .map(({ host }) => `another service has the host name ${host}, or one that overlaps it; ${owner.toShare}`)
 }
 
-function decidersOf({ middlewares, plain }: HttpRoute): readonly string[] {
+function forwardAuthHosts({ middlewares, plain }: HttpRoute): readonly string[] {
   const steps = [...(middlewares.steps ?? []), ...(plain?.middlewares.steps ?? [])]
   return steps.flatMap(step => (step.kind === 'forwardAuth' ? new URL(step.address).hostname : []))
 }

@@ -24,7 +24,7 @@ interface Written {
   readonly before: Labelled | undefined
 }
 
-export interface Asked {
+export interface ChangeRequest {
   /** Absent for an admin, who is not restricted. */
   readonly deployer?: Deployer | undefined
   /** The services in the request. */
@@ -36,12 +36,12 @@ export interface Asked {
  * the request covers every path: single objects, stacks and rollbacks.
  * @throws ShoalError `out-of-scope` (permission-denied), which discards the transaction
  */
-export function confine<T>(tx: StoreTx, { deployer, services = [] }: Asked, change: (tx: StoreTx) => T): T {
+export function confine<T>(tx: StoreTx, { deployer, services = [] }: ChangeRequest, change: (tx: StoreTx) => T): T {
   for (const spec of services) refuseExtendedName(tx, spec)
   if (deployer === undefined) return change(tx)
   const scope = deployer.stacks
   const written = new Map<string, Written>()
-  const note = (kind: ObjectKind, id: string): void => {
+  const onWrite = (kind: ObjectKind, id: string): void => {
     // Replacing a failed version marks the revisions that have it. No request writes a stack's record otherwise.
     if (kind === 'stack') return checkInScope(scope, id)
     // Only the hooks of features write resources here, about objects that are checked themselves.
@@ -53,7 +53,7 @@ export function confine<T>(tx: StoreTx, { deployer, services = [] }: Asked, chan
     if (before !== undefined) checkInScope(scope, stackOf(before.spec?.annotations))
     written.set(`${kind}/${id}`, { kind: kind as Kind, id, before })
   }
-  const result = change(watched(tx, note))
+  const result = change(interceptWrites(tx, onWrite))
   const logins = new Set(services.map(spec => spec?.task?.container?.registryAuth ?? ''))
   const faults = [...new Set([...written.values()].flatMap(each => faultsOf(tx, scope, each, logins)))]
   if (faults.length === 0) return result
@@ -73,7 +73,7 @@ export function checkTarget(view: StoreView, deployer: Deployer | undefined, kin
 }
 
 /** Wraps the transaction so that it calls `onWrite` before each write. */
-function watched(tx: StoreTx, note: (kind: ObjectKind, id: string) => void): StoreTx {
+function interceptWrites(tx: StoreTx, onWrite: (kind: ObjectKind, id: string) => void): StoreTx {
   return new Proxy(tx, {
     get: (_, name) => {
       const member: unknown = Reflect.get(tx, name)
@@ -81,7 +81,7 @@ function watched(tx: StoreTx, note: (kind: ObjectKind, id: string) => void): Sto
       return (...given: [ObjectKind, string | { readonly id: string }]): unknown => {
         const [kind, object] = given
         if (name === 'create' || name === 'update' || name === 'remove')
-          note(kind, typeof object === 'string' ? object : object.id)
+          onWrite(kind, typeof object === 'string' ? object : object.id)
         return Reflect.apply(member, tx, given)
       }
     },

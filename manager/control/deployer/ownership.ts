@@ -49,7 +49,7 @@ export class Ownership {
    * `shop_admin`.
    * @param isPrefix the name is only a prefix, which any text may follow
    */
-  nameFault(name: string, isBeginning = false): string | undefined {
+  nameFault(name: string, isPrefix = false): string | undefined {
     const prefix = `${this.stack}_`
     if (!name.startsWith(prefix)) return `must begin with ${prefix}`
     const stacks = [
@@ -60,7 +60,7 @@ export class Ownership {
     const isTaken = stacks
       .filter(other => other.length > this.stack.length && !isInScope(this.#scope, other))
       .map(other => `${other}_`.toLowerCase())
-      .some(other => lower.startsWith(other) || (isBeginning && other.startsWith(lower)))
+      .some(other => lower.startsWith(other) || (isPrefix && other.startsWith(lower)))
     return isTaken ? "begins with another stack's name" : undefined
   }
 

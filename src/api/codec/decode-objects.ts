@@ -25,7 +25,10 @@ export const LIST_UNREAD: RpcMethod<ListObjectsRequest, Uint8Array> = {
  * @param yieldToEventLoop awaited after each batch of objects
  * @throws ShoalError `malformed-message`
  */
-export async function decodeObjects(bytes: Uint8Array, turn: () => Promise<void>): Promise<ListObjectsResponse> {
+export async function decodeObjects(
+  bytes: Uint8Array,
+  yieldToEventLoop: () => Promise<void>,
+): Promise<ListObjectsResponse> {
   const reader = protobuf.Reader.create(bytes)
   const objects: StoreObject[] = []
   const statuses: ServiceStatus[] = []
@@ -36,7 +39,7 @@ export async function decodeObjects(bytes: Uint8Array, turn: () => Promise<void>
       const end = readEnd(reader)
       objects.push(decodeStored('StoreObject', bytes.subarray(reader.pos, end)))
       reader.pos = end
-      if (objects.length % OBJECTS_PER_TURN === 0) await turn()
+      if (objects.length % OBJECTS_PER_TURN === 0) await yieldToEventLoop()
     } else if (field === STATUSES) {
       const end = readEnd(reader)
       statuses.push(decode('ServiceStatus', bytes.subarray(reader.pos, end)))

@@ -77,7 +77,7 @@ export interface PassedLogs extends Omit<PublishLogsMessage, 'messages'> {
 
 /** Turns a PublishLogsMessage into a SubscribeLogsMessage. @throws ShoalError `malformed-message` (invalid-argument) */
 export function passOnLogs(published: Uint8Array): PassedLogs {
-  return wellFormed(published, reader => {
+  return withReader(published, reader => {
     const bytes = reader.buf as Buffer
     const rest: Uint8Array[] = []
     const batch = Buffer.allocUnsafeSlow(bytes.length)
@@ -110,7 +110,7 @@ export function passOnLogs(published: Uint8Array): PassedLogs {
  * @throws ShoalError `malformed-message` (invalid-argument)
  */
 export function readLogBatch(batch: Uint8Array, onLine: (line: EncodedLine) => void): string {
-  return wellFormed(batch, reader => {
+  return withReader(batch, reader => {
     const line = new EncodedLine(reader.buf as Buffer)
     let warning = ''
     while (reader.pos < reader.len) {
@@ -222,7 +222,7 @@ export class ContextCache<T> {
   }
 }
 
-function wellFormed<T>(bytes: Uint8Array, read: (reader: protobuf.Reader) => T): T {
+function withReader<T>(bytes: Uint8Array, read: (reader: protobuf.Reader) => T): T {
   try {
     return read(protobuf.Reader.create(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength)))
   } catch (cause) {

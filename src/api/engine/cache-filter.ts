@@ -10,7 +10,7 @@ export const CACHE_FILTERS = ['description', 'id', 'inuse', 'label', 'label!', '
  * filter without a value matches if the attribute exists.
  */
 export function matchesCache(cache: BuildCacheRecord, filters: Filters): boolean {
-  const facts: Readonly<Record<string, string>> = {
+  const attributes: Readonly<Record<string, string>> = {
     description: cache.Description,
     inuse: String(cache.InUse),
     private: String(!cache.Shared),
@@ -20,7 +20,7 @@ export function matchesCache(cache: BuildCacheRecord, filters: Filters): boolean
   return Object.entries(filters).every(([name, values]) => {
     if (name === 'label!') return true
     if (name === 'id') return namePatterns(values)(cache.ID)
-    const fact = facts[name]
-    return fact !== undefined && fact !== 'false' && (values.length === 0 || values.includes(fact))
+    const attribute = attributes[name]
+    return attribute !== undefined && attribute !== 'false' && (values.length === 0 || values.includes(attribute))
   })
 }

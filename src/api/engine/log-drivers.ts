@@ -11,7 +11,7 @@ export const LOG_DRIVERS: readonly string[] = [
 ]
 
 /** Unsupported drivers of dockerd and well-known plugins, with an alternative that delivers to the same destination. */
-const INSTEAD = new Map([
+const ALTERNATIVES = new Map([
   ['awslogs', throughFluentBit('cloudwatch_logs')],
   ['etwlogs', 'it is for Windows; use journald, syslog or json-file'],
   ['gcplogs', throughFluentBit('stackdriver')],
@@ -32,6 +32,6 @@ export function missingLogDriver(name: string): string | undefined {
   if (name === '' || LOG_DRIVERS.includes(name)) return undefined
   // A plugin may go by its image name: grafana/loki-docker-driver:latest.
   const word = /^(?:.*\/)?([a-z]+)/.exec(name)?.[1] ?? ''
-  const advice = INSTEAD.get(word) ?? `logging plugins are not supported; use one of ${LOG_DRIVERS.join(', ')}`
+  const advice = ALTERNATIVES.get(word) ?? `logging plugins are not supported; use one of ${LOG_DRIVERS.join(', ')}`
   return `logger: no log driver named '${name}' is registered: ${advice}`
 }

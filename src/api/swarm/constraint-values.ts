@@ -8,7 +8,7 @@ const VERSION = /^v?(\d+(?:\.\d+)*)/i
 export function patternMatcher(patterns: readonly string[]): (text: string) => boolean {
   const matchers = patterns.map(pattern => {
     const wanted = pattern.toLowerCase()
-    return /[*?]/.test(wanted) ? (text: string) => isLike(text, wanted) : (text: string) => text === wanted
+    return /[*?]/.test(wanted) ? (text: string) => matchesGlob(text, wanted) : (text: string) => text === wanted
   })
   return text => {
     const lower = text.toLowerCase()
@@ -17,7 +17,7 @@ export function patternMatcher(patterns: readonly string[]): (text: string) => b
 }
 
 /** Runs in at most O(text × pattern), for any pattern. */
-function isLike(text: string, pattern: string): boolean {
+function matchesGlob(text: string, pattern: string): boolean {
   let at = 0
   let star = -1
   let resumeAt = 0

@@ -11,11 +11,11 @@ export function plainServiceSpec(spec: ServiceSpec): ServiceSpec {
 export function plainTaskSpec(spec: TaskSpec): TaskSpec {
   const { container, resources, placement, ...rest } = spec
   const { limits, reservations, ...others } = resources ?? {}
-  const asked = { ...others, ...part({ limits }), ...part({ reservations }) }
+  const plainResources = { ...others, ...unlessEmpty({ limits }), ...unlessEmpty({ reservations }) }
   return {
     ...rest,
-    ...part({ placement }),
-    ...(Object.keys(asked).length === 0 ? {} : { resources: asked }),
+    ...unlessEmpty({ placement }),
+    ...(Object.keys(plainResources).length === 0 ? {} : { resources: plainResources }),
     ...(container !== undefined && { container: plainContainer(container) }),
   }
 }
@@ -28,19 +28,19 @@ function plainContainer(spec: NonNullable<TaskSpec['container']>): NonNullable<T
     image,
     // The engine mounts by the depth of the target, so the order in the spec means nothing.
     mounts: spec.mounts.toSorted((a, b) => (a.target < b.target ? -1 : a.target > b.target ? 1 : 0)),
-    ...part({ privileges }),
-    ...part({ dnsConfig }),
-    ...part({ healthcheck }),
-    ...part({ host }),
+    ...unlessEmpty({ privileges }),
+    ...unlessEmpty({ dnsConfig }),
+    ...unlessEmpty({ healthcheck }),
+    ...unlessEmpty({ host }),
   }
 }
 
 /** The field, unless it is empty. */
-function part<T extends object>(field: T): Partial<T> {
-  return Object.values(field).every(isIdle) ? {} : field
+function unlessEmpty<T extends object>(field: T): Partial<T> {
+  return Object.values(field).every(isEmpty) ? {} : field
 }
 
-function isIdle(value: unknown): boolean {
+function isEmpty(value: unknown): boolean {
   if (value === undefined || value === '' || value === 0 || value === false) return true
-  return typeof value === 'object' && value !== null && Object.values(value).every(isIdle)
+  return typeof value === 'object' && value !== null && Object.values(value).every(isEmpty)
 }

@@ -23,6 +23,6 @@ export function isNamedForStack(repository: string, stack: string): boolean {
 function plainName(text: string): string {
   return text
     .toLowerCase()
-    .replace(/[^a-z0-9]+/g, signs => (/^(\.|__?|-+)$/.test(signs) ? signs : '-'))
+    .replace(/[^a-z0-9]+/g, punctuation => (/^(\.|__?|-+)$/.test(punctuation) ? punctuation : '-'))
     .replace(/^[^a-z0-9]+|[^a-z0-9]+$/g, '')
 }

@@ -31,11 +31,11 @@ const ANCHORS = new Map(Object.entries({ '^': '^', '\\A': '^', $: '$', '\\z': '$
 const NEWLINE = 0x0a
 /** No valid UTF-8 has this byte. */
 const NOTHING = '\xff'
-const TAIL: Range = [0x80, 0xbf]
-const ANY_LONG: readonly (readonly Range[])[] = [
-  [[0xc2, 0xdf], TAIL],
-  [[0xe0, 0xef], TAIL, TAIL],
-  [[0xf0, 0xf4], TAIL, TAIL, TAIL],
+const CONTINUATION_BYTE: Range = [0x80, 0xbf]
+const ANY_MULTIBYTE: readonly (readonly Range[])[] = [
+  [[0xc2, 0xdf], CONTINUATION_BYTE],
+  [[0xe0, 0xef], CONTINUATION_BYTE, CONTINUATION_BYTE],
+  [[0xf0, 0xf4], CONTINUATION_BYTE, CONTINUATION_BYTE, CONTINUATION_BYTE],
 ]
 
 interface Term {
@@ -111,13 +111,13 @@ class PatternReader {
     const letters = codes.filter(code => /[a-z]/i.test(String.fromCharCode(code)))
     this.#hasLetters ||= letters.length > 0 && letters.length < 52
     this.#needsCase ||= letters.some(code => !has(code ^ 0x20))
-    const long = has(0x80, 0x10ffff) ? ANY_LONG : ranges.flatMap(utf8Sequences)
+    const multibyte = has(0x80, 0x10ffff) ? ANY_MULTIBYTE : ranges.flatMap(utf8Sequences)
     const choices = [
       ...(codes.length === 0 ? [] : [asciiClass(codes)]),
-      ...long.map(bytes => bytes.map(byteRange).join('')),
+      ...multibyte.map(bytes => bytes.map(byteRange).join('')),
     ]
-    const source = long.length === 0 ? (choices[0] ?? NOTHING) : `(${choices.join('|')})`
-    return { source, size: 1 + long.flat().length }
+    const source = multibyte.length === 0 ? (choices[0] ?? NOTHING) : `(${choices.join('|')})`
+    return { source, size: 1 + multibyte.flat().length }
   }
 }
 

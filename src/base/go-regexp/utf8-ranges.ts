@@ -2,7 +2,7 @@
 export type Range = readonly [first: number, last: number]
 
 /** The code points whose UTF-8 has two, three and four bytes. Surrogates have none. */
-const LONG: readonly Range[] = [
+const MULTIBYTE_RANGES: readonly Range[] = [
   [0x80, 0x7ff],
   [0x800, 0xd7ff],
   [0xe000, 0xffff],
@@ -11,16 +11,18 @@ const LONG: readonly Range[] = [
 
 /** The UTF-8 of a range's code points above ASCII: alternatives, each with a range for each byte. */
 export function utf8Sequences([first, last]: Range): readonly (readonly Range[])[] {
-  return LONG.flatMap(([low, high]) => split(Math.max(first, low), Math.min(last, high)))
+  return MULTIBYTE_RANGES.flatMap(([low, high]) => splitUtf8Range(Math.max(first, low), Math.min(last, high)))
 }
 
 /** Splits until each byte of a part varies independently of the others. */
-function split(first: number, last: number): readonly (readonly Range[])[] {
+function splitUtf8Range(first: number, last: number): readonly (readonly Range[])[] {
   if (first > last) return []
   for (const mask of [0x3f, 0xfff, 0x3ffff]) {
     if ((first | mask) === (last | mask)) break
-    if ((first & mask) !== 0) return [...split(first, first | mask), ...split((first | mask) + 1, last)]
-    if ((last & mask) !== mask) return [...split(first, (last & ~mask) - 1), ...split(last & ~mask, last)]
+    if ((first & mask) !== 0)
+      return [...splitUtf8Range(first, first | mask), ...splitUtf8Range((first | mask) + 1, last)]
+    if ((last & mask) !== mask)
+      return [...splitUtf8Range(first, (last & ~mask) - 1), ...splitUtf8Range(last & ~mask, last)]
   }
   const encoder = new TextEncoder()
   const ends = encoder.encode(String.fromCodePoint(last))

@@ -9,7 +9,7 @@ export interface Directive {
   readonly precision: number | undefined
 }
 
-interface Place {
+interface FormatArgument {
   /** Go's error text that precedes the value, for a faulty directive that still prints. */
   readonly before: string
   readonly value: Value
@@ -34,7 +34,7 @@ export class FormatReader {
   }
 
   /** Plain text, or an argument with its directive; undefined at the end. */
-  next(): string | Place | undefined {
+  next(): string | FormatArgument | undefined {
     if (this.#at >= this.#format.length) return undefined
     const percent = this.#format.indexOf('%', this.#at)
     if (percent !== this.#at) {
@@ -53,20 +53,20 @@ export class FormatReader {
     return this.#isReordered ? [] : this.#values.slice(this.#value)
   }
 
-  #directive(found: RegExpExecArray): string | Place {
+  #directive(found: RegExpExecArray): string | FormatArgument {
     const [, flags = '', widthIndex, width, dot, precisionIndex, precision, index, verb = ''] = found
     let isIndexGood = this.#goTo(widthIndex)
     let problems = ''
-    let wide = this.#size(width)
-    if (width !== undefined && (wide === undefined || wide > WIDTH_MAX || wide < -WIDTH_MAX)) {
+    let widthValue = this.#size(width)
+    if (width !== undefined && (widthValue === undefined || widthValue > WIDTH_MAX || widthValue < -WIDTH_MAX)) {
       problems += '%!(BADWIDTH)'
-      wide = undefined
+      widthValue = undefined
     }
     isIndexGood = this.#goTo(precisionIndex) && isIndexGood
-    let precise = dot === undefined ? undefined : precision === undefined ? 0 : this.#size(precision)
-    if (precision !== undefined && (precise === undefined || precise > WIDTH_MAX || precise < 0)) {
+    let precisionValue = dot === undefined ? undefined : precision === undefined ? 0 : this.#size(precision)
+    if (precision !== undefined && (precisionValue === undefined || precisionValue > WIDTH_MAX || precisionValue < 0)) {
       problems += '%!(BADPREC)'
-      precise = undefined
+      precisionValue = undefined
     }
     isIndexGood = this.#goTo(index) && isIndexGood
     if (verb === '') return `${problems}%!(NOVERB)`
@@ -74,15 +74,15 @@ export class FormatReader {
     if (!isIndexGood) return `${problems}%!${verb}(BADINDEX)`
     if (this.#value >= this.#values.length) return `${problems}%!${verb}(MISSING)`
     const value = this.#values[this.#value++]
-    const allFlags = flags + (wide !== undefined && wide < 0 ? '-' : '')
+    const allFlags = flags + (widthValue !== undefined && widthValue < 0 ? '-' : '')
     return {
       before: problems,
       value,
       directive: {
         verb,
         flags: allFlags.includes('-') ? allFlags.replaceAll('0', '') : allFlags,
-        width: wide === undefined ? undefined : Math.abs(wide),
-        precision: precise,
+        width: widthValue === undefined ? undefined : Math.abs(widthValue),
+        precision: precisionValue,
       },
     }
   }

@@ -1,7 +1,7 @@
 import { bytesOfText } from './byte-text.ts'
 import { isPrintable } from './quote.ts'
 
-const HTML: Readonly<Record<string, string>> = {
+const HTML_ESCAPES: Readonly<Record<string, string>> = {
   '\0': '\ufffd',
   '"': '&#34;',
   "'": '&#39;',
@@ -12,7 +12,7 @@ const HTML: Readonly<Record<string, string>> = {
 
 /** Escapes text for HTML. */
 export function escapeHtml(text: string): string {
-  return text.replace(/[\0"'&<>]/g, character => HTML[character] ?? character)
+  return text.replace(/[\0"'&<>]/g, character => HTML_ESCAPES[character] ?? character)
 }
 
 /** Escapes text for a JavaScript string literal. */

@@ -27,11 +27,11 @@ type Node = Operand | Command | Call
 const NOTHING = Symbol('nothing')
 type Piped = Value | typeof NOTHING
 /** Arguments of a method call. */
-interface Given {
+interface MethodArguments {
   readonly operands: readonly Operand[]
   readonly piped: Piped
 }
-const NONE: Given = { operands: [], piped: NOTHING }
+const NONE: MethodArguments = { operands: [], piped: NOTHING }
 
 /** Evaluates pipelines, and holds the variables of one run of a template. */
 export class Evaluator {
@@ -116,7 +116,7 @@ export class Evaluator {
     }
   }
 
-  #fields(dot: Value, operand: Operand & { readonly names: readonly string[] }, given: Given): Value {
+  #fields(dot: Value, operand: Operand & { readonly names: readonly string[] }, given: MethodArguments): Value {
     this.#node = operand
     const hasArguments = given.operands.length > 0 || given.piped !== NOTHING
     let value = dot
@@ -158,7 +158,7 @@ export class Evaluator {
     return item
   }
 
-  #method(dot: Value, call: Methods[string] | undefined, name: string, { operands, piped }: Given): Value {
+  #method(dot: Value, call: Methods[string] | undefined, name: string, { operands, piped }: MethodArguments): Value {
     const [first] = operands
     const count = operands.length + (piped === NOTHING ? 0 : 1)
     if (count !== 1 || call === undefined) this.fail(`wrong number of args for ${name}: want 1 got ${count}`)
@@ -181,7 +181,7 @@ export class Evaluator {
     const least = rest === undefined ? '' : 'at least '
     if (count < parameters.length || (rest === undefined && count > parameters.length))
       this.fail(`wrong number of args for ${name}: want ${least}${parameters.length} got ${count}`)
-    if (name === 'and' || name === 'or') return this.#firstThat(dot, name === 'or', operands, piped)
+    if (name === 'and' || name === 'or') return this.#shortCircuit(dot, name === 'or', operands, piped)
     const args = operands.map((operand, at) => this.#argument(dot, operand, parameters[at] ?? rest ?? ANY))
     if (piped !== NOTHING) args.push(this.#checked(piped, parameters[count - 1] ?? rest ?? ANY))
     if (name === 'call') this.#refuseCall(whole, operands[0], args[0])
@@ -202,7 +202,7 @@ export class Evaluator {
   }
 
   /** Short-circuits: returns the first true operand (`or`) or the first false one (`and`), else the last. */
-  #firstThat(dot: Value, isOr: boolean, operands: readonly Operand[], piped: Piped): Value {
+  #shortCircuit(dot: Value, isOr: boolean, operands: readonly Operand[], piped: Piped): Value {
     let value: Value
     for (const operand of operands) {
       value = this.#argument(dot, operand, ANY)

@@ -12,12 +12,12 @@ type Jump = 'break' | 'continue' | undefined
 export class Executor {
   readonly #execution: Execution
   readonly #template: string
-  readonly #values: Evaluator
+  readonly #evaluator: Evaluator
   readonly #output: string[]
   constructor(execution: Execution, template: string, data: Value, output: string[], caller?: Call) {
     this.#execution = execution
     this.#template = template
-    this.#values = new Evaluator(execution, template, data, caller)
+    this.#evaluator = new Evaluator(execution, template, data, caller)
     this.#output = output
   }
 
@@ -28,7 +28,7 @@ export class Executor {
       this.#statements(data, statements)
     } catch (error) {
       if (!(error instanceof TooCostly)) throw error
-      this.#values.fail(error.message, 'template-too-costly')
+      this.#evaluator.fail(error.message, 'template-too-costly')
     }
   }
 
@@ -52,7 +52,7 @@ export class Executor {
       case 'continue':
         return statement.kind
       case 'pipeline': {
-        const value = this.#values.pipeline(dot, statement)
+        const value = this.#evaluator.pipeline(dot, statement)
         if (statement.variables.length === 0) this.#write(value == null ? '<no value>' : showValue(value))
         return undefined
       }
@@ -60,7 +60,7 @@ export class Executor {
         this.#call(dot, statement)
         return undefined
       default:
-        return this.#values.scoped(() => this.#choice(dot, statement))
+        return this.#evaluator.scoped(() => this.#choice(dot, statement))
     }
   }
 
@@ -71,18 +71,18 @@ export class Executor {
 
   #choice(dot: Value, choice: Choice): Jump {
     if (choice.kind === 'range') return this.#range(dot, choice)
-    const value = this.#values.pipeline(dot, choice.pipeline)
+    const value = this.#evaluator.pipeline(dot, choice.pipeline)
     if (!isTrue(value)) return this.#statements(dot, choice.otherwise)
     return this.#statements(choice.kind === 'with' ? value : dot, choice.body)
   }
 
   #range(dot: Value, { pipeline, body, otherwise }: Choice): Jump {
-    const value = this.#values.pipeline(dot, pipeline)
+    const value = this.#evaluator.pipeline(dot, pipeline)
     let isEmpty = true
     for (const [key, item] of this.#items(value, pipeline)) {
       this.#execution.budget.step()
       isEmpty = false
-      const jump = this.#values.scoped(() => {
+      const jump = this.#evaluator.scoped(() => {
         this.#setLoopVariables(pipeline, key, item)
         return this.#statements(item, body)
       })
@@ -97,22 +97,23 @@ export class Executor {
       for (const [at, item] of value.items.entries()) yield [BigInt(at), item]
     } else if (value instanceof GoMap) yield* value.entries
     else if (typeof value === 'bigint') {
-      if (variables.length > 1) this.#values.fail(`can't use ${value} to iterate over more than one variable`)
+      if (variables.length > 1) this.#evaluator.fail(`can't use ${value} to iterate over more than one variable`)
       for (let at = 0n; at < value; at++) yield [at, at]
-    } else this.#values.fail(`range can't iterate over ${showValue(value)}`)
+    } else this.#evaluator.fail(`range can't iterate over ${showValue(value)}`)
   }
 
   #setLoopVariables({ variables, isAssignment }: Pipeline, key: Value, item: Value): void {
     const [first, second] = variables
     if (first === undefined) return
-    this.#values.setVariable(first, second === undefined ? item : key, isAssignment)
-    if (second !== undefined) this.#values.setVariable(second, item, isAssignment)
+    this.#evaluator.setVariable(first, second === undefined ? item : key, isAssignment)
+    if (second !== undefined) this.#evaluator.setVariable(second, item, isAssignment)
   }
 
   #call(dot: Value, call: Call): void {
-    this.#values.pointAt(call)
-    if (!this.#execution.definitions.has(call.name)) this.#values.fail(`template ${quoteText(call.name)} not defined`)
-    const data = call.pipeline === undefined ? undefined : this.#values.pipeline(dot, call.pipeline)
+    this.#evaluator.pointAt(call)
+    if (!this.#execution.definitions.has(call.name))
+      this.#evaluator.fail(`template ${quoteText(call.name)} not defined`)
+    const data = call.pipeline === undefined ? undefined : this.#evaluator.pipeline(dot, call.pipeline)
     new Executor(this.#execution, call.name, data, this.#output, call).run(data)
   }
 }

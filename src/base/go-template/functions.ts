@@ -18,35 +18,35 @@ export type TemplateFunctions = Readonly<Record<string, TemplateFunction>>
 
 const NO_ORDER = 'invalid type for comparison'
 
-const values = (call: TemplateFunction['call']): TemplateFunction => ({ parameters: [], rest: ANY, call })
-const withOne = (call: TemplateFunction['call']): TemplateFunction => ({ parameters: [ANY], rest: ANY, call })
-const two = (call: TemplateFunction['call']): TemplateFunction => ({ parameters: [ANY, ANY], call })
+const variadic = (call: TemplateFunction['call']): TemplateFunction => ({ parameters: [], rest: ANY, call })
+const oneOrMore = (call: TemplateFunction['call']): TemplateFunction => ({ parameters: [ANY], rest: ANY, call })
+const binary = (call: TemplateFunction['call']): TemplateFunction => ({ parameters: [ANY, ANY], call })
 
 /** The builtins of Go's text/template. The evaluator handles `and`, `or` and `call`. */
 export const BUILTINS: TemplateFunctions = {
-  and: withOne(() => undefined),
-  or: withOne(() => undefined),
-  call: withOne(() => undefined),
+  and: oneOrMore(() => undefined),
+  or: oneOrMore(() => undefined),
+  call: oneOrMore(() => undefined),
   not: { parameters: [ANY], call: value => !isTrue(value) },
   len: { parameters: [ANY], call: length },
-  index: withOne(index),
-  slice: withOne(slice),
-  print: values((...args) => printValues(args)),
-  println: values((...args) => `${args.map(showValue).join(' ')}\n`),
+  index: oneOrMore(index),
+  slice: oneOrMore(slice),
+  print: variadic((...args) => printValues(args)),
+  println: variadic((...args) => `${args.map(showValue).join(' ')}\n`),
   printf: {
     parameters: ['string'],
     rest: ANY,
     call: (format, ...args) => printWithFormat(format as string, args),
   },
-  html: values((...args) => escapeHtml(joined(args))),
-  js: values((...args) => escapeJs(joined(args))),
-  urlquery: values((...args) => escapeQuery(joined(args))),
-  eq: withOne(equalsAny),
-  ne: two((a, b) => !isEqual(a, b)),
-  lt: two((a, b) => compare(a, b) < 0),
-  le: two((a, b) => compare(a, b) <= 0),
-  gt: two((a, b) => compare(a, b) > 0),
-  ge: two((a, b) => compare(a, b) >= 0),
+  html: variadic((...args) => escapeHtml(joined(args))),
+  js: variadic((...args) => escapeJs(joined(args))),
+  urlquery: variadic((...args) => escapeQuery(joined(args))),
+  eq: oneOrMore(equalsAny),
+  ne: binary((a, b) => !isEqual(a, b)),
+  lt: binary((a, b) => compare(a, b) < 0),
+  le: binary((a, b) => compare(a, b) <= 0),
+  gt: binary((a, b) => compare(a, b) > 0),
+  ge: binary((a, b) => compare(a, b) >= 0),
 }
 
 function joined(args: readonly Value[]): string {

@@ -53,9 +53,9 @@ class Parser {
       else if (token.kind === 'end') return { statements, end: 'EOF' }
       else if (token.kind !== 'open') this.#reader.unexpected(token, 'input')
       else {
-        const word = this.#reader.peekPast()
+        const word = this.#reader.peekNonSpace()
         if (word.kind === 'keyword' && (word.text === 'end' || word.text === 'else')) {
-          this.#reader.takePast()
+          this.#reader.takeNonSpace()
           return { statements, end: word.text }
         }
         const statement = word.kind === 'keyword' ? this.#keyword(word) : this.#pipelines.pipeline('command', 'close')
@@ -69,25 +69,25 @@ class Parser {
       case 'if':
       case 'with':
       case 'range':
-        this.#reader.takePast()
+        this.#reader.takeNonSpace()
         return this.#choice(word.text, word.at)
       case 'break':
       case 'continue':
-        this.#reader.takePast()
-        if (this.#reader.peekPast().kind !== 'close')
-          this.#reader.unexpected(this.#reader.takePast(), `{{${word.text}}}`)
-        this.#reader.takePast()
+        this.#reader.takeNonSpace()
+        if (this.#reader.peekNonSpace().kind !== 'close')
+          this.#reader.unexpected(this.#reader.takeNonSpace(), `{{${word.text}}}`)
+        this.#reader.takeNonSpace()
         if (this.#loops === 0) this.#reader.fail(`{{${word.text}}} outside {{range}}`)
         return { kind: word.text, at: word.at }
       case 'template':
-        this.#reader.takePast()
+        this.#reader.takeNonSpace()
         return this.#call()
       case 'block':
-        this.#reader.takePast()
+        this.#reader.takeNonSpace()
         return this.#block()
       case 'define':
         if (this.#reader.isNested) return this.#pipelines.pipeline('command', 'close')
-        this.#reader.takePast()
+        this.#reader.takeNonSpace()
         this.#define()
         return undefined
       default:
@@ -113,9 +113,9 @@ class Parser {
 
   /** The rest after {{else. {{else if …}} needs no {{end}} of its own. */
   #otherwise(kind: Choice['kind']): readonly Statement[] {
-    const word = this.#reader.peekPast()
+    const word = this.#reader.peekNonSpace()
     if (kind !== 'range' && word.kind === 'keyword' && word.text === kind) {
-      this.#reader.takePast()
+      this.#reader.takeNonSpace()
       return [this.#reader.deeper(() => this.#choice(kind, word.at))]
     }
     this.#close('else')
@@ -127,15 +127,15 @@ class Parser {
   }
 
   #close(context: string): void {
-    const token = this.#reader.takePast()
+    const token = this.#reader.takeNonSpace()
     if (token.kind !== 'close') this.#reader.unexpected(token, context)
   }
 
   #call(): Statement {
     const { name, at } = this.#pipelines.templateName('template clause')
-    if (this.#reader.peekPast().kind !== 'close')
+    if (this.#reader.peekNonSpace().kind !== 'close')
       return { kind: 'template', name, pipeline: this.#pipelines.pipeline('template clause', 'close'), at }
-    this.#reader.takePast()
+    this.#reader.takeNonSpace()
     return { kind: 'template', name, pipeline: undefined, at }
   }
 
@@ -157,7 +157,7 @@ class Parser {
   #body(name: string): void {
     const loops = this.#loops
     this.#loops = 0
-    const body = this.#pipelines.apart(() => this.#reader.deeper(() => this.#statements()))
+    const body = this.#pipelines.inNewScope(() => this.#reader.deeper(() => this.#statements()))
     if (body.end === 'EOF') this.#reader.fail('unexpected EOF')
     if (body.end === 'else') this.#reader.fail('unexpected {{else}}')
     this.#close('end')

@@ -38,7 +38,7 @@ export class PipelineParser {
   }
 
   /** Parses a nested template, which does not see the variables around it. */
-  apart<T>(run: () => T): T {
+  inNewScope<T>(run: () => T): T {
     const outer = this.#variables
     this.#variables = ['$']
     const result = run()
@@ -47,19 +47,19 @@ export class PipelineParser {
   }
 
   pipeline(context: string, end: 'close' | ')'): Pipeline {
-    const at = this.#reader.peekPast().at
+    const at = this.#reader.peekNonSpace().at
     const { variables, isAssignment } = this.#declarations(context)
     const commands: Command[] = []
     while (true) {
-      const token = this.#reader.peekPast()
+      const token = this.#reader.peekNonSpace()
       const isEnd = end === 'close' ? token.kind === 'close' : isSign(token, ')')
       if (isEnd) {
-        this.#reader.takePast()
+        this.#reader.takeNonSpace()
         this.#checkPipeline(commands, context)
         return { kind: 'pipeline', variables, isAssignment, commands, at }
       }
       if (!BEGINS_COMMAND.has(token.kind) && !isSign(token, '('))
-        this.#reader.unexpected(this.#reader.takePast(), context)
+        this.#reader.unexpected(this.#reader.takeNonSpace(), context)
       commands.push(this.#command())
     }
   }
@@ -75,20 +75,20 @@ export class PipelineParser {
   /** $x := or $x = or $i, $x := */
   #declarations(context: string): { readonly variables: readonly string[]; readonly isAssignment: boolean } {
     const variables: string[] = []
-    while (this.#reader.peekPast().kind === 'variable') {
+    while (this.#reader.peekNonSpace().kind === 'variable') {
       const from = this.#reader.position
-      const variable = this.#reader.takePast()
-      const sign = this.#reader.peekPast()
+      const variable = this.#reader.takeNonSpace()
+      const sign = this.#reader.peekNonSpace()
       if (isSign(sign, ',')) {
-        this.#reader.takePast()
+        this.#reader.takeNonSpace()
         variables.push(variable.text)
         this.#declare(variable.text)
         if (context !== 'range' || variables.length > 1) this.#reader.fail(`too many declarations in ${context}`)
-        if (this.#reader.peekPast().kind !== 'variable') this.#reader.fail('range can only initialize variables')
+        if (this.#reader.peekNonSpace().kind !== 'variable') this.#reader.fail('range can only initialize variables')
         continue
       }
       if (isSign(sign, ':=') || isSign(sign, '=')) {
-        this.#reader.takePast()
+        this.#reader.takeNonSpace()
         variables.push(variable.text)
         this.#declare(variable.text)
         return { variables, isAssignment: sign.text === '=' }
@@ -106,7 +106,7 @@ export class PipelineParser {
 
   #command(): Command {
     const operands: Operand[] = []
-    const { at } = this.#reader.peekPast()
+    const { at } = this.#reader.peekNonSpace()
     while (true) {
       this.#reader.skipSpace()
       const operand = this.#operand()
@@ -135,14 +135,14 @@ export class PipelineParser {
   }
 
   #term(): Operand | undefined {
-    const token = this.#reader.peekPast()
+    const token = this.#reader.peekNonSpace()
     const { at, text } = token
     if (isSign(token, '(')) {
-      this.#reader.takePast()
+      this.#reader.takeNonSpace()
       return this.#reader.deeper(() => this.pipeline('parenthesized pipeline', ')'))
     }
     if (!BEGINS_COMMAND.has(token.kind)) return undefined
-    this.#reader.takePast()
+    this.#reader.takeNonSpace()
     switch (token.kind) {
       case 'name':
         if (!this.#isFunction(text)) this.#reader.fail(`function ${quoteText(text)} not defined`)
@@ -182,7 +182,7 @@ export class PipelineParser {
   }
 
   templateName(context: string): { readonly name: string; readonly at: number } {
-    const token = this.#reader.takePast()
+    const token = this.#reader.takeNonSpace()
     if (token.kind !== 'text literal') this.#reader.unexpected(token, context)
     return { name: this.#unquoted(token), at: token.at }
   }

@@ -34,13 +34,13 @@ export function printWithFormat(text: string, values: readonly Value[]): string 
 function format(value: Value, directive: Directive): string {
   const { verb, flags } = directive
   if (verb === 'T') return pad(value == null ? '<nil>' : typeOf(value), directive)
-  const isSource = verb === 'v' && flags.includes('#')
+  const isGoSyntax = verb === 'v' && flags.includes('#')
   if (value === null || value === undefined)
-    return verb !== 'v' ? `%!${verb}(<nil>)` : pad(isSource ? 'interface {}(nil)' : '<nil>', directive)
-  if (typeof value === 'object') return formatMany(value, directive, isSource)
+    return verb !== 'v' ? `%!${verb}(<nil>)` : pad(isGoSyntax ? 'interface {}(nil)' : '<nil>', directive)
+  if (typeof value === 'object') return formatComposite(value, directive, isGoSyntax)
   const text =
     typeof value === 'string'
-      ? formatText(value, directive, isSource)
+      ? formatText(value, directive, isGoSyntax)
       : typeof value === 'bigint'
         ? formatInteger(value, directive)
         : typeof value === 'number'
@@ -51,22 +51,23 @@ function format(value: Value, directive: Directive): string {
   return text ?? `%!${verb}(${typeOf(value)}=${format(value, { ...directive, verb: 'v' })})`
 }
 
-function formatMany(value: GoList | GoMap | GoStruct, directive: Directive, isSource: boolean): string {
+function formatComposite(value: GoList | GoMap | GoStruct, directive: Directive, isGoSyntax: boolean): string {
   const show = (item: Value): string => format(item, directive)
-  const type = isSource ? typeOf(value) : ''
+  const type = isGoSyntax ? typeOf(value) : ''
   if (value instanceof GoList) {
     const items = value.items.map(show)
-    return isSource ? `${type}{${items.join(', ')}}` : `[${items.join(' ')}]`
+    return isGoSyntax ? `${type}{${items.join(', ')}}` : `[${items.join(' ')}]`
   }
   const isMap = value instanceof GoMap
   const entries = [...(isMap ? value.entries : value.fields)]
-  if (isSource) return `${type}{${entries.map(([key, item]) => `${isMap ? show(key) : key}:${show(item)}`).join(', ')}}`
+  if (isGoSyntax)
+    return `${type}{${entries.map(([key, item]) => `${isMap ? show(key) : key}:${show(item)}`).join(', ')}}`
   if (isMap) return `map[${entries.map(([key, item]) => `${show(key)}:${show(item)}`).join(' ')}]`
   const isNamed = directive.flags.includes('+')
   return `{${entries.map(([key, item]) => (isNamed ? `${key}:` : '') + show(item)).join(' ')}}`
 }
 
-function formatText(text: string, directive: Directive, isSource: boolean): string | undefined {
+function formatText(text: string, directive: Directive, isGoSyntax: boolean): string | undefined {
   const { verb, flags, precision } = directive
   const isHex = verb === 'x' || verb === 'X'
   // %.3s counts characters, %.3x bytes.
@@ -84,7 +85,7 @@ function formatText(text: string, directive: Directive, isSource: boolean): stri
       : (pairs.length > 0 ? mark : '') + pairs.join('')
     return pad(verb === 'X' ? hex.toUpperCase() : hex, directive)
   }
-  if (verb === 'q' || isSource) {
+  if (verb === 'q' || isGoSyntax) {
     const isRaw = verb === 'q' && flags.includes('#') && !/[`\0-\x08\n-\x1f\x7f\ufeff]/.test(cut)
     return pad(isRaw ? `\`${cut}\`` : quoteText(cut, { ascii: verb === 'q' && flags.includes('+') }), directive)
   }

@@ -45,12 +45,12 @@ export class TokenReader {
     while (this.peek().kind === 'space') this.#next++
   }
 
-  peekPast(): Token {
+  peekNonSpace(): Token {
     this.skipSpace()
     return this.peek()
   }
 
-  takePast(): Token {
+  takeNonSpace(): Token {
     this.skipSpace()
     return this.take()
   }

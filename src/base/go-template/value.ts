@@ -87,7 +87,7 @@ export function textList(texts: readonly string[]): GoList {
 /** Converts parsed JSON to a template value. */
 export function valueOfJson(data: unknown): Value {
   if (data === undefined || data === null) return null
-  if (typeof data === 'number') return isWritten(data) ? BigInt(String(data)) : data
+  if (typeof data === 'number') return printsAsInteger(data) ? BigInt(String(data)) : data
   if (typeof data === 'string' || typeof data === 'boolean' || typeof data === 'bigint') return data
   if (Array.isArray(data)) return new GoList(data.map(valueOfJson), typeOfAll(data))
   const entries = Object.entries(data).filter(([, value]) => value !== undefined)
@@ -98,7 +98,7 @@ export function valueOfJson(data: unknown): Value {
 }
 
 /** Whether JSON printed all digits of the number: timestamps in nanoseconds exceed 2^53. */
-function isWritten(number: number): boolean {
+function printsAsInteger(number: number): boolean {
   return Number.isInteger(number) && Math.abs(number) < 1e21
 }
 

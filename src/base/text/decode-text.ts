@@ -15,7 +15,7 @@ export function decodeText(bytes: Uint8Array): string | TextFault {
   if (encoding === undefined)
     return { line: 1, column: 1, message: 'the file is saved as UTF-32; save it as UTF-8 instead' }
   try {
-    return joinLineEnds(new TextDecoder(encoding, { fatal: true }).decode(bytes))
+    return normalizeLineEndings(new TextDecoder(encoding, { fatal: true }).decode(bytes))
   } catch {
     return encoding === 'utf-8'
       ? strayByte(bytes)
@@ -47,13 +47,13 @@ function encodingOf(bytes: Uint8Array): 'utf-8' | 'utf-16le' | 'utf-16be' | unde
   return first !== 0 && second === 0 ? 'utf-16le' : 'utf-8'
 }
 
-function joinLineEnds(text: string): string {
+function normalizeLineEndings(text: string): string {
   return text.includes('\r') ? text.replace(/\r\n?/g, '\n') : text
 }
 
 function strayByte(bytes: Uint8Array): TextFault {
   const valid = validLength(bytes)
-  const before = joinLineEnds(new TextDecoder().decode(bytes.subarray(0, valid)))
+  const before = normalizeLineEndings(new TextDecoder().decode(bytes.subarray(0, valid)))
   const byte = (bytes[valid] ?? 0).toString(16).toUpperCase().padStart(2, '0')
   return {
     line: before.split('\n').length,

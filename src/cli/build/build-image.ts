@@ -29,7 +29,7 @@ export async function buildImage(
   refuseRego(path, flags)
   // A failed build must not leave the id of an earlier one.
   if (flags.iidfile !== undefined && !flags.iidfile.startsWith('/dev/')) await rm(flags.iidfile, { force: true })
-  const [needsSolver] = solverFlags(flags, context)
+  const [needsSolver] = buildKitOnlyFlags(flags, context)
   const classic = async (reason: string): Promise<boolean> => {
     if (needsSolver !== undefined)
       throw new ShoalError('not-implemented', 'not-supported', `${needsSolver} needs BuildKit's API, but ${reason}`)
@@ -39,7 +39,7 @@ export async function buildImage(
   const connected = await connectBuilder(context)
   if (typeof connected === 'string') return classic(`the daemon does not serve it (${connected})`)
   using builder = connected
-  const needsClassic = await classicFlag(context, builder, flags)
+  const needsClassic = await classicOnlyFlag(context, builder, flags)
   if (needsClassic !== undefined) return await classic(`${needsClassic} needs the classic one`)
   if (!flags.rm || flags['no-rm']) {
     if (needsSolver === undefined) return await classic('')
@@ -49,7 +49,7 @@ export async function buildImage(
 }
 
 /** The given flags that the classic API has no field for. */
-function solverFlags(flags: BuildFlags, { environment }: CliContext): readonly string[] {
+function buildKitOnlyFlags(flags: BuildFlags, { environment }: CliContext): readonly string[] {
   const lists = [
     'allow',
     'annotation',
@@ -77,7 +77,7 @@ function solverFlags(flags: BuildFlags, { environment }: CliContext): readonly s
 }
 
 /** The first given flag that needs the classic API: BuildKit's lacks it, or this daemon would ignore it there. */
-async function classicFlag(
+async function classicOnlyFlag(
   { signal }: CliContext,
   { client }: Builder,
   flags: BuildFlags,

@@ -6,7 +6,7 @@ import { readNamedFile } from '../files.ts'
 import type { BuildFlags } from './build-flags.ts'
 
 /** Size limit of all secrets of a classic build, encoded: they travel in a header. */
-const SECRETS_BYTES_MAX = 8 * 1024
+const SECRETS_HEADER_BYTES_MAX = 8 * 1024
 /** BuildKit's size limit for one secret. */
 export const SECRET_BYTES_MAX = 500 * 1024
 type SecretFlags = Pick<BuildFlags, 'secret' | 'secretData'>
@@ -24,7 +24,7 @@ export function readSecrets(
 ): ReadonlyMap<string, Buffer> {
   const found = new Map<string, Buffer>([...secretData].map(([id, data]) => [id, Buffer.from(data)]))
   for (const text of texts.filter(text => text !== '')) {
-    const { id, file, variable = '' } = readSecret(text, environment)
+    const { id, file, variable = '' } = parseSecretFlag(text, environment)
     if (file === undefined && environment[variable] === undefined) onUnset(text, variable)
     const value = file === undefined ? Buffer.from(environment[variable] ?? '') : readNamedFile(file)
     if (value.length > SECRET_BYTES_MAX) throw tooLarge(`the secret ${id} has more than ${SECRET_BYTES_MAX} bytes`)
@@ -33,7 +33,7 @@ export function readSecrets(
   return found
 }
 
-function readSecret(
+function parseSecretFlag(
   text: string,
   environment: Environment,
 ): { readonly id: string; readonly file?: string; readonly variable?: string } {
@@ -46,25 +46,25 @@ function readSecret(
   if (fields.has('env') || type === 'env') return { id, variable: fields.get('env') ?? source ?? id }
   if (source !== undefined || type === 'file') return { id, file: source ?? id }
   if (environment[id] !== undefined) return { id, variable: id }
-  if (!existsSync(id)) throw unset(text, id)
+  if (!existsSync(id)) throw unsetVariableError(text, id)
   return { id, file: id }
 }
 
 /** The secrets as a header of the classic API. @throws `bad-usage`, `secrets-too-large` */
 export function secretsHeader(flags: SecretFlags, environment: Environment): string {
   const secrets = readSecrets(flags, environment, (text, name) => {
-    throw unset(text, name)
+    throw unsetVariableError(text, name)
   })
   const found = Object.fromEntries([...secrets].map(([id, value]) => [id, value.toString('base64')]))
   const header = Buffer.from(JSON.stringify(found)).toString('base64')
-  if (header.length > SECRETS_BYTES_MAX)
+  if (header.length > SECRETS_HEADER_BYTES_MAX)
     throw tooLarge(
-      `the secrets of a classic build may have ${SECRETS_BYTES_MAX} bytes in all, encoded; these have ${header.length}`,
+      `the secrets of a classic build may have ${SECRETS_HEADER_BYTES_MAX} bytes in all, encoded; these have ${header.length}`,
     )
   return header
 }
 
-function unset(text: string, name: string): Error {
+function unsetVariableError(text: string, name: string): Error {
   return badValue('secret', text, `the environment has no ${name}; use src=FILE or env=NAME`)
 }
 

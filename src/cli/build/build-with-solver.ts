@@ -24,14 +24,14 @@ import { readInputs, type BuildInputs } from './request/inputs.ts'
 import { LOCAL_DELETE, readOutputs, type BuildOutput } from './request/outputs.ts'
 import { readSourcePolicy, SOURCE_POLICY } from './request/policies.ts'
 import { OciLayout, type Descriptor } from './session/oci-layout.ts'
-import { serveSession, type Offers } from './session/serve-session.ts'
+import { serveSession, type SessionResources } from './session/serve-session.ts'
 import { SshAgents } from './session/ssh-agents.ts'
-import { failureOf, hasCapability, solve, type Solved } from './solve.ts'
+import { failureOf, hasCapability, solve, type SolveResult } from './solve.ts'
 
-type Texts = Readonly<Record<string, string>>
+type StringMap = Readonly<Record<string, string>>
 
-interface Plan extends Offers {
-  readonly options: Texts
+interface Plan extends SessionResources {
+  readonly options: StringMap
   readonly caches: Caches
   readonly call: Call | undefined
 }
@@ -43,7 +43,7 @@ export interface BuildOrder {
   readonly flags: BuildFlags
   readonly stdin: AsyncIterable<Uint8Array>
   /** Extra frontend options, in addition to those from the flags. */
-  readonly options?: Texts
+  readonly options?: StringMap
 }
 
 /** Builds as a client of BuildKit's API. @returns false, with the exit status set, when the build failed */
@@ -74,7 +74,7 @@ export async function runBuild(
   builder: Builder,
   order: BuildOrder,
   onStatus: (status: BuildStatus) => void,
-): Promise<Solved & { readonly plan: Plan; readonly ref: string }> {
+): Promise<SolveResult & { readonly plan: Plan; readonly ref: string }> {
   const { client, worker } = builder
   const { path, flags } = order
   const plan = await planBuild(context, worker, order)
@@ -145,7 +145,7 @@ function agentsOf(path: string, { ssh }: BuildFlags, { environment }: CliContext
   return ssh.length === 0 && isOverSsh && environment['SSH_AUTH_SOCK'] ? ['default'] : ssh.filter(text => text !== '')
 }
 
-function frontendOf(options: Texts): { readonly frontend: string; readonly frontendOpt: Texts } {
+function frontendOf(options: StringMap): { readonly frontend: string; readonly frontendOpt: StringMap } {
   const cmdline = options['build-arg:BUILDKIT_SYNTAX']
   if (cmdline === undefined) return { frontend: 'dockerfile.v0', frontendOpt: options }
   const [source = ''] = cmdline.trim().split(' ')
@@ -181,7 +181,7 @@ function exporterOf({ type, attrs }: BuildOutput, { hasManifests, isShoal }: Bui
 async function finishOutputs(
   context: CliContext,
   { outputs }: Plan,
-  answer: Texts,
+  answer: StringMap,
   { worker, isQuiet }: { readonly worker: BuildWorker; readonly isQuiet: boolean },
 ): Promise<void> {
   for (const { attrs, target } of outputs) {
@@ -189,7 +189,7 @@ async function finishOutputs(
     if (isTrue(attrs['push']) && !worker.hasManifests)
       for (const name of names) await pushImage({ ...context, stdout: context.stderr }, name, { isQuiet })
     if (target?.kind !== 'layout') continue
-    const descriptor = decoded(answer['containerimage.descriptor'] ?? '') as Descriptor
+    const descriptor = decodeJsonObject(answer['containerimage.descriptor'] ?? '') as Descriptor
     const layout = new OciLayout(target.path)
     if (names.length === 0) layout.put(descriptor, 'latest')
     for (const name of names.map(parseReference)) layout.put(descriptor, name.tag ?? 'latest', referenceKey(name))
@@ -199,7 +199,7 @@ async function finishOutputs(
 async function reportResult(
   context: CliContext,
   { iidfile, 'metadata-file': metadataFile }: BuildFlags,
-  answer: Texts,
+  answer: StringMap,
   { printsId, ref }: { readonly printsId: boolean; readonly ref: string },
 ): Promise<void> {
   const id = answer['containerimage.config.digest'] ?? answer['containerimage.digest'] ?? ''
@@ -207,12 +207,12 @@ async function reportResult(
   if (iidfile !== undefined) await writeFile(iidfile, id)
   if (metadataFile === undefined) return
   const entries = Object.entries({ 'buildx.build.ref': `default/default/${ref}`, ...answer })
-  const metadata = Object.fromEntries(entries.map(([name, text]) => [name, decoded(text) ?? text]))
+  const metadata = Object.fromEntries(entries.map(([name, text]) => [name, decodeJsonObject(text) ?? text]))
   await writeFile(metadataFile, JSON.stringify(metadata, undefined, 2))
 }
 
 /** Decodes a base64 JSON object in the daemon's response. Undefined for any other value. */
-function decoded(text: string): object | undefined {
+function decodeJsonObject(text: string): object | undefined {
   try {
     const value: unknown = JSON.parse(Buffer.from(text, 'base64').toString())
     return typeof value === 'object' && value !== null ? value : undefined

@@ -1,4 +1,4 @@
-const MAGIC: readonly string[] = ['1f8b', '425a68', 'fd377a58', '28b52ffd']
+const COMPRESSION_MAGIC: readonly string[] = ['1f8b', '425a68', 'fd377a58', '28b52ffd']
 const TAR_MAGIC_AT = 257
 
 /** Detects from its first bytes whether the input is an archive or a Dockerfile. `bytes` is the whole input. */
@@ -17,7 +17,7 @@ export async function peekInput(
     for (let next = await iterator.next(); next.done !== true; next = await iterator.next()) yield next.value
   }
   const isArchive =
-    MAGIC.some(magic => head.toString('hex', 0, 6).startsWith(magic)) ||
+    COMPRESSION_MAGIC.some(magic => head.toString('hex', 0, 6).startsWith(magic)) ||
     head.toString('latin1', TAR_MAGIC_AT, TAR_MAGIC_AT + 5) === 'ustar'
   return { isArchive, bytes: all() }
 }

@@ -17,7 +17,7 @@ import { CryptoRandom } from '../../platform/clock/crypto-random.ts'
 import type { SocketClient } from '../../platform/rpc/socket-client.ts'
 
 const BUILD_HEADER = 'buildkit-controlapi-buildid'
-const UNKNOWN = 2
+const GRPC_UNKNOWN = 2
 /** How long to wait for the remaining progress updates after the result. */
 const STATUS_WAIT_MS = 5000
 const SOLVE = rpcMethod<ClientSolveRequest, ClientSolveResponse>(
@@ -39,7 +39,7 @@ export interface SolveParts {
   readonly signal: AbortSignal
 }
 
-export interface Solved {
+export interface SolveResult {
   /** The exporters' response, with keys such as "containerimage.digest". */
   readonly answer: Readonly<Record<string, string>>
   /** The frontend's result metadata, which holds the output of --call. */
@@ -56,7 +56,7 @@ export async function solve(
   request: Draft<ControlSolveRequest> & { readonly ref: string },
   frontend: Pick<ClientSolveRequest, 'frontend' | 'frontendOpt'>,
   onStatus: (status: BuildStatus) => void,
-): Promise<Solved> {
+): Promise<SolveResult> {
   const { ref } = request
   const ended = new AbortController()
   const options = { metadata: { [BUILD_HEADER]: ref }, signal: AbortSignal.any([signal, ended.signal]) }
@@ -105,5 +105,5 @@ export function failureOf(error: unknown): BuildError {
 
 function statusOf(error: unknown): Uint8Array {
   if (error instanceof DetailedError) return error.status.bytes
-  return encode('BuildError', { code: UNKNOWN, message: messageOf(error).replace(/^moby\.[\w.]+\/\w+: /, '') })
+  return encode('BuildError', { code: GRPC_UNKNOWN, message: messageOf(error).replace(/^moby\.[\w.]+\/\w+: /, '') })
 }

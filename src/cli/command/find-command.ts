@@ -9,7 +9,7 @@ export type Found =
   | { readonly kind: 'group'; readonly group: string }
 
 /** Advice for users who type `docker buildx` under `alias docker=shoal`. */
-const BUILDX =
+const BUILDX_ADVICE =
   "of buildx, shoal has only 'buildx build'; 'shoal builder prune' and 'shoal system df' manage the cache. " +
   "For the others, such as bake, use the docker CLI with its buildx plugin: it works with shoal's daemon"
 
@@ -20,7 +20,7 @@ const COMPOSE_SWITCHES = ['--all-resources', '--compatibility', '--dry-run']
 
 /** @throws ShoalError `bad-usage` with the most similar command */
 export function findCommand(program: string, entries: readonly Entry[], given: readonly string[]): Found {
-  const words = given[0] === 'compose' ? withFlagsBehind(given.slice(1)) : given
+  const words = given[0] === 'compose' ? moveComposeFlags(given.slice(1)) : given
   const [group = '', second] = words
   for (const length of [2, 1]) {
     const name = words.slice(0, length).join(' ')
@@ -28,7 +28,8 @@ export function findCommand(program: string, entries: readonly Entry[], given: r
     if (entry !== undefined) return { kind: 'command', entry, name, rest: words.slice(name.split(' ').length) }
   }
   const isNamed = second?.startsWith('-') === false
-  if (group === 'buildx') throw badUsage(`unknown command: ${program} buildx${isNamed ? ` ${second}` : ''}; ${BUILDX}`)
+  if (group === 'buildx')
+    throw badUsage(`unknown command: ${program} buildx${isNamed ? ` ${second}` : ''}; ${BUILDX_ADVICE}`)
   if (group === 'compose' && second?.startsWith('-') === true && !['--help', '-h'].includes(second))
     throw badUsage(
       `unknown flag: ${second}; before its command, ${program} compose takes -f, -p, --env-file and --profile`,
@@ -43,14 +44,14 @@ export function findCommand(program: string, entries: readonly Entry[], given: r
 }
 
 /** `compose -f FILE logs` becomes `compose logs --file=FILE`. */
-function withFlagsBehind(words: readonly string[], flags: readonly string[] = []): readonly string[] {
+function moveComposeFlags(words: readonly string[], flags: readonly string[] = []): readonly string[] {
   const [first, ...rest] = words
   if (first === '--version' || first === '-v') return ['compose', 'version', ...rest]
-  if (first !== undefined && COMPOSE_SWITCHES.includes(first)) return withFlagsBehind(rest, [...flags, first])
+  if (first !== undefined && COMPOSE_SWITCHES.includes(first)) return moveComposeFlags(rest, [...flags, first])
   const [flag, letter, long, attached] = COMPOSE_FLAG.exec(first ?? '') ?? []
   if (flag === undefined) return ['compose', ...(first === undefined ? [] : [first, ...flags, ...rest])]
   const name = long ?? (letter === 'f' ? 'file' : 'project-name')
   const value = attached || flag.endsWith('=') ? attached : rest.shift()
   if (value === undefined) throw badUsage(`flag needs an argument: ${flag}`)
-  return withFlagsBehind(rest, [...flags, `--${name}=${value}`])
+  return moveComposeFlags(rest, [...flags, `--${name}=${value}`])
 }

@@ -3,13 +3,13 @@ import type { Flag } from './flag.ts'
 
 export type Pairs = Readonly<Record<string, string>>
 
-interface More {
+interface FlagOptions {
   readonly short?: string
   readonly value?: string
 }
 
 /** `--filter label=a --filter label=b` */
-export function filters(help: string, more: More = {}): Flag<Filters> {
+export function filters(help: string, options: FlagOptions = {}): Flag<Filters> {
   const read = (given: string, before: Filters): Filters | undefined => {
     if (given === '') return before
     const at = given.indexOf('=')
@@ -17,7 +17,7 @@ export function filters(help: string, more: More = {}): Flag<Filters> {
     const name = given.slice(0, at).trim().toLowerCase()
     return { ...before, [name]: [...(before[name] ?? []), given.slice(at + 1).trim()] }
   }
-  return { value: 'filter', help, initial: {}, read, rule: 'NAME=VALUE', ...more }
+  return { value: 'filter', help, initial: {}, read, rule: 'NAME=VALUE', ...options }
 }
 
 /** The `filters` parameter of a request. */
@@ -26,19 +26,19 @@ export function filterQuery(given: Filters): string | undefined {
 }
 
 /** `--label tier=front --label debug`: the second has an empty value. */
-export function pairs(help: string, more: More = {}): Flag<Pairs> {
+export function pairs(help: string, options: FlagOptions = {}): Flag<Pairs> {
   const read = (given: string, before: Pairs): Pairs | undefined => {
     const at = given.indexOf('=')
     const name = (at < 0 ? given : given.slice(0, at)).trim()
     return name === '' ? undefined : { ...before, [name]: at < 0 ? '' : given.slice(at + 1) }
   }
-  return { value: 'map', help, initial: {}, read, rule: 'NAME=VALUE', ...more }
+  return { value: 'map', help, initial: {}, read, rule: 'NAME=VALUE', ...options }
 }
 
 /** `--subnet A,B --subnet C`; a value with a comma in it stands in double quotes. */
-export function commaTexts(help: string, more: More = {}): Flag<readonly string[]> {
+export function commaTexts(help: string, options: FlagOptions = {}): Flag<readonly string[]> {
   const read = (given: string, before: readonly string[]): readonly string[] => [...before, ...splitCommas(given)]
-  return { value: 'strings', help, initial: [], read, rule: 'a list', ...more }
+  return { value: 'strings', help, initial: [], read, rule: 'a list', ...options }
 }
 
 function splitCommas(text: string): readonly string[] {

@@ -31,7 +31,7 @@ export type FlagValues<F extends Flags> = {
   readonly [Name in keyof F]: F[Name] extends Flag<infer Value> ? Value : never
 }
 
-interface More {
+interface FlagOptions {
   readonly short?: string
   readonly isHidden?: boolean
   /** The type that help shows. */
@@ -41,51 +41,58 @@ interface More {
 /** `--rm`, `--rm=false`: on or off. */
 export function toggle(
   help: string,
-  more: More & { readonly initial?: boolean; readonly takesWord?: boolean } = {},
+  options: FlagOptions & { readonly initial?: boolean; readonly takesWord?: boolean } = {},
 ): Flag<boolean> {
-  return { value: '', help, initial: false, read: readSwitch, rule: 'true or false', ...more }
+  return { value: '', help, initial: false, read: readSwitch, rule: 'true or false', ...options }
 }
 
-export function text(help: string, more: More = {}): Flag<string | undefined> {
-  return { value: 'string', help, initial: undefined, read: given => given, rule: 'a text', ...more }
+export function text(help: string, options: FlagOptions = {}): Flag<string | undefined> {
+  return { value: 'string', help, initial: undefined, read: given => given, rule: 'a text', ...options }
 }
 
 /** A flag that may be repeated. */
-export function texts(help: string, more: More = {}): Flag<readonly string[]> {
-  return { value: 'list', help, initial: [], read: (given, before) => [...before, given], rule: 'a text', ...more }
+export function texts(help: string, options: FlagOptions = {}): Flag<readonly string[]> {
+  return { value: 'list', help, initial: [], read: (given, before) => [...before, given], rule: 'a text', ...options }
 }
 
-export function integer(help: string, more: More = {}): Flag<number | undefined> {
+export function integer(help: string, options: FlagOptions = {}): Flag<number | undefined> {
   const read = (given: string) => (/^[+-]?\d+$/.test(given) ? Number(given) : undefined)
-  return { value: 'int', help, initial: undefined, read, rule: 'a whole number', ...more }
+  return { value: 'int', help, initial: undefined, read, rule: 'a whole number', ...options }
 }
 
 /** A whole number that is not negative. */
-export function count(help: string, more: More = {}): Flag<number | undefined> {
+export function count(help: string, options: FlagOptions = {}): Flag<number | undefined> {
   const read = (given: string) => (/^\+?\d+$/.test(given) ? Number(given) : undefined)
-  return { value: 'uint', help, initial: undefined, read, rule: 'a whole number, 0 or more', ...more }
+  return { value: 'uint', help, initial: undefined, read, rule: 'a whole number, 0 or more', ...options }
 }
 
-export function decimal(help: string, more: More = {}): Flag<number | undefined> {
+export function decimal(help: string, options: FlagOptions = {}): Flag<number | undefined> {
   const read = (given: string) => (/^[+-]?(\d+\.?\d*|\.\d+)$/.test(given) ? Number(given) : undefined)
-  return { value: 'decimal', help, initial: undefined, read, rule: 'a number such as 1.5', ...more }
+  return { value: 'decimal', help, initial: undefined, read, rule: 'a number such as 1.5', ...options }
 }
 
 /** A duration flag. Its value is in nanoseconds. */
-export function duration(help: string, more: More = {}): Flag<number | undefined> {
+export function duration(help: string, options: FlagOptions = {}): Flag<number | undefined> {
   return {
     value: 'duration',
     help,
     initial: undefined,
     read: parseDurationNs,
     rule: 'a duration such as 1m30s',
-    ...more,
+    ...options,
   }
 }
 
 /** A size flag. Its value is in bytes. */
-export function size(help: string, more: More = {}): Flag<number | undefined> {
-  return { value: 'bytes', help, initial: undefined, read: parseBinarySize, rule: 'a size such as 64m or 2g', ...more }
+export function size(help: string, options: FlagOptions = {}): Flag<number | undefined> {
+  return {
+    value: 'bytes',
+    help,
+    initial: undefined,
+    read: parseBinarySize,
+    rule: 'a size such as 64m or 2g',
+    ...options,
+  }
 }
 
 /**

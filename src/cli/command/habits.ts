@@ -1,7 +1,7 @@
 /** Shoal's equivalents of docker, Compose, kubectl and heroku commands, for "did you mean" suggestions. */
 
 /** Maps a Shoal command line to other tools' commands for the same job. A colon in heroku's counts as a space. */
-export const HABITS: Readonly<Record<string, string>> = {
+export const EQUIVALENTS: Readonly<Record<string, string>> = {
   up:
     'deploy, apply, launch, release, redeploy, stack apply, stack create, stack update, apps create, ' +
     'service deploy, compose watch, compose deploy',

@@ -5,7 +5,7 @@ import type { Flags } from './flag.ts'
 /** Columns of a terminal whose width is unknown. */
 const WIDTH = 80
 /** Minimum width of the texts beside long flags. */
-const LEAST_TEXT = 30
+const TEXT_WIDTH_MIN = 30
 
 /** The output of `shoal COMMAND --help`. */
 export function commandHelp(
@@ -95,7 +95,7 @@ function columns(rows: readonly (readonly [start: string, text: string])[], widt
   const left = Math.min(Math.max(...rows.map(([start]) => start.length)) + 3, Math.floor(width / 2))
   return rows
     .map(([start, text]) => {
-      const lines = wrap(text, Math.max(LEAST_TEXT, width - left)).map(line => `${' '.repeat(left)}${line}`)
+      const lines = wrap(text, Math.max(TEXT_WIDTH_MIN, width - left)).map(line => `${' '.repeat(left)}${line}`)
       const fits = start.length + 2 < left
       return fits ? `${start.padEnd(left)}${lines.join('\n').slice(left)}` : [start, ...lines].join('\n')
     })

@@ -15,10 +15,10 @@ export function parseInput(command: Pick<Command, 'flags' | 'endsAtWord'>, args:
   const words: string[] = []
   const set = (name: string, flag: Flag, text: string | undefined): void => {
     if (flag.instead !== undefined) throw badUsage(`--${name} is not supported: ${flag.instead}`)
-    if (text === undefined) throw badUsage(`flag needs an argument: ${describe(name, flag)}`)
+    if (text === undefined) throw badUsage(`flag needs an argument: ${describeFlag(name, flag)}`)
     const value = flag.read(text, values.has(name) ? values.get(name) : flag.initial)
     if (value === undefined)
-      throw badUsage(`invalid argument "${text}" for "${describe(name, flag)}" flag: it must be ${flag.rule}`)
+      throw badUsage(`invalid argument "${text}" for "${describeFlag(name, flag)}" flag: it must be ${flag.rule}`)
     values.set(name, value)
   }
   for (let at = 0; at < args.length; at++) {
@@ -71,7 +71,7 @@ export async function delegate(
 }
 
 /** Formats a flag's names for messages: `-n, --last`. */
-export function describe(name: string, { short }: Pick<Flag, 'short'>): string {
+export function describeFlag(name: string, { short }: Pick<Flag, 'short'>): string {
   return short === undefined ? `--${name}` : `-${short}, --${name}`
 }
 

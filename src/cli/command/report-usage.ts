@@ -13,14 +13,14 @@ export function reportUsage<T>(
   context: Pick<CliContext, 'stderr' | 'setExitCode'>,
   name: string,
   read: () => T,
-  right?: string,
+  usageLine?: string,
 ): T | undefined {
   try {
     return read()
   } catch (error) {
     if (!hasCode(error, 'bad-usage')) throw error
     const more = `Run '${name} --help' for more information`
-    context.stderr.write(`${messageOf(error)}\n\n${right === undefined ? '' : `Usage:  ${right}\n\n`}${more}\n`)
+    context.stderr.write(`${messageOf(error)}\n\n${usageLine === undefined ? '' : `Usage:  ${usageLine}\n\n`}${more}\n`)
     context.setExitCode(EXIT_USAGE)
     return undefined
   }

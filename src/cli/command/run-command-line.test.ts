@@ -7,7 +7,7 @@ import { command, type Entry, type Input } from './command.ts'
 import { findCommand } from './find-command.ts'
 import { text, toggle, type Flags } from './flag.ts'
 import { firstWords, rootHelp, subcommandHelp } from './root-help.ts'
-import { rows, runCommandLine } from './run-command-line.ts'
+import { groupRows, runCommandLine } from './run-command-line.ts'
 
 class Text extends Writable {
   text = ''
@@ -79,13 +79,13 @@ test("the program's help has common commands with summaries, the names of all ot
 
 test('the sections of help name only commands that exist', () => {
   for (const [group, sections] of Object.entries(TABLE.sections)) {
-    const known = new Map(group === '' ? firstWords(TABLE) : rows(TABLE.entries, group))
+    const known = new Map(group === '' ? firstWords(TABLE) : groupRows(TABLE.entries, group))
     for (const word of sections.flatMap(([, words]) => words)) assert.ok(known.has(word), `${group} ${word}`)
   }
 })
 
 test('a long group lists each command once, the common ones first', () => {
-  const all = rows(TABLE.entries, 'stack')
+  const all = groupRows(TABLE.entries, 'stack')
   const help = subcommandHelp(TABLE, 'stack', all)
   assert.match(help, /\nCommon commands:\n {2}deploy [^]*\nOther commands:\n {2}config /)
   assert.equal(help.match(/^ {2}\w/gm)?.length, all.length)

@@ -19,7 +19,7 @@ export async function runCommandLine(context: CliContext, table: Table, words: r
   if (found.kind === 'group') {
     const { group } = found
     if (group === '') return print(context, rootHelp(table, context.stdout.columns))
-    return print(context, subcommandHelp(table, group, rows(entries, group)))
+    return print(context, subcommandHelp(table, group, groupRows(entries, group)))
   }
   const { entry, name, rest } = found
   const loaded = await entry.load()
@@ -35,14 +35,14 @@ export async function runCommandLine(context: CliContext, table: Table, words: r
   const checked = reportUsage(
     context,
     `${program} ${name}`,
-    () => checkCount(`${program} ${name}`, command, input.words.length),
+    () => checkArgumentCount(`${program} ${name}`, command, input.words.length),
     usageOf(program, name, command.usage),
   )
   if (checked === true) await command.run(context, input)
 }
 
 /** Names and summaries of the commands of a group. */
-export function rows(entries: readonly Entry[], group: string): readonly (readonly [string, string])[] {
+export function groupRows(entries: readonly Entry[], group: string): readonly (readonly [string, string])[] {
   return entries
     .filter(({ names, isHidden }) => isHidden !== true && names.some(name => name.startsWith(`${group} `)))
     .map(
@@ -52,7 +52,7 @@ export function rows(entries: readonly Entry[], group: string): readonly (readon
     .sort(([one], [other]) => (one < other ? -1 : 1))
 }
 
-function checkCount(name: string, { words: [least, most] }: Command, count: number): true {
+function checkArgumentCount(name: string, { words: [least, most] }: Command, count: number): true {
   if (count >= least && count <= (most ?? count)) return true
   const number = (many: number): string => `${many === 0 ? 'no' : many} argument${many === 1 ? '' : 's'}`
   if (least === most)

@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { messageOf } from '../../base/errors.ts'
 import { TABLE } from '../command-table.ts'
 import { findCommand } from './find-command.ts'
-import { HABITS } from './habits.ts'
+import { EQUIVALENTS } from './habits.ts'
 import { parseInput } from './parse.ts'
 
 /** The command line that is suggested for an unknown one; undefined if there is none. */
@@ -38,7 +38,7 @@ test('a typo never suggests a removal or a stop', () => {
 })
 
 test('each suggested line is a command with flags that it has', async () => {
-  for (const line of Object.keys(HABITS)) {
+  for (const line of Object.keys(EQUIVALENTS)) {
     const found = findCommand('shoal', TABLE.entries, line.split(' '))
     assert(found.kind !== 'group', line)
     const command = await found.entry.load()

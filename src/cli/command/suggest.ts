@@ -1,5 +1,5 @@
 import { similar } from '../../base/text/closest.ts'
-import { HABITS, NOUNS, VERBS } from './habits.ts'
+import { EQUIVALENTS, NOUNS, VERBS } from './habits.ts'
 
 /** Destructive verbs, which are never suggested as the correction of a typo. */
 const DESTRUCTIVE = /^(rmi?|remove|revoke|prune|purge-logs|down|kill|stop|leave|disable|demote|drain)$/
@@ -26,10 +26,12 @@ export function suggest(program: string, names: readonly string[], typed: readon
         names.map(name => name.split(' ')[0] ?? ''),
       )
   const line =
-    lookUp(HABITS, `${first} ${second}`) ??
+    lookUp(EQUIVALENTS, `${first} ${second}`) ??
     translate(first, second) ??
     translate(second, first) ??
-    (isGroup ? corrected && `${first} ${corrected}` : (lookUp(HABITS, first) ?? translate(first, 'ls') ?? corrected))
+    (isGroup
+      ? corrected && `${first} ${corrected}`
+      : (lookUp(EQUIVALENTS, first) ?? translate(first, 'ls') ?? corrected))
   if (line !== undefined) return `did you mean '${program} ${line}'?`
   return isGroup ? `'${program} ${first} --help' lists its commands` : undefined
 }

@@ -2,14 +2,14 @@ import type { Mount } from '../../api/engine/engine-json.ts'
 import { macPathWarning, windowsPathFault } from '../../compose/laptop-paths.ts'
 import { printError, type CliContext } from '../cli-context.ts'
 import { badUsage } from '../command/parse.ts'
-import { keepsStacks } from '../stack/stack-services.ts'
+import { isShoalServer } from '../stack/stack-services.ts'
 
 /**
  * Rejects bind mounts of Windows paths and warns of macOS paths, but only on Shoal: Docker Desktop can mount both.
  * @param binds as for --volume
  * @throws ShoalError `bad-usage`
  */
-export async function checkSources(
+export async function checkBindSources(
   context: CliContext,
   mounts: readonly Mount[],
   binds: readonly string[] = [],
@@ -21,7 +21,7 @@ export async function checkSources(
   ]
   const [fault] = sources.flatMap(source => windowsPathFault(source) ?? [])
   const warnings = sources.flatMap(source => macPathWarning(source) ?? [])
-  if ((fault === undefined && warnings.length === 0) || !(await keepsStacks(context))) return
+  if ((fault === undefined && warnings.length === 0) || !(await isShoalServer(context))) return
   if (fault !== undefined) throw badUsage(fault)
   for (const warning of warnings) printError(context, `WARNING: ${warning}`)
 }

@@ -3,15 +3,15 @@ import type { Input } from '../command/command.ts'
 import { badUsage } from '../command/parse.ts'
 import { WINDOWS_FLAGS, type CREATE_FLAGS } from './create-flags.ts'
 import { devicesOf } from './devices.ts'
-import { environmentOf, labelsOf, type Surroundings } from './key-value-files.ts'
-import { lifeOf } from './life.ts'
+import { environmentOf, labelsOf, type ShellContext } from './key-value-files.ts'
+import { lifecycleOf } from './life.ts'
 import { networksOf } from './networks.ts'
 import { portsOf } from './ports.ts'
 import { fixedResourcesOf, resourcesOf } from './resources.ts'
 import { securityOf } from './security.ts'
 import { storageOf } from './storage.ts'
 import { withProxies } from './user-settings.ts'
-import { anyOf, badValue, commandWords, objectOf } from './values.ts'
+import { nonEmpty, badValue, commandWords, objectOf } from './values.ts'
 
 /** The body of POST /containers/create. */
 export type CreateBody = ContainerConfig & {
@@ -24,17 +24,17 @@ const STREAMS = ['stdin', 'stdout', 'stderr']
  * The request for the arguments and flags of `run` and `create`.
  * @throws ShoalError `bad-usage`
  */
-export function createBody({ words, flags, given }: Input<typeof CREATE_FLAGS>, here: Surroundings): CreateBody {
+export function createBody({ words, flags, given }: Input<typeof CREATE_FLAGS>, here: ShellContext): CreateBody {
   const windows = Object.keys(WINDOWS_FLAGS).find(name => given.has(name))
   if (windows !== undefined) throw badUsage(`--${windows} is only supported on Windows`)
   if (!flags['disable-content-trust'])
     throw badUsage('image signatures are not supported: omit --disable-content-trust=false')
   const [image = '', ...command] = words
   const attached = flags.attach.map(name => name.toLowerCase())
-  const stranger = attached.find(name => !STREAMS.includes(name))
-  if (stranger !== undefined) throw badValue('attach', stranger, `it is one of ${STREAMS.join(', ')}`)
-  const [life, storage, ports, networks] = [
-    lifeOf(flags, given),
+  const unknownStream = attached.find(name => !STREAMS.includes(name))
+  if (unknownStream !== undefined) throw badValue('attach', unknownStream, `it is one of ${STREAMS.join(', ')}`)
+  const [lifecycle, storage, ports, networks] = [
+    lifecycleOf(flags, given),
     storageOf(flags, here.folder),
     portsOf(flags),
     networksOf(flags),
@@ -58,16 +58,16 @@ export function createBody({ words, flags, given }: Input<typeof CREATE_FLAGS>, 
     AttachStderr: attached.length === 0 || attached.includes('stderr'),
     ExposedPorts: ports.ExposedPorts,
     ...storage.config,
-    ...life.config,
+    ...lifecycle.config,
     HostConfig: {
       ...resourcesOf(flags),
       ...fixedResourcesOf(flags),
       ...devicesOf(flags),
       ...storage.host,
-      ...life.host,
+      ...lifecycle.host,
       ...networks.host,
       ...securityOf(flags, here.folder),
-      Annotations: anyOf(flags.annotation) === undefined ? null : objectOf(flags.annotation),
+      Annotations: nonEmpty(flags.annotation) === undefined ? null : objectOf(flags.annotation),
       ContainerIDFile: flags.cidfile ?? '',
       Isolation: (flags.isolation ?? '') as '',
       PortBindings: ports.PortBindings,

@@ -1,6 +1,6 @@
 import { integer, size, text, texts, toggle } from '../command/flag.ts'
 import { DEVICE_FLAGS } from './devices.ts'
-import { LIFE_FLAGS } from './life.ts'
+import { LIFECYCLE_FLAGS } from './life.ts'
 import { NETWORK_FLAGS } from './networks.ts'
 import { PORT_FLAGS } from './ports.ts'
 import { FIXED_RESOURCE_FLAGS, RESOURCE_FLAGS } from './resources.ts'
@@ -33,7 +33,7 @@ const PROCESS_FLAGS = {
 }
 
 /** Flags for the creation itself: image, name and platform. */
-const MAKING_FLAGS = {
+const CREATION_STEP_FLAGS = {
   cidfile: text('Write the container ID to this file, which must not exist yet'),
   'disable-content-trust': toggle('Accepted for compatibility: image signatures are not verified', {
     initial: true,
@@ -49,7 +49,7 @@ const MAKING_FLAGS = {
 /** Flags of both `run` and `create`. */
 export const CREATE_FLAGS = {
   ...PROCESS_FLAGS,
-  ...LIFE_FLAGS,
+  ...LIFECYCLE_FLAGS,
   ...PORT_FLAGS,
   ...NETWORK_FLAGS,
   ...STORAGE_FLAGS,
@@ -58,5 +58,5 @@ export const CREATE_FLAGS = {
   ...RESOURCE_FLAGS,
   ...FIXED_RESOURCE_FLAGS,
   ...WINDOWS_FLAGS,
-  ...MAKING_FLAGS,
+  ...CREATION_STEP_FLAGS,
 }

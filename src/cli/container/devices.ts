@@ -1,7 +1,7 @@
 import type { DeviceMapping, DeviceRequest, Resources, ThrottleDevice } from '../../api/engine/engine-json.ts'
 import { parseBinarySize } from '../../base/human-size.ts'
 import { texts, type FlagValues } from '../command/flag.ts'
-import { anyOf, badValue, objectOf, splitFields, splitPair } from './values.ts'
+import { nonEmpty, badValue, objectOf, splitFields, splitPair } from './values.ts'
 
 export const DEVICE_FLAGS = {
   'blkio-weight-device': texts('Block I/O weight for a device: DEVICE:WEIGHT'),
@@ -24,9 +24,9 @@ export function devicesOf(flags: FlagValues<typeof DEVICE_FLAGS>): Resources {
     ...(named.length === 0 ? [] : [{ Driver: 'cdi', DeviceIDs: named }]),
   ]
   return {
-    Devices: anyOf(flags.device.filter(text => !CDI.test(text)).map(deviceMapping)) ?? [],
-    DeviceCgroupRules: anyOf(flags['device-cgroup-rule']) ?? null,
-    DeviceRequests: anyOf(requests) ?? null,
+    Devices: nonEmpty(flags.device.filter(text => !CDI.test(text)).map(deviceMapping)) ?? [],
+    DeviceCgroupRules: nonEmpty(flags['device-cgroup-rule']) ?? null,
+    DeviceRequests: nonEmpty(requests) ?? null,
     BlkioWeightDevice: flags['blkio-weight-device'].map(text => {
       const { Path, Rate } = throttle('blkio-weight-device', text, count)
       return { Path: Path ?? '', Weight: Rate ?? 0 }

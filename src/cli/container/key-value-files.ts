@@ -5,7 +5,7 @@ import { readNamedFile } from '../files.ts'
 import { splitPair } from './values.ts'
 
 /** The working directory and environment of a command line. */
-export interface Surroundings {
+export interface ShellContext {
   readonly environment: Readonly<Record<string, string | undefined>>
   readonly folder: string
 }
@@ -17,7 +17,7 @@ export interface Surroundings {
 export function environmentOf(
   files: readonly string[],
   flags: readonly string[],
-  { environment, folder }: Surroundings,
+  { environment, folder }: ShellContext,
 ): readonly string[] {
   const passed = (text: string): string | undefined => {
     const [name, value] = splitPair(text)

@@ -4,7 +4,7 @@ import { badUsage } from '../command/parse.ts'
 import { badValue, objectOf } from './values.ts'
 
 /** Flags for restarts, health checks, stopping and logging. */
-export const LIFE_FLAGS = {
+export const LIFECYCLE_FLAGS = {
   'health-cmd': text('Health check command; the container is unhealthy while it fails'),
   'health-interval': duration('Time between health checks (default 30s)'),
   'health-retries': integer('Consecutive failures that make the container unhealthy (default 3)'),
@@ -20,9 +20,9 @@ export const LIFE_FLAGS = {
   'stop-signal': text('Signal that stops the container, such as SIGINT'),
   'stop-timeout': integer('Seconds to wait for the container to stop before killing it'),
 }
-type Values = FlagValues<typeof LIFE_FLAGS>
+type Values = FlagValues<typeof LIFECYCLE_FLAGS>
 
-export function lifeOf(
+export function lifecycleOf(
   flags: Values,
   given: ReadonlySet<string>,
 ): { readonly config: ContainerConfig; readonly host: HostConfig } {
@@ -64,11 +64,11 @@ function healthOf(flags: Values): HealthConfig | undefined {
     StartInterval: flags['health-start-interval'] ?? 0,
   }
   const command = flags['health-cmd'] ?? ''
-  const isSaid = command !== '' || Object.values(times).some(value => value !== 0)
+  const hasHealthFlags = command !== '' || Object.values(times).some(value => value !== 0)
   if (flags['no-healthcheck']) {
-    if (isSaid) throw badUsage('--no-healthcheck cannot be combined with other --health flags')
+    if (hasHealthFlags) throw badUsage('--no-healthcheck cannot be combined with other --health flags')
     return { Test: ['NONE'] }
   }
   if (Object.values(times).some(value => value < 0)) throw badUsage('--health times and retries cannot be negative')
-  return isSaid ? { ...(command === '' ? {} : { Test: ['CMD-SHELL', command] }), ...times } : undefined
+  return hasHealthFlags ? { ...(command === '' ? {} : { Test: ['CMD-SHELL', command] }), ...times } : undefined
 }

@@ -6,7 +6,7 @@ import { printError, type CliContext } from '../cli-context.ts'
 import type { FlagValues } from '../command/flag.ts'
 import { badUsage } from '../command/parse.ts'
 import { pullImage } from '../registry/pull-image.ts'
-import { checkSources } from './check-sources.ts'
+import { checkBindSources } from './check-sources.ts'
 import type { CreateBody } from './create-body.ts'
 import type { CREATE_FLAGS } from './create-flags.ts'
 import { badValue } from './values.ts'
@@ -28,9 +28,10 @@ interface Created {
  */
 export async function makeContainer(context: CliContext, body: CreateBody, flags: Values): Promise<string> {
   const image = body.Image ?? ''
-  const when = flags.pull ?? 'missing'
-  if (!['always', 'missing', 'never'].includes(when)) throw badValue('pull', when, 'it is always, missing or never')
-  await checkSources(context, body.HostConfig.Mounts ?? [], body.HostConfig.Binds ?? [])
+  const pullPolicy = flags.pull ?? 'missing'
+  if (!['always', 'missing', 'never'].includes(pullPolicy))
+    throw badValue('pull', pullPolicy, 'it is always, missing or never')
+  await checkBindSources(context, body.HostConfig.Mounts ?? [], body.HostConfig.Binds ?? [])
   const platform = flags.platform ?? context.environment['DOCKER_DEFAULT_PLATFORM']
   const pull = (): Promise<void> =>
     pullImage({ ...context, stdout: context.stderr }, image, {
@@ -38,20 +39,20 @@ export async function makeContainer(context: CliContext, body: CreateBody, flags
       ...(platform === undefined ? {} : { platform }),
     })
   const socket = flags['use-api-socket'] ? await loadApiSocket() : undefined
-  const passwords = await socket?.passwordsOf(context)
-  const wanted = (await socket?.withApiSocket(context, body, passwords !== undefined)) ?? body
+  const credentials = await socket?.credentialsJson(context)
+  const wanted = (await socket?.withApiSocket(context, body, credentials !== undefined)) ?? body
   const create = (): Promise<Created> =>
     context.api().post('/containers/create', wanted, { name: flags.name, platform })
   using file = flags.cidfile === undefined ? undefined : new IdFile(resolve(flags.cidfile))
-  if (when === 'always') await pull()
+  if (pullPolicy === 'always') await pull()
   const made = await create().catch(async (error: unknown) => {
-    if (when !== 'missing' || !isImageMissing(error)) throw error
+    if (pullPolicy !== 'missing' || !isImageMissing(error)) throw error
     if (!flags.quiet) context.stderr.write(`Unable to find image '${withTag(image)}' locally\n`)
     await pull()
     return create()
   })
   file?.write(made.Id)
-  if (passwords !== undefined) await socket?.copyPasswords(context, `/containers/${made.Id}`, passwords)
+  if (credentials !== undefined) await socket?.copyCredentials(context, `/containers/${made.Id}`, credentials)
   for (const warning of made.Warnings ?? []) printError(context, `WARNING: ${warning}`)
   return made.Id
 }

@@ -2,7 +2,7 @@ import { resolve } from 'node:path'
 import type { Mount, MountType } from '../../api/engine/engine-json.ts'
 import { parseBinarySize } from '../../base/human-size.ts'
 import { withSlashes } from '../local-files.ts'
-import { badValue, isYes, objectOf, pairsOf } from './values.ts'
+import { badValue, parseBooleanField, objectOf, pairsOf } from './values.ts'
 
 /** Options of the API for `bind-recursive`. */
 const RECURSIVE: Readonly<Record<string, NonNullable<Mount['BindOptions']>>> = {
@@ -26,7 +26,10 @@ const volume =
   })
 const target: Change = (mount, value) => ({ ...mount, Target: value })
 const source: Change = (mount, value) => ({ ...mount, Source: value })
-const readOnly: Change = (mount, value, given) => ({ ...mount, ReadOnly: isYes('mount', 'readonly', value || given) })
+const readOnly: Change = (mount, value, given) => ({
+  ...mount,
+  ReadOnly: parseBooleanField('mount', 'readonly', value || given),
+})
 
 /** The effect of each field of `--mount`. */
 const FIELDS: Readonly<Record<string, Change>> = {
@@ -41,8 +44,8 @@ const FIELDS: Readonly<Record<string, Change>> = {
   ro: readOnly,
   consistency: (mount, value) => ({ ...mount, Consistency: value.toLowerCase() }),
   'bind-propagation': bind(value => ({ Propagation: value.toLowerCase() as 'private' })),
-  'bind-create-src': bind(value => ({ CreateMountpoint: isYes('mount', 'bind-create-src', value) })),
-  'bind-nonrecursive': bind(value => ({ NonRecursive: isYes('mount', 'bind-nonrecursive', value) })),
+  'bind-create-src': bind(value => ({ CreateMountpoint: parseBooleanField('mount', 'bind-create-src', value) })),
+  'bind-nonrecursive': bind(value => ({ NonRecursive: parseBooleanField('mount', 'bind-nonrecursive', value) })),
   'bind-recursive': bind((value, given) => {
     const options = RECURSIVE[value]
     if (options === undefined)
@@ -50,7 +53,7 @@ const FIELDS: Readonly<Record<string, Change>> = {
     return options
   }),
   'volume-subpath': volume(value => ({ Subpath: value })),
-  'volume-nocopy': volume(value => ({ NoCopy: isYes('mount', 'volume-nocopy', value) })),
+  'volume-nocopy': volume(value => ({ NoCopy: parseBooleanField('mount', 'volume-nocopy', value) })),
   'volume-label': volume((value, _, { Labels }) => ({ Labels: { ...Labels, ...objectOf([value]) } })),
   'volume-driver': volume((value, _, { DriverConfig }) => ({ DriverConfig: { ...DriverConfig, Name: value } })),
   'volume-opt': volume((value, _, { DriverConfig }) => ({
@@ -92,6 +95,6 @@ export function mountOf(given: string, folder: string): Mount {
   for (const [type, options] of Object.entries(OPTIONS_OF))
     if (mount[options] !== undefined && mount.Type !== type)
       throw badValue('mount', given, `fields for type=${type} cannot be combined with type=${mount.Type ?? ''}`)
-  const isHere = mount.Type === 'bind' && /^\.\.?(\/|$)/.test(withSlashes(mount.Source ?? ''))
-  return isHere ? { ...mount, Source: resolve(folder, mount.Source ?? '') } : mount
+  const isRelativeBind = mount.Type === 'bind' && /^\.\.?(\/|$)/.test(withSlashes(mount.Source ?? ''))
+  return isRelativeBind ? { ...mount, Source: resolve(folder, mount.Source ?? '') } : mount
 }

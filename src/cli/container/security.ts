@@ -6,7 +6,7 @@ import { badUsage } from '../command/parse.ts'
 import { capabilityName } from '../../compose/capability-name.ts'
 import { readNamedFile } from '../files.ts'
 import { ulimitOf } from './ulimit.ts'
-import { anyOf, badValue, objectOf, splitPair } from './values.ts'
+import { nonEmpty, badValue, objectOf, splitPair } from './values.ts'
 
 export const SECURITY_FLAGS = {
   'cap-add': texts('Add a Linux capability, such as NET_ADMIN, or ALL'),
@@ -35,23 +35,23 @@ export function securityOf(flags: FlagValues<typeof SECURITY_FLAGS>, folder: str
   ] as const)
     if (!modes.test(flags[name] ?? '')) throw badValue(name, flags[name] ?? '', 'unknown mode')
   // The API has no option for this: the client sends empty lists of masked and read-only paths.
-  const isOpen = flags['security-opt'].includes('systempaths=unconfined')
+  const unmasksSystemPaths = flags['security-opt'].includes('systempaths=unconfined')
   const options = flags['security-opt'].filter(option => option !== 'systempaths=unconfined')
   return {
     CapAdd: capabilitiesOf(flags['cap-add']),
     CapDrop: capabilitiesOf(flags['cap-drop']),
     ...(flags.cgroupns === undefined ? {} : { CgroupnsMode: flags.cgroupns as 'host' }),
-    GroupAdd: anyOf(flags['group-add']) ?? null,
+    GroupAdd: nonEmpty(flags['group-add']) ?? null,
     IpcMode: flags.ipc ?? '',
     PidMode: flags.pid ?? '',
     Privileged: flags.privileged,
     ...(flags.runtime === undefined ? {} : { Runtime: flags.runtime }),
-    SecurityOpt: anyOf(options.map(option => securityOption(option, folder))) ?? null,
+    SecurityOpt: nonEmpty(options.map(option => securityOption(option, folder))) ?? null,
     Sysctls: objectOf(flags.sysctl),
     Ulimits: flags.ulimit.map(ulimitOf),
     UsernsMode: flags.userns ?? '',
     UTSMode: flags.uts ?? '',
-    ...(isOpen ? { MaskedPaths: [], ReadonlyPaths: [] } : {}),
+    ...(unmasksSystemPaths ? { MaskedPaths: [], ReadonlyPaths: [] } : {}),
   }
 }
 

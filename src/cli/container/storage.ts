@@ -2,7 +2,7 @@ import { resolve } from 'node:path'
 import type { ContainerConfig, HostConfig } from '../../api/engine/engine-json.ts'
 import { size, text, texts, toggle, type FlagValues } from '../command/flag.ts'
 import { mountOf } from './mounts.ts'
-import { anyOf, badValue, objectOf } from './values.ts'
+import { nonEmpty, badValue, objectOf } from './values.ts'
 
 export const STORAGE_FLAGS = {
   mount: texts('Attach a mount: type=bind|volume|tmpfs|image,source=…,target=…', { value: 'mount' }),
@@ -25,7 +25,8 @@ export function storageOf(
   return {
     config: { Volumes: Object.fromEntries(anonymous.map(path => [path, {}])) },
     host: {
-      Binds: anyOf([...new Set(named)].map(given => given.replace(/^\.[^:]*/, path => resolve(folder, path)))) ?? null,
+      Binds:
+        nonEmpty([...new Set(named)].map(given => given.replace(/^\.[^:]*/, path => resolve(folder, path)))) ?? null,
       Mounts: flags.mount.map(given => mountOf(given, folder)),
       ReadonlyRootfs: flags['read-only'],
       ShmSize: flags['shm-size'] ?? 0,
@@ -37,7 +38,7 @@ export function storageOf(
         }),
       ),
       VolumeDriver: flags['volume-driver'] ?? '',
-      VolumesFrom: anyOf(flags['volumes-from']) ?? null,
+      VolumesFrom: nonEmpty(flags['volumes-from']) ?? null,
     },
   }
 }

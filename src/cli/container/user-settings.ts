@@ -1,5 +1,5 @@
 import { configFolder, readClientConfig } from '../../client/config-folder.ts'
-import type { Surroundings } from './key-value-files.ts'
+import type { ShellContext } from './key-value-files.ts'
 import { splitPair } from './values.ts'
 
 type Proxies = Readonly<Record<string, string>>
@@ -28,13 +28,13 @@ const PROXY_VARIABLES: Readonly<Record<string, string>> = {
 }
 
 /** Empty without a config.json. @throws ShoalError `bad-cli-config` */
-export function readUserSettings(environment: Surroundings['environment']): UserSettings {
+export function readUserSettings(environment: ShellContext['environment']): UserSettings {
   return readClientConfig(configFolder(environment)) as UserSettings
 }
 
 /** The format of a list: that of --format, else the user's default, which does not apply to --quiet. */
 export function listFormat(
-  environment: Surroundings['environment'],
+  environment: ShellContext['environment'],
   flags: { readonly format: string | undefined; readonly quiet: boolean },
   name: keyof UserSettings & `${string}Format`,
 ): string | undefined {
@@ -42,7 +42,7 @@ export function listFormat(
 }
 
 /** Adds the proxy variables from config.json to a new container's variables. The container's own take precedence. */
-export function withProxies(variables: readonly string[], environment: Surroundings['environment']): readonly string[] {
+export function withProxies(variables: readonly string[], environment: ShellContext['environment']): readonly string[] {
   const { proxies = {} } = readUserSettings(environment)
   const own = new Set(variables.map(variable => splitPair(variable)[0]))
   const all = Object.entries(proxies[environment['DOCKER_HOST'] ?? ''] ?? proxies['default'] ?? {}).flatMap(

@@ -39,14 +39,14 @@ export function pairsOf(flag: string, text: string): readonly (readonly [key: st
 }
 
 /** Reads a boolean by the rules of Go. */
-export function isYes(flag: string, key: string, value: string): boolean {
+export function parseBooleanField(flag: string, key: string, value: string): boolean {
   if (/^(1|t|true)$/i.test(value)) return true
   if (/^(0|f|false)$/i.test(value)) return false
   throw badValue(flag, `${key}=${value}`, `${key} must be true or false`)
 }
 
 /** The items, or undefined for none, which leaves the field out of the request. */
-export function anyOf<T>(items: readonly T[]): readonly T[] | undefined {
+export function nonEmpty<T>(items: readonly T[]): readonly T[] | undefined {
   return items.length === 0 ? undefined : items
 }
 

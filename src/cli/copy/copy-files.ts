@@ -22,25 +22,30 @@ interface PathStat {
   readonly linkTarget: string
 }
 /** A path in a container or volume. */
-export interface Place {
+export interface RemotePath {
   /** The API route of its archives. */
   readonly route: string
   readonly query?: Readonly<Record<string, string | undefined>>
   readonly path: string
 }
-const IS_FOLDER = 2 ** 31
+const GO_MODE_DIR = 2 ** 31
 
 /** Splits `NAME:PATH`, such as `web:/etc`. Undefined for a local path: /a:b, ./a:b, or C:\a on Windows. */
-export function splitPlace(text: string): { readonly name: string; readonly path: string } | undefined {
+export function splitRemotePath(text: string): { readonly name: string; readonly path: string } | undefined {
   const at = text.indexOf(':')
   if (at <= 0 || text.startsWith('.') || isAbsolute(text)) return undefined
   return { name: text.slice(0, at), path: withSlashes(text.slice(at + 1)) }
 }
 
-export async function copyOut(context: CliContext, from: Place, target: string, flags: CopyOptions): Promise<void> {
+export async function copyOut(
+  context: CliContext,
+  from: RemotePath,
+  target: string,
+  flags: CopyOptions,
+): Promise<void> {
   if (target === '-' && context.stdout.isTTY === true)
     throw badUsage('refusing to write an archive to a terminal; redirect it with > FILE')
-  const link = flags['follow-link'] ? await statIn(context, from) : undefined
+  const link = flags['follow-link'] ? await statRemote(context, from) : undefined
   const path = throughLink(from.path, link)
   const archive = await context
     .api()
@@ -50,7 +55,7 @@ export async function copyOut(context: CliContext, from: Place, target: string, 
     await refuseSpecialFile(target)
     // The target of a followed link gets the name of the link.
     const source = { name: nameOf(from.path, posix), kind: kindOf(statFrom(archive)) }
-    const { folder, name } = await copyTarget(resolve(target) + slashOf(target), source, kindHere, local)
+    const { folder, name } = await copyTarget(resolve(target) + slashOf(target), source, localKind, local)
     const warn = (text: string): void => printError(context, text)
     await unpackPath(archive, join(folder, localName(name)), { keepsOwners: flags.archive, warn })
   } finally {
@@ -65,10 +70,10 @@ async function refuseSpecialFile(target: string): Promise<void> {
   throw copyRefused(`${target} is neither a folder nor a regular file; for standard output, give - as the target`)
 }
 
-export async function copyIn(context: CliContext, source: string, to: Place, flags: CopyOptions): Promise<void> {
+export async function copyIn(context: CliContext, source: string, to: RemotePath, flags: CopyOptions): Promise<void> {
   const api = context.api()
-  const path = throughLink(to.path, await statIn(context, to))
-  const kindThere = async (at: string): Promise<Kind> => kindOf(await statIn(context, { ...to, path: at }))
+  const path = throughLink(to.path, await statRemote(context, to))
+  const remoteKind = async (at: string): Promise<Kind> => kindOf(await statRemote(context, { ...to, path: at }))
   const put = (folder: string, body: unknown): Promise<unknown> =>
     api.json('PUT', to.route, {
       query: { ...to.query, path: folder, noOverwriteDirNonDir: true, copyUIDGID: flags.archive },
@@ -76,15 +81,15 @@ export async function copyIn(context: CliContext, source: string, to: Place, fla
       signal: context.signal,
     })
   if (source === '-') {
-    if ((await kindThere(path)) !== 'folder')
+    if ((await remoteKind(path)) !== 'folder')
       throw copyRefused(`${to.path} must be a folder: the archive is extracted into it`)
     await put(path, context.stdin)
     return
   }
   const isFollowed = flags['follow-link'] || slashOf(source) !== '' || nameOf(source, local) === '.'
-  const kind = await kindHere(source, isFollowed)
+  const kind = await localKind(source, isFollowed)
   if (kind === undefined) throw copyRefused(`no such file or folder: ${source}`)
-  const { folder, name } = await copyTarget(path, { name: nameOf(source, local), kind }, kindThere)
+  const { folder, name } = await copyTarget(path, { name: nameOf(source, local), kind }, remoteKind)
   await put(folder, packPath(resolve(source), { name, isFollowed }))
 }
 
@@ -98,7 +103,7 @@ function slashOf(path: string): string {
   return withSlashes(path).endsWith('/') ? sep : ''
 }
 
-async function kindHere(path: string, isFollowed = true): Promise<Kind> {
+async function localKind(path: string, isFollowed = true): Promise<Kind> {
   const found = await (isFollowed ? stat : lstat)(path).catch((error: NodeJS.ErrnoException) => {
     if (error.code === 'ENOENT' || error.code === 'ENOTDIR') return undefined
     throw error
@@ -107,7 +112,7 @@ async function kindHere(path: string, isFollowed = true): Promise<Kind> {
 }
 
 function kindOf(found: PathStat | undefined): Kind {
-  return found === undefined ? undefined : found.mode >= IS_FOLDER ? 'folder' : 'file'
+  return found === undefined ? undefined : found.mode >= GO_MODE_DIR ? 'folder' : 'file'
 }
 
 function throughLink(path: string, found: PathStat | undefined): string {
@@ -116,7 +121,7 @@ function throughLink(path: string, found: PathStat | undefined): string {
 }
 
 /** @returns undefined for a missing path */
-async function statIn(context: CliContext, { route, query, path }: Place): Promise<PathStat | undefined> {
+async function statRemote(context: CliContext, { route, query, path }: RemotePath): Promise<PathStat | undefined> {
   try {
     return statFrom(await context.api().stream('HEAD', route, { query: { ...query, path } }))
   } catch (error) {

@@ -39,7 +39,7 @@ export async function unpackPath(tar: Readable, target: string, options: UnpackO
     if (header.type === 'directory') folders.push({ path, header })
     const linked = (): string => join(target, ...partsBelow(top ?? '', header.linkname))
     if (header.type === 'link') await checkParents(target, linked())
-    await make(path, header, {
+    await extractEntry(path, header, {
       body: entry as AsyncIterable<Uint8Array>,
       linked,
       options,
@@ -49,7 +49,7 @@ export async function unpackPath(tar: Readable, target: string, options: UnpackO
   await feeding
   // Modes and times of folders are set last, the innermost first: a folder may be read-only, and each new file changes
   // its time.
-  for (const { path, header } of folders.reverse()) await finish(path, header, options)
+  for (const { path, header } of folders.reverse()) await applyMetadata(path, header, options)
 }
 
 /** The segments of `name` below `top`: `web/conf/a` below `web` gives `conf` and `a`. */
@@ -72,7 +72,7 @@ async function checkParents(target: string, path: string): Promise<void> {
     if ((await statOf(dirname(at)))?.isDirectory() !== true) throw refused(`${dirname(at)} is not a folder`)
 }
 
-async function make(
+async function extractEntry(
   path: string,
   header: TarHeader,
   {
@@ -101,13 +101,13 @@ async function make(
     await link(linked(), path)
   } else if (header.type === 'file' || header.type === 'contiguous-file') {
     await pipeline(body, createWriteStream(path, { flags: 'wx', mode: 0o600 }))
-    await finish(path, header, options)
+    await applyMetadata(path, header, options)
   } else {
     options.warn(`skipped ${path}: a ${header.type} cannot be copied`)
   }
 }
 
-async function finish(path: string, header: TarHeader, { keepsOwners }: UnpackOptions): Promise<void> {
+async function applyMetadata(path: string, header: TarHeader, { keepsOwners }: UnpackOptions): Promise<void> {
   if (keepsOwners) await lchown(path, header.uid, header.gid)
   await chmod(path, header.mode & 0o7777)
   const time = header.mtime

@@ -1,10 +1,10 @@
 import type { Table } from '../command/command.ts'
-import { placesOf, quote, valueFlags, type Place } from './completion-data.ts'
+import { completionNodes, quote, valueFlags, type CompletionNode } from './completion-data.ts'
 import type { DescribedCommand, DescribedFlag } from './described.ts'
 
 /** Code for bash and zsh that finds the command being completed, and collects the global flags for `__names`. */
-export function findPlace(table: Table, places: readonly Place[]): string {
-  const all = places.flatMap(({ paths }) => paths).join(' ')
+export function findCommandSnippet(table: Table, nodes: readonly CompletionNode[]): string {
+  const all = nodes.flatMap(({ paths }) => paths).join(' ')
   return `  local at= word skip= globals=()
   for word in "\${before[@]}"; do
     if [[ -n $skip ]]; then skip=; globals+=("$word"); continue; fi
@@ -26,14 +26,14 @@ export function spellings({ name, short }: DescribedFlag): readonly string[] {
 
 /** The completion script for bash. */
 export function bashScript(table: Table, commands: readonly DescribedCommand[]): string {
-  const places = placesOf(table, commands)
+  const nodes = completionNodes(table, commands)
   return `# Completion of ${table.program} for bash.
 _${table.program}() {
   local current=\${COMP_WORDS[COMP_CWORD]} before=("\${COMP_WORDS[@]:1:COMP_CWORD-1}")
   local choices= flags= names= pair
-${findPlace(table, places)}
+${findCommandSnippet(table, nodes)}
   case $at in
-${places.map(placeCase).join('\n')}
+${nodes.map(nodeCase).join('\n')}
   esac
   if [[ $current == -* ]]; then
     choices=$flags
@@ -55,7 +55,7 @@ complete -o default -F _${table.program} ${table.program}
 `
 }
 
-function placeCase({ paths, commands, flags, names, flagNames }: Place): string {
+function nodeCase({ paths, commands, flags, names, flagNames }: CompletionNode): string {
   const patterns = paths.map(path => quote(path)).join(' | ')
   const parts = [
     ...(commands.length === 0 ? [] : [`choices=${quote(commands.map(([word]) => word).join(' '))}`]),

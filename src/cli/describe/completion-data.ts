@@ -1,5 +1,5 @@
 import { firstWords } from '../command/root-help.ts'
-import { rows } from '../command/run-command-line.ts'
+import { groupRows } from '../command/run-command-line.ts'
 import type { Table } from '../command/command.ts'
 import { describeFlags, type DescribedCommand, type DescribedFlag } from './described.ts'
 import { kindOfWords, kindsOfFlags, type NameKind, type ValueKind } from './known-names.ts'
@@ -7,7 +7,7 @@ import { kindOfWords, kindsOfFlags, type NameKind, type ValueKind } from './know
 type Choice = readonly [word: string, summary: string]
 
 /** A node of the command tree (the program, a group or a command), and the completions that may follow it. */
-export interface Place {
+export interface CompletionNode {
   /** The words so far, in the form that the scripts compare: `/service/create`. */
   readonly paths: readonly string[]
   readonly commands: readonly Choice[]
@@ -17,7 +17,7 @@ export interface Place {
 }
 
 /** All nodes of the command tree, beginning with the program itself. */
-export function placesOf(table: Table, commands: readonly DescribedCommand[]): readonly Place[] {
+export function completionNodes(table: Table, commands: readonly DescribedCommand[]): readonly CompletionNode[] {
   const { entries, groups, flags } = table
   return [
     {
@@ -28,8 +28,8 @@ export function placesOf(table: Table, commands: readonly DescribedCommand[]): r
     },
     ...Object.keys(groups)
       .filter(group => group !== '')
-      .map(group => ({ paths: [`/${group}`], commands: rows(entries, group), flags: [], flagNames: [] })),
-    ...commands.map((command): Place => {
+      .map(group => ({ paths: [`/${group}`], commands: groupRows(entries, group), flags: [], flagNames: [] })),
+    ...commands.map((command): CompletionNode => {
       const names = kindOfWords(command)
       return {
         paths: command.names.map(name => `/${name.replaceAll(' ', '/')}`),

@@ -1,12 +1,12 @@
 import type { Table } from '../command/command.ts'
-import { placesOf, quote, valueFlags, type Place } from './completion-data.ts'
+import { completionNodes, quote, valueFlags, type CompletionNode } from './completion-data.ts'
 import type { DescribedCommand, DescribedFlag } from './described.ts'
 
 /** The completion script for fish. */
 export function fishScript(table: Table, commands: readonly DescribedCommand[]): string {
   const { program } = table
-  const places = placesOf(table, commands)
-  const all = places.flatMap(({ paths }) => paths.map(path => quote(path))).join(' ')
+  const nodes = completionNodes(table, commands)
+  const all = nodes.flatMap(({ paths }) => paths.map(path => quote(path))).join(' ')
   return `# Completion of ${program} for fish.
 function __${program}_line
     set -g __${program}_globals
@@ -34,11 +34,11 @@ function __${program}_names
     __${program}_line >/dev/null
     command ${program} $__${program}_globals __names $argv 2>/dev/null
 end
-${places.flatMap(place => placeLines(program, place)).join('\n')}
+${nodes.flatMap(node => nodeLines(program, node)).join('\n')}
 `
 }
 
-function placeLines(program: string, { paths, commands, flags, names, flagNames }: Place): readonly string[] {
+function nodeLines(program: string, { paths, commands, flags, names, flagNames }: CompletionNode): readonly string[] {
   const start = `complete -c ${program} -n "__${program}_at ${paths.map(path => quote(path)).join(' ')}"`
   const kinds = new Map(flagNames)
   const namesOf = (kind: string): string => `-f -a '(__${program}_names ${kind})'`

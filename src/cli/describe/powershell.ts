@@ -1,6 +1,6 @@
 import type { Table } from '../command/command.ts'
 import { spellings } from './bash.ts'
-import { placesOf, valueFlags, type Place } from './completion-data.ts'
+import { completionNodes, valueFlags, type CompletionNode } from './completion-data.ts'
 import type { DescribedCommand } from './described.ts'
 
 /** The completion script for PowerShell. It is ASCII, since version 5 reads a program's output in an old code page. */
@@ -11,7 +11,7 @@ export function powershellScript(table: Table, commands: readonly DescribedComma
 Register-ArgumentCompleter -Native -CommandName ${names.join(', ')} -ScriptBlock {
   param($current, $line, $cursor)
   $places = @{
-${placeLines(placesOf(table, commands)).join('\n')}
+${nodeLines(completionNodes(table, commands)).join('\n')}
   }
   $before = @($line.CommandElements | Where-Object { $_.Extent.EndOffset -lt $cursor } | ForEach-Object { "$_" })
   $at = ''; $skip = $false; $globals = @()
@@ -30,10 +30,10 @@ ${placeLines(placesOf(table, commands)).join('\n')}
 }
 
 /** One hash table entry per path. A group and a command may share a path, and PowerShell rejects duplicate keys. */
-function placeLines(places: readonly Place[]): readonly string[] {
-  return [...new Set(places.flatMap(({ paths }) => paths))].map(path => {
-    const here = places.filter(({ paths }) => paths.includes(path))
-    const flagNames = here.flatMap(place => place.flagNames).map(([flag, kind]) => `'${flag}'='${kind}'`)
+function nodeLines(nodes: readonly CompletionNode[]): readonly string[] {
+  return [...new Set(nodes.flatMap(({ paths }) => paths))].map(path => {
+    const here = nodes.filter(({ paths }) => paths.includes(path))
+    const flagNames = here.flatMap(node => node.flagNames).map(([flag, kind]) => `'${flag}'='${kind}'`)
     const parts = [
       listOf(here.flatMap(({ commands }) => commands.map(([word]) => word))),
       listOf(here.flatMap(({ flags }) => flags.flatMap(spellings))),

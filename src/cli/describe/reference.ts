@@ -1,6 +1,6 @@
 import type { Table } from '../command/command.ts'
 import { usageOf } from '../command/help.ts'
-import { describe } from '../command/parse.ts'
+import { describeFlag } from '../command/parse.ts'
 import { describeFlags, type DescribedCommand, type DescribedFlag } from './described.ts'
 
 /** A 'quoted phrase', or a word that is a flag or that Markdown or VitePress would take for markup or a link. */
@@ -52,7 +52,7 @@ function sectionOf(program: string, command: DescribedCommand): readonly string[
 }
 
 function flagTable(flags: readonly DescribedFlag[]): string {
-  const rows = flags.map(flag => [code(`${describe(flag.name, flag)} ${flag.value}`.trimEnd()), prose(flag.help)])
+  const rows = flags.map(flag => [code(`${describeFlag(flag.name, flag)} ${flag.value}`.trimEnd()), prose(flag.help)])
   return table(['Flag', 'Description'], rows)
 }
 

@@ -1,18 +1,18 @@
 import type { Table } from '../command/command.ts'
-import { findPlace, spellings } from './bash.ts'
-import { placesOf, quote, type Place } from './completion-data.ts'
+import { findCommandSnippet, spellings } from './bash.ts'
+import { completionNodes, quote, type CompletionNode } from './completion-data.ts'
 import type { DescribedCommand } from './described.ts'
 
 /** The completion script for zsh. */
 export function zshScript(table: Table, commands: readonly DescribedCommand[]): string {
-  const places = placesOf(table, commands)
+  const nodes = completionNodes(table, commands)
   return `#compdef ${table.program}
 _${table.program}() {
   local -a choices flags found before=("\${(@)words[2,CURRENT-1]}")
   local names=
-${findPlace(table, places)}
+${findCommandSnippet(table, nodes)}
   case $at in
-${places.map(placeCase).join('\n')}
+${nodes.map(nodeCase).join('\n')}
   esac
   if [[ $PREFIX == -* ]]; then
     _describe flag flags
@@ -31,7 +31,7 @@ fi
 `
 }
 
-function placeCase({ paths, commands, flags, names, flagNames }: Place): string {
+function nodeCase({ paths, commands, flags, names, flagNames }: CompletionNode): string {
   const described = (pairs: readonly (readonly [string, string])[]): string =>
     pairs.map(([word, what]) => quote(`${word.replaceAll(':', '\\:')}:${what}`)).join(' ')
   const shown = flags.flatMap(flag => spellings(flag).map(word => [word, flag.help] as const))

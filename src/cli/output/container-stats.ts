@@ -57,7 +57,7 @@ export function statsRow(ref: string, stats: ContainerStatsResponse | undefined,
     )
   return {
     ...named,
-    CPUPerc: percent(processorShare(stats)),
+    CPUPerc: percent(cpuPercent(stats)),
     MemUsage: `${binarySize(used, 4)} / ${binarySize(limit, 4)}`,
     MemPerc: percent(limit === 0 ? 0 : (100 * used) / limit),
     NetIO: `${humanSize(received, 3)} / ${humanSize(sent, 3)}`,
@@ -67,7 +67,7 @@ export function statsRow(ref: string, stats: ContainerStatsResponse | undefined,
 }
 
 /** CPU usage in percent of one CPU: two busy CPUs are 200. */
-function processorShare({ cpu_stats: now, precpu_stats: before }: ContainerStatsResponse): number {
+function cpuPercent({ cpu_stats: now, precpu_stats: before }: ContainerStatsResponse): number {
   const used = (now?.cpu_usage?.total_usage ?? 0) - (before?.cpu_usage?.total_usage ?? 0)
   const passed = (now?.system_cpu_usage ?? 0) - (before?.system_cpu_usage ?? 0)
   const processors = now?.online_cpus ?? now?.cpu_usage?.percpu_usage?.length ?? 1

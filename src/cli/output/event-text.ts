@@ -9,7 +9,7 @@ export function eventText({ time, timeNano, Type, Action = '', Actor }: EventMes
     .map(([name, value]) => `${name}=${value}`)
     .join(', ')
   const words = [
-    momentOf(time, timeNano),
+    timestampText(time, timeNano),
     Type ?? '',
     Action,
     Actor?.ID ?? '',
@@ -19,7 +19,7 @@ export function eventText({ time, timeNano, Type, Action = '', Actor }: EventMes
 }
 
 /** Nanoseconds since 1970 exceed the precision of a number, so their digits are taken from the text. */
-function momentOf(time: number | undefined, timeNano: number | undefined): string {
+function timestampText(time: number | undefined, timeNano: number | undefined): string {
   if (timeNano === undefined) return time === undefined ? '' : isoTime(time, '0'.repeat(9))
   const digits = String(timeNano).padStart(10, '0')
   return isoTime(Number(digits.slice(0, -9)), digits.slice(-9))

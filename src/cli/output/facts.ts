@@ -4,10 +4,10 @@ export function fact(name: string, value: string | number | boolean | null | und
 }
 
 /** A heading with indented lines; nothing without lines. */
-export function facts(heading: string, lines: readonly string[]): readonly string[] {
-  return lines.length === 0 ? [] : [`${heading}:`, ...below(lines)]
+export function factSection(heading: string, lines: readonly string[]): readonly string[] {
+  return lines.length === 0 ? [] : [`${heading}:`, ...indented(lines)]
 }
 
-export function below(lines: readonly string[]): readonly string[] {
+export function indented(lines: readonly string[]): readonly string[] {
   return lines.map(line => ` ${line}`)
 }

@@ -24,16 +24,18 @@ export class Format {
   readonly #template: GoTemplate
   constructor(text: string) {
     const withTabs = text.replaceAll('\\t', '\t').replaceAll('\\n', '\n')
-    this.#template = naming(() => new GoTemplate('', withTabs, DOCKER_FUNCTIONS, new TemplateBudget(LIMITS)))
+    this.#template = withFormatErrors(() => new GoTemplate('', withTabs, DOCKER_FUNCTIONS, new TemplateBudget(LIMITS)))
   }
 
   /** @param hint addition to the message about an unknown field */
   render(data: Value, hint = ''): string {
-    return naming(() => this.#template.run(data, { budget: new TemplateBudget(LIMITS) }), hint)
+    return withFormatErrors(() => this.#template.run(data, { budget: new TemplateBudget(LIMITS) }), hint)
   }
 
   renderHeading(data: Value): string {
-    return naming(() => this.#template.run(data, { functions: HEADING_FUNCTIONS, budget: new TemplateBudget(LIMITS) }))
+    return withFormatErrors(() =>
+      this.#template.run(data, { functions: HEADING_FUNCTIONS, budget: new TemplateBudget(LIMITS) }),
+    )
   }
 }
 
@@ -51,7 +53,7 @@ export function renderObject(object: unknown, format: string | undefined): strin
   return format === 'json' ? JSON.stringify(object) : renderObjects([object], format)
 }
 
-function naming<T>(run: () => T, hint = ''): T {
+function withFormatErrors<T>(run: () => T, hint = ''): T {
   try {
     return run()
   } catch (error) {

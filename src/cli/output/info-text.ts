@@ -1,13 +1,13 @@
 import type { RegistryServiceConfig, SystemInfo } from '../../api/engine/engine-json.ts'
 import { binarySize } from '../../base/human-size.ts'
-import { below, fact, facts } from './facts.ts'
+import { indented, fact, factSection } from './facts.ts'
 import { swarmFacts } from './swarm-facts.ts'
 
 /** The output of `info`, with Docker's labels. */
 export function infoText(info: SystemInfo): string {
-  return below([
+  return indented([
     ...fact('Containers', info.Containers),
-    ...below([
+    ...indented([
       ...fact('Running', info.ContainersRunning),
       ...fact('Paused', info.ContainersPaused),
       ...fact('Stopped', info.ContainersStopped),
@@ -22,13 +22,13 @@ export function infoText(info: SystemInfo): string {
     ...fact('containerd version', info.ContainerdCommit?.ID),
     ...fact('runc version', info.RuncCommit?.ID),
     ...fact('init version', info.InitCommit?.ID),
-    ...facts('Security Options', (info.SecurityOptions ?? []).flatMap(securityFacts)),
+    ...factSection('Security Options', (info.SecurityOptions ?? []).flatMap(securityFacts)),
     ...hostFacts(info),
-    ...facts('Labels', info.Labels ?? []),
+    ...factSection('Labels', info.Labels ?? []),
     ...fact('Experimental', info.ExperimentalBuild),
     ...registryFacts(info.RegistryConfig ?? {}),
     ...fact('Live Restore Enabled', info.LiveRestoreEnabled),
-    ...facts(
+    ...factSection(
       'Default Address Pools',
       (info.DefaultAddressPools ?? []).map(({ Base = '', Size = 0 }) => ` Base: ${Base}, Size: ${Size}`),
     ),
@@ -39,18 +39,18 @@ function driverFacts({ Plugins: plugins, ...info }: SystemInfo): readonly string
   const devices = (info.DiscoveredDevices ?? []).map(({ Source = '', ID = '' }) => `${Source}: ${ID}`)
   return [
     ...fact('Storage Driver', info.Driver),
-    ...below((info.DriverStatus ?? []).map(([name = '', value = '']) => `${name}: ${value}`)),
+    ...indented((info.DriverStatus ?? []).map(([name = '', value = '']) => `${name}: ${value}`)),
     ...fact('Logging Driver', info.LoggingDriver),
     ...fact('Cgroup Driver', info.CgroupDriver),
     ...fact('Cgroup Version', info.CgroupVersion),
-    ...facts('Plugins', [
+    ...factSection('Plugins', [
       ...fact('Volume', plugins?.Volume?.join(' ')),
       ...fact('Network', plugins?.Network?.join(' ')),
       ...fact('Authorization', plugins?.Authorization?.join(' ')),
       ...fact('Log', plugins?.Log?.join(' ')),
     ]),
-    ...facts('CDI spec directories', info.CDISpecDirs ?? []),
-    ...facts('Discovered Devices', devices),
+    ...factSection('CDI spec directories', info.CDISpecDirs ?? []),
+    ...factSection('Discovered Devices', devices),
   ]
 }
 
@@ -67,7 +67,7 @@ function hostFacts(info: SystemInfo): readonly string[] {
     ...fact('Docker Root Dir', info.DockerRootDir),
     ...fact('Debug Mode', info.Debug),
     ...(info.Debug === true
-      ? below([
+      ? indented([
           ...fact('File Descriptors', info.NFd),
           ...fact('System Time', info.SystemTime),
           ...fact('EventsListeners', info.NEventsListener),
@@ -82,16 +82,16 @@ function hostFacts(info: SystemInfo): readonly string[] {
 /** `name=seccomp,profile=builtin` */
 function securityFacts(option: string): readonly string[] {
   const fields = new Map(option.split(',').map(field => [field.split('=')[0], field.slice(field.indexOf('=') + 1)]))
-  return [fields.get('name') ?? option, ...below(fact('Profile', fields.get('profile')))]
+  return [fields.get('name') ?? option, ...indented(fact('Profile', fields.get('profile')))]
 }
 
 function registryFacts(config: RegistryServiceConfig): readonly string[] {
   const insecure = Object.values(config.IndexConfigs ?? {}).filter(({ Secure }) => Secure === false)
   return [
-    ...facts('Insecure Registries', [
+    ...factSection('Insecure Registries', [
       ...insecure.map(({ Name = '' }) => Name),
       ...(config.InsecureRegistryCIDRs ?? []),
     ]),
-    ...facts('Registry Mirrors', config.Mirrors ?? []),
+    ...factSection('Registry Mirrors', config.Mirrors ?? []),
   ]
 }

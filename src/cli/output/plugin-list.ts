@@ -9,7 +9,7 @@ type PluginRow = Readonly<Record<'ID' | 'Name' | 'Description' | 'PluginReferenc
 const DESCRIPTION_WIDTH = 45
 
 /** The table of plugins, sorted by name. */
-export function listPlugins(plugins: readonly Plugin[], isWhole: boolean): Listing<PluginRow> {
+export function listPlugins(plugins: readonly Plugin[], noTrunc: boolean): Listing<PluginRow> {
   return {
     columns: [
       ['ID', 'ID'],
@@ -21,9 +21,9 @@ export function listPlugins(plugins: readonly Plugin[], isWhole: boolean): Listi
     rows: plugins
       .map(({ Id, Name, Config, Enabled, PluginReference }) => {
         const text = Config.Description.replace(/[\r\n]/g, '')
-        const isCut = !isWhole && text.length > DESCRIPTION_WIDTH
+        const isCut = !noTrunc && text.length > DESCRIPTION_WIDTH
         const Description = isCut ? `${text.slice(0, DESCRIPTION_WIDTH - 1)}…` : text
-        return { ID: isWhole ? Id : Id.slice(0, 12), Name, Description, Enabled, PluginReference }
+        return { ID: noTrunc ? Id : Id.slice(0, 12), Name, Description, Enabled, PluginReference }
       })
       .sort((a, b) => compareNatural(a.Name, b.Name)),
   }

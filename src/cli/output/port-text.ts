@@ -13,12 +13,12 @@ interface Run {
 /** `80-82/tcp, 0.0.0.0:8080->80/tcp, [::]:8080->80/tcp` */
 export function portsText(ports: readonly Port[]): string {
   const runs: Run[] = []
-  const moved: string[] = []
+  const remapped: string[] = []
   for (const { IP: ip, PrivatePort: inside = 0, PublicPort: outside, Type } of ports.toSorted(byPort)) {
     const type = Type ?? 'tcp'
     // As in docker, a port whose host port differs from its container port is never merged into a range.
     if (outside !== undefined && outside !== inside) {
-      moved.push(`${hostText(ip)}${outside}->${inside}/${type}`)
+      remapped.push(`${hostText(ip)}${outside}->${inside}/${type}`)
       continue
     }
     const key = `${outside === undefined ? '' : hostText(ip)}/${type}`
@@ -26,7 +26,7 @@ export function portsText(ports: readonly Port[]): string {
     if (run?.last === inside - 1) run.last = inside
     else runs.push({ key, ip: outside === undefined ? undefined : hostText(ip), type, first: inside, last: inside })
   }
-  return [...runs.map(runText), ...moved].join(', ')
+  return [...runs.map(runText), ...remapped].join(', ')
 }
 
 function runText({ ip, type, first, last }: Run): string {

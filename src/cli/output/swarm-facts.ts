@@ -1,6 +1,6 @@
 import type { ClusterInfo, SwarmInfo } from '../../api/engine/engine-json.ts'
 import { humanDuration } from '../../base/duration.ts'
-import { below, fact, facts } from './facts.ts'
+import { indented, fact, factSection } from './facts.ts'
 
 const NS_PER_MS = 1e6
 
@@ -9,15 +9,15 @@ export function swarmFacts(swarm: SwarmInfo): readonly string[] {
   const { LocalNodeState: state, Cluster: cluster } = swarm
   const first = `Swarm: ${state ?? 'inactive'}`
   if (state === undefined || state === null || state === 'inactive' || state === 'locked') return [first]
-  const isTold = swarm.ControlAvailable === true && (swarm.Error ?? '') === '' && state !== 'error'
+  const hasClusterInfo = swarm.ControlAvailable === true && (swarm.Error ?? '') === '' && state !== 'error'
   const managers = (swarm.RemoteManagers ?? []).map(({ Addr = '' }) => Addr).sort()
   return [
     first,
-    ...below([
+    ...indented([
       ...fact('NodeID', swarm.NodeID),
       ...fact('Error', swarm.Error),
       ...fact('Is Manager', swarm.ControlAvailable),
-      ...(cluster && isTold
+      ...(cluster && hasClusterInfo
         ? [
             ...fact('ClusterID', cluster.ID),
             ...fact('Managers', swarm.Managers),
@@ -26,7 +26,7 @@ export function swarmFacts(swarm: SwarmInfo): readonly string[] {
           ]
         : []),
       ...fact('Node Address', swarm.NodeAddr),
-      ...facts('Manager Addresses', managers),
+      ...factSection('Manager Addresses', managers),
     ]),
   ]
 }
@@ -38,19 +38,22 @@ function clusterFacts({ Spec, ...cluster }: ClusterInfo): readonly string[] {
     ...fact('Default Address Pool', (cluster.DefaultAddrPool ?? []).join('  ')),
     ...fact('SubnetSize', cluster.SubnetSize),
     ...fact('Data Path Port', cluster.DataPathPort || undefined),
-    ...facts('Orchestration', fact('Task History Retention Limit', Spec?.Orchestration?.TaskHistoryRetentionLimit)),
-    ...facts('Raft', [
+    ...factSection(
+      'Orchestration',
+      fact('Task History Retention Limit', Spec?.Orchestration?.TaskHistoryRetentionLimit),
+    ),
+    ...factSection('Raft', [
       ...fact('Snapshot Interval', Raft?.SnapshotInterval),
       ...fact('Number of Old Snapshots to Retain', Raft?.KeepOldSnapshots),
       ...fact('Heartbeat Tick', Raft?.HeartbeatTick),
       ...fact('Election Tick', Raft?.ElectionTick),
     ]),
-    ...facts('Dispatcher', fact('Heartbeat Period', spanOf(Spec?.Dispatcher?.HeartbeatPeriod))),
-    ...facts('CA Configuration', [
+    ...factSection('Dispatcher', fact('Heartbeat Period', spanOf(Spec?.Dispatcher?.HeartbeatPeriod))),
+    ...factSection('CA Configuration', [
       ...fact('Expiry Duration', spanOf(authority?.NodeCertExpiry)),
       ...fact('Force Rotate', authority?.ForceRotate),
       ...(certificate === '' ? [] : [`Signing CA Certificate: \n${certificate}\n`]),
-      ...facts(
+      ...factSection(
         'External CAs',
         (authority?.ExternalCAs ?? []).map(({ Protocol, URL = '' }) => `  ${Protocol ?? ''}: ${URL}`),
       ),

@@ -1,6 +1,6 @@
 import type { Service } from '../../api/engine/swarm-json.ts'
 import type { CliContext } from '../cli-context.ts'
-import { endOf, hasFailed, newest, type ServiceFailure, type ServiceProgress } from './service-progress.ts'
+import { describeTaskEnd, hasFailed, newest, type ServiceFailure, type ServiceProgress } from './service-progress.ts'
 
 /** Tracks how long services have been failing: some failures are temporary, and count only after a while. */
 export class FailureWatch {
@@ -32,5 +32,5 @@ export async function withCause(
   const last = newest(failed)
   if (last?.ID === undefined) return failure
   const [what] = failure.reason.split(':')
-  return { ...failure, reason: `${what}: ${endOf(service, last, failed.length)}`, taskId: last.ID }
+  return { ...failure, reason: `${what}: ${describeTaskEnd(service, last, failed.length)}`, taskId: last.ID }
 }

@@ -10,7 +10,7 @@ import { getPath, textAt } from './json-path.ts'
 export type ReferenceLookup = (kind: 'secret' | 'config' | 'network', name: string) => Promise<string>
 
 /** Context for reading flag values. */
-export interface Reading {
+export interface ReadContext {
   readonly flag: string
   readonly lookup: ReferenceLookup
   /** Base of relative paths. */
@@ -35,7 +35,7 @@ export interface ListFlag {
   readonly key?: string
   /** The spec has `NAME: VALUE` pairs, not a list. */
   readonly isMap?: boolean
-  readonly read?: (text: string, reading: Reading) => Promise<readonly unknown[]> | readonly unknown[]
+  readonly read?: (text: string, readContext: ReadContext) => Promise<readonly unknown[]> | readonly unknown[]
   /** The key of an item; a new item replaces the one with the same key. */
   readonly keyOf?: (item: unknown) => string
   /** Whether the value of `--name-rm` matches an item; by default it has to equal the key. */

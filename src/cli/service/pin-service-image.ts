@@ -16,7 +16,9 @@ export async function pinServiceImage(
   const { TaskTemplate: task } = spec as ServiceSpec
   // Drop the platforms, which belong to the previous image.
   const { Platforms: _, ...Placement } = task?.Placement ?? {}
-  const anywhere = { ...spec, TaskTemplate: { ...task, Placement } }
-  const pinned = await pinImage(anywhere, undefined, 'always', async image => describeImage(context, image, auth))
+  const withoutPlatforms = { ...spec, TaskTemplate: { ...task, Placement } }
+  const pinned = await pinImage(withoutPlatforms, undefined, 'always', async image =>
+    describeImage(context, image, auth),
+  )
   return pinned.unknown === undefined ? (pinned.spec as JsonObject) : spec
 }

@@ -4,12 +4,12 @@ import type { ServiceSpec } from '../../api/engine/swarm-json.ts'
 import { ShoalError } from '../../base/errors.ts'
 import type { ApiRequest } from '../../client/api-client.ts'
 import { printError, type CliContext } from '../cli-context.ts'
-import { checkSources } from '../container/check-sources.ts'
+import { checkBindSources } from '../container/check-sources.ts'
 import { waitForConvergence } from '../output/convergence.ts'
 import type { FlagSource } from './apply-service-flags.ts'
 import type { JsonObject } from './json-path.ts'
 
-interface Answer {
+interface ServiceResponse {
   readonly ID?: string
   readonly Warnings?: readonly string[] | null
 }
@@ -24,9 +24,9 @@ export async function createService(
   spec: JsonObject,
   request: Pick<ApiRequest, 'headers'>,
 ): Promise<string> {
-  await checkSources(context, mountsOf(spec))
+  await checkBindSources(context, mountsOf(spec))
   const answer = await context.api().json('POST', '/services/create', { body: spec, ...request })
-  tellWarnings(context, answer)
+  printResponseWarnings(context, answer)
   return answer.ID
 }
 
@@ -38,17 +38,17 @@ export async function updateService(
   { query = {}, headers = {} }: Pick<ApiRequest, 'query' | 'headers'> = {},
 ): Promise<void> {
   const added = mountsOf(spec).filter(({ Source }) => !mountsOf(Spec ?? {}).some(mount => mount.Source === Source))
-  await checkSources(context, added)
+  await checkBindSources(context, added)
   const answer = await context.api().json('POST', `/services/${ID}/update`, {
     body: spec,
     query: { version: Version?.Index ?? 0, ...query },
     headers,
   })
-  tellWarnings(context, answer)
+  printResponseWarnings(context, answer)
 }
 
 /** Waits for the service to converge, unless --detach is set. */
-export async function waitUnless(
+export async function waitUnlessDetached(
   context: CliContext,
   id: string,
   flags: { readonly detach: boolean; readonly quiet?: boolean },
@@ -82,6 +82,6 @@ function mountsOf(spec: JsonObject | ServiceSpec): readonly Mount[] {
   return (spec as ServiceSpec).TaskTemplate?.ContainerSpec?.Mounts ?? []
 }
 
-function tellWarnings({ stderr }: CliContext, answer: Answer | undefined): void {
+function printResponseWarnings({ stderr }: CliContext, answer: ServiceResponse | undefined): void {
   for (const warning of answer?.Warnings ?? []) printError({ stderr }, warning)
 }

@@ -27,7 +27,7 @@ const DEPLOYMENT_WAIT_MS = 120_000
 const POLL_MS = 300
 
 /** Falls back to the service of this name when no such container was found. @throws `error` if there is none */
-export async function serviceInstead(context: CliContext, name: string, error: unknown): Promise<Service> {
+export async function fallBackToService(context: CliContext, name: string, error: unknown): Promise<Service> {
   const isMissing = error instanceof ShoalError && error.kind === 'not-found'
   const service = isMissing ? serviceCalled(await listServices(context), name) : undefined
   if (service === undefined) throw error

@@ -12,12 +12,12 @@ import { slotOf } from '../output/task-list.ts'
 
 /** Failures after which a service counts as failed: with the default restart delay of 5 s, some 10 s. */
 const FAILURES_MAX = 3
-const NO_PLACE = 'no suitable node'
+const NO_SUITABLE_NODE = 'no suitable node'
 /** How long a task may be unschedulable before that is a failure. Stopping tasks may yet free a node. */
-const NO_PLACE_MS = 10_000
+const UNSCHEDULABLE_GRACE_MS = 10_000
 /** How long to wait for a failed task's replacement. Short, because one is created at once or never. */
-const NO_TASK_MS = 3_000
-const STOPS: Readonly<Record<string, string>> = {
+const REPLACEMENT_GRACE_MS = 3_000
+const STOP_REASONS: Readonly<Record<string, string>> = {
   paused: 'its update has stopped',
   rollback_paused: 'its rollback has stopped',
   rollback_completed: 'its update was rolled back',
@@ -107,29 +107,29 @@ interface Situation {
 function failureOf(service: Service, situation: Situation): ServiceFailure | undefined {
   const { live, failed, isDone, isPaused, before } = situation
   const last = newest(failed)
-  const lastText = last === undefined ? '' : endOf(service, last, failed.length)
-  const ofTask = last?.ID === undefined ? {} : { taskId: last.ID }
+  const lastText = last === undefined ? '' : describeTaskEnd(service, last, failed.length)
+  const taskRef = last?.ID === undefined ? {} : { taskId: last.ID }
   const { State: state = '', Message: message } = service.UpdateStatus ?? {}
-  const stop = isPaused ? undefined : STOPS[state ?? '']
+  const stop = isPaused ? undefined : STOP_REASONS[state ?? '']
   const errors = httpErrorsIn(message ?? '')
-  const ofErrors = errors && { reason: `a new task fails: ${errors.counts}`, afterMs: 0, taskId: errors.taskId }
+  const httpFailure = errors && { reason: `a new task fails: ${errors.counts}`, afterMs: 0, taskId: errors.taskId }
   if (stop !== undefined && !isOldRollback(service.UpdateStatus, before))
-    return ofErrors === undefined
+    return httpFailure === undefined
       ? {
           reason: `${stop}: ${stallIn(message ?? '')?.reason ?? (lastText || (message ?? ''))}`,
           afterMs: 0,
           isFinal: true,
-          ...ofTask,
+          ...taskRef,
         }
-      : { ...ofErrors, reason: `${stop}: ${ofErrors.reason}`, isFinal: true }
+      : { ...httpFailure, reason: `${stop}: ${httpFailure.reason}`, isFinal: true }
   // With the failure action `continue`, the update goes on despite HTTP errors.
-  if (ofErrors !== undefined && state === 'updating') return { ...ofErrors, isFinal: false }
+  if (httpFailure !== undefined && state === 'updating') return { ...httpFailure, isFinal: false }
   if (!isDone && last !== undefined) {
     // A task that fails during its restart delay (desired state `ready`) is still replaced after the delay.
     if (live.length === 0 && last.DesiredState !== 'ready')
-      return { reason: `${lastText}; it is not restarted`, afterMs: NO_TASK_MS, isFinal: true, ...ofTask }
+      return { reason: `${lastText}; it is not restarted`, afterMs: REPLACEMENT_GRACE_MS, isFinal: true, ...taskRef }
     const reason = `${lastText}${remedyOf(last)}`
-    if (failed.length >= FAILURES_MAX) return { reason, afterMs: 0, isFinal: false, ...ofTask }
+    if (failed.length >= FAILURES_MAX) return { reason, afterMs: 0, isFinal: false, ...taskRef }
   }
   const unhealthy = live.find(({ Status }) => Status?.Initializing === false)
   if (unhealthy !== undefined) {
@@ -139,14 +139,14 @@ function failureOf(service: Service, situation: Situation): ServiceFailure | und
   const unplaced = live.find(task => hasText(task.Status?.Err ?? '', 'noSuitableNode'))
   // Not a failure if the task waits for the last old task, which stops once the new version has proved healthy.
   if (unplaced === undefined || isWaitForProof(message ?? '')) return undefined
-  return { reason: noPlaceText(unplaced), afterMs: NO_PLACE_MS, isFinal: false }
+  return { reason: unschedulableText(unplaced), afterMs: UNSCHEDULABLE_GRACE_MS, isFinal: false }
 }
 
 /**
  * The failure of a service whose last task has crashed or was stopped, as by a drain, and is not replaced.
  * @param tasks the tasks of the services' current specs
  */
-export function unreplacedEnd(service: Service, tasks: readonly Task[]): ServiceFailure | undefined {
+export function unreplacedTaskFailure(service: Service, tasks: readonly Task[]): ServiceFailure | undefined {
   const own = tasks.filter(({ ServiceID, DesiredState }) => ServiceID === service.ID && DesiredState !== 'remove')
   const createdMs = ({ CreatedAt = '' }: Task): number => Date.parse(CreatedAt)
   const last = own.toSorted((a, b) => createdMs(a) - createdMs(b)).at(-1)
@@ -156,9 +156,9 @@ export function unreplacedEnd(service: Service, tasks: readonly Task[]): Service
   // When an update returns to an earlier spec, that spec's old task is listed too, and is about to be replaced.
   if (State === 'updating' && createdMs(last) < Date.parse(StartedAt ?? '')) return undefined
   const reason = hasFailed(service, last)
-    ? endOf(service, last)
+    ? describeTaskEnd(service, last)
     : 'its task was stopped before it had finished, as happens when its node is drained or down'
-  return { reason: `${reason}; shoal up runs it again`, afterMs: NO_TASK_MS, isFinal: true, taskId: last.ID }
+  return { reason: `${reason}; shoal up runs it again`, afterMs: REPLACEMENT_GRACE_MS, isFinal: true, taskId: last.ID }
 }
 
 /** Advice for failures of services that would work under Compose on the user's computer; otherwise empty. */
@@ -200,12 +200,12 @@ export function pauseAdvice({ Spec, UpdateStatus }: Service): string {
   )
 }
 
-function noPlaceText(task: Task): string {
-  return `${task.Status?.Err ?? NO_PLACE}; what each node lacks: shoal task why ${task.ID ?? ''}`
+function unschedulableText(task: Task): string {
+  return `${task.Status?.Err ?? NO_SUITABLE_NODE}; what each node lacks: shoal task why ${task.ID ?? ''}`
 }
 
 /** How a task ended, and how many times. */
-export function endOf(service: Service, task: Task, times = 1): string {
+export function describeTaskEnd(service: Service, task: Task, times = 1): string {
   const reason = task.Status?.Err || task.Status?.Message || stateOf(task)
   const verbs: Readonly<Record<string, string>> = { rejected: 'was rejected', complete: 'ended' }
   const how = `${verbs[stateOf(task)] ?? 'failed'}${times > 1 ? ` (${times} times)` : ''}`

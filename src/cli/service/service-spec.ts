@@ -8,7 +8,7 @@ import { changedMode, newMode } from './service-mode.ts'
 import { withTag } from '../../api/engine/image-reference.ts'
 
 /** Flags that are allowed with --rollback: they change the output, not the service. */
-const BESIDE_ROLLBACK = ['rollback', 'detach', 'quiet']
+const ALLOWED_WITH_ROLLBACK = ['rollback', 'detach', 'quiet']
 
 /**
  * The spec of a new service: the same that the docker CLI sends, so that either can update the other's services without
@@ -45,7 +45,7 @@ export async function changedServiceSpec(
   source: FlagSource,
 ): Promise<JsonObject> {
   const { flags, given } = input
-  const other = flags.rollback ? [...given].find(name => !BESIDE_ROLLBACK.includes(name)) : undefined
+  const other = flags.rollback ? [...given].find(name => !ALLOWED_WITH_ROLLBACK.includes(name)) : undefined
   if (other !== undefined) throw badUsage(`--rollback cannot be combined with --${other}`)
   const spec = structuredClone(before ?? {}) as JsonObject
   if (flags.image !== undefined) setPath(spec, 'TaskTemplate.ContainerSpec.Image', withTag(flags.image))

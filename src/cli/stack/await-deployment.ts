@@ -6,7 +6,7 @@ import { hasRemoteCode } from '../../client/api-client.ts'
 import { printError, type CliContext } from '../cli-context.ts'
 import { connectionLost, reconnecting } from '../up/connection.ts'
 import { CLIENT_HEADERS, readOutcome, readRevisions, type Revision } from './read-revisions.ts'
-import { pathOf, stackServices } from './stack-services.ts'
+import { stackPath, stackServices } from './stack-services.ts'
 import { StartFailure } from './start-failure.ts'
 import { awaitJobs, tasksOf, watchStack, type Deployment, type Watched } from './watch-stack.ts'
 /** Waits for the outcome of a deployment, and for the rollback that the leader makes if it has failed. */
@@ -61,7 +61,7 @@ async function awaitAftermath(
   options: AwaitOptions,
 ): Promise<Aftermath> {
   const { stack, revision } = deployment
-  if (revision === 0) return left('some managers are too old to keep revisions of stacks')
+  if (revision === 0) return notRolledBack('some managers are too old to keep revisions of stacks')
   const revisions = await awaitLeader(context, deployment)
   const [own, next] = [revision, revision + 1].map(number => revisions.find(each => each.Number === number))
   if (own === undefined) return { text: 'has failed, and the stack was removed.' }
@@ -69,12 +69,12 @@ async function awaitAftermath(
     return { text: 'is not rolled back, because it did not change the version of that service.' }
   if (next?.RollbackTo !== undefined && next.Message.endsWith(AFTER_FAILURE))
     return awaitRollback(context, { stack, revision: next.Number }, next.RollbackTo, options)
-  if (own.RollbackNote !== undefined) return left(own.RollbackNote)
+  if (own.RollbackNote !== undefined) return notRolledBack(own.RollbackNote)
   const good = revisions.find(each => each.Number < revision && !each.Unconfirmed && !each.Unapproved)?.Number
-  const isOwnJob = own.Outcome === undefined && options.onFailure !== undefined
-  if (isOwnJob && good !== undefined) return rollBackForOlderManagers(context, deployment, good, options)
-  if (isOwnJob && options.onFailure === 'rollback-or-remove' && revisions[0]?.Number === 1) {
-    await context.api().delete(pathOf(stack))
+  const clientMustRollBack = own.Outcome === undefined && options.onFailure !== undefined
+  if (clientMustRollBack && good !== undefined) return rollBackForOlderManagers(context, deployment, good, options)
+  if (clientMustRollBack && options.onFailure === 'rollback-or-remove' && revisions[0]?.Number === 1) {
+    await context.api().delete(stackPath(stack))
     return { text: 'has failed, and the stack was removed.' }
   }
   if (good !== undefined)
@@ -86,19 +86,20 @@ async function awaitAftermath(
   }
 }
 
-function left(reason: string): Aftermath {
+function notRolledBack(reason: string): Aftermath {
   return { text: `has failed, and was not rolled back: ${reason}` }
 }
 
 /** The stack's revisions, once the leader has carried out the failure policy or has given up. */
 async function awaitLeader(context: CliContext, { stack, revision }: StackDeployment): Promise<readonly Revision[]> {
-  let said: string | undefined
+  let lastPrinted: string | undefined
   const read = async (): Promise<readonly Revision[] | undefined> => {
     const revisions = await readRevisions(context, stack)
     const { OnFailure, RollbackNote: awaited } = revisions.find(each => each.Number === revision) ?? {}
     if (OnFailure === undefined) return revisions
-    if (awaited !== undefined && awaited !== said) printError(context, `Waiting for ${awaited}, before the rollback`)
-    said = awaited
+    if (awaited !== undefined && awaited !== lastPrinted)
+      printError(context, `Waiting for ${awaited}, before the rollback`)
+    lastPrinted = awaited
     return undefined
   }
   return (await poll(read, { clock: context.clock, signal: context.signal, intervalMs: POLL_MS })) ?? []
@@ -130,8 +131,10 @@ async function rollBackForOlderManagers(
 ): Promise<Aftermath> {
   await awaitJobs(context, stack)
   if ((await tasksOf(context, stack)).some(({ Status }) => Status?.Initializing))
-    return left(`a server is initialising its data. To go back anyway: shoal stack rollback ${stack} ${target}`)
-  const [path, body] = [pathOf(stack, 'rollback'), { Revision: target, AfterFailure: true }]
+    return notRolledBack(
+      `a server is initialising its data. To go back anyway: shoal stack rollback ${stack} ${target}`,
+    )
+  const [path, body] = [stackPath(stack, 'rollback'), { Revision: target, AfterFailure: true }]
   // `readOutcome` throws if there is a newer deployment. The plan's ID guards against one after that check.
   const plan = (await context.api().post(path, body, { plan: true })) as StackPlan
   await readOutcome(context, stack, revision)

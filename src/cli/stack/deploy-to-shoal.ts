@@ -11,7 +11,7 @@ import { encodeCredentials } from '../registry/credential-store.ts'
 import { storedCredentials } from '../registry/pull-image.ts'
 import { awaitDeployment, type AwaitOptions } from './await-deployment.ts'
 import { CLIENT_HEADERS } from './read-revisions.ts'
-import { pathOf, stackServices } from './stack-services.ts'
+import { stackPath, stackServices } from './stack-services.ts'
 import { watchStack } from './watch-stack.ts'
 
 /** Options of a deployment. */
@@ -76,7 +76,7 @@ export async function sendRequest(
     Watched: options.isWatched,
     OnFailure: options.onFailure,
   }
-  return context.api().json('POST', pathOf(name, 'deploy'), { body, headers: CLIENT_HEADERS })
+  return context.api().json('POST', stackPath(name, 'deploy'), { body, headers: CLIENT_HEADERS })
 }
 
 /** The changes that a deployment would make. */
@@ -87,7 +87,7 @@ export async function planRequest(
   { prune, withRegistryAuth = false }: { readonly prune: boolean; readonly withRegistryAuth?: boolean },
 ): Promise<StackPlan> {
   const body = await deployBody(context, request, { prune, withRegistryAuth })
-  return context.api().post(pathOf(name, 'plan'), body)
+  return context.api().post(stackPath(name, 'plan'), body)
 }
 
 /** Rolls a stack back. @param revision the target; by default the latest earlier one that ran well */
@@ -100,7 +100,7 @@ export async function rollbackStack(
   const body = { Revision: revision }
   const before = options.wait ? await stackServices(context, name) : []
   const request = { body, headers: CLIENT_HEADERS }
-  const deployed = (await context.api().json('POST', pathOf(name, 'rollback'), request)) as StackDeployed
+  const deployed = (await context.api().json('POST', stackPath(name, 'rollback'), request)) as StackDeployed
   printChanges(context, deployed)
   if (revision === undefined) await printRollbackTarget(context, deployed)
   if (options.wait)
@@ -109,7 +109,7 @@ export async function rollbackStack(
 
 /** Prints which revision the managers chose to roll back to. The new revision's message names it. */
 async function printRollbackTarget(context: CliContext, { Name, Revision }: StackDeployed): Promise<void> {
-  const { Revisions } = await context.api().get(pathOf(Name))
+  const { Revisions } = await context.api().get(stackPath(Name))
   const made = Revisions.find(each => each.Number === Revision)
   if (made !== undefined) printError(context, `Revision ${Revision} of the stack ${Name}: ${made.Message}`)
 }

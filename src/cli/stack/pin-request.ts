@@ -46,8 +46,8 @@ export async function pinRequest(
     const byDefault = options.byDefault ?? (hasAutoUpdate(Labels) ? 'changed' : 'always')
     const resolve = options.pulled?.has(Name) ? 'always' : (options.resolveImage ?? resolveImage[Name] ?? byDefault)
     // An explicit --resolve-image works as in the docker CLI, which compares only with the file's previous image.
-    const hasLeft = options.resolveImage === undefined && (await hasImageDrifted(wanted, existing.get(Name)))
-    const pinned = await pinImage(wanted, hasLeft ? undefined : existing.get(Name), resolve, async image =>
+    const hasDrifted = options.resolveImage === undefined && (await hasImageDrifted(wanted, existing.get(Name)))
+    const pinned = await pinImage(wanted, hasDrifted ? undefined : existing.get(Name), resolve, async image =>
       describeImage(context, image, auth),
     )
     if (pinned.unknown !== undefined) (imageIn(pinned.spec).digest === undefined ? unknown : kept).add(pinned.unknown)

@@ -43,8 +43,8 @@ export async function readProject(
   const { Name, Swarm } = await api.get('/info')
   const nodeCount = Swarm?.Nodes ?? 1
   // A Unix socket does not prove that the daemon is local: ssh and virtual machines forward sockets.
-  const isHere = (await api.endpoint()).kind === 'unix' && process.platform === 'linux' && Name === hostname()
-  const localNode = mayBind && isHere && nodeCount === 1 ? Swarm?.NodeID : undefined
+  const isLocalDaemon = (await api.endpoint()).kind === 'unix' && process.platform === 'linux' && Name === hostname()
+  const localNode = mayBind && isLocalDaemon && nodeCount === 1 ? Swarm?.NodeID : undefined
   const sops = sopsFilesOf(context)
   const options = {
     stack,

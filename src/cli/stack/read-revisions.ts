@@ -3,7 +3,7 @@ import type { RolloutOutcome } from '../../api/engine/swarm-json.ts'
 import { NOTED_MESSAGE } from '../../api/swarm/stack.ts'
 import { ShoalError } from '../../base/errors.ts'
 import type { CliContext } from '../cli-context.ts'
-import { pathOf } from './stack-services.ts'
+import { stackPath } from './stack-services.ts'
 
 export type Revision = Stack['Revisions'][number]
 
@@ -13,7 +13,7 @@ export const CLIENT_HEADERS = { 'user-agent': 'shoal' }
 /** A stack's revisions, newest first; empty if the stack does not exist. */
 export async function readRevisions(context: CliContext, stack: string): Promise<readonly Revision[]> {
   try {
-    return (await context.api().get(pathOf(stack))).Revisions
+    return (await context.api().get(stackPath(stack))).Revisions
   } catch (error) {
     if (error instanceof ShoalError && error.kind === 'not-found') return []
     throw error

@@ -1,6 +1,6 @@
 import { poll } from '../../base/async/poll.ts'
 import { print, type CliContext } from '../cli-context.ts'
-import { keepsStacks, ofStack, pathOf, stackServices } from './stack-services.ts'
+import { isShoalServer, stackFilter, stackPath, stackServices } from './stack-services.ts'
 
 const REMOVAL_POLL_MS = 200
 const SILENT_WAIT_MS = 30_000
@@ -13,11 +13,11 @@ export async function removeStack(
   { mayBeEmpty = false } = {},
 ): Promise<void> {
   const api = context.api()
-  const hasRemoved = (await keepsStacks(context))
+  const hasRemoved = (await isShoalServer(context))
     ? await removeAtomically(context, name)
     : await removeOneByOne(context, name)
   if (!hasRemoved && !mayBeEmpty) context.stderr.write(`Nothing found in stack: ${name}\n`)
-  const isGone = async (): Promise<boolean> => (await api.get('/tasks', { filters: ofStack(name) })).length === 0
+  const isGone = async (): Promise<boolean> => (await api.get('/tasks', { filters: stackFilter(name) })).length === 0
   const pace = { clock: context.clock, signal: context.signal, intervalMs: REMOVAL_POLL_MS }
   if (!wait || (await poll(isGone, { ...pace, timeoutMs: SILENT_WAIT_MS }))) return
   context.stderr.write(
@@ -28,14 +28,14 @@ export async function removeStack(
 }
 
 async function removeAtomically(context: CliContext, name: string): Promise<boolean> {
-  const { Changes } = await context.api().json('DELETE', pathOf(name))
+  const { Changes } = await context.api().json('DELETE', stackPath(name))
   for (const { Kind, Name } of Changes) print(context, `Removing ${Kind} ${Name}`)
   return Changes.length > 0
 }
 
 async function removeOneByOne(context: CliContext, name: string): Promise<boolean> {
   const api = context.api()
-  const filters = ofStack(name)
+  const filters = stackFilter(name)
   const [services, networks, secrets, configs] = await Promise.all([
     stackServices(context, name),
     api.get('/networks', { filters }),

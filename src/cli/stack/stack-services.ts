@@ -4,13 +4,13 @@ import { ShoalError } from '../../base/errors.ts'
 import type { CliContext } from '../cli-context.ts'
 
 /** The list filter for the objects of a stack. */
-export function ofStack(name: string): string {
+export function stackFilter(name: string): string {
   return JSON.stringify({ label: [`${STACK_LABEL}=${name}`] })
 }
 
 /** Services with the stack's label. */
 export async function stackServices(context: CliContext, stack: string): Promise<readonly Service[]> {
-  return context.api().get('/services', { status: true, rollout: true, filters: ofStack(stack) })
+  return context.api().get('/services', { status: true, rollout: true, filters: stackFilter(stack) })
 }
 
 export function nothingFound(stack: string): ShoalError {
@@ -18,21 +18,21 @@ export function nothingFound(stack: string): ShoalError {
 }
 
 /** Whether the server is Shoal, and so has the stack API that Docker's managers lack. */
-export async function keepsStacks(context: CliContext): Promise<boolean> {
+export async function isShoalServer(context: CliContext): Promise<boolean> {
   const version = await context.api().get('/version')
   return version.Platform?.Name === 'Shoal'
 }
 
 /** @throws ShoalError `not-supported` */
 export async function requireStackApi(context: CliContext): Promise<void> {
-  if (await keepsStacks(context)) return
+  if (await isShoalServer(context)) return
   throw new ShoalError('not-implemented', 'not-supported', 'only Shoal managers support plans and revisions of stacks')
 }
 
 /** The API route of a stack. */
-export function pathOf(stack: string): `/shoal/stacks/${string}`
-export function pathOf<Part extends string>(stack: string, what: Part): `/shoal/stacks/${string}/${Part}`
-export function pathOf(stack: string, what = ''): string {
+export function stackPath(stack: string): `/shoal/stacks/${string}`
+export function stackPath<Part extends string>(stack: string, what: Part): `/shoal/stacks/${string}/${Part}`
+export function stackPath(stack: string, what = ''): string {
   return `/shoal/stacks/${encodeURIComponent(stack)}${what === '' ? '' : `/${what}`}`
 }
 

@@ -18,11 +18,11 @@ import {
   heldText,
   pauseAdvice,
   progressOf,
-  unreplacedEnd,
+  unreplacedTaskFailure,
   type ServiceProgress,
 } from '../service/service-progress.ts'
 import { readOutcome, type RevisionState } from './read-revisions.ts'
-import { ofStack, stackServices } from './stack-services.ts'
+import { stackFilter, stackServices } from './stack-services.ts'
 import { startFailure, type StartFailure } from './start-failure.ts'
 
 const POLL_MS = 300
@@ -93,7 +93,7 @@ export async function watchStack(
     const withJobs = withFailedJobs(all, found, tasks)
     if (outcome?.State === 'failed') throw await storedFailure(context, outcome, withJobs, found, deployment)
     const isOver = outcome?.State === 'succeeded' && (isOutdated || deployment.awaitsRevisionOnly === true)
-    const isOpen = (name: string): boolean =>
+    const isRollingOut = (name: string): boolean =>
       outcome?.State === 'running' ||
       found.some(({ Spec, Rollout }) => Spec?.Name === name && Rollout?.State === 'running')
     const isDone = all.every(isDoneOrPaused)
@@ -104,7 +104,7 @@ export async function watchStack(
     if (!isDone) stableMs = undefined
     lines.show(progressLines(all, leftMs))
     if (isOver) return { paused: [] }
-    for (const progress of withJobs.filter(({ name }) => !isOpen(name))) {
+    for (const progress of withJobs.filter(({ name }) => !isRollingOut(name))) {
       const service = services.find(({ Spec }) => Spec?.Name === progress.name)
       const rollout = service && newRolloutOf(service, deployment)
       if (rollout?.State === 'failed')
@@ -114,18 +114,18 @@ export async function watchStack(
       const advice = oldPauseAdvice(service, deployment)
       throw await startFailure(context, progress.name, await withCause(context, service, failure), advice)
     }
-    if (leftMs <= 0 && (all.some(({ isHeld }) => isHeld) || !all.some(({ name }) => isOpen(name)))) {
+    if (leftMs <= 0 && (all.some(({ isHeld }) => isHeld) || !all.some(({ name }) => isRollingOut(name)))) {
       printTaskWarnings(context, services, tasks)
       return reportPausedUpdates(context, stack, services, all)
     }
     const isBusy = all.some(({ note }) => isWaitForProof(note)) || runningJobs(found, tasks).length > 0
     const stalledMs = stall.check(tasks, isBusy, nowMs)
     const late = all.find(service => !isDoneOrPaused(service))
-    if (late !== undefined && stalledMs > patienceMs([...services, ...deployment.before])) {
+    if (late !== undefined && stalledMs > stallTimeoutMs([...services, ...deployment.before])) {
       const reason = `nothing has changed for ${humanDuration(stalledMs).toLowerCase()}; ${late.note}`
       const error =
         stillInitializing(services, tasks) ??
-        (isOpen(late.name) ? undefined : await startFailure(context, late.name, { reason }))
+        (isRollingOut(late.name) ? undefined : await startFailure(context, late.name, { reason }))
       if (error !== undefined) throw error
       // The revision gets no outcome before somebody resumes the update.
       if (all.some(({ isPaused }) => isPaused)) return reportPausedUpdates(context, stack, services, all)
@@ -172,7 +172,7 @@ function stillInitializing(services: readonly Service[], tasks: readonly Task[])
 }
 
 /** How long the slowest service may show no progress: its progress timeout plus its configured delays. */
-function patienceMs(services: readonly Service[]): number {
+function stallTimeoutMs(services: readonly Service[]): number {
   const times = services.map(({ Spec }) => {
     const { Healthcheck, StopGracePeriod } = Spec?.TaskTemplate?.ContainerSpec ?? {}
     const waitsNs = [Healthcheck?.StartPeriod, StopGracePeriod, Spec?.UpdateConfig?.Delay, Spec?.UpdateConfig?.Monitor]
@@ -287,7 +287,7 @@ function withFailedJobs(
   for (const job of jobsBehind(services, unfinished)) {
     const name = job.Spec?.Name ?? ''
     const progress = byName.get(name) ?? { name, done: 0, wanted: 1, note: '', isDone: false }
-    byName.set(name, { ...progress, failure: progress.failure ?? unreplacedEnd(job, tasks) })
+    byName.set(name, { ...progress, failure: progress.failure ?? unreplacedTaskFailure(job, tasks) })
   }
   return [...byName.values()]
 }
@@ -342,7 +342,7 @@ export async function awaitJobs(context: CliContext, stack: string): Promise<voi
   const haveEnded = async (): Promise<boolean> => {
     const services = await stackServices(context, stack)
     if (jobsAmong(services).size === 0) return true
-    const running = runningJobs(services, await context.api().get('/tasks', { filters: ofStack(stack) }))
+    const running = runningJobs(services, await context.api().get('/tasks', { filters: stackFilter(stack) }))
     for (const name of running.filter(each => !announced.has(each)))
       printError(context, `Waiting for the job ${name} to end. To cut it off: shoal service rm ${name}`)
     for (const name of running) announced.add(name)

@@ -3,10 +3,10 @@ import { text } from '../command/flag.ts'
 import { badUsage } from '../command/parse.ts'
 import { readNamedFile } from '../files.ts'
 
-const VARIABLE = 'SHOAL_BACKUP_PASSPHRASE'
+const PASSPHRASE_VARIABLE = 'SHOAL_BACKUP_PASSPHRASE'
 
 export const PASSPHRASE_FLAGS = {
-  'passphrase-file': text(`File with the passphrase, or - for standard input (default $${VARIABLE})`),
+  'passphrase-file': text(`File with the passphrase, or - for standard input (default $${PASSPHRASE_VARIABLE})`),
 }
 
 export function passphraseHeader(passphrase: string): Readonly<Record<string, string>> {
@@ -15,8 +15,9 @@ export function passphraseHeader(passphrase: string): Readonly<Record<string, st
 
 export async function readPassphrase({ environment, stdin }: CliContext, file: string | undefined): Promise<string> {
   if (file === undefined) {
-    const passphrase = environment[VARIABLE] ?? ''
-    if (passphrase === '') throw badUsage(`a passphrase is required: use --passphrase-file or set ${VARIABLE}`)
+    const passphrase = environment[PASSPHRASE_VARIABLE] ?? ''
+    if (passphrase === '')
+      throw badUsage(`a passphrase is required: use --passphrase-file or set ${PASSPHRASE_VARIABLE}`)
     return passphrase
   }
   if (file !== '-') return withoutLineEnd(readNamedFile(file).toString())

@@ -5,10 +5,10 @@ import { printError, type CliContext } from '../cli-context.ts'
 import type { ContainerPath } from '../container/path-of.ts'
 import { readUserSettings } from '../container/user-settings.ts'
 import { forwardSignals } from './signals.ts'
-import { detachKeysOf, talk, type TalkOptions } from './talk.ts'
-import { followWindow, windowSize } from './window.ts'
+import { detachKeysOf, relayStdio, type RelayOptions } from './talk.ts'
+import { forwardResizes, windowSize } from './window.ts'
 
-export interface StayOptions extends TalkOptions {
+export interface AttachOptions extends RelayOptions {
   readonly streams: { readonly stdout: boolean; readonly stderr: boolean }
   /** Forward signals to the container. */
   readonly passesSignals: boolean
@@ -22,7 +22,7 @@ export interface StayOptions extends TalkOptions {
  * Stays attached until the container exits, and sets its exit status; or until the detach keys are pressed.
  * @param path API route of the container
  */
-export async function stayAttached(context: CliContext, path: ContainerPath, options: StayOptions): Promise<void> {
+export async function stayAttached(context: CliContext, path: ContainerPath, options: AttachOptions): Promise<void> {
   const { hasTerminal, hasInput, streams, until, passesSignals, start } = options
   const detachKeys = options.detachKeys ?? readUserSettings(context.environment).detachKeys
   context.signal.throwIfAborted()
@@ -43,15 +43,15 @@ export async function stayAttached(context: CliContext, path: ContainerPath, opt
         await api.post(`${path}/kill`, undefined, { signal })
       })
     : undefined
-  using _window = hasTerminal ? followWindow(context, size => api.post(`${path}/resize`, undefined, size)) : undefined
-  const talked = talk(context, stream, { ...options, detachKeys })
+  using _window = hasTerminal ? forwardResizes(context, size => api.post(`${path}/resize`, undefined, size)) : undefined
+  const relaying = relayStdio(context, stream, { ...options, detachKeys })
   // Settled, so that a failed start leaves no unhandled rejection.
-  const settled = Promise.allSettled([talked])
+  const settled = Promise.allSettled([relaying])
   try {
     if (start === undefined) await redraw(context, path, hasTerminal)
     else await start()
     started.open()
-    if ((await talked) === 'detached') {
+    if ((await relaying) === 'detached') {
       context.stderr.write('read escape sequence\n')
       return
     }

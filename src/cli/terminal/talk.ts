@@ -7,7 +7,7 @@ import { writeOutput } from '../output/write-output.ts'
 
 const DETACH_KEYS = 'ctrl-p,ctrl-q'
 
-export interface TalkOptions {
+export interface RelayOptions {
   /** The program has a terminal; its output comes without frames. */
   readonly hasTerminal: boolean
   /** Send standard input to the program. */
@@ -20,7 +20,11 @@ export interface TalkOptions {
  * the local one is in raw mode and sends every key, also ctrl-C. Destroys the stream.
  * @throws ShoalError `bad-usage` for invalid detach keys
  */
-export async function talk(context: CliContext, stream: Duplex, options: TalkOptions): Promise<'ended' | 'detached'> {
+export async function relayStdio(
+  context: CliContext,
+  stream: Duplex,
+  options: RelayOptions,
+): Promise<'ended' | 'detached'> {
   const { hasTerminal, hasInput } = options
   const isRaw = hasTerminal && hasInput && context.stdin.isTTY === true
   try {

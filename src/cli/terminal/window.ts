@@ -16,7 +16,7 @@ export function consoleSize(context: CliContext): { readonly ConsoleSize?: reado
 }
 
 /** Forwards changes of the window size, until disposed. */
-export function followWindow(context: CliContext, resize: (size: WindowSize) => Promise<unknown>): Disposable {
+export function forwardResizes(context: CliContext, resize: (size: WindowSize) => Promise<unknown>): Disposable {
   const forward = (): void => {
     const size = windowSize(context)
     // Ignores errors: the program may have exited.

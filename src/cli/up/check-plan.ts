@@ -54,8 +54,8 @@ export function foreignStackRisks(
   running: readonly Service[],
   unselected: readonly string[],
 ): readonly Risk[] {
-  const strangers = orphansOf(request, running).filter(name => !unselected.includes(name))
-  if (running.length === 0 || strangers.length < running.length) return []
+  const foreignServices = orphansOf(request, running).filter(name => !unselected.includes(name))
+  if (running.length === 0 || foreignServices.length < running.length) return []
   return [
     { kind: 'foreign', text: `the stack ${stack} has none of these services: it may be another project's (see -p)` },
   ]

@@ -1,18 +1,18 @@
 /** Flags of Compose that `up` and the commands of `shoal compose` share. */
 import { text, toggle, unsupported } from '../command/flag.ts'
 
-const OF_OUTPUT = 'Accepted as by Compose: the output is plain'
+const IGNORED_OUTPUT_HELP = 'Accepted as by Compose: the output is plain'
 
-export const OUTPUT_SWITCH = toggle(OF_OUTPUT, { isHidden: true })
+export const OUTPUT_SWITCH = toggle(IGNORED_OUTPUT_HELP, { isHidden: true })
 
 export const COMPOSE_FLAGS = {
   ...unsupported({
     'all-resources': 'create unused networks and volumes with shoal network create and shoal volume create',
     parallel: 'set deploy.update_config.parallelism in the file',
   }),
-  ansi: text(OF_OUTPUT, { isHidden: true }),
+  ansi: text(IGNORED_OUTPUT_HELP, { isHidden: true }),
   compatibility: toggle('Accepted as by Compose: the deploy keys always apply', { isHidden: true }),
-  progress: text(OF_OUTPUT, { isHidden: true }),
+  progress: text(IGNORED_OUTPUT_HELP, { isHidden: true }),
   'project-directory': text('Folder of the Compose file (default: the current one)', { value: 'folder' }),
 }
 

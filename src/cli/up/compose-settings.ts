@@ -2,7 +2,7 @@
 import type { Environment } from '../../compose/load/environment.ts'
 
 /** These variables select the environment files, so Compose reads them only from the shell. */
-const OF_SHELL = ['COMPOSE_ENV_FILES', 'COMPOSE_DISABLE_ENV_FILE']
+const SHELL_ONLY = ['COMPOSE_ENV_FILES', 'COMPOSE_DISABLE_ENV_FILE']
 const HONOURED = [
   'COMPOSE_FILE',
   'COMPOSE_PATH_SEPARATOR',
@@ -28,7 +28,7 @@ export function chooseEnvFiles(shell: Environment, flags: readonly string[]): re
 
 /** @param variables those of the shell, together with those of the environment files */
 export function readComposeSettings(shell: Environment, variables: Environment): ComposeSettings {
-  const isHonoured = (name: string): boolean => HONOURED.includes(name) || (OF_SHELL.includes(name) && name in shell)
+  const isHonoured = (name: string): boolean => HONOURED.includes(name) || (SHELL_ONLY.includes(name) && name in shell)
   return {
     removesOrphans: isOn(variables['COMPOSE_REMOVE_ORPHANS']),
     ignoresOrphans: isOn(variables['COMPOSE_IGNORE_ORPHANS']),
@@ -46,7 +46,8 @@ export function unsupportedWarnings(
   return unsupported
     .filter(name => !used.has(name))
     .map(
-      name => `${name} is not supported${OF_SHELL.includes(name) ? ' in an environment file' : ''}, and has no effect`,
+      name =>
+        `${name} is not supported${SHELL_ONLY.includes(name) ? ' in an environment file' : ''}, and has no effect`,
     )
 }
 

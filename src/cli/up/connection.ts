@@ -6,7 +6,12 @@ import { DEFAULT_CONTEXT } from '../../client/context-store.ts'
 import { DEFAULT_HOST, describeEndpoint, parseHost, type Endpoint } from '../../client/endpoint.ts'
 import { variable } from '../../client/environment.ts'
 import { hasText } from '../../client/error-text.ts'
-import { currentContext, hostVariable, resolveEndpoint, type Surroundings } from '../../client/resolve-endpoint.ts'
+import {
+  currentContext,
+  hostVariable,
+  resolveEndpoint,
+  type ConnectionSettings,
+} from '../../client/resolve-endpoint.ts'
 import { shareLogin } from '../../client/shared-login.ts'
 import { KnownMachines } from '../../machine/known-machines.ts'
 import { printError, type CliContext } from '../cli-context.ts'
@@ -33,8 +38,8 @@ export interface Cluster extends Disposable {
 
 /** @throws ShoalError `no-cluster-chosen` */
 export async function openCluster(given: CliContext): Promise<Cluster> {
-  const isOwnDaemonAPlace = candidateClusters(given).length > 0 && (await hasOwnCluster(given, DEFAULT_HOST))
-  const unselected = onlyCluster(given, () => isOwnDaemonAPlace)
+  const isLocalDaemonCandidate = candidateClusters(given).length > 0 && (await hasOwnCluster(given, DEFAULT_HOST))
+  const unselected = onlyCluster(given, () => isLocalDaemonCandidate)
   const connection = { ...given.connection, ...(unselected !== undefined && { context: unselected }) }
   const surroundings = { environment: given.environment, connection }
   const login = await shareLogin(await resolveEndpoint(surroundings))
@@ -52,21 +57,21 @@ export async function openCluster(given: CliContext): Promise<Cluster> {
  * The context of the only known cluster, if no flag, variable or `context use` selects a daemon.
  * @throws ShoalError `no-cluster-chosen` if there are several candidates
  */
-export function onlyCluster(surroundings: Surroundings, hasOwnDaemon: () => boolean): string | undefined {
+export function onlyCluster(surroundings: ConnectionSettings, hasOwnDaemon: () => boolean): string | undefined {
   const names = candidateClusters(surroundings)
   if (names.length === 0) return undefined
-  const places = hasOwnDaemon() ? [...names, `${DEFAULT_CONTEXT} (this computer)`] : names
-  if (places.length === 1) return names[0]
+  const candidates = hasOwnDaemon() ? [...names, `${DEFAULT_CONTEXT} (this computer)`] : names
+  if (candidates.length === 1) return names[0]
   throw new ShoalError(
     'failed-precondition',
     'no-cluster-chosen',
-    `no context is selected, and there are several places to deploy to: ${places.join(', ')}\n` +
+    `no context is selected, and there are several places to deploy to: ${candidates.join(', ')}\n` +
       `Choose one: shoal --context ${names[0]} up, or for all commands: shoal context use ${names[0]}`,
   )
 }
 
 /** The names of the known clusters; none if the user has selected a daemon. */
-export function candidateClusters(surroundings: Surroundings): readonly string[] {
+export function candidateClusters(surroundings: ConnectionSettings): readonly string[] {
   const { environment, connection = {} } = surroundings
   const named = connection.context ?? connection.host ?? hostVariable(environment)
   if ((named ?? variable(environment, 'DOCKER_CONTEXT')) !== undefined) return []

@@ -19,7 +19,7 @@ import type { StoredImage } from '../../features/cluster-images/cli/stored-image
 import type { RemovedServicesJson } from '../../features/removed-services/model.ts'
 import { printError, type CliContext } from '../cli-context.ts'
 import { registryAuth } from '../registry/pull-image.ts'
-import { unreplacedEnd } from '../service/service-progress.ts'
+import { unreplacedTaskFailure } from '../service/service-progress.ts'
 import { convertBuilds } from '../stack/convert-builds.ts'
 import { printWarnings } from '../stack/load-for-command.ts'
 import { pinRequest, type PinOptions } from '../stack/pin-request.ts'
@@ -101,7 +101,7 @@ async function permanentlyFailed(
     ({ Spec, ServiceStatus }) => Spec?.Mode?.Replicated != null && !ServiceStatus?.RunningTasks,
   )
   const tasks = idle.length === 0 ? [] : await tasksOf(context, stack)
-  return new Set(idle.filter(service => unreplacedEnd(service, tasks)).map(({ Spec }) => Spec?.Name))
+  return new Set(idle.filter(service => unreplacedTaskFailure(service, tasks)).map(({ Spec }) => Spec?.Name))
 }
 
 export async function buildProject(

@@ -9,7 +9,7 @@ import { print, printError, type CliContext } from '../cli-context.ts'
 import { awaitDeployment, type StackDeployment } from '../stack/await-deployment.ts'
 import { planRequest, sendRequest } from '../stack/deploy-to-shoal.ts'
 import { countChanges } from '../stack/show-changes.ts'
-import { pathOf } from '../stack/stack-services.ts'
+import { stackPath } from '../stack/stack-services.ts'
 import { watchStack, type Watched } from '../stack/watch-stack.ts'
 import {
   confirmRisks,
@@ -103,7 +103,7 @@ export async function rollOut(
   }
   if (options.isDryRun || !options.wait) return outcome
   if (rollout !== undefined) {
-    const watched = await followRollout(context, rollout, options).catch((error: unknown) => {
+    const watched = await watchRollout(context, rollout, options).catch((error: unknown) => {
       throw withRestoreHint(error, stack, backupId)
     })
     return { ...outcome, ...watched }
@@ -112,14 +112,14 @@ export async function rollOut(
   const deployment = { services: serviceNames(request), before: state.services, isPartial: true }
   return {
     ...outcome,
-    ...(await inTime(context, options, timed =>
+    ...(await withWaitTimeout(context, options, timed =>
       reconnecting(timed, async () => watchStack(timed, stack, deployment, options)),
     )),
   }
 }
 
 /** Applies `--wait-timeout`. @throws ShoalError `wait-timeout` */
-async function inTime(
+async function withWaitTimeout(
   context: CliContext,
   { waitTimeoutMs }: RollOutOptions,
   wait: (context: CliContext) => Promise<Watched>,
@@ -221,13 +221,13 @@ function watchOptions({ wait, rollback }: RollOutOptions) {
 }
 
 /** Waits for the outcome of a revision. Holds a lease meanwhile, so that other clients wait with their deployments. */
-async function followRollout(context: CliContext, rollout: StackDeployment, options: RollOutOptions): Promise<Watched> {
+async function watchRollout(context: CliContext, rollout: StackDeployment, options: RollOutOptions): Promise<Watched> {
   // A lost report only lets the lease expire, and awaitDeployment() notices an outage itself.
   const report = async (State: RolloutReport['State']): Promise<undefined> => {
     const body: RolloutReport = { Revision: rollout.revision, State }
     await context
       .api()
-      .post(pathOf(rollout.stack, 'rollout'), body)
+      .post(stackPath(rollout.stack, 'rollout'), body)
       .catch(() => undefined)
   }
   const ended = new AbortController()
@@ -235,7 +235,7 @@ async function followRollout(context: CliContext, rollout: StackDeployment, opti
   void poll(async () => report('watching'), renewal).catch(() => undefined)
   let watched: Watched | undefined
   try {
-    return (watched = await inTime(context, options, timed =>
+    return (watched = await withWaitTimeout(context, options, timed =>
       awaitDeployment(timed, rollout, { ...options, ...watchOptions(options) }),
     ))
   } finally {

@@ -9,7 +9,7 @@ import { parseScales } from '../service/service-mode.ts'
 import { isStopped } from '../service/stopped.ts'
 import { nameInFile } from '../stack/stack-services.ts'
 
-type Choice = Readonly<
+type SelectionFlags = Readonly<
   Record<'no-build' | 'no-recreate' | 'no-start' | 'no-deps' | 'force-recreate', boolean> &
     Record<'services' | 'scale', readonly string[]> & { pull: boolean | 'never' }
 >
@@ -35,7 +35,7 @@ export function selectServices(
 export function chooseServices(
   { stack, model }: Pick<Project, 'stack' | 'model'>,
   deployed: readonly Service[],
-  flags: Choice,
+  flags: SelectionFlags,
 ): ReadonlySet<string> {
   if (flags['no-build'] && Object.values(model.services).some(({ build }) => build !== undefined))
     throw badUsage('--no-build: leave it out, since unchanged images come from the cache; or use shoal stack deploy')
@@ -56,7 +56,7 @@ export function chooseServices(
  */
 export function withFlags(
   model: StackModel,
-  flags: Choice,
+  flags: SelectionFlags,
   { stack, deployed }: { readonly stack: string; readonly deployed: readonly Service[] },
 ): StackModel {
   const scales = parseScales(flags.scale)

@@ -89,7 +89,7 @@ export function showPlan(changes: readonly StackChange[], { request, running, sh
       return [
         ...(Action === 'update' && Fields.length === 0 ? ['    starts again'] : new Set(lines)),
         ...(host === undefined ? [] : [`    --host: ${host}`]),
-        ...(Restarts > 0 && deployed?.ServiceStatus?.RunningTasks === 1 ? gapLines(after, request) : []),
+        ...(Restarts > 0 && deployed?.ServiceStatus?.RunningTasks === 1 ? downtimeLines(after, request) : []),
       ]
     },
   )
@@ -103,7 +103,7 @@ function lostHostLines(spec: Spec, { Services }: StackRequest): readonly string[
 }
 
 /** Warns of downtime while the only task of a service with routes, ports or writable volumes is replaced. */
-function gapLines(spec: Spec, { Services }: StackRequest): readonly string[] {
+function downtimeLines(spec: Spec, { Services }: StackRequest): readonly string[] {
   const writtenBy = (each: Spec): readonly string[] =>
     (each?.TaskTemplate?.ContainerSpec?.Mounts ?? []).flatMap(({ Type, Source, ReadOnly }) =>
       Type === 'volume' && Source && !ReadOnly ? Source : [],

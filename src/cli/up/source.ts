@@ -120,7 +120,7 @@ export async function loadOptionsOf(
   const variables = await sops.run(() => composeVariables(base, environment, envFiles, sops))
   const given = name ?? variables['COMPOSE_PROJECT_NAME']
   // COMPOSE_ENV_FILES names the production files. A preview reads their preview variants, as it does for .env.
-  const ofPreview = envFiles?.map(previewEnvFile).filter(file => existsSync(file))
+  const previewEnvFiles = envFiles?.map(previewEnvFile).filter(file => existsSync(file))
   return {
     settings: readComposeSettings(environment, variables),
     ...(isDockerfile
@@ -129,7 +129,7 @@ export async function loadOptionsOf(
     environment: given ? { ...environment, COMPOSE_PROJECT_NAME: given } : environment,
     dialect: 'compose',
     sops,
-    ...(envFiles && { envFiles: isPreview === true && flags.length === 0 ? ofPreview : envFiles }),
+    ...(envFiles && { envFiles: isPreview === true && flags.length === 0 ? previewEnvFiles : envFiles }),
     ...(profiles.length > 0 && { profiles }),
     ...(runCommand !== undefined && { runCommand }),
   }

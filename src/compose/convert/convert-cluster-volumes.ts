@@ -9,18 +9,18 @@ type AccessMode = NonNullable<ClusterVolumeSpec['AccessMode']>
 
 /** The cluster volumes that a deployment creates. Undefined if there are none, as for Docker's managers. */
 export function convertClusterVolumes(scope: Scope): readonly VolumeCreateOptions[] | undefined {
-  const used = described(scope).filter(([key, volume]) => isMounted(scope, key, volume))
+  const used = volumesWithClusterSpec(scope).filter(([key, volume]) => isMounted(scope, key, volume))
   return used.length === 0 ? undefined : used.map(([key, volume]) => convertVolume(scope, key, volume))
 }
 
 export function clusterVolumeWarnings(scope: Scope): readonly string[] {
-  return described(scope)
+  return volumesWithClusterSpec(scope)
     .filter(([key, volume]) => !isMounted(scope, key, volume))
     .map(([key]) => ['volumes', key, KEY])
     .map(path => `${placeText(scope.model, path)}${keyText(path)} has no effect: ${UNUSED}`)
 }
 
-function described({ model, isShoal }: Scope): readonly (readonly [string, VolumeModel])[] {
+function volumesWithClusterSpec({ model, isShoal }: Scope): readonly (readonly [string, VolumeModel])[] {
   return isShoal ? Object.entries(model.volumes).filter(([, volume]) => volume[KEY] !== undefined) : []
 }
 

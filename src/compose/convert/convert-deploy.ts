@@ -37,7 +37,12 @@ export function convertMode(scope: Scope, name: string, { deploy, scale }: Servi
 export function convertResources(scope: Scope, name: string, service: ServiceModel): ResourceRequirements {
   const resources = service.deploy?.resources
   if (!scope.isShoal) return { Limits: limitsOf(resources?.limits), Reservations: reservationsOf(resources) }
-  const one = <T>(path: readonly string[], inner: T | undefined, key: string, outer: T | undefined): T | undefined => {
+  const reconcile = <T>(
+    path: readonly string[],
+    inner: T | undefined,
+    key: string,
+    outer: T | undefined,
+  ): T | undefined => {
     if (inner !== undefined && outer !== undefined && inner !== outer)
       throw faultAt(scope, ['services', name, key], `${key} and deploy.resources.${path.join('.')} are not the same`)
     return inner ?? outer
@@ -45,13 +50,13 @@ export function convertResources(scope: Scope, name: string, service: ServiceMod
   const { limits, reservations } = resources ?? {}
   const all = {
     limits: {
-      cpus: one(['limits', 'cpus'], limits?.cpus, 'cpus', service.cpus),
-      memory: one(['limits', 'memory'], limits?.memory, 'mem_limit', service.mem_limit),
-      pids: one(['limits', 'pids'], limits?.pids, 'pids_limit', service.pids_limit),
+      cpus: reconcile(['limits', 'cpus'], limits?.cpus, 'cpus', service.cpus),
+      memory: reconcile(['limits', 'memory'], limits?.memory, 'mem_limit', service.mem_limit),
+      pids: reconcile(['limits', 'pids'], limits?.pids, 'pids_limit', service.pids_limit),
     },
     reservations: {
       ...reservations,
-      memory: one(['reservations', 'memory'], reservations?.memory, 'mem_reservation', service.mem_reservation),
+      memory: reconcile(['reservations', 'memory'], reservations?.memory, 'mem_reservation', service.mem_reservation),
     },
   }
   const isLimited = limits !== undefined || Object.values(all.limits).some(value => value !== undefined)
@@ -65,15 +70,16 @@ export function convertResources(scope: Scope, name: string, service: ServiceMod
 }
 
 /** Compose's memswap_limit is the sum of memory and swap. */
-function swapOf(scope: Scope, name: string, both: number | undefined, memory: number): number | undefined {
-  if (both === undefined || both <= 0) return both === undefined || both === 0 ? undefined : -1
-  if (memory === 0 || both < memory)
+function swapOf(scope: Scope, name: string, memoryAndSwap: number | undefined, memory: number): number | undefined {
+  if (memoryAndSwap === undefined || memoryAndSwap <= 0)
+    return memoryAndSwap === undefined || memoryAndSwap === 0 ? undefined : -1
+  if (memory === 0 || memoryAndSwap < memory)
     throw faultAt(
       scope,
       ['services', name, 'memswap_limit'],
       'it is the sum of memory and swap, so it needs mem_limit, and cannot be less',
     )
-  return both - memory
+  return memoryAndSwap - memory
 }
 
 function limitsOf(limits: ResourcesModel['limits']): ResourceRequirements['Limits'] {

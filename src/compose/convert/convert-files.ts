@@ -14,7 +14,7 @@ type Kind = 'secrets' | 'configs'
 
 /** Secrets that the stack creates, in the order of the file. */
 export function convertSecrets(scope: Scope): readonly SecretSpec[] {
-  return own(scope, 'secrets').map(([key, secret]: [string, SecretModel]) => ({
+  return nonExternal(scope, 'secrets').map(([key, secret]: [string, SecretModel]) => ({
     Name: nameOf(scope, key, secret),
     Labels: withNamespace(scope, { ...secret.labels, ...decryptedLabel(scope.model, 'secrets', key) }),
     ...(secret.driver === undefined
@@ -25,7 +25,7 @@ export function convertSecrets(scope: Scope): readonly SecretSpec[] {
 }
 
 export function convertConfigs(scope: Scope): readonly ConfigSpec[] {
-  return own(scope, 'configs').map(([key, config]: [string, ConfigModel]) => ({
+  return nonExternal(scope, 'configs').map(([key, config]: [string, ConfigModel]) => ({
     Name: nameOf(scope, key, config),
     Labels: withNamespace(scope, { ...config.labels, ...decryptedLabel(scope.model, 'configs', key) }),
     Data: base64(config.data),
@@ -35,14 +35,14 @@ export function convertConfigs(scope: Scope): readonly ConfigSpec[] {
 
 export function fileWarnings(scope: Scope): readonly string[] {
   return (['secrets', 'configs'] as const).flatMap(kind =>
-    own(scope, kind).flatMap(([key, { data }]) => {
+    nonExternal(scope, kind).flatMap(([key, { data }]) => {
       const [warning, path] = [data && (isGitCrypt(data) ? GIT_CRYPT : encodingWarning(data)), [kind, key]]
       return warning === undefined ? [] : [`${placeText(scope.model, path)}${keyText(path)}: ${warning}`]
     }),
   )
 }
 
-function own(scope: Scope, kind: Kind): readonly [string, SecretModel | ConfigModel][] {
+function nonExternal(scope: Scope, kind: Kind): readonly [string, SecretModel | ConfigModel][] {
   return Object.entries<SecretModel | ConfigModel>(scope.model[kind]).filter(([, each]) => each.external !== true)
 }
 

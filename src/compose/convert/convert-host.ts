@@ -5,7 +5,7 @@ import { messageOf } from '../../base/errors.ts'
 import type { DeviceRequestModel } from '../model-deploy.ts'
 import type { HookModel } from '../model-parts.ts'
 import type { DeviceRateModel, ServiceModel } from '../model-service.ts'
-import { hasMode } from './convert-networks.ts'
+import { hasNetworkMode } from './convert-networks.ts'
 import { hostIps } from './convert-ports.ts'
 import { faultAt, type Scope } from './scope.ts'
 
@@ -24,7 +24,7 @@ export function convertHost(scope: Scope, name: string, service: ServiceModel): 
     Devices: devicesOf(service),
     DeviceCgroupRules: service.device_cgroup_rules,
     DeviceRequests: deviceRequestsOf(service),
-    NetworkMode: hasMode(scope, service) ? service.network_mode : undefined,
+    NetworkMode: hasNetworkMode(scope, service) ? service.network_mode : undefined,
     Aliases: aliasesOf(scope, name, service),
     PidMode: service.pid,
     IpcMode: service.ipc,

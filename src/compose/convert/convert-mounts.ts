@@ -33,7 +33,7 @@ function convertMount(scope: Scope, service: string, at: number, mount: MountMod
     faultAt(scope, ['services', service, 'volumes', at, key], message)
   const type = mount.type ?? 'volume'
   const options = (['bind', 'volume', 'tmpfs', 'image'] as const).find(
-    key => key !== type && mount[key] !== undefined && !isLabelAlone(mount[key]),
+    key => key !== type && mount[key] !== undefined && !hasOnlySelinuxLabel(mount[key]),
   )
   if (options !== undefined) throw fault(options, `these options are not for a mount of type ${type}`)
   const common: Mount = {
@@ -81,7 +81,7 @@ function convertMount(scope: Scope, service: string, at: number, mount: MountMod
 }
 
 /** `data:/var/lib/mysql:Z` requests an SELinux label, which Shoal's containers do not have. */
-function isLabelAlone(options: object): boolean {
+function hasOnlySelinuxLabel(options: object): boolean {
   return Object.keys(options).every(key => key === 'selinux')
 }
 

@@ -13,7 +13,7 @@ const INTERFACE_NAME = 'com.docker.network.endpoint.ifname'
 export function convertNetworks(scope: Scope): readonly NetworkCreateRequest[] {
   const used = new Set(
     Object.values(scope.model.services)
-      .filter(service => !hasMode(scope, service))
+      .filter(service => !hasNetworkMode(scope, service))
       .flatMap(service => Object.keys(networksOf(service))),
   )
   return [...used].flatMap(key => {
@@ -101,6 +101,6 @@ function networksOf({ networks }: ServiceModel): Readonly<Record<string, Attachm
 }
 
 /** True if `network_mode` replaces all networks. */
-export function hasMode({ isShoal }: Scope, { network_mode: mode = '' }: ServiceModel): boolean {
+export function hasNetworkMode({ isShoal }: Scope, { network_mode: mode = '' }: ServiceModel): boolean {
   return isShoal && mode !== '' && mode !== DEFAULT
 }

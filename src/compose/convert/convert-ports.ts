@@ -4,7 +4,7 @@ import type { PortModel } from '../model-service.ts'
 type Ports = readonly PortModel[] | undefined
 
 /** All host addresses, for a port whose container port is also published on specific ones. */
-const EVERY = '0.0.0.0,::'
+const ALL_ADDRESSES = '0.0.0.0,::'
 
 /** The published ports, sorted. A port bound to several host addresses appears once; see hostIps(). */
 export function publishedPorts(ports: Ports): readonly EndpointPortConfig[] {
@@ -35,11 +35,11 @@ export function hostIps(ports: Ports): Readonly<Record<string, string>> {
     (a, b) => (a.port.published ?? 0) - (b.port.published ?? 0),
   )) {
     const target = `${port.target ?? 0}/${port.protocol ?? 'tcp'}`
-    const text = ips.has('') ? EVERY : [...ips].sort().join(',')
+    const text = ips.has('') ? ALL_ADDRESSES : [...ips].sort().join(',')
     if (result[target] === undefined) result[target] = text
     else if (result[target] !== text) result[portKey(port)] = text
   }
-  return Object.fromEntries(Object.entries(result).filter(([key, text]) => key.includes(':') || text !== EVERY))
+  return Object.fromEntries(Object.entries(result).filter(([key, text]) => key.includes(':') || text !== ALL_ADDRESSES))
 }
 
 /** For ingress ports, 0.0.0.0 means all addresses, because they answer over IPv4 and IPv6. */

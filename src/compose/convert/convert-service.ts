@@ -8,10 +8,10 @@ import { configReferences, secretReferences } from './convert-files.ts'
 import { aliasesOf, convertHost } from './convert-host.ts'
 import { convertHttp } from './convert-http.ts'
 import { convertMounts } from './convert-mounts.ts'
-import { convertAttachments, hasMode } from './convert-networks.ts'
+import { convertAttachments, hasNetworkMode } from './convert-networks.ts'
 import { publishedPorts } from './convert-ports.ts'
 import { decryptedLabel } from './decrypted-fields.ts'
-import { dependsOn } from './depends-on.ts'
+import { dependsOnLabel } from './depends-on.ts'
 import { faultAt, nameOf, withNamespace, type Scope } from './scope.ts'
 import { withTag } from '../../api/engine/image-reference.ts'
 
@@ -36,7 +36,7 @@ export function convertService(scope: Scope, name: string, service: ServiceModel
   return {
     Name: `${scope.stack}_${name}`,
     Labels: {
-      ...(scope.isShoal ? dependsOn(service.depends_on) : {}),
+      ...(scope.isShoal ? dependsOnLabel(service.depends_on) : {}),
       ...(scope.isShoal ? convertHttp(scope, name, service) : {}),
       ...withNamespace(scope, deploy?.labels),
       ...decryptedLabel(scope.model, 'services', name),
@@ -48,7 +48,7 @@ export function convertService(scope: Scope, name: string, service: ServiceModel
       RestartPolicy: convertRestart(scope, name, service),
       Placement: convertPlacement(service, scope.isShoal),
       LogDriver: logging === undefined ? undefined : { Name: logging.driver, Options: logging.options },
-      Networks: hasMode(scope, service)
+      Networks: hasNetworkMode(scope, service)
         ? [{ Target: service.network_mode }]
         : convertAttachments(scope, name, service, aliasesOf(scope, name, service)),
       ForceUpdate: 0,

@@ -8,7 +8,7 @@ const CONDITIONS: Readonly<Record<DependencyModel['condition'], string>> = {
 }
 
 /** Encodes `depends_on` as a label, such as "db:healthy,migrate:completed,cache:started:optional". */
-export function dependsOn(dependencies: ServiceModel['depends_on']): Readonly<Record<string, string>> {
+export function dependsOnLabel(dependencies: ServiceModel['depends_on']): Readonly<Record<string, string>> {
   const entries = Object.entries(dependencies ?? {})
   if (entries.length === 0) return {}
   const words = entries.map(([name, { condition, required, restart }]) =>

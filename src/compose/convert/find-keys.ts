@@ -22,7 +22,7 @@ export function findKeys(model: StackModel, fits: (rule: KeyRule) => boolean): r
 }
 
 function pathsOf(value: unknown, [step, ...rest]: readonly string[], path: KeyPath): readonly KeyPath[] {
-  if (step === undefined) return isSaid(value) ? [path] : []
+  if (step === undefined) return isSet(value) ? [path] : []
   if (typeof value !== 'object' || value === null) return []
   if (step === '[]') return Array.isArray(value) ? value.flatMap((item, at) => pathsOf(item, rest, [...path, at])) : []
   if (Array.isArray(value)) return []
@@ -33,7 +33,7 @@ function pathsOf(value: unknown, [step, ...rest]: readonly string[], path: KeyPa
 }
 
 /** False for empty sections and switches that are off. */
-function isSaid(value: unknown): boolean {
+function isSet(value: unknown): boolean {
   if (typeof value === 'object' && value !== null) return Object.keys(value).length > 0
   return value !== undefined && value !== false && value !== ''
 }

@@ -1,7 +1,9 @@
 import type { Named } from '../model-parts.ts'
 
 /** An object without its absent and empty fields; undefined if none is left. Zero and false stay. */
-export function given<T extends object>(fields: { readonly [K in keyof T]?: T[K] | null | undefined }): T | undefined {
+export function omitEmpty<T extends object>(fields: { readonly [K in keyof T]?: T[K] | null | undefined }):
+  | T
+  | undefined {
   const entries = Object.entries<unknown>(fields).filter(([, value]) =>
     typeof value === 'object' ? Object.keys(value ?? {}).length > 0 : value !== undefined && value !== '',
   )

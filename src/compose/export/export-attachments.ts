@@ -5,7 +5,7 @@ import { GROUP_PREFIX } from '../../api/swarm/validate-cluster-volume.ts'
 import type { ConfigModel, IpamModel, IpamPoolModel, NetworkModel, SecretModel, VolumeModel } from '../model.ts'
 import type { Named } from '../model-parts.ts'
 import type { AttachmentModel, MountModel, PortModel } from '../model-service.ts'
-import { given, without, type Definitions } from './definitions.ts'
+import { omitEmpty, without, type Definitions } from './definitions.ts'
 
 /** Shared by all services of an export. */
 export interface ExportScope {
@@ -32,7 +32,7 @@ export function exportNetworks(
       const aliases = [...(Aliases ?? [])]
       for (const alias of implied) if (aliases.includes(alias)) aliases.splice(aliases.lastIndexOf(alias), 1)
       const priority = isSorted ? undefined : configs.length - at
-      const attachment = given<AttachmentModel>({ aliases, driver_opts: DriverOpts, priority })
+      const attachment = omitEmpty<AttachmentModel>({ aliases, driver_opts: DriverOpts, priority })
       return [scope.networks.add(Target, networkOf(scope, Target)), attachment ?? {}]
     }),
   )
@@ -42,18 +42,18 @@ function networkOf({ stack, clusterNetworks }: ExportScope, name: string): Netwo
   const network = clusterNetworks.find(({ Name }) => Name === name)
   if (network?.Labels?.[STACK_LABEL] !== stack) return { external: true }
   const { IPAM: ipam } = network
-  const model = given<NetworkModel>({
+  const model = omitEmpty<NetworkModel>({
     driver: network.Driver === 'overlay' ? undefined : network.Driver,
     driver_opts: network.Options,
     attachable: network.Attachable || undefined,
     internal: network.Internal || undefined,
     enable_ipv6: network.EnableIPv6 || undefined,
     labels: without(network.Labels, STACK_LABEL),
-    ipam: given<IpamModel>({
+    ipam: omitEmpty<IpamModel>({
       driver: ipam?.Driver === 'default' ? undefined : ipam?.Driver,
       options: ipam?.Options,
       config: ipam?.Config?.flatMap(
-        pool => given<IpamPoolModel>({ subnet: pool.Subnet, gateway: pool.Gateway, ip_range: pool.IPRange }) ?? [],
+        pool => omitEmpty<IpamPoolModel>({ subnet: pool.Subnet, gateway: pool.Gateway, ip_range: pool.IPRange }) ?? [],
       ),
     }),
   })
@@ -68,7 +68,7 @@ export function exportPorts({ EndpointSpec, TaskTemplate }: ServiceSpec): readon
     const addresses = hostIps[`${port.PublishedPort ?? 0}:${target}`] ?? hostIps[target] ?? ''
     return (addresses === '0.0.0.0,::' && port.PublishMode !== 'host' ? '' : addresses).split(',').flatMap(
       address =>
-        given<PortModel>({
+        omitEmpty<PortModel>({
           name: port.Name,
           target: port.TargetPort,
           published: port.PublishedPort || undefined,
@@ -86,34 +86,34 @@ export function exportMount(scope: ExportScope, mount: Mount): MountModel {
   // A cluster volume has no labels in its mount, so it is written as external.
   const isNamed = type === 'cluster' ? !Source.startsWith(GROUP_PREFIX) : type === 'volume' && Source !== ''
   const isOwn = isNamed && volume?.Labels?.[STACK_LABEL] === scope.stack
-  const own = given<VolumeModel>({
+  const own = omitEmpty<VolumeModel>({
     driver: volume?.DriverConfig?.Name,
     driver_opts: volume?.DriverConfig?.Options,
     labels: without(volume?.Labels, STACK_LABEL),
   })
   // An external volume has no driver in a file, but a node needs it to create the volume.
-  const definition = isOwn || given(volume?.DriverConfig ?? {}) !== undefined ? (own ?? {}) : { external: true }
-  const model = given<MountModel>({
+  const definition = isOwn || omitEmpty(volume?.DriverConfig ?? {}) !== undefined ? (own ?? {}) : { external: true }
+  const model = omitEmpty<MountModel>({
     type,
     source: isNamed ? scope.volumes.add(Source, definition) : Source,
     target: mount.Target,
     read_only: mount.ReadOnly || undefined,
     consistency: mount.Consistency,
-    bind: given<NonNullable<MountModel['bind']>>({
+    bind: omitEmpty<NonNullable<MountModel['bind']>>({
       propagation: bind?.Propagation,
       create_host_path: bind?.CreateMountpoint || undefined,
       recursive: recursionOf(bind),
     }),
-    volume: given<NonNullable<MountModel['volume']>>({
+    volume: omitEmpty<NonNullable<MountModel['volume']>>({
       nocopy: volume?.NoCopy || undefined,
       subpath: volume?.Subpath,
       labels: isNamed && definition.external !== true ? undefined : volume?.Labels,
     }),
-    tmpfs: given<NonNullable<MountModel['tmpfs']>>({
+    tmpfs: omitEmpty<NonNullable<MountModel['tmpfs']>>({
       size: tmpfs?.SizeBytes || undefined,
       mode: tmpfs?.Mode || undefined,
     }),
-    image: given<NonNullable<MountModel['image']>>({ subpath: mount.ImageOptions?.Subpath }),
+    image: omitEmpty<NonNullable<MountModel['image']>>({ subpath: mount.ImageOptions?.Subpath }),
   })
   return model ?? {}
 }

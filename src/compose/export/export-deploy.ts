@@ -2,7 +2,7 @@ import type { ResourceRequirements, ServiceSpec, UpdateConfig } from '../../api/
 import { STACK_LABEL } from '../../api/swarm/stack.ts'
 import { IMAGE_LABEL } from '../convert/convert-service.ts'
 import type { DeployModel, DeviceRequestModel, ResourcesModel, RolloutModel } from '../model-deploy.ts'
-import { given, without } from './definitions.ts'
+import { omitEmpty, without } from './definitions.ts'
 
 const NANO = 1e9
 
@@ -13,7 +13,7 @@ export function exportDeploy(spec: ServiceSpec): DeployModel | undefined {
   const devices = (ContainerSpec?.HostConfig?.DeviceRequests ?? [])
     .filter(request => !isNamedDevice(request))
     .map(({ Driver, Count, DeviceIDs, Capabilities, Options }) => ({
-      ...given<DeviceRequestModel>({
+      ...omitEmpty<DeviceRequestModel>({
         driver: Driver,
         count: Count || undefined,
         device_ids: DeviceIDs,
@@ -21,18 +21,18 @@ export function exportDeploy(spec: ServiceSpec): DeployModel | undefined {
       }),
       capabilities: Capabilities?.[0] ?? [],
     }))
-  return given<DeployModel>({
+  return omitEmpty<DeployModel>({
     mode: Global ? 'global' : GlobalJob ? 'global-job' : ReplicatedJob ? 'replicated-job' : undefined,
     replicas: Replicated?.Replicas ?? ReplicatedJob?.TotalCompletions,
     endpoint_mode: spec.EndpointSpec?.Mode === 'vip' ? undefined : spec.EndpointSpec?.Mode,
     labels: without(spec.Labels, STACK_LABEL, IMAGE_LABEL),
-    placement: given<NonNullable<DeployModel['placement']>>({
+    placement: omitEmpty<NonNullable<DeployModel['placement']>>({
       constraints: placement?.Constraints,
       preferences: placement?.Preferences?.map(({ Spread }) => ({ spread: Spread?.SpreadDescriptor ?? '' })),
       max_replicas_per_node: placement?.MaxReplicas || undefined,
     }),
     resources: resourcesOf(Resources ?? {}, devices),
-    restart_policy: given<NonNullable<DeployModel['restart_policy']>>({
+    restart_policy: omitEmpty<NonNullable<DeployModel['restart_policy']>>({
       condition: restart?.Condition,
       delay: restart?.Delay,
       max_attempts: restart?.MaxAttempts || undefined,
@@ -52,13 +52,13 @@ function resourcesOf(
   { Limits: limits, Reservations: reserved }: ResourceRequirements,
   devices: readonly DeviceRequestModel[],
 ): ResourcesModel | undefined {
-  return given<ResourcesModel>({
-    limits: given<NonNullable<ResourcesModel['limits']>>({
+  return omitEmpty<ResourcesModel>({
+    limits: omitEmpty<NonNullable<ResourcesModel['limits']>>({
       cpus: (limits?.NanoCPUs ?? 0) / NANO || undefined,
       memory: limits?.MemoryBytes || undefined,
       pids: limits?.Pids || undefined,
     }),
-    reservations: given<NonNullable<ResourcesModel['reservations']>>({
+    reservations: omitEmpty<NonNullable<ResourcesModel['reservations']>>({
       cpus: (reserved?.NanoCPUs ?? 0) / NANO || undefined,
       memory: reserved?.MemoryBytes || undefined,
       generic_resources: reserved?.GenericResources?.flatMap(({ DiscreteResourceSpec: spec }) =>
@@ -71,7 +71,7 @@ function resourcesOf(
 
 function rolloutOf(config: UpdateConfig | null | undefined): RolloutModel | undefined {
   if (!config) return undefined
-  return given<RolloutModel>({
+  return omitEmpty<RolloutModel>({
     parallelism: config.Parallelism ?? 0,
     delay: config.Delay || undefined,
     failure_action: config.FailureAction,

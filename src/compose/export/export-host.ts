@@ -1,7 +1,7 @@
 import type { ServiceHook, ServiceHostConfig } from '../../api/engine/service-host-json.ts'
 import type { HookModel, Named } from '../model-parts.ts'
 import type { BlockIoModel, DeviceRateModel, ServiceModel } from '../model-service.ts'
-import { given } from './definitions.ts'
+import { omitEmpty } from './definitions.ts'
 import { isNamedDevice } from './export-deploy.ts'
 
 const NS_PER_US = 1000
@@ -9,7 +9,7 @@ const NS_PER_US = 1000
 /** The inverse of convert-host.ts. */
 export function exportHost(host: ServiceHostConfig): ServiceModel | undefined {
   const nanoseconds = (us: number | null | undefined): number | undefined => (us ? us * NS_PER_US : undefined)
-  return given<ServiceModel>({
+  return omitEmpty<ServiceModel>({
     privileged: host.Privileged || undefined,
     devices: [
       ...(host.Devices ?? []).map(device => ({
@@ -40,7 +40,7 @@ export function exportHost(host: ServiceHostConfig): ServiceModel | undefined {
     cpuset: host.CpusetCpus,
     cpu_count: host.CpuCount || undefined,
     cpu_percent: host.CpuPercent || undefined,
-    blkio_config: given<BlockIoModel>({
+    blkio_config: omitEmpty<BlockIoModel>({
       weight: host.BlkioWeight || undefined,
       weight_device: host.BlkioWeightDevice?.map(({ Path, Weight }) => ({ path: Path ?? '', weight: Weight ?? 0 })),
       device_read_bps: ratesOf(host.BlkioDeviceReadBps),
@@ -72,7 +72,7 @@ export function environmentOf(entries: readonly string[] | null | undefined): Na
 
 function hookOf(hook: ServiceHook): HookModel {
   return {
-    ...given<HookModel>({
+    ...omitEmpty<HookModel>({
       command: hook.Command,
       user: hook.User,
       privileged: hook.Privileged || undefined,

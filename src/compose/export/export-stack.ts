@@ -5,7 +5,7 @@ import { familiarImage, IMAGE_LABEL } from '../convert/convert-service.ts'
 import type { StackModel } from '../model.ts'
 import type { FileReferenceModel } from '../model-parts.ts'
 import type { HealthcheckModel, ServiceModel } from '../model-service.ts'
-import { Definitions, given, without } from './definitions.ts'
+import { Definitions, omitEmpty, without } from './definitions.ts'
 import { exportMount, exportNetworks, exportPorts, type ExportScope } from './export-attachments.ts'
 import { exportDeploy } from './export-deploy.ts'
 import { environmentOf, exportHost } from './export-host.ts'
@@ -60,13 +60,13 @@ function exportService(scope: ExportScope, name: string, spec: ServiceSpec): Ser
   const [platform, ...others] = container.Image?.includes('@') === true ? [] : (placement?.Platforms ?? [])
   const swap = resources?.SwapBytes ?? undefined
   return {
-    ...given<ServiceModel>({
+    ...omitEmpty<ServiceModel>({
       image: imageOf(spec),
       platform: others.length > 0 ? undefined : [platform?.OS, platform?.Architecture].filter(Boolean).join('/'),
       networks: host?.network_mode === undefined ? exportNetworks(scope, spec, implied) : undefined,
       ports: exportPorts(spec),
       deploy: exportDeploy(spec),
-      logging: given<NonNullable<ServiceModel['logging']>>({ driver: log?.Name, options: log?.Options }),
+      logging: omitEmpty<NonNullable<ServiceModel['logging']>>({ driver: log?.Name, options: log?.Options }),
       memswap_limit: swap === undefined || swap < 0 ? swap : swap + (resources?.Limits?.MemoryBytes ?? 0),
       mem_swappiness: resources?.MemorySwappiness,
     }),
@@ -85,7 +85,7 @@ function imageOf({ Labels, TaskTemplate }: ServiceSpec): string {
 
 function exportContainer(container: ContainerSpec): ServiceModel | undefined {
   const { DNSConfig: dns, Healthcheck: check } = container
-  return given<ServiceModel>({
+  return omitEmpty<ServiceModel>({
     entrypoint: container.Command,
     command: container.Args,
     environment: environmentOf(container.Env),
@@ -100,7 +100,7 @@ function exportContainer(container: ContainerSpec): ServiceModel | undefined {
     read_only: container.ReadOnly || undefined,
     stop_signal: container.StopSignal,
     stop_grace_period: container.StopGracePeriod,
-    healthcheck: given<HealthcheckModel>({
+    healthcheck: omitEmpty<HealthcheckModel>({
       test: check?.Test,
       interval: check?.Interval || undefined,
       timeout: check?.Timeout || undefined,
@@ -130,13 +130,13 @@ function exportFiles(scope: ExportScope, container: ContainerSpec): ServiceModel
   const config = (name = ''): string => scope.configs.add(name, { external: true })
   const forRuntime = container.Configs?.find(({ File }) => !File)
   const credentials = container.Privileges?.CredentialSpec
-  return given<ServiceModel>({
+  return omitEmpty<ServiceModel>({
     volumes: container.Mounts?.map(mount => exportMount(scope, mount)),
     secrets: container.Secrets?.map(({ SecretName = '', File }) =>
       referenceOf(scope.secrets.add(SecretName, { external: true }), File),
     ),
     configs: container.Configs?.flatMap(({ ConfigName, File }) => (File ? referenceOf(config(ConfigName), File) : [])),
-    credential_spec: given<NonNullable<ServiceModel['credential_spec']>>({
+    credential_spec: omitEmpty<NonNullable<ServiceModel['credential_spec']>>({
       config: forRuntime === undefined ? undefined : config(forRuntime.ConfigName),
       file: credentials?.File,
       registry: credentials?.Registry,
@@ -147,7 +147,7 @@ function exportFiles(scope: ExportScope, container: ContainerSpec): ServiceModel
 function referenceOf(source: string, file: SecretReference['File']): FileReferenceModel {
   return {
     source,
-    ...given<FileReferenceModel>({
+    ...omitEmpty<FileReferenceModel>({
       target: file?.Name === source ? undefined : file?.Name,
       uid: file?.UID === '0' ? undefined : file?.UID,
       gid: file?.GID === '0' ? undefined : file?.GID,

@@ -9,7 +9,7 @@ import type { Faults } from './faults.ts'
 import type { TextFiles } from './text-files.ts'
 
 /** Shorter decrypted values are not searched for in other text, because they would match by chance. */
-const TELLING_LENGTH = 6
+const MATCH_LENGTH_MIN = 6
 
 /** Parses the text of an environment file. */
 export type ParseLines = (text: string, report: ReportLine) => readonly EnvLine[]
@@ -71,7 +71,7 @@ export class Decrypted {
    */
   use(path: KeyPath, value: string | null | undefined, text = ''): void {
     if (!value || this.#values.size === 0) return
-    const isWithin = (each: string): boolean => each.length >= TELLING_LENGTH && value.includes(each)
+    const isWithin = (each: string): boolean => each.length >= MATCH_LENGTH_MIN && value.includes(each)
     if (this.#values.has(value) || [...this.#values].some(isWithin)) this.#note(path, value, text)
   }
 
@@ -98,7 +98,7 @@ export class Decrypted {
     this.#keep(keys)
     // An environment value is validated, and so may be quoted in an error, only if it is a template.
     const isChecked = keys[2] !== 'environment' || value.includes('{{')
-    if (isChecked && value.length >= TELLING_LENGTH) this.#sops?.quotable.add(value)
+    if (isChecked && value.length >= MATCH_LENGTH_MIN) this.#sops?.quotable.add(value)
   }
 
   #keep(keys: readonly string[]): void {

@@ -1,5 +1,5 @@
 import type { Size } from './budget.ts'
-import { VariableFault, fillIn, type Lookup } from './variables.ts'
+import { VariableFault, interpolate, type Lookup } from './variables.ts'
 
 /** A line of an environment file. Without a value, the variable comes from the client's environment. */
 export interface EnvLine {
@@ -50,7 +50,7 @@ export function dotEnvText(
         )
     }
     try {
-      const filled = value === undefined || isLiteral ? value : fillIn(value, { ...rules, missing })
+      const filled = value === undefined || isLiteral ? value : interpolate(value, { ...rules, missing })
       const plain = filled?.replaceAll(DOLLAR, '$')
       result.push({ name, value: plain, line })
       if (plain !== undefined) above.set(name, plain)

@@ -63,9 +63,12 @@ export function serviceEnvironment(
     }
   }
   for (const [name, value] of Object.entries(service.environment ?? {})) members.set(name, value)
-  const isOpen = (value: string | null): boolean => value === null || (dialect === 'stack' && value === '')
+  const needsHostValue = (value: string | null): boolean => value === null || (dialect === 'stack' && value === '')
   return Object.fromEntries(
-    [...members].map(([name, value]) => [name, isOpen(value) ? (sources.budget.variable(host[name]) ?? value) : value]),
+    [...members].map(([name, value]) => [
+      name,
+      needsHostValue(value) ? (sources.budget.variable(host[name]) ?? value) : value,
+    ]),
   )
 }
 
@@ -81,7 +84,7 @@ function envFileLines(
   const start = { file: files.shown(file.path), line: 1, column: 1 }
   budget.spend(sizeOfEnvText(text), 'environment files', start)
   return decrypted.lines(file.path, text, faults, (plain, report) => {
-    if (dialect === 'stack') return reportKept(rawEnvText(plain, report), start.file, faults)
+    if (dialect === 'stack') return warnOfLiteralSyntax(rawEnvText(plain, report), start.file, faults)
     if (file.format === 'raw') return rawEnvText(plain, report)
     return dotEnvText(
       plain,
@@ -93,9 +96,9 @@ function envFileLines(
 }
 
 /** Warns of quotes, trailing comments and variables, which `docker stack deploy` keeps literally in the value. */
-function reportKept(lines: readonly EnvLine[], file: string, faults: Faults): readonly EnvLine[] {
+function warnOfLiteralSyntax(lines: readonly EnvLine[], file: string, faults: Faults): readonly EnvLine[] {
   for (const { name, value = '', line } of lines) {
-    const kept = KEPT.find(([pattern]) => pattern.test(value))?.[1]
+    const kept = LITERAL_SYNTAX.find(([pattern]) => pattern.test(value))?.[1]
     if (kept !== undefined)
       faults.warn(
         { file, line, column: 1 },
@@ -106,7 +109,7 @@ function reportKept(lines: readonly EnvLine[], file: string, faults: Faults): re
   return lines
 }
 
-const KEPT: readonly (readonly [pattern: RegExp, what: string])[] = [
+const LITERAL_SYNTAX: readonly (readonly [pattern: RegExp, what: string])[] = [
   [/^(["']).*\1\s*$|^(?:"[^"]*|'[^']*)$/, 'quotes'],
   [/\s#/, 'comment'],
   [/\$\{\w+\}/, 'variable'],

@@ -3,7 +3,7 @@ import type { KeyPath, Place } from '../model.ts'
 import { pathText } from './yaml/tree.ts'
 
 /** Limit for reported errors. */
-const TOLD_MAX = 20
+const REPORTED_MAX = 20
 /** Further errors and warnings are only counted. */
 const KEPT_MAX = 1_000
 /** Long keys are truncated, because a key is repeated in the message for every value below it. */
@@ -47,13 +47,13 @@ export class Faults {
   throwAny(): void {
     const [first, ...others] = this.#faults.values()
     if (first === undefined) return
-    const rest = this.count - TOLD_MAX
+    const rest = this.count - REPORTED_MAX
     const message =
       others.length === 0
         ? first
         : [
             `${this.count} faults in the stack files:`,
-            ...[...this.#faults.values()].slice(0, TOLD_MAX),
+            ...[...this.#faults.values()].slice(0, REPORTED_MAX),
             ...(rest > 0 ? [`and ${rest} more`] : []),
           ].join('\n')
     throw new ShoalError('invalid-argument', 'bad-stack-file', message)

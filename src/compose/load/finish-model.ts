@@ -50,7 +50,7 @@ export function finishServices(
   for (const name of Object.keys(result)) checkReferences(scope, source, result, name)
   for (const name of Object.keys(result)) spendOnReferences(scope, source, result, name)
   for (const name of Object.keys(result)) checkHttpLabels(scope, result, name)
-  checkOrder(scope, result)
+  checkDependencyCycles(scope, result)
   return result
 }
 
@@ -73,17 +73,17 @@ function checkHttpLabels({ places, faults }: LoadScope, services: Named<ServiceM
 }
 
 /** A dependency cycle would prevent all its services from starting. */
-function checkOrder(scope: LoadScope, services: Named<ServiceModel>): void {
-  const circle = findCycle(
+function checkDependencyCycles(scope: LoadScope, services: Named<ServiceModel>): void {
+  const cycle = findCycle(
     Object.fromEntries(Object.entries(services).map(([name, { depends_on: on = {} }]) => [name, Object.keys(on)])),
   )
-  const [first = '', second = ''] = circle ?? []
+  const [first = '', second = ''] = cycle ?? []
   const path = ['services', first, 'depends_on', second]
-  if (circle !== undefined)
+  if (cycle !== undefined)
     scope.faults.add(
       scope.places.find({ services }, path),
       path,
-      `the services wait for each other in a circle: ${circle.join(' -> ')}`,
+      `the services wait for each other in a circle: ${cycle.join(' -> ')}`,
     )
 }
 

@@ -122,8 +122,8 @@ class Attempt {
     const locked = found === undefined ? undefined : lockedEnv(found, this.#sources(new Faults()))
     const dotEnv = locked === undefined ? found : undefined
     const environment = this.#environment(dotEnv)
-    const beside = dotEnv === undefined ? {} : withEnvFiles({}, [dotEnv], this.#sources(new Faults()))
-    const scope = this.#scope(environment, beside)
+    const dotEnvVariables = dotEnv === undefined ? {} : withEnvFiles({}, [dotEnv], this.#sources(new Faults()))
+    const scope = this.#scope(environment, dotEnvVariables)
     const source = loadFiles(scope, this.#options.files, { folder, environment, trail: [] })
     if (source.version !== undefined && !/^3(\.([0-9]|1[0-3]))?$/.test(source.version)) this.isBeyondVersion3 = true
     const profiles = new Set(this.#options.profiles ?? environment['COMPOSE_PROFILES']?.match(/[^,\s]+/g) ?? [])
@@ -138,8 +138,8 @@ class Attempt {
       configs: finishContents<ConfigModel>(scope, source, 'configs', environment),
       models: source.models ?? {},
     }
-    if (locked?.isNeededFor(this.#lacks(root.services)) === true) this.faults.addLine(locked.message)
-    this.#warnOfMissing(beside)
+    if (locked?.isNeededFor(this.#needsDotEnvValue(root.services)) === true) this.faults.addLine(locked.message)
+    this.#warnOfMissing(dotEnvVariables)
     this.#warnOfTemplate(resolve(folder, '.env'))
     const { places } = scope
     places.keep(root, places.of(source))
@@ -149,7 +149,7 @@ class Attempt {
   }
 
   /** Returns a test of whether `.env` would have supplied a variable's value, or, without a name, any variable's. */
-  #lacks(services: StackModel['services']): (name?: string) => boolean {
+  #needsDotEnvValue(services: StackModel['services']): (name?: string) => boolean {
     const { dialect, environment } = this.#options
     if (dialect === 'compose' || this.faults.count > 0) return name => environment[name ?? ''] === undefined
     const isStack = this.#dialect === 'stack'
@@ -176,13 +176,13 @@ class Attempt {
     return { files: this.#files, faults, budget: this.#budget, decrypted: this.#decrypted }
   }
 
-  #scope(environment: Environment, beside: Environment): LoadScope {
+  #scope(environment: Environment, dotEnvVariables: Environment): LoadScope {
     return {
       dialect: this.#dialect,
       ...this.#sources(this.faults),
       places: new Places(),
       home: environment[process.platform === 'win32' ? 'USERPROFILE' : 'HOME'],
-      beside,
+      dotEnvVariables,
       keepsVariables: this.#options.keepsVariables === true,
       previewFile: this.#options.previewFile,
       onOmitted: this.#options.onOmitted,
@@ -215,9 +215,9 @@ class Attempt {
       this.faults.warn(undefined, [], `${this.#files.shown(dotEnv)}: ${this.#files.missing(dotEnv)}`)
   }
 
-  #warnOfMissing(beside: Environment): void {
+  #warnOfMissing(dotEnvVariables: Environment): void {
     for (const [name, { place, path, hasDefault }] of this.#missing)
-      if (this.#dialect === 'stack' && Object.hasOwn(beside, name))
+      if (this.#dialect === 'stack' && Object.hasOwn(dotEnvVariables, name))
         this.faults.warn(place, path, `${name} is not set, and has its default; .env has it: --env-file reads that`)
       else if (!hasDefault && this.#files.isSealed)
         this.faults.add(place, path, `the variable ${name} is not set: write its value, or $$ for a dollar sign`)

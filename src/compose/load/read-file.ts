@@ -6,10 +6,10 @@ import type { Faults } from './faults.ts'
 import { file as fileShape, type FileSource } from './keys/file-keys.ts'
 import type { Places } from './keys/places.ts'
 import type { Reader } from './keys/shape.ts'
-import { refuseOutside } from './refuse-outside.ts'
+import { refuseExternalReferences } from './refuse-outside.ts'
 import type { TextFiles } from './text-files.ts'
-import { fillInAsStock } from './stock-variables.ts'
-import { fillIn, fillInTree } from './variables.ts'
+import { interpolateLikeDocker } from './stock-variables.ts'
+import { interpolate, interpolateTree } from './variables.ts'
 import { readYaml } from './yaml/read-yaml.ts'
 import type { Tree } from './yaml/tree.ts'
 
@@ -36,7 +36,7 @@ export interface LoadScope {
   /** Called for content that `docker stack deploy` refuses. */
   readonly exceedsVersion3: () => void
   /** The variables in `.env`. In a version 3 file they are a fallback for variables that would be empty. */
-  readonly beside: Environment
+  readonly dotEnvVariables: Environment
   readonly onVariable?: ((name: string, value: string | undefined) => void) | undefined
   readonly onOmitted?: ((omitted: Omitted) => void) | undefined
   /** Called for unset variables. */
@@ -98,7 +98,7 @@ export function readFile(scope: LoadScope, tree: Tree, context: FileContext, has
     return budget.variable(value, place)
   }
   const fill = (text: string, place: Place, path: KeyPath): string =>
-    (dialect === 'stack' ? fillInAsStock : fillIn)(text, {
+    (dialect === 'stack' ? interpolateLikeDocker : interpolate)(text, {
       lookup: name => {
         scope.onVariable?.(name, context.environment[name])
         return valueOf(context.environment[name], text, place, path)
@@ -108,7 +108,7 @@ export function readFile(scope: LoadScope, tree: Tree, context: FileContext, has
         scope.missing(place, path, name, hasDefault)
       },
       otherwise: name => {
-        const value = valueOf(scope.beside[name], text, place, path)
+        const value = valueOf(scope.dotEnvVariables[name], text, place, path)
         if (value !== undefined)
           warn(place, path, `${name} is not set, and is taken from .env, which docker stack deploy does not read`)
         return value
@@ -117,9 +117,9 @@ export function readFile(scope: LoadScope, tree: Tree, context: FileContext, has
         warn(place, path, `"${variable}" is read as the stock CLI does, which ends or begins a default otherwise`)
       },
     })
-  const filled = scope.keepsVariables ? tree : fillInTree(tree, [], fill, fault)
+  const filled = scope.keepsVariables ? tree : interpolateTree(tree, [], fill, fault)
   const source = fileShape.read(filled, [], reader) ?? places.keep({}, new Map())
-  if (scope.files.isSealed) refuseOutside(source, places)
+  if (scope.files.isSealed) refuseExternalReferences(source, places)
   return source
 }
 

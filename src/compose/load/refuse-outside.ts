@@ -7,7 +7,7 @@ import type { Places } from './keys/places.ts'
  * Refuses the keys that refer to files or variables outside a text that was sent to a daemon.
  * @throws ShoalError `bad-stack-file` with position and key
  */
-export function refuseOutside(source: FileSource, places: Places): void {
+export function refuseExternalReferences(source: FileSource, places: Places): void {
   const faults = new Faults()
   const refuse = (path: KeyPath, remedy: string): void =>
     faults.add(places.find(source, path), path, `is not possible in a file that is sent as text: ${remedy}`)

@@ -10,13 +10,13 @@ const OPERATORS = [':-', '-', ':?', '?'] as const
  * `$NAME-x` has the default "x", and a minus in the message of `${NAME?message}` starts a default.
  * @throws VariableFault
  */
-export function fillInAsStock(text: string, rules: VariableRules): string {
+export function interpolateLikeDocker(text: string, rules: VariableRules): string {
   return text.replace(VARIABLE, (whole, dollar?: string, plain?: string, braced?: string) => {
     if (dollar !== undefined) return '$'
     const content = plain ?? braced
     if (content === undefined) throw badVariable(text)
     const operator = OPERATORS.find(candidate => content.includes(candidate))
-    if (operator === undefined) return known(content, rules) ?? ''
+    if (operator === undefined) return valueOrFallback(content, rules) ?? ''
     const at = content.indexOf(operator)
     const name = content.slice(0, at)
     const rest = content.slice(at + operator.length)
@@ -30,7 +30,7 @@ export function fillInAsStock(text: string, rules: VariableRules): string {
   })
 }
 
-function known(name: string, rules: VariableRules): string | undefined {
+function valueOrFallback(name: string, rules: VariableRules): string | undefined {
   const value = rules.lookup(name) ?? rules.otherwise?.(name)
   if (value === undefined) rules.missing?.(name, false)
   return value

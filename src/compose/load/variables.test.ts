@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { dotEnvText, rawEnvText } from './env-text.ts'
-import { fillInAsStock } from './stock-variables.ts'
-import { fillIn } from './variables.ts'
+import { interpolateLikeDocker } from './stock-variables.ts'
+import { interpolate } from './variables.ts'
 
 const HOST: Readonly<Record<string, string>> = { A: 'x', EMPTY: '', B: 'b' }
-const nested = (text: string): string => fillIn(text, { lookup: name => HOST[name] })
-const stock = (text: string): string => fillInAsStock(text, { lookup: name => HOST[name] })
+const nested = (text: string): string => interpolate(text, { lookup: name => HOST[name] })
+const stock = (text: string): string => interpolateLikeDocker(text, { lookup: name => HOST[name] })
 
 test('variables expand as in a shell', () => {
   assert.equal(

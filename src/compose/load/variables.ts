@@ -27,7 +27,7 @@ const OPERATOR = /:?[-?+]/y
  * counts as unset.
  * @throws VariableFault
  */
-export function fillIn(text: string, rules: VariableRules): string {
+export function interpolate(text: string, rules: VariableRules): string {
   if (!text.includes('$')) return text
   let result = ''
   let at = 0
@@ -61,13 +61,13 @@ function expression(text: string, rules: VariableRules): string {
   if (operator === undefined) throw badVariable(`\${${text}}`)
   const word = text.slice(name.length + operator.length)
   const isThere = value !== undefined && !(operator.startsWith(':') && value === '')
-  if (operator.endsWith('+')) return isThere ? fillIn(word, rules) : ''
+  if (operator.endsWith('+')) return isThere ? interpolate(word, rules) : ''
   if (isThere) return value
   if (operator.endsWith('-')) {
     if (value === undefined) rules.missing?.(name, true)
-    return fillIn(word, rules)
+    return interpolate(word, rules)
   }
-  const message = fillIn(word, rules)
+  const message = interpolate(word, rules)
   throw new VariableFault(`the variable ${name} is required but not set${message === '' ? '' : `: ${message}`}`)
 }
 
@@ -97,7 +97,7 @@ export function badVariable(text: string): VariableFault {
 }
 
 /** Expands the variables in all values of a tree, but not in keys. */
-export function fillInTree(
+export function interpolateTree(
   tree: Tree,
   path: KeyPath,
   fill: (text: string, place: Place, path: KeyPath) => string,
@@ -107,12 +107,12 @@ export function fillInTree(
     case 'map': {
       const entries = tree.entries.map(entry => ({
         ...entry,
-        value: fillInTree(entry.value, [...path, entry.key], fill, report),
+        value: interpolateTree(entry.value, [...path, entry.key], fill, report),
       }))
       return { ...tree, entries }
     }
     case 'list':
-      return { ...tree, items: tree.items.map((item, index) => fillInTree(item, [...path, index], fill, report)) }
+      return { ...tree, items: tree.items.map((item, index) => interpolateTree(item, [...path, index], fill, report)) }
     case 'scalar': {
       if (typeof tree.value !== 'string' || !tree.value.includes('$')) return tree
       try {

@@ -1,7 +1,7 @@
 import type { Faults } from '../load/faults.ts'
 import type { ServiceModel } from '../model-service.ts'
 import type { NetworkModel, StackModel } from '../model.ts'
-import { findingsAt, type Findings } from './findings.ts'
+import { reporterAt, type Reporter } from './findings.ts'
 
 const BRIDGE_OPTION = 'com.docker.network.bridge.'
 const DEFAULT_ADDRESS = `${BRIDGE_OPTION}host_binding_ipv4`
@@ -9,7 +9,7 @@ const DEFAULT_ADDRESS = `${BRIDGE_OPTION}host_binding_ipv4`
 /** Turns bridge networks into overlays, because a bridge connects only the containers of one node. */
 export function withOverlays(model: StackModel, faults: Faults): StackModel {
   const networks = Object.entries(model.networks).map(
-    ([name, network]) => [name, asOverlay(network, findingsAt(model, faults, ['networks', name]))] as const,
+    ([name, network]) => [name, asOverlay(network, reporterAt(model, faults, ['networks', name]))] as const,
   )
   const services = Object.entries(model.services).map(
     ([name, service]) => [name, withDefaultAddress(service, model)] as const,
@@ -17,12 +17,12 @@ export function withOverlays(model: StackModel, faults: Faults): StackModel {
   return { ...model, networks: Object.fromEntries(networks), services: Object.fromEntries(services) }
 }
 
-function asOverlay(network: NetworkModel, findings: Findings): NetworkModel {
+function asOverlay(network: NetworkModel, reporter: Reporter): NetworkModel {
   const { driver = 'bridge', driver_opts: given = {}, ...rest } = withoutUnusedPools(network)
   if (network.external === true || driver !== 'bridge') return network
   const options = Object.entries(given).filter(([key]) => !key.startsWith(BRIDGE_OPTION))
   for (const key of Object.keys(given).filter(each => each.startsWith(BRIDGE_OPTION) && each !== DEFAULT_ADDRESS))
-    findings.warn(['driver_opts', key], 'has no effect: the network is an overlay, which reaches all nodes')
+    reporter.warn(['driver_opts', key], 'has no effect: the network is an overlay, which reaches all nodes')
   return options.length === 0 ? rest : { ...rest, driver_opts: Object.fromEntries(options) }
 }
 

@@ -6,7 +6,7 @@ import type { StackModel } from '../model.ts'
 import type { SopsFiles } from '../sops/sops-files.ts'
 import { withOverlays } from './adapt-networks.ts'
 import { keepsImageVolumes, withComposeDefaults, withKeptVolumes } from './adapt-services.ts'
-import { checkConversion, checkMeanings, type ClusterFacts } from './check-project.ts'
+import { checkConversion, checkPortability, type ClusterFacts } from './check-project.ts'
 import { clusterKey, withClusterNames } from './cluster-names.ts'
 import { withDataVolumes, type DataFolder } from './data-folders.ts'
 import { withHostNodes, type HostNodes } from './host-data.ts'
@@ -52,13 +52,13 @@ export function adaptProject(loaded: StackModel, options: ProjectOptions): Proje
   const adapted =
     options.keepsMeanings === true
       ? { model: shipper.ship(loaded, writtenSources(loaded, PURPOSES)), data: [], keepsImageVolumes: [] }
-      : adaptMeanings(loaded, { ...options, root }, shipper, faults)
+      : applyComposeSemantics(loaded, { ...options, root }, shipper, faults)
   checkConversion(adapted.model, options.stack, faults)
   faults.throwAny()
   return { stack: options.stack, ...adapted, folders: shipper.folders, warnings: faults.warnings }
 }
 
-function adaptMeanings(
+function applyComposeSemantics(
   loaded: StackModel,
   options: ProjectOptions & { readonly root: string },
   shipper: MountShipper,
@@ -66,7 +66,7 @@ function adaptMeanings(
 ): Pick<Project, 'model' | 'data' | 'keepsImageVolumes'> {
   const { stack, root, hostNodes, localNode } = options
   const isChanged = (name: string): boolean => options.unchanged?.has(name) !== true
-  checkMeanings(loaded, root, options, faults)
+  checkPortability(loaded, root, options, faults)
   const named = withKeptVolumes(withOverlays(loaded, faults), faults)
   const { model: kept, folders: data } =
     localNode === undefined ? withDataVolumes(named, options, faults) : { model: named, folders: [] }

@@ -5,7 +5,7 @@ import { Faults } from '../load/faults.ts'
 import type { MountModel, ServiceModel } from '../model-service.ts'
 import type { StackModel, VolumeModel } from '../model.ts'
 import { withAlias } from './adapt-networks.ts'
-import { findingsAt } from './findings.ts'
+import { reporterAt } from './findings.ts'
 import { mapServices } from './map-services.ts'
 import { nameForPath, VOLUME_NAME_MAX, volumeDefinition } from './names.ts'
 
@@ -19,9 +19,9 @@ export function withKeptVolumes(model: StackModel, faults: Faults): StackModel {
     const keep = (mount: MountModel, at: number): MountModel => {
       const target = posix.normalize(mount.target ?? '')
       if (mount.type !== 'volume' || (mount.source ?? '') !== '' || isDisposable(target)) return mount
-      const findings = findingsAt(model, faults, ['services', name, 'volumes', at])
+      const reporter = reporterAt(model, faults, ['services', name, 'volumes', at])
       if (!isSingle(service)) {
-        findings.warn([], `${target} starts empty in each new task; give the volume a name to keep its data`)
+        reporter.warn([], `${target} starts empty in each new task; give the volume a name to keep its data`)
         return mount
       }
       const source = keptVolumeKey(name, target)
@@ -98,7 +98,7 @@ export function withComposeDefaults(model: StackModel, isChanged: (name: string)
     if (!isChanged(name)) return service
     const labels = { ...service.deploy?.labels, [COMPOSE_SERVICE_LABEL]: name }
     const labelled = { ...service, deploy: { ...service.deploy, labels } }
-    if (hasOwnRuns(service)) return labelled
+    if (isJobOrScheduled(service)) return labelled
     if (isJob) return asJob(labelled)
     const mayFinish = service.restart === undefined && service.deploy?.restart_policy === undefined
     return mayFinish && !isServer(service) && !isAwaited(name, 'service_healthy')
@@ -108,7 +108,7 @@ export function withComposeDefaults(model: StackModel, isChanged: (name: string)
 }
 
 /** Jobs and scheduled services exist only in a cluster, so Compose's restart behaviour does not apply to them. */
-function hasOwnRuns({ deploy }: ServiceModel): boolean {
+function isJobOrScheduled({ deploy }: ServiceModel): boolean {
   return deploy?.mode?.endsWith('-job') === true || deploy?.labels?.['swarm.cronjob.enable'] !== undefined
 }
 

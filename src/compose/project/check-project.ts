@@ -5,7 +5,7 @@ import { findKeys } from '../convert/find-keys.ts'
 import type { Faults } from '../load/faults.ts'
 import type { ServiceModel } from '../model-service.ts'
 import type { StackModel } from '../model.ts'
-import { findingsAt, type Findings } from './findings.ts'
+import { reporterAt, type Reporter } from './findings.ts'
 import { isUnplaced } from './host-data.ts'
 import { isWithin } from './local-tree.ts'
 
@@ -20,18 +20,18 @@ export interface ClusterFacts {
 }
 
 /** Reports what works under Compose and would fail, or mean something else, on this cluster. */
-export function checkMeanings(model: StackModel, root: string, cluster: ClusterFacts, faults: Faults): void {
+export function checkPortability(model: StackModel, root: string, cluster: ClusterFacts, faults: Faults): void {
   for (const [name, service] of Object.entries(model.services)) {
-    const findings = findingsAt(model, faults, ['services', name])
-    checkNamespaces(service, findings)
-    checkSecretReferences(service, findings)
-    if (cluster.localNode === undefined) checkPorts(service, findings)
-    if (cluster.nodeCount > 1 && isUnplaced(service)) checkSocket(service, findings)
+    const reporter = reporterAt(model, faults, ['services', name])
+    checkNamespaces(service, reporter)
+    checkSecretReferences(service, reporter)
+    if (cluster.localNode === undefined) checkPorts(service, reporter)
+    if (cluster.nodeCount > 1 && isUnplaced(service)) checkSocket(service, reporter)
   }
   if (cluster.localNode !== undefined) return
   for (const [name, { driver_opts: { o = '', device = '' } = {} }] of Object.entries(model.volumes))
     if (/\br?bind\b/.test(o) && (!isAbsolute(device) || isWithin(root, device)))
-      findingsAt(model, faults, ['volumes', name]).fault(
+      reporterAt(model, faults, ['volumes', name]).fault(
         ['driver_opts', 'device'],
         `${device} is a folder of this computer, which the nodes do not have; ` +
           'remove driver_opts, and the cluster keeps the data',
@@ -57,41 +57,41 @@ function asBuilt(name: string, service: ServiceModel): ServiceModel {
   return { image: name, ...service, ...((service.ports ?? []).length === 0 && { ports: [{ target: 80 }] }) }
 }
 
-function checkNamespaces(service: ServiceModel, findings: Findings): void {
+function checkNamespaces(service: ServiceModel, reporter: Reporter): void {
   for (const key of NAMESPACES) {
     const [, other] = /^(?:service|container):(.*)$/.exec(service[key] ?? '') ?? []
     const remedy = key === 'network_mode' ? `remove it, and connect to "${other}" in place of localhost` : 'remove it'
     if (other !== undefined)
-      findings.fault([key], `two services can be on different nodes: ${remedy}, or run both programs in one container`)
+      reporter.fault([key], `two services can be on different nodes: ${remedy}, or run both programs in one container`)
   }
 }
 
 /** Refuses Uncloud's `secret://NAME` values. Shoal does not resolve them, so that text would become the password. */
-function checkSecretReferences({ environment = {} }: ServiceModel, findings: Findings): void {
+function checkSecretReferences({ environment = {} }: ServiceModel, reporter: Reporter): void {
   for (const [variable, value] of Object.entries(environment)) {
     const [, name] = /^secret:\/\/([\w.-]+)$/.exec(value ?? '') ?? []
     if (name !== undefined)
-      findings.fault(
+      reporter.fault(
         ['environment', variable],
         `secrets are files, not variables: add "secrets: [${name}]" to the service, and read /run/secrets/${name}`,
       )
   }
 }
 
-function checkPorts({ ports = [] }: ServiceModel, findings: Findings): void {
+function checkPorts({ ports = [] }: ServiceModel, reporter: Reporter): void {
   for (const [at, { target = 0, host_ip: address = '' }] of ports.entries())
     if (PRIVATE_PORTS.has(target) && ['', '0.0.0.0', '::'].includes(address))
-      findings.warn(
+      reporter.warn(
         ['ports', at],
         `port ${target} is open to everyone who reaches a node. Other services need no published port: ` +
           'remove it, or put 127.0.0.1: before it',
       )
 }
 
-function checkSocket({ volumes = [] }: ServiceModel, findings: Findings): void {
+function checkSocket({ volumes = [] }: ServiceModel, reporter: Reporter): void {
   for (const [at, { type, source = '' }] of volumes.entries())
     if (type === 'bind' && source.endsWith('/docker.sock'))
-      findings.warn(
+      reporter.warn(
         ['volumes', at],
         "the socket shows the containers of the task's node only: give it and the services that it manages the same " +
           'node.hostname constraint, or replace a proxy with x-shoal-http',

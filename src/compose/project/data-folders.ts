@@ -6,7 +6,7 @@ import { DATA_FOLDER_LABEL } from '../../api/swarm/stack.ts'
 import type { Faults } from '../load/faults.ts'
 import type { MountModel, ServiceModel } from '../model-service.ts'
 import type { StackModel } from '../model.ts'
-import { findingsAt } from './findings.ts'
+import { reporterAt } from './findings.ts'
 import { isWithin } from './local-tree.ts'
 import { mapServices } from './map-services.ts'
 import { DATA_PURPOSES } from './mount-purpose.ts'
@@ -30,7 +30,7 @@ export interface DataFolder {
   readonly subpaths: readonly string[]
 }
 
-interface Place {
+interface ProjectLayout {
   /** The folder of the first file. */
   readonly folder: string
   /** Only what lies in this folder is copied; a path without symbolic links. */
@@ -50,7 +50,7 @@ interface Use {
 /** Gives each outermost data folder a volume. All mounts of the folder, or of a part of it, mount that volume. */
 export function withDataVolumes(
   model: StackModel,
-  place: Place,
+  layout: ProjectLayout,
   faults: Faults,
 ): { readonly model: StackModel; readonly folders: readonly DataFolder[] } {
   // Skip global services, which would get a separate volume on each node.
@@ -61,16 +61,16 @@ export function withDataVolumes(
         mount.relative === undefined ? [] : { name, service, mount, at, source: mount.source ?? '' },
       ),
     )
-  const written = uses.filter(use => isData(use, place))
+  const written = uses.filter(use => isData(use, layout))
   const outermost = written.filter(
     use =>
       use === written.find(({ source }) => source === use.source) &&
       !written.some(({ source }) => source !== use.source && isWithin(source, use.source)),
   )
   const folders = outermost.map(use => {
-    const folder = folderOf(use, uses, place)
-    if (folder.content !== 'none' && !isWithin(place.root, realpathSync.native(use.source)))
-      findingsAt(model, faults, ['services', use.name, 'volumes', use.at]).fault(
+    const folder = folderOf(use, uses, layout)
+    if (folder.content !== 'none' && !isWithin(layout.root, realpathSync.native(use.source)))
+      reporterAt(model, faults, ['services', use.name, 'volumes', use.at]).fault(
         [],
         `${folder.path} is outside the project, so its files are not sent. Move it into the project, or use a named ` +
           'volume and copy them there with shoal volume cp',
@@ -89,7 +89,7 @@ export function withDataVolumes(
   return { model: { ...converted, volumes: { ...model.volumes, ...Object.fromEntries(volumes) } }, folders }
 }
 
-function isData({ mount, service, source }: Use, { folder, deployedVolumes }: Place): boolean {
+function isData({ mount, service, source }: Use, { folder, deployedVolumes }: ProjectLayout): boolean {
   if (mount.read_only === true || isWithin(source, folder)) return false
   const build = service.build && { build: { context: folder, ...service.build } }
   // A deployed volume is kept, even if the folder's current content would lead to a different guess.
@@ -100,7 +100,7 @@ function isData({ mount, service, source }: Use, { folder, deployedVolumes }: Pl
   return kind === 'file' ? !isOfPreview(service) : kind !== 'other'
 }
 
-function folderOf({ mount, service, source }: Use, uses: readonly Use[], { folder }: Place): DataFolder {
+function folderOf({ mount, service, source }: Use, uses: readonly Use[], { folder }: ProjectLayout): DataFolder {
   const path = mount.relative?.path ?? ''
   const kind = kindOf(source)
   const isFilled = kind === 'folder' && !isOfPreview(service) && hasFiles(source)

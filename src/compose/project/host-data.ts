@@ -3,7 +3,7 @@ import { isSystemPath, pinnedHosts } from '../../api/swarm/volume/data-mounts.ts
 import type { Faults } from '../load/faults.ts'
 import type { MountModel, ServiceModel } from '../model-service.ts'
 import type { StackModel } from '../model.ts'
-import { findingsAt } from './findings.ts'
+import { reporterAt } from './findings.ts'
 import { mapServices } from './map-services.ts'
 
 /** Where services with a writable host path are to run, by host name. */
@@ -65,14 +65,14 @@ export function withHostNodes(
         ...[name, ...writers].map(nodesWithFiles),
         ...writers.map(each => nodes.running.get(each)?.slice(0, 1) ?? []),
       ].find(hosts => hosts.length > 0) ?? []
-    const findings = findingsAt(model, faults, ['services', name, 'volumes', at])
+    const reporter = reporterAt(model, faults, ['services', name, 'volumes', at])
     const source = service.volumes?.[at]?.source
     // Nodes that the file chooses, or that an earlier deployment has used, may share the path over the network.
     if (others.length > 0 || writers.length === 0 || mayRoam(service)) {
-      findings.warn([], `each node has its own ${source}: use a named volume, or the constraint node.hostname==NAME`)
+      reporter.warn([], `each node has its own ${source}: use a named volume, or the constraint node.hostname==NAME`)
       return service
     }
-    findings.warn([], `${source} is a path of node ${node}, so the service stays there; a named volume can move`)
+    reporter.warn([], `${source} is a path of node ${node}, so the service stays there; a named volume can move`)
     const volumes = service.volumes?.map(mount =>
       isHostData(mount) && isChanged(name) ? { ...mount, bind: { create_host_path: true, ...mount.bind } } : mount,
     )

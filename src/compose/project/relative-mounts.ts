@@ -3,7 +3,7 @@ import { posix, relative as pathFrom, sep } from 'node:path'
 import { messageOf } from '../../base/errors.ts'
 import type { MountModel, ServiceModel } from '../model-service.ts'
 import type { StackModel } from '../model.ts'
-import type { Findings } from './findings.ts'
+import type { Reporter } from './findings.ts'
 import { isWithin, listTree, type LocalTree } from './local-tree.ts'
 import { purposeOf, type Purpose } from './mount-purpose.ts'
 import { remedyFor, type MountUse } from './mount-remedy.ts'
@@ -63,41 +63,41 @@ export function purposeOrData(mount: MountModel, service: ServiceModel): Purpose
 export function decideMount(
   use: MountUse,
   rules: MountRules,
-  findings: Findings,
+  reporter: Reporter,
 ): Shipment | 'keep' | 'bind' | undefined {
   if (use.mount.relative === undefined) return 'keep'
-  if (rules.keepsMeanings === true) return shipIfPossible(use, rules, findings)
+  if (rules.keepsMeanings === true) return shipIfPossible(use, rules, reporter)
   const { mount } = use
   const shown = mount.relative?.path ?? ''
   try {
     const found = examine(use, rules)
     if (typeof found !== 'string') {
-      for (const warning of warningsOf(mount, found.tree, rules)) findings.warn([], `${shown} ${warning}`)
+      for (const warning of warningsOf(mount, found.tree, rules)) reporter.warn([], `${shown} ${warning}`)
       return found
     }
     // A missing source stays an error: a bind mount would create an empty folder in place of the configuration file.
     if (rules.mayBind && !found.startsWith(MISSING)) {
-      findings.warn([], `${shown} stays a bind mount on this computer, the only node: rollbacks do not restore it`)
+      reporter.warn([], `${shown} stays a bind mount on this computer, the only node: rollbacks do not restore it`)
       return 'bind'
     }
-    findings.fault([], `${shown} ${found}`)
+    reporter.fault([], `${shown} ${found}`)
   } catch (error) {
     if ((error as NodeJS.ErrnoException).syscall === undefined) throw error
     const remedy = 'make it readable, or use a named volume if it is data that a container wrote'
     if (rules.mayBind && mount.read_only !== true) return 'bind'
-    findings.fault([], `${shown} cannot be read (${messageOf(error)}): ${remedy}`)
+    reporter.fault([], `${shown} cannot be read (${messageOf(error)}): ${remedy}`)
   }
   return undefined
 }
 
 /** Sends a read-only mount if possible. Other mounts stay unchanged, and the conversion warns about them. */
-function shipIfPossible(use: MountUse, rules: MountRules, findings: Findings): Shipment | 'keep' {
+function shipIfPossible(use: MountUse, rules: MountRules, reporter: Reporter): Shipment | 'keep' {
   if (use.mount.read_only !== true) return 'keep'
   const shown = use.mount.relative?.path ?? ''
   try {
     const found = examine(use, rules)
-    if (typeof found === 'string') findings.warn([], `${shown} ${found}`)
-    else for (const warning of warningsOf(use.mount, found.tree, rules)) findings.warn([], `${shown} ${warning}`)
+    if (typeof found === 'string') reporter.warn([], `${shown} ${found}`)
+    else for (const warning of warningsOf(use.mount, found.tree, rules)) reporter.warn([], `${shown} ${warning}`)
     return typeof found === 'string' ? 'keep' : found
   } catch (error) {
     if ((error as NodeJS.ErrnoException).syscall === undefined) throw error

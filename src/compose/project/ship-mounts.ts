@@ -10,7 +10,7 @@ import type { ConfigModel, KeyPath, StackModel } from '../model.ts'
 import { isSops } from '../sops/sops-document.ts'
 import type { SopsFiles } from '../sops/sops-files.ts'
 import { writePlain } from '../sops/write-plain.ts'
-import { findingsAt, type Findings } from './findings.ts'
+import { reporterAt, type Reporter } from './findings.ts'
 import { isPrivate, type TreeEntry } from './local-tree.ts'
 import { withConstraint } from './host-data.ts'
 import { withMountPoints } from './mount-points.ts'
@@ -100,24 +100,24 @@ export class MountShipper {
     let result = service
     for (const [at, mount] of service.volumes.entries()) {
       const path = ['services', name, 'volumes', at]
-      const findings = findingsAt(model, this.#faults, path)
+      const reporter = reporterAt(model, this.#faults, path)
       const use = {
         mount,
         service: { ...service, ...build },
         file: model.placeOf(path)?.file ?? 'compose.yaml',
         folder: rules.folder,
       }
-      const decided = decideMount(use, rules, findings)
+      const decided = decideMount(use, rules, reporter)
       if (decided === 'keep') volumes.set(at, mount)
       else if (decided === 'bind') {
         const { relative: _, ...bind } = mount
         volumes.set(at, { ...bind, bind: { create_host_path: true, ...bind.bind } })
         result = withConstraint(result, `node.id==${this.#options.localNode}`)
       } else if (decided !== undefined) {
-        const isProductions = previewIdOf(service.deploy?.labels) !== undefined && !PREVIEW_FILE.test(use.file)
-        const inline = this.#inline(decided, mount, findings, isProductions)
+        const isFromProduction = previewIdOf(service.deploy?.labels) !== undefined && !PREVIEW_FILE.test(use.file)
+        const inline = this.#inline(decided, mount, reporter, isFromProduction)
         if (inline === undefined) {
-          warnOfEncrypted(decided, findings)
+          warnOfEncrypted(decided, reporter)
           volumes.set(at, this.#image(decided, mount, service))
         } else result = { ...result, [inline.kind]: [...(result[inline.kind] ?? []), inline.reference] }
       }
@@ -130,16 +130,16 @@ export class MountShipper {
   #inline(
     { path, tree }: Shipment,
     { target = '' }: MountModel,
-    findings: Findings,
-    isProductions: boolean,
+    reporter: Reporter,
+    isFromProduction: boolean,
   ): { readonly kind: 'configs' | 'secrets'; readonly reference: FileReferenceModel } | undefined {
     const [{ path: file, size = 0, mode = 0, uid, gid } = {}] = tree.entries
     if (file === undefined || size === 0 || size >= CONFIG_BYTES_MAX) return undefined
     const read = readFileSync(file)
-    const plain = this.#decrypted(read, path, findings, isProductions)
+    const plain = this.#decrypted(read, path, reporter, isFromProduction)
     const data = plain ?? read
     if (/^#!.*\r\n/.test(data.toString('latin1', 0, 256)))
-      findings.warn([], `${path} is a script with line ends of Windows, which Linux cannot run; save it with LF`)
+      reporter.warn([], `${path} is a script with line ends of Windows, which Linux cannot run; save it with LF`)
     const isSecret =
       plain !== undefined ||
       isPrivate(mode) ||
@@ -158,14 +158,14 @@ export class MountShipper {
   }
 
   /** @param isFromProduction a preview inherits this mount from the production files, so it must not be decrypted */
-  #decrypted(bytes: Buffer, path: string, findings: Findings, isProductions: boolean): Buffer | undefined {
+  #decrypted(bytes: Buffer, path: string, reporter: Reporter, isFromProduction: boolean): Buffer | undefined {
     const { sops } = this.#options
     if (sops === undefined || !isSops(bytes)) return undefined
-    const opened = isProductions
+    const opened = isFromProduction
       ? "it has production's values; repeat the mount in the file for previews to share it"
       : sops.open(bytes)
     if (typeof opened !== 'string') return writePlain(opened, path)
-    findings.fault([], `cannot decrypt ${path}: ${opened}. To send it encrypted, make it a secret with "x-sops: false"`)
+    reporter.fault([], `cannot decrypt ${path}: ${opened}. To send it encrypted, make it a secret with "x-sops: false"`)
     return undefined
   }
 
@@ -179,13 +179,13 @@ export class MountShipper {
 }
 
 /** Files in an image are not decrypted, since an image is on the nodes' disks. */
-function warnOfEncrypted({ path, tree }: Shipment, findings: Findings): void {
+function warnOfEncrypted({ path, tree }: Shipment, reporter: Reporter): void {
   const found = tree.entries.find(({ path: file, size }) => {
     const data = file === undefined || size > SCANNED_BYTES_MAX ? undefined : readFileSync(file)
     return data !== undefined && (isGitCrypt(data) || (data.includes('ENC[AES256_GCM,') && isSops(data)))
   })
   if (found !== undefined)
-    findings.warn(
+    reporter.warn(
       [],
       `${posix.join(path, found.name)} is encrypted, and is sent as it is: ` +
         'only a sops file that is mounted by itself is decrypted',

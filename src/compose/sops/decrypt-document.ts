@@ -46,12 +46,12 @@ function decryptNode(node: SopsNode, path: readonly string[], key: Uint8Array): 
   return value
 }
 
-function decryptText(text: string, boundTo: string, key: Uint8Array): SopsValue | undefined {
+function decryptText(text: string, additionalData: string, key: Uint8Array): SopsValue | undefined {
   const [, data = '', iv = '', tag = '', type] = ENCRYPTED.exec(text) ?? []
   if (type === undefined) return undefined
   try {
     const cipher = createDecipheriv('aes-256-gcm', key, Buffer.from(iv, 'base64'), { authTagLength: TAG_BYTES })
-    cipher.setAAD(Buffer.from(boundTo)).setAuthTag(Buffer.from(tag, 'base64'))
+    cipher.setAAD(Buffer.from(additionalData)).setAuthTag(Buffer.from(tag, 'base64'))
     return { type, bytes: Buffer.concat([cipher.update(data, 'base64'), cipher.final()]), wasEncrypted: true }
   } catch {
     return undefined

@@ -11,7 +11,7 @@ import { SocketClient } from '../../platform/rpc/socket-client.ts'
 import { goArch } from './machine-facts.ts'
 
 /** A silent client's builds end after this time. It may just be on a busy machine, or suspended (Ctrl-Z). */
-const CLIENT_PATIENCE_SECONDS = 30
+const KEEPALIVE_TIMEOUT_SECONDS = 30
 
 /** Serves both build APIs: POST /build and BuildKit's gRPC. The caller must dispose the returned server. */
 export function createBuildBackend(
@@ -62,7 +62,7 @@ export function createBuildServer(logger: Logger): GrpcServer {
   return new GrpcServer({
     credentials: fixedCredentials({ rootCertsPem: '' }),
     logger,
-    keepaliveTimeoutMs: CLIENT_PATIENCE_SECONDS * 1000,
+    keepaliveTimeoutMs: KEEPALIVE_TIMEOUT_SECONDS * 1000,
   })
 }
 

@@ -8,7 +8,7 @@ import type { Caller } from '../../http/server/caller.ts'
 import { readHostText } from '../config/user-namespaces.ts'
 
 /** Size of the uid-to-name cache. A new or renamed user's name shows once it overflows, or after a restart. */
-const USERS_KEPT_MAX = 64
+const USER_CACHE_MAX = 64
 
 /** Identifies the callers of each kind of listener. Names and roles come from the connection, never from a header. */
 export class Callers {
@@ -60,7 +60,7 @@ export class Callers {
     let name = this.#userNames.get(uid)
     if (name === undefined) {
       name = new RegExp(`^([^:\n]+):[^:\n]*:${uid}:`, 'm').exec(readHostText('/etc/passwd'))?.[1] ?? `uid:${uid}`
-      if (this.#userNames.size >= USERS_KEPT_MAX) this.#userNames.clear()
+      if (this.#userNames.size >= USER_CACHE_MAX) this.#userNames.clear()
       this.#userNames.set(uid, name)
     }
     return name

@@ -3,7 +3,7 @@ import { SUBSCRIBE_LOGS_UNREAD } from '../../api/codec/log-batch.ts'
 import { MANAGER_ADMIN_RPC } from '../../api/generated/methods.ts'
 import { failureEvents, newestEvents } from '../../api/dashboard/event-rows.ts'
 import type { LiveInfo } from '../../api/dashboard/live.ts'
-import { JOIN_MS, type RowChanges } from '../../api/dashboard/row-changes.ts'
+import { CHANGE_BATCH_MS, type RowChanges } from '../../api/dashboard/row-changes.ts'
 import { nodeRow, serviceRow, taskRow } from '../../api/dashboard/rows.ts'
 import type { Service, Task } from '../../api/generated/objects.ts'
 import { swarmStateError } from '../../api/swarm/swarm-state-error.ts'
@@ -64,7 +64,7 @@ async function* managerRows(client: RpcClient, signal: AbortSignal): AsyncIterab
 
 /** A worker's rows. One host has few tasks, so every message is a full snapshot. */
 async function* agentRows(agent: () => OwnAgent, clock: Clock, signal: AbortSignal): AsyncIterable<RowChanges> {
-  for (; ; await clock.sleep(JOIN_MS, signal)) {
+  for (; ; await clock.sleep(CHANGE_BATCH_MS, signal)) {
     const { node, isConnected, error } = agent().state
     const tasks = agent().tasks()
     const newest = new Map(tasks.toSorted(byAge).map(task => [task.serviceId, task]))

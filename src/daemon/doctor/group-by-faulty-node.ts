@@ -1,5 +1,5 @@
 /** A broken path from one node to another. */
-export interface Break<Node> {
+export interface BrokenPath<Node> {
   readonly from: Node
   readonly to: Node
 }
@@ -9,10 +9,10 @@ export interface Break<Node> {
  * @param score how strongly a broken path indicates a fault of one of its two nodes
  */
 export function groupByFaultyNode<Node>(
-  breaks: readonly Break<Node>[],
-  score: (of: Break<Node>, node: Node) => number,
-): readonly { readonly node: Node; readonly breaks: readonly Break<Node>[] }[] {
-  const groups: { readonly node: Node; readonly breaks: readonly Break<Node>[] }[] = []
+  breaks: readonly BrokenPath<Node>[],
+  score: (of: BrokenPath<Node>, node: Node) => number,
+): readonly { readonly node: Node; readonly breaks: readonly BrokenPath<Node>[] }[] {
+  const groups: { readonly node: Node; readonly breaks: readonly BrokenPath<Node>[] }[] = []
   let left = breaks
   while (left.length > 0) {
     const scores = new Map<Node, number>()

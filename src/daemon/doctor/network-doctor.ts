@@ -25,12 +25,12 @@ import { planExamination, servingTasks, type ClusterObjects } from './plan-exami
 import { steadyNodes, steadyTasks } from './steady-parts.ts'
 
 /** Timeout for a node to take the request. */
-const CONNECT_MS = 15_000
+const CONNECT_TIMEOUT_MS = 15_000
 /** Timeout for a node's checks, which are slow on a busy node with many containers. */
-const ANSWER_MS = 60_000
+const RESPONSE_TIMEOUT_MS = 60_000
 const NODES_POLL_MS = 500
 /** Limit for nodes that probe each other, and so may have to run their checks concurrently. */
-const TOGETHER_MAX = 200
+const GROUP_SIZE_MAX = 200
 /** Default port, and the tunnel's overhead per packet. */
 const VXLAN_PORT = 4789
 const VXLAN_BYTES = 50
@@ -69,7 +69,7 @@ export class NetworkDoctor implements NetworkDoctorBackend {
     } catch (error) {
       signal.throwIfAborted()
       if (target !== '') throw error
-      return this.#alone(error, signal)
+      return this.#diagnoseLocally(error, signal)
     }
     const networks = target === '' ? objects.networks : await this.#networksOf(target, objects, signal)
     const concerned =
@@ -78,8 +78,8 @@ export class NetworkDoctor implements NetworkDoctorBackend {
         : objects.nodes.filter(node => networks.some(({ id }) => addressOn(node, id) !== ''))
     const ready = concerned.filter(({ status }) => status?.state === 'ready')
     const answers: Answer[] = []
-    for (let at = 0; at < ready.length; at += TOGETHER_MAX) {
-      const together = ready.slice(at, at + TOGETHER_MAX)
+    for (let at = 0; at < ready.length; at += GROUP_SIZE_MAX) {
+      const together = ready.slice(at, at + GROUP_SIZE_MAX)
       const plan = planExamination(objects, together, networks)
       const ask = (node: Node): Promise<Answer> => this.#ask(node, plan.get(node.id) ?? {}, signal)
       answers.push(...(await examineNodes(together, ask, answer => answer.kind === 'silent' || hasLostPaths(answer))))
@@ -103,8 +103,8 @@ export class NetworkDoctor implements NetworkDoctorBackend {
       Findings: worstFirst(findings),
       Notes: [
         ...older.map(name => `${name} runs a version before Shoal 0.1.0, which cannot be examined`),
-        ...(ready.length > TOGETHER_MAX
-          ? [`paths were tried within groups of ${TOGETHER_MAX} nodes; name a network or a service to look closer`]
+        ...(ready.length > GROUP_SIZE_MAX
+          ? [`paths were tried within groups of ${GROUP_SIZE_MAX} nodes; name a network or a service to look closer`]
           : []),
       ],
       Nodes: answering.length,
@@ -113,7 +113,7 @@ export class NetworkDoctor implements NetworkDoctorBackend {
   }
 
   /** Diagnosis without the managers, from this host's checks alone. */
-  async #alone(error: unknown, signal: AbortSignal): Promise<NetworkDiagnosis> {
+  async #diagnoseLocally(error: unknown, signal: AbortSignal): Promise<NetworkDiagnosis> {
     const { examine, networkIds, hostname } = this.#parts
     const ids = networkIds()
     const examination = await examine({ Networks: ids.map(ID => ({ ID })) }, signal)
@@ -182,7 +182,7 @@ export class NetworkDoctor implements NetworkDoctorBackend {
       clock.after(ms, () =>
         limit.abort(new ShoalError('deadline-exceeded', 'node-unreachable', `no answer within ${ms / 1000} s`)),
       )
-    let timer = abortAfter(CONNECT_MS)
+    let timer = abortAfter(CONNECT_TIMEOUT_MS)
     const either = AbortSignal.any([signal, limit.signal])
     try {
       // This host runs its checks even without a leader.
@@ -191,7 +191,7 @@ export class NetworkDoctor implements NetworkDoctorBackend {
         ? undefined
         : await abortable(this.#parts.taskAccess.find({ nodeId: node.id }, either), either)
       timer.cancel()
-      timer = abortAfter(ANSWER_MS)
+      timer = abortAfter(RESPONSE_TIMEOUT_MS)
       const examination =
         place?.connection === undefined
           ? await examine(request, either)

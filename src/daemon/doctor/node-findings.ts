@@ -61,7 +61,7 @@ export function storeFindings(nodes: readonly Node[]): readonly NetworkFinding[]
 
 /** Findings of the nodes about themselves, their connections to managers, and their clocks. Pure. */
 export function nodeFindings(answering: readonly AnsweringNode[]): readonly NetworkFinding[] {
-  return [...ownFaults(answering), ...closedManagers(answering), ...wrongClocks(answering)]
+  return [...ownFaults(answering), ...unreachableManagers(answering), ...wrongClocks(answering)]
 }
 
 /** Merges equal findings of several nodes. */
@@ -76,7 +76,7 @@ function ownFaults(answering: readonly AnsweringNode[]): readonly NetworkFinding
   return [...findings.values()]
 }
 
-function closedManagers(answering: readonly AnsweringNode[]): readonly NetworkFinding[] {
+function unreachableManagers(answering: readonly AnsweringNode[]): readonly NetworkFinding[] {
   const byManager = new Map<string, { readonly name: string; readonly isSilent: boolean }[]>()
   for (const { node, examination } of answering)
     for (const { Address, Reason } of examination.ClosedManagers)

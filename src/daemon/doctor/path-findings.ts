@@ -5,7 +5,7 @@ import type {
   NetworkExamination,
   NetworkFinding,
 } from '../../api/engine/network-examination.ts'
-import { groupByFaultyNode, type Break } from './group-by-faulty-node.ts'
+import { groupByFaultyNode, type BrokenPath } from './group-by-faulty-node.ts'
 import type { ServingTask } from './plan-examination.ts'
 
 /** A node on a network, with its results. */
@@ -32,7 +32,7 @@ export interface ExaminedPaths {
 
 /** Findings from the probes between nodes, except those that the nodes' own faults explain. Pure. */
 export function pathFindings(network: ExaminedPaths): readonly NetworkFinding[] {
-  return [...blocked(network), ...narrow(network), ...wrongChecksums(network), ...cutOffTasks(network)]
+  return [...blockedPathFindings(network), ...mtuFindings(network), ...wrongChecksums(network), ...cutOffTasks(network)]
 }
 
 function lostBy(network: ExaminedPaths, node: ExaminedNode, kind: LostPath['Kind']): readonly LostPath[] {
@@ -43,7 +43,7 @@ function heardBy(network: ExaminedPaths, node: ExaminedNode): readonly string[] 
 }
 
 /** Broken paths of this kind that the nodes' own faults do not explain. */
-function pairs(network: ExaminedPaths, kind: LostPath['Kind']): readonly Break<ExaminedNode>[] {
+function brokenPaths(network: ExaminedPaths, kind: LostPath['Kind']): readonly BrokenPath<ExaminedNode>[] {
   const byAddress = new Map(network.nodes.map(node => [node.address, node]))
   return network.nodes.flatMap(from =>
     lostBy(network, from, kind).flatMap(({ Address }) => {
@@ -63,9 +63,9 @@ function isExplained({ name }: ExaminedPaths, { examination }: ExaminedNode, add
 }
 
 /** An ICMP echo needs both directions. The nodes' lists of received probes show which one is broken. */
-function blocked(network: ExaminedPaths): readonly NetworkFinding[] {
-  const breaks = new Map<string, Break<ExaminedNode>>()
-  for (const { from, to } of pairs(network, 'all')) {
+function blockedPathFindings(network: ExaminedPaths): readonly NetworkFinding[] {
+  const breaks = new Map<string, BrokenPath<ExaminedNode>>()
+  for (const { from, to } of brokenPaths(network, 'all')) {
     for (const way of [
       { from, to },
       { from: to, to: from },
@@ -110,9 +110,9 @@ function natRemedy({ tunnelPort, isEncrypted }: ExaminedPaths, node: ExaminedNod
   )
 }
 
-function narrow(network: ExaminedPaths): readonly NetworkFinding[] {
+function mtuFindings(network: ExaminedPaths): readonly NetworkFinding[] {
   // Of two nodes that are equally likely, the same one is named for every network.
-  const byName = pairs(network, 'large').toSorted((a, b) => a.from.name.localeCompare(b.from.name))
+  const byName = brokenPaths(network, 'large').toSorted((a, b) => a.from.name.localeCompare(b.from.name))
   return groupByFaultyNode(byName, () => 1).map(({ node, breaks }) => {
     const sizes = breaks.flatMap(({ from, to }) =>
       lostBy(network, from, 'large').filter(({ Address }) => Address === to.address),
@@ -134,9 +134,9 @@ function narrow(network: ExaminedPaths): readonly NetworkFinding[] {
 function wrongChecksums(network: ExaminedPaths): readonly NetworkFinding[] {
   const counted = (node: ExaminedNode): boolean =>
     (node.examination.Networks.find(({ ID }) => ID === network.id)?.WrongChecksums ?? 0) > 0
-  const score = ({ from, to }: Break<ExaminedNode>, node: ExaminedNode): number =>
+  const score = ({ from, to }: BrokenPath<ExaminedNode>, node: ExaminedNode): number =>
     counted(node === from ? to : from) ? 2 : 1
-  return groupByFaultyNode(pairs(network, 'tcp'), score).map(({ node, breaks }) =>
+  return groupByFaultyNode(brokenPaths(network, 'tcp'), score).map(({ node, breaks }) =>
     finding('checksums-wrong', node, network, {
       Problem: others(breaks, node).some(counted)
         ? `its TCP packets reach ${names(others(breaks, node))} with wrong checksums and are dropped, while pings pass`
@@ -150,7 +150,7 @@ function wrongChecksums(network: ExaminedPaths): readonly NetworkFinding[] {
 
 /** Tasks that are reachable from their own node, but not from another node that reaches it. */
 function cutOffTasks(network: ExaminedPaths): readonly NetworkFinding[] {
-  const broken = pairs(network, 'all')
+  const broken = brokenPaths(network, 'all')
   const isLost = (by: ExaminedNode, address: string): boolean =>
     lostBy(network, by, 'all').some(({ Address }) => Address === address)
   return network.nodes.flatMap(node => {
@@ -178,7 +178,7 @@ function cutOffTasks(network: ExaminedPaths): readonly NetworkFinding[] {
   })
 }
 
-function others(breaks: readonly Break<ExaminedNode>[], node: ExaminedNode): readonly ExaminedNode[] {
+function others(breaks: readonly BrokenPath<ExaminedNode>[], node: ExaminedNode): readonly ExaminedNode[] {
   return [...new Set(breaks.map(({ from, to }) => (from === node ? to : from)))]
 }
 

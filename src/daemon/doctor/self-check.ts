@@ -9,9 +9,9 @@ import type { Networks } from '../../../agent/network/networks.ts'
 /** Delay until a new node has its networks, and the others know it. */
 const SETTLE_MS = 3_000
 /** Consecutive checks before a fault counts as persistent. */
-const LOOKS = 3
+const CHECKS_MIN = 3
 /** Interval for checking a persistent fault again. */
-const AGAIN_MS = 60_000
+const RECHECK_MS = 60_000
 
 export interface SelfCheckParts {
   readonly networks: Pick<Networks, 'examine' | 'overlayRevisions'>
@@ -54,18 +54,18 @@ export class SelfCheck implements AsyncDisposable {
 
   async #run(managers: () => readonly string[], signal: AbortSignal): Promise<void> {
     const { clock, logger } = this.#parts
-    for (let looks = 1; ; looks++) {
-      await clock.sleep(looks <= LOOKS ? SETTLE_MS : AGAIN_MS, signal)
+    for (let checks = 1; ; checks++) {
+      await clock.sleep(checks <= CHECKS_MIN ? SETTLE_MS : RECHECK_MS, signal)
       const networks = [...this.#parts.networks.overlayRevisions().keys()]
-      const findings = await this.#look(
+      const findings = await this.#check(
         { Networks: networks.map(ID => ({ ID })), Managers: managers(), IsBrief: true },
         signal,
       )
       if (findings.length === 0) {
         if (this.#findings.length > 0) logger.info('containers of this node reach the others of the swarm again')
         this.#findings = []
-        if (networks.length > 0 || looks >= LOOKS) return
-      } else if (looks >= LOOKS) {
+        if (networks.length > 0 || checks >= CHECKS_MIN) return
+      } else if (checks >= CHECKS_MIN) {
         for (const { Problem: problem, Remedy: remedy } of findings.filter(each => !this.#isKnown(each)))
           logger.warn('containers of this node may not reach others of the swarm', { problem, remedy })
         this.#findings = findings
@@ -77,7 +77,7 @@ export class SelfCheck implements AsyncDisposable {
     return this.#findings.some(each => each.Problem === Problem)
   }
 
-  async #look(request: NetworkExaminationRequest, signal: AbortSignal): Promise<readonly NetworkFinding[]> {
+  async #check(request: NetworkExaminationRequest, signal: AbortSignal): Promise<readonly NetworkFinding[]> {
     const { networks, hostname, logger } = this.#parts
     const examining = networks.examine?.(request, signal)
     if (examining === undefined) return []

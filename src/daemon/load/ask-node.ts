@@ -2,13 +2,13 @@ import type { NodeLoadAnswer } from '../../api/swarm/select-load.ts'
 import { forwardRequest } from '../../http/server/forward-request.ts'
 import { readText } from '../../http/server/json-body.ts'
 import type { TaskAccessBackend } from '../../http/task-access/task-access-backend.ts'
-import type { LoadQuestion } from './node-survey.ts'
+import type { LoadQuery } from './node-survey.ts'
 
 /** Reads another node's load through task access. Undefined if the node is of an older build. */
-export async function askNode(
+export async function queryNodeLoad(
   taskAccess: Pick<TaskAccessBackend, 'find'>,
   nodeId: string,
-  { keys, range }: LoadQuestion,
+  { keys, range }: LoadQuery,
   signal: AbortSignal,
 ): Promise<NodeLoadAnswer | undefined> {
   const connection = (await taskAccess.find({ nodeId }, signal))?.connection

@@ -7,7 +7,7 @@ import type { Logger } from '../../base/logger.ts'
 import type { LoadBackend } from '../../http/live/load-backend.ts'
 import type { TaskAccessBackend } from '../../http/task-access/task-access-backend.ts'
 import type { SwarmNode } from '../../node/swarm-node.ts'
-import { askNode } from './ask-node.ts'
+import { queryNodeLoad } from './ask-node.ts'
 import { ClusterLoad, type ClusterLoadParts } from './cluster-load.ts'
 import { diskShare, hostUsage } from './host-usage.ts'
 import { KeptLoad } from './kept-load.ts'
@@ -15,7 +15,7 @@ import { LoadSampler } from './load-sampler.ts'
 
 const READ_TIMEOUT_MS = 5_000
 
-export interface SamplerSurroundings {
+export interface CreateSamplerDeps {
   readonly kernel: Kernel
   readonly clock: Clock
   readonly logger: Logger
@@ -26,7 +26,7 @@ export interface SamplerSurroundings {
 export function createLoadSampler(
   engine: Pick<LocalEngine, 'taskUsages'>,
   dataRoot: string,
-  { kernel, clock, logger, own }: SamplerSurroundings,
+  { kernel, clock, logger, own }: CreateSamplerDeps,
 ): LoadSampler {
   return new LoadSampler({
     host: () => hostUsage(kernel.host.clockTicksPerSecond),
@@ -48,6 +48,6 @@ export function createLoadBackend(
     self: () => ({ nodeId: swarm.state?.nodeId ?? '', isManager: swarm.ownManager !== undefined }),
     readLeader: async (keys, signal) =>
       swarm.manager().unary(LOAD_RPC.read, { keys }, { signal, timeoutMs: READ_TIMEOUT_MS }),
-    askNode: (nodeId, question, signal) => askNode(taskAccess, nodeId, question, signal),
+    askNode: (nodeId, question, signal) => queryNodeLoad(taskAccess, nodeId, question, signal),
   })
 }

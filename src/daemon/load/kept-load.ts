@@ -28,7 +28,7 @@ export class KeptLoad implements AsyncDisposable {
   readonly #day: RingFile
   readonly #fortnight: RingFile
   /** Serializes reads and writes, so that a reader sees each sample once: in a file or in memory. */
-  readonly #turns = new Mutex()
+  readonly #mutex = new Mutex()
   #pending: LoadSums | undefined
   /** Caches serviceKey() for the services in `#pending`, by service id. */
   readonly #keys = new Map<string, bigint>()
@@ -67,7 +67,7 @@ export class KeptLoad implements AsyncDisposable {
     const readers = keys.map(key => ({ key, meanOf: meanReader(key), means: [] as (Mean | undefined)[] }))
     const file = range === '24h' ? this.#day : this.#fortnight
     const [pending, newest] = [this.#pending, Math.floor(this.#parts.clock.nowMs() / file.stepMs)]
-    await this.#turns.run(async () => {
+    await this.#mutex.run(async () => {
       let step = newest
       for await (const stored of file.backwards(newest, LOAD_RANGES[range].steps)) {
         const isPending = pending !== undefined && stepIn(file, pending) === step
@@ -94,7 +94,7 @@ export class KeptLoad implements AsyncDisposable {
     this.#pending = undefined
     if (sums === undefined) return
     this.#isWriting = true
-    const results = await this.#turns.run(async () =>
+    const results = await this.#mutex.run(async () =>
       Promise.allSettled([this.#day, this.#fortnight].map(async file => file.add(stepIn(file, sums), sums))),
     )
     this.#isWriting = false

@@ -5,21 +5,17 @@ import type { Clock, Timer } from '../../base/clock.ts'
 import { Limiter } from '../../base/async/limiter.ts'
 
 /** Nodes that are asked at once, for all subscribers together. */
-const AT_ONCE = 32
+const CONCURRENCY_MAX = 32
 const ANSWER_TIMEOUT_MS = 8_000
 /** When no node has answered for this long, the answers so far are shown. */
-const PATIENCE_MS = 1_000
+const PARTIAL_RESULT_MS = 1_000
 
-export interface LoadQuestion {
+export interface LoadQuery {
   readonly keys: readonly string[]
   readonly range: LoadRange
 }
 
-export type AskNode = (
-  nodeId: string,
-  question: LoadQuestion,
-  signal: AbortSignal,
-) => Promise<NodeLoadAnswer | undefined>
+export type AskNode = (nodeId: string, query: LoadQuery, signal: AbortSignal) => Promise<NodeLoadAnswer | undefined>
 
 export interface SurveyListener {
   readonly onAnswer: (nodeId: string, answer: NodeLoadAnswer) => void
@@ -31,7 +27,7 @@ export interface SurveyListener {
 export class NodeSurvey {
   readonly #ask: AskNode
   readonly #clock: Clock
-  readonly #limiter = new Limiter(AT_ONCE)
+  readonly #limiter = new Limiter(CONCURRENCY_MAX)
 
   constructor(ask: AskNode, clock: Clock) {
     this.#ask = ask
@@ -41,7 +37,7 @@ export class NodeSurvey {
   /** Never rejects. */
   async run(
     nodeIds: readonly string[],
-    question: LoadQuestion,
+    query: LoadQuery,
     { onAnswer, onResult }: SurveyListener,
     signal: AbortSignal,
   ): Promise<void> {
@@ -52,12 +48,12 @@ export class NodeSurvey {
     }
     const wait = (): void => {
       state.patience?.cancel()
-      state.patience = this.#clock.after(PATIENCE_MS, show)
+      state.patience = this.#clock.after(PARTIAL_RESULT_MS, show)
     }
     wait()
     await Promise.allSettled(
       nodeIds.map(async nodeId => {
-        const answer = await this.#limiter.run(() => this.#askInTime(nodeId, question, signal))
+        const answer = await this.#limiter.run(() => this.#queryWithTimeout(nodeId, query, signal))
         if (answer === undefined) return
         onAnswer(nodeId, answer)
         state.hasNews = true
@@ -68,13 +64,13 @@ export class NodeSurvey {
     show()
   }
 
-  async #askInTime(nodeId: string, question: LoadQuestion, outer: AbortSignal): Promise<NodeLoadAnswer | undefined> {
+  async #queryWithTimeout(nodeId: string, query: LoadQuery, outer: AbortSignal): Promise<NodeLoadAnswer | undefined> {
     outer.throwIfAborted()
     const timeout = new AbortController()
     const timer = this.#clock.after(ANSWER_TIMEOUT_MS, () => timeout.abort(new Error('the node did not answer')))
     const signal = AbortSignal.any([outer, timeout.signal])
     try {
-      return await abortable(this.#ask(nodeId, question, signal), signal)
+      return await abortable(this.#ask(nodeId, query, signal), signal)
     } finally {
       timer.cancel()
     }

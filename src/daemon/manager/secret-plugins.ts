@@ -10,14 +10,14 @@ import type { SecretAnswer, SecretQuestion } from '../../base/secret-plugin.ts'
 
 const CAPABILITY = 'secretprovider'
 /** Timeout for a plugin's response. The caller retries later. */
-const ANSWER_MS = 10_000
+const RESPONSE_TIMEOUT_MS = 10_000
 
 /** The secret plugins of this host, found in the same places as volume plugins. */
 export class SecretPlugins {
   readonly #clock: Clock
   readonly #folders: PluginFolders
   /** Addresses of activated plugins. */
-  readonly #greeted = new Set<string>()
+  readonly #activated = new Set<string>()
 
   constructor({ clock, folders = DOCKER_PLUGIN_FOLDERS }: { readonly clock: Clock; readonly folders?: PluginFolders }) {
     this.#clock = clock
@@ -29,16 +29,16 @@ export class SecretPlugins {
     const address = pluginAddress(this.#folders, name)
     if (address === undefined) throw noSuchDriver(name, 'not found on the leading manager')
     const client = new PluginClient(address, this.#clock)
-    if (!this.#greeted.has(JSON.stringify(address))) {
-      const { Implements } = await client.call<{ Implements?: unknown }>('Plugin.Activate', {}, ANSWER_MS)
+    if (!this.#activated.has(JSON.stringify(address))) {
+      const { Implements } = await client.call<{ Implements?: unknown }>('Plugin.Activate', {}, RESPONSE_TIMEOUT_MS)
       if (!Array.isArray(Implements) || !Implements.includes(CAPABILITY))
         throw noSuchDriver(name, `does not implement ${CAPABILITY}`)
-      this.#greeted.add(JSON.stringify(address))
+      this.#activated.add(JSON.stringify(address))
     }
     const answer = await client.call<{ Value?: unknown; DoNotReuse?: unknown }>(
       'SecretProvider.GetSecret',
       question,
-      ANSWER_MS,
+      RESPONSE_TIMEOUT_MS,
     )
     const text = typeof answer.Value === 'string' ? answer.Value : ''
     return { data: Uint8Array.from(Buffer.from(text, 'base64')), isForOneTask: answer.DoNotReuse === true }

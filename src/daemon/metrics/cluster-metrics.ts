@@ -13,7 +13,7 @@ import type { ControlBackend } from '../../http/routes/control-backend.ts'
 import { GaugeSet } from './gauge-set.ts'
 
 /** How long a result is cached. The endpoint is unauthenticated, and listing all tasks is costly for the leader. */
-const REUSE_MS = 2_000
+const CACHE_MS = 2_000
 /** Below Prometheus's default timeout of 10 s, so that the other metrics still arrive. */
 const READ_TIMEOUT_MS = 5_000
 
@@ -78,7 +78,7 @@ export class ClusterMetrics {
   async refresh(): Promise<void> {
     const { clock } = this.#sources
     if (this.#last === undefined || clock.monotonicMs() >= this.#last.untilMs) {
-      const done = this.#fill().finally(() => (last.untilMs = clock.monotonicMs() + REUSE_MS))
+      const done = this.#fill().finally(() => (last.untilMs = clock.monotonicMs() + CACHE_MS))
       const last = { done, untilMs: Infinity }
       this.#last = last
     }

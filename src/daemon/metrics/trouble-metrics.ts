@@ -9,20 +9,20 @@ export interface TroubleSources {
   readonly clock: Clock
 }
 
-const TROUBLE = ['id', 'kind', 'severity', 'subject'] as const
-const GAUGES = {
+const TROUBLE_LABELS = ['id', 'kind', 'severity', 'subject'] as const
+const TROUBLE_GAUGES = {
   troubles: ['The number of troubles that "shoal status" lists'],
-  trouble_due: ['For each trouble: 1 once it has lasted long enough for a message, else 0', ...TROUBLE],
-  trouble_start_timestamp_seconds: ['Time at which a trouble began', ...TROUBLE],
+  trouble_due: ['For each trouble: 1 once it has lasted long enough for a message, else 0', ...TROUBLE_LABELS],
+  trouble_start_timestamp_seconds: ['Time at which a trouble began', ...TROUBLE_LABELS],
 } as const
 
 /** Metrics of the leader's troubles. Their texts are not used as labels: each change would start a new series. */
 export class TroubleMetrics {
-  readonly #gauges: GaugeSet<keyof typeof GAUGES>
+  readonly #gauges: GaugeSet<keyof typeof TROUBLE_GAUGES>
   readonly #sources: TroubleSources
 
   constructor(registry: Registry, sources: TroubleSources) {
-    this.#gauges = new GaugeSet(registry, GAUGES)
+    this.#gauges = new GaugeSet(registry, TROUBLE_GAUGES)
     this.#sources = sources
   }
 

@@ -79,8 +79,8 @@ export class Restic {
   ): Promise<{ readonly code: number; readonly stdout: Buffer }> {
     const { processes, clock, folders, program } = this.host
     const { restoreMs } = this.host.limits
-    const isPatient = args[0] === 'restore' && restoreMs !== undefined
-    const limits = { ...this.host.limits, ...(isPatient && { retryMs: restoreMs, stallMs: restoreMs }) }
+    const usesRestoreTimeout = args[0] === 'restore' && restoreMs !== undefined
+    const limits = { ...this.host.limits, ...(usesRestoreTimeout && { retryMs: restoreMs, stallMs: restoreMs }) }
     const refusal = await (this.#whyTooOld ??= whyTooOld(processes, 'restic', program))
     if (refusal !== undefined) throw resticFailedError(refusal)
     for (const folder of [folders.stage, folders.cache]) await mkdir(folder, { recursive: true, mode: 0o700 })

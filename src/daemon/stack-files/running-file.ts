@@ -10,7 +10,7 @@ import { fieldChanges } from '../../http/convert/field-changes.ts'
 import { serviceSpecFromJson, serviceSpecToJson } from '../../http/convert/service-spec.ts'
 
 /** Fields that the cluster or the client fills in, and no file has. */
-const NOT_OF_FILES = /\.(ForceUpdate|SecretID|ConfigID|CredentialSpec\.Config)$/
+const GENERATED_FIELDS = /\.(ForceUpdate|SecretID|ConfigID|CredentialSpec\.Config)$/
 
 export interface RunningFile {
   readonly text: string
@@ -58,7 +58,7 @@ function gapsOf(running: ServiceSpec, exported: ServiceSpec | undefined): readon
   const isPinned = running.TaskTemplate?.ContainerSpec?.Image?.includes('@') === true
   return fieldChanges(comparable(running), comparable(exported))
     .map(({ Path }) => Path)
-    .filter(path => !NOT_OF_FILES.test(path) && !path.includes(IMAGE_LABEL))
+    .filter(path => !GENERATED_FIELDS.test(path) && !path.includes(IMAGE_LABEL))
     .filter(path => !(isPinned && path.startsWith('TaskTemplate.Placement.Platforms')))
     .map(path => `service ${name}: ${path}`)
 }

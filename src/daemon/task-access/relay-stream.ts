@@ -26,7 +26,7 @@ export class RelayStream extends Duplex implements NodeConnection {
   readonly #life = new AbortController()
   readonly #lingers: boolean
   #hasEnded = false
-  #wanted: (() => void) | undefined
+  #resumeReceiving: (() => void) | undefined
   /** Resolves when the call is over; never rejects. */
   readonly over: Promise<void>
 
@@ -53,8 +53,8 @@ export class RelayStream extends Duplex implements NodeConnection {
     callback()
   }
   override _read(): void {
-    const wake = this.#wanted
-    this.#wanted = undefined
+    const wake = this.#resumeReceiving
+    this.#resumeReceiving = undefined
     wake?.()
   }
   override _destroy(error: Error | null, callback: (error: Error | null) => void): void {
@@ -87,7 +87,7 @@ export class RelayStream extends Duplex implements NodeConnection {
         if (end) this.#end()
         else if (data.length > 0 && !this.push(data))
           await new Promise<void>(resolve => {
-            this.#wanted = resolve
+            this.#resumeReceiving = resolve
           })
       }
       this.#end()

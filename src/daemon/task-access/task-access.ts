@@ -3,7 +3,7 @@ import { RELAY_RPC } from '../../api/generated/methods.ts'
 import type { RelayPart, RelayTarget, SummonResponse } from '../../api/generated/relay.ts'
 import { hasCode, messageOf, ShoalError } from '../../base/errors.ts'
 import type { RpcClient } from '../../base/rpc.ts'
-import type { TaskAccessBackend, Place } from '../../http/task-access/task-access-backend.ts'
+import type { TaskAccessBackend, TargetLocation } from '../../http/task-access/task-access-backend.ts'
 import { RelayStream } from './relay-stream.ts'
 
 export interface TaskAccessParts extends Pick<TaskAccessBackend, 'self' | 'isLocal' | 'isExact'> {
@@ -21,7 +21,7 @@ export function createTaskAccess(parts: TaskAccessParts): TaskAccessBackend {
     isLocal: ref => parts.isLocal(ref),
     isExact: ref => parts.isExact(ref),
     find: async (target, signal) => {
-      const ask = async (): Promise<Place | undefined> => {
+      const ask = async (): Promise<TargetLocation | undefined> => {
         const client = manager()
         return client === undefined ? undefined : connect(client, make('RelayTarget', target), signal)
       }
@@ -35,13 +35,13 @@ export function createTaskAccess(parts: TaskAccessParts): TaskAccessBackend {
         signal.throwIfAborted()
         // A demoted manager is a worker, which knows only its own containers.
         if (hasCode(error, 'no-such-container') || hasCode(error, 'manager-not-wanted')) return undefined
-        throw 'ref' in target && isUnasked(error) ? notFoundLocally(target.ref, error) : error
+        throw 'ref' in target && isLookupUnavailable(error) ? notFoundLocally(target.ref, error) : error
       }
     },
   }
 }
 
-async function connect(client: RpcClient, target: RelayTarget, signal: AbortSignal): Promise<Place> {
+async function connect(client: RpcClient, target: RelayTarget, signal: AbortSignal): Promise<TargetLocation> {
   const { stream, found } = dial(client, target)
   const leave = (): void => {
     stream.destroy()
@@ -68,7 +68,7 @@ function dial(
     lingers: false,
     open: async function* (parts, signal) {
       try {
-        for await (const part of client.stream(RELAY_RPC.ask, begun(target, parts), { signal })) {
+        for await (const part of client.stream(RELAY_RPC.ask, withTargetFirst(target, parts), { signal })) {
           if (part.found === undefined) yield part
           else resolveFound(part.found)
         }
@@ -81,13 +81,13 @@ function dial(
   return { stream, found }
 }
 
-async function* begun(target: RelayTarget, parts: AsyncIterable<RelayPart>): AsyncIterable<RelayPart> {
+async function* withTargetFirst(target: RelayTarget, parts: AsyncIterable<RelayPart>): AsyncIterable<RelayPart> {
   yield make('RelayPart', { target })
   yield* parts
 }
 
 /** No manager could look up the container: there is no leader, or the leader runs an older build. */
-function isUnasked(error: unknown): boolean {
+function isLookupUnavailable(error: unknown): boolean {
   return (
     hasCode(error, 'no-such-method') ||
     (error instanceof ShoalError && error.kind === 'unavailable' && error.code !== 'node-unreachable')

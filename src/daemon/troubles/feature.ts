@@ -22,7 +22,7 @@ export function troubles(parts: Parts): FeatureApi {
 
 async function read(parts: Parts, signal: AbortSignal): Promise<TroublesJson> {
   const { swarm } = parts
-  if (swarm.ownManager === undefined) return ofHost(parts, disconnectionOf(parts))
+  if (swarm.ownManager === undefined) return hostTroubles(parts, disconnectionOf(parts))
   const message = `the list of troubles needs ${versionNeeded('resources')} on the leader: upgrade all managers`
   const call = managerCaller(swarm, () => new ShoalError('not-implemented', 'managers-outdated', message))
   try {
@@ -39,9 +39,12 @@ async function read(parts: Parts, signal: AbortSignal): Promise<TroublesJson> {
       ...(list?.isSettled !== true && { Incomplete: true }),
     }
   } catch (error) {
-    if (isDemoted(parts, error)) return { ...(await ofHost(parts, disconnectionOf(parts))), Role: 'worker' }
+    if (isDemoted(parts, error)) return { ...(await hostTroubles(parts, disconnectionOf(parts))), Role: 'worker' }
     if (!(error instanceof ShoalError) || !['unavailable', 'deadline-exceeded'].includes(error.kind)) throw error
-    return ofHost(parts, { reason: swarm.error || `its manager has no answer: ${messageOf(error)}`, isLocked: false })
+    return hostTroubles(parts, {
+      reason: swarm.error || `its manager has no answer: ${messageOf(error)}`,
+      isLocked: false,
+    })
   }
 }
 
@@ -57,7 +60,7 @@ function disconnectionOf({ swarm, agent }: Parts): OwnState['disconnection'] {
   return { reason: error || agent()?.state.error || 'no manager has answered yet', isLocked: false }
 }
 
-async function ofHost(parts: Parts, disconnection: OwnState['disconnection']): Promise<TroublesJson> {
+async function hostTroubles(parts: Parts, disconnection: OwnState['disconnection']): Promise<TroublesJson> {
   const { swarm, engine, clock } = parts
   const node = { type: 'node', id: swarm.state?.nodeId ?? '', name: hostname() }
   const ingressProblem = parts.agent()?.state.node?.description?.httpProblem

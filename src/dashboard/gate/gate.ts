@@ -194,11 +194,11 @@ function bearerIn({ authorization = '' }: IncomingMessage['headers']): string | 
 }
 
 function notSignedIn({ authorization, 'sec-fetch-site': site }: IncomingMessage['headers']): ShoalError {
-  const ofProgram =
+  const tokenMessage =
     authorization === undefined
       ? 'this address needs a token: set SHOAL_TOKEN'
       : 'the token has expired, was revoked, or is not of this cluster; "shoal token ls" lists the valid ones'
-  const message = site === undefined ? ofProgram : 'there is no session, or it has ended: open a new link'
+  const message = site === undefined ? tokenMessage : 'there is no session, or it has ended: open a new link'
   return new ShoalError('unauthenticated', 'not-signed-in', message)
 }
 

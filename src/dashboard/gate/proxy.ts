@@ -21,14 +21,14 @@ export function proxyTo(api: ApiClient): Pass {
     })
     await new Promise<void>((resolve, reject) => {
       outgoing.on('error', error => reject(explain(error)))
-      outgoing.once('response', answer => {
-        returnAnswer(answer, response)
+      outgoing.once('response', upstream => {
+        relayResponse(upstream, response)
         resolve()
       })
-      outgoing.once('upgrade', (answer, daemon: Duplex, head: Buffer) => {
+      outgoing.once('upgrade', (upstream, daemon: Duplex, head: Buffer) => {
         if (head.length > 0) daemon.unshift(head)
         const chosen = protocol === undefined ? {} : { 'sec-websocket-protocol': protocol }
-        joinSockets(incoming, daemon, { ...without(answer.headers, NOT_RETURNED), connection: 'Upgrade', ...chosen })
+        joinSockets(incoming, daemon, { ...without(upstream.headers, NOT_RETURNED), connection: 'Upgrade', ...chosen })
         resolve()
       })
       response.once('close', () => {
@@ -40,13 +40,13 @@ export function proxyTo(api: ApiClient): Pass {
   }
 }
 
-function returnAnswer(answer: IncomingMessage, response: ServerResponse): void {
+function relayResponse(upstream: IncomingMessage, response: ServerResponse): void {
   // The gate's security headers win.
-  for (const [name, value] of Object.entries(without(answer.headers, NOT_RETURNED)))
+  for (const [name, value] of Object.entries(without(upstream.headers, NOT_RETURNED)))
     if (value !== undefined && !response.hasHeader(name)) response.setHeader(name, value)
-  response.writeHead(answer.statusCode ?? 502).flushHeaders()
-  answer.on('error', () => response.destroy())
-  answer.pipe(response)
+  response.writeHead(upstream.statusCode ?? 502).flushHeaders()
+  upstream.on('error', () => response.destroy())
+  upstream.pipe(response)
 }
 
 function joinSockets({ socket: browser }: IncomingMessage, daemon: Duplex, headers: IncomingHttpHeaders): void {

@@ -11,7 +11,7 @@ import type { Sessions, Visitor } from './sessions.ts'
 const EXPIRY_REVIEW_MS = 60_000
 const TOKEN_NAMES_MAX = 10_000
 
-interface Known {
+interface Credentials {
   readonly key: Uint8Array
   readonly ids: ReadonlySet<string>
   /** By digest, so that the time of a lookup reveals nothing about a token. */
@@ -24,7 +24,7 @@ export class TeamSessions implements Sessions {
   readonly #reviews = new Set<() => void>()
   /** By digest. Revoked tokens stay, for the audit log. */
   readonly #tokenNames = new Map<string, string>()
-  #known: Known | undefined
+  #credentials: Credentials | undefined
 
   constructor(clock: Clock) {
     this.#clock = clock
@@ -35,9 +35,9 @@ export class TeamSessions implements Sessions {
    * @param state undefined if unknown, because this host's manager does not respond
    */
   use(state: AccessState | undefined): void {
-    this.#known = state && knownOf(state)
+    this.#credentials = state && credentialsOf(state)
     if (this.#tokenNames.size > TOKEN_NAMES_MAX) this.#tokenNames.clear()
-    for (const [digest, { name }] of this.#known?.tokens ?? []) this.#tokenNames.set(digest, name)
+    for (const [digest, { name }] of this.#credentials?.tokens ?? []) this.#tokenNames.set(digest, name)
     for (const review of [...this.#reviews]) review()
   }
 
@@ -76,7 +76,7 @@ export class TeamSessions implements Sessions {
     let timer: Timer | undefined
     const review = (): void => {
       timer?.cancel()
-      const grant = this.#known && this.#grantOf(key)
+      const grant = this.#credentials && this.#grantOf(key)
       if (grant === undefined) end()
       else timer = this.#clock.after(Math.min(grant.untilMs - this.#clock.nowMs(), EXPIRY_REVIEW_MS), review)
     }
@@ -88,8 +88,8 @@ export class TeamSessions implements Sessions {
     }
   }
 
-  #require(): Known {
-    if (this.#known !== undefined) return this.#known
+  #require(): Credentials {
+    if (this.#credentials !== undefined) return this.#credentials
     throw new ShoalError(
       'unavailable',
       'dashboard-needs-manager',
@@ -98,7 +98,7 @@ export class TeamSessions implements Sessions {
   }
 }
 
-function knownOf({ key, tokens, trusts, signOn }: AccessState): Known {
+function credentialsOf({ key, tokens, trusts, signOn }: AccessState): Credentials {
   const grants = tokens.map(({ id, digest, name, role, stacks, expiresAtMs }) => {
     const grant = { name, role: role as ApiRole, stacks, untilMs: expiresAtMs, ids: [id] }
     return [Buffer.from(digest).toString('hex'), grant] as const

@@ -23,11 +23,11 @@ export function withoutEscapes(text: string): string {
  * Reads a filter: all words must be in the line, in any case, and none that begins with `-`. Not a regular expression,
  * which a shared link could use to hang the page.
  */
-export function lineFilter(query: string, least: Level): (text: string) => boolean {
+export function lineFilter(query: string, minLevel: Level): (text: string) => boolean {
   const words = [...query.toLowerCase().matchAll(/(-?)(?:"([^"]+)"|(\S+))/g)]
   return text => {
     const lower = text.toLowerCase()
     if (!words.every(([, minus, quoted, word = '']) => lower.includes(quoted ?? word) === (minus === ''))) return false
-    return least === 'info' || [least, 'error'].includes(levelOf(text))
+    return minLevel === 'info' || [minLevel, 'error'].includes(levelOf(text))
   }
 }

@@ -57,8 +57,8 @@ export function logFileText(lines: readonly FoundLine[]): string {
 }
 
 /** Parses the JSON lines of a search response. A mid-stream error becomes a warning; earlier results are kept. */
-export function readFound(answer: string): Found {
-  const messages = answer
+export function readFound(body: string): Found {
+  const messages = body
     .split('\n')
     .filter(line => line.trim() !== '')
     .map(line => JSON.parse(line) as LogSearchMessage & { readonly error?: string })

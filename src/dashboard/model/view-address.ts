@@ -7,11 +7,11 @@ export interface ViewAddress {
 export function readViewAddress(hash: string): ViewAddress {
   const [, view = '', encoded = ''] = /^#\/([^/?]*)\/?([^?]*)/.exec(hash) ?? []
   const name = decoded(encoded)
-  return view === 'files' ? successorOfFiles(name) : { view, name }
+  return view === 'files' ? redirectLegacyFiles(name) : { view, name }
 }
 
 /** Redirects bookmarks of the former `files` view to the views of stacks, secrets and configs. */
-function successorOfFiles(path: string): ViewAddress {
+function redirectLegacyFiles(path: string): ViewAddress {
   const [kind, name = ''] = path.split('/')
   if (kind === 'stack' || kind === 'new') return { view: 'stack-file', name }
   if (kind === 'config') return { view: 'config', name }

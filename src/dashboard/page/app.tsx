@@ -8,7 +8,7 @@ import { overviewOf } from '../model/overview.ts'
 import { outageHeadline, problemsOf } from '../model/problems.ts'
 import { readViewAddress } from '../model/view-address.ts'
 import { duration, sentence } from '../model/words.ts'
-import { DashboardContext, linkTo, useDashboard, useMay, type Views } from './dashboard.ts'
+import { DashboardContext, linkTo, useDashboard, useHasRole, type Views } from './dashboard.ts'
 import type { LiveFeed } from './live-feed.ts'
 import { Heading, Icon, Mark, Missing, type IconName } from './parts.tsx'
 import { usePoll } from './polling.ts'
@@ -110,7 +110,7 @@ export function App({ session, feed }: { readonly session: Session; readonly fee
         showNotice,
       }}
     >
-      <Rail current={menu} />
+      <Sidebar current={menu} />
       <main ref={main} tabIndex={-1} class={isStale ? 'stale' : ''}>
         {view !== '' && <OutageBar />}
         <Banner />
@@ -136,9 +136,9 @@ export function App({ session, feed }: { readonly session: Session; readonly fee
   )
 }
 
-function Rail({ current }: { readonly current: string }): VNode {
+function Sidebar({ current }: { readonly current: string }): VNode {
   const { session, state, problems, isStale } = useDashboard()
-  const isAdmin = useMay('admin')
+  const isAdmin = useHasRole('admin')
   return (
     <header class="rail">
       <a class="brand" href={linkTo('')}>

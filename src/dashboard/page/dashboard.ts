@@ -44,7 +44,7 @@ export function useDashboard(): Dashboard {
  * Whether the session has at least this role, and is connected to a manager. Only for hiding controls: the gate
  * enforces roles.
  */
-export function useMay(role: Role): boolean {
+export function useHasRole(role: Role): boolean {
   const { session, state } = useDashboard()
   return state.info?.role === 'manager' && ROLES.indexOf(session.Role) >= ROLES.indexOf(role)
 }

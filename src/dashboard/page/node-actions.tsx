@@ -2,14 +2,14 @@ import type { VNode } from 'preact'
 import type { NodeRow } from '../../api/dashboard/live.ts'
 import type { NodeSummary } from '../model/overview.ts'
 import { counted } from '../model/words.ts'
-import { useDashboard, useMay } from './dashboard.ts'
+import { useDashboard, useHasRole } from './dashboard.ts'
 import { Dialog, Field } from './dialog.tsx'
 import { Button, Panel } from './parts.tsx'
 import { request } from './session.ts'
 
 export function Availability({ node, slots }: Pick<NodeSummary, 'node' | 'slots'>): VNode | null {
   const { session, showDialog, showNotice } = useDashboard()
-  if (!useMay('operator')) return null
+  if (!useHasRole('operator')) return null
   const set = async (Availability: NodeRow['availability']): Promise<void> => {
     await request(session, 'POST', `/shoal/nodes/${node.id}/availability`, { Version: node.version, Availability })
   }
@@ -42,13 +42,13 @@ export function RemoveNode({ node }: { readonly node: NodeRow }): VNode | null {
       <p>Its certificate is refused from now on. If the host comes back, it must leave and join again.</p>
     </Dialog>
   )
-  const isShown = useMay('admin') && node.state === 'down' && node.manager === undefined
+  const isShown = useHasRole('admin') && node.state === 'down' && node.manager === undefined
   return isShown ? <Button onClick={() => showDialog(dialog)}>Remove…</Button> : null
 }
 
 export function NodeLabels({ node }: { readonly node: NodeRow }): VNode {
   const { session, showDialog } = useDashboard()
-  const mayEdit = useMay('admin')
+  const mayEdit = useHasRole('admin')
   /** @param value undefined removes the label */
   const change = async (name: string, value: string | undefined): Promise<void> => {
     if (name === '') throw new Error('A label needs a key.')

@@ -214,7 +214,7 @@ export function Missing({ what, children }: Children & { readonly what: string }
 }
 
 /** A banner for data that failed to load, so that old or missing data is not mistaken for the current state. */
-export function Unread({ what, error }: { readonly what: string; readonly error: string | undefined }): VNode {
+export function FetchError({ what, error }: { readonly what: string; readonly error: string | undefined }): VNode {
   return (
     <>
       {error !== undefined && (

@@ -25,20 +25,20 @@ export function usePoll<P extends string>(
   const [round, setRound] = useState(0)
   useEffect(() => {
     if (path === undefined) return undefined
-    const life = new AbortController()
+    const controller = new AbortController()
     let timer: ReturnType<typeof setTimeout> | undefined
-    const ask = async (): Promise<void> => {
-      const next = await request<'GET', P>(session, 'GET', path, undefined, life.signal).then(
+    const poll = async (): Promise<void> => {
+      const next = await request<'GET', P>(session, 'GET', path, undefined, controller.signal).then(
         value => ({ value, error: undefined }),
         (error: Error) => ({ error: error.message }),
       )
-      if (life.signal.aborted) return
+      if (controller.signal.aborted) return
       setResult(before => ({ ...before, ...next }))
-      timer = setTimeout(() => void ask(), pauseMs)
+      timer = setTimeout(() => void poll(), pauseMs)
     }
-    void ask()
+    void poll()
     return () => {
-      life.abort()
+      controller.abort()
       clearTimeout(timer)
     }
   }, [path, round])

@@ -5,7 +5,7 @@ import { isUpdating } from '../model/health.ts'
 import { slotKey } from '../model/overview.ts'
 import type { Problem } from '../model/problems.ts'
 import { counted, duration, sentence } from '../model/words.ts'
-import { linkTo, useDashboard, useMay } from './dashboard.ts'
+import { linkTo, useDashboard, useHasRole } from './dashboard.ts'
 import { RemoveNode } from './node-actions.tsx'
 import { Mark, type Children } from './parts.tsx'
 import { Edit, UpdateActions } from './service-actions.tsx'
@@ -153,7 +153,7 @@ function subjectLink({ Type, ID, Name }: TroubleJson['Subject'], isAdmin: boolea
 
 function Actions({ problem: { troubles, summary } }: { readonly problem: Problem }): VNode {
   const { state, overview } = useDashboard()
-  const isAdmin = useMay('admin')
+  const isAdmin = useHasRole('admin')
   const service = summary?.service
   const subject = service ? { Type: 'service', ID: service.id, Name: service.name } : troubles[0]?.Subject
   const link = subject && subjectLink(subject, isAdmin)

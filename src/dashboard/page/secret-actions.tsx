@@ -11,11 +11,11 @@ import { Dialog, Field } from './dialog.tsx'
 import { Button, type Children } from './parts.tsx'
 import { request } from './session.ts'
 
-interface Changes {
+interface ChangeProps {
   readonly onChange: () => void
 }
 
-export function CreateSecret({ onChange }: Changes): VNode {
+export function CreateSecret({ onChange }: ChangeProps): VNode {
   const { session, showDialog, showNotice } = useDashboard()
   const create = async (Data: string, field: (name: string) => string): Promise<void> => {
     const Name = field('name')
@@ -35,7 +35,7 @@ export function CreateSecret({ onChange }: Changes): VNode {
   )
 }
 
-interface RotateProps extends Changes {
+interface RotateProps extends ChangeProps {
   readonly secret: Secret
   readonly consumers: readonly Consumer[]
 }
@@ -52,7 +52,7 @@ export function RotateSecret({ secret, consumers, onChange }: RotateProps): VNod
       `rotated ${Name}${updated.length > 0 ? `, and began to update ${counted(updated.length, 'service')}` : ''}`,
     )
   }
-  const fate = (consumer: Consumer): string =>
+  const effectOn = (consumer: Consumer): string =>
     updated.includes(consumer)
       ? `replaces ${counted(overview.services.get(consumer.id)?.running ?? 0, 'task')} in a rolling update`
       : 'is not run again, and gets the value with its next deployment'
@@ -64,7 +64,7 @@ export function RotateSecret({ secret, consumers, onChange }: RotateProps): VNod
         <ul class="plain-list">
           {consumers.map(consumer => (
             <li>
-              {consumer.name}: {fate(consumer)}
+              {consumer.name}: {effectOn(consumer)}
             </li>
           ))}
         </ul>
@@ -97,12 +97,12 @@ async function rotateSecret(session: Session, { name, Data, consumers }: Rotatio
   await request(session, 'POST', `${path}/update?version=${Version?.Index ?? 0}`, { ...Spec, Data })
   const rotated = await request(session, 'GET', path)
   for (const consumer of consumers)
-    await giveVersion(session, consumer, rotated).catch((cause: Error) => {
+    await updateConsumer(session, consumer, rotated).catch((cause: Error) => {
       throw new Error(`The value is stored, but ${consumer.name} was not updated: ${cause.message}`, { cause })
     })
 }
 
-async function giveVersion(session: Session, { id }: Consumer, secret: Secret): Promise<void> {
+async function updateConsumer(session: Session, { id }: Consumer, secret: Secret): Promise<void> {
   const { Spec, Version } = await request(session, 'GET', `/services/${id}`)
   const wanted = withSecretVersion(Spec ?? {}, secret)
   if (JSON.stringify(wanted) === JSON.stringify(Spec)) return

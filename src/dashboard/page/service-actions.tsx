@@ -4,14 +4,14 @@ import type { Service } from '../../api/engine/swarm-json.ts'
 import { parseBinarySize } from '../../base/human-size.ts'
 import { isUpdating } from '../model/health.ts'
 import { size } from '../model/words.ts'
-import { useDashboard, useMay, type Dashboard } from './dashboard.ts'
+import { useDashboard, useHasRole, type Dashboard } from './dashboard.ts'
 import { Dialog, Field } from './dialog.tsx'
 import { Button, type Children } from './parts.tsx'
 import { request } from './session.ts'
 
 const NANOCPUS = 1e9
 
-interface OfService {
+interface ServiceProps {
   readonly service: ServiceRow
 }
 
@@ -31,10 +31,10 @@ function actNow(dashboard: Dashboard, ...what: [service: ServiceRow, action: Ser
   act(dashboard, ...what).catch((error: Error) => dashboard.showNotice(error.message, true))
 }
 
-export function Scale({ service }: OfService): VNode {
+export function Scale({ service }: ServiceProps): VNode {
   const dashboard = useDashboard()
   const { name, replicas, mode } = service
-  if (!useMay('operator') || replicas === undefined) return <span class="dim">{replicas ?? mode}</span>
+  if (!useHasRole('operator') || replicas === undefined) return <span class="dim">{replicas ?? mode}</span>
   const addsWriter = service.writesData === true && replicas === 1
   const step = (Replicas: number): void => actNow(dashboard, service, 'scale', { Replicas })
   const ask = (proposal: number): void =>
@@ -75,9 +75,9 @@ export function Scale({ service }: OfService): VNode {
 }
 
 /** Pause or resume while an update runs, and roll back. */
-export function UpdateActions({ service }: OfService): VNode | null {
+export function UpdateActions({ service }: ServiceProps): VNode | null {
   const dashboard = useDashboard()
-  if (!useMay('operator')) return null
+  if (!useHasRole('operator')) return null
   const { name, update, rollback } = service
   const isPaused = update?.state.endsWith('paused') === true
   const rollBack = rollback && (
@@ -122,7 +122,7 @@ export function UpdateActions({ service }: OfService): VNode | null {
   )
 }
 
-export function Restart({ service }: OfService): VNode | null {
+export function Restart({ service }: ServiceProps): VNode | null {
   const dashboard = useDashboard()
   const dialog = (
     <Dialog
@@ -133,7 +133,7 @@ export function Restart({ service }: OfService): VNode | null {
       <p>Its tasks are replaced in a rolling update.</p>
     </Dialog>
   )
-  return useMay('operator') ? <Button onClick={() => dashboard.showDialog(dialog)}>Restart…</Button> : null
+  return useHasRole('operator') ? <Button onClick={() => dashboard.showDialog(dialog)}>Restart…</Button> : null
 }
 
 /** A button that opens the form for a service's image and resources. */
@@ -141,9 +141,9 @@ export function Edit({
   service,
   isPrimary,
   children,
-}: OfService & Children & { readonly isPrimary?: boolean }): VNode | null {
+}: ServiceProps & Children & { readonly isPrimary?: boolean }): VNode | null {
   const { session, showDialog, showNotice } = useDashboard()
-  if (!useMay('admin')) return null
+  if (!useHasRole('admin')) return null
   const open = (): void => {
     request(session, 'GET', `/services/${service.id}`).then(
       whole => showDialog(<EditDialog service={service} whole={whole} />),
@@ -157,7 +157,7 @@ export function Edit({
   )
 }
 
-function EditDialog({ service, whole: { Spec, Version } }: OfService & { readonly whole: Service }): VNode {
+function EditDialog({ service, whole: { Spec, Version } }: ServiceProps & { readonly whole: Service }): VNode {
   const { session } = useDashboard()
   const { ContainerSpec, Resources } = Spec?.TaskTemplate ?? {}
   const shownBytes = (bytes = 0): string => (bytes === 0 ? '' : size(bytes))

@@ -11,7 +11,7 @@ import type {} from '../../features/previews/model.ts'
 import type { Deployment } from '../model/deployments.ts'
 import { stackPath, type StackSummary } from '../model/stacks.ts'
 import { counted } from '../model/words.ts'
-import { linkTo, useDashboard, useMay } from './dashboard.ts'
+import { linkTo, useDashboard, useHasRole } from './dashboard.ts'
 import { Dialog } from './dialog.tsx'
 import { Button } from './parts.tsx'
 import { Plan } from './plan.tsx'
@@ -27,7 +27,7 @@ interface RollBackProps {
 
 export function RollBackStack({ stack, newest, revision, onChange }: RollBackProps): VNode | null {
   const { session, showDialog, showNotice } = useDashboard()
-  if (!useMay('admin')) return null
+  if (!useHasRole('admin')) return null
   const post = async <T extends StackPlan | StackDeployed>(
     query: '' | '?plan=1',
     body: StackRollbackRequest,
@@ -70,7 +70,7 @@ interface RemoveProps {
 
 export function RemoveStack({ stack: { name, services }, follow }: RemoveProps): VNode | null {
   const { session, showDialog, showNotice } = useDashboard()
-  if (!useMay('admin')) return null
+  if (!useHasRole('admin')) return null
   const namesOf = async (kind: 'secret' | 'config' | 'network'): Promise<readonly string[]> => {
     const all: readonly (Secret & { readonly Name?: string })[] = await request(
       session,

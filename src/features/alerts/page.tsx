@@ -3,10 +3,10 @@ import { useState } from 'preact/hooks'
 import type { TroubleJson } from '../../api/engine/trouble-json.ts'
 import { parseDurationWithDaysNs } from '../../base/duration.ts'
 import { counted, dayAndTime } from '../../dashboard/model/words.ts'
-import { useDashboard, useMay } from '../../dashboard/page/dashboard.ts'
+import { useDashboard, useHasRole } from '../../dashboard/page/dashboard.ts'
 import { Dialog, Field } from '../../dashboard/page/dialog.tsx'
 import { usePages } from '../../dashboard/page/pages.tsx'
-import { Button, Heading, Mark, Panel, Table, Unread, When } from '../../dashboard/page/parts.tsx'
+import { Button, Heading, Mark, Panel, Table, FetchError, When } from '../../dashboard/page/parts.tsx'
 import { usePoll } from '../../dashboard/page/polling.ts'
 import { ProblemDetails, ProblemLine, ProblemList } from '../../dashboard/page/problem-list.tsx'
 import { request } from '../../dashboard/page/session.ts'
@@ -46,7 +46,7 @@ interface Changes {
 export function AlertsView(): VNode {
   const { session, state, troubles, problems, showDialog } = useDashboard()
   const { value, error, refresh } = usePoll(session, state.info?.role === 'manager' ? PATH : undefined, POLL_MS)
-  const mayChange = useMay('admin')
+  const mayChange = useHasRole('admin')
   const open = troubles.value?.Troubles ?? []
   const alerts = new Map(value?.Alerts.map(alert => [alert.ID, alert]))
   const clearing = [...alerts.values()].filter(({ ID }) => !open.some(trouble => trouble.ID === ID))
@@ -85,8 +85,8 @@ export function AlertsView(): VNode {
       <Heading title="Alerts" text={troubles.value && text}>
         {mayChange && <Button onClick={() => mute('')}>Mute all…</Button>}
       </Heading>
-      <Unread what="The troubles" error={troubles.error} />
-      <Unread what="Channels and mutes" error={error} />
+      <FetchError what="The troubles" error={troubles.error} />
+      <FetchError what="Channels and mutes" error={error} />
       <ProblemList lines={[...lines, ...clearingLines]} />
       {value?.History && <History sent={value.History} />}
       {value && <Channels channels={value.Channels} onChange={refresh} />}
@@ -126,7 +126,7 @@ function History({ sent }: { readonly sent: readonly SentAlertJson[] }): VNode {
 
 function Channels({ channels, onChange }: Changes & { readonly channels: readonly ChannelJson[] }): VNode {
   const { showDialog } = useDashboard()
-  const mayTest = useMay('admin')
+  const mayTest = useHasRole('admin')
   const [added, setAdded] = useState<AddedChannel>()
   const onAdd = (channel: AddedChannel): void => {
     setAdded(channel)
@@ -249,7 +249,7 @@ function TestButton({ name, onChange }: Changes & { readonly name: string }): VN
 
 function Mutes({ mutes, onChange }: Changes & { readonly mutes: readonly MuteJson[] }): VNode {
   const { session, troubles, showNotice } = useDashboard()
-  const mayEnd = useMay('admin')
+  const mayEnd = useHasRole('admin')
   const end = (match: string): void =>
     void request(session, 'DELETE', `${PATH}/mutes?match=${encodeURIComponent(match)}`).then(onChange, (error: Error) =>
       showNotice(error.message, true),

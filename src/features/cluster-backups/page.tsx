@@ -4,7 +4,7 @@ import type { Answers } from '../../api/engine/answers.ts'
 import { counted, dayAndTime, duration, sentence, size } from '../../dashboard/model/words.ts'
 import { useDashboard } from '../../dashboard/page/dashboard.ts'
 import { Dialog } from '../../dashboard/page/dialog.tsx'
-import { Button, Facts, Panel, Unread, When } from '../../dashboard/page/parts.tsx'
+import { Button, Facts, Panel, FetchError, When } from '../../dashboard/page/parts.tsx'
 import { usePoll } from '../../dashboard/page/polling.ts'
 import { Prose } from '../../dashboard/page/problem-list.tsx'
 import { request } from '../../dashboard/page/session.ts'
@@ -47,7 +47,7 @@ export function StackBackups({ stack }: OfStack): VNode {
   return (
     <Panel title="Backups" side={Plan && buttons}>
       <div class="backups">
-        <Unread what="The backups" error={error} />
+        <FetchError what="The backups" error={error} />
         {value && !Plan && <Prose text={'Backups are off. "shoal backup enable FILE" turns them on.'} />}
         {Plan && protection && <Protection protection={protection} next={Plan.Next} />}
         {protection?.TestError && <p class="failure">{sentence(protection.TestError)}</p>}
@@ -117,7 +117,7 @@ function Run({ id, onEnd }: { readonly id: string; readonly onEnd: () => void })
       {run?.Lines.map(line => (
         <p>{line}</p>
       ))}
-      <Unread what="Its progress" error={error} />
+      <FetchError what="Its progress" error={error} />
     </div>
   )
 }

@@ -1,5 +1,5 @@
 import type { VNode } from 'preact'
-import { useDashboard, useMay } from '../../dashboard/page/dashboard.ts'
+import { useDashboard, useHasRole } from '../../dashboard/page/dashboard.ts'
 import { Dialog } from '../../dashboard/page/dialog.tsx'
 import { Button } from '../../dashboard/page/parts.tsx'
 import { usePoll } from '../../dashboard/page/polling.ts'
@@ -29,7 +29,7 @@ export function useFollows(): readonly FollowJson[] {
 /** Shows a stack's deployed commit, its sync state with the reason, and a Sync button. */
 export function FollowLine({ follow }: { readonly follow: FollowJson | undefined }): VNode | null {
   const { session, showDialog, showNotice } = useDashboard()
-  const maySync = useMay('admin')
+  const maySync = useHasRole('admin')
   if (follow === undefined) return null
   const { Stack, Repository, State, Reason, Deployed, Head, Output } = follow
   const sync = async (): Promise<void> => {

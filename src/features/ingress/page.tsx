@@ -3,8 +3,8 @@ import { useState } from 'preact/hooks'
 import type { ServiceRow } from '../../api/dashboard/live.ts'
 import { isAnswering, routeSummaries, type RouteSummary } from '../../dashboard/model/routes.ts'
 import { counted, timeOfDay } from '../../dashboard/model/words.ts'
-import { useDashboard, useMay } from '../../dashboard/page/dashboard.ts'
-import { Heading, Mark, More, Panel, ServiceLink, Table, Unread, When } from '../../dashboard/page/parts.tsx'
+import { useDashboard, useHasRole } from '../../dashboard/page/dashboard.ts'
+import { Heading, Mark, More, Panel, ServiceLink, Table, FetchError, When } from '../../dashboard/page/parts.tsx'
 import { usePoll } from '../../dashboard/page/polling.ts'
 import { CauseAndRemedy, ProblemLine, ProblemList } from '../../dashboard/page/problem-list.tsx'
 import type { IngressRoute, CertificateStatusJson, IngressTraffic, RouteTraffic } from './model.ts'
@@ -18,7 +18,7 @@ const COLUMNS = ['Route', 'Service', 'Certificate', 'Last hour', 'Requests', '4x
 
 /** The routes of all services; none for roles below admin, which may not read them. */
 function useRoutes(): readonly IngressRoute[] {
-  const path = useMay('admin') ? '/shoal/ingress' : undefined
+  const path = useHasRole('admin') ? '/shoal/ingress' : undefined
   return usePoll(useDashboard().session, path, ADDRESSES_POLL_MS).value?.Routes ?? []
 }
 
@@ -34,7 +34,7 @@ export function useAddresses(): (service: ServiceRow) => readonly string[] {
 
 /** The panel with the domains and published ports of a service or a stack. */
 export function Addresses({ services }: { readonly services: readonly ServiceRow[] }): VNode {
-  const isAdmin = useMay('admin')
+  const isAdmin = useHasRole('admin')
   const routes = useRoutes().filter(({ Service }) => services.some(({ name }) => name === Service))
   const ports = services.flatMap(service => service.ports)
   return (
@@ -86,8 +86,8 @@ export function RoutesView(): VNode {
           onInput={event => setFilter(event.currentTarget.value)}
         />
       </Heading>
-      <Unread what="The routes" error={error} />
-      <Unread what="The requests" error={traffic.error} />
+      <FetchError what="The routes" error={error} />
+      <FetchError what="The requests" error={traffic.error} />
       <ProblemList
         lines={Problems.toSorted((a, b) => Number(b.Level === 'error') - Number(a.Level === 'error')).map(
           ({ Level, Message, Remedy }) => (

@@ -44,7 +44,7 @@ export function createAccessCheck(record: RecordCall, rules = ROUTE_RULES): Acce
       if (role === 'admin') return handle()
       const reply = handle(rule.query?.(call.query))
       const { view } = rule
-      return view === undefined ? reply : Promise.resolve(reply).then(async whole => narrow(whole, view))
+      return view === undefined ? reply : Promise.resolve(reply).then(async whole => applyView(whole, view))
     }
     return rule.action === undefined || isPlan(call) ? answer() : recorded(call, rule, answer, record)
   }
@@ -94,7 +94,7 @@ function refusal({ caller }: Call, what: string, needed: Role): ShoalError {
   return new ShoalError('permission-denied', 'role-too-low', `${what} needs the role ${needed}; you have ${has}`)
 }
 
-async function narrow(reply: Reply, view: View): Promise<Reply> {
+async function applyView(reply: Reply, view: View): Promise<Reply> {
   switch (reply.kind) {
     case 'json':
       return { ...reply, body: Array.isArray(reply.body) ? reply.body.map(item => view(item)) : view(reply.body) }

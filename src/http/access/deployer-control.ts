@@ -14,27 +14,27 @@ import { stackOf } from '../../api/swarm/stack.ts'
 import { ShoalError } from '../../base/errors.ts'
 import type { ControlBackend, ControlKind, ControlObjects } from '../routes/control-backend.ts'
 
-type Sight = { readonly [K in ControlKind]?: (object: ControlObjects[K]) => ControlObjects[K] | undefined }
+type Visibility = { readonly [K in ControlKind]?: (object: ControlObjects[K]) => ControlObjects[K] | undefined }
 
 /** The control backend for a deployer: reads return only the objects it may see, and the managers check its writes. */
 export function deployerControl(control: ControlBackend, scope: StackScope): ControlBackend {
   const writer = control.asDeployer({ stacks: scope })
-  const sight = sightOf(scope)
-  const seen = <K extends ControlKind>(kind: K, objects: readonly ControlObjects[K][]): ControlObjects[K][] =>
-    objects.flatMap(object => sight[kind]?.(object) ?? [])
+  const visibility = visibilityOf(scope)
+  const visible = <K extends ControlKind>(kind: K, objects: readonly ControlObjects[K][]): ControlObjects[K][] =>
+    objects.flatMap(object => visibility[kind]?.(object) ?? [])
   const refuse = (): never => {
     throw outOfScope('a deployer cannot do this')
   }
   return {
     get: async (kind, ref, signal) => {
-      const [object] = seen(kind, [await control.get(kind, ref, signal)])
+      const [object] = visible(kind, [await control.get(kind, ref, signal)])
       if (object === undefined) throw new ShoalError('not-found', 'object-not-found', `${kind} ${ref} not found`)
       return object
     },
-    list: async (kind, filters, signal) => seen(kind, await control.list(kind, filters, signal)),
+    list: async (kind, filters, signal) => visible(kind, await control.list(kind, filters, signal)),
     listWithStatuses: async (filters, signal) => {
       const all = await control.listWithStatuses(filters, signal)
-      const services = seen('service', all.services)
+      const services = visible('service', all.services)
       const ids = new Set(services.map(({ id }) => id))
       return { services, statuses: all.statuses.filter(({ serviceId }) => ids.has(serviceId)) }
     },
@@ -58,7 +58,7 @@ export function deployerControl(control: ControlBackend, scope: StackScope): Con
   }
 }
 
-function sightOf(scope: StackScope): Sight {
+function visibilityOf(scope: StackScope): Visibility {
   type Labelled = { readonly spec?: { readonly annotations?: Annotations } }
   const own = <T extends Labelled>(object: T): T | undefined =>
     isInScope(scope, stackOf(object.spec?.annotations)) ? object : undefined
@@ -71,12 +71,12 @@ function sightOf(scope: StackScope): Sight {
     network: usable,
     secret: usable,
     config: usable,
-    node: outline,
+    node: minimalNode,
   }
 }
 
 /** A node reduced to the fields that show where a task runs. */
-function outline({ id, role, spec, description, status }: Node): Node {
+function minimalNode({ id, role, spec, description, status }: Node): Node {
   const { hostname, platform } = description ?? {}
   return make('Node', {
     ...{ id, role, description: { hostname, platform }, status: { state: status?.state } },

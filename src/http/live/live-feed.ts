@@ -10,7 +10,7 @@ import { route, type Route } from '../server/route.ts'
 import type { LiveBackend } from './live-backend.ts'
 import { LiveConnection, type ConnectionParts } from './live-connection.ts'
 import type { LoadBackend } from './load-backend.ts'
-import { PageShares } from './page-shares.ts'
+import { PageQuota } from './page-shares.ts'
 import { REQUEST_BYTES_MAX } from './read-request.ts'
 import { SharedWatch } from './shared-watch.ts'
 
@@ -25,7 +25,7 @@ export interface LiveFeedParts {
 /** The WebSocket `GET /shoal/live`. Dispose it after the server has closed its connections. */
 export class LiveFeed implements AsyncDisposable {
   readonly #parts: ConnectionParts
-  readonly #shares = new PageShares()
+  readonly #quota = new PageQuota()
 
   constructor({ backend, load, clock, logger }: LiveFeedParts) {
     const group = new TaskGroup(logger)
@@ -58,11 +58,11 @@ export class LiveFeed implements AsyncDisposable {
   }
 
   #serve(socket: MessageSocket, role: Role, name: string): void {
-    const place = this.#shares.take(role, name)
+    const reservation = this.#quota.take(role, name)
     // Browsers show the reason of a close, but not the body of a refused handshake.
-    if (typeof place === 'string') return socket.close(CLOSE_TRY_LATER, place)
+    if (typeof reservation === 'string') return socket.close(CLOSE_TRY_LATER, reservation)
     this.#parts.group.run('serve a dashboard page', async () =>
-      new LiveConnection(socket, this.#parts).serve().finally(() => place[Symbol.dispose]()),
+      new LiveConnection(socket, this.#parts).serve().finally(() => reservation[Symbol.dispose]()),
     )
   }
 }

@@ -1,5 +1,5 @@
 import type { LiveMessage, LogLine } from '../../api/dashboard/live.ts'
-import { JOIN_MS } from '../../api/dashboard/row-changes.ts'
+import { CHANGE_BATCH_MS } from '../../api/dashboard/row-changes.ts'
 import type { Clock, Timer } from '../../base/clock.ts'
 import type { MessageSocket } from '../server/message-socket.ts'
 
@@ -46,7 +46,7 @@ export class LogSender implements Disposable {
 
   /** Sends a message even without lines. */
   sendSoon(): void {
-    if (!this.#isSending && !this.#isClosed) this.#timer ??= this.#clock.after(JOIN_MS, () => void this.#send())
+    if (!this.#isSending && !this.#isClosed) this.#timer ??= this.#clock.after(CHANGE_BATCH_MS, () => void this.#send())
   }
 
   [Symbol.dispose](): void {

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Role } from '../../api/dashboard/access.ts'
-import { PageShares, PERSON_PAGES_MAX } from './page-shares.ts'
+import { PageQuota, PERSON_PAGES_MAX } from './page-shares.ts'
 
-function takeAll(shares: PageShares, role: Role, nameOf: (count: number) => string): readonly Disposable[] {
+function takeAll(shares: PageQuota, role: Role, nameOf: (count: number) => string): readonly Disposable[] {
   const places: Disposable[] = []
   for (;;) {
     const place = shares.take(role, nameOf(places.length))
@@ -13,7 +13,7 @@ function takeAll(shares: PageShares, role: Role, nameOf: (count: number) => stri
 }
 
 test('one viewer leaves pages for other viewers, and gets a closed one back', () => {
-  const shares = new PageShares()
+  const shares = new PageQuota()
   const places = takeAll(shares, 'viewer', () => 'vic')
   assert.equal(places.length, PERSON_PAGES_MAX)
   assert.equal(shares.take('viewer', 'vic'), 'you have 16 pages open; close one of them')
@@ -23,7 +23,7 @@ test('one viewer leaves pages for other viewers, and gets a closed one back', ()
 })
 
 test('all people of a role together leave pages for the higher roles', () => {
-  const shares = new PageShares()
+  const shares = new PageQuota()
   const counts = (['viewer', 'operator', 'admin'] as const).map(role => takeAll(shares, role, String).length)
   assert.deepEqual(counts, [48, 8, 8])
 })

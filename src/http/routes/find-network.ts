@@ -22,17 +22,17 @@ export type FoundNetwork =
  * @throws ShoalError `no-such-network` (not-found), `ambiguous-reference` (invalid-argument)
  */
 export async function findNetwork(sources: NetworkSources, ref: string, signal: AbortSignal): Promise<FoundNetwork> {
-  const there = sources.swarm === undefined ? UNASKED : await attempt(sources.swarm.get('network', ref, signal))
-  const here = await attempt(sources.host(ref))
-  const own = isRemoved(here.found, there) ? undefined : here.found
+  const inSwarm = sources.swarm === undefined ? UNASKED : await attempt(sources.swarm.get('network', ref, signal))
+  const onHost = await attempt(sources.host(ref))
+  const own = isRemoved(onHost.found, inSwarm) ? undefined : onHost.found
   const chosen = closestTo('network', ref, [
-    ...(there.found === undefined
+    ...(inSwarm.found === undefined
       ? []
-      : [{ id: there.found.id, name: there.found.spec?.annotations?.name ?? '', shared: there.found }]),
+      : [{ id: inSwarm.found.id, name: inSwarm.found.spec?.annotations?.name ?? '', shared: inSwarm.found }]),
     ...(own === undefined ? [] : [{ id: own.Id ?? '', name: own.Name ?? '', shared: undefined }]),
   ])
   const isExact = chosen !== undefined && (chosen.id === ref || chosen.name === ref)
-  const ambiguous = [there, here].find(({ failure }) => failure?.code === 'ambiguous-reference')?.failure
+  const ambiguous = [inSwarm, onHost].find(({ failure }) => failure?.code === 'ambiguous-reference')?.failure
   if (!isExact && ambiguous !== undefined) throw ambiguous
   if (chosen?.shared !== undefined)
     return { shared: chosen.shared, own: own?.Id === chosen.id ? own : (await attempt(sources.host(chosen.id))).found }

@@ -44,15 +44,15 @@ export function pluginRoutes(backend: PluginsBackend): readonly Route[] {
       const { query, signal } = request
       const name = pluginName(query.text('name') || query.text('remote').replace(/@.*$/, ''))
       // Clients read the plugin's name from this header for their following `set` and `enable` calls.
-      return begun(backend.pull(await pullOf(request, name), signal), { 'Docker-Plugin-Name': name })
+      return progressReply(backend.pull(await pullOf(request, name), signal), { 'Docker-Plugin-Name': name })
     }),
     route('GET', '/plugins/{name...}/json', ({ params }) => json(backend.inspect(params.name ?? ''))),
     route('POST', '/plugins/{name...}/upgrade', async request => {
       const { Name } = backend.inspect(request.params.name ?? '')
-      return begun(backend.upgrade(await pullOf(request, Name), request.signal), { 'Docker-Plugin-Name': Name })
+      return progressReply(backend.upgrade(await pullOf(request, Name), request.signal), { 'Docker-Plugin-Name': Name })
     }),
     route('POST', '/plugins/{name...}/push', request =>
-      begun(backend.push(request.params.name ?? '', request.header(AUTH), request.signal)),
+      progressReply(backend.push(request.params.name ?? '', request.header(AUTH), request.signal)),
     ),
     route('POST', '/plugins/{name...}/enable', async ({ params, query }) => {
       await backend.enable(params.name ?? '', query.integer('timeout') ?? 0)
@@ -79,6 +79,6 @@ async function pullOf(request: ApiRequest, name: string): Promise<PluginPull> {
 }
 
 /** Waits for the first line, so that an earlier error can still set the status. */
-async function begun(lines: Progress, headers: Headers = {}): Promise<Reply> {
+async function progressReply(lines: Progress, headers: Headers = {}): Promise<Reply> {
   return { kind: 'lines', values: await afterFirstValue(lines), progress: true, headers }
 }

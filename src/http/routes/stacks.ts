@@ -72,7 +72,7 @@ export function stackRoutes(backend: StacksBackend, networks: Pick<NetworksBacke
       const { params, signal } = request
       const { name = '' } = params
       const services = await control(backend.list('service', { label: [`${STACK_LABEL}=${name}`] }, signal))
-      const stack = await keptStack(backend, name, signal)
+      const stack = await storedStack(backend, name, signal)
       if (services.length === 0 && stack === undefined) throw noSuchStack(name)
       const stacks = stack === undefined ? [] : [stack]
       const [summary] = await summaries(backend, [name], services, stacks, signal)
@@ -80,13 +80,13 @@ export function stackRoutes(backend: StacksBackend, networks: Pick<NetworksBacke
     }),
     route('GET', '/shoal/stacks/{name}/revisions', async ({ params, signal }) => {
       const { name = '' } = params
-      const stack = await keptStack(backend, name, signal)
+      const stack = await storedStack(backend, name, signal)
       if (stack === undefined) throw noSuchStack(name)
       return json(stack.revisions.toReversed().map(revisionToJson))
     }),
     route('GET', '/shoal/stacks/{name}/diff', async ({ params, query, signal }) => {
       const { name = '' } = params
-      const stack = await keptStack(backend, name, signal)
+      const stack = await storedStack(backend, name, signal)
       if (stack === undefined) throw noSuchStack(name)
       return json(revisionDiff(stack, query.integer('from') ?? 0, query.integer('to') ?? 0))
     }),
@@ -223,7 +223,7 @@ async function summaries(
 }
 
 /** Undefined before the managers have stored its first revision. */
-async function keptStack(backend: StacksBackend, name: string, signal: AbortSignal): Promise<Stack | undefined> {
+async function storedStack(backend: StacksBackend, name: string, signal: AbortSignal): Promise<Stack | undefined> {
   return (await control(backend.list('stack', { name: [name] }, signal))).find(({ id }) => id === name)
 }
 

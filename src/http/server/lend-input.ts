@@ -4,7 +4,7 @@ import { descriptorOf, takesDescriptors, type DescriptorTaker } from '../../base
 import { handleOf } from '../../base/node-internals.ts'
 
 /** Input size at which the socket is handed over. Smaller input is faster to copy through this process. */
-const LARGE_BYTES = 1 << 18
+const LARGE_INPUT_BYTES = 1 << 18
 
 /**
  * Pipes a client's input into a stream. If the input is large and the stream accepts file descriptors, another process
@@ -16,7 +16,7 @@ export function pipeInput(input: Readable, stream: Duplex): void {
   let bytes = 0
   const count = (chunk: Buffer): void => {
     bytes += chunk.length
-    if (bytes < LARGE_BYTES) return
+    if (bytes < LARGE_INPUT_BYTES) return
     input.off('data', count)
     void lend(input, stream)
   }

@@ -9,7 +9,7 @@ import type { TaskAccessBackend } from './task-access-backend.ts'
 import type { Filters } from '../../api/engine/filters.ts'
 
 /** How often to check for nodes that joined or returned. */
-const NODES_REVIEW_MS = 2_000
+const NODES_POLL_MS = 2_000
 
 /** Parameters of GET /events; empty: none. */
 export interface Period {
@@ -41,7 +41,7 @@ export class ClusterEvents {
   /** Adds this node's id and name to a container event. */
   ofThisNode(event: EventMessage): EventMessage {
     const self = this.#taskAccess.self()
-    return event.Type === 'container' && self !== undefined ? ofNode(event, self) : event
+    return event.Type === 'container' && self !== undefined ? withNodeAttributes(event, self) : event
   }
 
   /** Events of a past period, from the nodes that respond and still have them. */
@@ -78,7 +78,7 @@ export class ClusterEvents {
       // Without a leader the nodes cannot be listed; connections to known nodes continue.
       const nodeIds = await this.#otherNodes(signal).catch(() => [])
       for (const nodeId of nodeIds) if (!followed.has(nodeId)) void followNode(nodeId)
-      await this.#clock.sleep(NODES_REVIEW_MS, signal).catch(() => undefined)
+      await this.#clock.sleep(NODES_POLL_MS, signal).catch(() => undefined)
     }
   }
 
@@ -103,7 +103,8 @@ export class ClusterEvents {
     for await (const text of answer.stream.setEncoding('utf8') as AsyncIterable<string>) {
       const lines = (rest + text).split('\n')
       rest = lines.pop() ?? ''
-      for (const line of lines) yield ofNode(plainEvent(JSON.parse(line) as Parameters<typeof plainEvent>[0]), place)
+      for (const line of lines)
+        yield withNodeAttributes(plainEvent(JSON.parse(line) as Parameters<typeof plainEvent>[0]), place)
     }
   }
 }
@@ -114,7 +115,7 @@ function plainEvent(event: EventMessage & Readonly<Record<string, unknown>>): Ev
   return plain
 }
 
-function ofNode(
+function withNodeAttributes(
   event: EventMessage,
   { nodeId, hostname }: { readonly nodeId: string; readonly hostname: string },
 ): EventMessage {

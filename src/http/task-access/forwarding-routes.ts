@@ -22,7 +22,7 @@ import { isForTasks } from './task-routes.ts'
 
 const UPGRADE = { connection: 'Upgrade', upgrade: 'tcp' }
 /** A prefix shorter than the 12 characters of `docker ps`, which are assumed to be unique. */
-const SHORT_BEGINNING = /^[0-9a-f]{1,11}$/
+const SHORT_ID_PREFIX = /^[0-9a-f]{1,11}$/
 const WEB_SOCKET = '/containers/{id}/attach/ws'
 
 /**
@@ -31,15 +31,16 @@ const WEB_SOCKET = '/containers/{id}/attach/ws'
  */
 export function forwardingRoutes(routes: readonly Route[], taskAccess: TaskAccessBackend): readonly Route[] {
   return routes.map(route =>
-    isForTasks(route) ? { ...route, handler: request => answer(route, request, taskAccess) } : route,
+    isForTasks(route) ? { ...route, handler: request => handleOrForward(route, request, taskAccess) } : route,
   )
 }
 
-async function answer(route: Route, request: ApiRequest, taskAccess: TaskAccessBackend): Promise<Reply> {
+async function handleOrForward(route: Route, request: ApiRequest, taskAccess: TaskAccessBackend): Promise<Reply> {
   const ref = request.params.id ?? ''
   const exec = route.path.startsWith('/exec/') ? splitExecId(ref) : undefined
   if (exec === undefined && (route.path.startsWith('/exec/') || taskAccess.isLocal(ref))) {
-    if (SHORT_BEGINNING.test(ref) && !taskAccess.isExact(ref)) await refuseNamesake(ref, taskAccess, request.signal)
+    if (SHORT_ID_PREFIX.test(ref) && !taskAccess.isExact(ref))
+      await refuseAmbiguousPrefix(ref, taskAccess, request.signal)
     return route.handler(request)
   }
   const place = await taskAccess.find(exec === undefined ? { ref } : { nodeId: exec.nodeId }, request.signal)
@@ -55,7 +56,7 @@ async function answer(route: Route, request: ApiRequest, taskAccess: TaskAccessB
  * Checks that a short id prefix of a local container does not match a task's container on another node too.
  * @throws ShoalError `ambiguous-reference` (invalid-argument)
  */
-async function refuseNamesake(ref: string, taskAccess: TaskAccessBackend, signal: AbortSignal): Promise<void> {
+async function refuseAmbiguousPrefix(ref: string, taskAccess: TaskAccessBackend, signal: AbortSignal): Promise<void> {
   try {
     const place = await taskAccess.find({ ref }, signal)
     if (place?.connection === undefined) return

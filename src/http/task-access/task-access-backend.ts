@@ -16,10 +16,10 @@ export interface TaskAccessBackend {
    * exist, or this host is no manager.
    * @throws ShoalError `node-unreachable` (unavailable)
    */
-  find(target: Target, signal: AbortSignal): Promise<Place | undefined>
+  find(target: Target, signal: AbortSignal): Promise<TargetLocation | undefined>
 }
 
-export interface Place {
+export interface TargetLocation {
   readonly nodeId: string
   readonly hostname: string
   /** Empty when the target was a node. */

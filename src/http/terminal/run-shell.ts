@@ -68,12 +68,12 @@ interface InputParts {
 
 function passInput(client: Duplex, shell: Duplex, { clock, resize, fail }: InputParts): void {
   let stall: Timer | undefined
-  const goOn = (): void => {
+  const resumeInput = (): void => {
     stall?.cancel()
     stall = undefined
     client.resume()
   }
-  shell.on('drain', goOn).once('close', goOn)
+  shell.on('drain', resumeInput).once('close', resumeInput)
   client.on('data', (message: Buffer | string) => {
     try {
       // A resize fails only after the shell has ended, which its output reports.

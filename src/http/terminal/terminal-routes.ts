@@ -7,7 +7,7 @@ import { readText } from '../server/json-body.ts'
 import type { Reply } from '../server/reply.ts'
 import { route, type Route } from '../server/route.ts'
 import { openTerminalSocket } from '../server/terminal-socket.ts'
-import type { Place, TaskAccessBackend } from '../task-access/task-access-backend.ts'
+import type { TargetLocation, TaskAccessBackend } from '../task-access/task-access-backend.ts'
 import { endTerminal, runShell, type ShellParts } from './run-shell.ts'
 import { readTerminalRequest } from './terminal-request.ts'
 
@@ -70,13 +70,17 @@ async function openInTask(parts: TerminalParts, ref: string, session: Session): 
   const place = await parts.taskAccess?.find({ nodeId: task.nodeId }, signal)
   if (place?.connection === undefined) return runShell(parts, containerId, size, client)
   try {
-    await passOn(place.connection, { ...place, containerId }, session)
+    await proxyToNode(place.connection, { ...place, containerId }, session)
   } finally {
     place.connection.destroy()
   }
 }
 
-async function passOn(connection: Duplex, { containerId, hostname }: Place, { size, client }: Session): Promise<void> {
+async function proxyToNode(
+  connection: Duplex,
+  { containerId, hostname }: TargetLocation,
+  { size, client }: Session,
+): Promise<void> {
   const path = `/shoal/containers/${encodeURIComponent(containerId)}/terminal?cols=${size.width}&rows=${size.height}`
   const opened = await openTerminalSocket(connection, path)
   if ('refusal' in opened) throw refusalOf(await readText(opened.refusal), hostname)

@@ -8,7 +8,7 @@ import { moveToShoal } from './move-to-shoal.ts'
 import { describeCluster, describeMove, describeUnfinishedMove, titleOf } from './plan/describe-plan.ts'
 import { swarmNotes } from './plan/notes.ts'
 import { networkObstacle } from './plan/obstacles.ts'
-import { planCluster, type ClusterPlan, type ClusterWishes } from './plan/plan-cluster.ts'
+import { planCluster, type ClusterPlan, type ClusterOverrides } from './plan/plan-cluster.ts'
 import { checkDisks, configNames, isPending, planMoves, secretsOf, type Move } from './plan/plan-moves.ts'
 import { isUserNetwork } from './plan/service-needs.ts'
 import { inParallel, refusal } from './requests.ts'
@@ -28,7 +28,7 @@ export interface Selection {
 }
 
 export interface AdoptOptions extends Selection {
-  readonly cluster: ClusterWishes
+  readonly cluster: ClusterOverrides
   /** Installs Shoal and forms its cluster; idempotent. */
   readonly setUp: (plan: ClusterPlan) => Promise<void>
   /** Data of secrets by name. */
@@ -141,7 +141,9 @@ async function adoptGroup(clusters: Clusters, planned: Move, parts: AdoptParts):
   }
   // Earlier moves and the images took time, in which tasks may have moved to other nodes, or specs changed.
   const state = await survey(clusters)
-  const move = planMoves(state, []).find(({ services }) => specsOf(services) === specsOf(planned.services))
+  const move = planMoves(state, []).find(
+    ({ services }) => specFingerprint(services) === specFingerprint(planned.services),
+  )
   if (move === undefined || move.obstacles.length > 0)
     throw refusal(`${titleOf(planned)} has changed since the plan was made: run the command again`)
   if (!isPending(move)) return
@@ -151,7 +153,7 @@ async function adoptGroup(clusters: Clusters, planned: Move, parts: AdoptParts):
 }
 
 /** Serializes the parts of the specs that the preparation depends on, to detect changes. */
-function specsOf(services: Move['services']): string {
+function specFingerprint(services: Move['services']): string {
   return JSON.stringify(
     services.map(({ id, spec, networks }) => [id, spec.TaskTemplate?.ContainerSpec, networks.length]),
   )

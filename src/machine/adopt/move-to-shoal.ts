@@ -40,7 +40,7 @@ export async function moveToShoal(clusters: Clusters, move: PreparedMove, parts:
     await waitUntilRunning(clusters.shoal, record, parts)
   } catch (error) {
     parts.signal.throwIfAborted()
-    throw await putBack(clusters, { ...move, record }, error, parts)
+    throw await rollBackToDocker(clusters, { ...move, record }, error, parts)
   }
   await updateRecord(clusters.docker, record, { phase: 'adopted' })
   parts.report(`${titleOf(move)} runs in Shoal (${Math.round((parts.clock.monotonicMs() - beganMs) / 1000)} s)`)
@@ -71,7 +71,7 @@ async function createServices(clusters: Clusters, move: PreparedMove, parts: Ado
   }
 }
 
-async function putBack(
+async function rollBackToDocker(
   clusters: Clusters,
   move: Move & { readonly record: MoveRecord },
   cause: unknown,

@@ -36,8 +36,8 @@ export class ClusterLink implements AsyncDisposable {
   }
 
   /** Repeats the call until it returns a value. @throws ShoalError `machine-timeout` */
-  async until<T>(what: string, look: (api: ApiClient) => Promise<T | undefined>, limitMs = NODE_LIMIT_MS): Promise<T> {
-    return waitFor(what, limitMs, this.#parts, async () => this.try(look))
+  async until<T>(what: string, probe: (api: ApiClient) => Promise<T | undefined>, limitMs = NODE_LIMIT_MS): Promise<T> {
+    return waitFor(what, limitMs, this.#parts, async () => this.try(probe))
   }
 
   async get<P extends string>(

@@ -12,10 +12,10 @@ import { machineProblem, type MachineParts } from '../machine-parts.ts'
 import type { ClusterLink } from './cluster-link.ts'
 import { volumesOn } from './outages.ts'
 
-const LOOK_MS = 1_500
+const POLL_MS = 1_500
 const REPORT_MS = 60_000
 /** A condition must hold for this many polls in a row, because managers and rebooted nodes report with a delay. */
-const STEADY_LOOKS = 3
+const STABLE_POLLS = 3
 const ENDED = ['complete', 'shutdown', 'failed', 'rejected', 'remove', 'orphaned']
 
 export interface WaitParts extends MachineParts {
@@ -51,12 +51,12 @@ export async function findBlockers(api: ApiClient, ignored: readonly string[]): 
 /** The services not to wait for if an open trouble is ignored: its subject, and all that already lack tasks. */
 export async function findExcused(api: ApiClient, ignored: readonly string[]): Promise<WaitParts['excused']> {
   const troubles = (await readTroubles(api)).Troubles.filter(each => !each.IsEvent && isIgnored(each, ignored))
-  const short = troubles.length === 0 ? [] : await shortServices(api)
+  const short = troubles.length === 0 ? [] : await underReplicatedServices(api)
   return new Set([...troubles.map(({ Subject }) => Subject.ID), ...short.map(({ ID }) => ID)])
 }
 
-export async function awaitCalm(parts: WaitParts): Promise<void> {
-  await steadily(
+export async function awaitNoBlockers(parts: WaitParts): Promise<void> {
+  await waitUntilStable(
     'the troubles to end',
     NODE_LIMIT_MS,
     parts,
@@ -66,7 +66,7 @@ export async function awaitCalm(parts: WaitParts): Promise<void> {
 }
 
 export async function awaitNode(name: string, nodeId: string, parts: WaitParts): Promise<void> {
-  await steadily(`${name} to join its cluster`, NODE_LIMIT_MS, parts, async api =>
+  await waitUntilStable(`${name} to join its cluster`, NODE_LIMIT_MS, parts, async api =>
     isNodeReady(await api.get(`/nodes/${nodeId}`)) ? undefined : 'it is not ready',
   )
 }
@@ -77,7 +77,7 @@ export async function awaitNode(name: string, nodeId: string, parts: WaitParts):
  */
 export async function awaitDrain(name: string, nodeId: string, parts: WaitParts): Promise<void> {
   let [reported, crashing] = ['', '']
-  await steadily(`the drain of ${name}`, parts.timeoutMs, parts, async api => {
+  await waitUntilStable(`the drain of ${name}`, parts.timeoutMs, parts, async api => {
     const { Troubles } = await readTroubles(api)
     const loop = Troubles.find(each => each.Kind === 'crash-loop' && !isIgnored(each, parts.ignored))
     if (loop !== undefined) crashing = `${loop.Title}. ${loop.Cause}`
@@ -100,11 +100,11 @@ export async function awaitDrain(name: string, nodeId: string, parts: WaitParts)
 
 /** Waits until all desired tasks are running, except those of excused services. */
 export async function awaitServices(parts: WaitParts): Promise<void> {
-  await steadily('the services', parts.timeoutMs, parts, api => startingServices(api, parts.excused, false))
+  await waitUntilStable('the services', parts.timeoutMs, parts, api => startingServices(api, parts.excused, false))
 }
 
 /** Services, not jobs, with fewer tasks than they should run. */
-async function shortServices(api: ApiClient): Promise<readonly Service[]> {
+async function underReplicatedServices(api: ApiClient): Promise<readonly Service[]> {
   return (await api.get('/services', { status: true })).filter(
     ({ Spec, ServiceStatus: status }) =>
       (Spec?.Mode?.Replicated ?? Spec?.Mode?.Global) && (status?.RunningTasks ?? 0) < (status?.DesiredTasks ?? 0),
@@ -117,7 +117,7 @@ async function startingServices(
   excused: ReadonlySet<string | undefined>,
   mayBePending: boolean,
 ): Promise<string | undefined> {
-  const short = (await shortServices(api)).filter(({ ID }) => !excused.has(ID))
+  const short = (await underReplicatedServices(api)).filter(({ ID }) => !excused.has(ID))
   for (const { ID = '', Spec } of short) {
     const filters = JSON.stringify({ service: [ID], 'desired-state': ['ready', 'running'] })
     const task = (await api.get('/tasks', { filters })).find(
@@ -133,25 +133,25 @@ async function startingServices(
  * Polls until a condition holds `polls` times in a row.
  * @param findUnmet returns what is still missing, or undefined
  */
-async function steadily(
+async function waitUntilStable(
   what: string,
   timeoutMs: number,
   { link, clock, signal, report }: WaitParts,
-  lack: (api: ApiClient) => Promise<string | undefined>,
-  looks = STEADY_LOOKS,
+  findUnmet: (api: ApiClient) => Promise<string | undefined>,
+  polls = STABLE_POLLS,
 ): Promise<void> {
   let [good, reason] = [0, 'it has not been so for long enough']
   let reportAtMs = clock.monotonicMs() + REPORT_MS
   const isSteady = async (): Promise<boolean> => {
-    const found = await link.try(lack).catch(messageOf)
+    const found = await link.try(findUnmet).catch(messageOf)
     reason = found ?? reason
     if (found !== undefined && clock.monotonicMs() >= reportAtMs) {
       report('', 'wait', `for ${what}: ${found.split('\n')[0]}`)
       reportAtMs = clock.monotonicMs() + REPORT_MS
     }
     good = found === undefined ? good + 1 : 0
-    return good >= looks
+    return good >= polls
   }
-  if (await poll(isSteady, { clock, signal, intervalMs: LOOK_MS, timeoutMs })) return
+  if (await poll(isSteady, { clock, signal, intervalMs: POLL_MS, timeoutMs })) return
   throw new ShoalError('deadline-exceeded', 'machine-timeout', `timed out waiting for ${what}: ${reason}`)
 }

@@ -7,10 +7,10 @@ import { SshHost } from '../ssh/ssh-host.ts'
 import { parseSshTarget } from '../ssh/ssh-target.ts'
 import { upgradeOrder } from '../upgrade-machines.ts'
 import { ClusterLink } from './cluster-link.ts'
-import { awaitCalm, awaitServices, findBlockers, findExcused, type WaitParts } from './cluster-waits.ts'
+import { awaitNoBlockers, awaitServices, findBlockers, findExcused, type WaitParts } from './cluster-waits.ts'
 import { isMarked } from './node-mark.ts'
 import { findOutages } from './outages.ts'
-import { LOOSE_OUTAGE, patchAlone, patchNode, willReboot, type Patch, type RebootPolicy } from './patch-node.ts'
+import { STANDALONE_OUTAGE, patchAlone, patchNode, willReboot, type Patch, type RebootPolicy } from './patch-node.ts'
 import { listUpdates } from './system-updates.ts'
 
 export interface PatchOptions {
@@ -40,7 +40,7 @@ export async function patchMachines(
   for (const cluster of new Set(machines.map(({ Cluster }) => Cluster))) {
     const chosen = machines.filter(({ Cluster }) => Cluster === cluster)
     if (cluster === undefined) {
-      hasWork = (await patchLoose(chosen, options, parts)) || hasWork
+      hasWork = (await patchStandalone(chosen, options, parts)) || hasWork
       continue
     }
     const members = known.membersOf(cluster)
@@ -51,9 +51,9 @@ export async function patchMachines(
   return hasWork
 }
 
-async function patchLoose(machines: readonly KnownMachine[], options: PatchOptions, parts: MachineParts) {
+async function patchStandalone(machines: readonly KnownMachine[], options: PatchOptions, parts: MachineParts) {
   const patches = await plan(machines, [], options, parts)
-  const outages = patches.filter(willReboot).map(({ machine }): Outage => [machine, LOOSE_OUTAGE])
+  const outages = patches.filter(willReboot).map(({ machine }): Outage => [machine, STANDALONE_OUTAGE])
   if (await mayBegin(outages, options, parts)) for (const patch of patches) await patchAlone(patch, parts)
   return patches.length > 0
 }
@@ -68,7 +68,7 @@ async function patchCluster(
   const nodes = await link.get('/nodes')
   const machineOf = ({ ID }: Node): KnownMachine | undefined => members.find(({ NodeID }) => NodeID === ID)
   const unfinished = nodes.filter(isMarked).flatMap(node => machineOf(node) ?? [])
-  refuseStrangers(chosen, nodes, members)
+  checkMembership(chosen, nodes, members)
   if (chosen.length === members.length)
     for (const node of nodes.filter(each => machineOf(each) === undefined))
       parts.report(nameOfNode(node), 'plan', 'left out: it is no machine here; "shoal machine add" makes it one')
@@ -91,7 +91,7 @@ async function patchCluster(
   return patches.length > 0
 }
 
-function refuseStrangers(chosen: readonly KnownMachine[], nodes: readonly Node[], members: readonly KnownMachine[]) {
+function checkMembership(chosen: readonly KnownMachine[], nodes: readonly Node[], members: readonly KnownMachine[]) {
   refuse([
     ...chosen
       .filter(({ NodeID }) => !nodes.some(({ ID }) => ID === NodeID))
@@ -118,7 +118,7 @@ async function patchInTurn(patches: readonly Patch[], unfinished: readonly Known
     if (resumed === undefined) {
       // An interrupted run may not have seen its last node's tasks come back.
       if (left.size === patches.length) await awaitServices(parts)
-      await awaitCalm(parts)
+      await awaitNoBlockers(parts)
     }
     await patchNode(patch, patch.machine.NodeID ?? '', parts)
     left.delete(patch.machine)

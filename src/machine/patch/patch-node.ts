@@ -22,7 +22,7 @@ export interface Patch extends SystemUpdates {
   readonly confirm: () => Promise<boolean>
 }
 
-export const LOOSE_OUTAGE = 'its containers stop'
+export const STANDALONE_OUTAGE = 'its containers stop'
 
 export function willReboot({ reboot, rebootReason }: Pick<Patch, 'reboot' | 'rebootReason'>): boolean {
   return reboot === 'always' || (reboot === 'needed' && rebootReason !== undefined)
@@ -30,7 +30,7 @@ export function willReboot({ reboot, rebootReason }: Pick<Patch, 'reboot' | 'reb
 
 /** Patches a machine that is in no cluster. */
 export async function patchAlone(patch: Patch, parts: MachineParts): Promise<void> {
-  if (await install(patch, [LOOSE_OUTAGE], parts)) await reboot(patch.machine, parts)
+  if (await install(patch, [STANDALONE_OUTAGE], parts)) await reboot(patch.machine, parts)
   parts.report(patch.machine.Name, 'patch', 'done')
 }
 
@@ -67,7 +67,7 @@ async function patchMarked(
     await mark.check()
     mustReboot = await install(patch, notes, parts)
     if (mustReboot && !isAlone && !isDrainedFirst) await drain()
-    if (mustReboot) await refuseHarm(Name, nodeId, parts)
+    if (mustReboot) await checkRebootIsSafe(Name, nodeId, parts)
     await mark.check()
   } catch (error) {
     // The node still works, so return it to service now rather than when somebody reads the error.
@@ -92,9 +92,9 @@ async function install(patch: Patch, outages: readonly string[], parts: MachineP
   }
   const isWanted = willReboot({ ...patch, rebootReason })
   // A package has asked for a reboot that the plan did not show.
-  const news = isWanted && !willReboot(patch) ? outages : []
-  for (const note of news) parts.report(machine.Name, 'outage', `it needs a reboot, during which ${note}`)
-  const isAgreed = isWanted && (news.length === 0 || (await patch.confirm()))
+  const unconfirmed = isWanted && !willReboot(patch) ? outages : []
+  for (const note of unconfirmed) parts.report(machine.Name, 'outage', `it needs a reboot, during which ${note}`)
+  const isAgreed = isWanted && (unconfirmed.length === 0 || (await patch.confirm()))
   if (!isAgreed && rebootReason !== undefined)
     parts.report(machine.Name, 'reboot', `left out, but needed for ${rebootReason}`)
   return isAgreed
@@ -107,7 +107,7 @@ async function reboot(machine: KnownMachine, parts: MachineParts): Promise<void>
 }
 
 /** A reboot must cost neither the quorum nor data, whatever troubles are ignored. */
-async function refuseHarm(name: string, nodeId: string, { link }: WaitParts): Promise<void> {
+async function checkRebootIsSafe(name: string, nodeId: string, { link }: WaitParts): Promise<void> {
   const managers = (await link.get('/nodes')).filter(({ Spec }) => Spec?.Role === 'manager')
   const others = managers.filter(({ ID }) => ID !== nodeId)
   if (

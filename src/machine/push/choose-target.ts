@@ -2,7 +2,7 @@ import { ShoalError } from '../../base/errors.ts'
 import { configFolder } from '../../client/config-folder.ts'
 import { ContextStore } from '../../client/context-store.ts'
 import type { Endpoint } from '../../client/endpoint.ts'
-import { resolveEndpoint, type Surroundings } from '../../client/resolve-endpoint.ts'
+import { resolveEndpoint, type ConnectionSettings } from '../../client/resolve-endpoint.ts'
 
 /** Key in the metadata of the contexts that "shoal machine add" writes for clusters. */
 const CLUSTER_KEY = 'ShoalCluster'
@@ -12,7 +12,7 @@ const CLUSTER_KEY = 'ShoalCluster'
  * @param to a context, or an address as for --host; undefined: the only context of a cluster
  * @throws ShoalError `no-target-cluster` (invalid-argument), `no-such-context`, `bad-host`
  */
-export async function chooseTarget(to: string | undefined, surroundings: Surroundings): Promise<Endpoint> {
+export async function chooseTarget(to: string | undefined, surroundings: ConnectionSettings): Promise<Endpoint> {
   const { environment, connection = {} } = surroundings
   const { host: _host, context: _context, ...tls } = connection
   if (to?.includes('://') === true) return resolveEndpoint({ environment, connection: { ...tls, host: to } })

@@ -8,7 +8,7 @@ import { ShoalError } from '../../base/errors.ts'
 import type { ApiClient } from '../../client/api-client.ts'
 import { sha256Digest } from '../../system/sha256.ts'
 import { sendLayers, unusable } from './image-archive.ts'
-import { askSwarm } from './swarm-images.ts'
+import { requestImageApi } from './swarm-images.ts'
 
 const GZIP = { level: constants.Z_BEST_SPEED, chunkSize: 256 * 1024 }
 
@@ -45,7 +45,7 @@ export async function pushImage(reference: string, parts: PushParts): Promise<Pu
   const image = await source.json('GET', `/images/${name}/json`, ofSource)
   const layers = [...new Set(image.RootFS?.Layers ?? [])]
   const findMissing = async (Digests: readonly string[]): Promise<readonly string[]> =>
-    (await askSwarm(target, 'POST', '/swarm/blobs/missing', { body: { Digests }, signal })).Digests
+    (await requestImageApi(target, 'POST', '/swarm/blobs/missing', { body: { Digests }, signal })).Digests
   // The id is the digest of the configuration, except in containerd's store, where it is that of a manifest.
   let config = image.Id ?? ''
   const missing = await findMissing([config, ...layers])
@@ -65,7 +65,7 @@ export async function pushImage(reference: string, parts: PushParts): Promise<Pu
     if ((await findMissing([config])).length > 0) sentBytes += await sendBlob(config, [bytes], parts)
   }
   const body = { Name: name, Config: config }
-  const recorded = await askSwarm(target, 'POST', '/swarm/images', { body, signal })
+  const recorded = await requestImageApi(target, 'POST', '/swarm/images', { body, signal })
   return { ...recorded, name, layers: layers.length, sentLayers: wanted.length, sentBytes }
 }
 

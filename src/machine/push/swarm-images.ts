@@ -10,7 +10,7 @@ const COPY_BASE_MS = 30_000
 const COPY_BYTES_PER_MS = 5_000
 
 /** A request for pushed images. @throws ShoalError `managers-outdated` if the daemon has no such route */
-export async function askSwarm<M extends string, P extends string>(
+export async function requestImageApi<M extends string, P extends string>(
   target: ApiClient,
   method: M,
   path: Path<M, P>,
@@ -26,7 +26,7 @@ export async function askSwarm<M extends string, P extends string>(
 }
 
 export async function listImages(target: ApiClient, signal: AbortSignal): Promise<readonly PushedImageJson[]> {
-  return askSwarm(target, 'GET', '/swarm/images', { signal })
+  return requestImageApi(target, 'GET', '/swarm/images', { signal })
 }
 
 /** Waits, up to a time limit, until all managers that are up store the image. @returns the managers at that time */

@@ -5,7 +5,7 @@ import type { ReleaseKey } from './release-site.ts'
 const PACKET_TAGS = [0x89, 0xc2]
 const HEAD_BYTES = 3
 /** The expected start of a signature: version 4, binary document, RSA, SHA-256. */
-const KIND = Buffer.from([4, 0, 1, 8])
+const SIGNATURE_KIND = Buffer.from([4, 0, 1, 8])
 
 /**
  * Whether `packet` is this key's detached OpenPGP signature of `data` (RFC 4880, 5.2.3). It reads only the form that
@@ -13,9 +13,10 @@ const KIND = Buffer.from([4, 0, 1, 8])
  */
 export function isSignedBy(key: ReleaseKey, data: Buffer, packet: Buffer): boolean {
   const body = packet.subarray(HEAD_BYTES)
-  if (!PACKET_TAGS.includes(packet[0] ?? 0) || !body.subarray(0, KIND.length).equals(KIND)) return false
+  if (!PACKET_TAGS.includes(packet[0] ?? 0) || !body.subarray(0, SIGNATURE_KIND.length).equals(SIGNATURE_KIND))
+    return false
   const afterField = (at: number): number => (at + 2 > body.length ? body.length : at + 2 + body.readUInt16BE(at))
-  const hashed = body.subarray(0, afterField(KIND.length))
+  const hashed = body.subarray(0, afterField(SIGNATURE_KIND.length))
   const trailer = Buffer.from([4, 0xff, 0, 0, 0, 0])
   trailer.writeUInt32BE(hashed.length, 2)
   // After the unhashed part come two bytes of the hash, and the number's length in bits.

@@ -27,14 +27,14 @@ function keyRemedy(login: string): string {
 }
 
 /** Explains a failed login. @param stderr the error output of ssh, whose last lines are quoted */
-export function loginError(target: SshTarget, said: string): ShoalError {
+export function loginError(target: SshTarget, stderr: string): ShoalError {
   const { port, ...account } = target
   const login = `${port === undefined ? '' : `-p ${port} `}${describeTarget(account)}`
   const remedy =
-    REMEDIES.find(([pattern]) => pattern.test(said))?.[1](target, login) ??
+    REMEDIES.find(([pattern]) => pattern.test(stderr))?.[1](target, login) ??
     `it does not answer. Check that it runs and that its SSH port is open: ssh ${login}`
-  const lines = said.trim().split(/\r?\n/).slice(-2)
+  const lines = stderr.trim().split(/\r?\n/).slice(-2)
   const message = `${describeTarget(target)}: ${remedy}\n${lines.map(line => `  ssh said: ${line}`).join('\n')}`
-  const LoginError = HOST_KEY_CHANGED.test(said) ? HostKeyChangedError : ShoalError
+  const LoginError = HOST_KEY_CHANGED.test(stderr) ? HostKeyChangedError : ShoalError
   return new LoginError('unavailable', 'ssh-login-failed', message)
 }

@@ -59,7 +59,7 @@ export class SshHost implements AsyncDisposable {
     try {
       const greeting = await abortable(greetingOf(master.child, target), parts.signal)
       const host = new SshHost(target, readGreeting(greeting, describeTarget(target)), master, parts)
-      if (master.socket === undefined) await host.#checkLoginWithoutQuestions()
+      if (master.socket === undefined) await host.#checkBatchLogin()
       return host
     } catch (error) {
       stopMaster(master)
@@ -93,7 +93,7 @@ export class SshHost implements AsyncDisposable {
     stopMaster(this.#master)
   }
 
-  async #checkLoginWithoutQuestions(): Promise<void> {
+  async #checkBatchLogin(): Promise<void> {
     const { status, stderr } = await runTool(['ssh', ...this.#arguments('true')], this.#parts)
     if (status !== 0) throw loginError(this.target, stderr)
   }

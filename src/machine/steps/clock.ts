@@ -4,9 +4,9 @@ import type { SshHost } from '../ssh/ssh-host.ts'
 import { readFacts } from './host-facts.ts'
 
 /** With more clock skew than this, the host's time service is started. */
-const NOTICED_MS = 2_000
+const SKEW_NOTICE_MS = 2_000
 /** Hosts with more skew are refused. It is well within the hour by which node certificates are backdated. */
-const REFUSED_MS = 300_000
+const SKEW_MAX_MS = 300_000
 const SYNC_LIMIT_MS = 15_000
 const SYNC_POLL_MS = 1_000
 /** Not `%3N`: the `date` of uutils, which Ubuntu has since 25.10, ignores or refuses the width. */
@@ -39,18 +39,18 @@ export function readTime(printed: string): { readonly ms: number; readonly error
 export async function checkClock(host: SshHost, mayChange: boolean, parts: MachineParts): Promise<string> {
   const measure = async (): Promise<number> => {
     const { aheadMs, errorMs } = await clockOffset(host, parts)
-    return Math.abs(aheadMs) - errorMs > NOTICED_MS ? aheadMs : 0
+    return Math.abs(aheadMs) - errorMs > SKEW_NOTICE_MS ? aheadMs : 0
   }
   let aheadMs = await measure()
   if (aheadMs === 0) return ''
   const note = `clock ${describeOffset(aheadMs)}`
   const isStarted = mayChange && (await host.run('! timedatectl set-ntp true 2>/dev/null || echo yes')) === 'yes'
   const endMs = parts.clock.monotonicMs() + (isStarted ? SYNC_LIMIT_MS : 0)
-  while (Math.abs(aheadMs) > REFUSED_MS && parts.clock.monotonicMs() < endMs) {
+  while (Math.abs(aheadMs) > SKEW_MAX_MS && parts.clock.monotonicMs() < endMs) {
     await parts.clock.sleep(SYNC_POLL_MS, parts.signal)
     aheadMs = await measure()
   }
-  if (Math.abs(aheadMs) <= REFUSED_MS) return isStarted ? `${note}: time service started` : note
+  if (Math.abs(aheadMs) <= SKEW_MAX_MS) return isStarted ? `${note}: time service started` : note
   const { family = 'apt' } = await readFacts(host)
   throw machineProblem(
     `${host.hostname}: its clock is ${describeOffset(aheadMs)}, compared with this computer's, so certificates would ` +

@@ -29,7 +29,7 @@ export function chooseAddresses(hosts: readonly HostAddresses[], { subnet, manag
     )
   const ofFamily = (family: number): readonly (string | undefined)[] => choose(one => familyOf(one) === family)
   const family = manager === undefined ? 4 : familyOf(manager)
-  const first = subnet === undefined ? ofFamily(family) : choose(address => isIn(address, subnet))
+  const first = subnet === undefined ? ofFamily(family) : choose(address => isInSubnet(address, subnet))
   const others = subnet === undefined && manager === undefined ? [ofFamily(6)] : []
   const chosen = [first, ...others].find(found => !found.includes(undefined)) ?? first
   refuse(
@@ -46,10 +46,10 @@ export function chooseAddresses(hosts: readonly HostAddresses[], { subnet, manag
 }
 
 export function isPrivate(address: string): boolean {
-  return PRIVATE_SUBNETS.some(subnet => isIn(address, subnet))
+  return PRIVATE_SUBNETS.some(subnet => isInSubnet(address, subnet))
 }
 
-export function isIn(address: string, subnet: string): boolean {
+export function isInSubnet(address: string, subnet: string): boolean {
   const ip = parseIp(address)
   return ip !== undefined && subnetHas(parseIpSubnet(subnet), ip)
 }

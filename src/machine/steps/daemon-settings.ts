@@ -5,7 +5,7 @@ import type { SshHost } from '../ssh/ssh-host.ts'
 import { withArguments } from '../ssh/with-arguments.ts'
 import { TEXT as REPLACE_SETTINGS } from '../scripts/replace-settings.sh.js'
 
-const FILE = '/etc/shoal/daemon.json'
+const SETTINGS_FILE = '/etc/shoal/daemon.json'
 
 /** Keys of daemon.json. */
 export type DaemonSettings = Readonly<Record<string, unknown>>
@@ -26,15 +26,15 @@ export function mergeSettings(present: DaemonSettings, wanted: DaemonSettings): 
  */
 export async function applySettings(host: SshHost, wanted: DaemonSettings): Promise<boolean> {
   if (Object.keys(wanted).length === 0) return false
-  const text = await host.run(`[ ! -e ${FILE} ] || cat ${FILE}`)
+  const text = await host.run(`[ ! -e ${SETTINGS_FILE} ] || cat ${SETTINGS_FILE}`)
   let present: DaemonSettings
   try {
     present = JSON.parse(text || '{}') as DaemonSettings
   } catch (error) {
-    throw machineProblem(`${host.hostname}: ${FILE} is not plain JSON (${messageOf(error)}). Edit it by hand`)
+    throw machineProblem(`${host.hostname}: ${SETTINGS_FILE} is not plain JSON (${messageOf(error)}). Edit it by hand`)
   }
   const merged = mergeSettings(present, wanted)
   if (isDeepStrictEqual(merged, present)) return false
-  await host.run(withArguments(REPLACE_SETTINGS, FILE), { input: `${JSON.stringify(merged, undefined, 2)}\n` })
+  await host.run(withArguments(REPLACE_SETTINGS, SETTINGS_FILE), { input: `${JSON.stringify(merged, undefined, 2)}\n` })
   return true
 }

@@ -5,7 +5,7 @@ import type { HostFacts } from './host-facts.ts'
 /** Disk space for the installation: the package file, its unpacked files, and its dependencies. */
 export const INSTALL_MIB = 500
 
-export interface SeenHost {
+export interface InspectedHost {
   readonly name: string
   /** The login as it was typed. */
   readonly ssh: string
@@ -13,7 +13,7 @@ export interface SeenHost {
 }
 
 /** Why Shoal cannot be set up on a host, each with its remedy. */
-export function fitProblems({ name, facts }: SeenHost, besideDocker: boolean): readonly string[] {
+export function fitProblems({ name, facts }: InspectedHost, besideDocker: boolean): readonly string[] {
   const { family, freeMib, shoalVersion, dockerContainers } = facts
   const isInstalled = shoalVersion !== ''
   const problems = [...facts.problems]
@@ -31,21 +31,21 @@ export function fitProblems({ name, facts }: SeenHost, besideDocker: boolean): r
 }
 
 /** The daemon's warnings about outdated programs on the host. They do not prevent the setup. */
-export async function oldPrograms(host: SshHost): Promise<readonly string[]> {
+export async function outdatedProgramWarnings(host: SshHost): Promise<readonly string[]> {
   const { Warnings } = await host.api().get('/info')
   return (Warnings ?? []).filter(text => text.includes(TOO_OLD)).map(text => text.replace(/^WARNING: /, ''))
 }
 
 /** Names must be unique: they name nodes and contexts. */
-export function nameProblems(hosts: readonly SeenHost[]): readonly string[] {
+export function nameProblems(hosts: readonly InspectedHost[]): readonly string[] {
   return hosts.flatMap(({ name, ssh, facts }, at) => {
     const first = hosts.slice(0, at).find(other => other.name === name)
     if (first === undefined) return []
     if (first.facts.bootId === facts.bootId) return [`${ssh} and ${first.ssh} are the same host. Name it once`]
-    return [renameHost(ssh, name, first.ssh)]
+    return [nameConflictMessage(ssh, name, first.ssh)]
   })
 }
 
-export function renameHost(ssh: string, name: string, other: string): string {
+export function nameConflictMessage(ssh: string, name: string, other: string): string {
   return `${ssh}: its host name "${name}" is also that of ${other}. Rename it there: hostnamectl set-hostname NAME`
 }

@@ -46,7 +46,7 @@ function addresses(address: string, port: number): object {
   }
 }
 
-export async function foundCluster(
+export async function initCluster(
   host: SshHost,
   address: string,
   cluster: ClusterPorts & { readonly name: string; readonly addressPools: readonly string[] },

@@ -78,10 +78,10 @@ export class Packages implements Disposable {
   async #find(architecture: string, family: Family): Promise<string | undefined> {
     const named = this.#files.find(file => isPackageFor(basename(file), family, architecture))
     if (named !== undefined && !existsSync(named)) throw machineProblem(`--package: ${named} does not exist`)
-    return this.areNamed ? named : this.#unnamed(architecture, family)
+    return this.areNamed ? named : this.#findDefault(architecture, family)
   }
 
-  async #unnamed(architecture: string, family: Family): Promise<string | undefined> {
+  async #findDefault(architecture: string, family: Family): Promise<string | undefined> {
     const usual = packageName(family, architecture)
     if (existsSync(usual)) return resolve(usual)
     const release = Release.own(this.#parts)

@@ -3,7 +3,7 @@ import { machineProblem, type MachineParts } from '../machine-parts.ts'
 import type { SshHost } from '../ssh/ssh-host.ts'
 import { readFacts, type HostFacts } from './host-facts.ts'
 
-const LIMIT_MS = 120_000
+const PRIVATE_ADDRESS_TIMEOUT_MS = 120_000
 const POLL_MS = 2000
 
 /**
@@ -20,14 +20,14 @@ export async function awaitPrivateAddress(
 ): Promise<HostFacts> {
   const { hostname } = host
   report(hostname, 'reach', `waiting for its private address ${address}`)
-  const look = async (): Promise<HostFacts | false> => {
+  const probe = async (): Promise<HostFacts | false> => {
     const facts = await readFacts(host)
     return facts.addresses.includes(address) && facts
   }
-  const facts = await poll(look, { clock, signal, intervalMs: POLL_MS, timeoutMs: LIMIT_MS })
+  const facts = await poll(probe, { clock, signal, intervalMs: POLL_MS, timeoutMs: PRIVATE_ADDRESS_TIMEOUT_MS })
   if (facts !== undefined) return facts
   throw machineProblem(
     `${hostname}: its provider gave it the private address ${address}, but no interface has that after ` +
-      `${LIMIT_MS / 1000} s. Run "shoal machine stop ${hostname}": the next start attaches the network again`,
+      `${PRIVATE_ADDRESS_TIMEOUT_MS / 1000} s. Run "shoal machine stop ${hostname}": the next start attaches the network again`,
   )
 }

@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { readTime } from './clock.ts'
 import { chooseAddresses, isPrivate, type HostAddresses } from './cluster-address.ts'
 import { mergeSettings } from './daemon-settings.ts'
-import { fitProblems, nameProblems, type SeenHost } from './fit.ts'
+import { fitProblems, nameProblems, type InspectedHost } from './fit.ts'
 import type { HostFacts } from './host-facts.ts'
 import { assignRoles } from './join.ts'
 
@@ -13,7 +13,7 @@ const host = (name: string, addresses: readonly string[], ...preferred: readonly
   preferred,
 })
 
-function seen(name: string, facts: Partial<HostFacts> = {}, ssh = `root@${name}`): SeenHost {
+function seen(name: string, facts: Partial<HostFacts> = {}, ssh = `root@${name}`): InspectedHost {
   const system = { system: 'Debian', family: 'apt', architecture: 'amd64', problems: [], notes: [] } as const
   const fine = { ...system, bootId: ssh, freeMib: 9_000, addresses: [] }
   return { name, ssh, facts: { ...fine, shoalVersion: '', hasDockerd: false, dockerContainers: 0, ...facts } }

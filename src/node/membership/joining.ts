@@ -17,12 +17,12 @@ import {
 } from '../join-cluster.ts'
 import { tlsCredentials } from '../node-certificates.ts'
 import type { OwnMembership } from './own-membership.ts'
-import { mayPass, Withdrawal } from './withdrawal.ts'
+import { isRetryable, Withdrawal } from './withdrawal.ts'
 
 /** Docker's client timeout for a join. */
-const ANSWER_MS = 20_000
+const JOIN_TIMEOUT_MS = 20_000
 /** Further time for a manager that has answered, and is merely busy: many hosts may join at once. */
-const BUSY_MS = 100_000
+const BUSY_TIMEOUT_MS = 100_000
 /** Errors of a manager that is overloaded, or has just lost its leadership. */
 const BUSY_CODES: readonly ErrorCode[] = [
   'rpc-not-connected',
@@ -36,7 +36,7 @@ const LEADERLESS_TRIES = 4
 const BACKOFF = { baseMs: 1_000, maxMs: 10_000 }
 
 /** A join that continues in the background. */
-export interface Search {
+export interface BackgroundJoin {
   readonly place: JoinPlace
   /** Why the host has not joined yet. */
   readonly problem: string
@@ -55,7 +55,7 @@ export class Joining implements AsyncDisposable {
   /** The manager has sent its root certificate. */
   #isReached = false
   #isAdmitted = false
-  #search: Search | undefined
+  #background: BackgroundJoin | undefined
   #stop = new AbortController()
   #over: Promise<void> = Promise.resolve()
 
@@ -64,22 +64,22 @@ export class Joining implements AsyncDisposable {
   }
 
   /** The join in the background, if any. */
-  get search(): Search | undefined {
-    return this.#search
+  get search(): BackgroundJoin | undefined {
+    return this.#background
   }
 
   /**
    * @throws ShoalError `swarm-pending` (unavailable) when it continues in the background, or why this host cannot join
    */
   async join(request: JoinRequest): Promise<void> {
-    if (this.#search !== undefined) throw swarmStateError('member')
+    if (this.#background !== undefined) throw swarmStateError('member')
     const joined = this.#own.change(() => this.#untilMember(request))
-    if (!(await this.#isLate(joined, ANSWER_MS))) return
-    if (this.#isReached && !(await this.#isLate(joined, BUSY_MS))) return
+    if (!(await this.#isLate(joined, JOIN_TIMEOUT_MS))) return
+    if (this.#isReached && !(await this.#isLate(joined, BUSY_TIMEOUT_MS))) return
     // A host that was admitted waits for its session, and reports that itself.
     if (this.#isAdmitted || this.#place === undefined) return joined
     const problem = this.#problem || managerUnreachable(this.#place.through).message
-    this.#search = { place: this.#place, problem, hasFailed: false }
+    this.#background = { place: this.#place, problem, hasFailed: false }
     this.#over = this.#end(joined)
     throw swarmStateError('pending', `So far: ${problem}.`)
   }
@@ -113,7 +113,7 @@ export class Joining implements AsyncDisposable {
       this.#own.failure = messageOf(err)
       logger.warn('this host was not let into the cluster', { err })
     } finally {
-      this.#search = undefined
+      this.#background = undefined
     }
   }
 
@@ -126,7 +126,7 @@ export class Joining implements AsyncDisposable {
     const place = await placeOf(request)
     this.#place = place
     const { signal } = this.#stop
-    const node = await this.#untilLetIn(request, place, signal)
+    const node = await this.#untilAdmitted(request, place, signal)
     this.#isAdmitted = true
     try {
       own.lock.begin(node.unlockKey)
@@ -137,7 +137,7 @@ export class Joining implements AsyncDisposable {
       if (signal.aborted) throw error
       throw await this.#undo(node, error)
     }
-    if (this.#search === undefined) await own.untilJoined()
+    if (this.#background === undefined) await own.untilJoined()
   }
 
   /** Removes this node from the cluster, and the cluster from this host. @returns the error for the user */
@@ -172,7 +172,7 @@ export class Joining implements AsyncDisposable {
     }
   }
 
-  async #untilLetIn(request: JoinRequest, place: JoinPlace, signal: AbortSignal): ReturnType<typeof joinCluster> {
+  async #untilAdmitted(request: JoinRequest, place: JoinPlace, signal: AbortSignal): ReturnType<typeof joinCluster> {
     const { clock, random } = this.#own.parts
     const asked = createCertificateRequest()
     const backoff = new Backoff({ ...BACKOFF, random })
@@ -185,9 +185,9 @@ export class Joining implements AsyncDisposable {
       } catch (error) {
         signal.throwIfAborted()
         const isBusy = this.#isReached && isOfBusyManager(error, tries)
-        if (this.#search === undefined ? !isSilence(error) && !isBusy : !mayPass(error)) throw error
+        if (this.#background === undefined ? !isTimeout(error) && !isBusy : !isRetryable(error)) throw error
         this.#problem = messageOf(error)
-        if (this.#search !== undefined) this.#search = { place, problem: this.#problem, hasFailed: true }
+        if (this.#background !== undefined) this.#background = { place, problem: this.#problem, hasFailed: true }
       }
       await clock.sleep(backoff.next(), signal)
     }
@@ -195,7 +195,7 @@ export class Joining implements AsyncDisposable {
 }
 
 /** True for a timeout: neither a refused connection nor a refusal by the manager. */
-function isSilence(error: unknown): boolean {
+function isTimeout(error: unknown): boolean {
   return error instanceof ShoalError && error.code === 'manager-unreachable' && !hasCode(error.cause, 'rpc-refused')
 }
 

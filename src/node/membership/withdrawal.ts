@@ -52,7 +52,7 @@ export class Withdrawal {
         return
       } catch (error) {
         if (hasCode(error, done)) return
-        if (tries === TRIES_MAX || !mayPass(error)) throw error
+        if (tries === TRIES_MAX || !isRetryable(error)) throw error
       }
       await clock.sleep(backoff.next())
     }
@@ -60,6 +60,6 @@ export class Withdrawal {
 }
 
 /** Whether another attempt may succeed. */
-export function mayPass(error: unknown): boolean {
+export function isRetryable(error: unknown): boolean {
   return error instanceof ShoalError && (error.kind === 'unavailable' || error.kind === 'deadline-exceeded')
 }

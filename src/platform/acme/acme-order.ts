@@ -38,7 +38,7 @@ export async function runOrder(
     if (authorization.status === 'valid') continue
     const challenge = await prepare(parts, wanted, authorization)
     await client.completeChallenge(challenge)
-    const checked = await settled(parts, async () => {
+    const checked = await pollForResult(parts, async () => {
       const now = (await client.getAuthorizations(order))[at]
       const tried = now?.challenges.find(({ url }) => url === challenge.url)
       // Some authorities leave the authorization pending after a failed challenge.
@@ -53,7 +53,7 @@ export async function runOrder(
   await orderAfter(parts, order, 'pending')
   await client.finalizeOrder(order, request)
   const issued = await orderAfter(parts, order, 'processing')
-  return settled(parts, () => client.getCertificate(issued))
+  return pollForResult(parts, () => client.getCertificate(issued))
 }
 
 async function createOrder(
@@ -96,7 +96,7 @@ async function prepare(
 
 /** The order once it has left this status. */
 async function orderAfter(parts: OrderParts, order: Acme.Order, status: Acme.Order['status']): Promise<Acme.Order> {
-  const next = await settled(parts, async () => {
+  const next = await pollForResult(parts, async () => {
     const now = await parts.client.getOrder(order)
     return now.status === status ? undefined : now
   })
@@ -108,7 +108,7 @@ async function orderAfter(parts: OrderParts, order: Acme.Order, status: Acme.Ord
  * Polls until there is a result. Tolerates transient errors, since an abandoned certificate still counts against rate
  * limits.
  */
-async function settled<T>({ clock, signal }: OrderParts, ask: () => Promise<T | undefined>): Promise<T> {
+async function pollForResult<T>({ clock, signal }: OrderParts, ask: () => Promise<T | undefined>): Promise<T> {
   for (let polls = 1, failures = 0; ; polls++) {
     let waitMs = 0
     try {
@@ -118,8 +118,8 @@ async function settled<T>({ clock, signal }: OrderParts, ask: () => Promise<T | 
     } catch (error) {
       const { reason, retryAfterMs = 0 } =
         error instanceof CertificateRefusal ? error : { reason: 'unreachable', retryAfterMs: 0 }
-      const isShort = (reason === 'unreachable' || reason === 'limit') && retryAfterMs <= POLL_WAIT_MAX_MS
-      if (!isShort || ++failures > POLL_FAILURES_MAX) throw error
+      const isTransient = (reason === 'unreachable' || reason === 'limit') && retryAfterMs <= POLL_WAIT_MAX_MS
+      if (!isTransient || ++failures > POLL_FAILURES_MAX) throw error
       waitMs = retryAfterMs
     }
     await clock.sleep(Math.max(waitMs, delayAfter(polls, POLLING)), signal)

@@ -134,26 +134,27 @@ export function refusalIn(
   { provider, profile }: Pick<LegoOrder, 'provider' | 'profile'>,
 ): CertificateRefusal {
   // A truncated log may begin with the tail of a credential, so drop its first word.
-  let said = log.length < STDERR_CHARACTERS_MAX - 2 ? log : log.replace(/^\S*/, '')
+  let output = log.length < STDERR_CHARACTERS_MAX - 2 ? log : log.replace(/^\S*/, '')
   for (const [name, value] of Object.entries(provider.variables))
     if (value.length >= CREDENTIAL_LENGTH_MIN)
       for (const form of [value, encodeURIComponent(value), new URLSearchParams({ v: value }).toString().slice(2)])
-        said = said.replaceAll(form, () => `$${name}`)
-  said = (said.split(/^\d{4}\/\d\d\/\d\d [\d:]{8} /m).at(-1) ?? '').replaceAll(/\s+/g, ' ').trim()
-  said = said.replace(/^Could not obtain certificates: (?:error: one or more domains had a problem: )?/, '')
-  if (/unrecognized DNS provider/.test(said))
+        output = output.replaceAll(form, () => `$${name}`)
+  output = (output.split(/^\d{4}\/\d\d\/\d\d [\d:]{8} /m).at(-1) ?? '').replaceAll(/\s+/g, ' ').trim()
+  output = output.replace(/^Could not obtain certificates: (?:error: one or more domains had a problem: )?/, '')
+  if (/unrecognized DNS provider/.test(output))
     return new CertificateRefusal(
       `the leader's lego is built without the provider ${provider.name}; install a lego that has it on every manager`,
       'provider',
     )
-  if (profile !== undefined && /not defined: -profile/.test(said))
+  if (profile !== undefined && /not defined: -profile/.test(output))
     return new CertificateRefusal("the leader's lego is too old for profiles", 'profile')
-  const [, status, type, detail] = /acme: error: (\d+) ::.*? (urn:ietf:params:acme:error:\w+) :: (.*)/.exec(said) ?? []
+  const [, status, type, detail] =
+    /acme: error: (\d+) ::.*? (urn:ietf:params:acme:error:\w+) :: (.*)/.exec(output) ?? []
   if (type !== undefined) {
     const refusal = refusalOf({ type, detail, status: Number(status) })
     return refusal.reason === undefined ? new CertificateRefusal(refusal.message, 'propagation') : refusal
   }
-  if (/get directory at/.test(said)) return new CertificateRefusal(`lego: ${said}`, 'unreachable')
-  const isDns = /time limit exceeded|could not (?:find|determine) (?:the )?(?:zone|start of auth)/i.test(said)
-  return new CertificateRefusal(`lego: ${said}`, isDns ? 'propagation' : 'provider')
+  if (/get directory at/.test(output)) return new CertificateRefusal(`lego: ${output}`, 'unreachable')
+  const isDns = /time limit exceeded|could not (?:find|determine) (?:the )?(?:zone|start of auth)/i.test(output)
+  return new CertificateRefusal(`lego: ${output}`, isDns ? 'propagation' : 'provider')
 }

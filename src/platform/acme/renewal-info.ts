@@ -5,7 +5,7 @@ import { CertificateRefusal, type RenewalInfo } from '../../base/certificate-aut
 import type { AcmeLibrary } from './acme-library.ts'
 import { retryAfterMsOf } from '../../base/retry-after.ts'
 
-interface Answer {
+interface RenewalInfoResponse {
   readonly suggestedWindow?: { readonly start?: string; readonly end?: string }
   readonly explanationURL?: string
 }
@@ -25,7 +25,7 @@ export async function fetchRenewalInfo(
   certificateId: string,
   { nowMs, signal }: { readonly nowMs: number; readonly signal: AbortSignal },
 ): Promise<RenewalInfo> {
-  const { data, headers } = await axios.get<Answer | null>(`${url.replace(/\/$/, '')}/${certificateId}`, {
+  const { data, headers } = await axios.get<RenewalInfoResponse | null>(`${url.replace(/\/$/, '')}/${certificateId}`, {
     signal,
     validateStatus: null,
   })

@@ -25,7 +25,7 @@ export async function loadExtendedAttributes(): Promise<ExtendedAttributes> {
   const buffer = Buffer.alloc(BYTES_MAX)
   return {
     read(given) {
-      const path = terminated(given)
+      const path = nulTerminated(given)
       const length = Number(list(path, buffer, BYTES_MAX))
       if (length <= 0) return NONE
       const names = buffer.toString('utf8', 0, length - 1).split('\0')
@@ -37,7 +37,7 @@ export async function loadExtendedAttributes(): Promise<ExtendedAttributes> {
       )
     },
     write(path, attributes) {
-      for (const [name, value] of Object.entries(attributes)) set(terminated(path), name, value, value.length, 0)
+      for (const [name, value] of Object.entries(attributes)) set(nulTerminated(path), name, value, value.length, 0)
     },
   }
 }
@@ -51,6 +51,6 @@ async function loadKoffi() {
   }
 }
 
-function terminated(path: string | Buffer): string | Buffer {
+function nulTerminated(path: string | Buffer): string | Buffer {
   return typeof path === 'string' ? path : Buffer.concat([path, END])
 }

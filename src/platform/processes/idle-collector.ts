@@ -3,7 +3,7 @@ import type { Clock, Timer } from '../../base/clock.ts'
 import { garbageCollector } from './buffer-collector.ts'
 import { memoryPressure } from './memory-pressure.ts'
 
-const LOOK_MS = 5_000
+const CHECK_INTERVAL_MS = 5_000
 /**
  * The highest event loop utilization that counts as idle. On a slow host even an idle process exceeds it, and is left
  * alone.
@@ -41,15 +41,15 @@ export class IdleCollector implements AsyncDisposable {
   constructor(clock: Clock, memory: ProcessMemory = ownMemory()) {
     this.#memory = memory
     this.#clock = clock
-    this.#timer = clock.after(LOOK_MS, this.#look)
+    this.#timer = clock.after(CHECK_INTERVAL_MS, this.#check)
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     this.#timer.cancel()
   }
 
-  readonly #look = (): void => {
-    this.#timer = this.#clock.after(LOOK_MS, this.#look)
+  readonly #check = (): void => {
+    this.#timer = this.#clock.after(CHECK_INTERVAL_MS, this.#check)
     const memory = this.#memory
     const bytes = memory.residentBytes()
     const isIdle = memory.busyShare() <= BUSY_SHARE_MAX

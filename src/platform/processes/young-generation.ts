@@ -3,7 +3,7 @@ import type { Clock, Timer } from '../../base/clock.ts'
 import { untilAligned } from '../../base/async/until-aligned.ts'
 import { ownMemory, type ProcessMemory } from './idle-collector.ts'
 
-const LOOK_MS = 1_000
+const CHECK_INTERVAL_MS = 1_000
 /** The event loop utilization from which a process counts as busy. */
 const BUSY_SHARE_MIN = 0.5
 /** Size of both semi-spaces, beyond which they grow only while below a quarter of the old generation. */
@@ -32,15 +32,15 @@ export class YoungGeneration implements Disposable {
     this.#memory = memory
     this.#setFlag = setFlag
     this.#hasRoom = hasRoom
-    this.#timer = clock.after(LOOK_MS, this.#look)
+    this.#timer = clock.after(CHECK_INTERVAL_MS, this.#check)
   }
 
   [Symbol.dispose](): void {
     this.#timer.cancel()
   }
 
-  readonly #look = (): void => {
-    this.#timer = this.#clock.after(untilAligned(this.#clock.monotonicMs(), LOOK_MS), this.#look)
+  readonly #check = (): void => {
+    this.#timer = this.#clock.after(untilAligned(this.#clock.monotonicMs(), CHECK_INTERVAL_MS), this.#check)
     const mayGrow = this.#memory.busyShare() >= BUSY_SHARE_MIN && this.#hasRoom()
     // V8 reads the factor at each growth; on the command line it refuses 1.
     if (mayGrow !== this.#mayGrow) this.#setFlag(`--semi-space-growth-factor=${mayGrow ? 2 : 1}`)

@@ -3,7 +3,7 @@ import type { Timer } from '../../base/clock.ts'
 import { alignedInterval } from './aligned-interval.ts'
 import { ALIVE_NOTE_MS } from './rpc-limits.ts'
 
-interface Heard {
+interface PeerActivity {
   bytes: number
   silentChecks: number
 }
@@ -14,7 +14,7 @@ interface Heard {
  * silence.
  */
 export class SilentPeers implements Disposable {
-  readonly #peers = new Map<Socket, Heard>()
+  readonly #peers = new Map<Socket, PeerActivity>()
   readonly #silenceMaxMs: number
   readonly #checkMs: number
   #timer: Timer | undefined
@@ -38,11 +38,11 @@ export class SilentPeers implements Disposable {
 
   #check(): void {
     if (this.#peers.size === 0) this[Symbol.dispose]()
-    for (const [socket, heard] of this.#peers) {
+    for (const [socket, activity] of this.#peers) {
       const bytes = socket.bytesRead
-      heard.silentChecks = bytes === heard.bytes ? heard.silentChecks + 1 : 0
-      heard.bytes = bytes
-      if (heard.silentChecks * ALIVE_NOTE_MS >= this.#silenceMaxMs) socket.destroy()
+      activity.silentChecks = bytes === activity.bytes ? activity.silentChecks + 1 : 0
+      activity.bytes = bytes
+      if (activity.silentChecks * ALIVE_NOTE_MS >= this.#silenceMaxMs) socket.destroy()
     }
   }
 }

@@ -3,7 +3,7 @@ import type { Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
 import type { Clock } from '../../base/clock.ts'
 import { messageOf, ShoalError } from '../../base/errors.ts'
-import { linkOver, REASON_HEADER, SESSION_OPTIONS, splice, tendSession } from './tunnel-link.ts'
+import { linkOver, REASON_HEADER, SESSION_OPTIONS, splice, superviseSession } from './tunnel-link.ts'
 
 /** Opens a connection that can be half-closed. */
 export type ConnectTo = (port: number) => Promise<Socket>
@@ -11,7 +11,7 @@ export type ConnectTo = (port: number) => Promise<Socket>
 /** Serves a tunnel until its connection ends. Its client chooses ports, never hosts. */
 export function serveTunnel(connection: Duplex, connect: ConnectTo, clock: Clock): void {
   const server = createServer(SESSION_OPTIONS)
-  server.on('session', session => tendSession(session, connection, clock))
+  server.on('session', session => superviseSession(session, connection, clock))
   server.on('stream', (stream, headers) => {
     stream.on('error', () => undefined)
     void answer(stream, headers, connect)

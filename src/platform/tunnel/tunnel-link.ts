@@ -44,7 +44,7 @@ export function linkOver(connection: Duplex): Duplex {
 }
 
 /** Widens the session's window, and ends the session with its connection or when its peer is silent. */
-export function tendSession(session: Http2Session, connection: Duplex, clock: Clock): void {
+export function superviseSession(session: Http2Session, connection: Duplex, clock: Clock): void {
   let missed = 0
   const ping = (): void => {
     if (++missed > MISSED_PINGS_MAX) return void connection.destroy()
@@ -65,7 +65,7 @@ export function tendSession(session: Http2Session, connection: Duplex, clock: Cl
 /** Copies data both ways. A half-close is passed on; a failure of either side resets the other. */
 export function splice(socket: Socket, stream: Http2Stream): void {
   // Node emits 'end' for an aborted stream too, which must not look like a complete transfer.
-  const isCut = (): boolean => stream.rstCode > 0 || stream.session?.destroyed === true
+  const isAborted = (): boolean => stream.rstCode > 0 || stream.session?.destroyed === true
   let hasEnded = false
   const onStreamClose = (): void => {
     if (!hasEnded) reset(socket)
@@ -80,7 +80,7 @@ export function splice(socket: Socket, stream: Http2Stream): void {
   if (stream.destroyed) return reset(socket)
   if (socket.destroyed) return onSocketClose()
   stream.once('end', () => {
-    hasEnded = !isCut()
+    hasEnded = !isAborted()
     if (hasEnded) socket.end()
     else reset(socket)
   })

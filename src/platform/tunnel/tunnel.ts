@@ -2,7 +2,7 @@ import { connect, type ClientHttp2Session, type Http2Stream } from 'node:http2'
 import type { Duplex } from 'node:stream'
 import type { Clock } from '../../base/clock.ts'
 import { ShoalError } from '../../base/errors.ts'
-import { linkOver, REASON_HEADER, SESSION_OPTIONS, tendSession } from './tunnel-link.ts'
+import { linkOver, REASON_HEADER, SESSION_OPTIONS, superviseSession } from './tunnel-link.ts'
 
 /** The end of a tunnel that opens connections. */
 export class Tunnel {
@@ -12,7 +12,7 @@ export class Tunnel {
 
   constructor(connection: Duplex, clock: Clock) {
     this.#session = connect('http://localhost', { ...SESSION_OPTIONS, createConnection: () => linkOver(connection) })
-    tendSession(this.#session, connection, clock)
+    superviseSession(this.#session, connection, clock)
   }
 
   get isOpen(): boolean {

@@ -72,7 +72,7 @@ export class World {
       },
       runningTasks: async () => this.on(nodeId).map(({ id }) => id),
     })
-    volumes.follow()
+    volumes.startPolling()
     const tasks = new TaskGroup(logger)
     const known = new Set<string>()
     tasks.run('assignments', async signal => {

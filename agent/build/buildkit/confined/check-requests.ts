@@ -20,7 +20,7 @@ export function checkDeployerSolve(request: ControlSolveRequest): void {
   checkOptions(request.frontendAttrs)
   checkFields(request, SOLVE_FIELDS)
   for (const { type, attrs } of request.exporters)
-    check(rowOf(outputType(type), EXPORTERS), attrs, `an output of type ${type}`)
+    enforceDecision(rowOf(outputType(type), EXPORTERS), attrs, `an output of type ${type}`)
 }
 
 /** @throws `out-of-scope` (permission-denied) */
@@ -31,16 +31,17 @@ export function checkDeployerFrontend(request: FrontendSolveRequest): void {
 }
 
 /** @throws `out-of-scope` (permission-denied) */
-export function check<T>(decision: Decision<T> | undefined, value: T, name: string): void {
+export function enforceDecision<T>(decision: Decision<T> | undefined, value: T, name: string): void {
   if (decision === 'allowed' || decision?.unless?.(value) === true) return
   throw notForDeployers(decision?.what ?? name, decision?.remedy)
 }
 
 function checkOptions(options: FrontendOptions): void {
-  for (const [name, value] of Object.entries(options)) check(rowOf(name, OPTIONS), value, `the option ${name}`)
+  for (const [name, value] of Object.entries(options))
+    enforceDecision(rowOf(name, OPTIONS), value, `the option ${name}`)
 }
 
 function checkFields(message: object, fields: Decisions<never>): void {
   for (const [name, value] of Object.entries(message))
-    if (!isEmpty(value)) check(rowOf(name, fields), value as never, `the field ${name}`)
+    if (!isEmpty(value)) enforceDecision(rowOf(name, fields), value as never, `the field ${name}`)
 }

@@ -3,7 +3,7 @@ import { ShoalError } from '../../../../src/base/errors.ts'
 import type { RpcHandler, RpcServer } from '../../../../src/base/rpc.ts'
 import { BUILD_HEADER } from '../control/llb-bridge.ts'
 import { rowOf } from '../control/option-table.ts'
-import { check } from './check-requests.ts'
+import { enforceDecision } from './check-requests.ts'
 import { METHODS } from './decisions.ts'
 
 /** Clients make ids of 25 characters. */
@@ -38,7 +38,7 @@ function confined<Req, Res>(path: string, handler: RpcHandler<Req, Res>, stack: 
     }
   }
   return async function* (requests, context) {
-    check(rowOf(path, METHODS), undefined as never, `the method ${path}`)
+    enforceDecision(rowOf(path, METHODS), undefined as never, `the method ${path}`)
     const metadata = { [BUILD_HEADER]: idInStack(stack, context.metadata[BUILD_HEADER] ?? '') }
     const { identity, remoteAddress, isLocal, signal } = context
     yield* handler(withIds(requests), { identity, remoteAddress, isLocal, signal, metadata })

@@ -13,12 +13,12 @@ import type { RepositoryClient } from '../../../engine/registry/repository-clien
 import { sha256Digest } from '../../../../src/system/sha256.ts'
 import type { BuildClient } from '../session/client-session.ts'
 import { credentialsFor } from '../session/credentials.ts'
-import { StackMemory } from './stack-memory.ts'
+import { PerStackCache } from './stack-memory.ts'
 
 const CONFIG_BYTES_MAX = 8 * 1024 * 1024
 const DOWNLOADS_MAX = 3
 
-export interface WantedBase {
+export interface BaseImageQuery {
   readonly stack: string
   readonly name: string
   readonly platform: Platform
@@ -42,11 +42,11 @@ interface Source {
  * another stack's image. Here the registry must serve the image with the client's credentials, and the host's tags stay
  * unchanged.
  */
-export class StackBases {
-  readonly #ids = new StackMemory<string>()
+export class StackBaseImages {
+  readonly #ids = new PerStackCache<string>()
 
   /** @returns the image's id. @throws as a pull does */
-  async find({ stack, name, platform, pulls }: WantedBase, { engine, client }: BaseParts, signal: AbortSignal) {
+  async find({ stack, name, platform, pulls }: BaseImageQuery, { engine, client }: BaseParts, signal: AbortSignal) {
     const reference = parseReference(name)
     const { repository, digest, tag = 'latest' } = reference
     const key = sha256Digest(`${referenceKey(reference)} ${platformText(platform)}`)
@@ -62,9 +62,14 @@ export class StackBases {
   }
 }
 
-async function pull(top: string, platform: Platform, source: Source, store: BuilderParts['store']): Promise<string> {
+async function pull(
+  tagOrDigest: string,
+  platform: Platform,
+  source: Source,
+  store: BuilderParts['store'],
+): Promise<string> {
   const { registry, signal } = source
-  const { bytes, mediaType } = await registry.manifest(top, signal)
+  const { bytes, mediaType } = await registry.manifest(tagOrDigest, signal)
   const manifest = await platformManifest(parseManifest(bytes, mediaType), platform, registry, signal)
   if (manifest === undefined) throw notBuiltFor(platform)
   const config = await registry.smallBlob(manifest.config.digest, CONFIG_BYTES_MAX, signal)
@@ -86,9 +91,9 @@ async function pull(top: string, platform: Platform, source: Source, store: Buil
 async function fetchAll(blobs: ReadonlyMap<string, Descriptor>, source: Source, layers: LayerStore): Promise<void> {
   const failed = new AbortController()
   const signal = AbortSignal.any([source.signal, failed.signal])
-  const places = new Limiter(DOWNLOADS_MAX)
+  const downloads = new Limiter(DOWNLOADS_MAX)
   const fetch = ([diffId, blob]: readonly [string, Descriptor]): Promise<void> =>
-    places
+    downloads
       .run(() => fetchLayer(diffId, blob, { ...source, signal }, layers))
       .catch((error: unknown) => failed.abort(error))
   await Promise.all([...blobs].map(fetch))

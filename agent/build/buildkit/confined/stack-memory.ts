@@ -2,7 +2,7 @@
 const ENTRIES_MAX = 4_096
 
 /** An in-memory record of what each stack's builds have proved that they may access. */
-export class StackMemory<T> {
+export class PerStackCache<T> {
   readonly #entries = new Map<string, T>()
 
   get(stack: string, key: string): T | undefined {

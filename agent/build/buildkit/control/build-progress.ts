@@ -17,13 +17,13 @@ const UNREAD_BYTES_MAX = 16 * 1024 * 1024
 /** Limit of the output that the build history keeps for a build. */
 const KEPT_BYTES_MAX = 2 * 1024 * 1024
 /** Changes are collected this long, so that a step with much output does not cost a message for each line. */
-const COLLECT_MS = 50
+const BATCH_MS = 50
 
 /** A step as clients show it: "[2/5] RUN make". */
 export interface ProgressStep {
   log(text: string): void
   /** Reports a finished part of the step, such as "naming to docker.io/library/site:latest". */
-  did(part: string): void
+  reportDone(part: string): void
   cached(): void
   warn(warnings: readonly Omit<BuildWarning, 'vertex'>[]): void
   /** @param error what failed; none for success */
@@ -51,11 +51,11 @@ export class BuildProgress {
   begin(name: string): ProgressStep {
     const digest = sha256Digest(`${this.#ref} ${++this.#steps}`)
     let vertex: BuildVertex = make('BuildVertex', { digest, name, started: timeOf(this.#clock) })
-    const tell = (change: Partial<BuildVertex>): void => {
+    const update = (change: Partial<BuildVertex>): void => {
       vertex = { ...vertex, ...change }
       this.#changed(queue => queue.vertex(vertex))
     }
-    tell({})
+    update({})
     let logBytes = 0
     return {
       log: text => {
@@ -65,19 +65,19 @@ export class BuildProgress {
         if (logBytes < STEP_LOG_BYTES_MAX) this.#log(digest, data)
         else this.#log(digest, Buffer.from('\n[output clipped, log limit 2MiB reached]\n'))
       },
-      did: part => {
+      reportDone: part => {
         const at = timeOf(this.#clock)
         const done = make('VertexProgress', { id: part, vertex: digest, timestamp: at, started: at, completed: at })
         this.#changed(queue => queue.part(done))
       },
-      cached: () => tell({ cached: true }),
+      cached: () => update({ cached: true }),
       warn: warnings => {
         const all = warnings.map(warning => ({ ...warning, vertex: digest }))
         this.#changed(queue => queue.warn(all))
       },
       end: error => {
         if (vertex.completed === undefined)
-          tell({ completed: timeOf(this.#clock), ...(error === undefined ? {} : { error }) })
+          update({ completed: timeOf(this.#clock), ...(error === undefined ? {} : { error }) })
       },
     }
   }
@@ -90,7 +90,7 @@ export class BuildProgress {
   /** Streams the progress. The first reader gets all output; later ones start from what the history has kept. */
   async *read(signal: AbortSignal): AsyncIterable<BuildStatus> {
     const queue = this.#unclaimed ?? new ProgressQueue(UNREAD_BYTES_MAX)
-    if (this.#unclaimed === undefined) queue.copy(this.record)
+    if (this.#unclaimed === undefined) queue.copyFrom(this.record)
     this.#unclaimed = undefined
     this.#queues.add(queue)
     const wake = (): void => this.#changed()
@@ -109,7 +109,7 @@ export class BuildProgress {
 
   async #nextChanges(): Promise<void> {
     await new Promise<void>(resolve => this.#wake.push(resolve))
-    if (!this.#isOver) await this.#clock.sleep(COLLECT_MS)
+    if (!this.#isOver) await this.#clock.sleep(BATCH_MS)
   }
 
   #log(vertex: string, data: Uint8Array): void {

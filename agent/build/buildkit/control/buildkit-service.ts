@@ -14,18 +14,18 @@ import type { ExportAnswer } from '../../export/export-parts.ts'
 import { emulatedArchitectures } from '../../run/emulation.ts'
 import { checkDeployerSolve } from '../confined/check-requests.ts'
 import { confinedServer, idInStack } from '../confined/confined-server.ts'
-import { StackBases } from '../confined/stack-bases.ts'
-import { StackMemory } from '../confined/stack-memory.ts'
+import { StackBaseImages } from '../confined/stack-bases.ts'
+import { PerStackCache } from '../confined/stack-memory.ts'
 import { BuildHistory } from '../history/build-history.ts'
-import { noteBuild, serveHistory } from '../history/history-calls.ts'
+import { recordBuild, serveHistory } from '../history/history-calls.ts'
 import { PostedBuilds } from '../posted/posted-builds.ts'
 import { ClientSessions, type BuildClient } from '../session/client-session.ts'
-import { connectionOver } from '../session/connection-over.ts'
+import { tunnelConnection } from '../session/connection-over.ts'
 import { serveCache } from './cache-calls.ts'
-import { ClientBuilds, workFor, type ClientBuild } from './client-builds.ts'
+import { ClientBuilds, runInBuild, type ClientBuild } from './client-builds.ts'
 import type { FindClusterImage } from './cluster-build.ts'
 import { dropUnused, finishBuild } from './finish-build.ts'
-import { keepingFields } from './known-fields.ts'
+import { keepingUnknownFields } from './known-fields.ts'
 import { LlbBridge, type BridgeParts } from './llb-bridge.ts'
 import { readFilter } from './record-filter.ts'
 import { solveFrontend } from './solve-frontend.ts'
@@ -57,9 +57,9 @@ export class BuildkitService {
   readonly posted: PostedBuilds
   readonly #parts: BuildkitParts & { readonly builds: ClientBuilds; readonly sessions: ClientSessions }
   readonly #history: BuildHistory
-  readonly #bases = new StackBases()
+  readonly #bases = new StackBaseImages()
   /** Ids of the images that each stack's builds have produced. */
-  readonly #results = new StackMemory<true>()
+  readonly #results = new PerStackCache<true>()
 
   constructor(parts: BuildkitParts) {
     this.#parts = { ...parts, builds: new ClientBuilds(parts.clock), sessions: new ClientSessions(parts.clock) }
@@ -73,7 +73,7 @@ export class BuildkitService {
   }
 
   /** Like addSession(), for a deployer. @returns a function that accepts the connection @throws `bad-parameter` */
-  sessionOf(stack: string, id: string, folderKey: string): (connection: Duplex) => void {
+  deployerSessionAcceptor(stack: string, id: string, folderKey: string): (connection: Duplex) => void {
     const [ownId, ownKey] = [idInStack(stack, id), idInStack(stack, folderKey)]
     return connection => this.addSession(ownId, connection, ownKey)
   }
@@ -100,13 +100,13 @@ export class BuildkitService {
     )
     // Another way to open a session: buildx takes it for folders that several builds share.
     server.handle(CONTROL_RPC.session, (messages, { metadata, signal }) => {
-      const { connection, answers } = connectionOver(messages, signal)
+      const { connection, answers } = tunnelConnection(messages, signal)
       this.addSession(metadata[SESSION_HEADER] ?? '', connection, metadata[FOLDER_KEY_HEADER])
       return answers
     })
     server.handle(CONTROL_RPC.status, (requests, { signal }) => this.#status(requests, signal))
     server.handle(
-      keepingFields(CONTROL_RPC.solve, 'ControlSolveRequest'),
+      keepingUnknownFields(CONTROL_RPC.solve, 'ControlSolveRequest'),
       unaryHandler(async (request, { signal }) => ({ exporterResponse: await this.#solve(request, parts, signal) })),
     )
     serveCache(server, builder, clock)
@@ -126,7 +126,7 @@ export class BuildkitService {
   async #solve(request: ControlSolveRequest, parts: BridgeParts, signal: AbortSignal): Promise<ExportAnswer> {
     const { builds, engine, clock } = this.#parts
     const build = builds.start(request.ref)
-    const noteEnd = request.internal ? undefined : noteBuild(request, build, { clock, history: this.#history })
+    const recordEnd = request.internal ? undefined : recordBuild(request, build, { clock, history: this.#history })
     const end = async (reason: unknown): Promise<void> => {
       await builds.end(request.ref, reason)
       await dropUnused(build, builds, engine.store)
@@ -135,12 +135,12 @@ export class BuildkitService {
     try {
       answer = await this.#run(request, build, parts, AbortSignal.any([signal, build.stop.signal]))
     } catch (error) {
-      await end(error).finally(() => noteEnd?.(undefined, error))
+      await end(error).finally(() => recordEnd?.(undefined, error))
       throw error
     }
     if (parts.confined !== undefined) for (const id of build.kept) this.#results.set(parts.confined.stack, id, true)
     const over = new ShoalError('failed-precondition', 'no-such-build', `no such job ${request.ref}`)
-    await end(over).finally(() => noteEnd?.(answer))
+    await end(over).finally(() => recordEnd?.(answer))
     return answer
   }
 
@@ -154,17 +154,17 @@ export class BuildkitService {
     const terms = readSolveRequest(request, this.#parts.entitlements)
     build.entitlements = terms.entitlements
     build.opened.resolve(terms)
-    const left = (): void =>
+    const onClientClosed = (): void =>
       build.stop.abort(new ShoalError('unavailable', 'build-client-left', 'the client of the build has left'))
     this.#parts.sessions.find(terms.session, signal).then(
-      client => client.onClose(left),
+      client => client.onClose(onClientClosed),
       // Calls that need the session report that it is missing.
       () => undefined,
     )
     const { frontend, frontendAttrs: frontendOpt, frontendInputs } = request
     if (frontend !== '') {
       const call = make('FrontendSolveRequest', { frontend, frontendOpt, frontendInputs })
-      build.returned.resolve(await workFor(build, () => solveFrontend(call, build, parts, signal)))
+      build.returned.resolve(await runInBuild(build, () => solveFrontend(call, build, parts, signal)))
     }
     return finishBuild(request.ref, build, parts, signal)
   }

@@ -5,7 +5,7 @@ import type { BuildCacheRecord } from '../../../../src/api/engine/build-request.
 import type { Clock } from '../../../../src/base/clock.ts'
 import { unaryHandler, type RpcServer } from '../../../../src/base/rpc.ts'
 import type { Builder } from '../../../engine/engine.ts'
-import { checkFields, keepingFields } from './known-fields.ts'
+import { refuseUnknownFields, keepingUnknownFields } from './known-fields.ts'
 import { readFilter, type FilterFields } from './record-filter.ts'
 
 const flag = (isSet: boolean): string | undefined => (isSet ? 'true' : undefined)
@@ -28,16 +28,16 @@ export const CACHE_FIELDS: FilterFields<BuildCacheRecord> = {
 /** `docker buildx du` and `prune`. */
 export function serveCache(server: Pick<RpcServer, 'handle'>, builder: Builder, clock: Clock): void {
   server.handle(
-    keepingFields(CONTROL_RPC.diskUsage, 'BuildUsageRequest'),
+    keepingUnknownFields(CONTROL_RPC.diskUsage, 'BuildUsageRequest'),
     unaryHandler(async request => {
-      checkFields(request, 'DiskUsageRequest')
+      refuseUnknownFields(request, 'DiskUsageRequest')
       const { filter, ageLimit } = request
       const matching = (await builder.usage()).filter(readFilter(filter, CACHE_FIELDS))
       const unusedSinceMs = ageLimit > 0 ? clock.nowMs() - ageLimit / 1e6 : Infinity
       return { record: matching.filter(({ LastUsedAt }) => Date.parse(LastUsedAt) <= unusedSinceMs).map(usageRecord) }
     }),
   )
-  server.handle(keepingFields(CONTROL_RPC.prune, 'PruneBuildsRequest'), async function* (requests) {
+  server.handle(keepingUnknownFields(CONTROL_RPC.prune, 'PruneBuildsRequest'), async function* (requests) {
     for await (const request of requests) {
       yield* await prune(request, builder)
       return
@@ -46,7 +46,7 @@ export function serveCache(server: Pick<RpcServer, 'handle'>, builder: Builder, 
 }
 
 async function prune(request: PruneBuildsRequest, builder: Builder): Promise<readonly BuildUsageRecord[]> {
-  checkFields(request, 'PruneRequest')
+  refuseUnknownFields(request, 'PruneRequest')
   const { all, filter, keepDuration, reservedSpace, maxUsedSpace, minFreeSpace } = request
   const matching = (await builder.usage()).filter(readFilter(filter, CACHE_FIELDS))
   const { CachesDeleted } = await builder.prune({

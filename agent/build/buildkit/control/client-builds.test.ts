@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { untilAborted } from '../../../../src/base/async/abort.ts'
 import { FakeClock } from '../../../../src/platform/clock/fake-clock.ts'
-import { ClientBuilds, workFor } from './client-builds.ts'
+import { ClientBuilds, runInBuild } from './client-builds.ts'
 
 test('calls about a build that never starts end after a while, and nothing is kept of it', async () => {
   const clock = new FakeClock()
@@ -23,7 +23,7 @@ test('the end of a build releases what its calls take while they stop, also when
   const build = builds.start('one')
   const released: string[] = []
   build.held.push(() => Promise.reject(new Error('busy')))
-  const call = workFor(build, async () => {
+  const call = runInBuild(build, async () => {
     await untilAborted(build.stop.signal)
     await new Promise(setImmediate)
     build.held.push(async () => void released.push('folder'))
@@ -32,7 +32,7 @@ test('the end of a build releases what its calls take while they stop, also when
   assert.deepEqual(released, ['folder'])
   await call
   await assert.rejects(
-    workFor(build, () => Promise.resolve()),
+    runInBuild(build, () => Promise.resolve()),
     /cancelled/,
   )
 })

@@ -15,7 +15,7 @@ import type { BuildTerms } from './solve-request.ts'
 /** A client may ask for the progress a moment after the build has ended. */
 const FORGET_MS = 30_000
 /** How long calls about a build wait for its Control.Solve, so that ids that never start do not leak state. */
-const START_LIMIT_MS = 30_000
+const START_TIMEOUT_MS = 30_000
 
 /** The state of one build, shared by the client's concurrent calls, which refer to it by a client-chosen id. */
 export interface ClientBuild {
@@ -77,7 +77,7 @@ export class ClientBuilds {
     this.#builds.set(ref, build)
     const refuse = (): void =>
       void this.end(ref, new ShoalError('failed-precondition', 'no-such-build', `no such job ${ref}`))
-    this.#unstarted.set(ref, this.#clock.after(START_LIMIT_MS, refuse))
+    this.#unstarted.set(ref, this.#clock.after(START_TIMEOUT_MS, refuse))
     return build
   }
 
@@ -131,7 +131,7 @@ export class ClientBuilds {
 }
 
 /** Runs a call as part of a build, so that end() waits for it. @throws the abort reason if the build has ended */
-export async function workFor<T>(build: ClientBuild, work: () => Promise<T>): Promise<T> {
+export async function runInBuild<T>(build: ClientBuild, work: () => Promise<T>): Promise<T> {
   build.stop.signal.throwIfAborted()
   const call = work()
   build.calls.add(call)

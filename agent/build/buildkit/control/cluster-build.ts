@@ -11,7 +11,7 @@ import { parsePlatform, type Platform } from '../../../engine/image/platform.ts'
 import { notForDeployers } from '../../deployer-refusal.ts'
 import type { ExportAnswer } from '../../export/export-parts.ts'
 import { keyOf } from '../../solver/tree.ts'
-import type { StackBases } from '../confined/stack-bases.ts'
+import type { StackBaseImages } from '../confined/stack-bases.ts'
 import type { FrontendOptions } from '../frontend/frontend-request.ts'
 import type { BuildClient } from '../session/client-session.ts'
 import type { ClientBuild } from './client-builds.ts'
@@ -28,11 +28,12 @@ export type FindClusterImage = (
 
 /** The restrictions on a deployer's connection, and the source of its base images. */
 export interface Confined extends Confinement {
-  readonly bases: StackBases
+  readonly bases: StackBaseImages
 }
 
 /** Options that do not affect the result, and so are not inputs. Proxies depend on the client's machine. */
-const NO_INPUT = /^(no-cache$|image-resolve-mode$|shoal\.alias:|cache-|attest:|build-arg:(https?|ftp|no|all)_proxy$)/i
+const NON_INPUT_OPTIONS =
+  /^(no-cache$|image-resolve-mode$|shoal\.alias:|cache-|attest:|build-arg:(https?|ftp|no|all)_proxy$)/i
 const IMAGE_ID = /^(sha256:)?[0-9a-f]{64}$/
 
 interface ClusterParts {
@@ -57,12 +58,16 @@ export function clusterRequest(
   if (options[CLUSTER_IMAGE_OPTION] === undefined && confined === undefined) return {}
   const noteInput = (facts: readonly unknown[]): void => void build.inputs.push(keyOf(...facts))
   noteInput([text])
-  for (const option of Object.entries(options)) if (!NO_INPUT.test(option[0])) noteInput(option)
-  const own = { os: 'linux', architecture }
+  for (const option of Object.entries(options)) if (!NON_INPUT_OPTIONS.test(option[0])) noteInput(option)
+  const hostPlatform = { os: 'linux', architecture }
   return {
     noteInput,
     findImage: (name, platform) =>
-      findBase({ name, platform: platform === '' ? own : parsePlatform(platform, own), options }, parts, signal),
+      findBase(
+        { name, platform: platform === '' ? hostPlatform : parsePlatform(platform, hostPlatform), options },
+        parts,
+        signal,
+      ),
     ...(confined === undefined ? {} : { confinement: confined }),
   }
 }

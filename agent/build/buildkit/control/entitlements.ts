@@ -1,6 +1,6 @@
 import { ShoalError } from '../../../../src/base/errors.ts'
 
-const KNOWN: readonly string[] = ['network.host', 'security.insecure', 'device']
+const KNOWN_ENTITLEMENTS: readonly string[] = ['network.host', 'security.insecure', 'device']
 
 /**
  * Checks what a client grants its build with --allow. @param allowed what the daemon's configuration lets it grant
@@ -9,7 +9,7 @@ const KNOWN: readonly string[] = ['network.host', 'security.insecure', 'device']
 export function readEntitlements(granted: readonly string[], allowed: readonly string[]): readonly string[] {
   return granted.map(text => {
     const [name = ''] = text.split('=', 1)
-    if (!KNOWN.includes(name))
+    if (!KNOWN_ENTITLEMENTS.includes(name))
       throw new ShoalError('invalid-argument', 'bad-parameter', `unknown entitlement ${JSON.stringify(text)}`)
     if (!allowed.includes(name))
       throw new ShoalError(

@@ -12,7 +12,7 @@ import type { Output } from '../../export/output.ts'
 import { provenanceOf, readProvenance } from '../../export/provenance.ts'
 import { holdResult, type ClientBuild, type ClientBuilds } from './client-builds.ts'
 import { finishForCluster } from './cluster-build.ts'
-import { checkFields } from './known-fields.ts'
+import { refuseUnknownFields } from './known-fields.ts'
 import { notSupported } from './option-table.ts'
 import type { SolveParts } from './solve-frontend.ts'
 import type { BuildTerms } from './solve-request.ts'
@@ -57,7 +57,7 @@ export async function finishBuild(
  * @throws `not-supported` (not-implemented)
  */
 function imagesOf(result: BuildResult, build: ClientBuild): readonly BuiltImage[] {
-  checkFields(result, 'Result')
+  refuseUnknownFields(result, 'Result')
   const changed = Object.keys(result.metadata).find(name => IMAGE_METADATA.test(name))
   if (changed !== undefined) throw notSupported(`the metadata ${changed} of a client's result`)
   const refs = Object.entries(result.refs?.refs ?? {}).sort(([a], [b]) => (a < b ? -1 : 1))

@@ -5,7 +5,7 @@ import type { RpcMethod } from '../../../../src/base/rpc.ts'
 import { notSupported } from './option-table.ts'
 
 /** Wraps a method so that decoding keeps fields that proto/buildkit does not define, for refuseUnknownFields(). */
-export function keepingFields<N extends MessageName, Res>(
+export function keepingUnknownFields<N extends MessageName, Res>(
   method: RpcMethod<MessageTypes[N], Res>,
   request: N,
 ): RpcMethod<MessageTypes[N], Res> {
@@ -16,7 +16,7 @@ export function keepingFields<N extends MessageName, Res>(
  * An unknown field means that a newer client wants a feature that Shoal lacks.
  * @throws `not-supported` (not-implemented)
  */
-export function checkFields(message: object | undefined, name: string): void {
+export function refuseUnknownFields(message: object | undefined, name: string): void {
   const [number] = message === undefined ? [] : unknownFieldNumbers(message)
   if (number !== undefined) throw notSupported(`field ${number} of BuildKit's ${name}`)
 }

@@ -9,8 +9,8 @@ import { unaryHandler, type RpcContext, type RpcServer } from '../../../../src/b
 import { resolveInRoot } from '../../../engine/runtime/path-in-root.ts'
 import { goMode } from '../session/go-file-mode.ts'
 import { FRONTEND_CAPABILITIES, OPERATION_CAPABILITIES } from './capabilities.ts'
-import { workFor, type ClientBuild, type ClientBuilds } from './client-builds.ts'
-import { keepingFields } from './known-fields.ts'
+import { runInBuild, type ClientBuild, type ClientBuilds } from './client-builds.ts'
+import { keepingUnknownFields } from './known-fields.ts'
 import { notSupported } from './option-table.ts'
 import { solveFrontend, type SolveParts } from './solve-frontend.ts'
 
@@ -38,15 +38,15 @@ export class LlbBridge {
       unaryHandler(async () => pong),
     )
     server.handle(
-      keepingFields(LLBBRIDGE_RPC.solve, 'FrontendSolveRequest'),
+      keepingUnknownFields(LLBBRIDGE_RPC.solve, 'FrontendSolveRequest'),
       unaryHandler((request, context) => {
         const build = this.#buildOf(context)
         const signal = AbortSignal.any([context.signal, build.stop.signal])
-        return workFor(build, () => solveFrontend(request, build, this.#parts, signal))
+        return runInBuild(build, () => solveFrontend(request, build, this.#parts, signal))
       }),
     )
     server.handle(
-      keepingFields(LLBBRIDGE_RPC.return, 'ReturnResultRequest'),
+      keepingUnknownFields(LLBBRIDGE_RPC.return, 'ReturnResultRequest'),
       unaryHandler(async (request, context) => {
         this.#buildOf(context).returned.resolve(request)
         return {}
@@ -73,7 +73,7 @@ export class LlbBridge {
     server.handle(
       LLBBRIDGE_RPC.readFile,
       unaryHandler(async ({ ref, path, range }, context) => ({
-        data: await readPart(this.#folderOf(ref, context), path, range),
+        data: await readRange(this.#folderOf(ref, context), path, range),
       })),
     )
   }
@@ -104,7 +104,7 @@ async function statOf({ root }: ContextFolder, path: string): Promise<SentFile> 
   })
 }
 
-async function readPart(
+async function readRange(
   { root }: ContextFolder,
   path: string,
   range: { readonly offset: number; readonly length: number } | undefined,

@@ -54,7 +54,7 @@ export class ProgressQueue {
   }
 
   /** Appends another queue's contents without consuming them. */
-  copy(other: ProgressQueue): void {
+  copyFrom(other: ProgressQueue): void {
     for (const vertex of other.#vertexes.values()) this.vertex(vertex)
     this.#parts.push(...other.#parts)
     this.#warnings.push(...other.#warnings)

@@ -3,7 +3,7 @@ import { badOption, notSupported } from './option-table.ts'
 
 /** Getters of a record's fields, by filter name. A getter returns undefined if the record lacks the field. */
 export type FilterFields<T> = Readonly<Record<string, (record: T) => string | undefined>>
-type Test<T> = (record: T) => boolean
+type Predicate<T> = (record: T) => boolean
 
 /**
  * Parses filters such as "id~=4f2,type==exec.cachemount,inuse". A record must match all terms of at least one filter.
@@ -14,8 +14,8 @@ type Test<T> = (record: T) => boolean
 export function readFilter<T>(
   texts: readonly string[],
   fields: FilterFields<T>,
-  readOther: (term: string) => Test<T> | undefined = () => undefined,
-): Test<T> {
+  readOther: (term: string) => Predicate<T> | undefined = () => undefined,
+): Predicate<T> {
   const all = texts.map(text => termsOf(text).map(term => readOther(term) ?? readTerm(term, fields)))
   return record => all.length === 0 || all.some(terms => terms.every(test => test(record)))
 }
@@ -25,7 +25,7 @@ function termsOf(text: string): readonly string[] {
   return text.match(/(?:"(?:\\.|[^"\\])*"|[^,])+/g) ?? []
 }
 
-function readTerm<T>(term: string, fields: FilterFields<T>): Test<T> {
+function readTerm<T>(term: string, fields: FilterFields<T>): Predicate<T> {
   const [, name = '', sign, given = ''] = /^(\w+)(?:([=!~])=(.*))?$/s.exec(term) ?? []
   const field = Object.hasOwn(fields, name) ? fields[name] : undefined
   if (field === undefined) throw notSupported(`filter ${term}`)

@@ -13,15 +13,15 @@ import { sourceOf } from '../frontend/definition.ts'
 import { describeDockerfile } from '../frontend/describe-dockerfile.ts'
 import { checkFrontendOptions } from '../frontend/frontend-options.ts'
 import type { FrontendOptions } from '../frontend/frontend-request.ts'
-import { lentBy } from '../frontend/frontend.ts'
+import { clientSecretAccess } from '../frontend/frontend.ts'
 import { openSource } from '../frontend/open-folder.ts'
 import { BuildPolicy } from '../policy/build-policy.ts'
-import { checkDefinition, policedContexts } from '../policy/policed-contexts.ts'
+import { checkSourceOfDefinition, applyPolicyToContexts } from '../policy/policed-contexts.ts'
 import { resolveImage } from '../policy/resolve-image.ts'
 import type { BuildClient, ClientSessions } from '../session/client-session.ts'
 import type { ClientBuild } from './client-builds.ts'
 import type { Confined, FindClusterImage } from './cluster-build.ts'
-import { checkFields } from './known-fields.ts'
+import { refuseUnknownFields } from './known-fields.ts'
 import { notSupported } from './option-table.ts'
 import { cacheImportsOf, type BuildTerms } from './solve-request.ts'
 
@@ -45,7 +45,7 @@ export async function solveFrontend(
   const { frontend, frontendOpt, frontendInputs: inputs, definition } = request
   const { builder, engine, sessions, confined, findClusterImage } = given
   if (confined !== undefined) checkDeployerFrontend(request)
-  checkFields(request, "frontend's SolveRequest")
+  refuseUnknownFields(request, "frontend's SolveRequest")
   const terms = await abortable(build.opened.promise, signal)
   const client = await sessions.find(terms.session, signal)
   const call = { ...given, build, terms, client }
@@ -63,19 +63,19 @@ export async function solveFrontend(
   const parts = { build, steps, client, ownerOf, folderKeyOf, builder, engine, store, architecture, inputs }
   if (frontend === '') {
     if (definition === undefined) return {}
-    if (policy !== undefined) await checkDefinition(definition, policy)
-    const folder = await openSource(sourceOf(definition), { ...parts, ...lentBy(parts, signal) }, signal)
+    if (policy !== undefined) await checkSourceOfDefinition(definition, policy)
+    const folder = await openSource(sourceOf(definition), { ...parts, ...clientSecretAccess(parts, signal) }, signal)
     const id = `folder-${build.folders.size}`
     build.folders.set(id, folder)
     build.held.push(() => folder[Symbol.asyncDispose]())
     return { result: { ref: { id, def: definition }, metadata: {} } }
   }
-  Object.assign(build, { frontend, options: shownOptions(frontendOpt) })
+  Object.assign(build, { frontend, options: redactedOptions(frontendOpt) })
   if (frontend !== 'dockerfile.v0') checkSyntax(frontendOpt['source'] ?? frontend)
   // Refuse bad options before reading anything.
   checkFrontendOptions(frontendOpt)
   readProvenance(frontendOpt)
-  const options = policy === undefined ? frontendOpt : await policedContexts(frontendOpt, inputs, policy)
+  const options = policy === undefined ? frontendOpt : await applyPolicyToContexts(frontendOpt, inputs, policy)
   if (options['requestid'] !== undefined) {
     const answer = Object.entries(await describeDockerfile(options, parts, signal))
     return { result: { metadata: Object.fromEntries(answer.map(([name, text]) => [name, Buffer.from(text)])) } }
@@ -111,8 +111,8 @@ async function policyOf(
 /** Sets up cache import and export, and warns about each cache that is skipped. */
 function openExchange(request: FrontendSolveRequest, { build, terms, client, engine }: CallParts): CacheExchange {
   const { progress } = build
-  const places = cacheImportsOf([...terms.cacheFrom, ...request.cacheImports], request.frontendOpt)
-  const sources = places.map(readCacheSource)
+  const imports = cacheImportsOf([...terms.cacheFrom, ...request.cacheImports], request.frontendOpt)
+  const sources = imports.map(readCacheSource)
   for (const reason of new Set([...sources, ...terms.cacheTo].flatMap(each => ('reason' in each ? each.reason : [])))) {
     const step = progress.begin('[internal] skipping a cache')
     step.warn([make('BuildWarning', { level: 1, short: Buffer.from(`${reason}; the build goes on without it`) })])
@@ -125,7 +125,7 @@ function openExchange(request: FrontendSolveRequest, { build, terms, client, eng
 }
 
 /** The options for the history and attestations, without passwords in URLs or cache tokens. */
-export function shownOptions(options: FrontendOptions): FrontendOptions {
+export function redactedOptions(options: FrontendOptions): FrontendOptions {
   const entries = Object.entries(options).filter(([name]) => name !== 'cache-imports')
   return Object.fromEntries(entries.map(([name, value]) => [name, value.replace(/^(\w+:\/\/)[^/@]*@/, '$1')]))
 }

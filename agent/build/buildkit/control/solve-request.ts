@@ -4,7 +4,7 @@ import { readCacheTarget, type CacheTarget } from '../../export/cache/cache-plac
 import { readOutput, type Output } from '../../export/output.ts'
 import type { FrontendOptions } from '../frontend/frontend-request.ts'
 import { readEntitlements } from './entitlements.ts'
-import { checkFields } from './known-fields.ts'
+import { refuseUnknownFields } from './known-fields.ts'
 import { badOption, notSupported } from './option-table.ts'
 
 /** BuildKit's latest compatibility version. Older ones ask for the exact image bytes of old BuildKit releases. */
@@ -30,8 +30,8 @@ export interface BuildTerms {
  */
 export function readSolveRequest(request: ControlSolveRequest, allowed: readonly string[]): BuildTerms {
   const { cache, compatibilityVersion, oldExporter, sourcePolicy } = request
-  checkFields(request, 'SolveRequest')
-  checkFields(cache, 'CacheOptions')
+  refuseUnknownFields(request, 'SolveRequest')
+  refuseUnknownFields(cache, 'CacheOptions')
   if ((request.definition?.def.length ?? 0) > 0) throw notSupported('a graph of operations (LLB)')
   if (request.enableSessionExporter) throw notSupported('an exporter in the client (EnableSessionExporter)')
   if (request.proxyNetwork) throw notSupported('a proxy for the network of steps (ProxyNetwork)')
@@ -76,7 +76,7 @@ function inRegistry(ref: string, attrs: BuildExporter['attrs'] = {}): BuildExpor
   return { type: 'registry', attrs: { ...attrs, ref } }
 }
 
-function distinct(places: readonly BuildExporter[]): readonly BuildExporter[] {
+function distinct(caches: readonly BuildExporter[]): readonly BuildExporter[] {
   const keyOf = ({ type, attrs }: BuildExporter): string => JSON.stringify([type, Object.entries(attrs).sort()])
-  return [...new Map(places.map(place => [keyOf(place), place])).values()]
+  return [...new Map(caches.map(place => [keyOf(place), place])).values()]
 }

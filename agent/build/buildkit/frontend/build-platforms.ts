@@ -27,18 +27,18 @@ export async function buildPlatforms(
     build.images.set(id, image)
     return { id, def: definitionOf(imageId) }
   }
-  const own = { os: 'linux', architecture }
+  const hostPlatform = { os: 'linux', architecture }
   const names = (options['platform'] ?? '').split(',').filter(name => name !== '')
-  const platforms = [...new Set(names.map(name => platformText(parsePlatform(name, own))))]
+  const platforms = [...new Set(names.map(name => platformText(parsePlatform(name, hostPlatform))))]
   if (!isByPlatform(options, platforms.length))
     return { ref: await refOf(await buildDockerfile(options, parts, signal)), metadata: {} }
-  if (platforms.length === 0) platforms.push(platformText(own))
+  if (platforms.length === 0) platforms.push(platformText(hostPlatform))
   const refs: Record<string, NonNullable<BuildResult['ref']>> = {}
   for (const platform of platforms) {
     const steps = labelled(build.progress, platform)
     refs[platform] = await refOf(await buildDockerfile({ ...options, platform }, { ...parts, steps }, signal))
   }
-  const described = platforms.map(platform => ({ ID: platform, Platform: parsePlatform(platform, own) }))
+  const described = platforms.map(platform => ({ ID: platform, Platform: parsePlatform(platform, hostPlatform) }))
   const metadata = { [PLATFORMS_KEY]: Buffer.from(JSON.stringify({ Platforms: described })) }
   return { refs: { refs }, metadata }
 }

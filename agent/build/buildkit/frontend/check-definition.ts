@@ -21,7 +21,7 @@ export interface HostImages {
 }
 
 /** A build's Dockerfile and ignore patterns. */
-export interface Definition {
+export interface LoadedDockerfile {
   readonly text: string
   /** Patterns of the .dockerignore. */
   readonly excludes: readonly string[]
@@ -34,7 +34,7 @@ export interface Definition {
  * @throws `bad-dockerfile` for a wrong FROM in any stage and for findings with `# check=error=true`, `not-supported`
  * for other languages
  */
-export function checkDefinition(definition: Definition, request: BuildRequest, images: HostImages): void {
+export function checkDefinition(definition: LoadedDockerfile, request: BuildRequest, images: HostImages): void {
   const { text, step } = definition
   checkSyntax(directiveOf('syntax', text))
   const { findings, error, refusal } = lintDockerfile(text, {
@@ -63,7 +63,7 @@ export function checkDefinition(definition: Definition, request: BuildRequest, i
 }
 
 export function lintContext(
-  { excludes }: Definition,
+  { excludes }: LoadedDockerfile,
   { buildArgs, platform, target }: BuildRequest,
   { store, architecture }: HostImages,
 ): Omit<LintContext, 'allStages'> {
@@ -88,9 +88,9 @@ function ignoredBy(excludes: readonly string[]): (path: string) => boolean {
   return path => (path === '.' ? leavesNothing : filter.ignores(path))
 }
 
-function imageOf(name: string, store: Pick<ImageStore, 'find'>, own: string): BaseImage | undefined {
+function imageOf(name: string, store: Pick<ImageStore, 'find'>, hostArchitecture: string): BaseImage | undefined {
   const image = store.find(name)
   if (image === undefined) return undefined
-  const { config = {}, architecture = own, variant } = image.file
+  const { config = {}, architecture = hostArchitecture, variant } = image.file
   return { config, platform: ['linux', architecture, ...(variant === undefined ? [] : [variant])].join('/') }
 }

@@ -6,11 +6,11 @@ import { sha256Digest } from '../../../../src/system/sha256.ts'
 import { notSupported } from './frontend-request.ts'
 
 /** Scheme of images that this host has built: clients hand them from one build to another. */
-const BUILT = 'shoal-image://'
+const BUILT_IMAGE_SCHEME = 'shoal-image://'
 
 /** The LLB definition that stands for an image built on this host. */
 export function definitionOf(imageId: string): BuildDefinition {
-  const source = encode('LlbOperation', { source: { identifier: `${BUILT}${imageId}` } })
+  const source = encode('LlbOperation', { source: { identifier: `${BUILT_IMAGE_SCHEME}${imageId}` } })
   const digest = sha256Digest(source)
   const result = encode('LlbOperation', { inputs: [{ digest }] })
   return {
@@ -20,8 +20,8 @@ export function definitionOf(imageId: string): BuildDefinition {
 }
 
 /** The image id in a source that definitionOf() made; undefined for any other source. */
-export function builtImage({ identifier }: LlbSource): string | undefined {
-  return identifier.startsWith(BUILT) ? identifier.slice(BUILT.length) : undefined
+export function builtImageId({ identifier }: LlbSource): string | undefined {
+  return identifier.startsWith(BUILT_IMAGE_SCHEME) ? identifier.slice(BUILT_IMAGE_SCHEME.length) : undefined
 }
 
 /** Where files come from. */

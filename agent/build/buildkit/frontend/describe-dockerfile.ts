@@ -1,7 +1,7 @@
 import { answerSubrequest, isSubrequest } from '../../../dockerfile/subrequest.ts'
 import { lintContext } from './check-definition.ts'
 import { frontendRequest, notSupported, type FrontendOptions } from './frontend-request.ts'
-import { lentBy, type FrontendParts } from './frontend.ts'
+import { clientSecretAccess, type FrontendParts } from './frontend.ts'
 import { openMainContext } from './main-context.ts'
 
 /**
@@ -18,7 +18,7 @@ export async function describeDockerfile(
   const request = frontendRequest(options, { registryAuth: {}, secrets: new Map() })
   const { dockerfile, target } = request
   const filename = dockerfile === '' ? 'Dockerfile' : dockerfile
-  const folders = { ...parts, ...lentBy(parts, signal) }
+  const folders = { ...parts, ...clientSecretAccess(parts, signal) }
   const { definition, folder } = await openMainContext(options, folders, signal)
   await folder?.[Symbol.asyncDispose]()
   return answerSubrequest(requestid, definition.text, {

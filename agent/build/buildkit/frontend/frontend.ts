@@ -19,7 +19,7 @@ import { importLayouts } from './import-layout.ts'
 import { openMainContext } from './main-context.ts'
 import { openClientFolder, type FolderParts } from './open-folder.ts'
 import { readNamedContexts } from './named-contexts.ts'
-import { showPlace } from './show-place.ts'
+import { withSourceLocation } from './show-place.ts'
 
 export interface FrontendParts extends HostImages, Pick<FolderParts, 'client' | 'ownerOf' | 'folderKeyOf'> {
   readonly build: ClientBuild
@@ -40,8 +40,8 @@ export async function buildDockerfile(
   signal: AbortSignal,
 ): Promise<string> {
   const { build, client, builder } = parts
-  const lent = lentBy(parts, signal)
-  const folders = { ...parts, ...lent }
+  const secretAccess = clientSecretAccess(parts, signal)
+  const folders = { ...parts, ...secretAccess }
   // Refuse bad options before reading anything.
   const request = frontendRequest(options, { registryAuth: {}, secrets: new Map() })
   const layouts = await importLayouts(options, { ...parts, store: parts.engine.store }, signal)
@@ -51,7 +51,7 @@ export async function buildDockerfile(
   const { text, excludes } = definition
   try {
     checkDefinition(definition, request, parts)
-    const whole: BuildRequest = {
+    const fullRequest: BuildRequest = {
       ...request,
       dockerfileText: text,
       context: remote === undefined ? clientContext(excludes, folders) : lentFolder(remote),
@@ -61,14 +61,14 @@ export async function buildDockerfile(
       noteResult: id => holdResult(id, build, parts),
       noteSourceDate: ms => (build.sourceDateMs = ms),
       ...(build.policy === undefined ? {} : { policy: build.policy }),
-      ...lent,
+      ...secretAccess,
       ...clusterRequest({ options, text }, parts, signal),
       ...(build.exchange === undefined ? {} : { exchange: build.exchange }),
       readCredentials: registry => credentialsFor(client, registry, signal),
     }
-    return await builder.solve(whole, Readable.from([]), parts.steps, signal)
+    return await builder.solve(fullRequest, Readable.from([]), parts.steps, signal)
   } catch (error) {
-    throw showPlace(error, { name: request.dockerfile === '' ? 'Dockerfile' : request.dockerfile, text })
+    throw withSourceLocation(error, { name: request.dockerfile === '' ? 'Dockerfile' : request.dockerfile, text })
   }
 }
 
@@ -91,7 +91,7 @@ function clientContext(excludes: readonly string[], parts: FrontendParts): Folde
 }
 
 /** Gives steps and git checkouts access to the client's secrets and SSH agents (one socket for each agent). */
-export function lentBy(
+export function clientSecretAccess(
   { client, engine: { root, random } }: Pick<FrontendParts, 'client' | 'engine'>,
   signal: AbortSignal,
 ): Required<Pick<BuildRequest, 'openAgent' | 'readSecret'>> {

@@ -56,9 +56,12 @@ async function importImage(
 ): Promise<string> {
   const { build, builder, store, architecture } = parts
   const manifest = parseManifest(await source.readSmall(digest, MANIFEST_BYTES_MAX), '')
-  const own = { os: 'linux', architecture }
+  const hostPlatform = { os: 'linux', architecture }
   if (manifest.kind === 'index') {
-    const found = choosePlatform(manifest.manifests, platform === '' ? own : parsePlatform(platform, own))
+    const found = choosePlatform(
+      manifest.manifests,
+      platform === '' ? hostPlatform : parsePlatform(platform, hostPlatform),
+    )
     if (found === undefined)
       throw new ShoalError('not-found', 'wrong-platform', `the OCI layout has no image for ${platform || 'this host'}`)
     return importImage(source, found.digest, platform, parts)

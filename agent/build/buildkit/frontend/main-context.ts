@@ -2,7 +2,7 @@ import type { BuildDefinition } from '../../../../src/api/generated/buildkit/gat
 import type { ContextFolder } from '../../../../src/api/engine/build-request.ts'
 import { definitionText, readDefinitionFile } from '../../contexts/definition-files.ts'
 import type { ClientBuild } from '../control/client-builds.ts'
-import type { Definition } from './check-definition.ts'
+import type { LoadedDockerfile } from './check-definition.ts'
 import { sourceOf } from './definition.ts'
 import type { FrontendOptions } from './frontend-request.ts'
 import { openAddress, openSource, type FolderParts } from './open-folder.ts'
@@ -21,7 +21,7 @@ export async function openMainContext(
   options: FrontendOptions,
   parts: MainContextParts,
   signal: AbortSignal,
-): Promise<{ readonly definition: Definition; readonly folder?: ContextFolder }> {
+): Promise<{ readonly definition: LoadedDockerfile; readonly folder?: ContextFolder }> {
   const { filename = '', context: address = '', dockerfilekey } = options
   const name = filename === '' ? 'Dockerfile' : filename
   const input = parts.inputs['context']

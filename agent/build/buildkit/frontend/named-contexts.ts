@@ -1,7 +1,7 @@
 import type { FolderSource, NamedContext } from '../../../../src/api/engine/build-request.ts'
 import { parseReference } from '../../../../src/api/engine/image-reference.ts'
 import { ShoalError } from '../../../../src/base/errors.ts'
-import { builtImage, sourceOf } from './definition.ts'
+import { builtImageId, sourceOf } from './definition.ts'
 import { notSupported, type FrontendOptions } from './frontend-request.ts'
 import { keepsGitDir, type MainContextParts } from './main-context.ts'
 import { openAddress, openClientFolder, openSource } from './open-folder.ts'
@@ -47,7 +47,7 @@ function contextOf(context: string, value: string, options: FrontendOptions, par
     if (input === undefined)
       throw new ShoalError('invalid-argument', 'bad-parameter', `the client has sent no definition of ${name}`)
     const source = sourceOf(input)
-    const imageId = builtImage(source)
+    const imageId = builtImageId(source)
     return imageId === undefined
       ? folder((paths, signal) => openSource(source, parts, signal, paths))
       : { kind: 'built', imageId }

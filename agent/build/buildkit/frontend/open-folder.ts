@@ -50,7 +50,7 @@ export async function openAddress(
   if (host === UPLOAD_HOST) {
     const metadata = { urlhost: host, urlpath: pathname }
     const archive = async function* (): AsyncIterable<Uint8Array> {
-      for await (const { data } of client.stream(UPLOAD_RPC.pull, nothing(), { metadata, signal })) yield data
+      for await (const { data } of client.stream(UPLOAD_RPC.pull, noRequests(), { metadata, signal })) yield data
     }
     return receiveContext(client.posted?.archive ?? archive(), contextParts(engine))
   }
@@ -69,12 +69,12 @@ export async function openSource(
   paths?: readonly string[],
 ): Promise<ContextFolder> {
   const context = contextParts(parts.engine)
-  const [scheme = '', place = ''] = identifier.split(/:\/\/(.*)/s)
+  const [scheme = '', location = ''] = identifier.split(/:\/\/(.*)/s)
   if (scheme === 'git') {
-    const [, fragment = ''] = place.split(/#(.*)/s)
+    const [, fragment = ''] = location.split(/#(.*)/s)
     const [ref = '', directory = ''] = fragment.split(/:(.*)/s)
     const address = {
-      remote: attrs['git.fullurl'] ?? `https://${place.replace(/#.*/s, '')}`,
+      remote: attrs['git.fullurl'] ?? `https://${location.replace(/#.*/s, '')}`,
       ref,
       directory,
       checksum: attrs['git.checksum'] ?? '',
@@ -102,13 +102,13 @@ export async function openSource(
   const followed = patterns('local.followpaths')
   // Ignore `paths` if the source has its own selection, because they would widen it.
   const asked = followed.length > 0 ? followed : includes.length > 0 ? undefined : paths
-  return openClientFolder({ folder: place, includes, excludes, paths: asked }, parts, signal)
+  return openClientFolder({ folder: location, includes, excludes, paths: asked }, parts, signal)
 }
 
 function contextParts({ store, kernel, registry }: FolderParts['engine']): RemoteContextParts {
   return { layers: store.layers, kernel, web: registry, keepsOwners: true }
 }
 
-async function* nothing(): AsyncIterable<never> {
+async function* noRequests(): AsyncIterable<never> {
   // The client sends without being asked.
 }

@@ -6,7 +6,7 @@ import type { ClientBuild } from '../control/client-builds.ts'
 import type { BuildClient } from '../session/client-session.ts'
 import { folderSender } from '../session/receive-files.ts'
 import { SmallFiles } from '../session/small-files.ts'
-import type { Definition } from './check-definition.ts'
+import type { LoadedDockerfile } from './check-definition.ts'
 import type { FolderParts } from './open-folder.ts'
 
 const IGNORE_FILE = '.dockerignore'
@@ -17,7 +17,7 @@ export async function readDefinition(
   { build, ownerOf }: Pick<FolderParts, 'ownerOf'> & { readonly build: ClientBuild },
   hasContext: boolean,
   signal: AbortSignal,
-): Promise<Definition> {
+): Promise<LoadedDockerfile> {
   const step = build.progress.begin(`[internal] load build definition from ${name}`)
   try {
     const [names, ownIgnore] = [spellingsOf(name), `${name}${IGNORE_FILE}`]

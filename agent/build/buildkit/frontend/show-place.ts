@@ -5,12 +5,12 @@ import { DockerfileError } from '../../../dockerfile/dockerfile-error.ts'
 import { StepError } from '../../stages/step-error.ts'
 
 /** gRPC's status "unknown", which BuildKit gives failed steps. */
-const UNKNOWN = 2
+const GRPC_UNKNOWN = 2
 /** The type by which clients find the lines to print. */
 const SOURCE_TYPE = 'github.com/moby/buildkit/errdefs.Source+json'
 
 /** Adds the lines of the Dockerfile that clients print around a failed instruction. */
-export function showPlace(error: unknown, file: { readonly name: string; readonly text: string }): unknown {
+export function withSourceLocation(error: unknown, file: { readonly name: string; readonly text: string }): unknown {
   const line = lineOf(error)
   if (!(error instanceof ShoalError) || line === undefined) return error
   const source = {
@@ -18,11 +18,11 @@ export function showPlace(error: unknown, file: { readonly name: string; readonl
     ranges: [{ start: { line }, end: { line } }],
   }
   const bytes = encode('BuildError', {
-    code: UNKNOWN,
+    code: GRPC_UNKNOWN,
     message: error.message,
     details: [{ typeUrl: SOURCE_TYPE, value: Buffer.from(JSON.stringify(source)) }],
   })
-  return new DetailedError(error.kind, error.code, error.message, { code: UNKNOWN, bytes }, { cause: error })
+  return new DetailedError(error.kind, error.code, error.message, { code: GRPC_UNKNOWN, bytes }, { cause: error })
 }
 
 function lineOf(error: unknown): number | undefined {

@@ -38,7 +38,7 @@ export class BuildHistory {
   /** @param describe returns the build's current record */
   begin(ref: string, describe: () => BuildRecord): void {
     this.#running.set(ref, describe)
-    this.#tell(STARTED, describe())
+    this.#emit(STARTED, describe())
   }
 
   async end(record: BuildRecord, progress: ProgressQueue): Promise<void> {
@@ -60,7 +60,7 @@ export class BuildHistory {
       for (const ref of [...this.#ended.keys()].slice(0, -BUILDS_MAX)) await this.#delete(ref)
     })
     this.#running.delete(record.ref)
-    this.#tell(COMPLETE, record)
+    this.#emit(COMPLETE, record)
   }
 
   /** The saved progress of a finished build; undefined if it is not in the history. */
@@ -77,7 +77,7 @@ export class BuildHistory {
     if (record === undefined)
       throw new ShoalError('not-found', 'no-such-build', `no record of a finished build ${ref}; see buildx history ls`)
     await this.#changing.run(() => this.#delete(ref))
-    this.#tell(DELETED, record)
+    this.#emit(DELETED, record)
   }
 
   /** Streams the running builds, then the finished ones, newest first, and then live events. */
@@ -118,7 +118,7 @@ export class BuildHistory {
     }
   }
 
-  #tell(type: number, record: BuildRecord): void {
+  #emit(type: number, record: BuildRecord): void {
     for (const listener of this.#listeners) listener({ type, record })
   }
 

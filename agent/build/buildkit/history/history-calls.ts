@@ -7,7 +7,7 @@ import { unaryHandler, type RpcServer } from '../../../../src/base/rpc.ts'
 import { timeOf } from '../control/build-progress.ts'
 import type { ClientBuild } from '../control/client-builds.ts'
 import { notSupported } from '../control/option-table.ts'
-import { shownOptions } from '../control/solve-frontend.ts'
+import { redactedOptions } from '../control/solve-frontend.ts'
 import type { BuildHistory } from './build-history.ts'
 import { readHistoryFilter } from './history-filter.ts'
 
@@ -38,7 +38,7 @@ export function serveHistory(server: Pick<RpcServer, 'handle'>, history: BuildHi
 }
 
 /** Adds a starting build to the history. @returns a function that records its end, given the response or the error */
-export function noteBuild(
+export function recordBuild(
   request: ControlSolveRequest,
   build: ClientBuild,
   { history, clock }: { readonly history: BuildHistory; readonly clock: Clock },
@@ -48,7 +48,7 @@ export function noteBuild(
     make('BuildRecord', {
       ref: request.ref,
       frontend: build.frontend,
-      frontendAttrs: { ...shownOptions(request.frontendAttrs), ...build.options },
+      frontendAttrs: { ...redactedOptions(request.frontendAttrs), ...build.options },
       exporters: request.exporters,
       createdAt,
       ...build.progress.record.counts(),

@@ -4,7 +4,7 @@ import { parseTimestampMs } from '../../../../src/base/timestamp.ts'
 import { badOption } from '../control/option-table.ts'
 import { readFilter, type FilterFields } from '../control/record-filter.ts'
 
-const FIELDS: FilterFields<BuildRecord> = {
+const FILTER_FIELDS: FilterFields<BuildRecord> = {
   ref: ({ ref }) => ref,
   repository: ({ frontendAttrs }) => frontendAttrs['vcs:source'] ?? frontendAttrs['context']?.replace(/[#?].*/s, ''),
   status: ({ completedAt, error }) => {
@@ -14,7 +14,7 @@ const FIELDS: FilterFields<BuildRecord> = {
 }
 
 /** Time fields of filters, in milliseconds. `completedAt` and `duration` are 0 while a build runs. */
-const TIMES: Readonly<Record<string, (record: BuildRecord) => number>> = {
+const FILTER_TIMES: Readonly<Record<string, (record: BuildRecord) => number>> = {
   startedAt: ({ createdAt }) => msOf(createdAt),
   completedAt: ({ completedAt }) => msOf(completedAt),
   duration: ({ createdAt, completedAt }) => (completedAt === undefined ? 0 : msOf(completedAt) - msOf(createdAt)),
@@ -22,13 +22,13 @@ const TIMES: Readonly<Record<string, (record: BuildRecord) => number>> = {
 
 /** Filters of `docker buildx history ls`: "status==error,startedAt>24h". @throws `not-supported`, `bad-parameter` */
 export function readHistoryFilter(texts: readonly string[], nowMs: number): (record: BuildRecord) => boolean {
-  return readFilter(texts, FIELDS, term => {
+  return readFilter(texts, FILTER_FIELDS, term => {
     const [, name = '', sign, orEqual, value = ''] = /^(startedAt|completedAt|duration)([<>])(=?)(.*)/.exec(term) ?? []
-    const timeOf = TIMES[name]
-    if (timeOf === undefined) return undefined
+    const readMs = FILTER_TIMES[name]
+    if (readMs === undefined) return undefined
     const limitMs = limitOf(name, value, nowMs)
     return record => {
-      const ms = timeOf(record)
+      const ms = readMs(record)
       return ms === limitMs ? orEqual === '=' : ms > limitMs === (sign === '>')
     }
   })

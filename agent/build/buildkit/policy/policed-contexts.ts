@@ -1,6 +1,6 @@
 import type { BuildDefinition } from '../../../../src/api/generated/buildkit/gateway.ts'
 import { notSupported } from '../control/option-table.ts'
-import { builtImage, sourceOf } from '../frontend/definition.ts'
+import { builtImageId, sourceOf } from '../frontend/definition.ts'
 import type { FrontendOptions } from '../frontend/frontend-request.ts'
 import type { BuildPolicy } from './build-policy.ts'
 
@@ -9,13 +9,13 @@ import type { BuildPolicy } from './build-policy.ts'
  * are opened.
  * @returns the options with the addresses to use
  */
-export async function policedContexts(
+export async function applyPolicyToContexts(
   options: FrontendOptions,
   inputs: Readonly<Record<string, BuildDefinition>>,
   policy: BuildPolicy,
 ): Promise<FrontendOptions> {
-  for (const input of Object.values(inputs)) await checkDefinition(input, policy)
-  const policed = { ...options }
+  for (const input of Object.values(inputs)) await checkSourceOfDefinition(input, policy)
+  const converted = { ...options }
   for (const [name, value] of Object.entries(options)) {
     if (!/^context(:|$)/.test(name) || /^(docker-image:|local:|input:|$)/.test(value)) continue
     if (value.startsWith('oci-layout://')) {
@@ -24,12 +24,12 @@ export async function policedContexts(
     }
     const { address, checksum } = await policy.address({ address: value, checksum: undefined })
     if (checksum !== undefined) throw notSupported(`a policy that converts the context ${value} to one with a checksum`)
-    policed[name] = address
+    converted[name] = address
   }
-  return policed
+  return converted
 }
 
-export async function checkDefinition(definition: BuildDefinition, policy: BuildPolicy): Promise<void> {
+export async function checkSourceOfDefinition(definition: BuildDefinition, policy: BuildPolicy): Promise<void> {
   const { identifier, attrs } = sourceOf(definition)
-  if (builtImage({ identifier, attrs }) === undefined) await policy.check({ identifier, attrs })
+  if (builtImageId({ identifier, attrs }) === undefined) await policy.check({ identifier, attrs })
 }

@@ -55,11 +55,11 @@ export async function openAgentSocket(
 async function forward(client: BuildClient, id: string, socket: Socket, signal: AbortSignal): Promise<void> {
   socket.on('error', () => socket.destroy())
   signal.addEventListener('abort', () => socket.destroy(), { once: true })
-  const questions = async function* (): AsyncIterable<{ readonly data: Uint8Array }> {
+  const requests = async function* (): AsyncIterable<{ readonly data: Uint8Array }> {
     for await (const data of socket) yield { data: data as Buffer }
   }
   const metadata = { [AGENT_HEADER]: id }
-  for await (const { data } of client.stream(SSH_RPC.forwardAgent, questions(), { metadata, signal }))
+  for await (const { data } of client.stream(SSH_RPC.forwardAgent, requests(), { metadata, signal }))
     if (!socket.destroyed) socket.write(data)
 }
 

@@ -5,7 +5,7 @@ import type { RpcMethod } from '../../../../src/base/rpc.ts'
 import { watchClient } from './watch-client.ts'
 
 /** Clients open their session before they start a build, so the timeout can be short. */
-const OPEN_LIMIT_MS = 10_000
+const OPEN_TIMEOUT_MS = 10_000
 
 interface CallOptions {
   readonly metadata?: Readonly<Record<string, string | readonly string[]>>
@@ -64,12 +64,12 @@ export class ClientSessions {
     let wake = (): void => undefined
     const opened = new Promise<void>(resolve => (wake = resolve))
     waiting.add(wake)
-    const tooLate = this.#clock.after(OPEN_LIMIT_MS, wake)
+    const timeout = this.#clock.after(OPEN_TIMEOUT_MS, wake)
     signal.addEventListener('abort', wake, { once: true })
     try {
       await opened
     } finally {
-      tooLate.cancel()
+      timeout.cancel()
       signal.removeEventListener('abort', wake)
       waiting.delete(wake)
       if (waiting.size === 0) this.#waiting.delete(id)

@@ -2,14 +2,14 @@ import { Duplex, PassThrough } from 'node:stream'
 import type { BytesMessage } from '../../../../src/api/generated/buildkit/filesync.ts'
 
 /** Tunnels a byte stream through the messages of a streaming call. Closing either one closes the other. */
-export function connectionOver(
+export function tunnelConnection(
   messages: AsyncIterable<BytesMessage>,
   signal: AbortSignal,
 ): { readonly connection: Duplex; readonly answers: AsyncIterable<BytesMessage> } {
   const output = new PassThrough()
-  let goOn = (): void => undefined
+  let resume = (): void => undefined
   const connection = new Duplex({
-    read: () => goOn(),
+    read: () => resume(),
     write: (chunk: Buffer, _encoding, done) => {
       if (output.write(chunk)) done()
       else output.once('drain', done)
@@ -20,14 +20,14 @@ export function connectionOver(
     },
     destroy: (error, done) => {
       output.destroy()
-      goOn()
+      resume()
       done(error)
     },
   })
   const receive = async (): Promise<void> => {
     for await (const { data } of messages) {
       if (connection.destroyed) return
-      if (data.length > 0 && !connection.push(data)) await new Promise<void>(resolve => (goOn = resolve))
+      if (data.length > 0 && !connection.push(data)) await new Promise<void>(resolve => (resume = resolve))
     }
     connection.push(null)
   }

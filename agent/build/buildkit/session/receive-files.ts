@@ -42,8 +42,8 @@ export function folderSender(client: BuildClient, folder: string, signal: AbortS
       ...headers('exclude-patterns', excludes),
       ...headers('followpaths', paths),
     }
-    return new Transfer(onListed, (requests, givenUp) =>
-      client.batches(FILE_SYNC_RPC.diffCopy, requests, { metadata, signal: AbortSignal.any([signal, givenUp]) }),
+    return new Transfer(onListed, (requests, cancelled) =>
+      client.batches(FILE_SYNC_RPC.diffCopy, requests, { metadata, signal: AbortSignal.any([signal, cancelled]) }),
     )
   }
 }
@@ -57,7 +57,7 @@ function headers(name: string, values: readonly string[]): Readonly<Record<strin
 
 type Call = (
   requests: AsyncIterable<readonly FilePacket[]>,
-  givenUp: AbortSignal,
+  cancelled: AbortSignal,
 ) => AsyncIterable<Iterable<Uint8Array>>
 
 /** The contents of one requested file. Packets of different files arrive interleaved. */
@@ -107,7 +107,7 @@ class Transfer implements FileTransfer {
    */
   readonly #downloads: Download[] = []
   readonly #out: FilePacket[] = []
-  readonly #givingUp = new AbortController()
+  readonly #cancel = new AbortController()
   readonly #wake: (() => void)[] = []
   #isListed = false
   #isOver = false
@@ -115,7 +115,7 @@ class Transfer implements FileTransfer {
 
   constructor(onListed: (message: Uint8Array) => void, call: Call) {
     this.#onListed = onListed
-    this.#read(call(this.#requests(), this.#givingUp.signal)).catch((reason: unknown) => {
+    this.#read(call(this.#requests(), this.#cancel.signal)).catch((reason: unknown) => {
       this.#failure = { reason }
       this.changed()
     })
@@ -134,7 +134,7 @@ class Transfer implements FileTransfer {
 
   [Symbol.dispose](): void {
     // A client reads the end packet only after it has finished sending, so abort if anything is outstanding.
-    if (!this.#isListed || this.#downloads.length > 0) this.#givingUp.abort()
+    if (!this.#isListed || this.#downloads.length > 0) this.#cancel.abort()
     else if (!this.#isOver) this.#out.push(make('FilePacket', { type: PACKET.end }))
     this.#isOver = true
     this.changed()
@@ -143,14 +143,14 @@ class Transfer implements FileTransfer {
   async #read(batches: AsyncIterable<Iterable<Uint8Array>>): Promise<void> {
     for await (const messages of batches) {
       if (this.#isOver) continue
-      for (const message of messages) this.#take(message)
+      for (const message of messages) this.#handlePacket(message)
       if (this.#isListed) this.changed()
       await this.until(() => this.#isOver || (this.streamed?.unreadBytes ?? 0) <= UNREAD_BYTES_MAX)
     }
     throw new ShoalError('unavailable', 'build-client-left', 'the client ended the transfer of files')
   }
 
-  #take(message: Uint8Array): void {
+  #handlePacket(message: Uint8Array): void {
     if (!this.#isListed && message[0] === STAT_TAG) return this.#onListed(message)
     const { type, stat, id, data } = FILE_SYNC_RPC.diffCopy.decodeResponse(message)
     if (type === PACKET.error)

@@ -2,9 +2,9 @@ import { HEALTH_RPC } from '../../../../src/api/generated/buildkit/methods.ts'
 import type { Clock } from '../../../../src/base/clock.ts'
 import type { BuildClient } from './client-session.ts'
 
-const CHECK_EACH_MS = 5_000
+const HEALTH_INTERVAL_MS = 5_000
 /** A client may be busy with a large context, or stopped for a moment (Ctrl-Z). */
-const ANSWER_LIMIT_MS = 15_000
+const HEALTH_TIMEOUT_MS = 15_000
 const MISSES_MAX = 2
 
 /** Health-checks a client and closes its session if it stops responding: a dead connection can stay open for hours. */
@@ -12,9 +12,9 @@ export async function watchClient(client: BuildClient & Disposable, clock: Clock
   const closed = new AbortController()
   client.onClose(() => closed.abort())
   for (let misses = 0; misses < MISSES_MAX;) {
-    await clock.sleep(CHECK_EACH_MS, closed.signal)
+    await clock.sleep(HEALTH_INTERVAL_MS, closed.signal)
     const limit = new AbortController()
-    const timer = clock.after(ANSWER_LIMIT_MS, () => limit.abort())
+    const timer = clock.after(HEALTH_TIMEOUT_MS, () => limit.abort())
     try {
       await client.unary(HEALTH_RPC.check, { service: '' }, { signal: limit.signal })
       misses = 0

@@ -1,12 +1,12 @@
 import type { UsedStep } from '../../../../src/api/engine/build-request.ts'
 import { LAYERS_MAX } from '../../../engine/image/image-store.ts'
-import { withMembers, type BuiltImage } from '../built-images.ts'
+import { withConfigFields, type BuiltImage } from '../built-images.ts'
 
 /**
  * The field of an image's configuration that lists the build steps behind its layers. Change its version when the
  * meaning of keys changes, so that older caches simply miss.
  */
-const MEMBER = 'shoal.build.steps.v2'
+const STEPS_FIELD = 'shoal.build.steps.v2'
 const STEPS_MAX = 10_000
 const KEY = /^[0-9a-f]{64}$/
 const DIGEST = /^sha256:[0-9a-f]{64}$/
@@ -15,13 +15,13 @@ const DIGEST = /^sha256:[0-9a-f]{64}$/
 export function cacheImage(steps: readonly UsedStep[], architecture: string): Pick<BuiltImage, 'config' | 'diffIds'> {
   const diffIds = [...new Set(steps.flatMap(({ layer }) => layer ?? []))].slice(0, LAYERS_MAX)
   const rootfs = { type: 'layers', diff_ids: diffIds }
-  const config = { architecture, os: 'linux', rootfs, [MEMBER]: stepsOf(diffIds, steps) }
+  const config = { architecture, os: 'linux', rootfs, [STEPS_FIELD]: stepsOf(diffIds, steps) }
   return { config: Buffer.from(JSON.stringify(config)), diffIds }
 }
 
 /** The same image with the steps that made its layers (`--cache-to type=inline`). */
 export function withSteps(image: BuiltImage, steps: readonly UsedStep[]): BuiltImage {
-  return withMembers(image, { [MEMBER]: stepsOf(image.diffIds, steps) })
+  return withConfigFields(image, { [STEPS_FIELD]: stepsOf(image.diffIds, steps) })
 }
 
 /** Steps that need no other layers than these, in an order that does not depend on which stage was faster. */
@@ -31,8 +31,8 @@ export function stepsOf(diffIds: readonly string[], steps: readonly UsedStep[]):
 
 /** Steps that an image carries, by their keys; none for an image of another builder. */
 export function stepsIn(config: Uint8Array): ReadonlyMap<string, string | null> {
-  const { [MEMBER]: steps, rootfs } = JSON.parse(Buffer.from(config).toString()) as {
-    readonly [MEMBER]?: unknown
+  const { [STEPS_FIELD]: steps, rootfs } = JSON.parse(Buffer.from(config).toString()) as {
+    readonly [STEPS_FIELD]?: unknown
     readonly rootfs?: { readonly diff_ids?: unknown }
   }
   const found = new Map<string, string | null>()

@@ -26,7 +26,7 @@ export async function exportCache(
   try {
     if (type === 'registry') {
       await pushLayout({ ...target, diffIds: image.diffIds, isByDigest: false }, describe, parts, signal)
-      step.did(`pushing ${familiarKey(name)}`)
+      step.reportDone(`pushing ${familiarKey(name)}`)
       step.end()
       return {}
     }

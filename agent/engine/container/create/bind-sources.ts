@@ -35,11 +35,11 @@ export interface BindSourcesOptions {
  */
 export class BindSources {
   readonly #options: BindSourcesOptions
-  readonly #look: NonNullable<BindSourcesOptions['look']>
+  readonly #fileKindAt: NonNullable<BindSourcesOptions['look']>
 
   constructor(options: BindSourcesOptions) {
     this.#options = options
-    this.#look = options.look ?? lookAt
+    this.#fileKindAt = options.look ?? fileKindAt
   }
 
   /** The host path that a bind of this source mounts now. */
@@ -53,7 +53,7 @@ export class BindSources {
     const below = belowDockerRoot(source, this.#adoptedRoot())
     if (below === undefined) return undefined
     // Check no deeper than volumes/NAME, because a network mount below it may hang.
-    const has = (root: string): boolean => this.#look(join(root, ...below.split('/', 3))) !== undefined
+    const has = (root: string): boolean => this.#fileKindAt(join(root, ...below.split('/', 3))) !== undefined
     const dockerRoot = source.slice(0, source.length - below.length)
     return has(dataRoot) && (this.replacesDockerRoot() || !has(dockerRoot)) ? join(dataRoot, below) : undefined
   }
@@ -64,7 +64,7 @@ export class BindSources {
     const owner = socketOwner?.() ?? 'auto'
     if (owner !== 'auto') return owner === 'shoal'
     const isDockerd = (path: string): boolean =>
-      this.#look(path) === 'socket' && !isSameFile(path, apiSocket?.()?.path ?? '')
+      this.#fileKindAt(path) === 'socket' && !isSameFile(path, apiSocket?.()?.path ?? '')
     return this.#adoptedRoot() !== undefined || !SOCKETS.some(isDockerd)
   }
 
@@ -83,7 +83,7 @@ export class BindSources {
     const { apiSocket, socketOwner } = this.#options
     const owner = socketOwner?.() ?? 'auto'
     // A directory at this path is a leftover of `-v`, which creates missing sources.
-    if (owner === 'docker' || (owner === 'auto' && this.#look(source) === 'socket')) return source
+    if (owner === 'docker' || (owner === 'auto' && this.#fileKindAt(source) === 'socket')) return source
     return apiSocket?.()?.path ?? source
   }
 
@@ -103,7 +103,7 @@ export function isSameFile(one: string, other: string): boolean {
   return a !== undefined && a.dev === b?.dev && a.ino === b.ino
 }
 
-function lookAt(path: string): 'socket' | 'other' | undefined {
+function fileKindAt(path: string): 'socket' | 'other' | undefined {
   const found = statSync(path, { throwIfNoEntry: false })
   return found === undefined ? undefined : found.isSocket() ? 'socket' : 'other'
 }

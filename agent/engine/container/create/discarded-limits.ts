@@ -15,14 +15,14 @@ type Row = readonly [lacks: boolean, warning: string, instead: Asked]
 const DISCARDED = 'or the cgroup is not mounted.'
 
 /** The requested limits that the kernel does not support. The warnings are those of dockerd 28. */
-export function discardedLimits(asked: Asked, facts: HostFacts): readonly DiscardedLimit[] {
-  return [...memoryRows(asked, facts), ...processorRows(asked, facts), ...blockRows(asked, facts)].flatMap(
+export function discardedLimits(requested: Asked, facts: HostFacts): readonly DiscardedLimit[] {
+  return [...memoryRows(requested, facts), ...processorRows(requested, facts), ...blockRows(requested, facts)].flatMap(
     ([lacks, warning, instead]) => (lacks ? [{ warning, instead }] : []),
   )
 }
 
-function memoryRows(asked: Asked, { controllers, cgroupVersion, hasSwapLimit }: HostFacts): readonly Row[] {
-  const isLimited = (asked.Memory ?? 0) > 0
+function memoryRows(requested: Asked, { controllers, cgroupVersion, hasSwapLimit }: HostFacts): readonly Row[] {
+  const isLimited = (requested.Memory ?? 0) > 0
   const hasMemory = controllers.has('memory')
   const hasVersion1 = hasMemory && cgroupVersion === 1
   return [
@@ -32,37 +32,37 @@ function memoryRows(asked: Asked, { controllers, cgroupVersion, hasSwapLimit }: 
       { Memory: 0, MemorySwap: -1 },
     ],
     [
-      isLimited && hasMemory && asked.MemorySwap !== -1 && !hasSwapLimit,
+      isLimited && hasMemory && requested.MemorySwap !== -1 && !hasSwapLimit,
       `Your kernel does not support swap limit capabilities ${DISCARDED} Memory limited without swap.`,
       { MemorySwap: -1 },
     ],
     [
-      (asked.MemorySwappiness ?? -1) >= 0 && !hasVersion1,
+      (requested.MemorySwappiness ?? -1) >= 0 && !hasVersion1,
       `Your kernel does not support memory swappiness capabilities ${DISCARDED} Memory swappiness discarded.`,
       { MemorySwappiness: null },
     ],
     [
-      (asked.MemoryReservation ?? 0) > 0 && !hasMemory,
+      (requested.MemoryReservation ?? 0) > 0 && !hasMemory,
       `Your kernel does not support memory soft limit capabilities ${DISCARDED} Limitation discarded.`,
       { MemoryReservation: 0 },
     ],
     [
-      (asked.KernelMemory ?? 0) > 0,
+      (requested.KernelMemory ?? 0) > 0,
       `Your kernel does not support kernel memory limit capabilities ${DISCARDED} Limitation discarded.`,
       {},
     ],
     [
-      (asked.KernelMemoryTCP ?? 0) > 0 && !hasVersion1,
+      (requested.KernelMemoryTCP ?? 0) > 0 && !hasVersion1,
       `Your kernel does not support kernel memory TCP limit capabilities ${DISCARDED} Limitation discarded.`,
       { KernelMemoryTCP: 0 },
     ],
     [
-      asked.OomKillDisable === true && !hasVersion1,
+      requested.OomKillDisable === true && !hasVersion1,
       'Your kernel does not support OomKillDisable. OomKillDisable discarded.',
       { OomKillDisable: false },
     ],
     [
-      asked.OomKillDisable === true && hasVersion1 && !isLimited,
+      requested.OomKillDisable === true && hasVersion1 && !isLimited,
       'OOM killer is disabled for the container, but no memory limit is set, this can result in the system ' +
         'running out of resources.',
       {},
@@ -70,42 +70,42 @@ function memoryRows(asked: Asked, { controllers, cgroupVersion, hasSwapLimit }: 
   ]
 }
 
-function processorRows(asked: Asked, { controllers }: HostFacts): readonly Row[] {
+function processorRows(requested: Asked, { controllers }: HostFacts): readonly Row[] {
   const hasCpu = controllers.has('cpu')
   return [
     [
-      (asked.PidsLimit ?? 0) > 0 && !controllers.has('pids'),
+      (requested.PidsLimit ?? 0) > 0 && !controllers.has('pids'),
       `Your kernel does not support PIDs limit capabilities ${DISCARDED} PIDs limit discarded.`,
       { PidsLimit: null },
     ],
     [
-      (asked.CpuShares ?? 0) > 0 && !hasCpu,
+      (requested.CpuShares ?? 0) > 0 && !hasCpu,
       `Your kernel does not support CPU shares ${DISCARDED} Shares discarded.`,
       { CpuShares: 0 },
     ],
     [
-      ((asked.CpuPeriod ?? 0) !== 0 || (asked.CpuQuota ?? 0) !== 0) && !hasCpu,
+      ((requested.CpuPeriod ?? 0) !== 0 || (requested.CpuQuota ?? 0) !== 0) && !hasCpu,
       'Your kernel does not support CPU CFS scheduler. CPU period/quota discarded.',
       { CpuPeriod: 0, CpuQuota: 0 },
     ],
     [
-      ((asked.CpusetCpus ?? '') !== '' || (asked.CpusetMems ?? '') !== '') && !controllers.has('cpuset'),
+      ((requested.CpusetCpus ?? '') !== '' || (requested.CpusetMems ?? '') !== '') && !controllers.has('cpuset'),
       `Your kernel does not support cpuset ${DISCARDED} Cpuset discarded.`,
       { CpusetCpus: '', CpusetMems: '' },
     ],
-    [(asked.CpuPercent ?? 0) > 0, 'linux does not support CPU percent. Percent discarded.', { CpuPercent: 0 }],
+    [(requested.CpuPercent ?? 0) > 0, 'linux does not support CPU percent. Percent discarded.', { CpuPercent: 0 }],
   ]
 }
 
-function blockRows(asked: Asked, { hasBlockWeight }: HostFacts): readonly Row[] {
+function blockRows(requested: Asked, { hasBlockWeight }: HostFacts): readonly Row[] {
   return [
     [
-      (asked.BlkioWeight ?? 0) > 0 && !hasBlockWeight,
+      (requested.BlkioWeight ?? 0) > 0 && !hasBlockWeight,
       `Your kernel does not support Block I/O weight ${DISCARDED} Weight discarded.`,
       { BlkioWeight: 0 },
     ],
     [
-      (asked.BlkioWeightDevice ?? []).length > 0 && !hasBlockWeight,
+      (requested.BlkioWeightDevice ?? []).length > 0 && !hasBlockWeight,
       `Your kernel does not support Block I/O weight_device ${DISCARDED} Weight-device discarded.`,
       { BlkioWeightDevice: [] },
     ],

@@ -3,7 +3,7 @@ import { ShoalError } from '../../../../src/base/errors.ts'
 import type { CgroupController, Kernel } from '../../../kernel/kernel.ts'
 import { linearWeight, type CpuWeight } from '../../runtime/cpu-weight.ts'
 import { CPU_PERIOD_US, cpuQuota } from '../../runtime/oci-resources.ts'
-import { deviceWrites, evenWeight, type CgroupWrite } from './device-limits.ts'
+import { deviceWrites, ioWeight, type CgroupWrite } from './device-limits.ts'
 
 /** The writes that change a running container's limits, in order. `before` is what its cgroup has now. */
 export function cgroupWrites(
@@ -38,7 +38,7 @@ export function cgroupWrites(
   if ((before.PidsLimit ?? 0) !== (after.PidsLimit ?? 0)) write('pids', 'pids.max', after.PidsLimit || 'max')
   if (changed('BlkioWeight')) {
     if (version === 1) write('blkio', 'blkio.weight', after.BlkioWeight ?? 0)
-    else write('blkio', 'io.weight', `default ${evenWeight(after.BlkioWeight ?? 10)}`)
+    else write('blkio', 'io.weight', `default ${ioWeight(after.BlkioWeight ?? 10)}`)
   }
   return [...writes, ...deviceWrites(before, after, version)]
 }

@@ -122,7 +122,7 @@ export class ContainerProcesses {
       })
     } catch (error) {
       for (const attachment of attachments) attachment.endOutput()
-      throw error instanceof RuntimeFailed ? await explained(error, surroundings.rootfs, spec.process) : error
+      throw error instanceof RuntimeFailed ? await explainFailure(error, surroundings.rootfs, spec.process) : error
     }
   }
 
@@ -166,7 +166,7 @@ async function refuseWithoutInterpreter(rootfs: string, { process, mounts }: Oci
 }
 
 /** Replaces an unknown runtime error by the cause found in the container's files. */
-async function explained(failed: RuntimeFailed, rootfs: string, process: OciProcess): Promise<RuntimeFailed> {
+async function explainFailure(failed: RuntimeFailed, rootfs: string, process: OciProcess): Promise<RuntimeFailed> {
   if (!isUnexplained({ error: failed.failure, exitCode: failed.exitCode })) return failed
   const fault = await commandFault(rootfs, process)
   if (fault === undefined) return failed

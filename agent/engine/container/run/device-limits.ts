@@ -20,7 +20,7 @@ const THROTTLES = {
 } as const
 
 /** Limits by device number, such as "8:0". */
-type Limits = ReadonlyMap<string, number>
+type DeviceLimits = ReadonlyMap<string, number>
 
 /**
  * The writes for changed limits of single devices; removed ones are lifted.
@@ -29,29 +29,29 @@ type Limits = ReadonlyMap<string, number>
 export function deviceWrites(before: HostConfig, after: HostConfig, version: 1 | 2): readonly CgroupWrite[] {
   const [old, now] = [throttlesOf(before), throttlesOf(after)]
   const throttles = Object.entries(THROTTLES).flatMap(([name, [file, key]]) => {
-    const limits = (lists: typeof old): Limits =>
+    const limits = (lists: typeof old): DeviceLimits =>
       new Map((lists[name] ?? []).map(({ major, minor, rate }) => [`${major}:${minor}`, rate]))
     return version === 1
-      ? changes(limits(old), limits(now), { file, textOf: rate => String(rate ?? 0) })
-      : changes(limits(old), limits(now), { file: 'io.max', textOf: rate => `${key}=${rate ?? 'max'}` })
+      ? changedDeviceWrites(limits(old), limits(now), { file, textOf: rate => String(rate ?? 0) })
+      : changedDeviceWrites(limits(old), limits(now), { file: 'io.max', textOf: rate => `${key}=${rate ?? 'max'}` })
   })
-  const weights = (host: HostConfig): Limits =>
+  const weights = (host: HostConfig): DeviceLimits =>
     new Map(deviceWeightsOf(host).map(({ major, minor, weight }) => [`${major}:${minor}`, weight]))
   const weight =
     version === 1
       ? { file: 'blkio.weight_device', textOf: (value?: number) => String(value ?? 0) }
-      : { file: 'io.weight', textOf: (value?: number) => (value === undefined ? 'default' : String(evenWeight(value))) }
-  return [...throttles, ...changes(weights(before), weights(after), weight)]
+      : { file: 'io.weight', textOf: (value?: number) => (value === undefined ? 'default' : String(ioWeight(value))) }
+  return [...throttles, ...changedDeviceWrites(weights(before), weights(after), weight)]
 }
 
 /** Converts a blkio weight (10 to 1000) to an io weight (1 to 10000). */
-export function evenWeight(weight: number): number {
+export function ioWeight(weight: number): number {
   return Math.floor(1 + ((Math.max(weight, 10) - 10) * 9999) / 990)
 }
 
-function changes(
-  before: Limits,
-  after: Limits,
+function changedDeviceWrites(
+  before: DeviceLimits,
+  after: DeviceLimits,
   { file, textOf }: { readonly file: string; readonly textOf: (value?: number) => string },
 ): readonly CgroupWrite[] {
   return [...new Set([...before.keys(), ...after.keys()])]

@@ -42,10 +42,10 @@ export function validPlan(record: ContainerRecord): LogPlan | undefined {
 /** The arguments of planLog(). */
 export function planned({ hostConfig, ...record }: ContainerRecord): Parameters<typeof planLog> {
   const { Type: type, Config } = hostConfig.LogConfig ?? {}
-  return [type ?? 'json-file', Config ?? {}, logged(record)]
+  return [type ?? 'json-file', Config ?? {}, loggedContainerOf(record)]
 }
 
-function logged({
+function loggedContainerOf({
   id,
   name,
   created,

@@ -62,7 +62,7 @@ async function readStopped(files: Files, path: string): Promise<string | null | 
   const mount = files.mounts
     .filter(({ destination }) => `${inside}/`.startsWith(join(destination, '/')))
     .toSorted((a, b) => b.destination.length - a.destination.length)[0]
-  if (mount === undefined) return readOwn(join(files.rootfs, inside))
+  if (mount === undefined) return readFromRootfs(join(files.rootfs, inside))
   const at = await pathIn(mount, inside)
   if (at === undefined) return undefined
   const found = await stat(at).catch((error: NodeJS.ErrnoException) => error)
@@ -85,7 +85,7 @@ function isMissing({ code }: NodeJS.ErrnoException): boolean {
 }
 
 /** Reads from the root file system synchronously. That is safe because it is local, whereas a mount may be remote. */
-function readOwn(path: string): string | null {
+function readFromRootfs(path: string): string | null {
   try {
     if (statSync(path, { throwIfNoEntry: false })?.isFile() !== true) return null
     const fd = openSync(path, 'r')

@@ -54,7 +54,7 @@ export class MountSources {
       const Propagation = mount.Type === 'bind' ? this.#propagation(source, mount.Propagation) : mount.Propagation
       result.push(ociMount({ ...mount, Propagation }, source, this.#sourceFacts(mount, source)))
     }
-    return [...result, ...this.#ownFiles(container, sandbox)]
+    return [...result, ...this.#etcFileMounts(container, sandbox)]
   }
 
   sharedMemory(record: ContainerRecord): Promise<SpecInput['shm']> {
@@ -111,19 +111,19 @@ export class MountSources {
   #propagation(source: string, mode: string): string {
     if (!/shared|slave/.test(mode)) return mode
     const { mounts, dataRoot } = this.#options
-    const there = mounts.propagation(source)
-    if (there === undefined || there.isShared || (mode.includes('slave') && there.isSlave)) return mode
+    const hostMount = mounts.propagation(source)
+    if (hostMount === undefined || hostMount.isShared || (mode.includes('slave') && hostMount.isSlave)) return mode
     if (mode === defaultPropagation(source, dataRoot)) return 'rprivate'
     throw new ShoalError(
       'invalid-argument',
       'not-a-shared-mount',
-      `path ${source} is mounted on ${there.mountPoint} but it is not a ` +
+      `path ${source} is mounted on ${hostMount.mountPoint} but it is not a ` +
         `shared${mode.includes('slave') ? ' or slave' : ''} mount`,
     )
   }
 
   /** /etc/hosts, /etc/hostname and /etc/resolv.conf, unless the user mounts over them. */
-  #ownFiles(container: Container, sandbox: ContainerSandbox): readonly OciMount[] {
+  #etcFileMounts(container: Container, sandbox: ContainerSandbox): readonly OciMount[] {
     const { table, roots } = this.#options
     const directory = table.directory(container.id)
     const view = (path: string): string => roots.mapped(container.record)?.view(path) ?? path

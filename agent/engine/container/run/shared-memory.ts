@@ -15,7 +15,7 @@ export interface SharedMemoryOptions {
   readonly mounts: KernelMounts
 }
 
-const RESTRICTIONS = ['nosuid', 'nodev', 'noexec'] as const
+const SHM_RESTRICTIONS = ['nosuid', 'nodev', 'noexec'] as const
 
 /** Chooses the source of a container's /dev/shm. Other containers can join only a shareable one. */
 export class SharedMemory {
@@ -34,21 +34,21 @@ export class SharedMemory {
       const mapped = roots.mapped(record)
       const owner = mapped === undefined ? undefined : rootOf(mapped.ids)
       const source = await hostMounts.shareMemory(record.id, sizeBytes, owner)
-      return { kind: 'bind', source, restrictions: RESTRICTIONS }
+      return { kind: 'bind', source, restrictions: SHM_RESTRICTIONS }
     }
     if (!mode.startsWith('container:')) return { kind: 'own' }
-    const source = this.#donated(mode.slice('container:'.length))
+    const source = this.#donorPath(mode.slice('container:'.length))
     return { kind: 'bind', source, restrictions: mounts.restrictions(source) }
   }
 
-  #donated(ref: string): string {
+  #donorPath(ref: string): string {
     const donor = this.#options.table.get(ref)
     const refuse = (code: ErrorCode, reason: string): ShoalError =>
       new ShoalError('conflict', code, `failed to join IPC namespace: container ${donor.id}${reason}`)
     if (!isUp(donor.state)) throw refuse('not-running', ' is not running')
     const mode = donor.record.hostConfig.IpcMode ?? ''
     if (mode === 'host') return '/dev/shm'
-    if (mode.startsWith('container:')) return this.#donated(mode.slice('container:'.length))
+    if (mode.startsWith('container:')) return this.#donorPath(mode.slice('container:'.length))
     if (mode !== 'shareable')
       throw refuse('not-shareable', ': non-shareable IPC (hint: use IpcMode:shareable for the donor container)')
     return this.#options.hostMounts.sharedMemoryPath(donor.id)

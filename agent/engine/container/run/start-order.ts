@@ -18,7 +18,7 @@ export function startOrder<T extends Startable>(
     // Links and volumes may form a cycle.
     if (visiting.has(container)) return
     visiting.add(container)
-    for (const other of joined(container, find)) visit(other)
+    for (const other of dependenciesOf(container, find)) visit(other)
     ordered.add(container)
   }
   for (const container of containers) if (fixedAddresses(container).length > 0) visit(container)
@@ -36,7 +36,10 @@ function orNone<T>(read: () => readonly T[]): readonly T[] {
 }
 
 /** Containers that should start before this one. */
-export function joined<T extends Startable>({ hostConfig }: T, find: (ref: string) => T | undefined): readonly T[] {
+export function dependenciesOf<T extends Startable>(
+  { hostConfig }: T,
+  find: (ref: string) => T | undefined,
+): readonly T[] {
   return orNone(() => {
     const modes = [hostConfig.NetworkMode, hostConfig.PidMode, hostConfig.IpcMode]
     const refs = [

@@ -7,7 +7,7 @@ import { isUp, type ContainerRecord } from '../record/container-record.ts'
 import type { ContainerTable } from '../record/container-table.ts'
 import type { Lifecycle } from './lifecycle.ts'
 import { comesBack, startsWithDaemon } from '../record/restart-policy.ts'
-import { joined, startOrder } from './start-order.ts'
+import { dependenciesOf, startOrder } from './start-order.ts'
 
 export interface StartWithDaemonOptions {
   readonly table: ContainerTable
@@ -34,7 +34,7 @@ export async function startContainersWithDaemon(
     const container = table.find(id)
     if (container === undefined || isUp(container.state)) continue
     const start = (): Promise<void> => startOne(lifecycle, container, lost.has(container))
-    const before = joined(container.record, find).flatMap(other => waiting.get(other.id) ?? [])
+    const before = dependenciesOf(container.record, find).flatMap(other => waiting.get(other.id) ?? [])
     const needsPlugin = container.record.mounts.some(
       mount => mount.Type === 'volume' && mount.Name !== undefined && volumes.isOfPlugin(mount.Name),
     )
@@ -60,8 +60,8 @@ function findOne(table: ContainerTable, ref: string): ContainerRecord | undefine
 
 async function startOne(lifecycle: Lifecycle, container: Container, isLost: boolean): Promise<void> {
   const endedWithMachine = isLost || container.state.endedWithMachine === true
-  const comes =
+  const shouldStart =
     startsWithDaemon(container.record) || (endedWithMachine && comesBack(container.record, container.state.exitCode))
-  if (comes) await lifecycle.startWithDaemon(container)
+  if (shouldStart) await lifecycle.startWithDaemon(container)
   else if (container.state.status === 'exited') await lifecycle.retry(container)
 }

@@ -21,14 +21,14 @@ const ESCAPED = Uint8Array.from(
 )
 
 /** Receives `bytes[from, to)`, which are valid only during the call. */
-export type TakePiece = (bytes: Buffer, from: number, to: number, isError: boolean, at: Moment) => void
+export type OnPiece = (bytes: Buffer, from: number, to: number, isError: boolean, at: Moment) => void
 
 /**
  * Reads complete lines of a json-file log as the monitor writes them (json.c), and skips damaged ones. Their attributes
  * are left out: roles that may read logs must not see them. Unescapes in place, which is many times as fast as
  * JSON.parse.
  */
-export function readJsonPieces(bytes: Buffer, take: TakePiece): void {
+export function readJsonPieces(bytes: Buffer, onPiece: OnPiece): void {
   let secondsAt = -1
   let second = NaN
   for (let start = 0, end = bytes.indexOf(NEWLINE); end >= 0; start = end + 1, end = bytes.indexOf(NEWLINE, start)) {
@@ -41,7 +41,7 @@ export function readJsonPieces(bytes: Buffer, take: TakePiece): void {
     }
     let ns = 0
     for (let at = timeAt + SECONDS_LENGTH + 1; at < end - 3; at++) ns = ns * 10 + (bytes[at] ?? 0) - ZERO
-    if (second >= 0 && ns >= 0 && ns < 1e9) unescape(bytes, from, timeAt, { second, ns }, take)
+    if (second >= 0 && ns >= 0 && ns < 1e9) unescape(bytes, from, timeAt, { second, ns }, onPiece)
   }
 }
 
@@ -50,11 +50,11 @@ function isSameSecond(bytes: Buffer, one: number, other: number): boolean {
   return true
 }
 
-function unescape(bytes: Buffer, from: number, limit: number, moment: Moment, take: TakePiece): void {
+function unescape(bytes: Buffer, from: number, limit: number, moment: Moment, onPiece: OnPiece): void {
   let to = from
   for (let at = from; at < limit; at++) {
     const byte = bytes[at] ?? QUOTE
-    if (byte === QUOTE) return take(bytes, from, to, bytes[at + TO_STREAM] === LOWER_E, moment)
+    if (byte === QUOTE) return onPiece(bytes, from, to, bytes[at + TO_STREAM] === LOWER_E, moment)
     if (byte !== BACKSLASH) bytes[to++] = byte
     else if (bytes[++at] !== LOWER_U) bytes[to++] = ESCAPED[bytes[at] ?? 0] ?? 0
     else {

@@ -36,7 +36,7 @@ export interface KeptLogsOptions extends KeptLogSupport {
   readonly tasks: TaskGroup
 }
 
-interface Waiting {
+interface PendingLog {
   readonly log: TaskLog
   readonly purged: AbortController
 }
@@ -45,11 +45,11 @@ interface Waiting {
 export class KeptLogs {
   readonly #options: KeptLogsOptions
   readonly #archive: LogArchive
-  readonly #waiting = new Set<Waiting>()
+  readonly #waiting = new Set<PendingLog>()
   /** Compresses one log at a time, in folder order, so that a segment's header can name the unfinished one. */
   readonly #packing = new Mutex()
   #lastNumber = 0
-  #isWatching = false
+  #isTrimming = false
 
   private constructor(options: KeptLogsOptions, archive: LogArchive) {
     this.#options = options
@@ -64,7 +64,7 @@ export class KeptLogs {
     const kept = new KeptLogs(options, await LogArchive.open(root, clock))
     for (const name of (await readdir(join(root, WAITING)).catch(() => [])).sort((a, b) => Number(a) - Number(b)))
       await kept.#resume(name)
-    kept.#watchAges()
+    kept.#startTrimming()
     return kept
   }
 
@@ -202,7 +202,7 @@ export class KeptLogs {
         const { LogPacker } = await import('./log-packer.ts')
         const parts = { archive: this.#archive, compressor: await compressor(), limits: () => this.#limits(), logger }
         await new LogPacker(parts, log, signal).run(forget)
-        this.#watchAges()
+        this.#startTrimming()
       } catch (error) {
         if (signal.aborted) return
         const { service, id: task } = log.task
@@ -215,9 +215,9 @@ export class KeptLogs {
   }
 
   /** Starts periodic trimming once there is a kept log. A host without any needs no timer. */
-  #watchAges(): void {
-    if (this.#isWatching || this.#archive.services.length === 0) return
-    this.#isWatching = true
+  #startTrimming(): void {
+    if (this.#isTrimming || this.#archive.services.length === 0) return
+    this.#isTrimming = true
     this.#options.tasks.run('trim kept logs', async signal => {
       for (; ; await this.#options.clock.sleep(TRIM_MS, signal)) await this.trim()
     })

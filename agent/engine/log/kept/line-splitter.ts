@@ -1,6 +1,6 @@
 import { wholeCharactersEnd } from '../../../../src/base/text/whole-characters.ts'
 import { RECORD_HEAD } from '../record-head.ts'
-import { readJsonPieces, type TakePiece } from './json-pieces.ts'
+import { readJsonPieces, type OnPiece } from './json-pieces.ts'
 import type { BlockBuilder } from './line-block.ts'
 import { momentOf, type LineTime, type Moment } from './line-time.ts'
 
@@ -23,7 +23,7 @@ export class LineSplitter {
   readonly #options: LineSplitterOptions
   readonly #after: Moment
   /** The unfinished lines of standard output and standard error. */
-  readonly #open = [new OpenLine(), new OpenLine()] as const
+  readonly #open = [new PartialLine(), new PartialLine()] as const
   #latest: Moment = { second: 0, ns: 0 }
 
   constructor(builder: BlockBuilder, options: LineSplitterOptions) {
@@ -49,7 +49,7 @@ export class LineSplitter {
     for (const [stream, open] of this.#open.entries()) if (open.length > 0) this.#addOpen(open, stream === 1)
   }
 
-  readonly #piece: TakePiece = (bytes, start, end, isError, at) => {
+  readonly #piece: OnPiece = (bytes, start, end, isError, at) => {
     const after = this.#after
     if (at.second < after.second || (at.second === after.second && at.ns <= after.ns)) return
     this.#latest = at
@@ -75,7 +75,7 @@ export class LineSplitter {
     return to
   }
 
-  #addOpen(open: OpenLine, isError: boolean, end = open.length): void {
+  #addOpen(open: PartialLine, isError: boolean, end = open.length): void {
     this.#add(open.bytes, 0, end, isError)
     open.length = open.bytes.copy(open.bytes, 0, end, open.length)
   }
@@ -86,7 +86,7 @@ export class LineSplitter {
   }
 }
 
-class OpenLine {
+class PartialLine {
   bytes: Buffer = Buffer.alloc(0)
   length = 0
 

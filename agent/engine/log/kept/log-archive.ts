@@ -19,7 +19,7 @@ interface Segment {
   bytes: number
 }
 
-interface Shelf {
+interface ServiceFolder {
   readonly service: string
   /** The oldest first. */
   readonly segments: Segment[]
@@ -37,7 +37,7 @@ export interface KeptUsage {
 export class LogArchive {
   readonly #root: string
   readonly #clock: Clock
-  readonly #shelves = new Map<string, Shelf>()
+  readonly #folders = new Map<string, ServiceFolder>()
   readonly #changes = new Mutex()
 
   private constructor(root: string, clock: Clock) {
@@ -53,8 +53,8 @@ export class LogArchive {
   }
 
   get usage(): KeptUsage {
-    const usage = { bytes: 0, files: 0, services: this.#shelves.size }
-    for (const { bytes, segments } of this.#shelves.values()) {
+    const usage = { bytes: 0, files: 0, services: this.#folders.size }
+    for (const { bytes, segments } of this.#folders.values()) {
       usage.bytes += bytes
       usage.files += segments.length + 1
     }
@@ -62,12 +62,12 @@ export class LogArchive {
   }
 
   get services(): readonly string[] {
-    return [...this.#shelves.keys()]
+    return [...this.#folders.keys()]
   }
 
   /** The oldest first. */
   segmentPaths(service: string): readonly string[] {
-    return (this.#shelves.get(service)?.segments ?? []).map(segment => this.#path(service, segment))
+    return (this.#folders.get(service)?.segments ?? []).map(segment => this.#path(service, segment))
   }
 
   /** How many of the container's blocks were already stored before an interruption. */
@@ -83,12 +83,12 @@ export class LogArchive {
   async append(service: string, batch: Batch, limits: KeptLimits, signal: AbortSignal): Promise<void> {
     await this.#changes.run(async () => {
       signal.throwIfAborted()
-      const shelf = this.#shelfOf(service)
+      const folder = this.#folderOf(service)
       try {
-        const { segment, header } = (await this.#openSegment(shelf, limits)) ?? (await this.#newSegment(shelf, batch))
-        resize(shelf, segment, await appendBatch(this.#path(service, segment), header, batch))
+        const { segment, header } = (await this.#openSegment(folder, limits)) ?? (await this.#newSegment(folder, batch))
+        resize(folder, segment, await appendBatch(this.#path(service, segment), header, batch))
       } finally {
-        if (shelf.segments.length === 0) await this.#removeShelf(shelf)
+        if (folder.segments.length === 0) await this.#removeFolder(folder)
       }
       await this.#trim(limits)
     })
@@ -98,8 +98,8 @@ export class LogArchive {
   async trim(limits: KeptLimits): Promise<void> {
     await this.#changes.run(async () => {
       const oldestMs = this.#clock.nowMs() - limits.ageMs - limits.segmentMs
-      for (const shelf of this.#shelves.values())
-        while ((shelf.segments[0]?.createdMs ?? Infinity) <= oldestMs) await this.#removeOldest(shelf)
+      for (const folder of this.#folders.values())
+        while ((folder.segments[0]?.createdMs ?? Infinity) <= oldestMs) await this.#removeOldest(folder)
       await this.#trim(limits)
     })
   }
@@ -109,7 +109,7 @@ export class LogArchive {
     return this.#changes.run(async () => {
       const before = this.usage.bytes
       while (before - this.usage.bytes < bytes) {
-        const largest = this.#largest(shelf => (shelf.segments.length > 1 ? shelf.bytes : 0))
+        const largest = this.#largest(folder => (folder.segments.length > 1 ? folder.bytes : 0))
         if (largest === undefined || largest.segments.length <= 1) break
         await this.#removeOldest(largest)
       }
@@ -120,47 +120,47 @@ export class LogArchive {
   /** Deletes all of a service's segments. Resolves with the bytes that were freed. */
   async remove(service: string): Promise<number> {
     return this.#changes.run(async () => {
-      const shelf = this.#shelves.get(service)
-      if (shelf !== undefined) await this.#removeShelf(shelf)
-      return shelf?.bytes ?? 0
+      const folder = this.#folders.get(service)
+      if (folder !== undefined) await this.#removeFolder(folder)
+      return folder?.bytes ?? 0
     })
   }
 
   /** Always takes from the service that has the most, so each keeps at least an equal share. */
   async #trim({ bytesMax, filesMax }: KeptLimits): Promise<void> {
     for (let { bytes, files } = this.usage; bytes > bytesMax || files > filesMax; { bytes, files } = this.usage) {
-      const largest = this.#largest(bytes > bytesMax ? shelf => shelf.bytes : shelf => shelf.segments.length)
+      const largest = this.#largest(bytes > bytesMax ? folder => folder.bytes : folder => folder.segments.length)
       if (largest === undefined) return
       await this.#removeOldest(largest)
     }
   }
 
   /** The largest folder by `sizeOf`. In a tie, the one with the oldest segment. */
-  #largest(sizeOf: (shelf: Shelf) => number): Shelf | undefined {
-    const createdMs = (shelf: Shelf): number => shelf.segments[0]?.createdMs ?? 0
-    let found: Shelf | undefined
-    for (const shelf of this.#shelves.values())
-      if (found === undefined || (sizeOf(shelf) - sizeOf(found) || createdMs(found) - createdMs(shelf)) > 0)
-        found = shelf
+  #largest(sizeOf: (folder: ServiceFolder) => number): ServiceFolder | undefined {
+    const createdMs = (folder: ServiceFolder): number => folder.segments[0]?.createdMs ?? 0
+    let found: ServiceFolder | undefined
+    for (const folder of this.#folders.values())
+      if (found === undefined || (sizeOf(folder) - sizeOf(found) || createdMs(found) - createdMs(folder)) > 0)
+        found = folder
     return found
   }
 
-  async #removeOldest(shelf: Shelf): Promise<void> {
-    const [oldest, next] = shelf.segments
-    if (oldest === undefined || next === undefined) return this.#removeShelf(shelf)
-    await rm(this.#path(shelf.service, oldest), { force: true })
-    shelf.segments.shift()
-    shelf.bytes -= oldest.bytes
+  async #removeOldest(folder: ServiceFolder): Promise<void> {
+    const [oldest, next] = folder.segments
+    if (oldest === undefined || next === undefined) return this.#removeFolder(folder)
+    await rm(this.#path(folder.service, oldest), { force: true })
+    folder.segments.shift()
+    folder.bytes -= oldest.bytes
   }
 
-  async #removeShelf(shelf: Shelf): Promise<void> {
-    await rm(join(this.#root, shelf.service), { recursive: true, force: true })
-    shelf.segments.length = 0
-    this.#shelves.delete(shelf.service)
+  async #removeFolder(folder: ServiceFolder): Promise<void> {
+    await rm(join(this.#root, folder.service), { recursive: true, force: true })
+    folder.segments.length = 0
+    this.#folders.delete(folder.service)
   }
 
   async #openSegment(
-    { service, segments }: Shelf,
+    { service, segments }: ServiceFolder,
     { segmentBytes, segmentMs }: KeptLimits,
   ): Promise<{ readonly segment: Segment; readonly header: SegmentHeader } | undefined> {
     const segment = segments.at(-1)
@@ -171,34 +171,34 @@ export class LogArchive {
   }
 
   async #newSegment(
-    shelf: Shelf,
+    folder: ServiceFolder,
     { before }: Batch,
   ): Promise<{ readonly segment: Segment; readonly header: SegmentHeader }> {
-    const createdMs = Math.max(Math.floor(this.#clock.nowMs()), (shelf.segments.at(-1)?.createdMs ?? 0) + 1)
+    const createdMs = Math.max(Math.floor(this.#clock.nowMs()), (folder.segments.at(-1)?.createdMs ?? 0) + 1)
     const segment = { createdMs, bytes: 0 }
-    await makeDirectory(join(this.#root, shelf.service), 0o700)
-    const header = await createSegment(this.#path(shelf.service, segment), before)
-    shelf.segments.push(segment)
-    resize(shelf, segment, header.end)
+    await makeDirectory(join(this.#root, folder.service), 0o700)
+    const header = await createSegment(this.#path(folder.service, segment), before)
+    folder.segments.push(segment)
+    resize(folder, segment, header.end)
     return { segment, header }
   }
 
   async #load(service: string): Promise<void> {
-    const shelf = this.#shelfOf(service)
+    const folder = this.#folderOf(service)
     await removeUnfinished(join(this.#root, service))
     const times = (await readdir(join(this.#root, service))).flatMap(name => SEGMENT_NAME.exec(name)?.[1] ?? [])
     for (const createdMs of times.map(Number).sort((a, b) => a - b)) {
       const segment = { createdMs, bytes: 0 }
-      shelf.segments.push(segment)
-      resize(shelf, segment, (await stat(this.#path(service, segment))).size)
+      folder.segments.push(segment)
+      resize(folder, segment, (await stat(this.#path(service, segment))).size)
     }
-    if (times.length === 0) await this.#removeShelf(shelf)
+    if (times.length === 0) await this.#removeFolder(folder)
   }
 
-  #shelfOf(service: string): Shelf {
-    const shelf = this.#shelves.get(service) ?? { service, segments: [], bytes: DISK_BLOCK }
-    this.#shelves.set(service, shelf)
-    return shelf
+  #folderOf(service: string): ServiceFolder {
+    const folder = this.#folders.get(service) ?? { service, segments: [], bytes: DISK_BLOCK }
+    this.#folders.set(service, folder)
+    return folder
   }
 
   #path(service: string, { createdMs }: Segment): string {
@@ -206,8 +206,8 @@ export class LogArchive {
   }
 }
 
-function resize(shelf: Shelf, segment: Segment, length: number): void {
+function resize(folder: ServiceFolder, segment: Segment, length: number): void {
   const bytes = Math.ceil(length / DISK_BLOCK) * DISK_BLOCK
-  shelf.bytes += bytes - segment.bytes
+  folder.bytes += bytes - segment.bytes
   segment.bytes = bytes
 }

@@ -46,8 +46,8 @@ export class LogPacker {
       await this.#storeAll()
     } catch (error) {
       this.#signal.throwIfAborted()
-      const end = await this.#readEnd().finally(async () => (this.#signal.aborted ? undefined : deleteFiles()))
-      await this.#storeEnd(end.batch)
+      const end = await this.#readTail().finally(async () => (this.#signal.aborted ? undefined : deleteFiles()))
+      await this.#storeTail(end.batch)
       if (!end.isAll)
         this.#parts.logger.warn("only the end of a removed task's log is kept", {
           service,
@@ -87,7 +87,7 @@ export class LogPacker {
   }
 
   /** Reads the log's last lines. `isAll` is set if no line was skipped. */
-  async #readEnd(): Promise<{ readonly batch: Batch; readonly isAll: boolean }> {
+  async #readTail(): Promise<{ readonly batch: Batch; readonly isAll: boolean }> {
     using reader = new TaskLogReader(this.#log, this.#stored)
     const isAll = !(await reader.skipTo({ tail: RESCUED_LINES }, this.#signal))
     let batch = emptyBatch({ container: '', blocks: 0 })
@@ -95,7 +95,7 @@ export class LogPacker {
     return { batch, isAll }
   }
 
-  async #storeEnd(batch: Batch): Promise<void> {
+  async #storeTail(batch: Batch): Promise<void> {
     if (batch.blocks.length === 0) return
     const { archive, limits } = this.#parts
     const append = async (): Promise<void> => archive.append(this.#log.task.service, batch, limits(), this.#signal)

@@ -30,11 +30,11 @@ export interface SegmentHeader extends Progress {
   readonly last: LineTime
 }
 
-export interface BlockFacts extends Omit<BlockHead, 'marks'> {
+export interface BlockMetadata extends Omit<BlockHead, 'marks'> {
   readonly task: LoggedTask
 }
 
-export interface StoredBlock extends BlockFacts, BlockHead {
+export interface StoredBlock extends BlockMetadata, BlockHead {
   readonly frame: Buffer
 }
 
@@ -77,16 +77,16 @@ export function measureBlock(prefix: Buffer): { readonly whole: number; readonly
 }
 
 /** Reads a block's JSON metadata, without verifying the checksum. */
-export function decodeFacts(start: Buffer): BlockFacts | undefined {
-  const facts = parsed<BlockFacts>(start, BLOCK_PREFIX, BLOCK_PREFIX + start.readUInt32LE(16))
-  return hasTimes(facts) && typeof facts.task?.id === 'string' ? (facts as BlockFacts) : undefined
+export function decodeBlockMetadata(start: Buffer): BlockMetadata | undefined {
+  const facts = parsed<BlockMetadata>(start, BLOCK_PREFIX, BLOCK_PREFIX + start.readUInt32LE(16))
+  return hasTimes(facts) && typeof facts.task?.id === 'string' ? (facts as BlockMetadata) : undefined
 }
 
 /** Undefined for a damaged block. */
 export function decodeBlock(bytes: Buffer): StoredBlock | undefined {
   const lengths = measureBlock(bytes)
   if (lengths?.whole !== bytes.length || crc32(bytes.subarray(CHECKED_FROM)) !== bytes.readUInt32LE(8)) return undefined
-  const facts = decodeFacts(bytes)
+  const facts = decodeBlockMetadata(bytes)
   const frameAt = bytes.length - bytes.readUInt32LE(12)
   // The marks are copied, since they are held longer than the frame.
   return (

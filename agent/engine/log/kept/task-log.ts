@@ -32,7 +32,7 @@ export interface TaskLog {
   readonly tty: boolean
 }
 
-export interface WantedPart {
+export interface LogRange {
   readonly since?: LineTime | undefined
   /** Exclusive. */
   readonly until?: LineTime | undefined
@@ -73,7 +73,7 @@ export class TaskLogReader implements Disposable {
   }
 
   /** Skips most of the lines before the wanted ones. Resolves with whether it has skipped any. */
-  async skipTo({ since, until, tail }: WantedPart, signal: AbortSignal): Promise<boolean> {
+  async skipTo({ since, until, tail }: LogRange, signal: AbortSignal): Promise<boolean> {
     const start = this.#cursor.position
     const [sinceNs, endNs] = [nsOf(since), nsOf(until)]
     const untilNs = endNs === undefined ? undefined : endNs - 1n

@@ -32,7 +32,7 @@ export function coversNames(wildcard: HttpCertificate | undefined, nowMs: number
   return nowMs < wildcard.notBeforeMs + (wildcard.notAfterMs - wildcard.notBeforeMs) * COVERS_UNTIL
 }
 
-export function isOfAnother(certificate: HttpCertificate, directory: string): boolean {
+export function isFromOtherDirectory(certificate: HttpCertificate, directory: string): boolean {
   return (certificate.directory ?? directory) !== directory
 }
 
@@ -44,7 +44,7 @@ export function newOrderLimit(
 ): { readonly error: string; readonly untilMs: number } | undefined {
   for (const certificate of certificates) {
     const { error } = certificate
-    if (!/too many new orders/i.test(error) || isOfAnother(certificate, directory)) continue
+    if (!/too many new orders/i.test(error) || isFromOtherDirectory(certificate, directory)) continue
     const untilMs = certificate.limitedUntilMs ?? retryTimeOf(error) ?? 0
     if (nowMs < untilMs) return { error, untilMs }
   }

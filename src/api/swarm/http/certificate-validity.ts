@@ -1,4 +1,3 @@
-
 /** A certificate that was just issued may start a little ahead of this clock. */
 const CLOCK_SKEW_MS = 5 * 60_000
 
@@ -15,7 +14,7 @@ export function isNotYetValid({ notBeforeMs }: Validity, nowMs: number): boolean
 }
 
 /** Also true once the certificate has expired. */
-export function isEndingSoon({ notBeforeMs, notAfterMs }: Validity, nowMs: number): boolean {
+export function isExpiringSoon({ notBeforeMs, notAfterMs }: Validity, nowMs: number): boolean {
   return notAfterMs - nowMs <= Math.min(OWN_WARNING_MS, (notAfterMs - notBeforeMs) / 3)
 }
 

@@ -6,7 +6,7 @@ import type { LabelReport } from './label-report.ts'
 import { lacksGuardOf } from './route-parts.ts'
 import type { Front } from './traefik/routers.ts'
 
-const NOWHERE = 'it redirects to HTTPS, and no router is there; add one with entrypoints=websecure and tls=true'
+const NO_HTTPS_ROUTER = 'it redirects to HTTPS, and no router is there; add one with entrypoints=websecure and tls=true'
 
 /**
  * Merges the plain HTTP and HTTPS routers of each host and path into one route. Where Traefik would serve only HTTPS,
@@ -20,7 +20,7 @@ export function joinFronts(fronts: readonly Front[], report: LabelReport): reado
     ),
   )
   const [first] = fronts
-  if (routes.length === 0 && first !== undefined) throw badLabelText(first.label, NOWHERE)
+  if (routes.length === 0 && first !== undefined) throw badLabelText(first.label, NO_HTTPS_ROUTER)
   return routes
 }
 
@@ -39,7 +39,7 @@ function joinGroup(group: readonly Front[], ofHost: readonly Front[], report: La
   const [redirecting, serving] = ['redirect', 'plain'].map(kind => open.filter(({ serves }) => serves === kind))
   const plain = highest(serving ?? [], report)
   if (plain !== undefined || !isHostSecured)
-    for (const { label } of redirecting ?? []) report.unsupported(label, NOWHERE)
+    for (const { label } of redirecting ?? []) report.unsupported(label, NO_HTTPS_ROUTER)
   return plain === undefined ? undefined : { ...placeOf(plain), ...plain.target, tls: 'off', redirect: false }
 }
 
@@ -100,11 +100,11 @@ function highest(fronts: readonly Front[], report: LabelReport, place?: 'beside 
   if (first === undefined) return undefined
   for (const other of others.filter(({ target }) => !isDeepStrictEqual(target, first.target))) {
     const { label, priority } = other
-    const asking = priority.value < first.priority.value ? (first.priority.label ?? priority.label) : undefined
+    const priorityLabel = priority.value < first.priority.value ? (first.priority.label ?? priority.label) : undefined
     const text =
       `${first.host}${first.path} has other settings in ${shown(first.label.name)}; leave one of the routers out, ` +
       'or give one a higher priority'
-    if (asking !== undefined) report.newer(asking)
+    if (priorityLabel !== undefined) report.newer(priorityLabel)
     else if (place === undefined && lacksGuardOf(first.target.middlewares, other.target.middlewares))
       throw badLabelText(label, text)
     else if (isServing(first) + isServing(other) > 0) report.unsupported(label, text)

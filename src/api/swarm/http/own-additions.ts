@@ -30,8 +30,9 @@ export function readWithAdditions(labels: Labels, port: number | undefined, repo
   return routes.map(each => {
     const route = { ...withTls(each, tls), ...transport }
     if (maintenance === undefined) return route
-    const plain = route.plain === undefined || route.redirect ? {} : { plain: paused(route.plain, maintenance) }
-    return { ...paused(route, maintenance), ...plain }
+    const plain =
+      route.plain === undefined || route.redirect ? {} : { plain: withMaintenance(route.plain, maintenance) }
+    return { ...withMaintenance(route, maintenance), ...plain }
   })
 }
 
@@ -58,7 +59,7 @@ function withTls(route: HttpRoute, tls: HttpTls): HttpRoute {
   return { ...rest, tls, redirect: false }
 }
 
-function paused<Target extends HttpTarget>(target: Target, maintenance: Maintenance): Target {
+function withMaintenance<Target extends HttpTarget>(target: Target, maintenance: Maintenance): Target {
   const { steps = [] } = target.middlewares
   const at = steps.findIndex(({ kind }) => !BEFORE_MAINTENANCE.includes(kind))
   const all = steps.toSpliced(at === -1 ? steps.length : at, 0, { kind: 'maintenance', ...maintenance })

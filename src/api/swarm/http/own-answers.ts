@@ -8,7 +8,7 @@ const PAGE_BYTES_MAX = 15_000
 const REDIRECTS_MAX = 50
 const DEFAULT_TEXT = 'This service is down for maintenance. Try again later.'
 /** A redirect target. A URL must include a path, or else an appended request path could extend its host name. */
-const TARGET = /^(?:https?:\/\/[\w.:[\]-]{1,260})?\/[\x21-\x7e]{0,2000}$/
+const REDIRECT_TARGET = /^(?:https?:\/\/[\w.:[\]-]{1,260})?\/[\x21-\x7e]{0,2000}$/
 
 export function readMaintenance(set: OwnLabelSet): Maintenance | undefined {
   // The addresses may stay while the page is off.
@@ -33,7 +33,7 @@ export function readPathRedirects(label: Label): readonly PathRedirect[] {
   return entries.map(entry => {
     const [source = '', target = '', ...rest] = entry.split(/\s+/)
     const permanent = rest.join(' ') === 'permanent'
-    if (!TARGET.test(target) || (rest.length > 0 && !permanent))
+    if (!REDIRECT_TARGET.test(target) || (rest.length > 0 && !permanent))
       throw badValue(label, 'a redirect such as "/old /new" or "/docs/* https://docs.example.com/* permanent"', entry)
     const [isPrefix, keepsRest] = [source.endsWith('*'), target.endsWith('*')]
     const from = normalPath(readPath(label, source.replace(/\*$/, '')))

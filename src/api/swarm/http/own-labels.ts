@@ -43,7 +43,12 @@ export function readOwnLabels(labels: Labels, port: number | undefined, report: 
   return routes
 }
 
-function readSet(set: OwnLabelSet, port: number | undefined, room: number, report: LabelReport): readonly HttpRoute[] {
+function readSet(
+  set: OwnLabelSet,
+  port: number | undefined,
+  routesLeft: number,
+  report: LabelReport,
+): readonly HttpRoute[] {
   const { read } = set
   const hosts = readHosts(set)
   const paths = read('path', readPaths) ?? ['/']
@@ -61,7 +66,8 @@ function readSet(set: OwnLabelSet, port: number | undefined, room: number, repor
   const sticky = read('sticky', label => readSticky(label, redirect))
   const www = read<'add' | 'drop'>('www', label => readChoice(label, ['add', 'drop']))
   const names = withWww(hosts, www)
-  if (names.length * paths.length > room) throw badLabelText(hosts.label, `a service has at most ${ROUTES_MAX} routes`)
+  if (names.length * paths.length > routesLeft)
+    throw badLabelText(hosts.label, `a service has at most ${ROUTES_MAX} routes`)
   return names.flatMap(({ host, leaves }) =>
     paths.map(path => ({
       host,

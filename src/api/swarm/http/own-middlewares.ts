@@ -22,7 +22,7 @@ import { readMaintenance, readPathRedirects } from './own-answers.ts'
 import { readOwnCors } from './own-cors.ts'
 import type { HeaderGroup, OwnLabelSet } from './own-names.ts'
 import type { OwnSettings } from './own-steps.ts'
-import { checkAddedHeaders, COMPRESSED_TYPES, readDeciderUrl, readMediaTypes } from './step-values.ts'
+import { checkAddedHeaders, COMPRESSED_TYPES, readForwardAuthUrl, readMediaTypes } from './step-values.ts'
 
 const BODY_TIB_MAX = 1_024
 const SIZE_LENGTH_MAX = 30
@@ -57,7 +57,7 @@ function readForwardAuth(set: OwnLabelSet, report: LabelReport): ForwardAuth | u
   const address = set.parentOf('forward-auth', ['forward-auth-headers'])
   if (address === undefined) return undefined
   const passed = set.read('forward-auth-headers', label => listOf(label.value).map(name => readHeaderName(label, name)))
-  return { address: readDeciderUrl(address, report), responseHeaders: passed ?? [] }
+  return { address: readForwardAuthUrl(address, report), responseHeaders: passed ?? [] }
 }
 
 function readHeaders(set: OwnLabelSet, group: HeaderGroup, report: LabelReport): HeaderValues | undefined {

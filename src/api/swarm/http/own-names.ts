@@ -6,12 +6,12 @@ import { TRANSPORT_NAMES } from './own-transport.ts'
 
 export const PREFIX = 'shoal.http.'
 /** The label names that 0.1.0 knows. */
-const FIRST_NAMES = [
+const NAMES_IN_0_1_0 = [
   ...(['host', 'port', 'path', 'strip', 'tls', 'redirect', 'www', 'sticky', 'weight', 'auth'] as const),
   ...(['forward-auth', 'forward-auth-headers', 'rate', 'body', 'allow', 'protocol'] as const),
 ]
 const NAMES = [
-  ...FIRST_NAMES,
+  ...NAMES_IN_0_1_0,
   ...TRANSPORT_NAMES,
   ...(['cors', 'cors-methods', 'cors-headers', 'cors-expose', 'cors-credentials', 'cors-max-age'] as const),
   ...(['compress', 'redirect-paths', 'maintenance', 'maintenance-allow'] as const),
@@ -21,7 +21,7 @@ export type Name = (typeof NAMES)[number]
 const HEADER_GROUPS = ['headers', 'request-headers'] as const
 export type HeaderGroup = (typeof HEADER_GROUPS)[number]
 /** The only words for on and off that 0.1.0 takes as such. */
-const FIRST_SWITCHES: ReadonlyMap<string, RegExp> = new Map([
+const SWITCHES_IN_0_1_0: ReadonlyMap<string, RegExp> = new Map([
   ['tls', /^off$/],
   ['redirect', /^off$/i],
   ['sticky', /^(?:true|false)$/i],
@@ -79,8 +79,8 @@ export function labelSets(labels: Labels, report: LabelReport): readonly OwnLabe
     const label = { name, value }
     const [, set, rest = name.slice(PREFIX.length)] = SET_LABEL.exec(name.slice(PREFIX.length)) ?? []
     checkName(label, rest)
-    if (set !== undefined || !(isHeader(rest) || FIRST_NAMES.some(known => known === rest))) report.newer(label)
-    if (switchOf(label) !== undefined && FIRST_SWITCHES.get(rest)?.test(value.trim()) === false) report.newer(label)
+    if (set !== undefined || !(isHeader(rest) || NAMES_IN_0_1_0.some(known => known === rest))) report.newer(label)
+    if (switchOf(label) !== undefined && SWITCHES_IN_0_1_0.get(rest)?.test(value.trim()) === false) report.newer(label)
     if (set === undefined) common.set(rest, label)
     else named.set(set, (named.get(set) ?? new Map<string, Label>()).set(rest, label))
     if (named.size > SETS_MAX) throw badLabelText(label, `a service has at most ${SETS_MAX} named sets of routes`)

@@ -15,7 +15,7 @@ export function isCheckable(hash: string): boolean {
 }
 
 /** Relative time to compute a hash: 1 at the highest allowed cost. */
-export function effortOf(hash: string): number {
+export function relativeHashCost(hash: string): number {
   const cost = /^\$2[abxy]\$(\d\d)\$/.exec(hash)?.[1]
   if (cost !== undefined) return 2 ** (Number(cost) - BCRYPT_COST_MAX)
   const sha = /^\$[56]\$(?:rounds=(\d+)\$)?/.exec(hash)

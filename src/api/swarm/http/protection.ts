@@ -41,10 +41,10 @@ export function findExposure(
   isRollback: boolean,
 ): string | undefined {
   const [old, next] = [servedByKey(before, routes), servedByKey(after, routes)]
-  const agreeing = new Set(isRollback ? [] : after.services.filter(agrees).map(({ id }) => id))
+  const permittingIds = new Set(isRollback ? [] : after.services.filter(permitsExposure).map(({ id }) => id))
   const claims = [...next.values()].flat()
   const added = claims.filter(({ route }) => !old.has(routeKey(route)))
-  const succeeds = successorTest(before.services, after.services)
+  const isSuccessorOf = successorTest(before.services, after.services)
   const remedy = isRollback
     ? `If that is intended, first remove the protection in an update with the label ${DROPS_PROTECTION}=true`
     : `Deploy that service with the protection, or give it the label ${DROPS_PROTECTION}=true`
@@ -53,9 +53,9 @@ export function findExposure(
     const [first] = holders
     if (first === undefined || had.length === 0) continue
     const same = next.get(key)
-    for (const heirs of same ? [same] : heirsByHost(first.route, claims, added, each => succeeds(first, each))) {
+    for (const heirs of same ? [same] : heirsByHost(first.route, claims, added, each => isSuccessorOf(first, each))) {
       const lost = had.find(guard => !guardsOf(heirs).includes(guard))
-      const heir = heirs.find(({ service, route }) => !agreeing.has(service.id) && !isRedirect(route))
+      const heir = heirs.find(({ service, route }) => !permittingIds.has(service.id) && !isRedirect(route))
       if (lost !== undefined && heir !== undefined)
         return (
           `${first.route.host}${first.route.path} would lose its ${lost}: ` +
@@ -113,7 +113,7 @@ function bypassNotes({ spec }: Service, served: readonly HttpRoute[]): readonly 
 }
 
 function agreementNotes(service: Service, served: readonly HttpRoute[]): readonly Note[] {
-  if (!agrees(service) || served.every(route => guardsOf([{ route }]).length === 0)) return []
+  if (!permitsExposure(service) || served.every(route => guardsOf([{ route }]).length === 0)) return []
   return [
     {
       message: `its label ${DROPS_PROTECTION} lets any later change drop its "allow" or "auth" unasked`,
@@ -137,7 +137,7 @@ function internalLabel(service: Service, cluster: Cluster | undefined, routes: S
     !hasHttpIngress(cluster) ||
     !routes.served(service, cluster).some(isOpen) ||
     hasOwnHost(labels) ||
-    agrees(service)
+    permitsExposure(service)
   )
     return undefined
   return Object.entries(labels)
@@ -146,7 +146,7 @@ function internalLabel(service: Service, cluster: Cluster | undefined, routes: S
     .find(text => PRIVATE_WORD.test(text))
 }
 
-function agrees({ spec }: Service): boolean {
+function permitsExposure({ spec }: Service): boolean {
   return orReason(() => flagLabel(spec?.annotations?.labels ?? {}, DROPS_PROTECTION, false)) === true
 }
 

@@ -64,7 +64,7 @@ export function readMediaTypes(label: Label): readonly string[] {
 }
 
 /** Reads the URL of a forward authentication service. */
-export function readDeciderUrl(label: Label, report: LabelReport): string {
+export function readForwardAuthUrl(label: Label, report: LabelReport): string {
   const address = readUrl(label)
   const { port, username, password } = new URL(address)
   if (port === '0') report.unsupported(label, 'nothing listens on port 0; write the port of that service')

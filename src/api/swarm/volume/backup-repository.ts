@@ -6,7 +6,7 @@ export interface SftpServer {
   readonly port: string
 }
 
-export type RepositoryPlace =
+export type RepositoryLocation =
   | { readonly kind: 'folder' | 's3' }
   | { readonly kind: 'sftp'; readonly server: SftpServer }
 
@@ -20,7 +20,7 @@ const SFTP_SHORT = /^sftp:([^:/]+)@([^:@]+):./
  * Reads a repository in restic's syntax. Errors do not quote it, since a wrong one may contain a password.
  * @throws ShoalError `bad-backup-settings`
  */
-export function parseRepository(text: string): RepositoryPlace {
+export function parseRepository(text: string): RepositoryLocation {
   if (/^(?:local:)?\//.test(text)) return { kind: 'folder' }
   if (text.startsWith('sftp:')) return { kind: 'sftp', server: parseSftp(text) }
   if (/^s3:(?:https?:\/\/)?[^/@\s]+\/[^/]/.test(text)) return { kind: 's3' }

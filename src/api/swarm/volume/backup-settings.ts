@@ -1,13 +1,13 @@
 import { decodeText } from '../../../base/text/decode-text.ts'
 import { shellVariables } from '../../../base/text/shell-variables.ts'
-import { badSettings, parseRepository, type RepositoryPlace } from './backup-repository.ts'
+import { badSettings, parseRepository, type RepositoryLocation } from './backup-repository.ts'
 
 export type Variables = Readonly<Record<string, string>>
 
 /** A repository and all that is needed to open it. */
 export interface BackupSettings {
   readonly repository: string
-  readonly place: RepositoryPlace
+  readonly place: RepositoryLocation
   readonly passphrase: string
   readonly sshKey: string
   readonly knownHosts: string

@@ -26,10 +26,13 @@ export function volumeLabelProblems(spec: ServiceSpec): readonly string[] {
     .slice(plain.length === 0 ? 0 : 1)
     .map(labels => orReason(() => readVolumeSettings(labels)))
     .filter(settings => typeof settings === 'string')
-  const isKept = (mount: Mount): boolean => plain.includes(mount) && isSticky({ spec, hasStickyVolumes: true }, mount)
-  const idle = [
-    ...(plain.some(isKept) ? [] : [own]),
-    ...(spec.task?.container?.mounts ?? []).filter(mount => !isKept(mount)).map(m => volumeLabels(m.volume?.labels)),
+  const isStickyMount = (mount: Mount): boolean =>
+    plain.includes(mount) && isSticky({ spec, hasStickyVolumes: true }, mount)
+  const ineffective = [
+    ...(plain.some(isStickyMount) ? [] : [own]),
+    ...(spec.task?.container?.mounts ?? [])
+      .filter(mount => !isStickyMount(mount))
+      .map(m => volumeLabels(m.volume?.labels)),
   ].flatMap(labels => asksForMore(labels) ?? [])
   return [
     ...problems,
@@ -40,7 +43,7 @@ export function volumeLabelProblems(spec: ServiceSpec): readonly string[] {
     ...misplacedLabels(spec)
       .filter(label => label.startsWith(VOLUME_LABEL_PREFIX))
       .map(misplacedText),
-    ...idle.map(
+    ...ineffective.map(
       label =>
         `label ${label} needs a sticky volume: a named volume without a driver or options, in a service that is ` +
         `not global, and without ${FOLLOW_LABEL}=never`,

@@ -22,7 +22,7 @@ export interface Step {
 export interface StepListener {
   started(step: Step): void
   /** A line of output, a warning, or a finished task. */
-  said(step: Step, line: string): void
+  logged(step: Step, line: string): void
   ended(step: Step): void
 }
 
@@ -30,7 +30,7 @@ export interface StepListener {
 export class BuildSteps {
   readonly warnings: string[] = []
   readonly #steps = new Map<string, Step>()
-  readonly #unfinished = new Map<Step, { readonly decoder: InstanceType<typeof TextDecoder>; text: string }>()
+  readonly #partialLines = new Map<Step, { readonly decoder: InstanceType<typeof TextDecoder>; text: string }>()
   readonly #listener: StepListener | undefined
 
   constructor(listener?: StepListener) {
@@ -42,7 +42,7 @@ export class BuildSteps {
   }
 
   /** Applies a status update. The listener gets all events of one step before those of the next. */
-  take({ vertexes, statuses, logs, warnings }: BuildStatus): void {
+  apply({ vertexes, statuses, logs, warnings }: BuildStatus): void {
     const latest = new Map(vertexes.map(vertex => [vertex.digest, vertex]))
     const [tasksOf, logsOf] = [groupBy(statuses, ({ vertex }) => vertex), groupBy(logs, ({ vertex }) => vertex)]
     const warningsOf = groupBy(warnings, ({ vertex }) => vertex)
@@ -58,7 +58,7 @@ export class BuildSteps {
       for (const { data, timestamp } of logsOf.get(digest) ?? []) this.#log(step, data, timestamp)
       const { completed, error } = step.vertex
       if (completed === undefined || (before?.completed !== undefined && before.error === error)) continue
-      if (this.#unfinished.get(step)?.text) this.#log(step, Buffer.from('\n'), completed)
+      if (this.#partialLines.get(step)?.text) this.#log(step, Buffer.from('\n'), completed)
       this.#listener?.ended(step)
     }
   }
@@ -75,18 +75,18 @@ export class BuildSteps {
   #warn(step: Step | undefined, text: string): void {
     if (this.warnings.includes(text)) return
     this.warnings.push(text)
-    if (step !== undefined) this.#listener?.said(step, `WARN: ${text}`)
+    if (step !== undefined) this.#listener?.logged(step, `WARN: ${text}`)
   }
 
   #noteTask(step: Step, task: VertexProgress): void {
-    const isNews = task.completed !== undefined && step.tasks.get(task.id)?.completed === undefined
+    const hasJustCompleted = task.completed !== undefined && step.tasks.get(task.id)?.completed === undefined
     step.tasks.set(task.id, task)
-    if (isNews) this.#listener?.said(step, `${taskText(task)} done`)
+    if (hasJustCompleted) this.#listener?.logged(step, `${taskText(task)} done`)
   }
 
   #log(step: Step, data: Uint8Array, time: BuildTime | undefined): void {
-    const rest = this.#unfinished.get(step) ?? { decoder: new TextDecoder(), text: '' }
-    this.#unfinished.set(step, rest)
+    const rest = this.#partialLines.get(step) ?? { decoder: new TextDecoder(), text: '' }
+    this.#partialLines.set(step, rest)
     const lines = `${rest.text}${rest.decoder.decode(data, { stream: true })}`.split('\n')
     rest.text = (lines.at(-1) ?? '').length > LINE_CHARACTERS_MAX ? '' : (lines.pop() ?? '')
     const seconds = Math.max(0, msOf(time) - msOf(step.vertex.started)) / 1000
@@ -96,7 +96,7 @@ export class BuildSteps {
       const line = `${stamp} ${text.replace(/\r+$/, '').split('\r').at(-1) ?? ''}`
       step.tail.push(line)
       if (step.tail.length > TAIL_LINES) step.tail.shift()
-      this.#listener?.said(step, line)
+      this.#listener?.logged(step, line)
     }
   }
 }

@@ -1,5 +1,5 @@
 import { print, printError, type CliContext } from '../../cli-context.ts'
-import { badValue, isYes, pairsOf } from '../../container/values.ts'
+import { badValue, parseBooleanField, pairsOf } from '../../container/values.ts'
 import { renderTable } from '../../output/table.ts'
 import type { BuildFlags } from '../build-flags.ts'
 import { sourceExcerpt, type Ranges, type Source } from './source-excerpt.ts'
@@ -28,7 +28,7 @@ interface Outline extends Row {
   readonly secrets?: readonly Row[] | null
   readonly ssh?: readonly Row[] | null
 }
-interface Findings {
+interface LintResult {
   readonly warnings?: readonly { ruleName: string; url?: string; detail?: string; location?: Location }[] | null
   readonly sources?: readonly Source[] | null
   readonly buildError?: { readonly message: string; readonly location?: Location }
@@ -40,7 +40,7 @@ export function readCall({ check, call = 'build' }: Pick<BuildFlags, 'check' | '
   for (const [key, value] of pairsOf('call', call)) {
     if (value === undefined) name = key || 'build'
     else if (key === 'format') isJson = value === 'json'
-    else if (key === 'ignorestatus') ignoresStatus = isYes('call', key, value)
+    else if (key === 'ignorestatus') ignoresStatus = parseBooleanField('call', key, value)
     else throw badValue('call', call, 'it is check, outline or targets, and may have format=json and ignorestatus=true')
   }
   if (check || name === 'check') name = 'lint'
@@ -56,17 +56,17 @@ export function printCallResult(
   const text = (name: string): string => Buffer.from(result[name] ?? []).toString()
   const json: unknown = JSON.parse(text('result.json') || '{}')
   print(context, call.isJson ? text('result.json') : (textOf(call.name, json) ?? text('result.txt')))
-  const findings = call.name === 'lint' ? (json as Findings) : {}
-  const { buildError } = findings
+  const lint = call.name === 'lint' ? (json as LintResult) : {}
+  const { buildError } = lint
   if (buildError !== undefined)
-    printError(context, [`ERROR: ${buildError.message}`, ...excerptAt(findings, buildError.location)].join('\n'))
+    printError(context, [`ERROR: ${buildError.message}`, ...excerptAt(lint, buildError.location)].join('\n'))
   const status = buildError !== undefined ? 1 : call.ignoresStatus ? 0 : Number(text('result.statuscode'))
   if (status !== 0) context.setExitCode(status)
   return status === 0
 }
 
 function textOf(name: string, json: unknown): string | undefined {
-  if (name === 'lint') return findingsText(json as Findings)
+  if (name === 'lint') return lintText(json as LintResult)
   if (name === 'outline') return outlineText(json as Outline)
   if (name === 'targets')
     return table(['TARGET', 'DESCRIPTION'], (json as { readonly targets?: readonly Row[] }).targets, row => [
@@ -81,21 +81,21 @@ function textOf(name: string, json: unknown): string | undefined {
   ])
 }
 
-function findingsText(findings: Findings): string {
+function lintText(lint: LintResult): string {
   const line = ({ location }: { readonly location?: Location }): number => location?.ranges?.[0]?.start?.line ?? 0
-  const warnings = (findings.warnings ?? []).toSorted((one, other) => line(one) - line(other))
-  if (warnings.length === 0) return findings.buildError === undefined ? 'Check complete, no warnings found.' : ''
+  const warnings = (lint.warnings ?? []).toSorted((one, other) => line(one) - line(other))
+  if (warnings.length === 0) return lint.buildError === undefined ? 'Check complete, no warnings found.' : ''
   return [
     `Check complete, ${warnings.length} ${warnings.length === 1 ? 'warning has' : 'warnings have'} been found!`,
     ...warnings.flatMap(({ ruleName, url, detail = '', location }) => [
       `\nWARNING: ${ruleName}${url ? ` - ${url}` : ''}`,
       detail,
-      ...excerptAt(findings, location),
+      ...excerptAt(lint, location),
     ]),
   ].join('\n')
 }
 
-function excerptAt({ sources }: Findings, { sourceIndex = 0, ranges }: Location = {}): readonly string[] {
+function excerptAt({ sources }: LintResult, { sourceIndex = 0, ranges }: Location = {}): readonly string[] {
   return sourceExcerpt(sources?.[sourceIndex], ranges)
 }
 

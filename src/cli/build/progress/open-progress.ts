@@ -31,7 +31,7 @@ export function openProgress(context: CliContext, flags: Pick<BuildFlags, 'progr
     isQuiet,
     printsId: flags.quiet || mode === 'quiet',
     show(status) {
-      steps.take(status)
+      steps.apply(status)
       terminal?.changed()
       if (mode === 'rawjson') printError(context, JSON.stringify(asJson(status)))
     },

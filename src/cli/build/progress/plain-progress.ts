@@ -5,20 +5,20 @@ import { outcomeOf, timeText, type Step, type StepListener } from './build-steps
 export class PlainProgress implements StepListener {
   readonly #out: Writable
   /** The step that printed the last line; undefined once that step has ended. */
-  #open: Step | undefined
+  #currentStep: Step | undefined
 
   constructor(out: Writable) {
     this.#out = out
   }
 
   started(step: Step): void {
-    if (this.#open === step) return
-    if (this.#open !== undefined) this.#out.write(`#${this.#open.number} ...\n\n`)
-    this.#open = step
+    if (this.#currentStep === step) return
+    if (this.#currentStep !== undefined) this.#out.write(`#${this.#currentStep.number} ...\n\n`)
+    this.#currentStep = step
     this.#line(step, step.vertex.name)
   }
 
-  said(step: Step, line: string): void {
+  logged(step: Step, line: string): void {
     this.started(step)
     this.#line(step, line)
   }
@@ -27,8 +27,8 @@ export class PlainProgress implements StepListener {
     const { vertex } = step
     const outcome = outcomeOf(vertex)
     const more = outcome === 'DONE' ? ` ${timeText(vertex)}` : outcome === 'ERROR' ? `: ${vertex.error}` : ''
-    this.said(step, `${outcome}${more}\n`)
-    this.#open = undefined
+    this.logged(step, `${outcome}${more}\n`)
+    this.#currentStep = undefined
   }
 
   #line({ number }: Step, text: string): void {

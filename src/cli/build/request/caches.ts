@@ -15,10 +15,10 @@ export interface Caches {
 
 /** @throws `bad-usage` */
 export function readCaches(context: Pick<CliContext, 'stderr'>, flags: BuildFlags, isInline: boolean): Caches {
-  const exports = flags['cache-to'].flatMap(text => readPlaces('cache-to', text))
+  const exports = flags['cache-to'].flatMap(text => parseCacheLocations('cache-to', text))
   if (isInline && !exports.some(({ type }) => type === 'inline')) exports.push({ type: 'inline', attrs: {} })
   const imports = flags['cache-from']
-    .flatMap(text => readPlaces('cache-from', text))
+    .flatMap(text => parseCacheLocations('cache-from', text))
     .flatMap(place => {
       if (place.type !== 'local') return [place]
       const { src = '', tag = 'latest', digest = new OciLayout(src).find(tag) } = place.attrs
@@ -38,7 +38,7 @@ export function readCaches(context: Pick<CliContext, 'stderr'>, flags: BuildFlag
   return { imports, exports, layouts: [...offer(exports, 'dest'), ...offer(imports, 'src')] }
 }
 
-function readPlaces(flag: 'cache-from' | 'cache-to', text: string): readonly BuildExporter[] {
+function parseCacheLocations(flag: 'cache-from' | 'cache-to', text: string): readonly BuildExporter[] {
   if (text === '') return []
   if (!text.includes('=')) return splitFields(flag, text).map(ref => ({ type: 'registry', attrs: { ref } }))
   const { type, attrs } = readTyped(flag, text)

@@ -61,10 +61,10 @@ type MainInputs = Pick<BuildInputs, 'options' | 'archive'> & {
 
 async function readMain(path: string, file: string | undefined, stdin: AsyncIterable<Uint8Array>): Promise<MainInputs> {
   if (path === '-') {
-    if (file === '-') throw bad('standard input cannot be both the context and the Dockerfile')
+    if (file === '-') throw badContext('standard input cannot be both the context and the Dockerfile')
     const { isArchive, bytes } = await peekInput(stdin)
     if (isArchive) return { ...(await readRemote(UPLOAD_ADDRESS, file, stdin)), archive: bytes }
-    if (file !== undefined) throw bad('ambiguous Dockerfile source: both standard input and --file have one')
+    if (file !== undefined) throw badContext('ambiguous Dockerfile source: both standard input and --file have one')
     return { options: { filename: DOCKERFILE }, definition: new Map([[DOCKERFILE, await readInput(bytes)]]) }
   }
   if (isAddress(path) && !existsSync(path)) return readRemote(path, file, stdin)
@@ -79,8 +79,8 @@ async function readMain(path: string, file: string | undefined, stdin: AsyncIter
 
 /** The inputs for a remote or uploaded context. A relative Dockerfile path refers to a file in that context. */
 async function readRemote(address: string, file = DOCKERFILE, stdin: AsyncIterable<Uint8Array>): Promise<MainInputs> {
-  const isOwn = file === '-' || isWebAddress(file) || (isAbsolute(file) && address !== UPLOAD_ADDRESS)
-  if (!isOwn) return { options: { context: address, filename: withSlashes(file) } }
+  const isSentByClient = file === '-' || isWebAddress(file) || (isAbsolute(file) && address !== UPLOAD_ADDRESS)
+  if (!isSentByClient) return { options: { context: address, filename: withSlashes(file) } }
   const { name, definition } = await readDefinition(file, stdin)
   return { options: { context: address, filename: name, dockerfilekey: 'dockerfile' }, definition }
 }
@@ -93,7 +93,7 @@ async function readDefinition(
     const text = file === '-' ? await readInput(stdin) : await download(file)
     return { name: DOCKERFILE, definition: new Map([[DOCKERFILE, text]]) }
   }
-  if (!existsSync(file)) throw bad(`failed to read dockerfile: open ${file}: no such file or directory`)
+  if (!existsSync(file)) throw badContext(`failed to read dockerfile: open ${file}: no such file or directory`)
   const name = basename(file)
   const names = [name, `${name}.dockerignore`].filter(each => existsSync(join(dirname(file), each)))
   return { name, definition: new Map(names.map(each => [each, readNamedFile(join(dirname(file), each))])) }
@@ -111,15 +111,15 @@ function isWebAddress(file: string): boolean {
 async function download(url: string): Promise<Uint8Array> {
   const { fetchFile } = await import('../../../system/outgoing-http.ts')
   const response = await fetchFile(url).catch((error: Error) => {
-    throw bad(`failed to download the Dockerfile: ${messageOf(error.cause ?? error)}`)
+    throw badContext(`failed to download the Dockerfile: ${messageOf(error.cause ?? error)}`)
   })
-  if (!response.ok) throw bad(`failed to download the Dockerfile: HTTP status ${response.status}`)
+  if (!response.ok) throw badContext(`failed to download the Dockerfile: HTTP status ${response.status}`)
   return new Uint8Array(await response.arrayBuffer())
 }
 
 function folderAt(path: string): string {
   if (!existsSync(path) || !statSync(path).isDirectory())
-    throw bad(`unable to prepare context: path ${JSON.stringify(path)} not found, or not a directory`)
+    throw badContext(`unable to prepare context: path ${JSON.stringify(path)} not found, or not a directory`)
   return realpathSync(path)
 }
 
@@ -137,10 +137,10 @@ function readLayout(value: string): { readonly layout: OciLayout; readonly tag: 
   const layout = new OciLayout(folderAt(folder))
   const [only, ...others] = layout.manifests()
   const digest = given ?? layout.find(tag) ?? (others.length === 0 ? only?.digest : undefined)
-  if (digest === undefined) throw bad(`${value} could not be resolved: its index.json has no tag ${tag}`)
+  if (digest === undefined) throw badContext(`${value} could not be resolved: its index.json has no tag ${tag}`)
   return { layout, tag, digest }
 }
 
-function bad(message: string): ShoalError {
+function badContext(message: string): ShoalError {
   return new ShoalError('invalid-argument', 'bad-context', message)
 }

@@ -20,7 +20,7 @@ export interface BuildOutput {
 /** An entitlement that the client grants itself. */
 export const LOCAL_DELETE = 'buildx.local.delete'
 const IMAGE_TYPES: readonly string[] = ['image', 'oci', 'docker']
-const ANNOTATED = /^(manifest|index)(-descriptor)?(\[[\w/-]+\])?$/
+const ANNOTATION_LEVEL = /^(manifest|index)(-descriptor)?(\[[\w/-]+\])?$/
 
 /** The outputs of --output, --push and --load; without any, the image. @throws `bad-usage`, `invalid-reference` */
 export function readOutputs(context: Pick<CliContext, 'stdout' | 'stderr'>, flags: BuildFlags): readonly BuildOutput[] {
@@ -47,12 +47,12 @@ export function readOutputs(context: Pick<CliContext, 'stdout' | 'stderr'>, flag
   if (flags.iidfile !== undefined && outputs.some(({ type }) => type === 'local' || type === 'tar'))
     throw badUsage('local and tar exporters are incompatible with image ID file')
   for (const { target } of outputs)
-    if (target?.kind === 'mirror' && !flags.allow.includes(LOCAL_DELETE) && !isBelowHere(target.path))
+    if (target?.kind === 'mirror' && !flags.allow.includes(LOCAL_DELETE) && !isBelowWorkingDirectory(target.path))
       throw badUsage(`mode=delete for ${target.path}, which is not below this folder, needs --allow ${LOCAL_DELETE}`)
   return outputs.filter(({ type }) => type !== 'cacheonly')
 }
 
-function isBelowHere(path: string): boolean {
+function isBelowWorkingDirectory(path: string): boolean {
   const real = (each: string): string => {
     if (existsSync(each)) return realpathSync.native(each)
     // A drive that does not exist is its own parent.
@@ -100,7 +100,7 @@ function readAnnotation(text: string): readonly (readonly [string, string])[] {
     .slice(0, colon)
     .split(',')
     .map(level => {
-      if (!ANNOTATED.test(level))
+      if (!ANNOTATION_LEVEL.test(level))
         throw badValue('annotation', text, 'the level is one of manifest, index, manifest-descriptor, index-descriptor')
       return [`annotation-${level}.${name.slice(colon + 1)}`, value]
     })

@@ -49,16 +49,16 @@ function readRule(rule: unknown): SourceRules['rules'][number] {
   } = fieldsOf(selector, 'identifier', 'match_type', 'constraints')
   const { identifier: replacement, attrs = {} } = fieldsOf(updates ?? {}, 'identifier', 'attrs')
   return {
-    action: numberOf(action, 'ALLOW', 'DENY', 'CONVERT'),
+    action: parseEnum(action, 'ALLOW', 'DENY', 'CONVERT'),
     selector: {
       identifier: textOf(identifier),
-      matchType: numberOf(match, 'WILDCARD', 'EXACT', 'REGEX'),
+      matchType: parseEnum(match, 'WILDCARD', 'EXACT', 'REGEX'),
       constraints: (constraints as readonly unknown[])
         .map(constraint => fieldsOf(constraint, 'key', 'value', 'condition'))
         .map(({ key, value, condition }) => ({
           key: textOf(key),
           value: textOf(value),
-          condition: numberOf(condition, 'EQUAL', 'NOTEQUAL', 'MATCHES'),
+          condition: parseEnum(condition, 'EQUAL', 'NOTEQUAL', 'MATCHES'),
         })),
     },
     updates:
@@ -81,7 +81,7 @@ function fieldsOf<Name extends string>(value: unknown, ...names: readonly Name[]
 }
 
 /** Parses an enum value, given by name or by number. An absent value means the first one. */
-function numberOf(value: unknown = 0, ...names: readonly string[]): number {
+function parseEnum(value: unknown = 0, ...names: readonly string[]): number {
   const found = names.findIndex((name, at) => value === name || value === at)
   if (found < 0) throw new Error(`${JSON.stringify(value)} is not one of ${names.join(', ')}`)
   return found

@@ -33,7 +33,7 @@ export function textOfPath(path: BytePath): string {
 }
 
 /** Joins a root and a relative path into a path that node:fs accepts. */
-export function placeOf(root: BytePath, path: BytePath): string | Buffer {
+export function fsPathOf(root: BytePath, path: BytePath): string | Buffer {
   const whole = `${root}/${path}`
   return BEYOND_ASCII.test(whole) ? Buffer.from(whole, 'latin1') : whole
 }

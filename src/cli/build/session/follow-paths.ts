@@ -2,7 +2,7 @@ import { lstatSync, readdirSync, readlinkSync } from 'node:fs'
 import { posix } from 'node:path'
 import { errnoOf } from '../../file-error.ts'
 import { withSlashes } from '../../local-files.ts'
-import { bytePathOf, placeOf, textOfPath, type BytePath } from './file-packets.ts'
+import { bytePathOf, fsPathOf, textOfPath, type BytePath } from './file-packets.ts'
 import { matcherOf } from './path-patterns.ts'
 
 /** The kernel's limit on symlinks in one path. Without it, a recursive link would produce ever longer paths. */
@@ -42,7 +42,7 @@ export function followPaths(root: BytePath, paths: readonly string[]): readonly 
 
 function entriesMatching(root: BytePath, folder: string, part: string): readonly string[] {
   if (!/[*?[]/.test(part.replace(/\\./gs, ''))) return [posix.join(folder, part.replace(/\\(.)/gs, '$1'))]
-  const names = unlessMissing(() => readdirSync(placeOf(root, bytePathOf(folder)), 'latin1')) ?? []
+  const names = unlessMissing(() => readdirSync(fsPathOf(root, bytePathOf(folder)), 'latin1')) ?? []
   return names
     .map(textOfPath)
     .filter(matcherOf(part))
@@ -51,7 +51,7 @@ function entriesMatching(root: BytePath, folder: string, part: string): readonly
 
 /** The target of a symlink, resolved within the root; undefined if the path is not a symlink. */
 function targetOf(root: BytePath, place: string): string | undefined {
-  const path = placeOf(root, bytePathOf(place))
+  const path = fsPathOf(root, bytePathOf(place))
   const text = unlessMissing(() => (lstatSync(path).isSymbolicLink() ? withSlashes(readlinkSync(path)) : undefined))
   return text === undefined ? undefined : posix.resolve('/', posix.dirname(place), text)
 }

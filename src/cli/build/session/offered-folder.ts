@@ -4,11 +4,11 @@ import type { Draft } from '../../../api/codec/codec.ts'
 import type { ExtendedAttributes } from '../../../platform/files/extended-attributes.ts'
 import { errnoOf } from '../../file-error.ts'
 import { linuxMode, withSlashes } from '../../local-files.ts'
-import { bytePathOf, goModeOf, placeOf, textOfPath, type BytePath } from './file-packets.ts'
+import { bytePathOf, goModeOf, fsPathOf, textOfPath, type BytePath } from './file-packets.ts'
 import { followPaths } from './follow-paths.ts'
 import { PathPatterns, type Match } from './path-patterns.ts'
 
-const PIECE_BYTES = 256 * 1024
+const CHUNK_BYTES = 256 * 1024
 const NANOS_PER_MS = 1e6
 
 /** Which files of a folder a daemon asks for. */
@@ -51,7 +51,7 @@ export function offerFolder(folder: string, attributes: ExtendedAttributes): Off
     const included = [...includes, ...(follows.length === 0 ? [] : (followPaths(root, follows) ?? []))]
     // As with docker, an ignore file on Windows may have backslashes between folders.
     const excluded = excludes.map(pattern => withSlashes(pattern).replace(/^(!?)\/(?=.)/, '$1'))
-    return new Listing(root, new PathPatterns(included), new PathPatterns(excluded), attributes).below('', {})
+    return new Listing(root, new PathPatterns(included), new PathPatterns(excluded), attributes).walk('', {})
   }
 }
 
@@ -73,7 +73,7 @@ class Listing {
     this.#attributes = attributes
   }
 
-  *below(
+  *walk(
     folder: BytePath,
     above: { readonly included?: Match; readonly excluded?: Match; readonly isLeftOut?: boolean },
   ): Iterable<ListedFile | undefined> {
@@ -90,33 +90,33 @@ class Listing {
       const stats = isPruned ? undefined : this.#statOf(path, isLeftOut)
       if (stats === undefined || isLeftOut) yield undefined
       else {
-        for (const parent of this.#unlisted.splice(0)) yield this.#listed(parent, lstatSync(this.#place(parent)))
+        for (const parent of this.#unlisted.splice(0)) yield this.#listed(parent, lstatSync(this.#fsPath(parent)))
         yield this.#listed(path, stats)
       }
       if (stats?.isDirectory() !== true) continue
       if (isLeftOut) this.#unlisted.push(path)
-      yield* this.below(path, { included, excluded, isLeftOut })
+      yield* this.walk(path, { included, excluded, isLeftOut })
       if (this.#unlisted.at(-1) === path) this.#unlisted.pop()
     }
   }
 
-  #place(path: BytePath): string | Buffer {
-    return placeOf(this.#root, path)
+  #fsPath(path: BytePath): string | Buffer {
+    return fsPathOf(this.#root, path)
   }
 
   #namesIn(folder: BytePath, isLeftOut: boolean): readonly BytePath[] {
-    return unlessGone(() => readdirSync(this.#place(folder), 'latin1').sort(), isLeftOut) ?? []
+    return unlessGone(() => readdirSync(this.#fsPath(folder), 'latin1').sort(), isLeftOut) ?? []
   }
 
   #statOf(path: BytePath, isLeftOut: boolean): Stats | undefined {
-    return unlessGone(() => lstatSync(this.#place(path)), isLeftOut)
+    return unlessGone(() => lstatSync(this.#fsPath(path)), isLeftOut)
   }
 
   #listed(path: BytePath, stats: Stats): ListedFile {
-    const place = this.#place(path)
+    const place = this.#fsPath(path)
     const linkName = stats.isSymbolicLink()
       ? Buffer.from(withSlashes(readlinkSync(place, 'latin1')), 'latin1')
-      : this.#earlierName(path, stats)
+      : this.#hardLinkTarget(path, stats)
     const stat = {
       path: Buffer.from(path, 'latin1'),
       mode: goModeOf(linuxMode(stats.mode)),
@@ -130,10 +130,10 @@ class Listing {
     return { stat, read: stats.isFile() ? () => contentsOf(place) : stats.isSocket() ? () => [] : undefined }
   }
 
-  #earlierName(path: BytePath, stats: Stats): Buffer | undefined {
+  #hardLinkTarget(path: BytePath, stats: Stats): Buffer | undefined {
     if (stats.nlink < 2 || stats.isDirectory()) return undefined
     // Inode numbers can exceed JavaScript's safe integers.
-    const { dev, ino } = lstatSync(this.#place(path), { bigint: true })
+    const { dev, ino } = lstatSync(this.#fsPath(path), { bigint: true })
     const first = this.#firstNames.get(`${dev} ${ino}`)
     if (first === undefined) this.#firstNames.set(`${dev} ${ino}`, path)
     return first === undefined ? undefined : Buffer.from(first, 'latin1')
@@ -150,13 +150,13 @@ function unlessGone<T>(read: () => T, isLeftOut: boolean): T | undefined {
   }
 }
 
-const PIECE = Buffer.allocUnsafeSlow(PIECE_BYTES)
+const CHUNK = Buffer.allocUnsafeSlow(CHUNK_BYTES)
 
 function* contentsOf(place: string | Buffer): Iterable<Uint8Array> {
   // The file may have been replaced by a link or a pipe since it was listed.
   const file = openSync(place, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK)
   try {
-    for (let bytes = readSync(file, PIECE); bytes > 0; bytes = readSync(file, PIECE)) yield PIECE.subarray(0, bytes)
+    for (let bytes = readSync(file, CHUNK); bytes > 0; bytes = readSync(file, CHUNK)) yield CHUNK.subarray(0, bytes)
   } finally {
     closeSync(file)
   }

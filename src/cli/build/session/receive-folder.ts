@@ -4,7 +4,7 @@ import type { ClientFile } from '../../../api/generated/buildkit/client.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import type { ExtendedAttributes } from '../../../platform/files/extended-attributes.ts'
 import { CaseClashes, isLocalName, makeLink } from '../../local-files.ts'
-import { bytePathOf, GO_TYPE, goTypeOf, PACKET, permissionsOf, placeOf, textOfPath } from './file-packets.ts'
+import { bytePathOf, GO_TYPE, goTypeOf, PACKET, permissionsOf, fsPathOf, textOfPath } from './file-packets.ts'
 import type { BytePath, FileCall } from './file-packets.ts'
 
 const NANOS_PER_SECOND = 1e9
@@ -22,19 +22,19 @@ export async function receiveFolder(call: FileCall, folder: string, parts: Recei
   using writer = new FolderWriter(bytePathOf(fs.realpathSync.native(folder)), parts)
   let count = 0
   let isListed = false
-  let isWhole = false
+  let isComplete = false
   for await (const { type, stat, id, data } of call.requests) {
     if (type === PACKET.error) throw refused(`error from sender: ${Buffer.from(data).toString()}`)
     if (type === PACKET.end) break
     if (type === PACKET.data) writer.write(id, data)
     else if (stat === undefined) isListed = true
     else if (writer.add(count++, stat)) call.send({ type: PACKET.request, id: count - 1 })
-    if (isWhole || !isListed || writer.isWaiting) continue
+    if (isComplete || !isListed || writer.isWaiting) continue
     writer.finish()
-    isWhole = true
+    isComplete = true
     call.send({ type: PACKET.end })
   }
-  if (!isWhole) throw refused('the daemon ended the transfer before its last file')
+  if (!isComplete) throw refused('the daemon ended the transfer before its last file')
 }
 
 /**
@@ -74,7 +74,7 @@ class FolderWriter implements Disposable {
     const type = goTypeOf(stat.mode)
     if (type === GO_TYPE.directory) this.#addFolder(path, stat)
     else if (type === GO_TYPE.link) {
-      const place = this.#fresh(path)
+      const place = this.#preparePath(path)
       const warning = makeLink(Buffer.from(stat.linkName), place)
       if (warning === undefined) fs.lutimesSync(place, timeOf(stat), timeOf(stat))
       else this.#parts.warn(warning)
@@ -89,9 +89,9 @@ class FolderWriter implements Disposable {
     const awaited = this.#awaited.get(id)
     if (awaited === undefined) throw refused(`invalid file id ${id}`)
     const { path, stat } = awaited
-    const file = (awaited.file ??= fs.openSync(this.#fresh(path), 'wx', 0o600))
+    const file = (awaited.file ??= fs.openSync(this.#preparePath(path), 'wx', 0o600))
     if (data.length > 0) return fs.writeFileSync(file, data)
-    this.#parts.attributes.write(placeOf(this.#root, path), stat.xattrs)
+    this.#parts.attributes.write(fsPathOf(this.#root, path), stat.xattrs)
     fs.fchmodSync(file, permissionsOf(stat.mode))
     fs.futimesSync(file, timeOf(stat), timeOf(stat))
     this.#awaited.delete(id)
@@ -101,15 +101,15 @@ class FolderWriter implements Disposable {
 
   finish(): void {
     for (const [path, target] of this.#hardLinks) {
-      const source = placeOf(this.#root, target)
+      const source = fsPathOf(this.#root, target)
       if (!this.#files.has(target) || !fs.lstatSync(source).isFile())
         throw refused(`the result links ${textOfPath(path)} to an unknown file: ${textOfPath(target)}`)
-      fs.linkSync(source, this.#fresh(path))
+      fs.linkSync(source, this.#preparePath(path))
     }
     if (this.#parts.isMirror === true) this.#removeOthers()
     // The innermost first: a folder may be read-only, and each new file changes its time.
     for (const [path, stat] of [...this.#folders].reverse()) {
-      const place = placeOf(this.#root, path)
+      const place = fsPathOf(this.#root, path)
       this.#parts.attributes.write(place, stat.xattrs)
       fs.chmodSync(place, permissionsOf(stat.mode))
       fs.utimesSync(place, timeOf(stat), timeOf(stat))
@@ -121,30 +121,30 @@ class FolderWriter implements Disposable {
   }
 
   #addFolder(path: BytePath, stat: ClientFile): void {
-    const place = placeOf(this.#root, path)
+    const place = fsPathOf(this.#root, path)
     const before = fs.lstatSync(place, { throwIfNoEntry: false })
     if (before?.isDirectory() === true) fs.chmodSync(place, before.mode | 0o700)
-    else fs.mkdirSync(this.#cleared(path), 0o700)
+    else fs.mkdirSync(this.#clearPath(path), 0o700)
     this.#folderInodes.add(fs.lstatSync(place, { bigint: true }).ino)
     this.#folders.set(path, stat)
   }
 
   #removeOthers(): void {
     for (const folder of ['', ...this.#folders.keys()])
-      for (const name of fs.readdirSync(placeOf(this.#root, folder), 'latin1'))
-        if (!this.#listed.has(posix.join(folder, name))) this.#cleared(posix.join(folder, name))
+      for (const name of fs.readdirSync(fsPathOf(this.#root, folder), 'latin1'))
+        if (!this.#listed.has(posix.join(folder, name))) this.#clearPath(posix.join(folder, name))
   }
 
   /** Checks a new file or link for a case clash, then clears its path. @returns the path for node:fs */
-  #fresh(path: BytePath): string | Buffer {
-    const clash = this.#clashes.add(String(placeOf(this.#root, path)))
+  #preparePath(path: BytePath): string | Buffer {
+    const clash = this.#clashes.add(String(fsPathOf(this.#root, path)))
     if (clash !== undefined) throw refused(`${clash}; type=tar keeps both`)
-    return this.#cleared(path)
+    return this.#clearPath(path)
   }
 
   /** Removes whatever exists at this path. @returns the path for node:fs */
-  #cleared(path: BytePath): string | Buffer {
-    const place = placeOf(this.#root, path)
+  #clearPath(path: BytePath): string | Buffer {
+    const place = fsPathOf(this.#root, path)
     const before = fs.lstatSync(place, { throwIfNoEntry: false, bigint: true })
     if (before === undefined) return place
     if (!before.isDirectory()) fs.unlinkSync(place)

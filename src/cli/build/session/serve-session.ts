@@ -29,26 +29,30 @@ import { dataOf } from './ssh-agents.ts'
 const SERVING = 1
 const OUTPUT_HEADER = 'buildkit-attachable-exporter-id'
 /** Signals that all platforms come in one transfer. Otherwise mode=delete for each would remove the others. */
-const WHOLE_HEADER = 'buildkit-exporter-multi-platform'
+const MULTI_PLATFORM_HEADER = 'buildkit-exporter-multi-platform'
 /** The host name under which daemons request Docker Hub's credentials. */
 const HUB_SERVER = 'registry-1.docker.io'
-const same = (bytes: Uint8Array): Uint8Array => bytes
+const identity = (bytes: Uint8Array): Uint8Array => bytes
 /** Passes raw bytes, because only a call's header tells whether its messages carry a folder or an archive. */
 const WRITE_OUTPUT: RpcMethod<Uint8Array, Uint8Array> = {
   ...WRITE_FOLDER,
-  ...{ encodeRequest: same, decodeRequest: same, encodeResponse: same, decodeResponse: same },
+  ...{ encodeRequest: identity, decodeRequest: identity, encodeResponse: identity, decodeResponse: identity },
 }
 
 /** All that the daemon can get from this host during a build, and where it can write. */
-export interface Offers {
+export interface SessionResources {
   readonly inputs: BuildInputs
   readonly outputs: readonly BuildOutput[]
   readonly layouts: readonly OfferedLayout[]
   readonly secrets: ReadonlyMap<string, Uint8Array>
 }
 
-export async function serveSession(server: SocketServer, context: CliContext, offers: Offers): Promise<void> {
-  const { inputs, outputs, layouts, secrets } = offers
+export async function serveSession(
+  server: SocketServer,
+  context: CliContext,
+  resources: SessionResources,
+): Promise<void> {
+  const { inputs, outputs, layouts, secrets } = resources
   const attributes = await loadExtendedAttributes()
   const folders = new Map([
     // Without a folder, the context is empty.
@@ -91,7 +95,7 @@ async function receiveOutput(
   const { kind, path = '' } = outputs[Number(id)]?.target ?? {}
   if (kind === 'folder') return receiveFolder(typed(call, WRITE_FOLDER), path, parts)
   if (kind === 'mirror') {
-    if (!call.header(WHOLE_HEADER).includes('1'))
+    if (!call.header(MULTI_PLATFORM_HEADER).includes('1'))
       throw new ShoalError('not-implemented', 'not-supported', 'mode=delete of an output needs a newer daemon')
     return receiveFolder(typed(call, WRITE_FOLDER), path, { ...parts, isMirror: true })
   }

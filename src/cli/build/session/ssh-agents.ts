@@ -15,7 +15,7 @@ import type { CliContext } from '../../cli-context.ts'
 import { badValue, splitPair } from '../../container/values.ts'
 
 /** Requests to list keys and to sign. A build may not add, remove or lock keys. */
-const ALLOWED: readonly number[] = [11, 13]
+const ALLOWED_REQUESTS: readonly number[] = [11, 13]
 const FAILURE = frameOf(Buffer.of(5))
 /** OpenSSH's limit. */
 const MESSAGE_BYTES_MAX = 256 * 1024
@@ -28,7 +28,7 @@ const PIPE = /^[\\/]{2}[^\\/]+[\\/]pipe[\\/]/
 export class SshAgents implements AsyncDisposable {
   readonly #context: CliContext
   readonly #sockets = new Map<string, string>()
-  readonly #ends: (() => Promise<void>)[] = []
+  readonly #cleanups: (() => Promise<void>)[] = []
 
   constructor(context: CliContext) {
     this.#context = context
@@ -64,7 +64,7 @@ export class SshAgents implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    for (const end of this.#ends) await end()
+    for (const end of this.#cleanups) await end()
   }
 
   #socketOf(given: string): string {
@@ -86,7 +86,7 @@ export class SshAgents implements AsyncDisposable {
         if (!isStartError(error)) throw error
       })
       .finally(() => (isOver = true))
-    this.#ends.push(async () => {
+    this.#cleanups.push(async () => {
       input.end()
       await agent
       await rm(folder, { recursive: true, force: true })
@@ -118,7 +118,7 @@ async function forward(call: SocketCall<BytesMessage, BytesMessage>, path: strin
   const answers = framesOf(agent)
   try {
     for await (const request of framesOf(dataOf(call.requests))) {
-      if (!ALLOWED.includes(request[0] ?? 0)) {
+      if (!ALLOWED_REQUESTS.includes(request[0] ?? 0)) {
         call.send({ data: FAILURE })
         continue
       }

@@ -8,10 +8,10 @@ import { nameOf } from '../../../compose/convert/scope.ts'
 import { keptVolumeKey } from '../../../compose/project/adapt-services.ts'
 import { slug } from '../../../compose/project/names.ts'
 import { print, type CliContext } from '../../cli-context.ts'
-import { nameInFile, ofStack } from '../../stack/stack-services.ts'
+import { nameInFile, stackFilter } from '../../stack/stack-services.ts'
 import type { FolderStack } from './folder-stack.ts'
 
-const REMOVAL_LIMIT_MS = 15_000
+const REMOVAL_TIMEOUT_MS = 15_000
 const RETRY_MS = 200
 const HOW_TO_REMOVE = 'To remove it, run shoal volume rm on its node'
 
@@ -31,7 +31,7 @@ export async function findVolumes(folder: FolderStack, leaving: readonly Service
   const api = context.api()
   const [{ Volumes }, tasks] = await Promise.all([
     api.get('/shoal/volumes'),
-    api.get('/tasks', { filters: ofStack(stack) }),
+    api.get('/tasks', { filters: stackFilter(stack) }),
   ])
   const used = [
     ...Volumes.map(({ Name, NodeID }) => ({ name: Name, node: NodeID })),
@@ -51,7 +51,7 @@ export async function findVolumes(folder: FolderStack, leaving: readonly Service
     ].find(each => !leaving.some(({ Spec }) => Spec?.Name === each))
     if (user !== undefined) return `service ${user} uses it`
     if (Labels?.[DATA_FOLDER_LABEL] !== undefined) return `it has the data of a mounted folder. ${HOW_TO_REMOVE}`
-    return isOfFiles(folder, leaving, name)
+    return wouldComposeRemove(folder, leaving, name)
       ? undefined
       : `no service of these files and profiles has it. ${HOW_TO_REMOVE}`
   }
@@ -98,7 +98,7 @@ export function volumesIn(spec: Task['Spec']): readonly string[] {
 }
 
 /** Whether Compose would remove the volume: an active service of the files mounts it, or it is an anonymous one. */
-function isOfFiles({ stack, project }: FolderStack, leaving: readonly Service[], name: string): boolean {
+function wouldComposeRemove({ stack, project }: FolderStack, leaving: readonly Service[], name: string): boolean {
   if (project === undefined) return true
   const { model } = project
   const mounted = Object.values(model.services).flatMap(({ volumes = [] }) => volumes.map(({ source }) => source))
@@ -122,7 +122,7 @@ function isOfFiles({ stack, project }: FolderStack, leaving: readonly Service[],
 async function removeVolume(context: CliContext, { name, node }: PlacedVolume): Promise<void> {
   const { clock, signal } = context
   print(context, `Removing volume ${name}`)
-  const endMs = clock.monotonicMs() + REMOVAL_LIMIT_MS
+  const endMs = clock.monotonicMs() + REMOVAL_TIMEOUT_MS
   for (; ; await clock.sleep(RETRY_MS, signal))
     try {
       return await context.api().json('DELETE', routeOf(name), { query: { node } })

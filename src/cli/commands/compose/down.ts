@@ -21,7 +21,7 @@ import { removeInOrder } from './in-order.ts'
 /** Exit status of `__guard-down` if the stack is deployed. On any other status, deploy/bin/shoal stops the host. */
 const EXIT_DEPLOYED = 3
 /** The guard times out, so that `shoal down` works while the cluster is unreachable. */
-const GUARD_LIMIT_MS = 10_000
+const GUARD_TIMEOUT_MS = 10_000
 
 export const COMPOSE_DOWN = command({
   usage: '[OPTIONS] [SERVICE...]',
@@ -38,8 +38,8 @@ export const COMPOSE_DOWN = command({
       short: 'v',
     }),
   },
-  run: async (given, { words, flags }) => {
-    using folder = await openFolderStack(given, flags, { readsNamedFiles: true })
+  run: async (baseContext, { words, flags }) => {
+    using folder = await openFolderStack(baseContext, flags, { readsNamedFiles: true })
     const { context, stack } = folder
     const services = words.length === 0 ? folder.services : servicesNamed(folder, words)
     if (flags['project-name'] === undefined) await refuseOtherProject(folder, ['down', ...words].join(' '))
@@ -69,7 +69,7 @@ export const GUARD_DOWN = command({
   flags: {},
   run: async context => {
     const flags = parseInput({ flags: FOLDER_FLAGS }, []).flags as FolderFlags
-    const late = context.clock.sleep(GUARD_LIMIT_MS, context.signal).then(() => undefined)
+    const late = context.clock.sleep(GUARD_TIMEOUT_MS, context.signal).then(() => undefined)
     using folder = await Promise.race([openFolderStack(context, flags), late]).catch(() => undefined)
     if (folder === undefined || folder.services.length === 0) return
     printError(

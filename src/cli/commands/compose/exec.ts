@@ -4,7 +4,7 @@ import { printError, type CliContext } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
 import { count, text, texts, toggle, unsupported, type FlagValues } from '../../command/flag.ts'
 import { badUsage, delegate } from '../../command/parse.ts'
-import { splitPlace } from '../../copy/copy-files.ts'
+import { splitRemotePath } from '../../copy/copy-files.ts'
 import { containersOf, firstContainerOf } from '../../service/service-names.ts'
 import { isStopped } from '../../service/stopped.ts'
 import { nameInFile, stackServices } from '../../stack/stack-services.ts'
@@ -42,12 +42,16 @@ export const COMPOSE_EXEC = command({
     index: count('The replica to run it in (default: the first that runs)'),
     privileged: toggle('Give the command extended privileges'),
   },
-  run: async (given, { words: [name = '', ...args], flags }) => {
-    using folder = await openFolderStack(given, flags)
+  run: async (baseContext, { words: [name = '', ...args], flags }) => {
+    using folder = await openFolderStack(baseContext, flags)
     const { context } = folder
     const container = await firstContainerOf(context, serviceNamed(folder, name), flags.index)
     const { detach, privileged } = flags
-    await delegate(context, CONTAINER_EXEC, [container, ...args], { ...commonOf(context, flags), detach, privileged })
+    await delegate(context, CONTAINER_EXEC, [container, ...args], {
+      ...sharedFlagsOf(context, flags),
+      detach,
+      privileged,
+    })
   },
 })
 
@@ -76,8 +80,8 @@ export const COMPOSE_RUN = command({
     'no-deps': toggle('Do not start the services that it depends on'),
     rm: toggle('Accepted as by Compose: the container is always removed', { isHidden: true }),
   },
-  run: async (given, { words: [name = '', ...args], flags }) => {
-    using folder = await openFolderStack(given, flags)
+  run: async (baseContext, { words: [name = '', ...args], flags }) => {
+    using folder = await openFolderStack(baseContext, flags)
     const { context } = folder
     const deployed = folder.services.find(each => [nameInFile(folder.stack, each), each.Spec?.Name].includes(name))
     const service =
@@ -93,10 +97,10 @@ export const COMPOSE_RUN = command({
       printError(context, `Using ${used}; shoal up deploys edits in this folder`)
     }
     // The image's own command is not used: it may be a second database server on the service's data.
-    const own = flags.entrypoint === undefined ? service.Spec?.TaskTemplate?.ContainerSpec?.Args : undefined
-    const words = [service.Spec?.Name ?? '', '--', ...(args.length > 0 ? args : (own ?? []))]
+    const serviceArgs = flags.entrypoint === undefined ? service.Spec?.TaskTemplate?.ContainerSpec?.Args : undefined
+    const words = [service.Spec?.Name ?? '', '--', ...(args.length > 0 ? args : (serviceArgs ?? []))]
     await delegate(context, TASK_RUN, words, {
-      ...commonOf(context, flags),
+      ...sharedFlagsOf(context, flags),
       image,
       entrypoint: flags.entrypoint,
       'env-file': flags['env-from-file'],
@@ -115,11 +119,11 @@ export const COMPOSE_CP = command({
     ...unsupported({ all: 'leave it out; shoal cp reaches one-off tasks by their names' }),
     index: count('The replica to use (default: from the first, and to all)'),
   },
-  run: async (given, { words: [source = '', target = ''], flags }) => {
-    const [from, to] = [splitPlace(source), splitPlace(target)]
+  run: async (baseContext, { words: [source = '', target = ''], flags }) => {
+    const [from, to] = [splitRemotePath(source), splitRemotePath(target)]
     const place = from ?? to
     if (place === undefined) throw badUsage('the source or the target must be in a service: SERVICE:PATH')
-    using folder = await openFolderStack(given, flags)
+    using folder = await openFolderStack(baseContext, flags)
     const [{ context }, service] = [folder, serviceNamed(folder, place.name)]
     const first = await firstContainerOf(context, service, flags.index)
     if (from !== undefined) return await delegate(context, CONTAINER_COPY, [`${first}:${from.path}`, target], flags)
@@ -144,7 +148,7 @@ async function deployStopped(folder: FolderStack, name: string, flags: FolderFla
 }
 
 /** The flags that `exec` and `run` pass on. As with Compose, the command gets a terminal if its caller has one. */
-function commonOf({ stdin, stdout }: CliContext, flags: FlagValues<typeof FLAGS>): object {
+function sharedFlagsOf({ stdin, stdout }: CliContext, flags: FlagValues<typeof FLAGS>): object {
   const { env, interactive, user, workdir } = flags
   const isWanted = flags.tty && !flags['no-tty'] && !flags['no-TTY']
   return { env, interactive, user, workdir, tty: isWanted && stdin.isTTY === true && stdout.isTTY === true }

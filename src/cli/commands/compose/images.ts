@@ -36,9 +36,9 @@ export const COMPOSE_PULL = command({
     'include-deps': INCLUDE_DEPS,
     quiet: QUIET,
   },
-  run: async (given, { words, flags }) => {
-    const { stack, model } = await loadFolder(given, flags, { services: words })
-    using cluster = await openCluster(given)
+  run: async (baseContext, { words, flags }) => {
+    const { stack, model } = await loadFolder(baseContext, flags, { services: words })
+    using cluster = await openCluster(baseContext)
     const { context } = cluster
     const { services } = withImageNames(stack, model)
     const [deployed, pulled] = [await stackServices(context, stack), new PulledServices(cluster)]
@@ -84,17 +84,20 @@ export const COMPOSE_BUILD = command({
     quiet: QUIET,
     'with-dependencies': INCLUDE_DEPS,
   },
-  run: async (given, { words, flags }) => {
-    const { stack, model: loaded } = await loadFolder(given, flags, { services: words, omitsData: false })
+  run: async (baseContext, { words, flags }) => {
+    const { stack, model: loaded } = await loadFolder(baseContext, flags, { services: words, omitsData: false })
     const selected = selectServices(loaded, words, { withDependencies: flags['with-dependencies'] })
     const model = withBuilds(withImageNames(stack, loaded), (_, name) => selected.has(name))
-    using cluster = await openCluster(given)
+    using cluster = await openCluster(baseContext)
     const built = await buildProject(cluster.context, { stack, model }, { ...flags, noCache: flags['no-cache'] })
     const pulled = new PulledServices(cluster)
     for (const [name, { image = '' }] of Object.entries(model.services))
       if (built.has(image)) pulled.add(`${stack}_${clusterKey(stack, name)}`)
     if (!flags.quiet)
-      print(given, built.size === 0 ? 'No service has a build' : `shoal up deploys ${[...built.keys()].join(', ')}`)
+      print(
+        baseContext,
+        built.size === 0 ? 'No service has a build' : `shoal up deploys ${[...built.keys()].join(', ')}`,
+      )
   },
 })
 

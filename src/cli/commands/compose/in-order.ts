@@ -5,7 +5,7 @@ import { poll } from '../../../base/async/poll.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import { print, printError } from '../../cli-context.ts'
 import { getService } from '../../service/service-api.ts'
-import { ofStack } from '../../stack/stack-services.ts'
+import { stackFilter } from '../../stack/stack-services.ts'
 import { watchStack } from '../../stack/watch-stack.ts'
 import type { FolderStack } from './folder-stack.ts'
 
@@ -69,7 +69,7 @@ export async function stopInOrder(
       ended.add(service)
     }
     const [tasks, nodes = []] = await Promise.all([
-      api.get('/tasks', { filters: ofStack(stack) }),
+      api.get('/tasks', { filters: stackFilter(stack) }),
       // A deployer may not list nodes.
       api.get('/nodes').catch(ignoring('permission-denied')),
     ])

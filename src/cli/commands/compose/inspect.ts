@@ -24,11 +24,11 @@ export const COMPOSE_TOP = command({
   examples: ['shoal compose top web'],
   words: [0],
   flags: FOLDER_FLAGS,
-  run: async (given, { words, flags }) => {
-    using folder = await openFolderStack(given, flags)
+  run: async (baseContext, { words, flags }) => {
+    using folder = await openFolderStack(baseContext, flags)
     for (const service of servicesNamed(folder, words))
       for (const container of await containersOf(folder.context, service)) {
-        print(given, service.Spec?.Name ?? '')
+        print(baseContext, service.Spec?.Name ?? '')
         await delegate(folder.context, CONTAINER_TOP, [container])
       }
   },
@@ -43,8 +43,8 @@ export const COMPOSE_STATS = command({
     ...FOLDER_FLAGS,
     ...unsupported({ 'all/a': 'shoal compose ps --all lists stopped containers' }),
   },
-  run: async (given, { words, flags }) => {
-    using folder = await openFolderStack(given, flags)
+  run: async (baseContext, { words, flags }) => {
+    using folder = await openFolderStack(baseContext, flags)
     const containers = (
       await Promise.all(servicesNamed(folder, words).map(each => containersOf(folder.context, each)))
     ).flat()
@@ -57,15 +57,15 @@ export const COMPOSE_IMAGES = command({
   examples: ['shoal compose images'],
   words: [0],
   flags: { ...FOLDER_FLAGS, format: text(FORMAT_HELP), quiet: toggle('Only show references', { short: 'q' }) },
-  run: async (given, { words, flags }) => {
-    using folder = await openFolderStack(given, flags)
+  run: async (baseContext, { words, flags }) => {
+    using folder = await openFolderStack(baseContext, flags)
     const rows = servicesNamed(folder, words).map(({ Spec }) => {
       const { repository: Repository, tag: Tag, digest: Digest = '' } = imageIn(Spec)
       const ID = Spec?.TaskTemplate?.ContainerSpec?.Image ?? ''
       return { ID, Service: nameInFile(folder.stack, { Spec }), Repository, Tag, Digest }
     })
     const columns = (['Service', 'Repository', 'Tag', 'Digest'] as const).map(key => [key.toUpperCase(), key] as const)
-    print(given, renderList({ columns, rows: rows.sort((a, b) => compareNatural(a.Service, b.Service)) }, flags))
+    print(baseContext, renderList({ columns, rows: rows.sort((a, b) => compareNatural(a.Service, b.Service)) }, flags))
   },
 })
 
@@ -78,15 +78,15 @@ export const COMPOSE_PORT = command({
     index: count('Accepted as by Compose: all replicas share the port', { isHidden: true }),
     protocol: text('Protocol of the port: tcp or udp (default tcp)'),
   },
-  run: async (given, { words: [name = '', port], flags }) => {
-    using folder = await openFolderStack(given, flags)
+  run: async (baseContext, { words: [name = '', port], flags }) => {
+    using folder = await openFolderStack(baseContext, flags)
     const { PublishedPort } =
       serviceNamed(folder, name).Endpoint?.Ports?.find(
         ({ TargetPort, Protocol }) => TargetPort === Number(port) && Protocol === (flags.protocol ?? 'tcp'),
       ) ?? {}
     if (!PublishedPort)
       throw new ShoalError('not-found', 'no-such-object', `service ${name} does not publish port ${port} on all nodes`)
-    print(given, `0.0.0.0:${PublishedPort}`)
+    print(baseContext, `0.0.0.0:${PublishedPort}`)
   },
 })
 
@@ -95,8 +95,8 @@ export const COMPOSE_EVENTS = command({
   examples: ['shoal compose events --since 10m'],
   words: [0, 0],
   flags: { ...STACK_EVENTS.flags, ...FOLDER_FLAGS, json: toggle('The same as --format json') },
-  run: async (given, { flags }) => {
-    using folder = await openFolderStack(given, flags)
+  run: async (baseContext, { flags }) => {
+    using folder = await openFolderStack(baseContext, flags)
     await delegate(folder.context, STACK_EVENTS, [folder.stack], { ...flags, ...(flags.json && { format: 'json' }) })
   },
 })
@@ -112,8 +112,8 @@ export const COMPOSE_LS = command({
     format: text(FORMAT_HELP),
     quiet: toggle('Only show names', { short: 'q' }),
   },
-  run: async (given, { flags }) => {
-    using cluster = await openCluster(given)
+  run: async (baseContext, { flags }) => {
+    using cluster = await openCluster(baseContext)
     await delegate(cluster.context, STACK_LIST, [], { format: flags.quiet ? '{{.Name}}' : flags.format })
   },
 })

@@ -36,8 +36,8 @@ export const COMPOSE_STOP = command({
   examples: ['shoal compose stop', 'shoal compose stop worker'],
   words: [0],
   flags: { ...FOLDER_FLAGS, ...TIMEOUT_FLAG },
-  run: async (given, { words, flags }) => {
-    using folder = await openFolderStack(given, flags, { readsNamedFiles: true })
+  run: async (baseContext, { words, flags }) => {
+    using folder = await openFolderStack(baseContext, flags, { readsNamedFiles: true })
     await stop(folder, await servicesToEnd(folder, 'stop', words, flags))
   },
 })
@@ -51,8 +51,8 @@ export const COMPOSE_KILL = command({
     ...unsupported({ 'remove-orphans': 'name those services too' }),
     signal: text('Signal to send (default KILL, which also keeps the services stopped)', { short: 's' }),
   },
-  run: async (given, { words, flags }) => {
-    using folder = await openFolderStack(given, flags, { readsNamedFiles: true })
+  run: async (baseContext, { words, flags }) => {
+    using folder = await openFolderStack(baseContext, flags, { readsNamedFiles: true })
     const { context } = folder
     const services = await servicesToEnd(folder, 'kill', words, flags)
     const containers = new Map<Service, readonly string[]>()
@@ -76,13 +76,13 @@ export const COMPOSE_RM = command({
     force: toggle('Do not ask', { short: 'f' }),
     stop: toggle('Also remove running services', { short: 's' }),
   },
-  run: async (given, { words, flags }) => {
-    using folder = await openFolderStack(given, flags, { readsNamedFiles: true })
+  run: async (baseContext, { words, flags }) => {
+    using folder = await openFolderStack(baseContext, flags, { readsNamedFiles: true })
     const services = (await servicesToEnd(folder, 'rm', words, flags)).filter(
       ({ Spec }) => flags.stop || isStopped(Spec),
     )
-    if (services.length === 0) return print(given, 'No stopped services')
-    if (!flags.force && !(await confirm(given, `Remove ${services.map(({ Spec }) => Spec?.Name).join(', ')}?`)))
+    if (services.length === 0) return print(baseContext, 'No stopped services')
+    if (!flags.force && !(await confirm(baseContext, `Remove ${services.map(({ Spec }) => Spec?.Name).join(', ')}?`)))
       throw new ShoalError(
         'failed-precondition',
         'not-confirmed',
@@ -97,15 +97,15 @@ export const COMPOSE_START = command({
   examples: ['shoal compose start'],
   words: [0],
   flags: { ...FOLDER_FLAGS, quiet: QUIET },
-  run: async (given, { words, flags }) => {
-    using folder = await openFolderStack(given, flags)
+  run: async (baseContext, { words, flags }) => {
+    using folder = await openFolderStack(baseContext, flags)
     const wanted = new Set(servicesNamed(folder, words))
     // The loop also visits the dependencies that it adds.
     for (const service of wanted)
       for (const other of folder.services)
         if (dependenciesOf(service).some(({ name }) => name === other.Spec?.Name)) wanted.add(other)
     const stopped = [...wanted].filter(({ Spec }) => isStopped(Spec))
-    if (stopped.length === 0) print(given, 'No stopped services')
+    if (stopped.length === 0) print(baseContext, 'No stopped services')
     await startInOrder(folder, stopped, asStarted, flags)
   },
 })
@@ -120,8 +120,8 @@ export const COMPOSE_RESTART = command({
     ...unsupported({ 'no-deps': 'leave it out; only restart: true under depends_on restarts other services' }),
     quiet: QUIET,
   },
-  run: async (given, { words, flags }) => {
-    using folder = await openFolderStack(given, flags)
+  run: async (baseContext, { words, flags }) => {
+    using folder = await openFolderStack(baseContext, flags)
     const services = servicesNamed(folder, words)
     const held = services.find(({ Spec }) => Spec?.Labels?.[HELD_REPLICAS_LABEL] && !Spec.Labels[STOPPED_LABEL])
     if (held !== undefined && words.length > 0)
@@ -131,7 +131,7 @@ export const COMPOSE_RESTART = command({
         `the job ${held.Spec?.Name} was rolled back; shoal up runs it again`,
       )
     if (services.some(hasProjectFiles))
-      printError(given, 'Mounted files stay as they were deployed; shoal up deploys changes to them')
+      printError(baseContext, 'Mounted files stay as they were deployed; shoal up deploys changes to them')
     await startInOrder(
       folder,
       services,
@@ -146,8 +146,8 @@ export const COMPOSE_SCALE = command({
   examples: ['shoal compose scale web=3'],
   words: [1],
   flags: { ...FOLDER_FLAGS, 'no-deps': NO_DEPS },
-  run: async (given, { words, flags }) => {
-    using folder = await openFolderStack(given, flags)
+  run: async (baseContext, { words, flags }) => {
+    using folder = await openFolderStack(baseContext, flags)
     const scales = [...parseScales(words)].map(
       ([name, replicas]) => `${serviceNamed(folder, name).Spec?.Name}=${replicas}`,
     )
@@ -177,7 +177,7 @@ async function servicesToEnd(
 async function stop(
   folder: FolderStack,
   services: readonly Service[],
-  hasten?: (service: Service) => Promise<unknown>,
+  afterStopRequest?: (service: Service) => Promise<unknown>,
 ): Promise<void> {
   const isScheduled = ({ Spec }: Service): boolean => Spec?.Labels?.['swarm.cronjob.enable'] === 'true'
   for (const { Spec } of services.filter(isScheduled))
@@ -191,7 +191,7 @@ async function stop(
   await stopInOrder(folder, active, async service => {
     print(folder.context, `Stopping service ${service.Spec?.Name}`)
     await changeSpec(folder, service, asStopped)
-    await hasten?.(service)
+    await afterStopRequest?.(service)
   })
   await warnIfFollowed(folder.context, folder.stack)
 }

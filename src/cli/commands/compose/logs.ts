@@ -20,8 +20,8 @@ export const COMPOSE_LOGS = command({
     tail: text("Number of last lines to print, of each task or of a search's result", { short: 'n', value: 'lines' }),
     timestamps: toggle('Show timestamps', { short: 't' }),
   },
-  run: async (given, { words, flags }) => {
-    using folder = await openFolderStack(given, flags)
+  run: async (baseContext, { words, flags }) => {
+    using folder = await openFolderStack(baseContext, flags)
     const { context, stack } = folder
     const services = servicesNamed(folder, words)
     // A rollback removes a failed job's task. Only a search of kept logs finds its log, and `since` triggers one.

@@ -7,7 +7,7 @@ import { badUsage } from '../../command/parse.ts'
 import { FORMAT_HELP, renderList } from '../../output/list.ts'
 import { isLive, newest } from '../../service/service-progress.ts'
 import { isStopped } from '../../service/stopped.ts'
-import { ofStack, nameInFile } from '../../stack/stack-services.ts'
+import { stackFilter, nameInFile } from '../../stack/stack-services.ts'
 import { OUTPUT_SWITCH } from '../../up/compose-flags.ts'
 import { portsOf } from '../../up/show-plan.ts'
 import { FOLDER_FLAGS, openFolderStack, servicesNamed } from './folder-stack.ts'
@@ -36,14 +36,14 @@ export const COMPOSE_PS = command({
     quiet: toggle('Only show the IDs of containers', { short: 'q' }),
     services: toggle('Only show the names of services'),
   },
-  run: async (given, { words, flags }) => {
+  run: async (baseContext, { words, flags }) => {
     const states = [...flags.status, ...flags.filter.map(filter => filter.replace(/^status=/, ''))]
     if (states.some(state => state.includes('='))) throw badUsage('--filter takes only status=STATE')
-    using folder = await openFolderStack(given, flags)
+    using folder = await openFolderStack(baseContext, flags)
     const { context, stack } = folder
     const services = folder.services.length === 0 && words.length === 0 ? [] : servicesNamed(folder, words)
     const [tasks, nodes] = await Promise.all([
-      context.api().get('/tasks', { filters: ofStack(stack) }),
+      context.api().get('/tasks', { filters: stackFilter(stack) }),
       // A deployer may not list nodes.
       context
         .api()
@@ -81,9 +81,9 @@ function currentTasks({ ID, Spec }: Service, all: readonly Task[], withEnded: bo
   // A stopped service has no tasks, but Compose lists its container.
   if (withEnded && own.length === 0 && isStopped(Spec))
     return [{ Slot: 1, Spec: Spec?.TaskTemplate, DesiredState: 'shutdown', Status: { State: 'shutdown' } }]
-  const placeOf = ({ Slot, NodeID }: Task): unknown => Slot || NodeID
-  return [...new Set(own.map(placeOf))].flatMap(place => {
-    const tasks = own.filter(task => placeOf(task) === place)
+  const slotOf = ({ Slot, NodeID }: Task): unknown => Slot || NodeID
+  return [...new Set(own.map(slotOf))].flatMap(slot => {
+    const tasks = own.filter(task => slotOf(task) === slot)
     const live = tasks.filter(isLive)
     return live.length > 0 || !withEnded ? live : (newest(tasks) ?? [])
   })

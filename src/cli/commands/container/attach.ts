@@ -2,7 +2,7 @@ import { ShoalError } from '../../../base/errors.ts'
 import { command } from '../../command/command.ts'
 import { text, toggle } from '../../command/flag.ts'
 import { stayAttached } from '../../terminal/stay-attached.ts'
-import { pathOf } from '../../container/path-of.ts'
+import { containerPath } from '../../container/path-of.ts'
 
 export const CONTAINER_ATTACH = command({
   usage: '[OPTIONS] CONTAINER',
@@ -14,7 +14,7 @@ export const CONTAINER_ATTACH = command({
     'sig-proxy': toggle('Forward signals to the container (default true)', { initial: true }),
   },
   run: async (context, { words: [name = ''], flags }) => {
-    const path = pathOf(name)
+    const path = containerPath(name)
     const { Config: config, State: state } = await context.api().get(`${path}/json`)
     const problem =
       state?.Running !== true

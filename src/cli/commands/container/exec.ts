@@ -3,10 +3,10 @@ import { command } from '../../command/command.ts'
 import { text, texts, toggle } from '../../command/flag.ts'
 import { environmentOf } from '../../container/key-value-files.ts'
 import { readUserSettings } from '../../container/user-settings.ts'
-import { firstContainerOf, serviceInstead } from '../../service/service-names.ts'
-import { detachKeysOf, talk } from '../../terminal/talk.ts'
-import { consoleSize, followWindow } from '../../terminal/window.ts'
-import { pathOf } from '../../container/path-of.ts'
+import { firstContainerOf, fallBackToService } from '../../service/service-names.ts'
+import { detachKeysOf, relayStdio } from '../../terminal/talk.ts'
+import { consoleSize, forwardResizes } from '../../terminal/window.ts'
+import { containerPath } from '../../container/path-of.ts'
 
 export const CONTAINER_EXEC = command({
   usage: '[OPTIONS] CONTAINER|SERVICE COMMAND [ARG...]',
@@ -44,20 +44,21 @@ export const CONTAINER_EXEC = command({
       WorkingDir: flags.workdir ?? '',
       ...size,
     }
-    const create = (container: string): Promise<{ readonly Id: string }> => api.post(`${pathOf(container)}/exec`, body)
+    const create = (container: string): Promise<{ readonly Id: string }> =>
+      api.post(`${containerPath(container)}/exec`, body)
     const { Id: id } = await create(name).catch(async (error: unknown) =>
-      create(await firstContainerOf(context, await serviceInstead(context, name, error))),
+      create(await firstContainerOf(context, await fallBackToService(context, name, error))),
     )
     if (flags.detach) {
       await api.post(`/exec/${id}/start`, { Detach: true, Tty: flags.tty })
       return
     }
-    await converse(context, id, { ...flags, size, detachKeys })
+    await attachToExec(context, id, { ...flags, size, detachKeys })
   },
 })
 
 /** Attaches to the command, and exits with its exit status. */
-async function converse(
+async function attachToExec(
   context: CliContext,
   id: string,
   options: {
@@ -71,8 +72,8 @@ async function converse(
   const { tty, interactive, size } = options
   const stream = await api.hijack(`/exec/${id}/start`, { body: { Detach: false, Tty: tty, ...size } })
   context.signal.addEventListener('abort', () => stream.destroy(), { once: true })
-  using _window = tty ? followWindow(context, to => api.post(`/exec/${id}/resize`, undefined, to)) : undefined
-  const end = await talk(context, stream, {
+  using _window = tty ? forwardResizes(context, to => api.post(`/exec/${id}/resize`, undefined, to)) : undefined
+  const end = await relayStdio(context, stream, {
     hasTerminal: tty,
     hasInput: interactive,
     detachKeys: options.detachKeys,

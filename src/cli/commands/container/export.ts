@@ -2,7 +2,7 @@ import { pipeline } from 'node:stream/promises'
 import { command } from '../../command/command.ts'
 import { text } from '../../command/flag.ts'
 import { badUsage } from '../../command/parse.ts'
-import { pathOf } from '../../container/path-of.ts'
+import { containerPath } from '../../container/path-of.ts'
 import { writeWhole } from '../../files.ts'
 
 export const CONTAINER_EXPORT = command({
@@ -14,7 +14,7 @@ export const CONTAINER_EXPORT = command({
     if (output === undefined && context.stdout.isTTY === true)
       throw badUsage('refusing to write an archive to a terminal; use -o FILE, or > FILE')
     const { signal } = context
-    const stream = await context.api().stream('GET', `${pathOf(name)}/export`, { signal })
+    const stream = await context.api().stream('GET', `${containerPath(name)}/export`, { signal })
     if (output === undefined) await pipeline(stream, context.stdout, { end: false, signal })
     else await writeWhole(stream, output, signal)
   },

@@ -5,11 +5,11 @@ import { text, toggle } from '../../command/flag.ts'
 import { inspectEach } from '../../command/inspect-each.ts'
 import { badValue } from '../../container/values.ts'
 import { INSPECT_FORMAT } from '../../output/format.ts'
-import { pathOf } from '../../container/path-of.ts'
+import { containerPath } from '../../container/path-of.ts'
 
 /** API routes by object type, in the order of the search for a name. */
 const PATHS: Readonly<Record<string, (name: string) => string>> = {
-  container: name => `${pathOf(name)}/json`,
+  container: name => `${containerPath(name)}/json`,
   image: name => `/images/${name}/json`,
   network: name => `/networks/${encodeURIComponent(name)}`,
   volume: name => `/volumes/${encodeURIComponent(name)}`,
@@ -31,7 +31,7 @@ export const CONTAINER_INSPECT = command({
   words: [1],
   flags: FLAGS,
   run: (context, { words, flags: { format, size } }) =>
-    inspectEach(context, words, format, name => context.api().get(`${pathOf(name)}/json`, { size })),
+    inspectEach(context, words, format, name => context.api().get(`${containerPath(name)}/json`, { size })),
 })
 
 /** Inspects objects of any type: `shoal inspect web` prints the first object with that name. */
@@ -56,9 +56,9 @@ async function findAny(context: CliContext, name: string, size: boolean): Promis
       return await context.api().get(path(name), type === 'container' ? { size } : {})
     } catch (error) {
       // Errors are expected: only managers serve cluster objects, and only admins see images, volumes and plugins.
-      const isElsewhere =
+      const shouldTryNextType =
         error instanceof ShoalError && ['not-found', 'permission-denied', 'unknown'].includes(error.kind)
-      if (!isElsewhere || error.code !== 'api-error') throw error
+      if (!shouldTryNextType || error.code !== 'api-error') throw error
     }
   throw new ShoalError('not-found', 'no-such-object', `no such object: ${name}`)
 }

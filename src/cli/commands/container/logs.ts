@@ -3,9 +3,9 @@ import { command } from '../../command/command.ts'
 import { text, toggle } from '../../command/flag.ts'
 import { momentQuery } from '../../command/moment.ts'
 import { delegate } from '../../command/parse.ts'
-import { serviceInstead } from '../../service/service-names.ts'
+import { fallBackToService } from '../../service/service-names.ts'
 import { copyOutput } from '../../terminal/talk.ts'
-import { pathOf } from '../../container/path-of.ts'
+import { containerPath } from '../../container/path-of.ts'
 
 export const CONTAINER_LOGS = command({
   usage: '[OPTIONS] CONTAINER|SERVICE',
@@ -20,12 +20,12 @@ export const CONTAINER_LOGS = command({
     until: text('Show logs before a time, in the format of --since'),
   },
   run: async (context, { words: [name = ''], flags }) => {
-    const [path, nowMs] = [pathOf(name), context.clock.nowMs()]
+    const [path, nowMs] = [containerPath(name), context.clock.nowMs()]
     let container: ContainerInspectResponse
     try {
       container = await context.api().get(`${path}/json`)
     } catch (error) {
-      const { ID = '' } = await serviceInstead(context, name, error)
+      const { ID = '' } = await fallBackToService(context, name, error)
       return delegate(context, (await import('../service/logs.ts')).SERVICE_LOGS, [ID], flags)
     }
     const stream = await context.api().stream('GET', `${path}/logs`, {

@@ -3,7 +3,7 @@ import { ShoalError } from '../../../base/errors.ts'
 import { print } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
 import { compareNatural } from '../../output/human.ts'
-import { pathOf } from '../../container/path-of.ts'
+import { containerPath } from '../../container/path-of.ts'
 
 export const CONTAINER_PORT = command({
   usage: 'CONTAINER [PORT[/PROTOCOL]]',
@@ -11,7 +11,7 @@ export const CONTAINER_PORT = command({
   words: [1, 2],
   flags: {},
   run: async (context, { words: [name = '', wanted] }) => {
-    const { NetworkSettings: network } = await context.api().get(`${pathOf(name)}/json`)
+    const { NetworkSettings: network } = await context.api().get(`${containerPath(name)}/json`)
     const published = Object.entries(network?.Ports ?? {}).sort(([one], [other]) => compareNatural(one, other))
     if (wanted === undefined)
       return print(

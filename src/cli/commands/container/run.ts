@@ -35,8 +35,8 @@ export const CONTAINER_RUN = command({
       context.signal.throwIfAborted()
       printError(context, messageOf(error))
       // Errors of the client, unlike those of the daemon, happen before there is a container.
-      const isDaemons = error instanceof ShoalError && error.code === 'api-error'
-      context.setExitCode(isDaemons ? runExitCode(error) : 125)
+      const isDaemonError = error instanceof ShoalError && error.code === 'api-error'
+      context.setExitCode(isDaemonError ? runExitCode(error) : 125)
     }
   },
 })

@@ -5,7 +5,7 @@ import { text, toggle } from '../../command/flag.ts'
 import { forEach } from '../../command/for-each.ts'
 import { badUsage } from '../../command/parse.ts'
 import { stayAttached } from '../../terminal/stay-attached.ts'
-import { pathOf, type ContainerPath } from '../../container/path-of.ts'
+import { containerPath, type ContainerPath } from '../../container/path-of.ts'
 
 export const CONTAINER_START = command({
   usage: '[OPTIONS] CONTAINER [CONTAINER...]',
@@ -23,12 +23,12 @@ export const CONTAINER_START = command({
     const start = (path: ContainerPath): Promise<unknown> => context.api().post(`${path}/start`, undefined, query)
     if (!flags.attach && !flags.interactive)
       return forEach(context, words, async name => {
-        await start(pathOf(name))
+        await start(containerPath(name))
         return name
       })
     const [name = '', ...others] = words
     if (others.length > 0) throw badUsage('--attach and --interactive take one container at a time')
-    const path = pathOf(name)
+    const path = containerPath(name)
     const { Config: config, HostConfig: host } = await inspect(context, path)
     const hasTerminal = config?.Tty === true
     await stayAttached(context, path, {

@@ -6,7 +6,7 @@ import { text, toggle } from '../../command/flag.ts'
 import { readUserSettings } from '../../container/user-settings.ts'
 import { listStats, statsRow } from '../../output/container-stats.ts'
 import { FORMAT_HELP, renderList } from '../../output/list.ts'
-import { pathOf } from '../../container/path-of.ts'
+import { containerPath } from '../../container/path-of.ts'
 
 /** The daemon measures containers once a second. */
 const REFRESH_MS = 1000
@@ -64,7 +64,7 @@ async function namesOf(context: CliContext, words: readonly string[], { all }: O
 async function measure(context: CliContext, names: readonly string[]): Promise<Measurement> {
   const { signal } = context
   const answers = await Promise.allSettled(
-    names.map(name => context.api().json('GET', `${pathOf(name)}/stats`, { query: { stream: false }, signal })),
+    names.map(name => context.api().json('GET', `${containerPath(name)}/stats`, { query: { stream: false }, signal })),
   )
   signal.throwIfAborted()
   const failures = answers.flatMap(answer => (answer.status === 'rejected' ? [messageOf(answer.reason)] : []))

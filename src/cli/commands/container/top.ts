@@ -1,7 +1,7 @@
 import { print } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
 import { renderTable } from '../../output/table.ts'
-import { pathOf } from '../../container/path-of.ts'
+import { containerPath } from '../../container/path-of.ts'
 
 /** Docker's `top` has wider columns than its lists. */
 const COLUMN_MIN = 20
@@ -13,7 +13,7 @@ export const CONTAINER_TOP = command({
   endsAtWord: true,
   flags: {},
   run: async (context, { words: [name = '', ...options] }) => {
-    const { Titles: titles, Processes: processes } = await context.api().get(`${pathOf(name)}/top`, {
+    const { Titles: titles, Processes: processes } = await context.api().get(`${containerPath(name)}/top`, {
       ps_args: options.length === 0 ? undefined : options.join(' '),
     })
     print(context, renderTable(titles ?? [], processes ?? [], COLUMN_MIN))

@@ -38,6 +38,6 @@ async function describeContext(context: CliContext, name: string): Promise<unkno
     Metadata,
     Endpoints,
     TLSMaterial: files.length === 0 ? {} : { docker: files },
-    Storage: await store.placeOf(name),
+    Storage: await store.pathsOf(name),
   }
 }

@@ -17,14 +17,14 @@ export const CONTEXT_LIST = command({
   run: async (context, { flags }) => {
     const current = currentContext(context)
     const stored = new ContextStore(configFolder(context.environment)).list()
-    const isLost = current !== DEFAULT_CONTEXT && !stored.some(({ Name }) => Name === current)
+    const isCurrentMissing = current !== DEFAULT_CONTEXT && !stored.some(({ Name }) => Name === current)
     const rows = [
       rowOf(DEFAULT_CONTEXT, 'From -H, DOCKER_HOST, or the default socket', defaultHost(context)),
       ...[
         ...stored.map(({ Name, Metadata, Endpoints }) =>
           rowOf(Name, Metadata.Description ?? '', Endpoints['docker']?.Host ?? ''),
         ),
-        ...(isLost ? [rowOf(current, '', '', `context "${current}" not found`)] : []),
+        ...(isCurrentMissing ? [rowOf(current, '', '', `context "${current}" not found`)] : []),
       ].sort((one, other) => (one.Name < other.Name ? -1 : 1)),
     ].map(row => ({ ...row, Current: row.Name === current }))
     const columns = [

@@ -1,7 +1,7 @@
 import { command } from '../../command/command.ts'
 import { filterQuery, filters } from '../../command/flag-lists.ts'
 import { toggle } from '../../command/flag.ts'
-import { mayPrune, printReclaimed, prune } from '../../prune.ts'
+import { confirmPrune, printReclaimed, prune } from '../../prune.ts'
 
 export const IMAGE_PRUNE = command({
   usage: '[OPTIONS]',
@@ -14,7 +14,7 @@ export const IMAGE_PRUNE = command({
   },
   run: async (context, { flags: { all, filter, force } }) => {
     const removed = all ? 'all images without at least one container associated to them' : 'all dangling images'
-    if (!(await mayPrune(context, force, `This will remove ${removed}.`))) return
+    if (!(await confirmPrune(context, force, `This will remove ${removed}.`))) return
     const given = { ...filter, dangling: [...(filter['dangling'] ?? []), String(!all)] }
     printReclaimed(context, await prune(context, 'images', { filters: filterQuery(given) }))
   },

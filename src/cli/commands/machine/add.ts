@@ -18,7 +18,7 @@ import { driverOptions } from './driver-flags.ts'
 import { machineParts, RUN_AGAIN } from './machine-parts.ts'
 
 const MACHINES_MAX = 1_000
-const NOTHING_IN_THE_WAY = 'Nothing is in the way, and nothing was changed.'
+const CHECK_PASSED_MESSAGE = 'Nothing is in the way, and nothing was changed.'
 const DRIVER_ONLY = ['count', 'driver-opt', 'image', 'region', 'size', 'ssh-key']
 
 export const MACHINE_ADD = command({
@@ -55,15 +55,15 @@ export const MACHINE_ADD = command({
     try {
       const { driver = SSH_DRIVER } = flags
       if (driver !== SSH_DRIVER) {
-        const wish = { ...options, driver, role, options: driverOptions(flags), keyFile: flags['ssh-key'] }
-        orders = await orderMachines(newNames(input, parts), wish, parts)
-        if (flags.check) return print(context, NOTHING_IN_THE_WAY)
+        const request = { ...options, driver, role, options: driverOptions(flags), keyFile: flags['ssh-key'] }
+        orders = await orderMachines(newNames(input, parts), request, parts)
+        if (flags.check) return print(context, CHECK_PASSED_MESSAGE)
       }
       const machines = await (orders ? createMachines(orders, logins, parts) : logIn(input, logins, parts))
       const withRoles = machines.map((machine): NewMachine => ({ ...machine, role }))
       const cluster = await addMachines(withRoles, options, parts)
       const next = cluster === undefined ? `${machines[0]?.host.hostname ?? ''} ps` : `${cluster} node ls`
-      print(context, flags.check ? NOTHING_IN_THE_WAY : `\nNext: shoal --context ${next}`)
+      print(context, flags.check ? CHECK_PASSED_MESSAGE : `\nNext: shoal --context ${next}`)
     } catch (error) {
       const billed = orders === undefined ? '' : describeBilled(orders, parts)
       if (parts.signal.aborted && !flags.check) throw new UnfinishedError(error, `${RUN_AGAIN}\n${billed}`.trimEnd())

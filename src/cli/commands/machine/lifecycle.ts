@@ -18,15 +18,16 @@ export function powerCommand(action: 'start' | 'stop' | 'kill' | 'restart'): Com
     flags: {},
     run: async (context, { words }) => {
       let current = ''
-      let missing: string | undefined
+      let timedOutMachine: string | undefined
       const act = async (name: string): Promise<string> => {
         // Rebooting further managers could cost the quorum.
-        if (missing !== undefined) throw machineProblem(`${name}: not restarted, because ${missing} has not come back`)
+        if (timedOutMachine !== undefined)
+          throw machineProblem(`${name}: not restarted, because ${timedOutMachine} has not come back`)
         const [machine, parts] = [namedMachine(context, (current = name)), machineParts(context)]
         try {
           await (action === 'restart' ? restartMachine(machine, parts) : powerMachine(machine, action, parts))
         } catch (error) {
-          if (action === 'restart' && hasCode(error, 'machine-timeout')) missing = name
+          if (action === 'restart' && hasCode(error, 'machine-timeout')) timedOutMachine = name
           throw error
         }
         return name

@@ -10,9 +10,9 @@ import { badUsage } from '../../command/parse.ts'
 import { FORMAT_HELP, renderList } from '../../output/list.ts'
 import { DRIVER_FLAGS, driverOptions, pairOf } from './driver-flags.ts'
 import { machineParts } from './machine-parts.ts'
-import { activeMachine, STATUS_SECONDS } from './show.ts'
+import { activeMachine, STATUS_TIMEOUT_SECONDS } from './show.ts'
 
-const EXIT_FINDINGS = 2
+const EXIT_UNREACHABLE = 2
 const FILTERS = { name: 'Name', driver: 'DriverName', state: 'State', cluster: 'Cluster', role: 'Role' } as const
 const FLAGS = {
   ...DRIVER_FLAGS,
@@ -20,7 +20,7 @@ const FLAGS = {
   format: text(FORMAT_HELP, { short: 'f' }),
   'left-over': toggle('List orphaned cloud resources: created by Shoal, but part of no known machine'),
   quiet: toggle('Only show names', { short: 'q' }),
-  timeout: count(`Seconds to wait for each machine (default ${STATUS_SECONDS})`, { short: 't' }),
+  timeout: count(`Seconds to wait for each machine (default ${STATUS_TIMEOUT_SECONDS})`, { short: 't' }),
 }
 const COLUMNS = [
   ['NAME', 'Name'],
@@ -59,7 +59,7 @@ export const MACHINE_LIST = command({
       Address: parseSshTarget(machine.SSH).host,
       URL: urlOf(machine),
       Price: machine.Price ?? '',
-      ...(await machineStatus(machine, (flags.timeout ?? STATUS_SECONDS) * 1000, machineParts(context))),
+      ...(await machineStatus(machine, (flags.timeout ?? STATUS_TIMEOUT_SECONDS) * 1000, machineParts(context))),
     }))
     // As in Docker: values of one key are alternatives, and all keys must match.
     const rows = all.filter(row =>
@@ -69,7 +69,7 @@ export const MACHINE_LIST = command({
     // With --quiet or a state filter, unreachable machines are a normal result and do not set the exit status.
     const isQuery = flags.quiet || filters.some(([field]) => field === 'State')
     if (!isQuery && rows.some(({ State }) => State === 'Timeout' || State === 'Error'))
-      context.setExitCode(EXIT_FINDINGS)
+      context.setExitCode(EXIT_UNREACHABLE)
   },
 })
 

@@ -7,7 +7,7 @@ import { duration, texts, toggle } from '../../command/flag.ts'
 import { badUsage } from '../../command/parse.ts'
 import { machineParts, namedOrAllMachines, RUN_AGAIN } from './machine-parts.ts'
 
-const EXIT_FINDINGS = 2
+const EXIT_HAS_WORK = 2
 const TIMEOUT_MS = 30 * 60_000
 const TIMEOUT_MIN_MS = 10_000
 
@@ -41,7 +41,7 @@ export const MACHINE_PATCH = command({
     const hasWork = await withInterruptNote(context.signal, options.isDryRun ? '' : RUN_AGAIN, async () =>
       patchMachines(namedOrAllMachines(context, words), options, machineParts(context)),
     )
-    if (hasWork && options.isDryRun) context.setExitCode(EXIT_FINDINGS)
+    if (hasWork && options.isDryRun) context.setExitCode(EXIT_HAS_WORK)
   },
 })
 

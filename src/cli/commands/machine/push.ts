@@ -5,7 +5,7 @@ import { ApiClient } from '../../../client/api-client.ts'
 import { hostVariable } from '../../../client/resolve-endpoint.ts'
 import { chooseTarget } from '../../../machine/push/choose-target.ts'
 import { pushImage } from '../../../machine/push/push-image.ts'
-import { askSwarm, listImages, waitForCopies } from '../../../machine/push/swarm-images.ts'
+import { requestImageApi, listImages, waitForCopies } from '../../../machine/push/swarm-images.ts'
 import { print, printError, type CliContext } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
 import { text, toggle } from '../../command/flag.ts'
@@ -80,7 +80,7 @@ export const MACHINE_RMI = command({
     const request = { query: { force: flags.force }, signal: context.signal }
     for (const word of words) {
       const path = `/swarm/images/${encodeURIComponent(word)}` as const
-      const { Removed } = await askSwarm(target, 'DELETE', path, request)
+      const { Removed } = await requestImageApi(target, 'DELETE', path, request)
       for (const name of Removed) print(context, `Removed: ${name}`)
     }
   },

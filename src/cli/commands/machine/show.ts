@@ -11,7 +11,7 @@ import { forEach } from '../../command/for-each.ts'
 import { INSPECT_FORMAT, renderObject } from '../../output/format.ts'
 import { machineParts, namedMachine } from './machine-parts.ts'
 
-export const STATUS_SECONDS = 10
+export const STATUS_TIMEOUT_SECONDS = 10
 const ONE_MACHINE = { usage: '[MACHINE]', words: [0, 1], flags: {} } as const
 
 /** The name of the machine that the CLI currently connects to, if any. */
@@ -72,7 +72,7 @@ export const MACHINE_STATUS = command({
   run: async (context, { words: [name] }) => {
     const { State, Error } = await machineStatus(
       namedMachine(context, name),
-      STATUS_SECONDS * 1000,
+      STATUS_TIMEOUT_SECONDS * 1000,
       machineParts(context),
     )
     print(context, State)

@@ -1,7 +1,7 @@
 import { command } from '../../command/command.ts'
 import { filterQuery, filters } from '../../command/flag-lists.ts'
 import { toggle } from '../../command/flag.ts'
-import { mayPrune, prune } from '../../prune.ts'
+import { confirmPrune, prune } from '../../prune.ts'
 
 export const NETWORK_PRUNE = command({
   usage: '[OPTIONS]',
@@ -13,7 +13,7 @@ export const NETWORK_PRUNE = command({
   },
   run: async (context, { flags: { filter, force } }) => {
     const warning = 'This will remove all custom networks not used by at least one container.'
-    if (!(await mayPrune(context, force, warning))) return
+    if (!(await confirmPrune(context, force, warning))) return
     await prune(context, 'networks', { filters: filterQuery(filter) })
   },
 })

@@ -9,7 +9,7 @@ const ON_NODE: readonly string[] = ['assigned', 'accepted', 'preparing', 'ready'
 
 /** Waits until a drained node runs no service tasks. Needs no timeout: the managers give each drain a deadline. */
 export async function awaitEmpty(context: CliContext, nodeId: string): Promise<void> {
-  let said = ''
+  let lastPrinted = ''
   const isEmpty = async (): Promise<boolean> => {
     const { Spec, Status } = await context.api().get(`/nodes/${nodeId}`)
     const tasks = await context.api().get('/tasks', { filters: JSON.stringify({ node: [nodeId] }) })
@@ -19,7 +19,7 @@ export async function awaitEmpty(context: CliContext, nodeId: string): Promise<v
       throw new ShoalError('cancelled', 'cancelled', `the drain was cancelled: the node is ${Spec?.Availability} again`)
     const names = left.map(({ Name = '' }) => Name.replace(/\.\w+$/, '')).sort()
     const text = `Waiting for ${someNames(names)} to leave the node`
-    if (text !== said) printError(context, (said = text))
+    if (text !== lastPrinted) printError(context, (lastPrinted = text))
     return false
   }
   await reconnecting(context, async () =>

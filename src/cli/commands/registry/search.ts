@@ -10,7 +10,7 @@ import { storedCredentials } from '../../registry/pull-image.ts'
 
 const DESCRIPTION_WIDTH = 45
 
-type FoundRow = Readonly<Record<'Name' | 'Description' | 'StarCount' | 'IsOfficial', string>>
+type SearchRow = Readonly<Record<'Name' | 'Description' | 'StarCount' | 'IsOfficial', string>>
 
 export const SEARCH = command({
   usage: '[OPTIONS] TERM',
@@ -30,14 +30,14 @@ export const SEARCH = command({
     })
     const { format } = flags
     const isJson = format !== undefined && /\bjson\b/.test(format)
-    print(context, renderList(listFound(found, { noTrunc: flags['no-trunc'], isJson }), { format }))
+    print(context, renderList(listResults(found, { noTrunc: flags['no-trunc'], isJson }), { format }))
   },
 })
 
-function listFound(
+function listResults(
   found: readonly ImageSearchResult[],
   { noTrunc, isJson }: { readonly noTrunc: boolean; readonly isJson: boolean },
-): Listing<FoundRow> {
+): Listing<SearchRow> {
   return {
     columns: [
       ['NAME', 'Name'],

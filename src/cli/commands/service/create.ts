@@ -2,7 +2,7 @@ import { print } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
 import { registryAuth } from '../../registry/pull-image.ts'
 import { pinServiceImage } from '../../service/pin-service-image.ts'
-import { createService, flagSource, waitUnless } from '../../service/service-api.ts'
+import { createService, flagSource, waitUnlessDetached } from '../../service/service-api.ts'
 import { CREATE_FLAGS } from '../../service/service-flags.ts'
 import { newServiceSpec } from '../../service/service-spec.ts'
 
@@ -22,6 +22,6 @@ export const SERVICE_CREATE = command({
     const spec = flags['no-resolve-image'] ? asked : await pinServiceImage(context, asked, request)
     const id = await createService(context, spec, request)
     print(context, id)
-    await waitUnless(context, id, flags)
+    await waitUnlessDetached(context, id, flags)
   },
 })

@@ -2,7 +2,7 @@ import { print } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
 import { toggle } from '../../command/flag.ts'
 import type { JsonObject } from '../../service/json-path.ts'
-import { getService, updateService, waitUnless } from '../../service/service-api.ts'
+import { getService, updateService, waitUnlessDetached } from '../../service/service-api.ts'
 
 export const SERVICE_ROLLBACK = command({
   usage: '[OPTIONS] SERVICE',
@@ -18,6 +18,6 @@ export const SERVICE_ROLLBACK = command({
     const rollback = flags['last-good'] ? 'last-good' : 'previous'
     await updateService(context, service, (service.Spec ?? {}) as JsonObject, { query: { rollback } })
     print(context, ref)
-    await waitUnless(context, service.ID ?? '', flags, true)
+    await waitUnlessDetached(context, service.ID ?? '', flags, true)
   },
 })

@@ -3,7 +3,7 @@ import { command } from '../../command/command.ts'
 import { toggle } from '../../command/flag.ts'
 import { forEach } from '../../command/for-each.ts'
 import type { JsonObject } from '../../service/json-path.ts'
-import { getService, updateService, waitUnless } from '../../service/service-api.ts'
+import { getService, updateService, waitUnlessDetached } from '../../service/service-api.ts'
 import { changedMode, parseScales } from '../../service/service-mode.ts'
 import { pauseAdvice } from '../../service/service-progress.ts'
 
@@ -26,7 +26,7 @@ export const SERVICE_SCALE = command({
       return `${ref} scaled to ${replicas}`
     })
     await all.finally(async () => {
-      for (const id of scaled) await waitUnless(context, id, flags)
+      for (const id of scaled) await waitUnlessDetached(context, id, flags)
     })
   },
 })

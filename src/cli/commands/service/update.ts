@@ -4,7 +4,7 @@ import { delegate } from '../../command/parse.ts'
 import { registryAuth } from '../../registry/pull-image.ts'
 import { textAt } from '../../service/json-path.ts'
 import { pinServiceImage } from '../../service/pin-service-image.ts'
-import { flagSource, getService, updateService, waitUnless } from '../../service/service-api.ts'
+import { flagSource, getService, updateService, waitUnlessDetached } from '../../service/service-api.ts'
 import { UPDATE_FLAGS } from '../../service/service-flags.ts'
 import { changedServiceSpec } from '../../service/service-spec.ts'
 
@@ -32,7 +32,7 @@ export const SERVICE_UPDATE = command({
       ...auth,
     })
     print(context, ref)
-    await waitUnless(context, service.ID ?? '', flags, flags.rollback)
+    await waitUnlessDetached(context, service.ID ?? '', flags, flags.rollback)
   },
 })
 

@@ -9,7 +9,7 @@ import { NAME_KINDS, type NameKind } from '../../describe/known-names.ts'
 import type { FolderFlags } from '../compose/folder-stack.ts'
 
 /** Time limit: the user is waiting for the completion. */
-const TIME_MAX_MS = 1000
+const TIMEOUT_MS = 1000
 
 interface Named {
   readonly Name?: string
@@ -50,8 +50,8 @@ export const NAMES = command({
   run: async (context, { words: [kind = ''] }) => {
     if (kind.startsWith('words:')) return print(context, kind.slice('words:'.length).replaceAll(',', '\n'))
     if (!NAME_KINDS.some(name => name === kind)) throw badUsage(`unknown kind of names: ${kind}`)
-    const late = context.clock.sleep(TIME_MAX_MS, context.signal).then(() => [])
-    const names = await Promise.race([namesOf(context, kind as NameKind), late]).catch(() => [])
+    const timeout = context.clock.sleep(TIMEOUT_MS, context.signal).then(() => [])
+    const names = await Promise.race([namesOf(context, kind as NameKind), timeout]).catch(() => [])
     print(context, [...new Set(names)].sort().join('\n'))
   },
 })

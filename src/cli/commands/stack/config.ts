@@ -1,7 +1,7 @@
 import { ShoalError } from '../../../base/errors.ts'
 import { command } from '../../command/command.ts'
 import { toggle } from '../../command/flag.ts'
-import { requireStackApi, pathOf } from '../../stack/stack-services.ts'
+import { requireStackApi, stackPath } from '../../stack/stack-services.ts'
 import { loadForCommand, STACK_FILE_FLAGS } from '../../stack/load-for-command.ts'
 import { writeStack } from '../../../compose/load/write-stack.ts'
 import { revisionNumber } from './stack-input.ts'
@@ -24,7 +24,7 @@ export const STACK_CONFIG = command({
       if (name === undefined || revision !== undefined || flags['compose-file'].length > 0)
         throw new ShoalError('invalid-argument', 'bad-flag', '--running needs a stack name, and no revision or file')
       await requireStackApi(context)
-      context.stdout.write((await context.api().get(pathOf(name, 'file'))).File)
+      context.stdout.write((await context.api().get(stackPath(name, 'file'))).File)
       return
     }
     if (name === undefined || flags['compose-file'].length > 0) {
@@ -35,7 +35,7 @@ export const STACK_CONFIG = command({
     }
     const wanted = revisionNumber(revision)
     await requireStackApi(context)
-    const revisions = await context.api().get(pathOf(name, 'revisions'))
+    const revisions = await context.api().get(stackPath(name, 'revisions'))
     const found = revisions.find(({ Number: number }) => wanted === undefined || number === wanted)
     if (found === undefined || found.File === '') {
       const which = wanted === undefined ? 'the newest revision' : `revision ${wanted}`

@@ -5,7 +5,7 @@ import { warnIfFollowed } from '../../../features/git-sync/cli/follow-api.ts'
 import { printSkippedBuilds } from '../../stack/build-images.ts'
 import { deployRequest } from '../../stack/deploy-to-shoal.ts'
 import { readPlan } from '../../stack/plan-file.ts'
-import { keepsStacks, requireStackApi, stackServices } from '../../stack/stack-services.ts'
+import { isShoalServer, requireStackApi, stackServices } from '../../stack/stack-services.ts'
 import { watchStack } from '../../stack/watch-stack.ts'
 import { deployStack } from '../../stack/deploy-to-docker.ts'
 import { pinRequest } from '../../stack/pin-request.ts'
@@ -14,7 +14,7 @@ import {
   checkedName,
   DETACH_FLAG,
   FILE_FLAGS,
-  isWaiting,
+  shouldWait,
   readRequest,
   readStack,
   resolveImageOf,
@@ -46,7 +46,7 @@ export const STACK_DEPLOY = command({
     const options = {
       prune: flags.prune,
       quiet: flags.quiet,
-      wait: isWaiting(context, input),
+      wait: shouldWait(context, input),
       withRegistryAuth: flags['with-registry-auth'],
       skipsBackup: flags['no-backup'],
       rollbackOnFailure: flags['rollback-on-failure'],
@@ -66,7 +66,7 @@ export const STACK_DEPLOY = command({
       return deployRequest(context, name, request, { ...options, prune, planId: plan.PlanID })
     }
     const resolveImage = resolveImageOf(flags['resolve-image'])
-    if (flags.build && (await keepsStacks(context)))
+    if (flags.build && (await isShoalServer(context)))
       return (await import('./deploy-built.ts')).buildAndDeploy(context, name, flags, { ...options, resolveImage })
     const stack = await readStack(context, name, flags)
     if (options.rollbackOnFailure && !stack.isShoal) await requireStackApi(context)

@@ -3,7 +3,7 @@ import { command } from '../../command/command.ts'
 import { text } from '../../command/flag.ts'
 import { planRequest } from '../../stack/deploy-to-shoal.ts'
 import { showChanges } from '../../stack/show-changes.ts'
-import { requireStackApi, pathOf } from '../../stack/stack-services.ts'
+import { requireStackApi, stackPath } from '../../stack/stack-services.ts'
 import { FILE_FLAGS, readRequest, revisionNumber, showPlan, TEXT_FORMAT } from './stack-input.ts'
 
 export const STACK_DIFF = command({
@@ -20,7 +20,7 @@ export const STACK_DIFF = command({
     }
     const query = { from: revisionNumber(from), to: revisionNumber(to) }
     await requireStackApi(context)
-    const diff = await context.api().get(pathOf(name, 'diff'), query)
+    const diff = await context.api().get(stackPath(name, 'diff'), query)
     if (flags.format === 'json') return print(context, JSON.stringify(diff))
     print(context, `From revision ${diff.From} to ${diff.To} of the stack ${name}:`)
     print(context, showChanges(diff.Changes) || 'Nothing changed.')

@@ -35,18 +35,21 @@ export const STACK_EVENTS = command({
       signal: context.signal,
     })
     for await (const event of jsonLines<EventMessage>(stream))
-      if (isOfStack(event, stack) && !isHealthCheck(event))
-        print(context, template === undefined ? eventText(brief(event)) : template.render(valueOfJson(event)))
+      if (isOfStack(event, stack) && !isExecEvent(event))
+        print(
+          context,
+          template === undefined ? eventText(withoutInternalLabels(event)) : template.render(valueOfJson(event)),
+        )
     context.signal.throwIfAborted()
   },
 })
 
 /** Exec events are hidden, because health checks cause several a second and would drown out the others. */
-function isHealthCheck({ Action = '' }: EventMessage): boolean {
+function isExecEvent({ Action = '' }: EventMessage): boolean {
   return Action.startsWith('exec_')
 }
 
-function brief(event: EventMessage): EventMessage {
+function withoutInternalLabels(event: EventMessage): EventMessage {
   const attributes = Object.entries(event.Actor?.Attributes ?? {}).filter(([name]) => !name.startsWith('com.docker.'))
   return { ...event, Actor: { ...event.Actor, Attributes: Object.fromEntries(attributes) } }
 }

@@ -6,7 +6,7 @@ import { print } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
 import { text } from '../../command/flag.ts'
 import { FORMAT_HELP, renderList } from '../../output/list.ts'
-import { requireStackApi, pathOf } from '../../stack/stack-services.ts'
+import { requireStackApi, stackPath } from '../../stack/stack-services.ts'
 
 export const STACK_HISTORY = command({
   usage: '[OPTIONS] STACK',
@@ -15,7 +15,7 @@ export const STACK_HISTORY = command({
   flags: { format: text(FORMAT_HELP) },
   run: async (context, { words, flags }) => {
     await requireStackApi(context)
-    const revisions = await context.api().get(pathOf(words[0] ?? '', 'revisions'))
+    const revisions = await context.api().get(stackPath(words[0] ?? '', 'revisions'))
     const hasCommits = revisions.some(({ Commit, Origin }) => Commit !== undefined || Boolean(Origin?.Commit))
     const hasPeople = revisions.some(({ Origin }) => Origin?.Person)
     const rows = revisions.map(

@@ -3,8 +3,8 @@ import { command } from '../../command/command.ts'
 import { toggle } from '../../command/flag.ts'
 import { rollbackStack } from '../../stack/deploy-to-shoal.ts'
 import { awaitJobs } from '../../stack/watch-stack.ts'
-import { requireStackApi, pathOf } from '../../stack/stack-services.ts'
-import { DETACH_FLAG, isWaiting, revisionNumber, showPlan } from './stack-input.ts'
+import { requireStackApi, stackPath } from '../../stack/stack-services.ts'
+import { DETACH_FLAG, shouldWait, revisionNumber, showPlan } from './stack-input.ts'
 
 export const STACK_ROLLBACK = command({
   usage: '[OPTIONS] STACK [REVISION]',
@@ -22,10 +22,10 @@ export const STACK_ROLLBACK = command({
     await requireStackApi(context)
     if (flags['dry-run']) {
       const body = revision === undefined ? {} : { Revision: revision }
-      const plan = (await context.api().post(pathOf(name, 'rollback'), body, { plan: true })) as StackPlan
+      const plan = (await context.api().post(stackPath(name, 'rollback'), body, { plan: true })) as StackPlan
       return showPlan(context, plan, undefined)
     }
     await awaitJobs(context, name)
-    await rollbackStack(context, name, revision, { wait: isWaiting(context, input), quiet: flags.quiet })
+    await rollbackStack(context, name, revision, { wait: shouldWait(context, input), quiet: flags.quiet })
   },
 })

@@ -6,7 +6,7 @@ import { convertStack, type ConvertedStack } from '../../../compose/convert/conv
 import type { ResolveImage } from '../../../compose/convert/pin-images.ts'
 import { convertBuilds, type StackBuild } from '../../stack/convert-builds.ts'
 import { countChanges, showChanges } from '../../stack/show-changes.ts'
-import { keepsStacks, requireStackApi } from '../../stack/stack-services.ts'
+import { isShoalServer, requireStackApi } from '../../stack/stack-services.ts'
 import { loadForCommand, PAUSE_FLAG, STACK_FILE_FLAGS, withPauseAfter } from '../../stack/load-for-command.ts'
 import { writeStack } from '../../../compose/load/write-stack.ts'
 import type { StackModel } from '../../../compose/model.ts'
@@ -44,7 +44,7 @@ export async function readStack(
 > {
   const stack = checkedName(name)
   const loaded = await loadForCommand(context, flags)
-  const isShoal = await keepsStacks(context)
+  const isShoal = await isShoalServer(context)
   if (!isShoal && flags['pause-after'] !== undefined) await requireStackApi(context)
   const model = (await prepare?.(loaded)) ?? loaded
   const scope = { stack, model, isShoal }
@@ -81,7 +81,7 @@ export function checkedName(stack: string): string {
   throw new ShoalError('invalid-argument', 'bad-flag', `invalid stack name: "${stack}"`)
 }
 
-export function isWaiting(
+export function shouldWait(
   context: CliContext,
   { flags, given }: { readonly flags: { readonly detach: boolean }; readonly given: ReadonlySet<string> },
 ): boolean {

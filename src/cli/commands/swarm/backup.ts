@@ -1,7 +1,7 @@
 import { print } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
 import { withPath } from '../../file-error.ts'
-import { checkTarget } from '../../files.ts'
+import { checkWritable } from '../../files.ts'
 import { describeBackup } from '../../swarm/describe-backup.ts'
 import { PASSPHRASE_FLAGS, passphraseHeader, readPassphrase } from '../../swarm/passphrase.ts'
 
@@ -12,7 +12,7 @@ export const SWARM_BACKUP = command({
   flags: PASSPHRASE_FLAGS,
   run: async (context, { words: [file = ''], flags }) => {
     const passphrase = await readPassphrase(context, flags['passphrase-file'])
-    await checkTarget(file)
+    await checkWritable(file)
     const { replaceFileFrom } = await import('../../../system/replace-file.ts')
     const stream = await context
       .api()

@@ -5,7 +5,7 @@ import { badUsage } from '../../command/parse.ts'
 import { readSelf } from '../../swarm/read-swarm.ts'
 import { DEFAULT_LISTEN_ADDRESS, MEMBER_FLAGS } from './address-flags.ts'
 
-const PORT = 2377
+const DEFAULT_MANAGER_PORT = 2377
 
 export const SWARM_JOIN = command({
   usage: '[OPTIONS] HOST:PORT',
@@ -28,5 +28,5 @@ export const SWARM_JOIN = command({
 })
 
 function withPort(address: string): string {
-  return /^[^:]+$|\]$/.test(address) ? `${address}:${PORT}` : address
+  return /^[^:]+$|\]$/.test(address) ? `${address}:${DEFAULT_MANAGER_PORT}` : address
 }

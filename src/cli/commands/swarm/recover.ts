@@ -54,7 +54,7 @@ export const SWARM_RECOVER = command({
         'newest log.\nBring the others back if you can: what only they have is lost otherwise. If they are lost for ' +
         'good:',
     )
-    if (yes && newest.member?.raftId === survey.selfId) return restart(context)
+    if (yes && newest.member?.raftId === survey.selfId) return forceNewCluster(context)
     print(context, `\n    on ${nameOf(newest)}: shoal swarm recover --yes\n`)
     if (yes)
       throw new ShoalError(
@@ -65,7 +65,7 @@ export const SWARM_RECOVER = command({
   },
 })
 
-async function restart(context: CliContext): Promise<void> {
+async function forceNewCluster(context: CliContext): Promise<void> {
   // The request has no addresses, so the manager keeps the ones that the other nodes know.
   const nodeId = await context.api().post('/swarm/init', { ForceNewCluster: true, Spec: {} })
   print(

@@ -1,7 +1,7 @@
 import { command } from '../../command/command.ts'
 import { filterQuery, filters } from '../../command/flag-lists.ts'
 import { size, toggle } from '../../command/flag.ts'
-import { mayPrune, printReclaimed, prune } from '../../prune.ts'
+import { confirmPrune, printReclaimed, prune } from '../../prune.ts'
 
 export const BUILDER_PRUNE = command({
   usage: '[OPTIONS]',
@@ -14,7 +14,7 @@ export const BUILDER_PRUNE = command({
     'keep-storage': size('Disk space to keep for the most recently used cache, such as 10g'),
   },
   run: async (context, { flags: { all, filter, force, 'keep-storage': kept } }) => {
-    if (!(await mayPrune(context, force, `This will remove all ${all ? '' : 'dangling '}build cache.`))) return
+    if (!(await confirmPrune(context, force, `This will remove all ${all ? '' : 'dangling '}build cache.`))) return
     const query = { all: all || undefined, 'keep-storage': kept || undefined, filters: filterQuery(filter) }
     printReclaimed(context, await prune(context, 'builds', query))
   },

@@ -2,7 +2,7 @@ import { command } from '../../command/command.ts'
 import { filterQuery, filters } from '../../command/flag-lists.ts'
 import { toggle } from '../../command/flag.ts'
 import { badUsage } from '../../command/parse.ts'
-import { mayPrune, printReclaimed, prune } from '../../prune.ts'
+import { confirmPrune, printReclaimed, prune } from '../../prune.ts'
 import type { Filters } from '../../../api/engine/filters.ts'
 
 export const SYSTEM_PRUNE = command({
@@ -17,7 +17,7 @@ export const SYSTEM_PRUNE = command({
   },
   run: async (context, { flags: { all, filter, force, volumes } }) => {
     if (volumes && filter['until'] !== undefined) throw badUsage('the "until" filter is not supported with --volumes')
-    if (!(await mayPrune(context, force, summary({ all, filter, volumes })))) return
+    if (!(await confirmPrune(context, force, systemPruneWarning({ all, filter, volumes })))) return
     const query = { filters: filterQuery(filter) }
     let bytes = await prune(context, 'containers', query)
     await prune(context, 'networks', query)
@@ -28,7 +28,7 @@ export const SYSTEM_PRUNE = command({
   },
 })
 
-function summary({
+function systemPruneWarning({
   all,
   filter,
   volumes,

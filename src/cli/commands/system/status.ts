@@ -12,7 +12,7 @@ const EXIT_TROUBLE = 2
 /** Smaller ages are not shown, because a host without a manager stamps its troubles with the request's time. */
 const AGE_MIN_MS = 2_000
 const CHECKING = 'A new leader is still checking the cluster, so troubles may be missing. This takes up to a minute.'
-const HOSTS: Readonly<Record<TroublesJson['Role'], string>> = {
+const ROLE_NOTES: Readonly<Record<TroublesJson['Role'], string>> = {
   manager: 'This host is a manager, and knows only its own troubles now.',
   worker: 'This host is a worker. For the troubles of its cluster, run "shoal status" on a manager.',
   standalone: 'This host is not part of a cluster.',
@@ -37,7 +37,7 @@ function describeStatus({ Role, Cluster, Troubles, Omitted, Incomplete }: Troubl
   const none = Cluster === undefined ? 'No troubles on this host.' : 'No troubles.'
   const isChecking = Incomplete === true && Cluster?.Leader !== ''
   return [
-    Cluster === undefined ? HOSTS[Role] : describeCluster(Cluster),
+    Cluster === undefined ? ROLE_NOTES[Role] : describeCluster(Cluster),
     ...[Cluster?.Note, Cluster?.BackupNote].flatMap(note => (note === undefined ? [] : `Note: ${printableLine(note)}`)),
     ...Troubles.map(trouble => describeTrouble(trouble, nowMs)),
     ...(Omitted > 0 ? [`And ${counted(Omitted, 'more trouble')}.`] : []),

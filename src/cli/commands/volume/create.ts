@@ -19,13 +19,13 @@ export const VOLUME_CREATE = command({
     ...CLUSTER_FLAGS,
   },
   run: async (context, { words: [name], flags, given }) => {
-    const isOfCluster = Object.keys(CLUSTER_FLAGS).some(flag => given.has(flag))
+    const isClusterVolume = Object.keys(CLUSTER_FLAGS).some(flag => given.has(flag))
     const { Name = '', ClusterVolume } = await context.api().post('/volumes/create', {
       Name: name ?? flags.name ?? '',
       Driver: flags.driver ?? 'local',
       DriverOpts: flags.opt,
       Labels: flags.label,
-      ...(isOfCluster && { ClusterVolumeSpec: clusterSpecOf(flags) }),
+      ...(isClusterVolume && { ClusterVolumeSpec: clusterSpecOf(flags) }),
     })
     print(context, Name)
     if (ClusterVolume?.ID !== undefined) await awaitCreation(context, ClusterVolume.ID)

@@ -2,7 +2,7 @@ import { command } from '../../command/command.ts'
 import { filterQuery, filters } from '../../command/flag-lists.ts'
 import { toggle } from '../../command/flag.ts'
 import { badUsage } from '../../command/parse.ts'
-import { mayPrune, printReclaimed, prune } from '../../prune.ts'
+import { confirmPrune, printReclaimed, prune } from '../../prune.ts'
 
 export const VOLUME_PRUNE = command({
   usage: '[OPTIONS]',
@@ -16,7 +16,7 @@ export const VOLUME_PRUNE = command({
   run: async (context, { flags: { all, filter, force } }) => {
     if (all && filter['all'] !== undefined) throw badUsage('--all and --filter all=… are mutually exclusive')
     const removed = `all ${all ? '' : 'anonymous '}local volumes not used by at least one container`
-    if (!(await mayPrune(context, force, `This will remove ${removed}.`))) return
+    if (!(await confirmPrune(context, force, `This will remove ${removed}.`))) return
     const given = all ? { ...filter, all: ['true'] } : filter
     printReclaimed(context, await prune(context, 'volumes', { filters: filterQuery(given) }))
   },

@@ -1,7 +1,7 @@
 import type { Node } from '../../../api/engine/swarm-json.ts'
 import { binarySize } from '../../../base/human-size.ts'
 import { apiTimeText } from '../time-text.ts'
-import { capital, line, pairLines, section } from './units.ts'
+import { capitalize, line, pairLines, section } from './units.ts'
 
 /** The output of `node inspect --pretty`, with the lines of the docker CLI. */
 export function describeNode(node: Node): string {
@@ -13,15 +13,15 @@ export function describeNode(node: Node): string {
     `Hostname:              \t${description?.Hostname ?? ''}`,
     `Joined at:             \t${apiTimeText(node.CreatedAt).toLowerCase()}`,
     'Status:',
-    ` State:\t\t\t${capital(status?.State ?? '')}`,
-    ...line(' Message:              \t', capital(status?.Message ?? '')),
-    ` Availability:         \t${capital(spec?.Availability ?? '')}`,
+    ` State:\t\t\t${capitalize(status?.State ?? '')}`,
+    ...line(' Message:              \t', capitalize(status?.Message ?? '')),
+    ` Availability:         \t${capitalize(spec?.Availability ?? '')}`,
     ...line(' Address:\t\t', status?.Addr),
     ...(manager
       ? [
           'Manager Status:',
           ` Address:\t\t${manager.Addr ?? ''}`,
-          ` Raft Status:\t\t${capital(manager.Reachability ?? '')}`,
+          ` Raft Status:\t\t${capitalize(manager.Reachability ?? '')}`,
           ` Leader:\t\t${manager.Leader === true ? 'Yes' : 'No'}`,
         ]
       : []),

@@ -18,6 +18,6 @@ export function line(label: string, value: string | number | undefined): readonl
   return value === undefined || value === '' || value === 0 ? [] : [`${label}${value}`]
 }
 
-export function capital(text: string): string {
+export function capitalize(text: string): string {
   return `${text.slice(0, 1).toUpperCase()}${text.slice(1)}`
 }

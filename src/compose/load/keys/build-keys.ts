@@ -2,14 +2,14 @@ import type { BuildModel, DevelopModel } from '../../model-build.ts'
 import type { HookModel, InitContainerModel, TextMap } from '../../model-parts.ts'
 import { list, object, textOrTexts, texts } from './collections.ts'
 import { pairs, textMap } from './pairs.ts'
-import { fileReferences, hosts, needing, orText, ulimits } from './forms.ts'
+import { fileReferences, hosts, withRequiredKeys, orText, ulimits } from './forms.ts'
 import { choice, isText, size, text, textOrNumber, yesNo } from './scalars.ts'
 import { localPath } from './mounts.ts'
-import { orNothing, type Shape } from './shape.ts'
+import { nullable, type Shape } from './shape.ts'
 import { command } from './words.ts'
 
 /** Text or a boolean, which is kept as text. */
-const textOrSwitch: Shape<string> = {
+const textOrBoolean: Shape<string> = {
   read: (tree, path, reader) =>
     tree.kind === 'scalar' && typeof tree.value === 'boolean'
       ? String(tree.value)
@@ -55,9 +55,9 @@ export const build: Shape<BuildModel> = orText(
       no_cache_filter: textOrTexts,
       platforms: texts,
       privileged: yesNo,
-      provenance: textOrSwitch,
+      provenance: textOrBoolean,
       pull: yesNo,
-      sbom: textOrSwitch,
+      sbom: textOrBoolean,
       secrets: fileReferences,
       shm_size: size({ isPlain: true }),
       ssh: textMap,
@@ -72,7 +72,7 @@ export const build: Shape<BuildModel> = orText(
 )
 
 /** A command that runs in a container, in addition to the container's own. */
-export const hook: Shape<HookModel> = needing(
+export const hook: Shape<HookModel> = withRequiredKeys(
   object<HookModel>({
     command,
     user: text,
@@ -94,7 +94,7 @@ export const initContainer: Shape<InitContainerModel> = object<InitContainerMode
   per_replica: yesNo,
 })
 
-export const develop: Shape<DevelopModel> = orNothing(
+export const develop: Shape<DevelopModel> = nullable(
   object<DevelopModel>({
     watch: list(
       object<NonNullable<DevelopModel['watch']>[number]>({

@@ -140,7 +140,7 @@ export function list<T>(
         value: shape.read(item, [...path, index], reader),
         place: item.place,
       }))
-      return eachOnce(keepList(members, reader.places), reader, key)
+      return deduplicate(keepList(members, reader.places), reader, key)
     },
     merge: (earlier, later, places) => joinLists(earlier, later, places, key),
     write: value => value.map(member => shape.write?.(member) ?? member),
@@ -178,7 +178,7 @@ export function joinLists<T>(
 }
 
 /** By the Compose specification, the last of several items with the same key wins. */
-export function eachOnce<T>(
+export function deduplicate<T>(
   members: readonly T[],
   { dialect, places }: Reader,
   key: ((member: T) => string) | undefined,

@@ -13,9 +13,9 @@ import { list, named, object, textOrTexts, texts, type Keys } from './collection
 import { options, textMap } from './pairs.ts'
 import { orText } from './forms.ts'
 import { localPath } from './mounts.ts'
-import { size, text, whole, yesNo } from './scalars.ts'
+import { size, text, integer, yesNo } from './scalars.ts'
 import { service, type ServiceSource } from './service-keys.ts'
-import { orNothing, since, type Shape } from './shape.ts'
+import { nullable, composeOnly, type Shape } from './shape.ts'
 import { command } from './words.ts'
 
 /** An entry of `include`. */
@@ -63,7 +63,7 @@ function externalOr<T extends MaybeExternal>(keys: Keys<T>, own: readonly (keyof
 }
 const oldExternal = object<{ readonly name?: string }>({ name: text })
 
-const network = orNothing(
+const network = nullable(
   externalOr<NetworkModel>({
     name: text,
     external: yesNo,
@@ -72,17 +72,17 @@ const network = orNothing(
     driver_opts: options,
     attachable: yesNo,
     internal: yesNo,
-    enable_ipv4: since(yesNo),
-    enable_ipv6: since(yesNo),
+    enable_ipv4: composeOnly(yesNo),
+    enable_ipv6: composeOnly(yesNo),
     ipam: object<IpamModel>({
       driver: text,
-      options: since(options),
+      options: composeOnly(options),
       config: list(
         object<IpamPoolModel>({
           subnet: text,
-          ip_range: since(text),
-          gateway: since(text),
-          aux_addresses: since(textMap),
+          ip_range: composeOnly(text),
+          gateway: composeOnly(text),
+          aux_addresses: composeOnly(textMap),
         }),
       ),
     }),
@@ -114,7 +114,7 @@ const clusterVolume = object<ClusterVolumeModel>(
   { isOpen: true },
 )
 
-const volume = orNothing(
+const volume = nullable(
   externalOr<VolumeModel>(
     {
       name: text,
@@ -139,22 +139,22 @@ const secretOrConfig = {
 // `data` is filled in by the loader.
 const secret: Shape<SecretModel> = externalOr<Omit<SecretModel, 'data'>>({
   ...secretOrConfig,
-  environment: since(text),
+  environment: composeOnly(text),
   'x-command': command,
   driver: text,
   driver_opts: options,
 })
 const config: Shape<ConfigModel> = externalOr<Omit<ConfigModel, 'data'>>({
   ...secretOrConfig,
-  environment: since(text),
-  content: since(text),
+  environment: composeOnly(text),
+  content: composeOnly(text),
 })
 
 /** The top level of a file. */
 export const file: Shape<FileSource> = object<FileSource>({
   version: text,
-  name: since(text),
-  include: since(
+  name: composeOnly(text),
+  include: composeOnly(
     list(
       orText(object<IncludeSource>({ path: textOrTexts, env_file: textOrTexts, project_directory: text }), path => ({
         path: [path],
@@ -166,12 +166,12 @@ export const file: Shape<FileSource> = object<FileSource>({
   volumes: named(volume),
   secrets: named(secret),
   configs: named(config),
-  models: since(
+  models: composeOnly(
     named(
       object<AiModel>({
         name: text,
         model: text,
-        context_size: whole(),
+        context_size: integer(),
         runtime_flags: texts,
       }),
     ),

@@ -4,8 +4,8 @@ import type { DeviceRequestModel } from '../../model-deploy.ts'
 import type { MapTree, Tree } from '../yaml/tree.ts'
 import { keepList, list, named, object, textOrTexts, texts, type Keys } from './collections.ts'
 import { options, textMap } from './pairs.ts'
-import { choice, fileMode, isText, text, textOrNumber, whole, yesNo } from './scalars.ts'
-import { orNothing, refuse, since, type Reader, type Shape } from './shape.ts'
+import { choice, fileMode, isText, text, textOrNumber, integer, yesNo } from './scalars.ts'
+import { nullable, refuse, composeOnly, type Reader, type Shape } from './shape.ts'
 
 /** A mapping with a short form as plain text. */
 export function orText<T>(
@@ -50,17 +50,17 @@ export const fileReferences: Shape<readonly FileReferenceModel[]> = list(fileRef
 
 export const attachments: Shape<Named<AttachmentModel>> = orNames(
   named(
-    orNothing(
+    nullable(
       object<AttachmentModel>({
         aliases: texts,
         driver_opts: options,
-        interface_name: since(text),
+        interface_name: composeOnly(text),
         ipv4_address: text,
         ipv6_address: text,
-        link_local_ips: since(texts),
-        mac_address: since(text),
-        priority: since(whole({ from: Number.MIN_SAFE_INTEGER })),
-        gw_priority: since(whole({ from: Number.MIN_SAFE_INTEGER })),
+        link_local_ips: composeOnly(texts),
+        mac_address: composeOnly(text),
+        priority: composeOnly(integer({ from: Number.MIN_SAFE_INTEGER })),
+        gw_priority: composeOnly(integer({ from: Number.MIN_SAFE_INTEGER })),
       }),
     ),
   ),
@@ -93,7 +93,7 @@ export const dependencies: Shape<Named<DependencyModel>> = {
       : value,
 }
 
-const longUlimit = object<UlimitModel>({ soft: whole({ from: -1 }), hard: whole({ from: -1 }) })
+const longUlimit = object<UlimitModel>({ soft: integer({ from: -1 }), hard: integer({ from: -1 }) })
 const ulimit: Shape<UlimitModel> = {
   read(tree, path, reader) {
     if (tree.kind === 'map') {
@@ -102,7 +102,7 @@ const ulimit: Shape<UlimitModel> = {
       if (!isWhole) reader.fault(tree.place, path, 'a limit has both soft and hard, or is one number')
       return isWhole ? limit : undefined
     }
-    const both = whole({ from: -1 }).read(tree, path, reader)
+    const both = integer({ from: -1 }).read(tree, path, reader)
     return both === undefined ? undefined : { soft: both, hard: both }
   },
   write: ({ soft, hard }) => (soft === hard ? soft : { soft, hard }),
@@ -142,7 +142,7 @@ function withoutBrackets(line: string, { dialect }: Reader): string {
 export const devices: Shape<readonly DeviceModel[]> = {
   ...list(
     orText<DeviceModel>(
-      needing(object<DeviceModel>({ source: text, target: text, permissions: text }), 'source'),
+      withRequiredKeys(object<DeviceModel>({ source: text, target: text, permissions: text }), 'source'),
       line => {
         const [source = '', target = source, permissions] = line.split(':')
         return permissions === undefined ? { source, target } : { source, target, permissions }
@@ -162,7 +162,7 @@ const deviceRequestKeys: Keys<DeviceRequestModel> = {
   capabilities: texts,
   count: {
     read: (tree, path, reader) =>
-      isText(tree) && tree.value === 'all' ? ALL_DEVICES : whole({ from: -1 }).read(tree, path, reader),
+      isText(tree) && tree.value === 'all' ? ALL_DEVICES : integer({ from: -1 }).read(tree, path, reader),
     write: count => (count === ALL_DEVICES ? 'all' : count),
   },
   device_ids: texts,
@@ -186,7 +186,7 @@ export const gpus: Shape<readonly DeviceRequestModel[]> = {
 }
 
 /** A mapping with required keys. */
-export function needing<T>(shape: Shape<T>, ...keys: readonly string[]): Shape<T> {
+export function withRequiredKeys<T>(shape: Shape<T>, ...keys: readonly string[]): Shape<T> {
   return {
     ...shape,
     read(tree, path, reader) {
@@ -199,9 +199,9 @@ export function needing<T>(shape: Shape<T>, ...keys: readonly string[]): Shape<T
 }
 
 /** Reports a missing required key. */
-function needKey(tree: Tree, path: Parameters<Reader['fault']>[1], reader: Reader, key: string, such = ''): void {
+function needKey(tree: Tree, path: Parameters<Reader['fault']>[1], reader: Reader, key: string, hint = ''): void {
   const has = (tree as MapTree).entries.some(entry => entry.key === key)
-  if (!has) reader.fault(tree.place, path, `the key ${key} is missing${such === '' ? '' : `: ${such}`}`)
+  if (!has) reader.fault(tree.place, path, `the key ${key} is missing${hint === '' ? '' : `: ${hint}`}`)
 }
 
 /** Texts or numbers, converted to text. */

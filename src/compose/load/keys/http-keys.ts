@@ -15,7 +15,7 @@ const word: Shape<string> = {
 }
 
 /** Like `word`, but maps any spelling of true and false to the texts `on` and `off`. */
-function switched(on: string, off: string): Shape<string> {
+function wordOrBoolean(on: string, off: string): Shape<string> {
   return {
     read(tree, path, reader) {
       const value = word.read(tree, path, reader)
@@ -46,16 +46,16 @@ const keys: Keys<HttpSetModel> = {
   port: word,
   path: words,
   strip: words,
-  tls: switched('auto', 'off'),
-  redirect: switched('https', 'off'),
+  tls: wordOrBoolean('auto', 'off'),
+  redirect: wordOrBoolean('https', 'off'),
   www: word,
   protocol: word,
   timeout: word,
   'websocket-timeout': word,
-  retry: switched('true', 'false'),
+  retry: wordOrBoolean('true', 'false'),
   'server-name': word,
-  verify: switched('true', 'false'),
-  sticky: switched('true', 'false'),
+  verify: wordOrBoolean('true', 'false'),
+  sticky: wordOrBoolean('true', 'false'),
   weight: word,
   auth: word,
   'forward-auth': word,
@@ -67,11 +67,11 @@ const keys: Keys<HttpSetModel> = {
   'cors-methods': words,
   'cors-headers': words,
   'cors-expose': words,
-  'cors-credentials': switched('true', 'false'),
+  'cors-credentials': wordOrBoolean('true', 'false'),
   'cors-max-age': word,
   compress: words,
   'redirect-paths': words,
-  maintenance: switched('true', 'false'),
+  maintenance: wordOrBoolean('true', 'false'),
   'maintenance-allow': words,
   headers,
   'request-headers': headers,

@@ -2,10 +2,10 @@ import { isAbsolute, posix, resolve } from 'node:path'
 import type { KeyPath } from '../../model.ts'
 import type { MountModel } from '../../model-service.ts'
 import type { ScalarTree, Tree } from '../yaml/tree.ts'
-import { eachOnce, joinLists, keepList, object } from './collections.ts'
+import { deduplicate, joinLists, keepList, object } from './collections.ts'
 import { textMap } from './pairs.ts'
 import { choice, fileMode, size, text, yesNo } from './scalars.ts'
-import { refuse, since, type Reader, type Shape } from './shape.ts'
+import { refuse, composeOnly, type Reader, type Shape } from './shape.ts'
 
 const PROPAGATIONS = ['rprivate', 'private', 'rshared', 'shared', 'rslave', 'slave']
 /** A part between colons. A colon after a single letter belongs to a Windows path. */
@@ -33,7 +33,7 @@ const longMount = object<Omit<MountModel, 'relative'>>({
     { isOpen: true },
   ),
   tmpfs: object<NonNullable<MountModel['tmpfs']>>({ size: size({ isPlain: true }), mode: fileMode }, { isOpen: true }),
-  image: since(object<NonNullable<MountModel['image']>>({ subpath: text })),
+  image: composeOnly(object<NonNullable<MountModel['image']>>({ subpath: text })),
 })
 
 /** Mounts of a service in short and long form. Later files replace mounts with the same target. */
@@ -44,7 +44,7 @@ export const mounts: Shape<readonly MountModel[]> = {
       value: mountOf(item, [...path, index], reader),
       place: item.place,
     }))
-    return eachOnce(keepList(members, reader.places), reader, mountKey)
+    return deduplicate(keepList(members, reader.places), reader, mountKey)
   },
   merge: (earlier, later, places) => joinLists(earlier, later, places, mountKey),
   write: value => value.map(mount => longMount.write?.(mount)),

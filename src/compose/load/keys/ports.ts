@@ -4,25 +4,25 @@ import type { KeyPath } from '../../model.ts'
 import type { PortModel } from '../../model-service.ts'
 import { scalarText } from '../yaml/plain-scalar.ts'
 import type { MapTree, Tree } from '../yaml/tree.ts'
-import { eachOnce, joinLists, keepList, object, reportRepeated } from './collections.ts'
-import { choice, text, whole } from './scalars.ts'
-import { refuse, since, type Reader, type Shape } from './shape.ts'
+import { deduplicate, joinLists, keepList, object, reportRepeated } from './collections.ts'
+import { choice, text, integer } from './scalars.ts'
+import { refuse, composeOnly, type Reader, type Shape } from './shape.ts'
 
 /** The budget cost of each port in a range. One range over all ports stays within the budget. */
 const SHORT_FORM_VALUES = 3
 
 const longPort = object<PortModel>({
-  target: whole({ to: PORT_MAX }),
+  target: integer({ to: PORT_MAX }),
   published: {
     read(tree, path, reader) {
       // A literal empty value means that the cluster assigns the port.
       if (tree.kind === 'scalar' && tree.value === '' && tree.isFilledIn !== true) return undefined
-      return whole({ to: PORT_MAX }).read(tree, path, reader)
+      return integer({ to: PORT_MAX }).read(tree, path, reader)
     },
   },
   protocol: text,
   mode: choice(['ingress', 'host'], true),
-  host_ip: since({
+  host_ip: composeOnly({
     read(tree, path, reader) {
       const ip = text.read(tree, path, reader)
       if (ip === undefined || ip === '' || isIP(ip) !== 0) return ip
@@ -30,8 +30,8 @@ const longPort = object<PortModel>({
       return undefined
     },
   }),
-  name: since(text),
-  app_protocol: since(text),
+  name: composeOnly(text),
+  app_protocol: composeOnly(text),
 })
 
 /** Ports in all forms, expanded to one item for each published port. */
@@ -42,7 +42,7 @@ export const ports: Shape<readonly PortModel[]> = {
     const read = tree.items.flatMap((item, index) =>
       portsOf(item, [...path, index], reader).map(value => ({ value, place: item.place })),
     )
-    return eachOnce(keepList(read, reader.places), reader, portKey)
+    return deduplicate(keepList(read, reader.places), reader, portKey)
   },
   merge(earlier, later, places) {
     const own = new Set(later)
@@ -77,7 +77,7 @@ function takesPlaceOf(later: PortModel, earlier: PortModel): boolean {
 }
 
 /** Expands a published range to one mapping per port. `docker stack deploy` supports ranges only in the short form. */
-function spreadOut(tree: MapTree, reader: Reader): readonly MapTree[] {
+function expandRange(tree: MapTree, reader: Reader): readonly MapTree[] {
   const published = tree.entries.find(entry => entry.key === 'published')?.value
   const text = published?.kind === 'scalar' ? scalarText(published.value) : ''
   const range = text.includes('-') ? portRange(text) : undefined
@@ -96,7 +96,7 @@ function portsOf(tree: Tree, path: KeyPath, reader: Reader): readonly PortModel[
   if (tree.kind === 'map') {
     if (!tree.entries.some(entry => entry.key === 'target'))
       reader.doubt(tree.place, path, 'the port of the containers is missing: target')
-    return spreadOut(tree, reader).flatMap(each => longPort.read(each, path, reader) ?? [])
+    return expandRange(tree, reader).flatMap(each => longPort.read(each, path, reader) ?? [])
   }
   const isShort = tree.kind === 'scalar' && ['string', 'number'].includes(typeof tree.value)
   if (!isShort) {

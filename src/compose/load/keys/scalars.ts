@@ -55,7 +55,7 @@ export interface Limits {
   readonly to?: number
 }
 
-export function whole({ from = 0, to = Number.MAX_SAFE_INTEGER }: Limits = {}): Shape<number> {
+export function integer({ from = 0, to = Number.MAX_SAFE_INTEGER }: Limits = {}): Shape<number> {
   const wanted = 'a whole number'
   return {
     read(tree, path, reader) {

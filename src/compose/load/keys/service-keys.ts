@@ -9,8 +9,8 @@ import * as forms from './forms.ts'
 import { http, withoutHttp } from './http-keys.ts'
 import { localPath, mounts } from './mounts.ts'
 import { ports } from './ports.ts'
-import { choice, duration, isText, processors, ratio, size, text, whole, yesNo } from './scalars.ts'
-import { orNothing, since, type Shape } from './shape.ts'
+import { choice, duration, isText, processors, ratio, size, text, integer, yesNo } from './scalars.ts'
+import { nullable, composeOnly, type Shape } from './shape.ts'
 import { command, healthTest } from './words.ts'
 
 /** An entry of `env_file`. */
@@ -34,7 +34,7 @@ const microseconds: Shape<Duration> = {
   read: (tree, path, reader) =>
     isText(tree) && !/^[-+]?\d+$/.test(tree.value)
       ? duration.read(tree, path, reader)
-      : scaled(whole({ from: -1 }).read(tree, path, reader)),
+      : scaled(integer({ from: -1 }).read(tree, path, reader)),
   write: ns => ns / 1000,
 }
 function scaled(count: number | undefined): number | undefined {
@@ -47,12 +47,12 @@ const rates = list(
     rate: {
       read: (tree, path, reader) =>
         isText(tree)
-          ? (parseBinarySize(tree.value) ?? whole().read(tree, path, reader))
-          : whole().read(tree, path, reader),
+          ? (parseBinarySize(tree.value) ?? integer().read(tree, path, reader))
+          : integer().read(tree, path, reader),
     },
   }),
 )
-const weight = whole({ from: 0, to: 1000 })
+const weight = integer({ from: 0, to: 1000 })
 
 const health = object<HealthcheckModel>({
   disable: yesNo,
@@ -61,11 +61,11 @@ const health = object<HealthcheckModel>({
   timeout: duration,
   start_period: duration,
   start_interval: duration,
-  retries: whole(),
+  retries: integer(),
 })
 
 const envFile = forms.orText(
-  forms.needing(object<EnvFileSource>({ path: localPath, required: yesNo, format: choice(['raw']) }), 'path'),
+  forms.withRequiredKeys(object<EnvFileSource>({ path: localPath, required: yesNo, format: choice(['raw']) }), 'path'),
   path => ({ path }),
   { isNew: true, plain: localPath },
 )
@@ -106,9 +106,9 @@ const logging: Shape<NonNullable<ServiceModel['logging']>> = object<NonNullable<
 
 /** All keys of a service. `composeOnly` marks those that `docker stack deploy` refuses. */
 export const service: Shape<ServiceSource> = object<ServiceSource>({
-  annotations: since(textMap),
-  attach: since(yesNo),
-  blkio_config: since(
+  annotations: composeOnly(textMap),
+  attach: composeOnly(yesNo),
+  blkio_config: composeOnly(
     object<BlockIoModel>({
       weight,
       weight_device: list(object<{ readonly path?: string; readonly weight?: number }>({ path: text, weight })),
@@ -121,51 +121,51 @@ export const service: Shape<ServiceSource> = object<ServiceSource>({
   build,
   cap_add: texts,
   cap_drop: texts,
-  cgroup: since(choice(['host', 'private'])),
+  cgroup: composeOnly(choice(['host', 'private'])),
   cgroup_parent: text,
   cgroupns_mode: text,
-  command: orNothing(command),
+  command: nullable(command),
   configs: forms.fileReferences,
   container_name: text,
-  cpu_count: since(whole()),
-  cpu_percent: since(ratio),
-  cpu_period: since(microseconds),
-  cpu_quota: since(microseconds),
-  cpu_rt_period: since(microseconds),
-  cpu_rt_runtime: since(microseconds),
-  cpu_shares: since(whole()),
-  cpus: since(processors),
-  cpuset: since(text),
+  cpu_count: composeOnly(integer()),
+  cpu_percent: composeOnly(ratio),
+  cpu_period: composeOnly(microseconds),
+  cpu_quota: composeOnly(microseconds),
+  cpu_rt_period: composeOnly(microseconds),
+  cpu_rt_runtime: composeOnly(microseconds),
+  cpu_shares: composeOnly(integer()),
+  cpus: composeOnly(processors),
+  cpuset: composeOnly(text),
   credential_spec: object<NonNullable<ServiceModel['credential_spec']>>({ config: text, file: text, registry: text }),
   depends_on: forms.dependencies,
   deploy: withoutHttp(deploy),
-  develop: since(develop),
-  device_cgroup_rules: since(texts),
+  develop: composeOnly(develop),
+  device_cgroup_rules: composeOnly(texts),
   devices: forms.devices,
   dns: textOrTexts,
-  dns_opt: since(texts),
+  dns_opt: composeOnly(texts),
   dns_search: textOrTexts,
   domainname: text,
-  entrypoint: orNothing(command),
+  entrypoint: nullable(command),
   env_file: envFiles,
   environment: variables,
   expose: forms.numbersOrTexts,
-  extends: since(
+  extends: composeOnly(
     forms.orText(object<NonNullable<ServiceSource['extends']>>({ service: text, file: text }), name => ({
       service: name,
     })),
   ),
   external_links: texts,
   extra_hosts: forms.hosts,
-  gpus: since(forms.gpus),
-  group_add: since(forms.numbersOrTexts),
+  gpus: composeOnly(forms.gpus),
+  group_add: composeOnly(forms.numbersOrTexts),
   healthcheck: health,
   hostname: text,
   image: text,
   init: yesNo,
   ipc: text,
   isolation: text,
-  label_file: since({
+  label_file: composeOnly({
     ...list(localPath),
     read: (tree, path, reader) =>
       list(localPath).read(isText(tree) ? { kind: 'list', items: [tree], place: tree.place } : tree, path, reader),
@@ -181,11 +181,11 @@ export const service: Shape<ServiceSource> = object<ServiceSource>({
         : (logging.merge?.(earlier, later, places) ?? later),
   },
   mac_address: text,
-  mem_limit: since(size({ isPlain: true })),
-  mem_reservation: since(size({ isPlain: true })),
-  mem_swappiness: since(whole({ to: 100 })),
-  memswap_limit: since(size({ isPlain: true, canLack: true })),
-  models: since(
+  mem_limit: composeOnly(size({ isPlain: true })),
+  mem_reservation: composeOnly(size({ isPlain: true })),
+  mem_swappiness: composeOnly(integer({ to: 100 })),
+  memswap_limit: composeOnly(size({ isPlain: true, canLack: true })),
+  models: composeOnly(
     forms.orNames(
       named(
         object<{ readonly endpoint_var?: string; readonly model_var?: string }>({
@@ -198,18 +198,18 @@ export const service: Shape<ServiceSource> = object<ServiceSource>({
   ),
   network_mode: text,
   networks: forms.attachments,
-  oom_kill_disable: since(yesNo),
-  oom_score_adj: whole({ from: -1000, to: 1000 }),
-  pid: orNothing(text),
-  pids_limit: since(whole({ from: -1 })),
-  platform: since(text),
+  oom_kill_disable: composeOnly(yesNo),
+  oom_score_adj: integer({ from: -1000, to: 1000 }),
+  pid: nullable(text),
+  pids_limit: composeOnly(integer({ from: -1 })),
+  platform: composeOnly(text),
   ports,
-  post_start: since(list(hook)),
-  pre_start: since(list(initContainer)),
-  pre_stop: since(list(hook)),
+  post_start: composeOnly(list(hook)),
+  pre_start: composeOnly(list(initContainer)),
+  pre_stop: composeOnly(list(hook)),
   privileged: yesNo,
-  profiles: since(texts),
-  provider: since(
+  profiles: composeOnly(texts),
+  provider: composeOnly(
     object<NonNullable<ServiceModel['provider']>>({
       type: text,
       options: named(
@@ -223,37 +223,37 @@ export const service: Shape<ServiceSource> = object<ServiceSource>({
       ),
     }),
   ),
-  pull_policy: since(
+  pull_policy: composeOnly(
     matching(
       /^(always|never|build|if_not_present|missing|refresh|daily|weekly|every_(\d+[wdhms])+)$/,
       'always, missing, never',
     ),
   ),
-  pull_refresh_after: since(duration),
+  pull_refresh_after: composeOnly(duration),
   read_only: yesNo,
   restart: matching(
     /^(|no|always|unless-stopped|on-failure(:\d+)?)$/,
     'no, always, unless-stopped, on-failure, on-failure:3',
   ),
-  runtime: since(text),
-  scale: since(whole()),
+  runtime: composeOnly(text),
+  scale: composeOnly(integer()),
   secrets: forms.fileReferences,
   security_opt: texts,
   shm_size: size({ isPlain: true }),
   stdin_open: yesNo,
   stop_grace_period: duration,
   stop_signal: text,
-  storage_opt: since(textMap),
+  storage_opt: composeOnly(textMap),
   sysctls: textMap,
   tmpfs: textOrTexts,
   tty: yesNo,
   ulimits: forms.ulimits,
-  use_api_socket: since(yesNo),
+  use_api_socket: composeOnly(yesNo),
   user: text,
   userns_mode: text,
-  uts: since(text),
+  uts: composeOnly(text),
   volumes: mounts,
-  volumes_from: since(texts),
+  volumes_from: composeOnly(texts),
   working_dir: text,
   'x-shoal-http': http,
 })

@@ -41,11 +41,11 @@ export interface Shape<T> {
 }
 
 /** Marks a key that `docker stack deploy` refuses. */
-export function since<T>(shape: Shape<T>): Shape<T> {
+export function composeOnly<T>(shape: Shape<T>): Shape<T> {
   return { ...shape, isNew: true }
 }
 /** Marks a key that may have no value. */
-export function orNothing<T>(shape: Shape<T>): Shape<T> {
+export function nullable<T>(shape: Shape<T>): Shape<T> {
   return { ...shape, isNullable: true }
 }
 

@@ -2,7 +2,7 @@ import { LineCounter, isScalar, visit, type Document, type YAMLParseError } from
 import { parseDocuments, type ParseGuard } from './parse-documents.ts'
 
 /** Limit for repairs, each of which parses the file again. */
-const MENDED_MAX = 100
+const REPAIRS_MAX = 100
 /** Limit for the total input that all repairs parse again. */
 const REPARSED_MAX = { bytes: 4 * 2 ** 20, values: 250_000 }
 /** More than the indentation of any surrounding line. */
@@ -22,16 +22,16 @@ export function parseLenient(text: string, guard: ParseGuard): Parsed {
   const first = parse(text, new Map(), guard)
   let parsed = first
   const lines = text.split('\n')
-  const mended = new Map<number, number>()
+  const repaired = new Map<number, number>()
   const again = { bytes: 0, values: 0 }
   const counting = { ...guard, value: () => void again.values++, document: () => undefined }
-  while (mended.size < MENDED_MAX && again.bytes < REPARSED_MAX.bytes && again.values < REPARSED_MAX.values) {
+  while (repaired.size < REPAIRS_MAX && again.bytes < REPARSED_MAX.bytes && again.values < REPARSED_MAX.values) {
     const line = lineToIndent(parsed)
-    if (line === undefined || mended.has(line) || lines[line - 1] === undefined) break
+    if (line === undefined || repaired.has(line) || lines[line - 1] === undefined) break
     lines[line - 1] = INDENT + (lines[line - 1] ?? '')
-    mended.set(line, INDENT.length)
+    repaired.set(line, INDENT.length)
     again.bytes += text.length
-    parsed = parse(lines.join('\n'), mended, counting)
+    parsed = parse(lines.join('\n'), repaired, counting)
   }
   return parsed.documents.every(document => document.errors.length === 0) ? parsed : first
 }

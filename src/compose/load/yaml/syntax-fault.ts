@@ -37,8 +37,8 @@ export function describeSyntax(
   const cause = ownCause ?? (other < 0 ? undefined : foreignCharacter(lines[other] ?? ''))
   const meaning = MEANINGS.find(([code, message]) => code === fault.code && message.test(fault.message))?.[2]
   const plain = meaning ?? fault.message.charAt(0).toLowerCase() + fault.message.slice(1)
-  const isSaid = cause === undefined || (fault.code === 'TAB_AS_INDENT' && cause.includes('tab'))
-  return { place: blamed, message: `this is no YAML: ${isSaid ? plain : cause}` }
+  const usesParserMessage = cause === undefined || (fault.code === 'TAB_AS_INDENT' && cause.includes('tab'))
+  return { place: blamed, message: `this is no YAML: ${usesParserMessage ? plain : cause}` }
 }
 
 /** A Markdown fence, or a key whose colon or blank is a look-alike character. */

@@ -7,7 +7,7 @@ import { counted, percent, size, timeOfDay } from '../../model/words.ts'
 import { linkTo, useDashboard, useLoad } from '../dashboard.ts'
 import { Find } from '../find.tsx'
 import { Chart, RangeChoice } from '../load-chart.tsx'
-import { Gauge, Heading, More, Panel, Unread } from '../parts.tsx'
+import { Gauge, Heading, More, Panel, FetchError } from '../parts.tsx'
 import { ProblemDetails, ProblemList, Prose } from '../problem-list.tsx'
 import { NodeMap } from './node-map.tsx'
 import { Rollout } from './rollout.tsx'
@@ -39,7 +39,7 @@ export function ClusterView(): VNode {
       <Heading title={outage === undefined ? title : <span class="failure">{outage}</span>} text={text}>
         <Find />
       </Heading>
-      {feed.outage === undefined && <Unread what="The troubles" error={troubles.error} />}
+      {feed.outage === undefined && <FetchError what="The troubles" error={troubles.error} />}
       <ProblemList
         lines={problems.map(problem => (
           <ProblemDetails key={problem.key} problem={problem} />

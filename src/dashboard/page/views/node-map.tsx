@@ -13,11 +13,11 @@ import { Choice, Mark, Meter, outageClass, Panel } from '../parts.tsx'
 const NAMED_MAX = 12
 const DOTTED_MAX = 150
 const TASKS_SHOWN_MAX = 40
-const HURT_MAX = 40
+const UNHEALTHY_SHOWN_MAX = 40
 const SHADES = ['reserved', 'memory', 'CPU'] as const
 
 const isDown = ({ node }: NodeSummary): boolean => node.state === 'down'
-const isHurt = ({ node, slots }: NodeSummary): boolean =>
+const isUnhealthy = ({ node, slots }: NodeSummary): boolean =>
   node.state !== 'ready' ||
   node.manager === 'unreachable' ||
   node.disk !== undefined ||
@@ -65,14 +65,14 @@ export function NodeMap(): VNode {
     zones.set(zoneText(each.node), members)
   }
   const meaning = shade === 'reserved' ? 'memory is reserved' : `${shade} is in use`
-  const hurt = nodes.filter(isHurt)
+  const unhealthy = nodes.filter(isUnhealthy)
   return (
     <Panel
       title="Nodes"
       side={!isDotted && <Choice label="Shade" options={SHADES} value={shade} onChange={setShade} />}
     >
       <div class="chips">
-        {hurt.slice(0, HURT_MAX).map(({ node, slots }) => (
+        {unhealthy.slice(0, UNHEALTHY_SHOWN_MAX).map(({ node, slots }) => (
           <a class="chip failed" href={linkTo('node', node.id)}>
             <Mark phase="failed" />
             <b>{node.name}</b>{' '}
@@ -82,7 +82,7 @@ export function NodeMap(): VNode {
               : node.state}
           </a>
         ))}
-        {hurt.length > HURT_MAX && <small>and {hurt.length - HURT_MAX} more</small>}
+        {unhealthy.length > UNHEALTHY_SHOWN_MAX && <small>and {unhealthy.length - UNHEALTHY_SHOWN_MAX} more</small>}
       </div>
       <div class={`zones ${isDotted ? 'dotted' : 'squares'}`}>
         {[...zones]
@@ -132,7 +132,7 @@ function square(summary: NodeSummary, level: number): VNode {
   return (
     <a
       key={node.id}
-      class={isHurt(summary) ? 'failed' : ''}
+      class={isUnhealthy(summary) ? 'failed' : ''}
       href={linkTo('node', node.id)}
       title={title}
       tabIndex={-1}

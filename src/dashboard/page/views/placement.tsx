@@ -5,19 +5,19 @@ import { counted, sentence } from '../../model/words.ts'
 import { linkTo, useDashboard, useGet } from '../dashboard.ts'
 import { Meter, outageClass, Panel, Table } from '../parts.tsx'
 
-const REFRESH_MS = 5_000
+const PLACEMENT_REFRESH_MS = 5_000
 const NODES_MAX = 50
 
 /** Scores how far a node is from fitting: 1 per unmet requirement, or the missing fraction of a resource. */
-function distance({ Lacks }: NodePlacement): number {
+function shortfall({ Lacks }: NodePlacement): number {
   return Lacks.reduce((sum, { Wanted, Free = 0 }) => sum + 1 - (Wanted ? Math.max(0, Free) / Wanted : 0), 0)
 }
 
 /** What each node lacks for a pending task. */
 export function Placement({ slot: { task } }: { readonly slot: Slot }): VNode {
   const { overview, nowMs } = useDashboard()
-  const { value, error } = useGet(`/shoal/tasks/${task.id}/placement`, Math.floor(nowMs / REFRESH_MS))
-  const nodes = value?.Nodes.toSorted((one, other) => distance(one) - distance(other)) ?? []
+  const { value, error } = useGet(`/shoal/tasks/${task.id}/placement`, Math.floor(nowMs / PLACEMENT_REFRESH_MS))
+  const nodes = value?.Nodes.toSorted((one, other) => shortfall(one) - shortfall(other)) ?? []
   const isUnplaced = nodes.length > 0 && !nodes.some(({ Fits }) => Fits)
   return (
     <>

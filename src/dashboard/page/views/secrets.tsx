@@ -3,14 +3,14 @@ import { useState } from 'preact/hooks'
 import type { Config, Secret } from '../../../api/engine/swarm-json.ts'
 import { consumersOf, decodeData, isManaged, type Consumer } from '../../model/secrets.ts'
 import { counted } from '../../model/words.ts'
-import { linkTo, useDashboard, useGet, useMay } from '../dashboard.ts'
-import { Heading, Missing, Panel, Table, Unread, When } from '../parts.tsx'
+import { linkTo, useDashboard, useGet, useHasRole } from '../dashboard.ts'
+import { Heading, Missing, Panel, Table, FetchError, When } from '../parts.tsx'
 import { CreateSecret, RotateSecret } from '../secret-actions.tsx'
 
 /** Lists secrets and configs with the services that mount them. */
 export function SecretsView(): VNode {
   const { state } = useDashboard()
-  const isAdmin = useMay('admin')
+  const isAdmin = useHasRole('admin')
   const [changes, setChanges] = useState(0)
   const onChange = (): void => setChanges(count => count + 1)
   const lastEvent = state.events.findLast(({ kind }) => kind === 'secret' || kind === 'config' || kind === 'service')
@@ -30,7 +30,7 @@ export function SecretsView(): VNode {
     return (
       <>
         {heading()}
-        <Unread what="Secrets and configs" error={error} />
+        <FetchError what="Secrets and configs" error={error} />
       </>
     )
   return (
@@ -130,7 +130,7 @@ function Usage({ consumers, changedAt }: UsageProps): VNode {
 
 /** The content of a config. @param name its id */
 export function ConfigView({ name }: { readonly name: string }): VNode {
-  const isAdmin = useMay('admin')
+  const isAdmin = useHasRole('admin')
   const { value, error } = useGet(`/configs/${encodeURIComponent(name)}`)
   if (error !== undefined) return <Missing what={`config ${name}`} />
   if (value === undefined) return <Heading title="Config" />

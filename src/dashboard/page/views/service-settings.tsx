@@ -2,17 +2,17 @@
 import type { VNode } from 'preact'
 import { useState } from 'preact/hooks'
 import type { ServiceSpec } from '../../../api/engine/swarm-json.ts'
-import { linkTo, useMay } from '../dashboard.ts'
+import { linkTo, useHasRole } from '../dashboard.ts'
 import { Button, Panel, Table } from '../parts.tsx'
 
-interface OfSpec {
+interface SpecProps {
   readonly spec: ServiceSpec
 }
 
 /** The values appear only on request, since others may see the screen. */
-export function Variables({ spec }: OfSpec): VNode {
+export function Variables({ spec }: SpecProps): VNode {
   const [areShown, setShown] = useState(false)
-  const isAdmin = useMay('admin')
+  const isAdmin = useHasRole('admin')
   const variables = (spec.TaskTemplate?.ContainerSpec?.Env ?? []).map(entry => entry.split('='))
   const toggle = <Button onClick={() => setShown(!areShown)}>{areShown ? 'Hide values' : 'Show values'}</Button>
   return (
@@ -34,8 +34,8 @@ export function Variables({ spec }: OfSpec): VNode {
 }
 
 /** Volumes, host paths, secrets and configs, by their place in the container. */
-export function Mounts({ spec }: OfSpec): VNode {
-  const isAdmin = useMay('admin')
+export function Mounts({ spec }: SpecProps): VNode {
+  const isAdmin = useHasRole('admin')
   const { Mounts: mounts, Secrets, Configs } = spec.TaskTemplate?.ContainerSpec ?? {}
   const rows = [
     ...(mounts ?? []).map(({ Type = 'volume', Source = '', Target, ReadOnly }) => ({

@@ -7,7 +7,7 @@ import { isAtRest, isUpdating } from '../../model/health.ts'
 import { shortName, type ServiceSummary, type Slot } from '../../model/overview.ts'
 import { specChanges } from '../../model/spec-changes.ts'
 import { counted, duration, size, timeOfDay } from '../../model/words.ts'
-import { linkTo, useDashboard, useGet, useLoad, useLogs, useMay } from '../dashboard.ts'
+import { linkTo, useDashboard, useGet, useLoad, useLogs, useHasRole } from '../dashboard.ts'
 import { Chart, RangeChoice } from '../load-chart.tsx'
 import { Choice, Facts, Gauge, Heading, HealthTag, Mark, Missing, More, Panel, SlotLink, Table } from '../parts.tsx'
 import { Diff } from '../plan.tsx'
@@ -42,7 +42,7 @@ function ServicePage({ summary }: { readonly summary: ServiceSummary }): VNode {
   const { service, running, wanted } = summary
   const { update, updateRule } = service
   const { isStale } = useDashboard()
-  const { value: whole } = useGet(useMay('viewer') ? `/services/${service.id}` : undefined, service.version)
+  const { value: whole } = useGet(useHasRole('viewer') ? `/services/${service.id}` : undefined, service.version)
   return (
     <>
       <Heading
@@ -249,7 +249,7 @@ function ServiceLoad({ summary: { service, slots, running } }: { readonly summar
 
 /** Only administrators get whole specs, since variables may hold secrets. */
 function Changes({ whole }: { readonly whole: Service | undefined }): VNode | null {
-  if (!useMay('admin') || !whole?.PreviousSpec) return null
+  if (!useHasRole('admin') || !whole?.PreviousSpec) return null
   return (
     <Panel title="Last change">
       <Diff changes={specChanges(whole.PreviousSpec, whole.Spec).filter(({ path }) => path !== IMAGE_LABEL)} />

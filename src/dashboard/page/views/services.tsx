@@ -2,7 +2,7 @@ import type { VNode } from 'preact'
 import { HEALTH_TONES, isAtRest } from '../../model/health.ts'
 import { shortName, type ServiceSummary } from '../../model/overview.ts'
 import { counted, size } from '../../model/words.ts'
-import { linkTo, useDashboard, useLoad, useMay } from '../dashboard.ts'
+import { linkTo, useDashboard, useLoad, useHasRole } from '../dashboard.ts'
 import { Find } from '../find.tsx'
 import { Heading, HealthTag, Meter, Panel, Table } from '../parts.tsx'
 import { Scale } from '../service-actions.tsx'
@@ -14,15 +14,15 @@ const COLUMNS = ['Service', 'Tasks', 'Image', 'Address', 'CPU', 'Memory', 'Repli
 /** Lists all services by stack, with their task counts, images and load. */
 export function ServicesView(): VNode {
   const { overview, problems } = useDashboard()
-  const mayDeploy = useMay('admin')
+  const mayDeploy = useHasRole('admin')
   useLoad(['service:*'], [])
   const addressesOf = useAddresses()
   const follows = useFollows()
-  const unwell = problems.flatMap(({ summary }) => summary ?? [])
+  const unhealthy = problems.flatMap(({ summary }) => summary ?? [])
   // The worst services come first, and so do their stacks.
-  const services = [...new Set([...unwell, ...overview.services.values()])]
+  const services = [...new Set([...unhealthy, ...overview.services.values()])]
   const byName = [...services.map(({ service }) => service.stack), ...follows.map(({ Stack }) => Stack)].sort()
-  const stacks = [...new Set([...unwell.map(({ service }) => service.stack), ...byName])]
+  const stacks = [...new Set([...unhealthy.map(({ service }) => service.stack), ...byName])]
   const text = `${counted(services.length, 'service')}, ${counted(stacks.filter(Boolean).length, 'stack')}`
   return (
     <>

@@ -3,7 +3,7 @@ import { useState } from 'preact/hooks'
 import type { StackFileRequest } from '../../../api/dashboard/actions.ts'
 import type { StackDeployed, StackPlan } from '../../../api/engine/stack-json.ts'
 import { stackPath } from '../../model/stacks.ts'
-import { linkTo, useDashboard, useGet, useMay } from '../dashboard.ts'
+import { linkTo, useDashboard, useGet, useHasRole } from '../dashboard.ts'
 import { Dialog } from '../dialog.tsx'
 import { useDraft } from '../drafts.ts'
 import { Button, Heading, Panel } from '../parts.tsx'
@@ -16,7 +16,7 @@ const ROWS_MIN = 16
 
 /** The page of a stack's file. @param name empty: a new stack */
 export function StackFileView({ name }: { readonly name: string }): VNode {
-  if (!useMay('admin')) return <Heading title="This view is for administrators, at a manager" />
+  if (!useHasRole('admin')) return <Heading title="This view is for administrators, at a manager" />
   const title = (
     <>
       <a class="parent" href={name === '' ? linkTo('stacks') : linkTo('stack', name)}>

@@ -5,9 +5,9 @@ import { Addresses, useAddresses } from '../../../features/ingress/page.tsx'
 import { deploymentsOf } from '../../model/deployments.ts'
 import { stackPath, stackSummaries, type StackSummary } from '../../model/stacks.ts'
 import { counted } from '../../model/words.ts'
-import { linkTo, useDashboard, useLoad, useMay } from '../dashboard.ts'
+import { linkTo, useDashboard, useLoad, useHasRole } from '../dashboard.ts'
 import { hasDraft } from '../drafts.ts'
-import { Heading, HealthTag, Missing, Panel, Unread } from '../parts.tsx'
+import { Heading, HealthTag, Missing, Panel, FetchError } from '../parts.tsx'
 import { usePoll } from '../polling.ts'
 import { ProblemDetails, ProblemList } from '../problem-list.tsx'
 import { RemoveStack, RollBackStack } from '../stack-actions.tsx'
@@ -26,7 +26,7 @@ export function StackView({ name }: { readonly name: string }): VNode {
 function StackPage({ stack }: { readonly stack: StackSummary }): VNode {
   const { name, services, running, wanted, worst } = stack
   const { session, isStale } = useDashboard()
-  const [isAdmin, isAtManager] = [useMay('admin'), useMay('viewer')]
+  const [isAdmin, isAtManager] = [useHasRole('admin'), useHasRole('viewer')]
   const { value, error, refresh } = usePoll(session, isAtManager ? stackPath(name) : undefined, POLL_MS)
   const deployments = deploymentsOf(value?.Revisions ?? [])
   const [newest, earlier] = deployments
@@ -55,7 +55,7 @@ function StackPage({ stack }: { readonly stack: StackSummary }): VNode {
         )}
         <RemoveStack stack={stack} follow={follow} />
       </Heading>
-      <Unread what="The deployments" error={error} />
+      <FetchError what="The deployments" error={error} />
       <StackProblems stack={stack} />
       <Panel title="Services">
         <FollowLine follow={follow} />

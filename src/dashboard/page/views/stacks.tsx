@@ -3,7 +3,7 @@ import { useAddresses } from '../../../features/ingress/page.tsx'
 import { shortName } from '../../model/overview.ts'
 import { stackSummaries } from '../../model/stacks.ts'
 import { counted } from '../../model/words.ts'
-import { linkTo, useDashboard, useMay } from '../dashboard.ts'
+import { linkTo, useDashboard, useHasRole } from '../dashboard.ts'
 import { Heading, HealthTag, Panel, Table } from '../parts.tsx'
 
 /** Lists the stacks, each with the health of its worst service. */
@@ -13,7 +13,7 @@ export function StacksView(): VNode {
   return (
     <>
       <Heading title="Stacks" text={counted(stacks.length, 'stack')}>
-        {useMay('admin') && (
+        {useHasRole('admin') && (
           <a class="button primary" href={linkTo('stack-file')}>
             Deploy a file…
           </a>

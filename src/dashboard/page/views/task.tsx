@@ -3,7 +3,7 @@ import { useState } from 'preact/hooks'
 import { failureReason } from '../../model/failures.ts'
 import type { Slot } from '../../model/overview.ts'
 import { counted, duration, size, timeOfDay } from '../../model/words.ts'
-import { linkTo, useDashboard, useLoad, useLogs, useMay } from '../dashboard.ts'
+import { linkTo, useDashboard, useLoad, useLogs, useHasRole } from '../dashboard.ts'
 import { Chart } from '../load-chart.tsx'
 import { Button, Facts, Gauge, Heading, Mark, Missing, Panel, Table } from '../parts.tsx'
 import { Edit } from '../service-actions.tsx'
@@ -17,7 +17,7 @@ const LAST_LINES = 20
 export function TaskView({ name }: { readonly name: string }): VNode {
   const { overview, state, nowMs } = useDashboard()
   const [terminalOf, setTerminalOf] = useState<string>()
-  const mayEnter = useMay('admin')
+  const mayOpenTerminal = useHasRole('admin')
   const slot = overview.slots.get(name)
   if (slot === undefined) return <Missing what={`task ${name}`} />
   const { task, service, failures } = slot
@@ -50,7 +50,7 @@ export function TaskView({ name }: { readonly name: string }): VNode {
   return (
     <>
       <Heading title={title} text={text}>
-        {mayEnter && task.phase === 'running' && node?.state !== 'down' && (
+        {mayOpenTerminal && task.phase === 'running' && node?.state !== 'down' && (
           <Button icon="terminal" onClick={() => setTerminalOf(task.id)}>
             Terminal
           </Button>

@@ -1,4 +1,4 @@
-import { EVENT_MS, HOUR_MS, type Finding, type Scene } from '../../../../manager/troubles/finding.ts'
+import { EVENT_MS, HOUR_MS, type Finding, type DetectionContext } from '../../../../manager/troubles/finding.ts'
 import { incarnationMs } from '../../../api/swarm/volume/data-epoch.ts'
 import { timeText } from '../../../api/swarm/volume/volume-state.ts'
 import { TOKEN, TRUST } from './records.ts'
@@ -6,7 +6,7 @@ import { TOKEN, TRUST } from './records.ts'
 const EXPIRY_NOTICE_MS = 7 * 24 * HOUR_MS
 
 /** A token that was made for two weeks or less is meant to expire. */
-export function expiringTokens({ view, nowMs }: Scene): readonly Finding[] {
+export function expiringTokens({ view, nowMs }: DetectionContext): readonly Finding[] {
   return TOKEN.list(view).flatMap(({ value: { id, name, digest, createdAtMs, expiresAtMs } }) => {
     const sinceMs = expiresAtMs - EXPIRY_NOTICE_MS
     if (
@@ -27,7 +27,7 @@ export function expiringTokens({ view, nowMs }: Scene): readonly Finding[] {
 }
 
 /** A backup cannot know what was revoked after it, so a restore asks for a review of the credentials that it brings. */
-export function restoredCredentials({ view, nowMs }: Scene): readonly Finding[] {
+export function restoredCredentials({ view, nowMs }: DetectionContext): readonly Finding[] {
   const incarnation = view.cluster()?.incarnations.at(-1)
   if (incarnation === undefined || nowMs > incarnationMs(incarnation) + EVENT_MS) return []
   const sinceMs = incarnationMs(incarnation)

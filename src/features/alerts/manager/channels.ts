@@ -1,6 +1,6 @@
 /** Adds and removes alert channels, and reports failing ones. Addresses are secret, so no error contains one. */
 import type { StoreTx, StoreView } from '../../../../manager/store/object-store.ts'
-import { MINUTE_MS, SECOND_MS, type Finding, type Scene } from '../../../../manager/troubles/finding.ts'
+import { MINUTE_MS, SECOND_MS, type Finding, type DetectionContext } from '../../../../manager/troubles/finding.ts'
 import type { AlertChannel, PutChannelRequest } from '../../../api/generated/alerts.ts'
 import { safeError } from '../../../api/swarm/trouble/new-trouble.ts'
 import { ShoalError } from '../../../base/errors.ts'
@@ -51,7 +51,7 @@ function pruneAfterChannelChange(tx: StoreTx): void {
 }
 
 /** Reports each failing alert channel as a problem, so that the other channels are notified. */
-export function findChannelProblems({ view }: Scene): readonly Finding[] {
+export function findChannelProblems({ view }: DetectionContext): readonly Finding[] {
   return failingChannels(view).map(({ name, sinceMs, error }) => ({
     kind: 'channel-failing',
     key: name,

@@ -1,5 +1,11 @@
 /** The troubles of the cluster's backups and their tests. */
-import { EVENT_MS, HOUR_MS, MINUTE_MS, type Finding, type Scene } from '../../../../manager/troubles/finding.ts'
+import {
+  EVENT_MS,
+  HOUR_MS,
+  MINUTE_MS,
+  type Finding,
+  type DetectionContext,
+} from '../../../../manager/troubles/finding.ts'
 import { nodeOutageIds } from '../../../../manager/troubles/node-findings.ts'
 import { safeError, someNames } from '../../../api/swarm/trouble/new-trouble.ts'
 import { timeText } from '../../../api/swarm/volume/volume-state.ts'
@@ -8,7 +14,7 @@ import { backupPlanOf, RESULTS, RUN } from './records.ts'
 
 const OVERDUE_MS = 6 * HOUR_MS
 
-export function clusterBackupFindings({ view, nowMs }: Scene): readonly Finding[] {
+export function clusterBackupFindings({ view, nowMs }: DetectionContext): readonly Finding[] {
   const plan = backupPlanOf(view)
   if (plan === undefined) return []
   const cluster = {
@@ -60,7 +66,7 @@ export function clusterBackupFindings({ view, nowMs }: Scene): readonly Finding[
 }
 
 /** The last restore has failed after it had changed something, or on a new cluster. Its client may be long gone. */
-export function restoreFindings({ view, nowMs }: Scene): readonly Finding[] {
+export function restoreFindings({ view, nowMs }: DetectionContext): readonly Finding[] {
   const restores = RUN.list(view)
     .map(({ value }) => value)
     .filter(({ order }) => order?.action === 'restore')

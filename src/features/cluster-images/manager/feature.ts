@@ -19,7 +19,7 @@ import {
 } from '../../../../manager/store/image-catalog.ts'
 import { checkImageUse } from '../../../../manager/store/image-use.ts'
 import type { StoreView } from '../../../../manager/store/object-store.ts'
-import type { Finding, Scene } from '../../../../manager/troubles/finding.ts'
+import type { Finding, DetectionContext } from '../../../../manager/troubles/finding.ts'
 import { BUILDER_LABEL } from '../../../api/engine/pushed-image-json.ts'
 import type { WeightedPeer } from '../../../api/generated/dispatcher.ts'
 import type { ImageHolder, ImagesChanged, ListImagesResponse } from '../../../api/generated/images.ts'
@@ -88,7 +88,7 @@ export function clusterImages(read: ReadBlob | undefined): ManagerFeature {
 }
 
 /** Images that services use, and that were only on the managers from before a restore. */
-function lostImageFindings({ view }: Scene): readonly Finding[] {
+function lostImageFindings({ view }: DetectionContext): readonly Finding[] {
   const { id = '', incarnations = [] } = view.cluster() ?? {}
   if (incarnations.length === 0) return []
   const users = view

@@ -72,7 +72,7 @@ export class HostBuilds implements AsyncDisposable {
       connection.once('close', () => void server[Symbol.asyncDispose]().finally(() => this.#servers.delete(server)))
       server.accept(connection)
     }
-    const take = path === '/grpc' ? serve : this.#service.sessionOf(stack, id, folderKey)
+    const take = path === '/grpc' ? serve : this.#service.deployerSessionAcceptor(stack, id, folderKey)
     return { kind: 'upgrade', protocol: BUILD_PROTOCOL, take }
   }
 

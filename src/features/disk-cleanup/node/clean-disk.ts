@@ -1,7 +1,7 @@
 import { statfs } from 'node:fs/promises'
 import { hostname } from 'node:os'
 import type { Agent } from '../../../../agent/agent.ts'
-import type { CleanedImage, ImageChoice } from '../../../../agent/engine/image/image-cleaner.ts'
+import type { CleanedImage, CleanupCriteria } from '../../../../agent/engine/image/image-cleaner.ts'
 import { familiarRepository } from '../../../api/engine/image-reference.ts'
 import type { NeededImagesResponse } from '../../../api/generated/disks.ts'
 import { DISKS_RPC, PUSHED_IMAGES_RPC } from '../../../api/generated/methods.ts'
@@ -93,7 +93,7 @@ async function freePushedImages(deps: CleanDiskDeps, bytes: number, signal: Abor
 export interface CleanupBackend {
   /** The images that must be kept; undefined if the managers do not answer. */
   neededImages(signal: AbortSignal): Promise<NeededImagesResponse | undefined>
-  cleanImages(choice: ImageChoice): AsyncIterable<CleanedImage>
+  cleanImages(choice: CleanupCriteria): AsyncIterable<CleanedImage>
   /** Since when builds have been running. A running build may need anything that was used after that time. */
   buildsBusySinceMs(): number | undefined
   /** Whether garbage collection of the build cache is enabled. */
@@ -142,7 +142,7 @@ export class CleanupRun {
     const needs = await backend.neededImages(this.#signal)
     const idleSinceMs = Math.min(startedMs, backend.buildsBusySinceMs() ?? Infinity)
     const cacheSinceMs = backend.isCacheCollected() ? Math.min(idleSinceMs, this.#request.cacheUnusedSinceMs) : 0
-    const images = (kind: ImageChoice['kind'], unusedSinceMs: number): Promise<readonly string[]> =>
+    const images = (kind: CleanupCriteria['kind'], unusedSinceMs: number): Promise<readonly string[]> =>
       this.#pruneImages(needs && { kind, unusedSinceMs, needed: needs.references })
     return {
       downloadBytes: await this.#step('unfinished downloads', 0, async () =>
@@ -161,7 +161,7 @@ export class CleanupRun {
     }
   }
 
-  async #pruneImages(choice: ImageChoice | undefined): Promise<readonly string[]> {
+  async #pruneImages(choice: CleanupCriteria | undefined): Promise<readonly string[]> {
     const names: string[] = []
     if (choice === undefined) return names
     await this.#step('images', undefined, async () => {

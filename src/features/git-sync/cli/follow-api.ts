@@ -4,7 +4,7 @@ import { hasCode, ShoalError } from '../../../base/errors.ts'
 import { printError, type CliContext } from '../../../cli/cli-context.ts'
 import { isUnknownRoute } from '../../../client/api-client.ts'
 import { FOLLOWS_PATH, type FollowJson } from '../model/json.ts'
-import { keepsStacks } from '../../../cli/stack/stack-services.ts'
+import { isShoalServer } from '../../../cli/stack/stack-services.ts'
 
 /** Calls a git sync API route. @throws ShoalError `managers-outdated` if the daemon lacks the route */
 export async function callFollowApi<M extends string, P extends string>(
@@ -32,7 +32,7 @@ export async function listFollows(context: CliContext): Promise<readonly FollowJ
  */
 export async function warnIfFollowed(context: CliContext, stack: string): Promise<void> {
   try {
-    const follow = (await keepsStacks(context)) && (await listFollows(context)).find(({ Stack }) => Stack === stack)
+    const follow = (await isShoalServer(context)) && (await listFollows(context)).find(({ Stack }) => Stack === stack)
     if (!follow) return
     printError(
       context,

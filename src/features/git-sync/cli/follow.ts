@@ -7,9 +7,9 @@ import { command } from '../../../cli/command/command.ts'
 import { duration, text, texts, toggle, type FlagValues } from '../../../cli/command/flag.ts'
 import { badUsage } from '../../../cli/command/parse.ts'
 import { readNamedFile } from '../../../cli/files.ts'
-import { fact, facts } from '../../../cli/output/facts.ts'
+import { fact, factSection } from '../../../cli/output/facts.ts'
 import { CredentialStore, serverAddress } from '../../../cli/registry/credential-store.ts'
-import { pathOf } from '../../../cli/stack/stack-services.ts'
+import { stackPath } from '../../../cli/stack/stack-services.ts'
 import { readStdin } from '../../../cli/stack/load-for-command.ts'
 import { parseGitSource } from '../model/git-source.ts'
 import type { FollowJson, FollowRequest, FollowResponse } from '../model/json.ts'
@@ -51,7 +51,7 @@ export const STACK_FOLLOW = command({
     // Validate locally, so that a URL with a password is never sent.
     parseGitSource(repository)
     const request = { Repository: repository, ...optionsFromFlags(flags), ...(await readCredentials(context, flags)) }
-    const answer = await callFollowApi(context, 'PUT', pathOf(stack, 'follow'), request)
+    const answer = await callFollowApi(context, 'PUT', stackPath(stack, 'follow'), request)
     print(context, flags.format === 'json' ? JSON.stringify(answer) : formatSetupInstructions(answer))
     if (flags.format !== 'json') await warnIfUnreachable(context, answer)
   },
@@ -60,7 +60,7 @@ export const STACK_FOLLOW = command({
 /** Waits for the leader's first poll. Its failure is only a warning: the key or the branch may be added later. */
 async function warnIfUnreachable(context: CliContext, { Stack, Checks }: FollowResponse): Promise<void> {
   const checked = async (): Promise<FollowJson | undefined> => {
-    const follow = await callFollowApi(context, 'GET', pathOf(Stack, 'follow'))
+    const follow = await callFollowApi(context, 'GET', stackPath(Stack, 'follow'))
     return follow.State !== 'pending' || follow.Checks > Checks ? follow : undefined
   }
   const follow = await poll(checked, { ...FIRST_POLL_WAIT, clock: context.clock, signal: context.signal })
@@ -73,7 +73,7 @@ export const STACK_UNFOLLOW = command({
   words: [1, 1],
   flags: { force: toggle('Do not ask for confirmation', { short: 'f' }) },
   run: async (context, { words: [stack = ''], flags }) => {
-    const { Repository, AgeRecipient } = await callFollowApi(context, 'GET', pathOf(stack, 'follow'))
+    const { Repository, AgeRecipient } = await callFollowApi(context, 'GET', stackPath(stack, 'follow'))
     const loss = `The keys of ${stack} are deleted for good. Files encrypted only for ${AgeRecipient} are lost.`
     printError(context, loss)
     if (!flags.force && !(await confirm(context, 'Go on?')))
@@ -82,7 +82,7 @@ export const STACK_UNFOLLOW = command({
         'not-confirmed',
         'nothing was changed; if this is intended, add --force',
       )
-    await callFollowApi(context, 'DELETE', pathOf(stack, 'follow'))
+    await callFollowApi(context, 'DELETE', stackPath(stack, 'follow'))
     print(context, `The stack ${stack} no longer follows ${Repository}. Its services stay as they are`)
   },
 })
@@ -145,14 +145,14 @@ function formatSetupInstructions(answer: FollowResponse): string {
   return [
     `The stack ${Stack} follows ${Repository}${PlanOnly ? ', and only plans its commits' : ''}`,
     ...(Trusted ? ['Whoever can push there is root on all nodes'] : []),
-    ...facts('Add this deploy key to the repository, without write access', DeployKey === '' ? [] : [DeployKey]),
-    ...facts('Compare the pinned host keys with those that the server publishes', HostKeys),
-    ...facts('To deploy at once after a push, add a webhook with the content type application/json', [
+    ...factSection('Add this deploy key to the repository, without write access', DeployKey === '' ? [] : [DeployKey]),
+    ...factSection('Compare the pinned host keys with those that the server publishes', HostKeys),
+    ...factSection('To deploy at once after a push, add a webhook with the content type application/json', [
       ...fact('URL', address),
       ...fact('Secret', WebhookSecret),
       ...(address === WebhookURL ? [] : ['The dashboard has no name yet: shoal swarm update --dashboard HOST']),
     ]),
-    ...facts('Encrypt secrets with sops for this age recipient', [AgeRecipient]),
+    ...factSection('Encrypt secrets with sops for this age recipient', [AgeRecipient]),
     PlanOnly ? `To see the plan: shoal stack status ${Stack}` : `To see it deployed: shoal stack sync --wait ${Stack}`,
   ].join('\n')
 }

@@ -3,11 +3,11 @@ import { goDuration, humanDuration } from '../../../base/duration.ts'
 import { print, type CliContext } from '../../../cli/cli-context.ts'
 import { command } from '../../../cli/command/command.ts'
 import { text } from '../../../cli/command/flag.ts'
-import { fact, facts } from '../../../cli/output/facts.ts'
+import { fact, factSection } from '../../../cli/output/facts.ts'
 import { FORMAT_HELP, renderList } from '../../../cli/output/list.ts'
 import { shortId, type FollowJson } from '../model/json.ts'
 import { callFollowApi, listFollows } from './follow-api.ts'
-import { pathOf } from '../../../cli/stack/stack-services.ts'
+import { stackPath } from '../../../cli/stack/stack-services.ts'
 
 export const STACK_STATUS = command({
   usage: '[OPTIONS] [STACK]',
@@ -15,7 +15,7 @@ export const STACK_STATUS = command({
   words: [0, 1],
   flags: { format: text(FORMAT_HELP) },
   run: async (context, { words: [stack], flags }) => {
-    const one = stack === undefined ? undefined : await callFollowApi(context, 'GET', pathOf(stack, 'follow'))
+    const one = stack === undefined ? undefined : await callFollowApi(context, 'GET', stackPath(stack, 'follow'))
     if (one !== undefined && flags.format === undefined) return print(context, formatStatus(context, one))
     const rows = (one === undefined ? await listFollows(context) : [one]).map(follow => ({
       Stack: follow.Stack,
@@ -60,14 +60,14 @@ function formatStatus(context: CliContext, follow: FollowJson): string {
     ...fact('Remedy', follow.Remedy),
     ...fact('Deployed', formatCommit(Deployed)),
     ...fact('Last commit', Head?.ID === Deployed?.ID ? '' : formatCommit(Head)),
-    ...facts('Drift', follow.Drift),
+    ...factSection('Drift', follow.Drift),
     ...fact('Next attempt', RetryAt),
     ...fact('Checked', formatLastPoll(context, follow)),
     ...fact('Options', formatOptionsAsFlags(follow).join(' ')),
     ...fact('Deploy key', follow.DeployKey),
-    ...facts('Host keys', follow.HostKeys),
+    ...factSection('Host keys', follow.HostKeys),
     ...fact('Age recipient', follow.AgeRecipient),
-    ...facts('Output of the last attempt', Output === '' ? [] : Output.split('\n')),
+    ...factSection('Output of the last attempt', Output === '' ? [] : Output.split('\n')),
   ].join('\n')
 }
 

@@ -6,7 +6,7 @@ import { text, toggle } from '../../../cli/command/flag.ts'
 import type { FollowJson, FollowState, SyncRequest } from '../model/json.ts'
 import { callFollowApi } from './follow-api.ts'
 import { formatCommit } from './status.ts'
-import { pathOf } from '../../../cli/stack/stack-services.ts'
+import { stackPath } from '../../../cli/stack/stack-services.ts'
 import { reconnecting } from '../../../cli/up/connection.ts'
 
 const POLL_MS = 300
@@ -25,7 +25,7 @@ export const STACK_SYNC = command({
   run: async (context, { words: [stack = ''], flags }) => {
     if (flags.commit?.trim() === '') throw notSyncedError('--commit is empty. Check that its variable is set')
     const request: SyncRequest = { Commit: flags.commit ?? '', Prune: flags.prune, Yes: flags.yes }
-    const { Number: number } = await callFollowApi(context, 'POST', pathOf(stack, 'sync'), request)
+    const { Number: number } = await callFollowApi(context, 'POST', stackPath(stack, 'sync'), request)
     if (!flags.wait && flags.commit === undefined)
       return print(context, `The leader syncs ${stack} now. To see the result: shoal stack status ${stack}`)
     const follow = await waitForSync(context, stack, number)
@@ -51,7 +51,7 @@ function notSyncedError(message: string): Error {
 async function waitForSync(context: CliContext, stack: string, number: number): Promise<FollowJson> {
   let printedCommit = ''
   const check = async (): Promise<FollowJson | undefined> => {
-    const follow = await reconnecting(context, async () => callFollowApi(context, 'GET', pathOf(stack, 'follow')))
+    const follow = await reconnecting(context, async () => callFollowApi(context, 'GET', stackPath(stack, 'follow')))
     const { State, Head, Deployed } = follow
     if (follow.Answered >= number && State !== 'syncing' && State !== 'pending') return follow
     if (State === 'syncing' && Head !== undefined && Head.ID !== Deployed?.ID && Head.ID !== printedCommit) {

@@ -1,6 +1,6 @@
 import type { FeatureWork, ManagerFeature, ManagerParts } from '../../../../manager/feature/feature.ts'
 import { MANAGER_READ, MANAGER_WRITE, OWN_HOST, rpc, unaryRpc, type Rpc } from '../../../../manager/feature/rpc.ts'
-import { MINUTE_MS, type Finding, type Scene } from '../../../../manager/troubles/finding.ts'
+import { MINUTE_MS, type Finding, type DetectionContext } from '../../../../manager/troubles/finding.ts'
 import { FOLLOWS_RPC } from '../../../api/generated/methods.ts'
 import { servedDashboard } from '../../../api/swarm/http/ingress-settings.ts'
 import { ShoalError } from '../../../base/errors.ts'
@@ -101,7 +101,7 @@ function localDaemonRpcs(deps: ManagerParts, work: () => GitSyncWork): readonly 
 }
 
 /** Reports followed stacks that are unreachable, failed or drifted. A manual rollback is not a problem. */
-function findSyncProblems({ view }: Scene): readonly Finding[] {
+function findSyncProblems({ view }: DetectionContext): readonly Finding[] {
   return FOLLOWED_STACK.list(view).flatMap(({ name, value: followed }) => {
     const { run, result, resultCommit, resultSinceMs, sourceErrorSinceMs, driftSinceMs } = followed
     const found = (summary: StatusSummary | undefined, rest: Pick<Finding, 'kind' | 'title'> & Partial<Finding>) => {

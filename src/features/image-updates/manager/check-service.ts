@@ -2,7 +2,7 @@ import { updateService } from '../../../../manager/control/service-commands.ts'
 import type { FeatureParts } from '../../../../manager/feature/feature.ts'
 import { parseSchedule } from '../../../../manager/schedule/cron-schedule.ts'
 import { replacedRevision } from '../../../../manager/control/revision-outcome.ts'
-import { addRevision, noteOthers, REPLACED } from '../../../../manager/stack/revisions.ts'
+import { addRevision, recordExternalChanges, REPLACED } from '../../../../manager/stack/revisions.ts'
 import { isSameContent } from '../../../../manager/control/same-content.ts'
 import { nameOf } from '../../../../manager/store/stack-objects.ts'
 import { imagesOf } from '../../../../manager/store/image-catalog.ts'
@@ -175,7 +175,7 @@ function applyUpdate(tx: StoreTx, service: Service, watch: ImageWatch, candidate
   if (spec === undefined) return
   const [image, stack] = [pinnedReferenceOf(watch, candidate), stackOf(spec.annotations)]
   const { file = '', commit } = tx.get('stack', stack ?? '')?.revisions.at(-1) ?? {}
-  if (stack !== undefined) noteOthers(tx, stack, 'count', nowMs)
+  if (stack !== undefined) recordExternalChanges(tx, stack, 'count', nowMs)
   const last = replacedRevision(tx, stack ?? '', REPLACED, nowMs)
   const request = { kind: 'service', id, version: meta?.version, spec: { service: withImage(spec, image) } } as const
   updateService(tx, make('UpdateObjectRequest', request), nowMs)

@@ -1,4 +1,10 @@
-import { HOUR_MS, MINUTE_MS, serviceSubject, type Finding, type Scene } from '../../../../manager/troubles/finding.ts'
+import {
+  HOUR_MS,
+  MINUTE_MS,
+  serviceSubject,
+  type Finding,
+  type DetectionContext,
+} from '../../../../manager/troubles/finding.ts'
 import type { ImageWatch } from '../../../api/generated/image-updates.ts'
 import type { Service } from '../../../api/generated/objects.ts'
 import { imagePolicyOf, MIN_AGE_LABEL, type ImagePolicy } from '../../../api/swarm/labels/image-policy.ts'
@@ -22,7 +28,7 @@ interface WatchedService {
 }
 
 /** Reports newer images of notify-only services, and stuck updates. Services with the same problem share a report. */
-export function findImageUpdateProblems({ view, nowMs }: Scene): readonly Finding[] {
+export function findImageUpdateProblems({ view, nowMs }: DetectionContext): readonly Finding[] {
   const all = IMAGE_WATCH.list(view).flatMap(({ name }) => {
     const service = view.get('service', name)
     const policy = imagePolicyOf(service?.spec)
@@ -37,7 +43,7 @@ export function findImageUpdateProblems({ view, nowMs }: Scene): readonly Findin
 }
 
 /** Adds to the report of a rollback that the failed image is skipped from now on. */
-export function withSkippedImageNotes(scene: Scene, findings: readonly Finding[]): readonly Finding[] {
+export function withSkippedImageNotes(scene: DetectionContext, findings: readonly Finding[]): readonly Finding[] {
   return findings.map(finding => {
     const { kind, subject, cause, sinceMs = 0 } = finding
     const service =
@@ -47,7 +53,7 @@ export function withSkippedImageNotes(scene: Scene, findings: readonly Finding[]
 }
 
 /** A sentence naming the image that is skipped due to the rollback begun at `startedMs`; empty if there is none. */
-function skippedImageNote({ view, nowMs }: Scene, service: Service, startedMs: number): string {
+function skippedImageNote({ view, nowMs }: DetectionContext, service: Service, startedMs: number): string {
   const policy = imagePolicyOf(service.spec)
   const watch = policy?.updates === true ? imageWatchOf(view, service, policy, nowMs) : undefined
   const [left] = watch?.skipped ?? []

@@ -3,7 +3,7 @@ import type { AcmeSettings } from '../../../api/swarm/http/acme-settings.ts'
 import { certificateSecretName, wildcardOver } from '../../../api/swarm/http/certificate-names.ts'
 import { refusalCauseOf, refusalRemedy } from '../../../api/swarm/http/certificate-remedies.ts'
 import { coversNames, newOrderLimit, renewalTimeMs } from '../../../api/swarm/http/certificate-status.ts'
-import { isEndingSoon, isNotYetValid } from '../../../api/swarm/http/certificate-validity.ts'
+import { isExpiringSoon, isNotYetValid } from '../../../api/swarm/http/certificate-validity.ts'
 import type { HttpRoute } from '../../../api/swarm/http/http-route.ts'
 import type { RefusalCause } from '../../../base/certificate-authority.ts'
 import { timeText } from '../../../http/convert/json-value.ts'
@@ -77,7 +77,7 @@ function userCertificateFault(host: string, secret: string, { own, nowMs }: Rout
       remedy: `shoal secret update ${secret} FILE, with one that is valid now`,
     }
   const leftMs = notAfterMs - nowMs
-  if (!isEndingSoon({ notBeforeMs, notAfterMs }, nowMs)) return undefined
+  if (!isExpiringSoon({ notBeforeMs, notAfterMs }, nowMs)) return undefined
   return {
     state: 'expired',
     isHint: leftMs > 0,

@@ -3,7 +3,7 @@ import { ShoalError } from '../../../base/errors.ts'
 import { closest } from '../../../base/text/closest.ts'
 import type { CliContext } from '../../../cli/cli-context.ts'
 import { routesOfHost, type IngressStatus } from '../model.ts'
-import { keepsStacks } from '../../../cli/stack/stack-services.ts'
+import { isShoalServer } from '../../../cli/stack/stack-services.ts'
 
 /**
  * Fetches the ingress status.
@@ -11,7 +11,7 @@ import { keepsStacks } from '../../../cli/stack/stack-services.ts'
  * @throws ShoalError `not-supported` for Docker's managers
  */
 export async function fetchIngressStatus(context: CliContext, connect = false): Promise<IngressStatus> {
-  if (!(await keepsStacks(context)))
+  if (!(await isShoalServer(context)))
     throw new ShoalError('not-implemented', 'not-supported', 'only Shoal managers have an HTTP ingress')
   return context.api().get('/shoal/ingress', { connect })
 }

@@ -4,7 +4,7 @@ import { isWildcard, wildcardOver } from '../../../api/swarm/http/certificate-na
 import {
   coversNames,
   fractionOf,
-  isOfAnother,
+  isFromOtherDirectory,
   newOrderLimit,
   renewalTimeMs,
   retryTimeOf,
@@ -98,7 +98,7 @@ export function dueRenewalChecks(
   nowMs: number,
 ): readonly Secret[] {
   const due = view.list('secret').filter(({ certificate: status }) => {
-    if (status === undefined || status.failures > 0 || isOfAnother(status, directory)) return false
+    if (status === undefined || status.failures > 0 || isFromOtherDirectory(status, directory)) return false
     return nowMs >= (status.nextInfoMs ?? 0) && nowMs < renewalTimeMs(status)
   })
   if (due.length === 0) return []
@@ -119,7 +119,8 @@ export function obsoleteCertificates(
   directory?: string,
 ): readonly Secret[] {
   const known = secretsByHost(view)
-  const isStale = (status: HttpCertificate): boolean => directory !== undefined && isOfAnother(status, directory)
+  const isStale = (status: HttpCertificate): boolean =>
+    directory !== undefined && isFromOtherDirectory(status, directory)
   const isReplaced = (status: HttpCertificate): boolean =>
     isWildcard(status.host)
       ? isStale(status)
@@ -140,7 +141,7 @@ export function statusAfterFailure(
   failure: OrderFailure,
 ): HttpCertificate {
   const { directory, error, nowMs, retryAfterMs, settings } = failure
-  const isFirst = before === undefined || isOfAnother(before, directory) || hasNewSettings(before, settings)
+  const isFirst = before === undefined || isFromOtherDirectory(before, directory) || hasNewSettings(before, settings)
   const failures = isFirst ? 1 : before.failures + 1
   const askedMs = retryAfterMs === undefined ? retryTimeOf(error) : nowMs + retryAfterMs
   const limitedUntilMs = askedMs === undefined ? undefined : Math.min(askedMs, nowMs + RETRY_AFTER_MAX_MS)
@@ -193,7 +194,7 @@ function retainUntilMs({ notAfterMs, nextTryMs }: HttpCertificate): number {
 }
 
 function isOrderDue(status: HttpCertificate, directory: string, nowMs: number, settings: string | undefined): boolean {
-  if (isOfAnother(status, directory)) return true
+  if (isFromOtherDirectory(status, directory)) return true
   if (status.failures === 0) return nowMs >= renewalTimeMs(status)
   return nowMs >= status.nextTryMs || (status.cause !== 'limit' && hasNewSettings(status, settings))
 }

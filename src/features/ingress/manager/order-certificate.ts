@@ -3,7 +3,7 @@ import { make } from '../../../api/codec/codec.ts'
 import type { HttpCertificate, Secret } from '../../../api/generated/objects.ts'
 import { acmeSettings, type AcmeSettings } from '../../../api/swarm/http/acme-settings.ts'
 import { isWildcard } from '../../../api/swarm/http/certificate-names.ts'
-import { isOfAnother } from '../../../api/swarm/http/certificate-status.ts'
+import { isFromOtherDirectory } from '../../../api/swarm/http/certificate-status.ts'
 import { readDnsCredentials } from '../../../api/swarm/http/dns-providers.ts'
 import { savedText } from '../../../api/swarm/http/htpasswd.ts'
 import { abortable } from '../../../base/async/abort.ts'
@@ -94,7 +94,8 @@ function buildOrder(
   present: (answer: ChallengeAnswer) => Promise<void>,
 ): CertificateOrder {
   const settings = acmeSettings(view.cluster())
-  const isSameAuthority = secret?.certificate !== undefined && !isOfAnother(secret.certificate, settings.directory)
+  const isSameAuthority =
+    secret?.certificate !== undefined && !isFromOtherDirectory(secret.certificate, settings.directory)
   const order = {
     host,
     profile: settings.profile || undefined,

@@ -2,7 +2,7 @@
 import { connect, Socket } from 'node:net'
 import type { NetnsSockets } from '../../../../agent/kernel/dns-sockets.ts'
 import { addressesIn } from '../../../../agent/network/dns/all-addresses.ts'
-import { askClosedPort } from '../../../../agent/network/doctor/probe-ports.ts'
+import { probeClosedPort } from '../../../../agent/network/doctor/probe-ports.ts'
 import type { NetworkTable } from '../../../api/generated/dispatcher.ts'
 import type { SiteFault, SiteReport } from '../../../api/generated/troubles.ts'
 import { DASHBOARD_NAME } from '../../../api/swarm/http/dashboard-route.ts'
@@ -91,7 +91,7 @@ export class SiteWatch implements AsyncDisposable {
   async #checkPeers({ networkId, nodes, endpoints }: NetworkTable): Promise<void> {
     const { sockets, netnsOf, proxy, clock } = this.#deps
     const isSilent = async ({ address, address6 = '' }: NetworkTable['nodes'][number]): Promise<boolean> =>
-      (await askClosedPort(sockets, netnsOf(networkId), address || address6, clock)) === 'silent'
+      (await probeClosedPort(sockets, netnsOf(networkId), address || address6, clock)) === 'silent'
     const next = nodes[this.#turn % nodes.length]
     if (next === undefined || !(await isSilent(next))) {
       this.#turn++

@@ -1,7 +1,7 @@
 /** Announces registry logins that expire. Afterwards, only the nodes that have an image can supply it. */
 import { resolveImage } from '../../../../manager/store/image-catalog.ts'
 import { nameOf } from '../../../../manager/store/stack-objects.ts'
-import { HOUR_MS, MINUTE_MS, type Finding, type Scene } from '../../../../manager/troubles/finding.ts'
+import { HOUR_MS, MINUTE_MS, type Finding, type DetectionContext } from '../../../../manager/troubles/finding.ts'
 import type { Service } from '../../../api/generated/objects.ts'
 import { isTaskServing } from '../../../api/swarm/task-state.ts'
 import { someNames } from '../../../api/swarm/trouble/new-trouble.ts'
@@ -33,7 +33,7 @@ function decodeObject(base64 = ''): Readonly<Record<string, unknown>> {
 /**
  * The services that could not start elsewhere if their node were lost. They are one trouble, since they share a cause.
  */
-export function expiredLogins({ view, nowMs }: Scene): readonly Finding[] {
+export function expiredLogins({ view, nowMs }: DetectionContext): readonly Finding[] {
   if (view.list('node').length < 2) return []
   const names = view
     .list('service')

@@ -5,8 +5,8 @@ import { messageOf, ShoalError } from '../../../base/errors.ts'
 import { jsonLines } from '../../../base/text/json-lines.ts'
 import { printError, type CliContext } from '../../../cli/cli-context.ts'
 import { forwardSignals } from '../../../cli/terminal/signals.ts'
-import { talk } from '../../../cli/terminal/talk.ts'
-import { followWindow } from '../../../cli/terminal/window.ts'
+import { relayStdio } from '../../../cli/terminal/talk.ts'
+import { forwardResizes } from '../../../cli/terminal/window.ts'
 import type { OneOffJson } from '../model.ts'
 
 /** Key sequence that ends a terminal session. Docker's ctrl-p,ctrl-q would delay ctrl-p, the shell's history key. */
@@ -78,7 +78,7 @@ export class OneOffSession implements AsyncDisposable {
       throw error
     })
     using _window = this.#streams.hasTerminal
-      ? followWindow(context, size => api.post(`${path}/resize`, undefined, size))
+      ? forwardResizes(context, size => api.post(`${path}/resize`, undefined, size))
       : undefined
     const isAtTerminal = [context.stdin, context.stdout, context.stderr].some(({ isTTY }) => isTTY === true)
     using _signals = forwardSignals(context, async signal => {
@@ -128,7 +128,7 @@ export class OneOffSession implements AsyncDisposable {
   /** Connects local input and output to the container. @returns the exit status; undefined if the connection broke */
   async #pipeStreams({ stream, hasInput, exitCode, close }: Attachment): Promise<number | undefined> {
     const options = { ...this.#streams, hasInput, detachKeys: ESCAPE_KEYS }
-    const piped = talk(this.#context, stream, options).catch(() => 'broken' as const)
+    const piped = relayStdio(this.#context, stream, options).catch(() => 'broken' as const)
     // An earlier attachment may have paused stdin.
     if (hasInput) this.#context.stdin.resume()
     const end = await piped

@@ -1,7 +1,7 @@
 import { command } from '../../../cli/command/command.ts'
 import { text, toggle } from '../../../cli/command/flag.ts'
 import { badUsage } from '../../../cli/command/parse.ts'
-import { copyIn, copyOut, splitPlace } from '../../../cli/copy/copy-files.ts'
+import { copyIn, copyOut, splitRemotePath } from '../../../cli/copy/copy-files.ts'
 
 export const VOLUME_COPY = command({
   usage: '[OPTIONS] VOLUME:PATH PATH|- | PATH|- VOLUME:PATH',
@@ -15,7 +15,7 @@ export const VOLUME_COPY = command({
     node: text('Node that has the volume (default: the node of the sticky volume)'),
   },
   run: async (context, { words: [source = '', target = ''], flags }) => {
-    const [from, to] = [splitPlace(source), splitPlace(target)]
+    const [from, to] = [splitRemotePath(source), splitRemotePath(target)]
     const volume = from ?? to
     if (volume === undefined) throw badUsage('the source or the target must be in a volume, such as shop_uploads:/')
     if (from !== undefined && to !== undefined)

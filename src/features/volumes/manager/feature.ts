@@ -9,7 +9,7 @@ import {
   unaryRpc,
   type Rpc,
 } from '../../../../manager/feature/rpc.ts'
-import { serviceSubject, type Finding, type Scene } from '../../../../manager/troubles/finding.ts'
+import { serviceSubject, type Finding, type DetectionContext } from '../../../../manager/troubles/finding.ts'
 import { groupByCause } from '../../../../manager/troubles/volume-findings.ts'
 import { BACKUP_NODE_RPC, BACKUPS_RPC, STICKY_VOLUMES_RPC, VOLUME_NODE_RPC } from '../../../api/generated/methods.ts'
 import { withAdoptedPlacement } from '../../../api/swarm/labels/adopted-placement.ts'
@@ -105,7 +105,7 @@ function backupRpcs(backups: () => BackupService): readonly Rpc[] {
 }
 
 /** Services that can run two servers on a database's files. The managers refuse new ones, but stop none. */
-function sharedDatabaseFindings({ view }: Scene): readonly Finding[] {
+function sharedDatabaseFindings({ view }: DetectionContext): readonly Finding[] {
   return groupByCause(
     view.list('service').flatMap((service): readonly Finding[] => {
       const [problem] = databaseProblems(view, service)

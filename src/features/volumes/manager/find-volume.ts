@@ -2,7 +2,7 @@ import { hostOf } from '../../../../manager/scheduler/found-data.ts'
 import { findObject } from '../../../../manager/store/find-object.ts'
 import type { StoreTx, StoreView } from '../../../../manager/store/object-store.ts'
 import type { VolumeInventories } from '../../../../manager/store/volume-inventories.ts'
-import { areVolumesKept, newVolume } from '../../../../manager/store/volume-records.ts'
+import { areVolumesSupported, newVolume } from '../../../../manager/store/volume-records.ts'
 import type { Node, Volume } from '../../../api/generated/objects.ts'
 import { versionNeeded } from '../../../api/swarm/capability.ts'
 import { ShoalError } from '../../../base/errors.ts'
@@ -27,7 +27,7 @@ export function findOrRegisterVolume(tx: StoreTx, name: string, from: string, lo
   }
   if (tx.get('volume', volume.id) !== undefined) return volume
   // The operation needs a volume record, but storing that would stop a manager of an older version.
-  if (!areVolumesKept(tx))
+  if (!areVolumesSupported(tx))
     throw new ShoalError(
       'failed-precondition',
       'volume-not-movable',

@@ -1,6 +1,6 @@
 import { hostOf } from '../../../../manager/scheduler/found-data.ts'
 import type { StoreTx } from '../../../../manager/store/object-store.ts'
-import { areVolumesKept, compareClaims, isPrimary, newVolume } from '../../../../manager/store/volume-records.ts'
+import { areVolumesSupported, compareClaims, isPrimary, newVolume } from '../../../../manager/store/volume-records.ts'
 import type { Node, Service, Volume } from '../../../api/generated/objects.ts'
 import type { UseVolumeRequest } from '../../../api/generated/volumes.ts'
 import { isNamedBy } from '../../../api/swarm/volume/sticky-mounts.ts'
@@ -59,7 +59,7 @@ function whyRefused(
   const host = hostOf(node)
   const from = source || name
   if (!isVolumeName(name)) return 'that is not a valid name for a volume'
-  if (!areVolumesKept(tx)) return 'upgrade all managers first: some do not know volumes'
+  if (!areVolumesSupported(tx)) return 'upgrade all managers first: some do not know volumes'
   if (node.status?.state !== 'ready') return `node ${host} is ${node.status?.state ?? 'unknown'}`
   if (inventories.isForeign(name)) return 'it has a driver or options, so its data is not kept by a node'
   if ([name, from].some(each => tx.volumesNamed(each).some(({ move }) => move !== undefined)))

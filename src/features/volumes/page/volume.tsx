@@ -4,7 +4,17 @@ import type { StickyVolumeJson } from '../../../api/engine/sticky-volume-json.ts
 import { transferText, type VolumeSummary } from '../../../dashboard/model/volumes.ts'
 import { size } from '../../../dashboard/model/words.ts'
 import { linkTo, useDashboard } from '../../../dashboard/page/dashboard.ts'
-import { Button, Facts, Heading, Missing, More, Panel, Table, Unread, When } from '../../../dashboard/page/parts.tsx'
+import {
+  Button,
+  Facts,
+  Heading,
+  Missing,
+  More,
+  Panel,
+  Table,
+  FetchError,
+  When,
+} from '../../../dashboard/page/parts.tsx'
 import { OwnProblems, ProblemList, Prose } from '../../../dashboard/page/problem-list.tsx'
 import { request } from '../../../dashboard/page/session.ts'
 import type { BackupJson } from '../model.ts'
@@ -19,7 +29,7 @@ export function VolumeView({ name }: { readonly name: string }): VNode {
   const { session, showNotice } = useDashboard()
   const { list, summaries, error, refresh } = useVolumes()
   const summary = summaries.find(({ volume }) => volume.ID === name || volume.Name === name)
-  if (list === undefined) return <Unread what="The volume" error={error} />
+  if (list === undefined) return <FetchError what="The volume" error={error} />
   if (summary === undefined) return <Missing what={`volume ${name}`} />
   const { volume, backup, problems, troubles } = summary
   const backUp = (): void =>
@@ -51,7 +61,7 @@ export function VolumeView({ name }: { readonly name: string }): VNode {
       <Heading title={title} text={text}>
         {backup?.Secret && <Button onClick={backUp}>Back up now</Button>}
       </Heading>
-      <Unread what="The volume" error={error} />
+      <FetchError what="The volume" error={error} />
       <OwnProblems id={volume.ID} />
       {problems.length > 0 && <ProblemList lines={[<VolumeProblem summary={summary} isOpen />]} />}
       <div class="columns">

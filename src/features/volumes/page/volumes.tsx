@@ -4,7 +4,7 @@ import type { StickyVolumeList } from '../../../api/engine/sticky-volume-json.ts
 import { transferText, volumeSummaries, type VolumeSummary } from '../../../dashboard/model/volumes.ts'
 import { counted, firstSentence, percent } from '../../../dashboard/model/words.ts'
 import { linkTo, useDashboard } from '../../../dashboard/page/dashboard.ts'
-import { Heading, Mark, More, Panel, ServiceLink, Table, Unread, When } from '../../../dashboard/page/parts.tsx'
+import { Heading, Mark, More, Panel, ServiceLink, Table, FetchError, When } from '../../../dashboard/page/parts.tsx'
 import { usePoll } from '../../../dashboard/page/polling.ts'
 import {
   CauseAndRemedy,
@@ -54,7 +54,7 @@ export function VolumesView(): VNode {
           onInput={event => setFilter(event.currentTarget.value)}
         />
       </Heading>
-      <Unread what="The volumes" error={error} />
+      <FetchError what="The volumes" error={error} />
       {list && <Problems list={list} summaries={summaries} />}
       {list && (
         <Panel title="Volumes of services">

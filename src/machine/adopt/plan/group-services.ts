@@ -15,7 +15,8 @@ export interface ServiceGroup {
 export function groupServices(services: readonly PlannedService[]): readonly ServiceGroup[] {
   const users = new Map<string, Set<string>>()
   for (const service of services)
-    for (const thing of sharable(service)) users.set(thing, (users.get(thing) ?? new Set()).add(service.stack))
+    for (const resource of shareableResources(service))
+      users.set(resource, (users.get(resource) ?? new Set()).add(service.stack))
   const shared = [...users].filter(([, stacks]) => stacks.size > 1)
   const left = new Set(services.map(({ stack }) => stack).sort())
   const groups: ServiceGroup[] = []
@@ -31,13 +32,13 @@ export function groupServices(services: readonly PlannedService[]): readonly Ser
       services: services.filter(({ stack }) => stacks.has(stack)),
       ties: shared
         .filter(([, others]) => [...others].some(other => stacks.has(other)))
-        .map(([thing, others]) => `${[...others].sort().join(' and ')} share ${thing}`),
+        .map(([resource, others]) => `${[...others].sort().join(' and ')} share ${resource}`),
     })
   }
   return groups
 }
 
-function sharable({ networks, volumes, paths, spec }: PlannedService): readonly string[] {
+function shareableResources({ networks, volumes, paths, spec }: PlannedService): readonly string[] {
   const bound = mountsOf(spec).flatMap(({ Source = '' }) => /\/volumes\/([^/]+)\/_data(\/|$)/.exec(Source)?.[1] ?? [])
   return [
     ...networks.map(({ Name = '' }) => `the network ${Name}`),

@@ -19,7 +19,7 @@ export function findObstacles(services: readonly PlannedService[], survey: Surve
       ),
     ),
     ...services.flatMap(({ networks }) => networks).flatMap(network => networkObstacle(network, survey) ?? []),
-    ...survey.hosts.flatMap(host => [...onHost(services, host)]),
+    ...survey.hosts.flatMap(host => [...hostObstacles(services, host)]),
   ]
   return [...new Set(all)]
 }
@@ -57,8 +57,8 @@ function* missingOnNodes({ spec }: PlannedService, { docker, shoal }: Survey): I
     const label = /^\s*engine\.labels\.(\S+?)\s*[=!]=/i.exec(constraint)?.[1]
     if (label === undefined) continue
     const isSame = docker.nodes.every(({ Description }) => {
-      const twin = shoal?.nodes.find(node => node.Description?.Hostname === Description?.Hostname)
-      return twin?.Description?.Engine?.Labels?.[label] === Description?.Engine?.Labels?.[label]
+      const inShoal = shoal?.nodes.find(node => node.Description?.Hostname === Description?.Hostname)
+      return inShoal?.Description?.Engine?.Labels?.[label] === Description?.Engine?.Labels?.[label]
     })
     if (!isSame) yield `is placed by the engine label ${label}, ${remedy}`
   }
@@ -94,13 +94,13 @@ function* conflicts({ name, spec, ports, volumes }: PlannedService, survey: Surv
       yield `has a newer secret ${SecretName} than Shoal: remove Shoal's (shoal secret rm ${SecretName})`
   }
   for (const { ConfigID, ConfigName = '' } of Configs ?? []) {
-    const twin = shoal.configs.find(({ Spec }) => Spec?.Name === ConfigName)
-    if (twin !== undefined && twin.Spec?.Data !== docker.configs.find(({ ID }) => ID === ConfigID)?.Spec?.Data)
+    const inShoal = shoal.configs.find(({ Spec }) => Spec?.Name === ConfigName)
+    if (inShoal !== undefined && inShoal.Spec?.Data !== docker.configs.find(({ ID }) => ID === ConfigID)?.Spec?.Data)
       yield `has another config ${ConfigName} than Shoal: remove Shoal's (shoal config rm ${ConfigName})`
   }
 }
 
-function* onHost(services: readonly PlannedService[], { hostname, docker, shoal }: HostState): Iterable<string> {
+function* hostObstacles(services: readonly PlannedService[], { hostname, docker, shoal }: HostState): Iterable<string> {
   const names = services.flatMap(({ volumes }) => volumes)
   const networks = services.flatMap(service => service.networks.map(({ Name = '' }) => Name))
   for (const volume of docker.volumes) {

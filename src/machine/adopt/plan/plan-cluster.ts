@@ -18,7 +18,7 @@ export interface ClusterPlan extends ClusterSettings {
   }[]
 }
 
-export type ClusterWishes = { readonly [Key in keyof ClusterSettings]?: ClusterSettings[Key] | undefined }
+export type ClusterOverrides = { readonly [Key in keyof ClusterSettings]?: ClusterSettings[Key] | undefined }
 
 const DOCKER_SWARM_PORT = 2377
 const DOCKER_DATA_PATH_PORT = 4789
@@ -29,7 +29,7 @@ const POOLS = Array.from({ length: 50 }, (_, at) => `10.${200 + at}.0.0/16`)
  * Both clusters run at once, so each needs its own ports. Adopted networks keep their subnets, which the pool avoids.
  * @throws ShoalError `adopt-refused` for a port that Docker uses
  */
-export function planCluster({ docker, hosts }: Survey, wishes: ClusterWishes): ClusterPlan {
+export function planCluster({ docker, hosts }: Survey, overrides: ClusterOverrides): ClusterPlan {
   const swarms = hosts.map(host => host.docker.info.Swarm ?? {})
   const managerPorts = docker.nodes.flatMap(({ ManagerStatus }) => Number(ManagerStatus?.Addr?.split(':').at(-1) ?? 0))
   const dataPorts = swarms.map(({ Cluster }) => Cluster?.DataPathPort ?? 0).filter(port => port !== 0)
@@ -43,14 +43,14 @@ export function planCluster({ docker, hosts }: Survey, wishes: ClusterWishes): C
     ...nodes.map(({ address }) => `${address}/32`),
   ].filter(subnet => /^[\d.]+\/\d+$/.test(subnet))
   const pool = POOLS.find(each => !taken.some(subnet => subnetsOverlap(parseIpSubnet(each), parseIpSubnet(subnet))))
-  const addressPools = wishes.addressPools ?? (pool === undefined ? [] : [pool])
+  const addressPools = overrides.addressPools ?? (pool === undefined ? [] : [pool])
   if (addressPools.length === 0) throw refusal('no address pool is free for Shoal: name one with --default-addr-pool')
   return {
     nodes: nodes.sort((one, other) => one.rank - other.rank).map(({ rank: _rank, ...node }) => node),
-    swarmPort: choosePort('--swarm-port', wishes.swarmPort, DOCKER_SWARM_PORT + 1, managerPorts),
+    swarmPort: choosePort('--swarm-port', overrides.swarmPort, DOCKER_SWARM_PORT + 1, managerPorts),
     dataPathPort: choosePort(
       '--data-path-port',
-      wishes.dataPathPort,
+      overrides.dataPathPort,
       DOCKER_DATA_PATH_PORT + 1,
       dataPorts.length === 0 ? [DOCKER_DATA_PATH_PORT] : dataPorts,
     ),

@@ -118,7 +118,7 @@ function nodesWithData(
   survey: Survey,
 ): readonly string[] | undefined {
   const holders = survey.hosts.filter(({ docker }) =>
-    docker.volumes.some(({ Name = '', Options }) => volumes.includes(Name) && !isOnServer(Options ?? {})),
+    docker.volumes.some(({ Name = '', Options }) => volumes.includes(Name) && !isNetworkMount(Options ?? {})),
   )
   if (holders.length === 0 && paths.length === 0) return undefined
   const { services, tasks } = survey.docker
@@ -137,7 +137,7 @@ function nodesWithData(
 }
 
 /** Whether the options of a local volume mount a network file system, which is the same on all nodes. */
-function isOnServer({ type = '' }: Readonly<Record<string, string>>): boolean {
+function isNetworkMount({ type = '' }: Readonly<Record<string, string>>): boolean {
   return /^(nfs4?|cifs|smb3|ceph|glusterfs)$/.test(type)
 }
 

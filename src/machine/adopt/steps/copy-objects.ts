@@ -22,15 +22,15 @@ export async function copyHeartbeat({ docker, shoal }: Clusters): Promise<void> 
 /** Waits until all nodes are ready in Shoal, and gives them the labels and availability that they have in Docker. */
 export async function copyNodes(shoal: ApiClient, nodes: readonly Node[], parts: AdoptParts): Promise<void> {
   await waitFor(parts, parts.timeoutMs, async () => {
-    const twins = await shoal.get('/nodes')
+    const shoalNodes = await shoal.get('/nodes')
     const pending: string[] = []
     for (const node of nodes) {
-      const twin = twins.find(each => hostnameOf(each) === hostnameOf(node) && each.Status?.State === 'ready')
-      if (twin === undefined) pending.push(`node ${hostnameOf(node)} is not ready in Shoal`)
-      else if (twin.Spec?.Labels?.[COPIED_LABEL] !== node.ID) {
-        const Labels = { ...twin.Spec?.Labels, ...node.Spec?.Labels, [COPIED_LABEL]: node.ID }
-        const spec = { ...twin.Spec, Labels, Availability: node.Spec?.Availability }
-        await shoal.post(`/nodes/${twin.ID ?? ''}/update`, spec, { version: twin.Version?.Index })
+      const inShoal = shoalNodes.find(each => hostnameOf(each) === hostnameOf(node) && each.Status?.State === 'ready')
+      if (inShoal === undefined) pending.push(`node ${hostnameOf(node)} is not ready in Shoal`)
+      else if (inShoal.Spec?.Labels?.[COPIED_LABEL] !== node.ID) {
+        const Labels = { ...inShoal.Spec?.Labels, ...node.Spec?.Labels, [COPIED_LABEL]: node.ID }
+        const spec = { ...inShoal.Spec, Labels, Availability: node.Spec?.Availability }
+        await shoal.post(`/nodes/${inShoal.ID ?? ''}/update`, spec, { version: inShoal.Version?.Index })
       }
     }
     return pending

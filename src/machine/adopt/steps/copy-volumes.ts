@@ -132,12 +132,12 @@ async function forEachCopy(
       if (user !== undefined)
         throw refusal(`container ${containerName(user)} on ${host.hostname} uses the volume ${name}: stop it`)
       const { Driver, Options: DriverOpts, Labels } = volume
-      const twin =
+      const counterpart =
         (await ifFound(target.get(pathOf(name)))) ??
         (await target.post('/volumes/create', { Name: name, Driver, DriverOpts, Labels }))
-      if (hasOwnData(volume) !== hasOwnData(twin))
+      if (hasOwnData(volume) !== hasOwnData(counterpart))
         throw refusal(`the volume ${name} on ${host.hostname} has other options in each engine: remove the unused one`)
-      if (hasOwnData(volume)) await copy(host, name, folderOf(volume), folderOf(twin))
+      if (hasOwnData(volume)) await copy(host, name, folderOf(volume), folderOf(counterpart))
     }
   })
 }

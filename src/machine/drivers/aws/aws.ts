@@ -41,7 +41,7 @@ class Aws implements Provider {
     const [name = ''] = request.names
     // The dry run omits the security group, which may not exist yet.
     if (!request.ignoresAvailability)
-      await this.#ec2.dryRun('RunInstances', await this.#instance(name, request.publicKey, offer, []))
+      await this.#ec2.dryRun('RunInstances', await this.#runParameters(name, request.publicKey, offer, []))
     return offer
   }
 
@@ -64,7 +64,7 @@ class Aws implements Provider {
   }
 
   async launch(name: string, publicKey: string, offer: Offer): Promise<void> {
-    const instance = await this.#instance(name, publicKey, offer, [await this.#securityGroup(name)])
+    const instance = await this.#runParameters(name, publicKey, offer, [await this.#securityGroup(name)])
     await this.#ec2.call('RunInstances', { ClientToken: requestIdOf(name, this.#call.clock), ...instance })
   }
 
@@ -101,7 +101,7 @@ class Aws implements Provider {
   }
 
   /** The parameters of RunInstances. */
-  async #instance(
+  async #runParameters(
     name: string,
     publicKey: string,
     { architecture }: Offer,

@@ -84,14 +84,14 @@ class Azure implements Provider {
     const machine = await this.#arm.get<VirtualMachine>(this.#id('server', name), { $expand: 'instanceView' })
     if (machine?.tags?.[TAG] !== name) return undefined
     const address = await this.#arm.get<Resource<{ ipAddress?: string }>>(this.#id('address', name))
-    const card = await this.#arm.get<Interface>(this.#id('interface', name))
+    const nic = await this.#arm.get<Interface>(this.#id('interface', name))
     const power = machine.properties.instanceView?.statuses?.find(({ code }) => code.startsWith('PowerState/'))
     return {
       name,
       id: machine.id,
       state: STATES[power?.code ?? ''] ?? 'starting',
       address: address?.properties.ipAddress,
-      privateAddress: card?.properties.ipConfigurations[0]?.properties.privateIPAddress,
+      privateAddress: nic?.properties.ipConfigurations[0]?.properties.privateIPAddress,
       sshUser: bodies.USER,
       size: machine.properties.hardwareProfile.vmSize,
     }

@@ -13,12 +13,12 @@ import type {
   TaggedResource,
 } from '../driver.ts'
 import { withLeftOver, withSentence } from './left-over.ts'
-import { power, reach } from './power.ts'
+import { power, waitForState } from './power.ts'
 import { nameTaken } from './provider-errors.ts'
 import type { Call, CloudMachine, Offer, Provider } from './provider.ts'
 
 /** Error codes that mean the machine was not created. After other errors it may exist, and the next run resumes. */
-const DEFINITE: readonly ErrorCode[] = [
+const NOT_CREATED_CODES: readonly ErrorCode[] = [
   'provider-quota',
   'provider-capacity',
   'provider-refused',
@@ -81,7 +81,9 @@ export class CloudDriver<Name extends string> implements MachineDriver {
       return found
     })
     try {
-      const running = existing ? power(provider, call, existing, 'start') : reach(provider, call, order.name, 'running')
+      const running = existing
+        ? power(provider, call, existing, 'start')
+        : waitForState(provider, call, order.name, 'running')
       return provided(await running, call)
     } catch (error) {
       throw await this.#withLeftOver(error, order, signal)
@@ -151,7 +153,7 @@ export class CloudDriver<Name extends string> implements MachineDriver {
     try {
       await provider.launch(name, checkOrder(order), offer)
     } catch (error) {
-      if (!DEFINITE.some(code => hasCode(error, code))) throw await this.#withLeftOver(error, order, signal)
+      if (!NOT_CREATED_CODES.some(code => hasCode(error, code))) throw await this.#withLeftOver(error, order, signal)
       this.#refused.set(offer, name)
       this.#parts.report?.(name, 'create', `${provider.title} refused it; deleting what was created for it`)
       const isRemoved = await provider.remove(name).then(

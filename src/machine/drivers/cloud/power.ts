@@ -26,10 +26,10 @@ export async function power(
       if ((await provider.find(name))?.state !== target) throw error
     }
   }
-  return reach(provider, call, name, target)
+  return waitForState(provider, call, name, target)
 }
 
-export function reach(
+export function waitForState(
   provider: Provider,
   call: Call<string>,
   name: string,

@@ -119,10 +119,10 @@ export class ProviderApi {
   }
 
   error(refusal: Refusal): ShoalError {
-    let said = [refusal.code, refusal.message].filter(part => part !== undefined && part !== '').join(': ')
-    for (const secret of this.#secrets) said = said.replaceAll(secret, '***')
-    said = said.replace(/\p{Cc}+/gu, ' ').slice(0, MESSAGE_LENGTH_MAX)
-    return providerError(this.#settings, refusal, said)
+    let detail = [refusal.code, refusal.message].filter(part => part !== undefined && part !== '').join(': ')
+    for (const secret of this.#secrets) detail = detail.replaceAll(secret, '***')
+    detail = detail.replace(/\p{Cc}+/gu, ' ').slice(0, MESSAGE_LENGTH_MAX)
+    return providerError(this.#settings, refusal, detail)
   }
 
   #urlOf(target: string, { query = {} }: ApiRequest): URL {

@@ -30,33 +30,33 @@ export function reasonOf(text: string, patterns: readonly (readonly [RegExp, Rea
 export function providerError(
   { title, variables }: { readonly title: string; readonly variables: string },
   { reason = 'refused', remedy }: Refusal,
-  said: string,
+  detail: string,
 ): ShoalError {
   switch (reason) {
     case 'credentials': {
-      const message = `${title} refused the credentials (${said}): check ${variables}, and their write permissions`
+      const message = `${title} refused the credentials (${detail}): check ${variables}, and their write permissions`
       return new ShoalError('unauthenticated', 'provider-credentials', message)
     }
     case 'quota': {
-      const message = `${title} has no quota left (${said}): remove machines, or ask for a higher limit`
+      const message = `${title} has no quota left (${detail}): remove machines, or ask for a higher limit`
       return new ShoalError('resource-exhausted', 'provider-quota', message)
     }
     case 'capacity':
       return new ShoalError(
         'resource-exhausted',
         'provider-capacity',
-        `${title} cannot provide this size now (${said})`,
+        `${title} cannot provide this size now (${detail})`,
       )
     case 'missing':
-      return new ShoalError('not-found', 'provider-not-found', `${title} did not find a resource (${said})`)
+      return new ShoalError('not-found', 'provider-not-found', `${title} did not find a resource (${detail})`)
     case 'exists':
-      return new ShoalError('already-exists', 'provider-conflict', `${title} reports a conflict (${said})`)
+      return new ShoalError('already-exists', 'provider-conflict', `${title} reports a conflict (${detail})`)
     case 'busy': {
-      const message = `${title} is not available (${said}): check the network, then run the same command again`
+      const message = `${title} is not available (${detail}): check the network, then run the same command again`
       return new ShoalError('unavailable', 'provider-unavailable', message)
     }
     case 'refused': {
-      const message = `${title} refused the request (${said})${remedy === undefined ? '' : `: ${remedy}`}`
+      const message = `${title} refused the request (${detail})${remedy === undefined ? '' : `: ${remedy}`}`
       return new ShoalError('failed-precondition', 'provider-refused', message)
     }
   }

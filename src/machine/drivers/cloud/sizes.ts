@@ -76,12 +76,18 @@ export async function chooseSize(catalog: Catalog, request: Request): Promise<Om
     listed[0]
   if (size === undefined) throw unknownChoice('size', wanted[0] ?? '', `in ${region}`, suggestions(catalog))
   if (image !== undefined && image.architecture !== size.architecture) {
-    const choices = [flagOf('image', image.twin === undefined ? [] : [image.twin]), flagOf('size', near(size, catalog))]
+    const choices = [
+      flagOf('image', image.twin === undefined ? [] : [image.twin]),
+      flagOf('size', similarSizes(size, catalog)),
+    ]
     const mismatch = `the image ${image.name} is for ${image.architecture}, and ${size.name} has ${size.architecture}`
     throw badOption(`${mismatch}: use ${choices.flat().join(', or ') || 'another --image'}`)
   }
   const alternatives = async (): Promise<string> => {
-    const choices = [flagOf('size', near(size, catalog)), flagOf('region', await catalog.regionsWith(size))].flat()
+    const choices = [
+      flagOf('size', similarSizes(size, catalog)),
+      flagOf('region', await catalog.regionsWith(size)),
+    ].flat()
     for (const other of listed.filter(each => each !== size)) {
       const [place] = choices.length > 0 ? [] : await catalog.regionsWith(other)
       if (place !== undefined) choices.push(`--size ${other.name} --region ${place}`)
@@ -140,7 +146,7 @@ function suggestions(catalog: Catalog): string[] {
 }
 
 /** Alternative sizes with at least as much memory as `size`; if there are none, the others, largest first. */
-function near(size: Size, catalog: Catalog): string[] {
+function similarSizes(size: Size, catalog: Catalog): string[] {
   const { architecture } = catalog.image ?? size
   const others = usable(catalog).filter(other => other !== size && other.architecture === architecture)
   const larger = others.filter(({ memoryMib }) => memoryMib >= size.memoryMib)

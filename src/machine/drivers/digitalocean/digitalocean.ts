@@ -5,7 +5,7 @@ import { CLUSTER_PORTS, fingerprintOf, PUBLIC_PORTS, TAG } from '../cloud/provid
 import type { Call, CloudMachine, CloudResource, Offer, PowerAction, Provider, Request } from '../cloud/provider.ts'
 import type { DriverParts, MachineDriver } from '../driver.ts'
 import { waitFor } from '../wait-for.ts'
-import { connectOcean, list, TITLE } from './ocean-api.ts'
+import { connectDigitalOcean, list, TITLE } from './ocean-api.ts'
 import { offerOf } from './offer.ts'
 
 const DEFAULTS = { region: 'fra1', size: 's-1vcpu-2gb', image: 'debian-13-x64' }
@@ -41,7 +41,7 @@ class DigitalOcean implements Provider {
 
   constructor(call: OceanCall) {
     this.#call = call
-    this.#api = connectOcean(call)
+    this.#api = connectDigitalOcean(call)
   }
 
   offer(request: Request): Promise<Offer> {

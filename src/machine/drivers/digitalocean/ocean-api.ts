@@ -6,7 +6,7 @@ import type { Call } from '../cloud/provider.ts'
 export const TITLE = 'DigitalOcean'
 const VARIABLES = ['DIGITALOCEAN_ACCESS_TOKEN', 'DIGITALOCEAN_TOKEN']
 
-export function connectOcean(call: Call<string>): ProviderApi {
+export function connectDigitalOcean(call: Call<string>): ProviderApi {
   const token = readCredential(call.environment, VARIABLES, 'a personal access token with write access')
   return new ProviderApi({
     ...call,

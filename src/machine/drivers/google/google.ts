@@ -83,13 +83,13 @@ class Google implements Provider {
   async find(name: string): Promise<CloudMachine | undefined> {
     const instance = await this.#get<Instance>(`${this.#zone}/instances/${name}`)
     if (instance?.labels?.[TAG] !== name) return undefined
-    const [card] = instance.networkInterfaces
+    const [nic] = instance.networkInterfaces
     return {
       name,
       id: instance.id,
       state: STATES[instance.status] ?? 'starting',
-      address: card?.accessConfigs?.[0]?.natIP,
-      privateAddress: card?.networkIP,
+      address: nic?.accessConfigs?.[0]?.natIP,
+      privateAddress: nic?.networkIP,
       sshUser: USER,
     }
   }

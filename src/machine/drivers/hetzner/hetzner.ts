@@ -35,7 +35,7 @@ interface Action {
   readonly error: { readonly code: string; readonly message: string } | null
 }
 /** A new server is started and attached to its network by `next_actions`. */
-interface Started {
+interface ActionResponse {
   readonly id?: number
   readonly action?: Action
   readonly actions?: readonly Action[]
@@ -115,13 +115,13 @@ class Hetzner implements Provider {
   }
 
   async power({ id }: CloudMachine, action: PowerAction): Promise<void> {
-    await this.#finish(await this.#api.json('POST', `/servers/${id}/actions/${POWER[action]}`))
+    await this.#awaitActions(await this.#api.json('POST', `/servers/${id}/actions/${POWER[action]}`))
   }
 
   async remove(name: string): Promise<void> {
     const machine = await this.find(name)
     if (machine !== undefined) {
-      await this.#finish((await unlessMissing(this.#api.json('DELETE', `/servers/${machine.id}`))) ?? {})
+      await this.#awaitActions((await unlessMissing(this.#api.json('DELETE', `/servers/${machine.id}`))) ?? {})
       await waitFor(`${name} to be deleted`, this.#call, async () => (await this.find(name)) === undefined)
     }
     if ((await this.#list('servers', { label_selector: TAG })).length > 0) return
@@ -146,16 +146,16 @@ class Hetzner implements Provider {
   ): Promise<number> {
     const created = await this.#api.createOnce(
       async () => (await this.#list<Resource>(collection, query)).map(({ id }) => ({ id }))[0],
-      async (): Promise<Started & { id: number }> => {
+      async (): Promise<ActionResponse & { id: number }> => {
         const response = await this.#api.json<Record<string, Resource>>('POST', `/${collection}`, { json, once: true })
         return { ...response, id: response[collection.slice(0, -1)]?.id ?? 0 }
       },
     )
-    await this.#finish(created)
+    await this.#awaitActions(created)
     return created.id
   }
 
-  async #finish({ action, actions = [], next_actions = [] }: Started): Promise<void> {
+  async #awaitActions({ action, actions = [], next_actions = [] }: ActionResponse): Promise<void> {
     for (const { id } of [action ?? [], actions, next_actions].flat()) {
       const { error } = await waitFor(`action ${id} at ${TITLE}`, this.#call, async () => {
         const now = (await this.#api.json<{ action: Action }>('GET', `/actions/${id}`)).action

@@ -4,14 +4,14 @@ import { macOf, UPLINK } from './network.ts'
 
 /** Writes cloud-init's NoCloud files, as JSON, which is YAML too. qemu presents the folder as a FAT volume. */
 export async function writeSeed(folder: string, name: string, address: string, publicKey: string): Promise<void> {
-  const card = (name: string, mac_address: string, subnet: object) => ({
+  const nic = (name: string, mac_address: string, subnet: object) => ({
     type: 'physical',
     name,
     mac_address,
     subnets: [{ type: 'static', ...subnet }],
   })
   const uplink = { address: UPLINK.address, gateway: UPLINK.gateway, dns_nameservers: [UPLINK.nameServer] }
-  const config = [card('eth0', macOf(address), { address: `${address}/24` }), card('eth1', UPLINK.mac, uplink)]
+  const config = [nic('eth0', macOf(address), { address: `${address}/24` }), nic('eth1', UPLINK.mac, uplink)]
   const user = {
     disable_root: false,
     ssh_authorized_keys: [publicKey],

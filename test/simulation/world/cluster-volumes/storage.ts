@@ -89,7 +89,7 @@ export class Storage implements Observer {
           }),
       },
     })
-    volumes.follow()
+    volumes.startPolling()
     return { control: (task, inner) => withClusterVolumes(task, inner, volumes) }
   }
 

@@ -2,9 +2,9 @@ import type { HttpStep } from '../http-step.ts'
 import { badLabelText, listOf, shown, unknownName, type Label } from '../http-values.ts'
 import type { LabelReport } from '../label-report.ts'
 import { checkAddedHeaders } from '../step-values.ts'
-import { ownName } from './config.ts'
+import { nameWithoutProvider } from './config.ts'
 import { KINDS, REFUSED_KINDS, type Effect, type RegexRedirect } from './middlewares.ts'
-import type { TraefikOptions, Unread } from './options.ts'
+import type { TraefikOptions, UnreadOptions } from './options.ts'
 
 /** What all middlewares of a router do together. */
 export interface Combined {
@@ -28,7 +28,7 @@ const FIXED_ORDER: readonly (readonly HttpStep['kind'][])[] = [
 ]
 
 /** A middleware, and the label that names it. */
-interface Named {
+interface MiddlewareRef {
   readonly name: string
   readonly label: Label
 }
@@ -89,11 +89,11 @@ export class TraefikMiddlewares {
     return steps.filter((_, at) => !excess.includes(at))
   }
 
-  #expandChains(labels: readonly (Label | undefined)[]): readonly Named[] {
+  #expandChains(labels: readonly (Label | undefined)[]): readonly MiddlewareRef[] {
     const seen = new Set<string>()
-    const found: Named[] = []
+    const found: MiddlewareRef[] = []
     let count = 0
-    const add = ({ name, label }: Named, chains: readonly string[]): void => {
+    const add = ({ name, label }: MiddlewareRef, chains: readonly string[]): void => {
       if (!seen.has(name) && seen.size === COUNT_MAX) throw badLabelText(label, TOO_MANY)
       if (chains.includes(name)) return this.#report.unsupported(label, `the chain "${shown(name)}" contains itself`)
       if (++count > COUNT_MAX && seen.has(name)) return this.#report.unsupported(label, TOO_MANY)
@@ -110,16 +110,16 @@ export class TraefikMiddlewares {
   }
 }
 
-const CHAIN: Unread = {
+const CHAIN: UnreadOptions = {
   unsupported: { '*': 'a middleware is of one kind, and this one is a chain already; name it apart' },
 }
 const TOO_MANY = `a router has at most ${COUNT_MAX} middlewares`
 
-function namesOf(label: Label | undefined): readonly Named[] {
+function namesOf(label: Label | undefined): readonly MiddlewareRef[] {
   if (label === undefined) return []
   const names = listOf(label.value)
   if (names.length > COUNT_MAX) throw badLabelText(label, TOO_MANY)
-  return names.map(name => ({ name: ownName(name), label }))
+  return names.map(name => ({ name: nameWithoutProvider(name), label }))
 }
 
 function readMiddleware(options: TraefikOptions): Effect {

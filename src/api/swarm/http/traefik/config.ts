@@ -20,7 +20,7 @@ export function lowerCase(text: string): string {
 }
 
 /** The name of a router, service or middleware without the provider suffix `@docker` or `@swarm`. */
-export function ownName(text: string): string {
+export function nameWithoutProvider(text: string): string {
   return lowerCase(text.trim()).replace(/@(?:docker|swarm)$/, '')
 }
 

@@ -11,21 +11,21 @@ import {
 } from '../http-values.ts'
 import {
   readCount,
-  readDeciderUrl,
+  readForwardAuthUrl,
   readFlag,
   readHeaderNames,
   readPattern,
   readPlainHeaderName,
 } from '../step-values.ts'
-import type { Effect, Kind } from './middlewares.ts'
+import type { Effect, MiddlewareKind } from './middlewares.ts'
 import type { TraefikOptions } from './options.ts'
 
-const SOURCE =
+const IP_STRATEGY_ADVICE =
   'the ingress finds the client behind the proxies of "shoal swarm update --http-trusted-proxies"; leave the option out'
 const IN_FLIGHT_MAX = 1_000_000
 
 /** Traefik's middlewares that can reject requests, and their options. */
-export const GUARDS: readonly (readonly [string, Kind])[] = [
+export const GUARDS: readonly (readonly [string, MiddlewareKind])[] = [
   [
     'basicauth',
     { read: readBasicAuth, refused: { usersfile: 'the ingress has no files; write the users into basicauth.users' } },
@@ -48,23 +48,26 @@ export const GUARDS: readonly (readonly [string, Kind])[] = [
     'inflightreq',
     {
       read: readInFlight,
-      unsupported: { 'sourcecriterion.ipstrategy': SOURCE, '*': 'write inflightreq.amount, and a sourcecriterion' },
+      unsupported: {
+        'sourcecriterion.ipstrategy': IP_STRATEGY_ADVICE,
+        '*': 'write inflightreq.amount, and a sourcecriterion',
+      },
     },
   ],
-  ['ipallowlist', { read: readAllowList, refused: { ipstrategy: SOURCE } }],
-  ['ipwhitelist', { read: readAllowList, refused: { ipstrategy: SOURCE } }],
+  ['ipallowlist', { read: readAllowList, refused: { ipstrategy: IP_STRATEGY_ADVICE } }],
+  ['ipwhitelist', { read: readAllowList, refused: { ipstrategy: IP_STRATEGY_ADVICE } }],
   [
     'ratelimit',
     {
       read: readRateLimit,
-      unsupported: { redis: 'each node counts for itself; leave the option out', sourcecriterion: SOURCE },
+      unsupported: { redis: 'each node counts for itself; leave the option out', sourcecriterion: IP_STRATEGY_ADVICE },
     },
   ],
 ]
 
 function readBasicAuth(options: TraefikOptions): Effect {
   const users = options.label('users')
-  const isHidden = options.flag('removeheader')
+  const removesHeader = options.flag('removeheader')
   // Leave the error to finish(), which refuses `usersfile` by name.
   if (users === undefined && options.has('usersfile')) return { steps: [] }
   // 0.1.0 takes a comment for a user, and needs commas between lines.
@@ -72,15 +75,15 @@ function readBasicAuth(options: TraefikOptions): Effect {
   const userHeader = options.added('headerfield', label => readHeaderName(label, label.value.trim()))
   const auth = {
     kind: 'auth',
-    users: { users: readUsers(users ?? options.needed('users')) },
+    users: { users: readUsers(users ?? options.required('users')) },
     realm: options.lenient('realm', readHeaderValue) || 'traefik',
     ...(userHeader === undefined ? {} : { userHeader }),
   } as const
-  return { steps: isHidden ? [auth, { kind: 'requestHeaders', headers: { Authorization: '' } }] : [auth] }
+  return { steps: removesHeader ? [auth, { kind: 'requestHeaders', headers: { Authorization: '' } }] : [auth] }
 }
 
 function readForwardAuth(options: TraefikOptions): Effect {
-  const address = readDeciderUrl(options.needed('address'), options.report)
+  const address = readForwardAuthUrl(options.required('address'), options.report)
   const headers = options.label('authresponseheaders')
   const names = options.list('authresponseheaders')
   const trust = options.label('trustforwardheader')
@@ -123,7 +126,7 @@ const HARMLESS = [
 ] as const
 
 function readAllowList(options: TraefikOptions): Effect {
-  const addresses = readAddresses(options.needed('sourcerange'))
+  const addresses = readAddresses(options.required('sourcerange'))
   const status = options.lenient('rejectstatuscode', label => within(label, 400, 599))
   return { steps: [{ kind: 'allow', addresses, ...(status === undefined ? {} : { status }) }] }
 }

@@ -1,11 +1,11 @@
 import type { Cors, HeaderValues, HttpStep } from '../http-step.ts'
 import { readHeaderName, readHeaderValue } from '../http-values.ts'
 import { readCount, readFlag, readPatterns, readPlainHeaderName, readWords } from '../step-values.ts'
-import type { TraefikOptions, Unread } from './options.ts'
+import type { TraefikOptions, UnreadOptions } from './options.ts'
 
 const REMOVED = 'no effect, as in Traefik 3'
 
-export const UNREAD_HEADERS: Unread = {
+export const UNREAD_HEADERS: UnreadOptions = {
   noted: { sslforcehost: REMOVED, sslhost: REMOVED, ssltemporaryredirect: REMOVED },
   unsupported: {
     accesscontrolalloworigin: 'Traefik 3 does not have it; write accesscontrolalloworiginlist',

@@ -12,7 +12,7 @@ import {
 } from '../step-values.ts'
 import { GUARDS } from './guards.ts'
 import { readTraefikHeaders, UNREAD_HEADERS } from './headers.ts'
-import type { TraefikOptions, Unread } from './options.ts'
+import type { TraefikOptions, UnreadOptions } from './options.ts'
 
 /** What a middleware does. */
 export interface Effect {
@@ -26,7 +26,7 @@ export interface RegexRedirect {
   readonly replacement: string
 }
 
-export interface Kind extends Unread {
+export interface MiddlewareKind extends UnreadOptions {
   readonly read: (options: TraefikOptions) => Effect
 }
 
@@ -37,9 +37,9 @@ const RETRIED = 'not needed: a request whose task does not accept the connection
 const NETWORK_ERRORS = /^(?:IsNetworkError\(\)(?: *&& *Attempts\(\) *<=? *\d+)?)?$/
 
 /** Middlewares that are known, and their options. */
-export const KINDS: ReadonlyMap<string, Kind> = new Map<string, Kind>([
+export const KINDS: ReadonlyMap<string, MiddlewareKind> = new Map<string, MiddlewareKind>([
   ...GUARDS,
-  ['addprefix', { read: options => only({ kind: 'add', prefix: pathOf(options.needed('prefix')) }) }],
+  ['addprefix', { read: options => only({ kind: 'add', prefix: pathOf(options.required('prefix')) }) }],
   [
     'buffering',
     {
@@ -65,13 +65,13 @@ export const KINDS: ReadonlyMap<string, Kind> = new Map<string, Kind>([
   ['headers', { read: options => ({ steps: readTraefikHeaders(options) }), ...UNREAD_HEADERS }],
   ['redirectregex', { read: readRegexRedirect }],
   ['redirectscheme', { read: readSchemeRedirect }],
-  ['replacepath', { read: added(options => ({ kind: 'replacePath', path: pathOf(options.needed('path')) })) }],
+  ['replacepath', { read: newerKind(options => ({ kind: 'replacePath', path: pathOf(options.required('path')) })) }],
   [
     'replacepathregex',
     {
-      read: added(options => ({
+      read: newerKind(options => ({
         kind: 'replacePathRegex',
-        rewrite: readRewrite(options.needed('regex'), options.needed('replacement'), '?#'),
+        rewrite: readRewrite(options.required('regex'), options.required('replacement'), '?#'),
       })),
     },
   ],
@@ -86,13 +86,16 @@ export const KINDS: ReadonlyMap<string, Kind> = new Map<string, Kind>([
   ['stripprefix', { read: readStrippedPrefixes, noted: { forceslash: 'not needed: a path always begins with /' } }],
   [
     'stripprefixregex',
-    { read: added(options => ({ kind: 'stripRegex', patterns: readPatterns(options.needed('regex')) })) },
+    { read: newerKind(options => ({ kind: 'stripRegex', patterns: readPatterns(options.required('regex')) })) },
   ],
-  lacking('circuitbreaker', 'give the container a health check, or write a middleware inflightreq'),
-  lacking('contenttype', 'let the service send Content-Type, or set it with headers.customresponseheaders'),
-  lacking('encodedcharacters', 'it refuses the paths that would have another route once decoded; leave it out'),
-  lacking('errors', 'let the service send its error pages, or write shoal.http.maintenance for a maintenance page'),
-  lacking('grpcweb', 'let the service speak gRPC-Web, or put a proxy for it in front'),
+  unsupportedKind('circuitbreaker', 'give the container a health check, or write a middleware inflightreq'),
+  unsupportedKind('contenttype', 'let the service send Content-Type, or set it with headers.customresponseheaders'),
+  unsupportedKind('encodedcharacters', 'it refuses the paths that would have another route once decoded; leave it out'),
+  unsupportedKind(
+    'errors',
+    'let the service send its error pages, or write shoal.http.maintenance for a maintenance page',
+  ),
+  unsupportedKind('grpcweb', 'let the service speak gRPC-Web, or put a proxy for it in front'),
 ])
 
 /** Unsupported middlewares that are an error rather than ignored, each with what to write instead. */
@@ -107,7 +110,7 @@ function only(step: HttpStep): Effect {
 }
 
 /** Wraps the parser of a middleware that 0.1.0 refused, to report that it needs newer nodes. */
-function added(read: (options: TraefikOptions) => HttpStep): Kind['read'] {
+function newerKind(read: (options: TraefikOptions) => HttpStep): MiddlewareKind['read'] {
   return options => {
     options.report.newer(options.first)
     return only(read(options))
@@ -115,7 +118,7 @@ function added(read: (options: TraefikOptions) => HttpStep): Kind['read'] {
 }
 
 /** An unsupported middleware that is only reported, because 0.1.0 ignored it. */
-function lacking(kind: string, instead: string): readonly [string, Kind] {
+function unsupportedKind(kind: string, instead: string): readonly [string, MiddlewareKind] {
   const read = (options: TraefikOptions): Effect => {
     // `autodetect=false` turns the middleware off, so it can be accepted.
     if (kind === 'contenttype') options.accept('autodetect', /^(?:0|f|false)$/i)
@@ -148,7 +151,7 @@ function readCompress(options: TraefikOptions): Effect {
 }
 
 function readSchemeRedirect(options: TraefikOptions): Effect {
-  const scheme = options.needed('scheme')
+  const scheme = options.required('scheme')
   const port = options.label('port')
   if (scheme.value.trim().toLowerCase() !== 'https') throw badValue(scheme, 'https')
   if (port !== undefined && !['', '443'].includes(port.value.trim())) throw badValue(port, '443, the port for HTTPS')
@@ -156,8 +159,8 @@ function readSchemeRedirect(options: TraefikOptions): Effect {
 }
 
 function readRegexRedirect(options: TraefikOptions): Effect {
-  const label = options.needed('regex')
-  const replacement = options.needed('replacement')
+  const label = options.required('regex')
+  const replacement = options.required('replacement')
   const expression = parseGoRegexp(label.value.trim())
   if (expression === undefined)
     throw badLabelText(label, `"${shown(label.value)}" is no regular expression of Go, or too large`)
@@ -170,7 +173,7 @@ function readRegexRedirect(options: TraefikOptions): Effect {
 }
 
 function readStrippedPrefixes(options: TraefikOptions): Effect {
-  const label = options.needed('prefixes')
+  const label = options.required('prefixes')
   const prefixes = options.list('prefixes').map(prefix => readPath(label, prefix))
   if (prefixes.length === 0) throw badValue(label, 'a path such as /api')
   if (prefixes.length > ROUTES_MAX) options.report.unsupported(label, `it has more than ${ROUTES_MAX} prefixes`)

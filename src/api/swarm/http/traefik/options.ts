@@ -5,7 +5,7 @@ import type { LabelReport } from '../label-report.ts'
 import { readCount, readFlag } from '../step-values.ts'
 
 /** How to treat known options that no parser reads. A key also matches its sub-options, and `*` matches all. */
-export interface Unread {
+export interface UnreadOptions {
   /** Options without effect, each with the reason. */
   readonly noted?: Readonly<Record<string, string>>
   /** Options that the ingress does not support but 0.1.0 accepted, each with what to do instead. */
@@ -57,7 +57,7 @@ export class TraefikOptions {
   }
 
   /** @throws ShoalError `invalid-spec` if it is absent */
-  needed(option: string): Label {
+  required(option: string): Label {
     const label = this.label(option)
     if (label !== undefined) return label
     throw badLabelText(this.first, `the middleware also needs the option ${option}`)
@@ -119,7 +119,7 @@ export class TraefikOptions {
    * Deals with the options that nobody has read.
    * @throws ShoalError `invalid-spec` for one that is refused or unknown
    */
-  finish({ noted = {}, unsupported = {}, refused = {} }: Unread): void {
+  finish({ noted = {}, unsupported = {}, refused = {} }: UnreadOptions): void {
     for (const [option, label] of this.#labels) {
       if (this.#read.has(option)) continue
       const matches = (known: string): boolean =>

@@ -32,7 +32,7 @@ export function byPriority(fronts: readonly Front[], report: LabelReport): reado
   const byHost = groupBy(highestFirst, ({ host }) => host)
   return fronts.map(inner => {
     const ofHost = byHost.get(inner.host) ?? []
-    const outers = ofHost.filter(other => covers(other, inner))
+    const outers = ofHost.filter(other => shadows(other, inner))
     // 0.1.0 refused these, whichever port the routers are for.
     if (outers.some(({ target }) => isGuardedOtherwise(target.middlewares, inner.target.middlewares)))
       report.newer(inner.label)
@@ -41,7 +41,7 @@ export function byPriority(fronts: readonly Front[], report: LabelReport): reado
     const isSecured = ofHost.some(
       ({ serves, path, exact }) => serves === 'secure' && path === inner.path && exact === inner.exact,
     )
-    return taken(inner, outer, outer.serves !== 'redirect' || isSecured, report)
+    return resolveShadowed(inner, outer, outer.serves !== 'redirect' || isSecured, report)
   })
 }
 
@@ -49,7 +49,7 @@ function isGuardedOtherwise(outer: HttpMiddlewares, inner: HttpMiddlewares): boo
   return lacksGuardOf({}, outer) && (lacksGuardOf(inner, outer) || lacksGuardOf(outer, inner))
 }
 
-function covers(outer: Front, inner: Front): boolean {
+function shadows(outer: Front, inner: Front): boolean {
   return (
     outer.priority.value > inner.priority.value &&
     inner.serves !== 'redirect' &&
@@ -63,12 +63,12 @@ function covers(outer: Front, inner: Front): boolean {
  * Handles a shadowed router. That is a mistake unless a priority label asks for it, and the router never loses its
  * protection.
  */
-function taken(inner: Front, outer: Front, keepsRoute: boolean, report: LabelReport): Front {
+function resolveShadowed(inner: Front, outer: Front, keepsRoute: boolean, report: LabelReport): Front {
   const place = `${inner.host}${inner.path}`
   const [own, others] = [inner.target.middlewares, outer.target.middlewares]
-  const asking = outer.priority.label ?? inner.priority.label
-  if (asking !== undefined && keepsRoute && outer.missing === undefined && !lacksGuardOf(others, own)) {
-    report.newer(asking)
+  const priorityLabel = outer.priority.label ?? inner.priority.label
+  if (priorityLabel !== undefined && keepsRoute && outer.missing === undefined && !lacksGuardOf(others, own)) {
+    report.newer(priorityLabel)
     return { ...inner, serves: outer.serves, target: outer.target }
   }
   if (lacksGuardOf(own, others) && outer.serves !== 'redirect')

@@ -1,14 +1,14 @@
 import type { LabelReport } from '../label-report.ts'
 import type { RegexRedirect } from './middlewares.ts'
 
-const PATHS = ['/', '/a/b?c=d']
+const SAMPLE_PATHS = ['/', '/a/b?c=d']
 
 /**
  * Classifies regex redirects by trying them on sample URLs of the hosts. Nodes of 0.1.0 support only redirects that
  * lead to HTTPS or change `www.`.
  * @returns whether one of them sends all plain HTTP to HTTPS
  */
-export function judgeRedirects(
+export function classifyRedirects(
   redirects: readonly RegexRedirect[],
   hosts: ReadonlySet<string>,
   report: LabelReport,
@@ -28,11 +28,11 @@ export function judgeRedirects(
 type Outcome = 'www' | 'https' | 'elsewhere' | undefined
 
 function steadyOutcome(redirect: RegexRedirect, scheme: 'http' | 'https', host: string): Outcome {
-  const [first, ...others] = PATHS.map(path => outcome(redirect, scheme, host, path))
+  const [first, ...others] = SAMPLE_PATHS.map(path => redirectOutcome(redirect, scheme, host, path))
   return others.every(each => each === first) ? first : 'elsewhere'
 }
 
-function outcome(
+function redirectOutcome(
   { expression, replacement }: RegexRedirect,
   scheme: 'http' | 'https',
   host: string,

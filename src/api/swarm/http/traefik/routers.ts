@@ -2,10 +2,10 @@ import type { HttpTarget } from '../http-route.ts'
 import type { HttpStep } from '../http-step.ts'
 import { badLabelText, listOf, checkCertifiable, shown, stickyCookie, type Label } from '../http-values.ts'
 import type { TraefikMiddlewares } from './combined.ts'
-import { lowerCase, ownName } from './config.ts'
-import type { TraefikOptions, Unread } from './options.ts'
+import { lowerCase, nameWithoutProvider } from './config.ts'
+import type { TraefikOptions, UnreadOptions } from './options.ts'
 import { readPriority, type Priority } from './priorities.ts'
-import { judgeRedirects } from './redirect.ts'
+import { classifyRedirects } from './redirect.ts'
 import { readTraefikRule } from './rule.ts'
 import type { TraefikServices } from './services.ts'
 
@@ -32,7 +32,7 @@ const ALIASES: ReadonlyMap<string, string> = new Map([
   ...['websecured', 'secure', 'webssl', 'webtls'].map(name => [name, 'websecure'] as const),
 ])
 const TASK_HOST: HttpStep = { kind: 'taskHost' }
-const UNREAD: Unread = {
+const UNREAD: UnreadOptions = {
   noted: {
     'observability.metrics': 'no effect: the ingress counts all requests',
     'observability.traceverbosity': 'no effect: the ingress makes no traces',
@@ -65,7 +65,7 @@ export function readTraefikRouter(name: string, options: TraefikOptions, parts: 
   const { report } = options
   const service = parts.services.find(options.label('service'), rule)
   const combined = parts.middlewares.combine([options.label('middlewares'), service.middlewares])
-  const isSecuredByRegex = judgeRedirects(combined.redirects, new Set(matches.map(({ host }) => host)), report)
+  const isSecuredByRegex = classifyRedirects(combined.redirects, new Set(matches.map(({ host }) => host)), report)
   const ports = portsOf(options, isSecuredByRegex || combined.steps.some(({ kind }) => kind === 'redirectScheme'))
   const isPlain = ports.every(serves => serves === 'plain')
   if (isPlain && !options.has('entrypoints'))
@@ -99,7 +99,7 @@ function stepsFor(serves: Front['serves'], steps: readonly HttpStep[]): readonly
 }
 
 /** Without entry points Traefik listens on all of them, and an entry point for HTTPS may bring its own TLS. */
-function portsOf(options: TraefikOptions, secures: boolean): readonly Front['serves'][] {
+function portsOf(options: TraefikOptions, redirectsToHttps: boolean): readonly Front['serves'][] {
   const label = options.label('entrypoints')
   const names = listOf(label?.value ?? '').map(entryPoint)
   const unknown = names.find(name => ![...PLAIN, ...SECURE].includes(name))
@@ -107,10 +107,10 @@ function portsOf(options: TraefikOptions, secures: boolean): readonly Front['ser
     throw badLabelText(label, `"${shown(unknown)}" is none of ${[...PLAIN, ...SECURE].join(', ')}`)
   const asksTls = hasTls(options)
   const isPlain = names.length === 0 || names.some(name => PLAIN.includes(name))
-  const isSecure = names.length === 0 ? asksTls || secures : names.some(name => SECURE.includes(name))
+  const isSecure = names.length === 0 ? asksTls || redirectsToHttps : names.some(name => SECURE.includes(name))
   if (label !== undefined && asksTls && !isSecure)
     throw badLabelText(label, 'this entry point is plain HTTP, and the router has TLS; write websecure')
-  const plain = secures ? 'redirect' : 'plain'
+  const plain = redirectsToHttps ? 'redirect' : 'plain'
   if (!isSecure) return [plain]
   return isPlain && !asksTls ? ['secure', plain] : ['secure']
 }
@@ -124,7 +124,7 @@ function entryPoint(text: string): string {
 /** Whether the router asks for TLS. Any `certresolver` name means the cluster's ACME CA. */
 function hasTls(options: TraefikOptions): boolean {
   const settings = options.label('tls.options')
-  if (settings !== undefined && ownName(settings.value) !== 'default')
+  if (settings !== undefined && nameWithoutProvider(settings.value) !== 'default')
     throw badLabelText(settings, 'the ingress has no TLS options, such as certificates of clients; leave the label out')
   options.label('tls.certresolver')
   return options.has('tls') && /^(?:true)?$/i.test(options.text('tls'))

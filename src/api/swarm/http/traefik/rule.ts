@@ -51,42 +51,42 @@ class RuleReader {
   }
 
   read(): readonly RuleMatch[] {
-    const found = this.#either()
-    if (this.#text.slice(this.#at).trim() !== '') throw this.#fault('&& or ||')
+    const found = this.#parseOr()
+    if (this.#text.slice(this.#at).trim() !== '') throw this.#syntaxError('&& or ||')
     return found
   }
 
-  #either(): readonly RuleMatch[] {
+  #parseOr(): readonly RuleMatch[] {
     const found = new Map<string, RuleMatch>()
     do {
-      for (const match of this.#both()) found.set(JSON.stringify(match), match)
+      for (const match of this.#parseAnd()) found.set(JSON.stringify(match), match)
       this.#limit(found.size)
     } while (this.#takeOperator('||'))
     return [...found.values()]
   }
 
-  #both(): readonly RuleMatch[] {
-    let found = this.#single()
+  #parseAnd(): readonly RuleMatch[] {
+    let found = this.#parseTerm()
     while (this.#takeOperator('&&')) {
-      const others = this.#single()
+      const others = this.#parseTerm()
       this.#limit(found.length * others.length)
       found = found.flatMap(one => others.flatMap(other => intersection(one, other) ?? []))
     }
     return found
   }
 
-  #single(): readonly RuleMatch[] {
+  #parseTerm(): readonly RuleMatch[] {
     if (this.#takeOperator('!'))
       throw badLabelText(this.#label, 'the rule has a "!"; routes are made of hosts and paths that match')
     if (this.#takeOperator('(')) {
       if (++this.#depth > DEPTH_MAX) throw badLabelText(this.#label, 'too many parentheses within each other')
-      const found = this.#either()
+      const found = this.#parseOr()
       this.#depth--
-      if (!this.#takeOperator(')')) throw this.#fault('a closing parenthesis')
+      if (!this.#takeOperator(')')) throw this.#syntaxError('a closing parenthesis')
       return found
     }
     const name = this.#take(CALL)?.[1]
-    if (name === undefined) throw this.#fault('Host(`app.example.com`)')
+    if (name === undefined) throw this.#syntaxError('Host(`app.example.com`)')
     return this.#matcher(name, this.#arguments(name))
   }
 
@@ -140,7 +140,7 @@ class RuleReader {
     if (count > ROUTES_MAX) throw badLabelText(this.#label, `it stands for more than ${ROUTES_MAX} routes`)
   }
 
-  #fault(expected: string): Error {
+  #syntaxError(expected: string): Error {
     const rest = this.#text.slice(this.#at).trim()
     if (rest === '') return badValue(this.#label, `whole: ${expected} is missing at its end`)
     return badLabelText(this.#label, `${expected} expected before "${shown(rest)}"`)

@@ -9,8 +9,8 @@ import {
   type StickyOptions,
 } from '../http-values.ts'
 import { readFlag } from '../step-values.ts'
-import { ownName } from './config.ts'
-import type { TraefikOptions, Unread } from './options.ts'
+import { nameWithoutProvider } from './config.ts'
+import type { TraefikOptions, UnreadOptions } from './options.ts'
 
 /** Where a router sends its requests. */
 export interface TraefikService extends Pick<HttpRoute, 'port' | 'protocol'> {
@@ -22,7 +22,7 @@ export interface TraefikService extends Pick<HttpRoute, 'port' | 'protocol'> {
 
 const PROTOCOLS = ['http', 'h2c', 'https'] as const
 const HEALTH = 'requests go to the tasks that are healthy; give the container a health check, and leave the label out'
-const UNREAD: Unread = {
+const UNREAD: UnreadOptions = {
   noted: {
     'loadbalancer.responseforwarding': 'not needed: each part of a response is passed on at once',
     'loadbalancer.server.preservepath': 'no effect without server.url, as in Traefik',
@@ -56,7 +56,7 @@ export class TraefikServices {
    * @throws ShoalError `invalid-spec` when there is none, or several, or its port is missing
    */
   find(label: Label | undefined, rule: Label): TraefikService {
-    const name = label === undefined ? undefined : ownName(label.value)
+    const name = label === undefined ? undefined : nameWithoutProvider(label.value)
     const [[only, first] = [], second] = this.#options
     if (label === undefined && second !== undefined)
       throw badLabelText(rule, 'there are several services; name one with the option "service" of this router')

@@ -1,7 +1,7 @@
 import { command } from '../../../command/command.ts'
 import { text } from '../../../command/flag.ts'
 import { forEach } from '../../../command/for-each.ts'
-import { pathOf } from '../../../container/path-of.ts'
+import { containerPath } from '../../../container/path-of.ts'
 
 export const CONTAINER_KILL = command({
   usage: '[OPTIONS] CONTAINER [CONTAINER...]',
@@ -10,7 +10,7 @@ export const CONTAINER_KILL = command({
   flags: { signal: text('Signal to send (default KILL)', { short: 's' }) },
   run: (context, { words, flags: { signal } }) =>
     forEach(context, words, async name => {
-      await context.api().post(`${pathOf(name)}/kill`, undefined, { signal })
+      await context.api().post(`${containerPath(name)}/kill`, undefined, { signal })
       return name
     }),
 })

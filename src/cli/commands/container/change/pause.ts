@@ -1,11 +1,11 @@
 import { command, type Command } from '../../../command/command.ts'
 import { forEach } from '../../../command/for-each.ts'
-import { pathOf } from '../../../container/path-of.ts'
+import { containerPath } from '../../../container/path-of.ts'
 
-export const CONTAINER_PAUSE = toEach('pause')
-export const CONTAINER_UNPAUSE = toEach('unpause')
+export const CONTAINER_PAUSE = pauseCommand('pause')
+export const CONTAINER_UNPAUSE = pauseCommand('unpause')
 
-function toEach(action: 'pause' | 'unpause'): Command {
+function pauseCommand(action: 'pause' | 'unpause'): Command {
   return command({
     usage: 'CONTAINER [CONTAINER...]',
     examples: [`shoal ${action} web`],
@@ -13,7 +13,7 @@ function toEach(action: 'pause' | 'unpause'): Command {
     flags: {},
     run: (context, { words }) =>
       forEach(context, words, async name => {
-        await context.api().post(`${pathOf(name)}/${action}`)
+        await context.api().post(`${containerPath(name)}/${action}`)
         return name
       }),
   })

@@ -1,7 +1,7 @@
 import { command } from '../../../command/command.ts'
 import { filterQuery, filters } from '../../../command/flag-lists.ts'
 import { toggle } from '../../../command/flag.ts'
-import { mayPrune, printReclaimed, prune } from '../../../prune.ts'
+import { confirmPrune, printReclaimed, prune } from '../../../prune.ts'
 
 export const CONTAINER_PRUNE = command({
   usage: '[OPTIONS]',
@@ -12,7 +12,7 @@ export const CONTAINER_PRUNE = command({
     force: toggle('Do not ask for confirmation', { short: 'f' }),
   },
   run: async (context, { flags: { filter, force } }) => {
-    if (!(await mayPrune(context, force, 'This will remove all stopped containers.'))) return
+    if (!(await confirmPrune(context, force, 'This will remove all stopped containers.'))) return
     printReclaimed(context, await prune(context, 'containers', { filters: filterQuery(filter) }))
   },
 })

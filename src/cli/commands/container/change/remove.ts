@@ -3,7 +3,7 @@ import { printError } from '../../../cli-context.ts'
 import { command } from '../../../command/command.ts'
 import { toggle } from '../../../command/flag.ts'
 import { forEach } from '../../../command/for-each.ts'
-import { pathOf } from '../../../container/path-of.ts'
+import { containerPath } from '../../../container/path-of.ts'
 
 export const CONTAINER_REMOVE = command({
   usage: '[OPTIONS] CONTAINER [CONTAINER...]',
@@ -17,7 +17,7 @@ export const CONTAINER_REMOVE = command({
   run: (context, { words, flags: { force, link, volumes } }) =>
     forEach(context, words, async name => {
       try {
-        await context.api().delete(pathOf(name), { force, link, v: volumes })
+        await context.api().delete(containerPath(name), { force, link, v: volumes })
         return name
       } catch (error) {
         // With --force a missing container is not a failure, because cleanup scripts rely on that.

@@ -1,5 +1,5 @@
 import { command } from '../../../command/command.ts'
-import { pathOf } from '../../../container/path-of.ts'
+import { containerPath } from '../../../container/path-of.ts'
 
 export const CONTAINER_RENAME = command({
   usage: 'CONTAINER NEW_NAME',
@@ -7,6 +7,6 @@ export const CONTAINER_RENAME = command({
   words: [2, 2],
   flags: {},
   run: async (context, { words: [name = '', to = ''] }) => {
-    await context.api().post(`${pathOf(name)}/rename`, undefined, { name: to })
+    await context.api().post(`${containerPath(name)}/rename`, undefined, { name: to })
   },
 })

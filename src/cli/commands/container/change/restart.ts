@@ -1,6 +1,6 @@
 import { command } from '../../../command/command.ts'
 import { forEach } from '../../../command/for-each.ts'
-import { pathOf } from '../../../container/path-of.ts'
+import { containerPath } from '../../../container/path-of.ts'
 import { STOP_FLAGS } from './stop.ts'
 
 export const CONTAINER_RESTART = command({
@@ -10,7 +10,7 @@ export const CONTAINER_RESTART = command({
   flags: STOP_FLAGS,
   run: (context, { words, flags: { signal, time, timeout } }) =>
     forEach(context, words, async name => {
-      await context.api().post(`${pathOf(name)}/restart`, undefined, { signal, t: timeout ?? time })
+      await context.api().post(`${containerPath(name)}/restart`, undefined, { signal, t: timeout ?? time })
       return name
     }),
 })

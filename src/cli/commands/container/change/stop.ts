@@ -1,7 +1,7 @@
 import { command } from '../../../command/command.ts'
 import { integer, text } from '../../../command/flag.ts'
 import { forEach } from '../../../command/for-each.ts'
-import { pathOf } from '../../../container/path-of.ts'
+import { containerPath } from '../../../container/path-of.ts'
 
 export const STOP_FLAGS = {
   signal: text('Signal that stops the container, such as SIGINT', { short: 's' }),
@@ -16,7 +16,7 @@ export const CONTAINER_STOP = command({
   flags: STOP_FLAGS,
   run: (context, { words, flags: { signal, time, timeout } }) =>
     forEach(context, words, async name => {
-      await context.api().post(`${pathOf(name)}/stop`, undefined, { signal, t: timeout ?? time })
+      await context.api().post(`${containerPath(name)}/stop`, undefined, { signal, t: timeout ?? time })
       return name
     }),
 })

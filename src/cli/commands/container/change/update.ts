@@ -5,7 +5,7 @@ import { forEach } from '../../../command/for-each.ts'
 import { badUsage } from '../../../command/parse.ts'
 import { restartPolicyOf } from '../../../container/life.ts'
 import { RESOURCE_FLAGS, resourcesOf } from '../../../container/resources.ts'
-import { pathOf } from '../../../container/path-of.ts'
+import { containerPath } from '../../../container/path-of.ts'
 
 export const CONTAINER_UPDATE = command({
   usage: '[OPTIONS] CONTAINER [CONTAINER...]',
@@ -23,7 +23,7 @@ export const CONTAINER_UPDATE = command({
       ...(flags.restart === undefined ? {} : { RestartPolicy: restartPolicyOf(flags.restart) }),
     }
     await forEach(context, words, async name => {
-      const { Warnings: warnings } = await context.api().post(`${pathOf(name)}/update`, body)
+      const { Warnings: warnings } = await context.api().post(`${containerPath(name)}/update`, body)
       for (const warning of warnings ?? []) printError(context, `WARNING: ${warning}`)
       return name
     })

@@ -1,6 +1,6 @@
 import { command } from '../../../command/command.ts'
 import { forEach } from '../../../command/for-each.ts'
-import { pathOf } from '../../../container/path-of.ts'
+import { containerPath } from '../../../container/path-of.ts'
 
 export const CONTAINER_WAIT = command({
   usage: 'CONTAINER [CONTAINER...]',
@@ -10,7 +10,7 @@ export const CONTAINER_WAIT = command({
   run: (context, { words }) =>
     forEach(context, words, async name => {
       const { signal } = context
-      const end = await context.api().json('POST', `${pathOf(name)}/wait`, { signal })
+      const end = await context.api().json('POST', `${containerPath(name)}/wait`, { signal })
       return String(end.StatusCode ?? 0)
     }),
 })

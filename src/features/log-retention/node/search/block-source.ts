@@ -5,13 +5,13 @@ import { openIfThere } from '../../../../../agent/engine/log/kept/segment-file.t
 import {
   BLOCK_PREFIX,
   decodeBlock,
-  decodeFacts,
+  decodeBlockMetadata,
   HEADER_BYTES,
   measureBlock,
-  type BlockFacts,
+  type BlockMetadata,
   type SegmentHeader,
 } from '../../../../../agent/engine/log/kept/segment-format.ts'
-import type { LoggedTask, TaskLogReader, WantedPart } from '../../../../../agent/engine/log/kept/task-log.ts'
+import type { LoggedTask, TaskLogReader, LogRange } from '../../../../../agent/engine/log/kept/task-log.ts'
 import type { Compressor } from '../../../../base/compressor.ts'
 
 /** Minimum read size. A crash loop produces tiny blocks, and one read then covers many of them. */
@@ -50,11 +50,11 @@ export class ContainerSource implements BlockSource {
   bound: LineTime | undefined
   readonly #reader: TaskLogReader
   readonly #task: LoggedTask
-  readonly #wanted: WantedPart
+  readonly #wanted: LogRange
   readonly #direction: Direction
   #blocks: ReturnType<TaskLogReader['blocks']> | undefined
 
-  constructor(reader: TaskLogReader, task: LoggedTask, wanted: WantedPart, direction: Direction) {
+  constructor(reader: TaskLogReader, task: LoggedTask, wanted: LogRange, direction: Direction) {
     this.bound = direction === 'forwards' ? EARLIEST : LATEST
     this.#reader = reader
     this.#task = task
@@ -79,7 +79,7 @@ export class ContainerSource implements BlockSource {
 
 export interface SegmentSourceOptions {
   readonly direction: Direction
-  readonly isWanted: (block: BlockFacts) => boolean
+  readonly isWanted: (block: BlockMetadata) => boolean
   readonly compressor: Compressor
   readonly onDamage: () => void
   /** Returns a shared buffer for a large block. The search's next block may overwrite it. */
@@ -139,7 +139,7 @@ export class SegmentSource implements BlockSource {
         onDamage()
         break
       }
-      const facts = decodeFacts(await this.#read(offset, lengths.facts))
+      const facts = decodeBlockMetadata(await this.#read(offset, lengths.facts))
       if (facts === undefined) onDamage()
       else if (isWanted(facts))
         locations.push({ offset, length: lengths.whole, bound: direction === 'forwards' ? facts.first : facts.last })

@@ -1,7 +1,12 @@
 import { hostOf } from '../../../../../manager/scheduler/found-data.ts'
 import { findObject } from '../../../../../manager/store/find-object.ts'
 import type { StoreView } from '../../../../../manager/store/object-store.ts'
-import { areVolumesKept, descendsFrom, isNodeAway, newVolume } from '../../../../../manager/store/volume-records.ts'
+import {
+  areVolumesSupported,
+  descendsFrom,
+  isNodeAway,
+  newVolume,
+} from '../../../../../manager/store/volume-records.ts'
 import type { Backup, RestoreRequest } from '../../../../api/generated/backups.ts'
 import type { Node, Volume } from '../../../../api/generated/objects.ts'
 import { isVolumeName, volumeName } from '../../../../api/swarm/volume/volume-labels.ts'
@@ -33,7 +38,8 @@ export function chooseRestoreTarget(
 ): RestoreTarget {
   const { name } = request
   if (!isVolumeName(name)) throw restoreRefusedError(name, 'that is not a valid name for a volume')
-  if (!areVolumesKept(view)) throw restoreRefusedError(name, 'upgrade all managers first: some do not know volumes')
+  if (!areVolumesSupported(view))
+    throw restoreRefusedError(name, 'upgrade all managers first: some do not know volumes')
   const volume = lookUpVolume(view, name, request.from, context)
   const requested = request.node === '' ? undefined : findNode(view, request.node)
   if (volume === undefined) {
