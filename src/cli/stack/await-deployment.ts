@@ -1,5 +1,5 @@
 import type { StackDeployRequest, StackPlan } from '../../api/engine/stack-json.ts'
-import { AFTER_FAILURE } from '../../api/swarm/stack.ts'
+import { revisionCause } from '../../api/swarm/stack.ts'
 import { poll } from '../../base/async/poll.ts'
 import { hasCode, messageOf, ShoalError } from '../../base/errors.ts'
 import { hasRemoteCode } from '../../client/api-client.ts'
@@ -67,7 +67,7 @@ async function awaitAftermath(
   if (own === undefined) return { text: 'has failed, and the stack was removed.' }
   if (own.Outcome === undefined ? deployment.isRestart : own.Outcome.State === 'succeeded')
     return { text: 'is not rolled back, because it did not change the version of that service.' }
-  if (next?.RollbackTo !== undefined && next.Message.endsWith(AFTER_FAILURE))
+  if (next?.RollbackTo !== undefined && revisionCause(next) === 'automatic-rollback')
     return awaitRollback(context, { stack, revision: next.Number }, next.RollbackTo, options)
   if (own.RollbackNote !== undefined) return notRolledBack(own.RollbackNote)
   const good = revisions.find(each => each.Number < revision && !each.Unconfirmed && !each.Unapproved)?.Number

@@ -1,6 +1,6 @@
 import type { Stack } from '../../api/engine/stack-json.ts'
 import type { RolloutOutcome } from '../../api/engine/swarm-json.ts'
-import { NOTED_MESSAGE } from '../../api/swarm/stack.ts'
+import { revisionCause } from '../../api/swarm/stack.ts'
 import { ShoalError } from '../../base/errors.ts'
 import type { CliContext } from '../cli-context.ts'
 import { stackPath } from './stack-services.ts'
@@ -40,7 +40,7 @@ export async function readOutcome(
 ): Promise<RevisionState> {
   const revisions = await readRevisions(context, stack)
   const own = revisions.find(each => each.Number === number && each.CreatedAt === (createdAt ?? each.CreatedAt))
-  const newer = revisions.find(each => each.Number > number && each.Message !== NOTED_MESSAGE)
+  const newer = revisions.find(each => each.Number > number && revisionCause(each) !== 'outside-change')
   const outcome = own?.Outcome
   if (own !== undefined && (outcome === undefined ? newer === undefined : outcome.State !== 'superseded'))
     return { outcome, createdAt: own.CreatedAt, isOutdated: newer !== undefined }

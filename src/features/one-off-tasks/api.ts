@@ -4,6 +4,7 @@ import type { Task } from '../../api/generated/objects.ts'
 import type { CreateOneOffRequest } from '../../api/generated/one-offs.ts'
 import { versionNeeded } from '../../api/swarm/capability.ts'
 import { isTaskLive, stateOf } from '../../api/swarm/task-state.ts'
+import { exitIn } from '../../api/swarm/status-messages.ts'
 import { ShoalError } from '../../base/errors.ts'
 import { managerCaller } from '../../daemon/api/call-manager.ts'
 import type { FeatureApi, FeatureParts } from '../../daemon/feature.ts'
@@ -86,7 +87,7 @@ function toJson(task: Task | undefined): OneOffJson {
   if (task === undefined) throw new ShoalError('internal', 'malformed-message', 'the answer has no task')
   const { image, command = [], args = [] } = task.spec?.container ?? {}
   const { container, err = '' } = task.status ?? {}
-  const hasRun = !isTaskLive(task) && (stateOf(task) === 'complete' || err.startsWith('task: non-zero exit'))
+  const hasRun = !isTaskLive(task) && (stateOf(task) === 'complete' || exitIn(err) !== undefined)
   return {
     ID: task.id,
     Name: task.annotations?.name ?? '',

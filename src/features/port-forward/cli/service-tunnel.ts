@@ -11,7 +11,7 @@ import { Tunnel } from '../../../platform/tunnel/tunnel.ts'
 const TASK_WAIT_MS = 30_000
 const RETRY_MS = 500
 /** The codes of API errors that retrying cannot fix. */
-const PERMANENT_ERRORS = ['role-too-low', 'task-access-off', 'node-too-old']
+const PERMANENT_ERRORS = ['role-too-low', 'task-access-off', 'node-too-old'] as const
 
 interface TaskTunnel {
   readonly taskId: string
